@@ -40,7 +40,7 @@ pub use record::{ClusterId, NodeRecord, NodeState, RangeRecord};
 pub use registry::Change;
 pub use report::{Follower, NodeReport, RangeReport, ReplicaPhase, ReplicaReport};
 pub use settings::Settings;
-pub use status::{NodeStatus, OperatorStatus, RangeStatus, Reason, Status};
+pub use status::{Lag, NodeStatus, OperatorStatus, RangeStatus, Reason, Status};
 
 use self::{
     memory::{Memory, since},

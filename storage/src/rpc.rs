@@ -12,8 +12,8 @@ pub(crate) use events::{decode_events, encode_events};
 pub(crate) use failure::Failure;
 pub(crate) use hello::{Hello, Welcome};
 pub(crate) use placement::{
-    Joined, Orders, decode_join, decode_joined, decode_orders, decode_report, decode_status, encode_join,
-    encode_joined, encode_orders, encode_report, encode_status,
+    Joined, Orders, decode_join, decode_joined, decode_lags, decode_orders, decode_report, decode_status,
+    encode_join, encode_joined, encode_lags, encode_orders, encode_report, encode_status,
 };
 pub(crate) use request::{Admin, Query, ReadMode, Request};
 

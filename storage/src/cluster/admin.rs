@@ -2,15 +2,18 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
+
 use super::{Door, door};
 use crate::{
     block_on::block_on,
     config::Config,
     error::StorageError,
+    fields::Reason,
     kv::Key,
-    placement::Status,
+    placement::{Lag, Status},
     range::{NodeId, RangeId},
-    rpc::{self, Answer, Request, decode_status},
+    rpc::{self, Answer, Request, decode_lags, decode_status},
     runtime::InRuntime,
 };
 
@@ -50,14 +53,23 @@ impl Admin {
         self.ask(admin).map(drop)
     }
 
-    /// Returns the status of the cluster.
-    pub fn status(&self) -> Result<Status, StorageError> {
-        match self.ask(rpc::Admin::Status)? {
-            Answer::Bytes(bytes) => decode_status(bytes).map_err(|reason| StorageError::Refused {
+    fn read<T>(&self, admin: rpc::Admin, decode: fn(Bytes) -> Result<T, Reason>) -> Result<T, StorageError> {
+        match self.ask(admin)? {
+            Answer::Bytes(bytes) => decode(bytes).map_err(|reason| StorageError::Refused {
                 reason: format!("the cluster's answer is malformed: {reason}").into(),
             }),
             _ => Err(StorageError::other_answer()),
         }
+    }
+
+    /// Returns the status of the cluster.
+    pub fn status(&self) -> Result<Status, StorageError> {
+        self.read(rpc::Admin::Status, decode_status)
+    }
+
+    /// Returns the replicas that are behind their leaders.
+    pub fn lags(&self) -> Result<Vec<Lag>, StorageError> {
+        self.read(rpc::Admin::Lags, decode_lags)
     }
 
     /// Takes leaders and replicas off a node, or uses it again.

@@ -24,7 +24,7 @@ use crate::{
     range::Space,
     rpc::{
         Admin, Answer, Failure, Hello, Joined, Orders, Peer, ReadMode, Request, Welcome, decode_join,
-        decode_report, encode_joined, encode_orders, encode_status,
+        decode_report, encode_joined, encode_lags, encode_orders, encode_status,
     },
     runtime::Runtime,
 };
@@ -253,6 +253,7 @@ impl Host {
         let change = self.with(node, |Running { driver, load, .. }| {
             let done = match admin {
                 Admin::Status => return Ok(Err(encode_status(&driver.status(now)))),
+                Admin::Lags => return Ok(Err(encode_lags(&driver.lags(now)))),
                 Admin::Drain { node, on: true } => driver.drain(node),
                 Admin::Drain { node, on: false } => driver.activate(node),
                 Admin::Remove { node, force } => driver.remove(node, force, now),

@@ -11,7 +11,7 @@ use super::{
     order::quorum,
     record::{NodeRecord, NodeState},
     settings::Settings,
-    status::{NodeStatus, OperatorStatus, RangeStatus, Reason, Status},
+    status::{Lag, NodeStatus, OperatorStatus, RangeStatus, Reason, Status},
 };
 use crate::{
     kv::{Key, Timestamp},
@@ -292,6 +292,20 @@ impl Driver {
             nodes,
             ranges,
         }
+    }
+
+    /// Returns the replicas that are behind, of all ranges whose leaders report.
+    pub fn lags(&self, now: Timestamp) -> Vec<Lag> {
+        let ranges = self.registry.ranges.keys();
+        let reported = ranges.filter_map(|range| self.memory.fresh(*range, &self.registry.settings, now));
+        let lags = reported.flat_map(|RangeMemory { report, .. }| {
+            report.followers.iter().map(|(node, follower)| Lag {
+                range: report.descriptor.id,
+                node: *node,
+                entries: report.last_index.saturating_sub(follower.matched),
+            })
+        });
+        lags.filter(|lag| lag.entries > 0).collect()
     }
 
     /// Returns the number of replicas that memberships name at a node, or that the node reports, if it is

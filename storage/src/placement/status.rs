@@ -77,6 +77,17 @@ pub struct RangeStatus {
     pub reads_per_second: u64,
 }
 
+/// A replica that is behind its leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Lag {
+    /// The range.
+    pub range: RangeId,
+    /// The node that has the replica.
+    pub node: NodeId,
+    /// Entries of the leader's log that the replica has not acknowledged to this leader.
+    pub entries: u64,
+}
+
 /// A task under way for a range.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OperatorStatus {

@@ -11,8 +11,8 @@ use super::Peer;
 use crate::{
     fields::{self, Reader, Writer},
     placement::{
-        ClusterId, Follower, Join, NodeReport, NodeState, NodeStatus, OperatorStatus, Order, RangeReport,
-        RangeStatus, Reason, ReplicaPhase, ReplicaReport, Status,
+        ClusterId, Follower, Join, Lag, NodeReport, NodeState, NodeStatus, OperatorStatus, Order,
+        RangeReport, RangeStatus, Reason, ReplicaPhase, ReplicaReport, Status,
     },
     range::{NodeId, RangeId},
 };
@@ -366,4 +366,21 @@ pub(crate) fn decode_status(bytes: Bytes) -> Result<Status, fields::Reason> {
         down: reader.list(read_node)?,
     };
     reader.finish(status)
+}
+
+/// Encodes lags, which are no part of the status: older nodes read that, too, and refuse further fields.
+pub(crate) fn encode_lags(lags: &[Lag]) -> Bytes {
+    let mut writer = Writer::default();
+    writer.list(lags.iter(), |writer, lag| {
+        writer.u64(lag.range.0).u64(lag.node.0).u64(lag.entries);
+    });
+    writer.finish()
+}
+
+pub(crate) fn decode_lags(bytes: Bytes) -> Result<Vec<Lag>, fields::Reason> {
+    let mut reader = Reader::new(bytes);
+    let lags = reader.list(|reader| {
+        Ok(Lag { range: RangeId(reader.u64()?), node: read_node(reader)?, entries: reader.u64()? })
+    })?;
+    reader.finish(lags)
 }

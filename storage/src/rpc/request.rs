@@ -81,6 +81,7 @@ pub(crate) enum Admin {
     Remove { node: NodeId, force: bool },
     Split { range: RangeId, at: Option<Key> },
     TransferLeader { range: RangeId, to: NodeId },
+    Lags,
 }
 
 impl Request {
@@ -241,6 +242,7 @@ impl Admin {
                 writer.bytes(at);
             }),
             Self::TransferLeader { range, to } => writer.u8(4).u64(range.0).u64(to.0),
+            Self::Lags => writer.u8(5),
         };
     }
 
@@ -251,6 +253,7 @@ impl Admin {
             2 => Self::Remove { node: NodeId(reader.u64()?), force: reader.flag()? },
             3 => Self::Split { range: RangeId(reader.u64()?), at: reader.option(Reader::bytes)? },
             4 => Self::TransferLeader { range: RangeId(reader.u64()?), to: NodeId(reader.u64()?) },
+            5 => Self::Lags,
             _ => return Err("unknown operation"),
         })
     }
