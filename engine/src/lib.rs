@@ -13,6 +13,7 @@ mod answer;
 mod blocking;
 mod catalog;
 mod command;
+pub mod completion;
 mod config;
 mod context;
 mod error;

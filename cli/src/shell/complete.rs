@@ -1,14 +1,16 @@
 //! The completion at Tab: names that can stand at the cursor.
 
-mod context;
+mod command;
 
 use std::{path::Path, sync::Arc};
 
-use genomdb_engine::{grammar::KEYWORDS, output::Format};
+use genomdb_engine::{
+    completion::{self, Offer},
+    output::Format,
+};
 use reedline::{Completer, CompletionResult, Span, Suggestion};
 
-pub(super) use context::{Context, Wanted, context};
-
+use self::command::{Piece, Wanted};
 use super::{meta::COMMANDS, names::Names, statement_help::STATEMENTS};
 
 /// Offers names at a prompt.
@@ -24,54 +26,41 @@ impl NameCompleter {
 
 impl Completer for NameCompleter {
     fn complete(&mut self, text: &str, position: usize) -> CompletionResult {
-        let context = context(text, position);
-        let mut offered = Vec::new();
-        for wanted in &context.wanted {
-            offered.extend(offers(&self.names, wanted, &context.prefix));
-        }
-        CompletionResult::fresh(suggestions(&context, position, offered))
+        let before = text.get(..position).unwrap_or(text);
+        let (begin, prefix, offered) = match command::last_piece(before) {
+            Piece::Command(begin) => {
+                let command::Context { begin, prefix, wanted } = command::context(before, begin);
+                let offered = in_command(&self.names, wanted, &prefix);
+                (begin, prefix, offered)
+            }
+            Piece::Statements(from) => {
+                let completion::Context { begin, prefix, wanted } =
+                    completion::context(text.get(from..).unwrap_or_default(), before.len() - from);
+                let offered = wanted.iter().flat_map(|wanted| self.names.offers(wanted, &prefix)).collect();
+                (from + begin, prefix, offered)
+            }
+        };
+        CompletionResult::fresh(suggestions(Span::new(begin.min(position), position), &prefix, offered))
     }
 }
 
-/// A name with its description.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Offer {
-    pub(super) name: String,
-    pub(super) about: String,
-}
-
-fn offer(name: impl Into<String>, about: impl Into<String>) -> Offer {
-    Offer { name: name.into(), about: about.into() }
-}
-
-/// Returns all names of a kind.
-fn offers(names: &Names, wanted: &Wanted, prefix: &str) -> Vec<Offer> {
-    let fixed = |all: &[&str]| all.iter().map(|name| offer(*name, "")).collect();
+/// Returns all names of a kind that a command takes.
+fn in_command(names: &Names, wanted: Wanted, prefix: &str) -> Vec<Offer> {
     match wanted {
-        Wanted::Tables => names.tables(),
-        Wanted::Columns(tables) => tables.iter().flat_map(|table| names.columns(table)).collect(),
-        Wanted::Functions => names.functions(),
-        Wanted::Contigs(tables) => names.contigs(tables),
-        Wanted::Settings => names.settings(),
-        Wanted::Keywords => {
-            let is_lower = prefix.starts_with(|first: char| first.is_lowercase());
-            let cased = |word: &str| if is_lower { word.to_lowercase() } else { word.to_owned() };
-            KEYWORDS.iter().map(|word| offer(cased(word), "")).collect()
-        }
-        Wanted::Words(words) => fixed(words),
+        Wanted::Tables => names.offers(&completion::Wanted::Tables, prefix),
+        Wanted::Functions => names.offers(&completion::Wanted::Functions, prefix),
+        Wanted::Words(words) => names.offers(&completion::Wanted::Words(words), prefix),
         Wanted::Files => files(prefix),
-        Wanted::Commands => {
-            let mut commands: Vec<Offer> = COMMANDS
-                .iter()
-                .map(|command| offer(format!("\\{}", command.name), command.purpose))
-                .collect();
-            commands.dedup_by(|second, first| second.name == first.name);
-            commands
-        }
+        Wanted::Commands => COMMANDS
+            .iter()
+            .map(|command| Offer::new(format!("\\{}", command.name), command.purpose))
+            .collect(),
         Wanted::Formats => {
-            Format::ALL.iter().map(|format| offer(format.name(), format.description())).collect()
+            Format::ALL.iter().map(|format| Offer::new(format.name(), format.description())).collect()
         }
-        Wanted::Statements => STATEMENTS.iter().map(|(name, _)| offer(name.to_lowercase(), "")).collect(),
+        Wanted::Statements => {
+            STATEMENTS.iter().map(|(name, _)| Offer::new(name.to_lowercase(), "")).collect()
+        }
     }
 }
 
@@ -90,20 +79,17 @@ fn files(prefix: &str) -> Vec<Offer> {
         })
         .collect();
     names.sort();
-    names.into_iter().map(|name| offer(name, "")).collect()
+    names.into_iter().map(|name| Offer::new(name, "")).collect()
 }
 
 /// Returns the names that begin with the typed text, in the form that reedline takes.
-fn suggestions(context: &Context, position: usize, offered: Vec<Offer>) -> Vec<Suggestion> {
-    let typed = context.prefix.to_lowercase();
-    let mut seen = std::collections::BTreeSet::new();
-    let fitting = offered.into_iter().filter(|offer| offer.name.to_lowercase().starts_with(&typed));
-    fitting
-        .filter(|offer| seen.insert(offer.name.clone()))
+fn suggestions(span: Span, prefix: &str, offered: Vec<Offer>) -> Vec<Suggestion> {
+    completion::fitting(offered, prefix)
+        .into_iter()
         .map(|Offer { name, about }| Suggestion {
             append_whitespace: !name.ends_with(['/', '(', ':']),
             description: Some(about).filter(|about| !about.is_empty()),
-            span: Span::new(context.begin.min(position), position),
+            span,
             value: name,
             ..Suggestion::default()
         })
@@ -116,9 +102,13 @@ mod tests {
 
     #[test]
     fn what_begins_as_typed_is_offered_once() {
-        let context = context("SELECT Ma", 9);
-        let offered = vec![offer("mapq", "UInt8"), offer("pos", ""), offer("mapq", ""), offer("max(", "")];
-        let names: Vec<_> = suggestions(&context, 9, offered)
+        let offered = vec![
+            Offer::new("mapq", "UInt8"),
+            Offer::new("pos", ""),
+            Offer::new("mapq", ""),
+            Offer::new("max(", ""),
+        ];
+        let names: Vec<_> = suggestions(Span::new(7, 9), "Ma", offered)
             .into_iter()
             .map(|suggestion| (suggestion.value, suggestion.span.start, suggestion.append_whitespace))
             .collect();

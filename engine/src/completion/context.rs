@@ -1,12 +1,10 @@
 //! Finds out which names can stand at the cursor. No I/O: the caller looks the names up.
 
-use genomdb_engine::grammar::{Token, TokenKind, tokens};
-
-use crate::shell::segment;
+use genomdb_grammar::{Token, TokenKind, tokens};
 
 /// A kind of names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::shell) enum Wanted {
+pub enum Wanted {
     /// Tables and views.
     Tables,
     /// Columns of these tables.
@@ -19,27 +17,19 @@ pub(in crate::shell) enum Wanted {
     Contigs(Vec<String>),
     /// Settings.
     Settings,
-    /// Files.
-    Files,
-    /// Commands that begin with `\`.
-    Commands,
-    /// Formats of results.
-    Formats,
-    /// Statements that `\h` explains.
-    Statements,
     /// These words.
     Words(&'static [&'static str]),
 }
 
 /// The name at the cursor, and the kinds of names that can stand there.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::shell) struct Context {
+pub struct Context {
     /// The offset at which the name begins.
-    pub(in crate::shell) begin: usize,
+    pub begin: usize,
     /// The part of the name before the cursor.
-    pub(in crate::shell) prefix: String,
+    pub prefix: String,
     /// The kinds of names that can stand there, the most likely first.
-    pub(in crate::shell) wanted: Vec<Wanted>,
+    pub wanted: Vec<Wanted>,
 }
 
 /// The words that SHOW takes besides settings.
@@ -61,89 +51,32 @@ const BEFORE_REGIONS: [&str; 5] = ["INTERSECTS", "CONTAINS", "WITHIN", "ANY", "O
 const LOOK_BACK: usize = 8;
 
 /// Finds out which names can stand at byte `position` of `text`.
-pub(in crate::shell) fn context(text: &str, position: usize) -> Context {
-    let before = text.get(..position).unwrap_or(text);
-    let mut command = None;
-    let mut from = 0;
-    while let Some(begin) = segment::command_at(before, from) {
-        match before.get(begin..).and_then(|line| line.find('\n')) {
-            Some(line) => (from, command) = (begin + line, None),
-            None => {
-                command = Some(begin);
-                break;
-            }
-        }
-    }
-    match command {
-        Some(begin) => of_command(before, begin),
-        None => of_statement(text, before, from),
-    }
-}
-
-fn of_command(before: &str, begin: usize) -> Context {
-    let line = before.get(begin..).unwrap_or_default();
-    let name = segment::name(line);
-    if !line.contains(char::is_whitespace) {
-        return Context { begin, prefix: line.to_owned(), wanted: vec![Wanted::Commands] };
-    }
-    let word = line.rfind(char::is_whitespace).map_or(0, |blank| blank + 1);
-    let prefix = line.get(word..).unwrap_or_default();
-    let quoted = prefix.strip_prefix('\'');
-    let earlier: Vec<&str> = line.get(..word).unwrap_or_default().split_whitespace().skip(1).collect();
-    let wanted = match (name, earlier.as_slice()) {
-        ("i" | "include" | "o" | "e" | "edit" | "g" | "gx", []) => vec![Wanted::Files],
-        ("d" | "dt", []) => vec![Wanted::Tables],
-        ("df", []) => vec![Wanted::Functions],
-        ("format", []) => vec![Wanted::Formats],
-        ("x", []) => vec![Wanted::Words(&["on", "off", "auto"])],
-        ("timing", []) => vec![Wanted::Words(&["on", "off"])],
-        ("h" | "help", []) => vec![Wanted::Statements],
-        ("pset", []) => {
-            vec![Wanted::Words(&["expanded", "format", "maxrows", "maxwidth", "pager", "timing"])]
-        }
-        ("pset", ["format"]) => vec![Wanted::Formats],
-        ("pset", [_]) => vec![Wanted::Words(&["on", "off", "auto"])],
-        ("plot", []) => vec![Wanted::Words(&["histogram", "bars", "track"])],
-        ("plot", _) => vec![Wanted::Files],
-        ("copy", []) => vec![Wanted::Tables],
-        ("copy", [.., last]) if last.eq_ignore_ascii_case("to") || last.eq_ignore_ascii_case("from") => {
-            vec![Wanted::Files]
-        }
-        ("copy", [.., direction, _]) if direction.eq_ignore_ascii_case("to") => vec![Wanted::Formats],
-        ("copy", _) => vec![Wanted::Words(&["to", "from"])],
-        _ => Vec::new(),
-    };
-    let begin = begin + word + usize::from(quoted.is_some());
-    Context { begin, prefix: quoted.unwrap_or(prefix).to_owned(), wanted }
-}
-
-fn of_statement(text: &str, before: &str, from: usize) -> Context {
-    let typed = before.get(from..).unwrap_or_default();
+pub fn context(text: &str, position: usize) -> Context {
+    let typed = text.get(..position).unwrap_or(text);
     let mut words: Vec<Word<'_>> = tokens(typed).iter().map(|token| Word::new(typed, token)).collect();
     // The words before the last `;` belong to another statement.
     if let Some(end) = words.iter().rposition(|word| word.text == ";") {
         words.drain(..=end);
     }
     let nothing = |begin| Context { begin, prefix: String::new(), wanted: Vec::new() };
-    let whole = text.get(from..).unwrap_or_default();
-    let sources = sources(whole, typed.len());
+    let sources = sources(text, typed.len());
     match words.pop() {
-        Some(word) if word.kind == TokenKind::Comment && word.end == typed.len() => nothing(before.len()),
+        Some(word) if word.kind == TokenKind::Comment && word.end == typed.len() => nothing(typed.len()),
         Some(word) if word.kind == TokenKind::String && !word.is_closed => {
             let tables = sources.iter().map(|source| source.table.clone()).collect();
             let prefix = word.text.get(1..).unwrap_or_default().to_owned();
             let is_region = is_region(&words) && !prefix.contains(':');
             let wanted = if is_region { vec![Wanted::Contigs(tables)] } else { Vec::new() };
-            Context { begin: before.len() - prefix.len(), prefix, wanted }
+            Context { begin: typed.len() - prefix.len(), prefix, wanted }
         }
         Some(word) if word.is_name() && word.end == typed.len() => {
-            name(words, Some(word), before.len(), &sources)
+            name(words, Some(word), typed.len(), &sources)
         }
         Some(word) => {
             words.push(word);
-            name(words, None, before.len(), &sources)
+            name(words, None, typed.len(), &sources)
         }
-        None => name(words, None, before.len(), &sources),
+        None => name(words, None, typed.len(), &sources),
     }
 }
 
@@ -340,21 +273,5 @@ mod tests {
         check("SHOW query.|", "query.", &[Wanted::Settings]);
         check("SHOW ta|", "ta", &[Wanted::Words(SHOWN), Wanted::Settings]);
         check("SHOW CONTIGS FROM r|", "r", &[Wanted::Tables]);
-    }
-
-    #[test]
-    fn commands_and_what_follows_them() {
-        check("\\|", "\\", &[Wanted::Commands]);
-        check("\\ti|", "\\ti", &[Wanted::Commands]);
-        check("SELECT 1 \\g|", "\\g", &[Wanted::Commands]);
-        check("\\i ab/c|", "ab/c", &[Wanted::Files]);
-        check("\\o 'a|", "a", &[Wanted::Files]);
-        check("\\d r|", "r", &[Wanted::Tables]);
-        check("\\copy reads to x|", "x", &[Wanted::Files]);
-        check("\\copy reads to x p|", "p", &[Wanted::Formats]);
-        check("\\copy reads |", "", &[Wanted::Words(&["to", "from"])]);
-        check("\\format c|", "c", &[Wanted::Formats]);
-        check("\\h cr|", "cr", &[Wanted::Statements]);
-        check("\\timing\nsel|", "sel", &[Wanted::Keywords]);
     }
 }

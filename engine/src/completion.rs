@@ -1,0 +1,100 @@
+//! Completion in the shell and in the page: the names that can stand at a cursor.
+//!
+//! Names come from statements such as `SHOW TABLES`. The caller runs these, on a node or through a server.
+
+mod context;
+
+use std::collections::BTreeSet;
+
+use arrow::{
+    array::{AsArray as _, RecordBatch},
+    compute::cast,
+    datatypes::DataType,
+};
+use genomdb_grammar::KEYWORDS;
+use genomdb_planner::TableName;
+
+pub use self::context::{Context, Wanted, context};
+
+/// The most names that are offered at once.
+const OFFERS_MAX: usize = 10_000;
+
+/// A name with its description.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Offer {
+    /// The text that takes the place of the typed one.
+    pub name: String,
+    /// A type, a length or a purpose; may be empty.
+    pub about: String,
+}
+
+impl Offer {
+    /// Creates an offer.
+    pub fn new(name: impl Into<String>, about: impl Into<String>) -> Self {
+        Self { name: name.into(), about: about.into() }
+    }
+}
+
+impl Wanted {
+    /// Returns the statements that list the names of this kind.
+    pub fn statements(&self) -> Vec<String> {
+        let each = |begin: &str, tables: &[String]| {
+            let distinct: BTreeSet<_> = tables.iter().collect();
+            distinct.into_iter().map(|table| format!("{begin} {table}")).collect()
+        };
+        match self {
+            Self::Tables => vec!["SHOW TABLES".to_owned()],
+            Self::Columns(tables) => each("DESCRIBE", tables),
+            Self::Functions => vec!["SHOW FUNCTIONS".to_owned()],
+            Self::Contigs(tables) if tables.is_empty() => vec!["SHOW CONTIGS".to_owned()],
+            Self::Contigs(tables) => each("SHOW CONTIGS FROM", tables),
+            Self::Settings => vec!["SHOW ALL".to_owned()],
+            Self::Keywords | Self::Words(_) => Vec::new(),
+        }
+    }
+
+    /// Returns all names of this kind, given the `rows` of its statements. Keywords take the case of `prefix`.
+    pub fn offers(&self, rows: &[RecordBatch], prefix: &str) -> Vec<Offer> {
+        let pairs = |name, about| texts(rows, name).into_iter().zip(texts(rows, about));
+        let listed = |name, about| pairs(name, about).map(|(name, about)| Offer { name, about }).collect();
+        match self {
+            Self::Tables => {
+                let names =
+                    pairs("dataset", "name").map(|(dataset, name)| TableName { dataset, name }.written());
+                names.zip(texts(rows, "kind")).map(|(name, about)| Offer { name, about }).collect()
+            }
+            Self::Columns(_) => listed("column", "type"),
+            Self::Functions => pairs("function", "purpose")
+                .map(|(usage, purpose)| {
+                    let name = usage.split('(').next().unwrap_or_default();
+                    Offer::new(format!("{name}("), format!("{usage}: {purpose}"))
+                })
+                .collect(),
+            Self::Contigs(_) => listed("contig", "length"),
+            Self::Settings => listed("setting", "description"),
+            Self::Keywords => {
+                let is_lower = prefix.starts_with(char::is_lowercase);
+                let cased = |word: &str| if is_lower { word.to_lowercase() } else { word.to_owned() };
+                KEYWORDS.iter().map(|word| Offer::new(cased(word), "")).collect()
+            }
+            Self::Words(words) => words.iter().map(|word| Offer::new(*word, "")).collect(),
+        }
+    }
+}
+
+/// Returns the offers that begin with the typed text, each name once. Case and an opening quote do not matter.
+pub fn fitting(offers: impl IntoIterator<Item = Offer>, prefix: &str) -> Vec<Offer> {
+    let plain = |name: &str| name.trim_start_matches('"').to_lowercase();
+    let (typed, mut seen) = (plain(prefix), BTreeSet::new());
+    let fits = |offer: &Offer| plain(&offer.name).starts_with(&typed) && seen.insert(offer.name.clone());
+    offers.into_iter().filter(fits).take(OFFERS_MAX).collect()
+}
+
+/// Returns the values of a column as texts; NULL is an empty one.
+fn texts(rows: &[RecordBatch], column: &str) -> Vec<String> {
+    let mut texts = Vec::new();
+    for values in rows.iter().filter_map(|batch| cast(batch.column_by_name(column)?, &DataType::Utf8).ok()) {
+        texts.extend(values.as_string::<i32>().iter().map(|text| text.unwrap_or_default().to_owned()));
+    }
+    texts
+}
