@@ -5,6 +5,7 @@ mod error;
 mod harmless;
 mod lines;
 mod receive;
+mod screen;
 mod style;
 
 use std::{
@@ -14,8 +15,10 @@ use std::{
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use genomdb_engine::{
+    Statement,
+    grammar::ast,
     is_of_records,
-    output::{self, Format, OutputError, ResultFile, ResultWriter, Screen, ScreenWriter},
+    output::{self, Format, OutputError, ResultFile},
 };
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -29,18 +32,18 @@ use self::{
     harmless::Harmless,
     lines::Lines,
     receive::receive,
+    screen::{screen, screen_writer},
 };
 use crate::{
     connection::{Connection, Event, Question, Running},
     last_result::LastResult,
     pager::Paged,
     progress_line::ProgressLine,
+    script::Context,
 };
 
 /// Bytes gathered before they are written, so that a million short rows are not a million system calls.
 const BUFFER_BYTES: usize = 256 * 1024;
-/// The size of a terminal that does not tell its own.
-const SCREEN: (u16, u16) = (80, 24);
 
 enum Target {
     Standard,
@@ -83,6 +86,19 @@ impl Printer {
             Self { style, target: Target::Standard, results: 0, last: None, keeps_last: false, rows: 0 };
         printer.write_to(path)?;
         Ok(printer)
+    }
+
+    /// Tells the printer that `text` is all that is asked for the file at `path`. A single query then writes a BED
+    /// as COPY does, with the lines and the header of whole features.
+    pub fn expect_only(&mut self, text: &str, context: &Context, path: Option<&Path>) {
+        let is_bed = self.style.format.is_none()
+            && matches!(&self.target, Target::File(file) if file.format() == Some(Format::Bed));
+        // COPY takes no parameters.
+        if let Some(path) = path.filter(|_| is_bed && context.parameters.is_empty())
+            && Statement::parse(text).is_ok_and(|only| matches!(only.ast(), ast::Statement::Query(_)))
+        {
+            self.target = Target::Records(path.to_owned(), false);
+        }
     }
 
     /// Keeps the last result of those that follow.
@@ -453,36 +469,5 @@ impl Printer {
     fn paged(&self) -> Paged {
         let (_, height) = screen();
         Paged::new(self.style.has_pager.then(|| usize::from(height).saturating_sub(1)))
-    }
-}
-
-/// Returns the width and height of the terminal.
-fn screen() -> (u16, u16) {
-    match console_size() {
-        Some((width, height)) if width > 0 && height > 0 => (width, height),
-        _ => SCREEN,
-    }
-}
-
-fn console_size() -> Option<(u16, u16)> {
-    let size = rustix::termios::tcgetwinsize(io::stdout()).ok()?;
-    Some((size.ws_col, size.ws_row))
-}
-
-/// Returns a writer of results that fit the screen.
-fn screen_writer<'a>(
-    style: &Style,
-    format: Format,
-    schema: &SchemaRef,
-    output: impl Write + Send + 'a,
-) -> Result<Box<dyn ResultWriter + 'a>, OutputError> {
-    match (format, style.rows_max) {
-        (Format::Table, Some(rows_max)) => {
-            let width_max = style.width_max.unwrap_or_else(|| usize::from(screen().0));
-            let vertical_when_wide = style.expanded == Expanded::Auto;
-            let screen = Screen { rows_max, width_max, vertical_when_wide };
-            Ok(Box::new(ScreenWriter::new(schema, output, screen)))
-        }
-        _ => output::writer(format, schema.clone(), output),
     }
 }

@@ -64,6 +64,9 @@ fn prepared(arguments: &Gql) -> Result<ExitCode, ExitCode> {
     let mut context = Context::from(&arguments.asking);
     context.timeout = context.timeout.or(timeout);
     let mut printer = Printer::new(style, arguments.output.as_deref()).map_err(|error| error.report())?;
+    if let Some([text]) = texts.as_deref() {
+        printer.expect_only(text, &context, arguments.output.as_deref());
+    }
     printer.keep_last();
     let (runtime, connection) = connection::open(&place)?;
     let connection = Arc::new(connection);

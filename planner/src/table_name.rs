@@ -1,5 +1,8 @@
 //! The full name of a table: a dataset, and a name in it; and how names are written.
 
+use std::collections::BTreeSet;
+
+use genomdb_layout::catalog::Catalog;
 use std::fmt;
 
 use datafusion::sql::{parser, resolve::resolve_table_references};
@@ -66,6 +69,28 @@ impl TableName {
         let statement = parser::Statement::Statement(Box::new(statement));
         let names = resolve_table_references(&statement, true).map(|(tables, _)| tables).unwrap_or_default();
         names.iter().map(|name| Self::new(name.schema(), name.table())).collect()
+    }
+
+    /// Returns the tables that a query reads, also through views.
+    pub fn read_by(catalog: &Catalog, query: &Query, text: &str) -> BTreeSet<Self> {
+        let (mut tables, mut views) = (BTreeSet::new(), BTreeSet::new());
+        let mut waiting = Self::all_of(query, text);
+        while let Some(name) = waiting.pop() {
+            match catalog.view(&name.dataset, &name.name) {
+                Some(view) if views.insert(name.clone()) => {
+                    if let Ok(genomdb_grammar::ast::Statement::Query(query)) =
+                        genomdb_grammar::parse(&view.text)
+                    {
+                        waiting.extend(Self::all_of(&query, &view.text));
+                    }
+                }
+                Some(_) => {}
+                None => {
+                    tables.insert(name);
+                }
+            }
+        }
+        tables
     }
 }
 

@@ -35,6 +35,7 @@ pub(super) fn run_text(
         Ok(printer) => printer,
         Err(error) => return error.report(),
     };
+    printer.expect_only(text, context, output);
     let (runtime, connection) = match connection::open(&place) {
         Ok(opened) => opened,
         Err(code) => return code,

@@ -282,3 +282,56 @@ fn records_of_files_that_were_not_loaded_keep_their_header() {
     copy("c.gff3", &format!("SELECT * FROM '{}' WHERE interval INTERSECTS 'chr1:1-90'", path("b.gff3.gz")));
     assert_eq!(std::fs::read_to_string(path("c.gff3")).unwrap(), genes);
 }
+
+#[test]
+fn every_way_to_a_file_gives_its_format_or_an_error() {
+    const BED: &str = "track name=x\nc\t0\t50\tn\t5\t+\t0\t45\t0\t2\t5,10,\t0,40,\n";
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).display().to_string();
+    let query = |text: &str| genomdb(folder.path(), &["query", text]);
+    for (table, name, text) in [
+        ("b", "in.bed", BED),
+        ("g", "in.gtf", "c\tx\texon\t5\t9\t.\t-\t.\tgene_id \"g\";\n"),
+        ("w", "in.wig", "fixedStep chrom=c start=1 step=5\n1\n2\n"),
+        ("w", "more.wig", "fixedStep chrom=d start=1 step=5\n3\n"),
+        ("s", "in.fa", ">a x\nAC\n"),
+        ("s", "more.fa", ">b\nGT\n"),
+    ] {
+        std::fs::write(path(name), text).unwrap();
+        assert_eq!(genomdb(folder.path(), &["load", &path(name), "--into", table]).0, 0);
+    }
+    query(&format!("CREATE REFERENCE r FROM '{}'", path("more.fa")));
+    for (subject, format, more, expected) in [
+        ("b", "bed", "", Ok(BED)),
+        ("(FROM b)", "bed", "", Ok(BED)),
+        ("(FROM g)", "bed", "", Ok("c\t4\t9\t.\t.\t-\texon\t")),
+        ("g", "bed", "", Ok("c\t4\t9\t.\t.\t-\texon\t")),
+        ("w", "bed", ", SOURCE 'more.wig'", Ok("d\t0\t1\t")),
+        ("(SELECT chrom, start, end, score FROM w)", "bedgraph", "", Ok("c\t0\t1\t1.0\n")),
+        ("r", "fasta", "", Ok(">b\nGT\n")),
+        ("s", "fasta", "", Ok(">a x\nAC\n>b\nGT\n")),
+        ("w", "csv", ", SOURCE 'none'", Err("no source 'none'")),
+        ("(FROM g)", "gff3", "", Err("came as GTF")),
+        ("(FROM w WHERE start > 3)", "wig", "", Err("wiggle")),
+        ("(SELECT start FROM g)", "gtf", "", Err("whole records")),
+    ] {
+        let file = path(&format!("out.{format}"));
+        let (_, _, said) = query(&format!("COPY {subject} TO '{file}' (PROGRAM FALSE{more})"));
+        let by_ending = (std::fs::read_to_string(&file).unwrap_or_default(), said);
+        let (_, sent, said) =
+            query(&format!("COPY {subject} TO STDOUT (FORMAT {format}, PROGRAM FALSE{more})"));
+        for (text, said) in [by_ending, (sent, said)] {
+            let is_right = match expected {
+                Ok(begin) => text.starts_with(begin) && !said.contains("error"),
+                Err(cause) => text.is_empty() && said.contains(cause),
+            };
+            assert!(is_right, "{subject} as {format}: {text}{said}");
+        }
+    }
+    genomdb(folder.path(), &["query", "--output", &path("1.bed"), "FROM b"]);
+    gql(folder.path(), &["--output", &path("2.bed"), "-c", "FROM b"], "");
+    gql(folder.path(), &["-c", &format!("\\copy b to '{}'", path("3.bed"))], "");
+    for name in ["1.bed", "2.bed", "3.bed"] {
+        assert_eq!(std::fs::read_to_string(path(name)).unwrap(), BED, "{name}");
+    }
+}

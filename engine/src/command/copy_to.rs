@@ -147,8 +147,8 @@ impl Working {
 
 /// A table or a query that becomes a file.
 enum Subject<'a> {
-    /// The one file of a table, as it came.
-    Whole(&'a Name, FileKind),
+    /// A table, and the name of one of its files, which is written as it came.
+    Whole(&'a Name, String),
     /// A query with its text.
     Selected(Box<Query>, Arc<str>),
 }
@@ -168,16 +168,19 @@ impl<'a> Subject<'a> {
         let pin = context.node.pin_catalog().await?;
         let (dataset, view) = qualified(name)?;
         let is_view = pin.catalog().view(&dataset, &view).is_some();
-        if let Some(kind) = target.kind.filter(|_| !is_view && options.partition.is_none()) {
+        if !is_view && (target.kind.is_some() || options.source.is_some()) {
             let entry = table(pin.catalog(), name)?;
-            let is_of_kind = |source: &SourceSummary| kind.formats.contains(&source.format.as_str());
-            // A table of rows may have no file of the kind, as one that a query made.
-            let has_source = entry.kind != TableKind::Rows || entry.sources.iter().any(is_of_kind);
-            let is_one =
-                entry.sources.len() < 2 || options.source.is_some() || kind.kind == TableKind::Sequences;
-            if has_source && is_one {
-                options.check(Some(entry.kind))?;
-                return Ok(Self::Whole(name, kind));
+            let source = whole::find_source(entry, name.at.0, options.source.as_deref())?;
+            if let (Some(source), Some(kind), None) = (source, target.kind, &options.partition) {
+                match kind.takes(source) {
+                    Ok(()) => {
+                        options.check(Some(entry.kind))?;
+                        return Ok(Self::Whole(name, source.name.clone()));
+                    }
+                    // The rows of any table may have the columns for BED, FASTA or FASTQ.
+                    Err(_) if target.format().is_ok() => {}
+                    Err(other) => return Err(other.place(name.at.0)),
+                }
             }
         }
         let text: Arc<str> = format!("SELECT * FROM {name}").into();
@@ -191,8 +194,8 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy, file: &Text) -> 
     let written = async {
         let target = Target::of(Path::new(&file.value), options.format.as_deref())?;
         match Subject::of(context, copy, (&options, &target)).await? {
-            Subject::Whole(name, kind) => {
-                whole::begin(context, name, kind.formats, (&options, &target)).await?.end(context).await
+            Subject::Whole(name, source) => {
+                whole::begin(context, name, &source, (&options, &target)).await?.end(context).await
             }
             Subject::Selected(query, text) => {
                 selected::ready(context, (&query, &text), &options, &target).await?.write(context).await
@@ -213,7 +216,7 @@ pub(crate) async fn send(context: &mut Context<'_>, copy: &Copy) -> Result<Start
     let format = options.format.as_deref().unwrap_or("tsv");
     let target = Target::of(Path::new(""), Some(format))?.for_client(chunks);
     let mut working = match Subject::of(context, copy, (&options, &target)).await? {
-        Subject::Whole(name, kind) => whole::begin(context, name, kind.formats, (&options, &target)).await?,
+        Subject::Whole(name, source) => whole::begin(context, name, &source, (&options, &target)).await?,
         Subject::Selected(query, text) => {
             selected::ready(context, (&query, &text), &options, &target).await?.begin_one(context).await?
         }

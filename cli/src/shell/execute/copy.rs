@@ -31,6 +31,7 @@ impl Shell<'_> {
         let query = query.map_or_else(|| format!("SELECT * FROM {subject}"), str::to_owned);
         let style = Style { format, quiet: self.printer.style.quiet, ..Style::default() };
         let mut printer = Printer::new(style, Some(file))?;
+        printer.expect_only(&query, &self.context, Some(file));
         self.runtime.block_on(script::run(&self.connection, &mut printer, &query, &self.context))?;
         printer.finish()?;
         Ok(self.printer.say(&format!("COPY {}", printer.rows()))?)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use genomdb_formats::UsedNames;
 use genomdb_genome::{ContigId, Contigs, schema::variant::fields, variant::Section};
-use genomdb_grammar::ast::{Query, Statement};
+use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind};
 use genomdb_loader::{LoadError, used_names};
 use genomdb_planner::{FILES, TableName};
@@ -43,7 +43,7 @@ impl Origins {
         kind: TableKind,
     ) -> Result<Vec<Self>, QueryError> {
         let mut found = Vec::new();
-        for name in tables(catalog, query, text) {
+        for name in TableName::read_by(catalog, query, text) {
             if name.dataset == FILES {
                 found.extend(Self::in_place(context, name.name, kind).await?);
             } else if let Some(table) =
@@ -144,24 +144,4 @@ impl Origins {
 fn is_by_place(header: &[u8]) -> bool {
     let first = header.split(|byte| *byte == b'\n').next().unwrap_or_default();
     first.split(|byte| *byte == b'\t').any(|field| field == b"SO:coordinate")
-}
-
-/// Returns the tables that a query reads, also through views.
-fn tables(catalog: &Catalog, query: &Query, text: &str) -> BTreeSet<TableName> {
-    let (mut tables, mut views) = (BTreeSet::new(), BTreeSet::new());
-    let mut waiting = TableName::all_of(query, text);
-    while let Some(name) = waiting.pop() {
-        match catalog.view(&name.dataset, &name.name) {
-            Some(view) if views.insert(name.clone()) => {
-                if let Ok(Statement::Query(query)) = genomdb_grammar::parse(&view.text) {
-                    waiting.extend(TableName::all_of(&query, &view.text));
-                }
-            }
-            Some(_) => {}
-            None => {
-                tables.insert(name);
-            }
-        }
-    }
-    tables
 }

@@ -87,6 +87,20 @@ impl Form {
         })
     }
 
+    /// Checks that the lines of features are those of the target's format. Any features can be rows of BED instead.
+    fn for_files(self, origins: &Origins, target: &Target) -> Result<Self, QueryError> {
+        let (Self::Lines(TableKind::Features), Some(kind)) = (self, target.kind) else { return Ok(self) };
+        if target.ending == "wig" {
+            return Err(QueryError::invalid("a line of wiggle has its place only within its whole file")
+                .with_hint("SELECT chrom, start, end, score gives the rows of a .bedgraph"));
+        }
+        match origins.files.iter().try_for_each(|file| kind.takes(&file.summary)) {
+            Ok(()) => Ok(self),
+            Err(_) if target.ending == "bed" => Ok(Self::Rows(Format::Bed)),
+            Err(other) => Err(other),
+        }
+    }
+
     /// Returns the kind of the records whose header stands in the file.
     const fn kind(self) -> Option<TableKind> {
         match self {
@@ -116,7 +130,7 @@ struct Selection<'a> {
 
 impl Selection<'_> {
     /// Returns the query that gives the rows of the files, in the order of their places if they have another one.
-    fn text(&self, needs_order: bool, has_places: bool) -> String {
+    fn text(&self, needs_order: bool) -> String {
         let columns = match (self.form, &self.options.partition) {
             (Form::Lines(_), partition) => {
                 let mut columns: Vec<String> =
@@ -127,7 +141,7 @@ impl Selection<'_> {
             }
             _ => "*".to_owned(),
         };
-        let source = self.options.source.as_ref().filter(|_| has_places);
+        let source = self.options.source.as_ref();
         let source = source.map(|name| format!(" WHERE source = '{}'", name.replace('\'', "''")));
         let order = match (needs_order, self.form) {
             (false, _) => String::new(),
@@ -245,9 +259,10 @@ pub(super) async fn ready<'a>(
         output::check(format, prepared.schema()).map_err(refused)?;
     }
     options.check(form.kind())?;
-    let selection = Selection { inner: query.at.0.text(text), form, options, pin };
+    let mut selection = Selection { inner: query.at.0.text(text), form, options, pin };
     if let Some(origins) = &mut origins {
         selection.narrow(context, origins).await?;
+        selection.form = form.for_files(origins, target)?;
         if target.ending == "bcf" {
             origins.find_names(context.node, &selection.pin).await?;
             if origins.table.is_none() {
@@ -256,6 +271,7 @@ pub(super) async fn ready<'a>(
             }
         }
     }
+    let form = selection.form;
     let planned = executor.physical(&prepared, None, context.registration.usage()).await?;
     // Several files that lie outside come one after the other.
     let is_one = |origins: &Origins| origins.table.is_some() || origins.files.len() == 1;
@@ -268,7 +284,7 @@ pub(super) async fn ready<'a>(
         Form::Lines(_) => !keeps_order,
     };
     let is_sorted = origins.as_ref().is_some_and(|origins| origins.is_sorted);
-    let text = selection.text(needs_order, has_places);
+    let text = selection.text(needs_order);
     let parts = selection.parts(context, origins.as_ref(), &target.path).await?;
     let maker = Arc::new(Maker::new(
         (form, target),

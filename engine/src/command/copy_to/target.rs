@@ -5,8 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use genomdb_layout::catalog::TableKind;
-
+use genomdb_layout::catalog::{SourceSummary, TableKind};
 use parking_lot::Mutex;
 
 use super::{client::Chunks, refused};
@@ -48,8 +47,6 @@ impl Target {
             _ => None,
         };
         let is_compressed = is_compressed || matches!(ending.as_str(), "bam" | "bcf");
-        // The other formats of rows that have names of their own are tables, whatever the rows were.
-        let kind = kind.filter(|_| matches!(rows, None | Some(Format::Sam)));
         Ok(Self { path: path.to_owned(), ending, is_compressed, kind, said: rows, client: None })
     }
 
@@ -79,7 +76,10 @@ impl Target {
 
     /// Returns the format of rows of any columns.
     pub(super) fn format(&self) -> Result<Format, QueryError> {
-        let format = FileFormat::of(&self.path, self.said).map_err(refused)?;
+        // The option FORMAT may have given an ending that the path lacks.
+        let is_named = self.kind.is_none() || output::ending(&self.path).0.as_ref() == Some(&self.ending);
+        let name = if is_named { self.path.clone() } else { Path::new("file").with_extension(&self.ending) };
+        let format = FileFormat::of(&name, self.said).map_err(refused)?;
         Ok(format.format.unwrap_or(Format::Tsv))
     }
 }
@@ -91,7 +91,7 @@ pub(super) struct FileKind {
     /// The kind of the records.
     pub(super) kind: TableKind,
     /// The formats of the sources that such a file is made of.
-    pub(super) formats: &'static [&'static str],
+    formats: &'static [&'static str],
 }
 
 impl FileKind {
@@ -116,6 +116,15 @@ impl FileKind {
         formats: &'static [&'static str],
     ) -> Self {
         Self { endings, kind, formats }
+    }
+
+    /// Refuses a source whose records are not those of such a file.
+    pub(super) fn takes(self, source: &SourceSummary) -> Result<(), QueryError> {
+        if self.formats.contains(&source.format.as_str()) {
+            return Ok(());
+        }
+        let (SourceSummary { name, format, .. }, formats) = (source, self.formats.join(" or "));
+        Err(QueryError::invalid(format!("'{name}' came as {format}, and is not written as {formats}")))
     }
 
     /// Returns the kind of files with an ending; `None` for one with rows of any columns.

@@ -1,9 +1,8 @@
 //! Writes a loaded file as it came.
 
 use genomdb_grammar::{Span, ast::Name};
-use genomdb_layout::catalog::{SourceSummary, TableEntry, TableKind};
+use genomdb_layout::catalog::{SourceSummary, TableEntry};
 use genomdb_loader::{CancelToken, Export, ExportError, SourceForm, write_source};
-use genomdb_planner::written;
 
 use super::{Options, Working, cram_options, finish, places_of, target::Target};
 use crate::{
@@ -16,12 +15,12 @@ use crate::{
 pub(super) async fn begin(
     context: &Context<'_>,
     name: &Name,
-    formats: &[&str],
+    source: &str,
     (options, target): (&Options, &Target),
 ) -> Result<Working, QueryError> {
     let pin = context.node.pin_catalog().await?;
     let entry = table(pin.catalog(), name)?;
-    let source = find_source(entry, name.at.0, formats, options.source.as_deref())?;
+    let source = named_source(entry, name.at.0, source)?;
     let (dataset, table) = qualified(name)?;
     let form = match target.ending.as_str() {
         "bam" => SourceForm::Bam,
@@ -65,35 +64,22 @@ pub(super) async fn begin(
     Ok(Working { work, cancel, permit })
 }
 
-/// Finds the source that the statement means: the only one of a table, or the one that it names.
-fn find_source<'a>(
+/// Finds the source that the statement means: the one that it names, or the only one of a table.
+pub(super) fn find_source<'a>(
     table: &'a TableEntry,
     at: Span,
-    formats: &[&str],
     wanted: Option<&str>,
-) -> Result<&'a SourceSummary, QueryError> {
-    let found = match (wanted, table.sources.as_slice()) {
-        (Some(wanted), sources) => sources.iter().find(|source| source.name == wanted).ok_or_else(|| {
-            let message = format!("table `{}` has no source '{wanted}'", table.name);
-            QueryError::at(at, message).with_hint("SHOW SOURCES lists them")
-        })?,
-        (None, [only]) => only,
-        (None, sources) => {
-            let message =
-                format!("table `{}` has {} sources, and a file holds one", table.name, sources.len());
-            let hint =
-                format!("COPY {} TO 'file' (SOURCE 'name'); SHOW SOURCES lists them", written(&table.name));
-            return Err(QueryError::at(at, message).with_hint(hint));
-        }
-    };
-    if table.kind != TableKind::Sequences && !formats.contains(&found.format.as_str()) {
-        let message = format!(
-            "'{}' came as {}, and is not written as {}",
-            found.name,
-            found.format,
-            formats.join(" or ")
-        );
-        return Err(QueryError::at(at, message));
+) -> Result<Option<&'a SourceSummary>, QueryError> {
+    match (wanted, table.sources.as_slice()) {
+        (Some(wanted), _) => named_source(table, at, wanted).map(Some),
+        (None, [only]) => Ok(Some(only)),
+        (None, _) => Ok(None),
     }
-    Ok(found)
+}
+
+fn named_source<'a>(table: &'a TableEntry, at: Span, name: &str) -> Result<&'a SourceSummary, QueryError> {
+    table.sources.iter().find(|source| source.name == name).ok_or_else(|| {
+        let message = format!("table `{}` has no source '{name}'", table.name);
+        QueryError::at(at, message).with_hint("SHOW SOURCES lists them")
+    })
 }
