@@ -2,12 +2,16 @@
 //!
 //! | method and path | what it does |
 //! |---|---|
+//! | `GET /` | the page for browsers |
 //! | `POST /v1/query` | runs one statement: the body is its text, or JSON with parameters |
 //! | `GET /v1/query?q=…` | the same for statements that only read |
 //! | `GET /v1/queries` | the queries that run on this node |
 //! | `GET /v1/queries/{id}` | the progress or the outcome of a query |
 //! | `GET /v1/queries/{id}/result` | the rows of a query that was sent with `Prefer: respond-async` |
 //! | `DELETE /v1/queries/{id}` | stops a query, and deletes its result |
+//! | `/v1/downloads…` | answers that a browser saves as files |
+//! | `POST /v1/complete`, `/v1/check` | names at a cursor, and errors of a script, for editors |
+//! | `GET /v1/user` | the name, role and limits of the sender |
 //! | `POST /v1/load` | loads a file: the body, or one of the server |
 //! | `/htsget/…` | whole records of a region, for samtools, IGV and igv.js |
 //! | `/refget/sequence/{digest}` | the letters of a stored sequence |
@@ -28,6 +32,8 @@ mod auth;
 mod body;
 mod browser;
 mod cluster;
+mod downloads;
+mod editor;
 mod format;
 mod health;
 mod htsget;
@@ -37,8 +43,11 @@ mod limits;
 mod listen;
 mod load;
 mod metrics;
+mod on_behalf;
 mod openapi;
+mod own_address;
 mod pace;
+mod page;
 mod parameters;
 mod problem;
 mod queries;
@@ -48,6 +57,7 @@ mod request_body;
 mod results;
 mod tls;
 mod tokens;
+mod user;
 
 use std::{
     net::{SocketAddr, TcpListener},
@@ -73,7 +83,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 pub use self::browser::{NoOrigin, Origin};
 pub use self::limits::{Limits, OutOfBounds};
 pub use self::tls::{Tls, TlsError};
-use self::{auth::Gate, metrics::Traffic, problem::Problem, results::Results};
+use self::{auth::Gate, downloads::Downloads, metrics::Traffic, problem::Problem, results::Results};
 use crate::flight;
 
 /// The longest body with a statement: the longest text, with room for JSON around it.
@@ -144,6 +154,7 @@ impl Server {
             node,
             queries: queries_on,
             results,
+            downloads: Downloads::default(),
             watches,
             write_timeout,
             traffic: traffic.clone(),
@@ -182,6 +193,7 @@ struct App {
     /// The threads on which queries run.
     queries: Handle,
     results: Results,
+    downloads: Downloads,
     /// The free places for requests that watch keys.
     watches: Arc<Semaphore>,
     /// The longest time that an answer waits for a reader that takes nothing.
@@ -191,20 +203,22 @@ struct App {
     scheme: &'static str,
 }
 
-/// Marks an answer that reports progress line by line: compression would hold its lines back.
+/// Marks an answer that is not compressed: its lines must not be held back, or its length must be told.
 #[derive(Clone, Copy, Debug)]
-struct Report;
+struct Unpacked;
 
 /// Returns whether an answer may be compressed. One with an ETag may not: that is a digest of the stored
 /// bytes.
 fn may_be_packed(_: StatusCode, _: Version, headers: &HeaderMap, extensions: &Extensions) -> bool {
-    extensions.get::<Report>().is_none() && !headers.contains_key(header::ETAG)
+    let is_packed = headers.get(header::CONTENT_TYPE).is_some_and(format::is_packed);
+    !is_packed && extensions.get::<Unpacked>().is_none() && !headers.contains_key(header::ETAG)
 }
 
 fn router(app: App, gate: Gate) -> Router {
     let origins = Arc::clone(&gate.origins);
     let router = openapi::with_document(routes())
         .merge(flight::routes(Arc::clone(&app.node), app.queries.clone(), app.write_timeout))
+        .merge(page::router())
         .fallback(async || Problem::not_found("there is nothing at this path"))
         .method_not_allowed_fallback(async || Problem::method_not_allowed())
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
@@ -227,6 +241,11 @@ fn routes() -> OpenApiRouter<App> {
         .routes(routes!(queries::list))
         .routes(routes!(queries::get, queries::cancel))
         .routes(routes!(queries::result))
+        .routes(routes!(downloads::begin_download))
+        .routes(routes!(downloads::download))
+        .routes(routes!(editor::complete))
+        .routes(routes!(editor::check_script))
+        .routes(routes!(user::user))
         .routes(routes!(health::live))
         .routes(routes!(health::ready))
         .routes(routes!(metrics::page))

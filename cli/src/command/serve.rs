@@ -74,6 +74,7 @@ pub fn run(arguments: &Serve) -> ExitCode {
         if asks {
             said.push_str("who asks shows a token; `genomdb token create` makes one\n");
         }
+        said.push_str(&format!("open {scheme}://{}/ in a browser\n", for_browser(http.address())));
     }
     print!("{said}");
     runtime.block_on(async {
@@ -85,6 +86,14 @@ pub fn run(arguments: &Serve) -> ExitCode {
     });
     tracing::info!("stopping: other nodes shall lead; a second signal ends at once");
     stop(node, http, &runtime, signals)
+}
+
+/// Returns a host and port at which this machine reaches the server: browsers refuse 0.0.0.0.
+fn for_browser(address: SocketAddr) -> String {
+    match address.ip().is_unspecified() {
+        true => format!("localhost:{}", address.port()),
+        false => address.to_string(),
+    }
 }
 
 /// The HTTP server cannot start.

@@ -136,14 +136,23 @@ fn column_hint(field: &Column, valid: &[Column]) -> Option<String> {
     (!names.is_empty()).then(|| format!("the columns are {}", names.join(", ")))
 }
 
-/// Returns the word of the text that begins at a line and a column.
+/// Returns the name, with its dots and quotes, that begins at a line and a column.
 fn token_at(text: &str, location: Location) -> Option<Span> {
     let offsets = text.char_indices().map(|(offset, _)| offset);
     let start = offsets.into_iter().find(|&offset| {
         let here = line_column(text, offset);
         u64::from(here.line) == location.line && u64::from(here.column) == location.column
     })?;
-    let length = text.get(start..)?.find(|c: char| !c.is_alphanumeric() && !"_.\"".contains(c));
+    let mut quote = None;
+    let length = text.get(start..)?.find(|c: char| {
+        match quote {
+            Some(open) if c == open => quote = None,
+            Some(_) => {}
+            None if c == '"' || c == '`' => quote = Some(c),
+            None => return !c.is_alphanumeric() && c != '_' && c != '.',
+        }
+        false
+    });
     Some(Span::new(start, length.map_or(text.len(), |length| start + length.max(1))))
 }
 

@@ -1,6 +1,7 @@
 //! Statements sent over HTTP, from their text to the answer, which comes at once or later.
 
 use std::{
+    ops::Range,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -36,6 +37,11 @@ use super::{
 /// The time that a query has after its timeout to end by itself. Then the client gets its answer, such as
 /// while a long text is still planned. Statements that write are always waited for: they may be done by then.
 const GRACE: Duration = Duration::from_millis(500);
+
+/// The header with the number of all rows of a kept result.
+const RESULT_ROWS: &str = "x-genomdb-result-rows";
+/// The header that stands in its place while the query runs.
+const RESULT_ROWS_SO_FAR: &str = "x-genomdb-result-rows-so-far";
 
 /// A statement that was received, and has not begun.
 pub(super) struct Asked {
@@ -126,7 +132,7 @@ impl Asked {
             Begun::Rows(first, rest) => {
                 let rows = Rows { id, statement, format, first, rest, began };
                 let deadline = timeout.and_then(|timeout| began.checked_add(timeout));
-                Ok(respond(app, rows, deadline))
+                respond(app, rows, deadline)
             }
         }
     }
@@ -148,7 +154,7 @@ impl Asked {
         let is_over = !wait.is_zero() && tokio::time::timeout(wait, work).await.is_ok();
         let applied = HeaderValue::from_static("respond-async");
         if is_over && let Some(result) = app.results.find(id, principal) {
-            let mut response = fetch(app, id, result, format).await?;
+            let mut response = fetch(app, id, result, format, None)?;
             response.headers_mut().insert("preference-applied", applied);
             return Ok(response);
         }
@@ -233,8 +239,8 @@ async fn store(
 ) {
     let result = match work.await {
         Ok(Begun::Done(message)) => Later::Done(message),
-        Ok(Begun::Rows(first, rest)) => match results.store(statement, first, rest).await {
-            Ok(stored) => Later::Rows(Arc::new(stored)),
+        Ok(Begun::Rows(first, rest)) => match results.store((id, statement), first, rest).await {
+            Ok(stored) => Later::Rows(stored),
             Err(problem) => Later::Failed(problem.of_query(id)),
         },
         Err(problem) => Later::Failed(problem),
@@ -242,31 +248,35 @@ async fn store(
     results.keep(id, result);
 }
 
-/// Answers with the kept result of an earlier request.
-pub(super) async fn fetch(
+/// Answers with the kept result of an earlier request: all of it, or the rows of a `window`. A query that still
+/// runs answers as soon as the window is full.
+pub(super) fn fetch(
     app: &App,
     id: QueryId,
     result: Later,
     format: Format,
+    window: Option<Range<u64>>,
 ) -> Result<Response, Problem> {
-    match result {
-        Later::Running => Err(Problem::not_yet().of_query(id)),
-        Later::Failed(problem) => Err(problem),
-        Later::Done(message) => Ok(done(id, &message)),
-        Later::Rows(stored) => {
-            let (began, rest) = (Instant::now(), stored.rows().await?);
-            let rows = Rows { id, statement: stored.statement.clone(), format, first: None, rest, began };
-            Ok(respond(app, rows, None))
-        }
-    }
+    let window = window.unwrap_or(0..u64::MAX);
+    let (stored, count_header) = match result {
+        Later::Rows(stored) => (stored, RESULT_ROWS),
+        Later::Growing(stored) if window.end <= stored.count() => (stored, RESULT_ROWS_SO_FAR),
+        Later::Running | Later::Growing(_) => return Err(Problem::not_yet().of_query(id)),
+        Later::Failed(problem) => return Err(problem),
+        Later::Done(message) => return Ok(done(id, &message)),
+    };
+    let (began, rest) = (Instant::now(), stored.rows(window));
+    let rows = Rows { id, statement: stored.statement.clone(), format, first: None, rest, began };
+    let mut response = respond(app, rows, None)?;
+    response.headers_mut().insert(count_header, stored.count().into());
+    Ok(response)
 }
 
 /// Begins to send rows.
-fn respond(app: &App, rows: Rows, deadline: Option<Instant>) -> Response {
+fn respond(app: &App, rows: Rows, deadline: Option<Instant>) -> Result<Response, Problem> {
     let (id, format, sent) = (rows.id, rows.format, rows.statement.sent_format());
-    if let Err(error) = output::check(format, &rows.rest.schema()) {
-        return Problem::not_acceptable(error.to_string()).of_query(id).into_response();
-    }
+    let fits = output::check(format, &rows.rest.schema());
+    fits.map_err(|error| Problem::not_acceptable(error.to_string()).of_query(id))?;
     let mut response = rows.into_body(&app.queries, (deadline, app.write_timeout)).into_response();
     let headers = response.headers_mut();
     headers.insert(QUERY_ID, id_value(id));
@@ -278,7 +288,7 @@ fn respond(app: &App, rows: Rows, deadline: Option<Instant>) -> Response {
     if let Ok(names) = HeaderValue::from_str(&format!("{ROWS}, {ELAPSED}")) {
         headers.insert(header::TRAILER, names);
     }
-    response
+    Ok(response)
 }
 
 /// Lists the query, under the id that the client chose if there is one.

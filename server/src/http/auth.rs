@@ -15,13 +15,15 @@ use genomdb_engine::{AccountError, Node, Principal, Token};
 
 use super::{
     browser::{Origin, is_of_another_page, is_of_the_web},
+    downloads,
     listen::Peer,
+    page,
     problem::Problem,
 };
 use crate::base64_text;
 
-/// The paths that need no token: they tell whether the node is well, and nothing else.
-pub(super) const HEALTH: [&str; 2] = ["/healthz", "/readyz"];
+/// The paths that tell whether the node is well, and nothing else.
+const HEALTH: [&str; 2] = ["/healthz", "/readyz"];
 /// The call in which clients of Arrow Flight exchange a name and a password for a token.
 const HANDSHAKE: &str = "/arrow.flight.protocol.FlightService/Handshake";
 
@@ -50,6 +52,12 @@ enum Refused {
     Store(#[from] AccountError),
 }
 
+/// Returns whether a path needs a token. The files of the page have no data, and the address of a download is a
+/// secret itself.
+pub(super) fn needs_token(path: &str) -> bool {
+    !(HEALTH.contains(&path) || page::has(path) || path.starts_with(downloads::PREFIX))
+}
+
 /// Adds the [`Principal`] to a request, or refuses the request.
 pub(super) async fn authenticate(State(gate): State<Gate>, mut request: Request, next: Next) -> Response {
     let path = request.uri().path();
@@ -66,7 +74,7 @@ pub(super) async fn authenticate(State(gate): State<Gate>, mut request: Request,
     }
     if !gate.is_closed {
         request.extensions_mut().insert(Principal::local());
-    } else if !HEALTH.contains(&path) {
+    } else if needs_token(path) {
         match gate.who(request.headers()).await {
             Ok((principal, token)) => {
                 let is_handshake = path == HANDSHAKE;

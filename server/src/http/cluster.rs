@@ -25,6 +25,7 @@ pub(super) fn router() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .routes(routes!(status))
         .routes(routes!(ranges))
+        .routes(routes!(lags))
         .routes(routes!(drain, undrain))
         .routes(routes!(remove))
         .routes(routes!(split))
@@ -56,6 +57,17 @@ pub(super) struct Leader {
     node: u64,
 }
 
+/// A copy of a range that is behind its leader.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct Lag {
+    /// Number of the range.
+    range: u64,
+    /// Number of the node that has the copy.
+    node: u64,
+    /// Entries of the leader's log that the copy has not acknowledged to this leader.
+    entries: u64,
+}
+
 /// Shows the state of the cluster: nodes, missing copies and tasks under way.
 #[utoipa::path(
     get, path = "/v1/cluster", tag = "cluster",
@@ -76,6 +88,18 @@ pub(super) async fn status(State(app): State<App>, uri: Uri) -> Result<Json<repo
 pub(super) async fn ranges(State(app): State<App>, uri: Uri) -> Result<Json<report::Ranges>, Problem> {
     Parameters::of(&uri)?.finish()?;
     Ok(Json(report::Ranges::from(&ask(&app, Admin::status).await?)))
+}
+
+/// Lists the copies that are behind their leaders.
+#[utoipa::path(
+    get, path = "/v1/cluster/lags", tag = "cluster",
+    responses((status = 200, description = "The copies, ordered by range and node.", body = [Lag]), Reading,
+        (status = 409, description = "The data folder of this server belongs to no cluster.", body = super::problem::Details, content_type = "application/problem+json")),
+)]
+pub(super) async fn lags(State(app): State<App>, uri: Uri) -> Result<Json<Vec<Lag>>, Problem> {
+    Parameters::of(&uri)?.finish()?;
+    let lags = ask(&app, Admin::lags).await?.into_iter();
+    Ok(Json(lags.map(|lag| Lag { range: lag.range.0, node: lag.node.0, entries: lag.entries }).collect()))
 }
 
 /// Moves leaders and copies off a node, which stays a member.

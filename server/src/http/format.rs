@@ -1,6 +1,6 @@
 //! The format of an answer: the one that `format=` or the JSON body names, or the first choice of `Accept`.
 
-use axum::http::{HeaderMap, header};
+use axum::http::{HeaderMap, HeaderValue, header};
 use genomdb_engine::output::Format;
 
 use super::problem::Problem;
@@ -23,6 +23,13 @@ const FILES: [(&str, &str); 7] = [
 pub(super) fn media_type_of_file(format: &str) -> &'static str {
     let known = FILES.iter().find(|(name, _)| *name == format).map(|(_, media_type)| *media_type);
     known.or_else(|| format.parse().ok().map(media_type)).unwrap_or(media_type(Format::Bytes))
+}
+
+/// Returns whether files of a media type are compressed already.
+pub(super) fn is_packed(media_type: &HeaderValue) -> bool {
+    ["bam", "cram", "bcf", "vcf.gz", "parquet", "xlsx"]
+        .iter()
+        .any(|name| media_type == media_type_of_file(name))
 }
 
 /// Returns the format of a file with whole records that a request names, or asks for before any other format.

@@ -1,24 +1,29 @@
 //! htsget 1.3: whole records of a region, for samtools, IGV and igv.js.
 //!
 //! A client asks for a ticket, which says where the file is. Here that is a query whose answer is a file, so that the
-//! server prepares and keeps nothing.
+//! server keeps nothing. An id is a table, a view, or a query in parentheses.
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
 use axum::{
-    Json,
+    Extension, Json,
     extract::{Path, Query, State, rejection::JsonRejection},
     http::{HeaderMap, StatusCode, Uri, header},
     response::{IntoResponse, Response},
 };
-use genomdb_layout::catalog::{TableEntry, TableKind};
-use genomdb_planner::DEFAULT_DATASET;
+use genomdb_engine::{Principal, Statement};
+use genomdb_grammar::ast;
+use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
+use genomdb_planner::{FILES, TableName};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use utoipa::ToSchema;
+use utoipa::{
+    IntoResponses, ToSchema,
+    openapi::{self, ContentBuilder, Object, RefOr, ResponseBuilder},
+};
 
-use super::App;
+use super::{App, on_behalf, own_address, problem::Problem};
 
 const MEDIA_TYPE: &str = "application/vnd.ga4gh.htsget.v1.3.0+json; charset=utf-8";
 /// The most regions of a ticket, whose address names them all.
@@ -49,6 +54,8 @@ pub(super) struct Wish {
     format: Option<String>,
     /// `header`: the header alone.
     class: Option<String>,
+    /// One of the loaded files of the table; an addition to the specification.
+    source: Option<String>,
     /// Names of tags to include; all tags are sent.
     #[serde(default)]
     tags: Vec<String>,
@@ -86,6 +93,12 @@ impl Refused {
     }
 }
 
+impl From<Problem> for Refused {
+    fn from(problem: Problem) -> Self {
+        Self::input(problem.detail())
+    }
+}
+
 impl IntoResponse for Refused {
     fn into_response(self) -> Response {
         let Self(status, error, message) = self;
@@ -98,31 +111,51 @@ fn answer(status: StatusCode, content: &Value) -> Response {
     (status, [(header::CONTENT_TYPE, MEDIA_TYPE)], body).into_response()
 }
 
+/// The answers to a request for a ticket, for the description of the interface.
+struct Ticketed;
+
+impl IntoResponses for Ticketed {
+    fn responses() -> BTreeMap<String, RefOr<openapi::Response>> {
+        let described = |(status, description): (&str, &str)| {
+            let content = ContentBuilder::new().schema(Some(Object::new())).build();
+            let media_type = MEDIA_TYPE.split(';').next().unwrap_or_default();
+            (
+                status.to_owned(),
+                ResponseBuilder::new().description(description).content(media_type, content).into(),
+            )
+        };
+        let all = [
+            ("200", "A ticket."),
+            ("400", "The request is wrong."),
+            ("404", "There is no such table, source or contig."),
+        ];
+        all.map(described).into()
+    }
+}
+
 /// Tells where the records of a table are, whole or of a region.
 #[utoipa::path(
     get, path = "/htsget/{records}/{id}", tag = "htsget",
     params(
         ("records" = String, Path, description = "`reads` or `variants`."),
-        ("id" = String, Path, description = "The table, as `reads` or `dataset.reads`."),
+        ("id" = String, Path, description = "A table or view, as `reads` or `dataset.reads`, or a query in parentheses."),
         ("format" = Option<String>, Query, description = "`BAM` or `CRAM` for reads, `VCF` or `BCF` for variants."),
         ("class" = Option<String>, Query, description = "`header`: the header alone."),
+        ("source" = Option<String>, Query, description = "One of the loaded files of the table; an addition to the specification."),
         ("referenceName" = Option<String>, Query, description = "A contig; `*` for reads without a place."),
         ("start" = Option<u64>, Query, description = "First base, counted from 0."),
         ("end" = Option<u64>, Query, description = "The base behind the last one, counted from 0."),
     ),
-    responses(
-        (status = 200, description = "A ticket.", body = Value, content_type = "application/vnd.ga4gh.htsget.v1.3.0+json"),
-        (status = 400, description = "The request is wrong.", body = Value, content_type = "application/vnd.ga4gh.htsget.v1.3.0+json"),
-        (status = 404, description = "There is no such table or contig.", body = Value, content_type = "application/vnd.ga4gh.htsget.v1.3.0+json"),
-    ),
+    responses(Ticketed),
 )]
 pub(super) async fn get(
     State(app): State<App>,
+    Extension(principal): Extension<Principal>,
     Path((records, id)): Path<(String, String)>,
     Query(parameters): Query<BTreeMap<String, String>>,
     (uri, headers): (Uri, HeaderMap),
 ) -> Result<Response, Refused> {
-    ticket(&app, (&records, &id), Wish::of(parameters)?, (&uri, &headers)).await
+    ticket(&app, &principal, (&records, &id), Wish::of(parameters)?, (&uri, &headers)).await
 }
 
 /// The same, for any number of regions.
@@ -130,23 +163,20 @@ pub(super) async fn get(
     post, path = "/htsget/{records}/{id}", tag = "htsget",
     params(
         ("records" = String, Path, description = "`reads` or `variants`."),
-        ("id" = String, Path, description = "The table, as `reads` or `dataset.reads`."),
+        ("id" = String, Path, description = "A table or view, as `reads` or `dataset.reads`, or a query in parentheses."),
     ),
     request_body = Wish,
-    responses(
-        (status = 200, description = "A ticket.", body = Value, content_type = "application/vnd.ga4gh.htsget.v1.3.0+json"),
-        (status = 400, description = "The request is wrong.", body = Value, content_type = "application/vnd.ga4gh.htsget.v1.3.0+json"),
-        (status = 404, description = "There is no such table or contig.", body = Value, content_type = "application/vnd.ga4gh.htsget.v1.3.0+json"),
-    ),
+    responses(Ticketed),
 )]
 pub(super) async fn post(
     State(app): State<App>,
+    Extension(principal): Extension<Principal>,
     Path((records, id)): Path<(String, String)>,
     (uri, headers): (Uri, HeaderMap),
     wish: Result<Json<Wish>, JsonRejection>,
 ) -> Result<Response, Refused> {
     let Json(wish) = wish.map_err(|error| Refused::input(error.body_text()))?;
-    ticket(&app, (&records, &id), wish, (&uri, &headers)).await
+    ticket(&app, &principal, (&records, &id), wish, (&uri, &headers)).await
 }
 
 /// Describes the service (GA4GH service-info).
@@ -158,16 +188,23 @@ pub(super) async fn post(
         (status = 404, description = "There are no such records.", body = Value, content_type = "application/vnd.ga4gh.htsget.v1.3.0+json"),
     ),
 )]
-pub(super) async fn service_info(Path(name): Path<String>) -> Result<Json<Value>, Refused> {
+pub(super) async fn service_info(
+    State(app): State<App>,
+    Path(name): Path<String>,
+    (uri, headers): (Uri, HeaderMap),
+) -> Result<Json<Value>, Refused> {
     let records = records(&name)?;
     Ok(Json(json!({
         "id": format!("genomdb.htsget.{name}"),
         "name": format!("GenomDB, {name}"),
         "type": { "group": "org.ga4gh", "artifact": "htsget", "version": "1.3.0" },
         "version": env!("CARGO_PKG_VERSION"),
+        "organization": own_address::organization(&app, &uri, &headers),
         "htsget": {
             "datatype": name,
             "formats": records.formats,
+            "fieldsParameterEffective": false,
+            // Released builds had only this spelling.
             "fieldsParametersEffective": false,
             "tagsParametersEffective": false,
         },
@@ -198,13 +235,14 @@ impl Wish {
             }
             None => None,
         };
-        let (format, class) = (take("format"), take("class"));
-        Ok(Self { format, class, tags: list(take("tags")), notags: list(take("notags")), regions })
+        let (format, class, source) = (take("format"), take("class"), take("source"));
+        Ok(Self { format, class, source, tags: list(take("tags")), notags: list(take("notags")), regions })
     }
 }
 
 async fn ticket(
     app: &App,
+    principal: &Principal,
     (name, id): (&str, &str),
     wish: Wish,
     (uri, headers): (&Uri, &HeaderMap),
@@ -221,25 +259,35 @@ async fn ticket(
     if let Some(tag) = wish.tags.iter().find(|tag| wish.notags.contains(tag)) {
         return Err(Refused::input(format!("the tag {tag} is both wanted and not wanted")));
     }
-    let (dataset, table) = id.split_once('.').unwrap_or((DEFAULT_DATASET, id));
     let catalog = app.node.catalog().await;
     let catalog = catalog
         .map_err(|error| Refused(StatusCode::SERVICE_UNAVAILABLE, "InternalError", error.to_string()))?;
-    let entry = catalog.table(dataset, table).filter(|entry| entry.kind == records.kind);
-    let entry = entry.ok_or_else(|| Refused::absent(format!("there is no table `{id}` of {name}")))?;
+    let from = relation(&catalog, id);
+    let all = format!("SELECT * FROM {from}");
+    let statement = Statement::parse(&all).map_err(|error| Problem::of_statement(&error, &all))?;
+    let ast::Statement::Query(query) = statement.ast() else {
+        return Err(Refused::input("the id is no query"));
+    };
+    let read = TableName::read_by(&catalog, query, &all);
+    let mut stored = read.iter().filter_map(|table| catalog.table(&table.dataset, &table.name));
+    let entry = stored.find(|entry| entry.kind == records.kind);
+    if entry.is_none() && read.iter().all(|table| table.dataset != FILES) {
+        return Err(Refused::absent(format!("there is no table `{id}` of {name}")));
+    }
+    if id.starts_with('(') {
+        on_behalf::plan(app, principal, statement).await?;
+    }
+    let source =
+        wish.source.as_deref().map(|source| source_option(entry, source)).transpose()?.unwrap_or_default();
     let condition = match wish.class.as_deref() {
         None => wish.regions.as_deref().map(|regions| condition(entry, regions)).transpose()?,
         Some("header") => Some("FALSE".to_owned()),
         Some(class) => return Err(Refused::input(format!("`{class}` is no class that can be asked for"))),
     };
     let condition = condition.map(|condition| format!(" WHERE {condition}")).unwrap_or_default();
-    let quoted = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
-    let query = format!(
-        "COPY (SELECT * FROM {}.{}{condition}) TO STDOUT (FORMAT {format}, PROGRAM FALSE)",
-        quoted(dataset),
-        quoted(table)
-    );
-    let url = address(app, uri, headers, &query);
+    let query = format!("COPY ({all}{condition}) TO STDOUT (FORMAT {format}, PROGRAM FALSE{source})");
+    let origin = own_address::origin(app, uri, headers);
+    let url = format!("{origin}/v1/query?q={}", utf8_percent_encode(&query, NON_ALPHANUMERIC));
     let file = match headers.get(header::AUTHORIZATION).and_then(|token| token.to_str().ok()) {
         Some(token) => json!({ "url": url, "headers": { "Authorization": token } }),
         None => json!({ "url": url }),
@@ -247,8 +295,30 @@ async fn ticket(
     Ok(answer(StatusCode::OK, &json!({ "format": format, "urls": [file] })))
 }
 
-/// Returns the condition for the records of some regions.
-fn condition(table: &TableEntry, regions: &[Region]) -> Result<String, Refused> {
+/// Returns an id as it stands behind FROM. A dot follows a dataset, unless only a name with the dot exists.
+fn relation(catalog: &Catalog, id: &str) -> String {
+    let exists = |TableName { dataset, name }: &TableName| {
+        catalog.table(dataset, name).is_some() || catalog.view(dataset, name).is_some()
+    };
+    let whole = TableName::new(None, id);
+    let divided = id.split_once('.').map(|(dataset, name)| TableName::new(Some(dataset), name));
+    match divided.filter(exists) {
+        Some(name) => name.written(),
+        None if id.starts_with('(') && !exists(&whole) => format!("{id} AS asked"),
+        None => whole.written(),
+    }
+}
+
+/// Returns the option of COPY that chooses one source.
+fn source_option(table: Option<&TableEntry>, source: &str) -> Result<String, Refused> {
+    if table.is_some_and(|table| table.sources.iter().all(|known| known.name != source)) {
+        return Err(Refused::absent(format!("the table has no source `{source}`")));
+    }
+    Ok(format!(", SOURCE '{}'", source.replace('\'', "''")))
+}
+
+/// Returns the condition for the records of some regions. Files in place have no `table` that knows their contigs.
+fn condition(table: Option<&TableEntry>, regions: &[Region]) -> Result<String, Refused> {
     if regions.is_empty() {
         return Err(Refused::input("`regions` has none"));
     }
@@ -265,7 +335,7 @@ fn condition(table: &TableEntry, regions: &[Region]) -> Result<String, Refused> 
             unplaced = true;
             continue;
         }
-        if !table.contigs.iter().any(|known| *known.name == **contig) {
+        if table.is_some_and(|table| table.contigs.id(contig).is_none()) {
             return Err(Refused::absent(format!("the table has no contig `{contig}`")));
         }
         let (start, end) = (start.unwrap_or(0), end.unwrap_or(POSITION_MAX));
@@ -281,14 +351,4 @@ fn condition(table: &TableEntry, regions: &[Region]) -> Result<String, Refused> 
     let placed = (!texts.is_empty()).then(|| format!("interval INTERSECTS ANY ({texts})"));
     let conditions = placed.into_iter().chain(unplaced.then(|| "chrom IS NULL".to_owned()));
     Ok(conditions.collect::<Vec<_>>().join(" OR "))
-}
-
-/// Returns the address of a query at the server by the name under which the client reached it.
-fn address(app: &App, uri: &Uri, headers: &HeaderMap, query: &str) -> String {
-    let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-    let host = text("host").or_else(|| uri.authority().map(|authority| authority.as_str()));
-    // A proxy before the server may be the one that encrypts.
-    let scheme = text("x-forwarded-proto").filter(|scheme| ["http", "https"].contains(scheme));
-    let (scheme, host) = (scheme.unwrap_or(app.scheme), host.unwrap_or("localhost"));
-    format!("{scheme}://{host}/v1/query?q={}", utf8_percent_encode(query, NON_ALPHANUMERIC))
 }

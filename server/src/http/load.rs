@@ -20,7 +20,7 @@ use axum::{
 use genomdb_engine::{
     LoadError, LoadRequest, Observer, Outcome, Principal, QueryErrorKind, QueryId, Role, milliseconds,
 };
-use genomdb_formats::{OnBadRecord, Place, Slip, Source};
+use genomdb_formats::{Aliases, OnBadRecord, Place, Slip, Source};
 use genomdb_layout::catalog::SourceSummary;
 use genomdb_loader::{CancelToken, LoadReport};
 use serde::{Deserialize, Serialize};
@@ -124,6 +124,7 @@ impl Warning {
         ("name" = Option<String>, Query, description = "The name of the source, instead of the name of the file."),
         ("sample" = Option<String>, Query, description = "The sample of every read, instead of the sample of its read group."),
         ("header" = Option<bool>, Query, description = "Whether the first row of a sheet has the names of its columns; by default, its rows tell."),
+        ("as_reference" = Option<bool>, Query, description = "Stores a FASTA as the new reference `table`, as CREATE REFERENCE does."),
         ("force" = Option<bool>, Query, description = "Loads the file even if the table has the same content already."),
         ("strict" = Option<bool>, Query, description = "Refuses what the specification of the format forbids."),
         ("on_bad_record" = Option<String>, Query, description = "Treatment of unreadable records: `fail` (default), or `skip`, which sets them aside."),
@@ -155,6 +156,7 @@ pub(super) async fn load(
         name: parameters.text("name")?,
         sample: parameters.text("sample")?,
         header: parameters.flag_if_given("header")?,
+        assembly: parameters.flag("as_reference")?.then(Aliases::default),
         force: parameters.flag("force")?,
         strict: parameters.flag("strict")?,
         on_bad_record: on_bad_record(&mut parameters)?,
@@ -162,6 +164,9 @@ pub(super) async fn load(
     };
     parameters.finish()?;
     check_names(&request, table.as_deref())?;
+    if request.assembly.is_some() {
+        check_new_reference(&app, &request).await?;
+    }
     let may_come_again = idempotency::is_named(&headers);
     if may_come_again && request.force {
         let detail = "`force` loads again what is there, and `Idempotency-Key` does not: use one of them";
@@ -186,7 +191,7 @@ pub(super) async fn load(
     let mut response = match as_lines {
         true => {
             let headers = [(header::CONTENT_TYPE, LINES)];
-            (headers, Extension(super::Report), progress::lines(running)).into_response()
+            (headers, Extension(super::Unpacked), progress::lines(running)).into_response()
         }
         false => Json(running.end().await.map_err(|problem| problem.of_query(id))?).into_response(),
     };
@@ -240,6 +245,22 @@ fn check_names(request: &LoadRequest, table: Option<&str>) -> Result<(), Problem
     Ok(())
 }
 
+/// Refuses a reference without a name, or with that of a table: a reference is one file.
+async fn check_new_reference(app: &App, request: &LoadRequest) -> Result<(), Problem> {
+    if request.table.is_empty() {
+        return Err(Problem::bad_request("a reference needs a name: `table`"));
+    }
+    let catalog = app.node.catalog().await.map_err(|error| Problem::of_statement(&error, ""))?;
+    match catalog.table(dataset_of(request), &request.table) {
+        Some(table) => Err(Problem::conflict(format!("there is a table `{}` already", table.name))),
+        None => Ok(()),
+    }
+}
+
+fn dataset_of(request: &LoadRequest) -> &str {
+    if request.dataset.is_empty() { genomdb_planner::DEFAULT_DATASET } else { &request.dataset }
+}
+
 /// The outcome of a load.
 enum Loaded {
     Now(LoadReport),
@@ -277,10 +298,7 @@ impl Running {
         let registration = app.node.queries().begin(text.into(), principal);
         let latest = Arc::new(Latest::default());
         let (id, node, told) = (registration.id(), Arc::clone(&app.node), Arc::clone(&latest));
-        let dataset = match request.dataset.as_str() {
-            "" => genomdb_planner::DEFAULT_DATASET.to_owned(),
-            dataset => dataset.to_owned(),
-        };
+        let dataset = dataset_of(&request).to_owned();
         let work = async move {
             let cancel = CancelToken::new();
             let observer: Arc<dyn Observer> = told;

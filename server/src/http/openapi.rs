@@ -14,7 +14,7 @@ use utoipa::{
 };
 use utoipa_axum::router::OpenApiRouter;
 
-use super::{App, auth::HEALTH, format, problem};
+use super::{App, auth::needs_token, format, problem};
 
 /// The path of the description.
 pub(super) const PATH: &str = "/openapi.json";
@@ -82,7 +82,7 @@ fn add_what_connections_answer(document: &mut OpenApiDocument) {
     for (path, item) in &mut document.paths.paths {
         let operations = [&mut item.get, &mut item.put, &mut item.post, &mut item.delete];
         for operation in operations.into_iter().flatten() {
-            if !HEALTH.contains(&path.as_str()) {
+            if needs_token(path) {
                 operation.responses.responses.extend(problems(&[401]));
             }
             if operation.request_body.is_some() {
@@ -128,6 +128,24 @@ impl IntoResponses for Loading {
     }
 }
 
+/// The errors of a statement.
+pub(super) struct Asking;
+
+impl IntoResponses for Asking {
+    fn responses() -> BTreeMap<String, RefOr<Response>> {
+        problems(&[400, 403, 406, 409, 413, 415, 422, 429, 500, 503, 504, 507])
+    }
+}
+
+/// The errors of refget.
+pub(super) struct OfSequences;
+
+impl IntoResponses for OfSequences {
+    fn responses() -> BTreeMap<String, RefOr<Response>> {
+        problems(&[400, 403, 404, 406, 416, 500, 501, 503])
+    }
+}
+
 /// The answer to a statement: rows in the requested format, or a problem.
 pub(super) struct Answered;
 
@@ -152,7 +170,7 @@ impl IntoResponses for Answered {
         let id =
             HeaderBuilder::new().schema(Some(string())).description(Some("The id of the query.")).build();
         let rows = rows.header("X-GenomDB-Query-Id", id).build();
-        let mut all = problems(&[400, 403, 406, 409, 413, 415, 422, 429, 500, 503, 504, 507]);
+        let mut all = Asking::responses();
         all.insert("200".to_owned(), RefOr::T(rows));
         all
     }

@@ -106,6 +106,8 @@ pub(super) async fn get(
     params(
         ("id" = String, Path, description = "The id of the query, from the header X-GenomDB-Query-Id."),
         ("format" = Option<String>, Query, description = "Format of the answer: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept."),
+        ("offset" = Option<u64>, Query, description = "Number of rows that are left out at the beginning."),
+        ("limit" = Option<u64>, Query, description = "The most rows of the answer; a query that still runs answers once it has them all."),
         ("Accept" = Option<String>, Header, description = "The media type of the answer."),
     ),
     responses(
@@ -122,10 +124,9 @@ pub(super) async fn result(
 ) -> Result<Response, Problem> {
     let UrlQuery(options) = options.map_err(|error| Problem::bad_request(error.body_text()))?;
     let format = format::choose(options.format.as_deref(), &headers)?;
-    let unknown = || Problem::not_found(format!("no result of a query `{id}` waits here"));
-    let id = id.parse().map_err(|_| unknown())?;
-    let result = app.results.find(id, &principal).ok_or_else(unknown)?;
-    asked::fetch(&app, id, result, format).await
+    let (id, result) = app.results.named(&id, &principal)?;
+    let end = options.offset.saturating_add(options.limit.unwrap_or(u64::MAX));
+    asked::fetch(&app, id, result, format, Some(options.offset..end))
 }
 
 /// The parameters of a request for a result.
@@ -133,6 +134,9 @@ pub(super) async fn result(
 #[serde(deny_unknown_fields)]
 pub(super) struct ResultOptions {
     format: Option<String>,
+    #[serde(default)]
+    offset: u64,
+    limit: Option<u64>,
 }
 
 /// Stops a query, and deletes its result.

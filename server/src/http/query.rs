@@ -52,7 +52,7 @@ pub(super) struct Request {
 }
 
 impl Request {
-    fn new(query: String) -> Self {
+    pub(super) fn new(query: String) -> Self {
         Self { query, params: Vec::new(), format: None, timeout_ms: None, settings: BTreeMap::new() }
     }
 }

@@ -2,13 +2,13 @@
 //!
 //! A reference is a table of pieces, which leave as they are read: a chromosome takes no memory.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, ops::Range};
 
 use axum::{
     Extension, Json,
     body::{Body, Bytes},
     extract::{Path, Query, State},
-    http::{HeaderValue, StatusCode, header},
+    http::{HeaderMap, HeaderValue, StatusCode, Uri, header},
     response::{IntoResponse as _, Response},
 };
 use datafusion::{
@@ -20,11 +20,11 @@ use datafusion::{
     execution::SendableRecordBatchStream,
 };
 use futures::{SinkExt as _, StreamExt as _, channel::mpsc};
-use genomdb_engine::{Answer, Observer, OwnedTask, Principal, Silent, Statement};
+use genomdb_engine::{OwnedTask, Principal};
 use genomdb_layout::catalog::{TableEntry, TableKind};
 use serde_json::{Value, json};
 
-use super::{App, problem::Problem};
+use super::{App, format, on_behalf::rows, openapi::OfSequences, own_address, problem::Problem};
 
 const PLAIN: &str = "text/vnd.ga4gh.refget.v2.0.0+plain; charset=us-ascii";
 /// The pieces that wait for a slow reader.
@@ -49,28 +49,30 @@ struct Sequence {
         ("id" = String, Path, description = "The MD5 or the GA4GH digest (`SQ.…`) of the sequence, also as `md5:…` or `ga4gh:…`."),
         ("start" = Option<u64>, Query, description = "First letter, counted from 0."),
         ("end" = Option<u64>, Query, description = "The letter behind the last one, counted from 0."),
+        ("Range" = Option<String>, Header, description = "`bytes=FIRST-LAST`, counted from 0, instead of `start` and `end`."),
     ),
     responses(
+        (status = 206, description = "The letters of `Range`.", body = String, content_type = "text/vnd.ga4gh.refget.v2.0.0+plain"),
         (status = 200, description = "The letters, in upper case.", body = String, content_type = "text/vnd.ga4gh.refget.v2.0.0+plain"),
-        super::openapi::Operating,
+        OfSequences,
     ),
 )]
 pub(super) async fn get(
     State(app): State<App>,
     Extension(principal): Extension<Principal>,
     Path(id): Path<String>,
-    Query(mut parameters): Query<BTreeMap<String, String>>,
+    Query(parameters): Query<BTreeMap<String, String>>,
+    headers: HeaderMap,
 ) -> Result<Response, Problem> {
+    accept(&headers, "text", "plain")?;
     let sequence = find(&app, &principal, &id).await?;
-    let mut number = |name: &str| {
-        let number = parameters.remove(name).map(|text| text.parse::<u64>()).transpose();
-        number.map_err(|_| Problem::bad_request(format!("`{name}` is a whole number")))
+    let Range { start, end } = match headers.get(header::RANGE) {
+        None => of_parameters(&parameters, sequence.length)?,
+        Some(_) if parameters.contains_key("start") || parameters.contains_key("end") => {
+            return Err(Problem::bad_request("a request has either `Range`, or `start` and `end`"));
+        }
+        Some(range) => of_header(range, sequence.length)?,
     };
-    let (start, end) = (number("start")?.unwrap_or(0), number("end")?.unwrap_or(sequence.length));
-    if start >= sequence.length || end > sequence.length || end < start {
-        let detail = format!("the sequence has {} letters, and none from {start} to {end}", sequence.length);
-        return Err(Problem::new(StatusCode::RANGE_NOT_SATISFIABLE, "range_not_satisfiable", detail));
-    }
     let statement = format!(
         "SELECT start, seq FROM {} WHERE interval INTERSECTS '{{{}}}:{}-{}'",
         sequence.table,
@@ -86,10 +88,62 @@ pub(super) async fn get(
         let _work = &work;
         piece
     });
-    let mut response = Body::from_stream(letters).into_response();
+    let mut response = (Extension(super::Unpacked), Body::from_stream(letters)).into_response();
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(PLAIN));
     response.headers_mut().insert(header::CONTENT_LENGTH, (end - start).into());
+    if headers.contains_key(header::RANGE) {
+        let part = [(header::CONTENT_RANGE, format!("bytes {start}-{}/{}", end - 1, sequence.length))];
+        return Ok((StatusCode::PARTIAL_CONTENT, part, response).into_response());
+    }
     Ok(response)
+}
+
+/// Refuses a client that takes neither the media type `kind/form` nor refget's own name for it.
+fn accept(headers: &HeaderMap, kind: &str, form: &str) -> Result<(), Problem> {
+    let fits = |wish: &String| {
+        let subtype = wish.strip_prefix(kind).and_then(|rest| rest.strip_prefix('/'));
+        wish == "*/*" || subtype.is_some_and(|subtype| subtype == "*" || subtype.ends_with(form))
+    };
+    let wishes = format::wishes(headers)?;
+    match wishes.is_empty() || wishes.iter().any(fits) {
+        true => Ok(()),
+        false => Err(Problem::not_acceptable(format!("the answer is {kind}/{form}"))),
+    }
+}
+
+/// Reads the stretch of `start` and `end`.
+fn of_parameters(parameters: &BTreeMap<String, String>, length: u64) -> Result<Range<u64>, Problem> {
+    let number = |name: &str| {
+        let number = parameters.get(name).map(|text| text.parse::<u64>()).transpose();
+        number.map_err(|_| Problem::bad_request(format!("`{name}` is a whole number")))
+    };
+    let (start, end) = (number("start")?.unwrap_or(0), number("end")?.unwrap_or(length));
+    if start >= length || end > length {
+        return Err(beyond(start, end, length));
+    }
+    if end < start {
+        let detail = "`start` lies behind `end`, and sequences are not read as circles";
+        return Err(Problem::new(StatusCode::NOT_IMPLEMENTED, "not_implemented", detail));
+    }
+    Ok(start..end)
+}
+
+/// Reads the stretch of a `Range`, whose last letter may be left out or lie behind the sequence.
+fn of_header(range: &HeaderValue, length: u64) -> Result<Range<u64>, Problem> {
+    let numbers = || {
+        let (first, last) = range.to_str().ok()?.strip_prefix("bytes=")?.split_once('-')?;
+        Some((first.parse::<u64>().ok()?, if last.is_empty() { length } else { last.parse().ok()? }))
+    };
+    let (first, last) = numbers().ok_or_else(|| Problem::bad_request("`Range` is as in bytes=10-19"))?;
+    match first < length && first <= last {
+        true => Ok(first..last.min(length - 1) + 1),
+        false => Err(beyond(first, last, length)),
+    }
+}
+
+fn beyond(start: u64, end: u64, length: u64) -> Problem {
+    let detail = format!("the sequence has {length} letters, and none from {start} to {end}");
+    Problem::new(StatusCode::RANGE_NOT_SATISFIABLE, "range_not_satisfiable", detail)
 }
 
 /// Describes a sequence.
@@ -98,14 +152,16 @@ pub(super) async fn get(
     params(("id" = String, Path, description = "The MD5 or the GA4GH digest of the sequence.")),
     responses(
         (status = 200, description = "The digests, the length and the name of the sequence.", body = Value),
-        super::openapi::Operating,
+        OfSequences,
     ),
 )]
 pub(super) async fn metadata(
     State(app): State<App>,
     Extension(principal): Extension<Principal>,
     Path(id): Path<String>,
+    headers: HeaderMap,
 ) -> Result<Json<Value>, Problem> {
+    accept(&headers, "application", "json")?;
     let Sequence { table, name, length, md5, ga4gh } = find(&app, &principal, &id).await?;
     let aliases = [json!({ "alias": name, "naming_authority": table.replace('"', "") })];
     Ok(Json(json!({ "metadata": { "md5": md5, "ga4gh": ga4gh, "length": length, "aliases": aliases } })))
@@ -116,12 +172,13 @@ pub(super) async fn metadata(
     get, path = "/refget/sequence/service-info", tag = "refget",
     responses((status = 200, description = "The digests that the service knows.", body = Value)),
 )]
-pub(super) async fn service_info() -> Json<Value> {
+pub(super) async fn service_info(State(app): State<App>, uri: Uri, headers: HeaderMap) -> Json<Value> {
     Json(json!({
         "id": "genomdb.refget",
         "name": "GenomDB, sequences",
         "type": { "group": "org.ga4gh", "artifact": "refget", "version": "2.0.0" },
         "version": env!("CARGO_PKG_VERSION"),
+        "organization": own_address::organization(&app, &uri, &headers),
         "refget": {
             "circular_supported": false,
             "subsequence_limit": null,
@@ -184,26 +241,10 @@ async fn sequences(app: &App, principal: &Principal, table: &TableEntry) -> Resu
     Ok(sequences)
 }
 
-/// Begins a statement of the server's own, which the user may ask as well.
-async fn rows(app: &App, principal: &Principal, text: &str) -> Result<SendableRecordBatchStream, Problem> {
-    let failed = |error| Problem::of_statement(&error, text);
-    let statement = Statement::parse(text).map_err(failed)?;
-    let (node, session) = (Arc::clone(&app.node), app.node.session_of_client(principal.clone()));
-    let asked = async move {
-        let observer: Arc<dyn Observer> = Arc::new(Silent);
-        node.query(&session, &statement, &observer).await
-    };
-    let answer = OwnedTask::spawn(&app.queries, asked).await;
-    match answer.map_err(|error| Problem::unavailable(error.to_string()))?.map_err(failed)? {
-        Answer::Rows(rows) => Ok(rows),
-        Answer::Done(message) => Err(Problem::internal(&message)),
-    }
-}
-
 /// Sends the letters of pieces that lie in a stretch, until nobody takes them.
 async fn send(
     mut rows: SendableRecordBatchStream,
-    stretch: std::ops::Range<u64>,
+    stretch: Range<u64>,
     mut letters: mpsc::Sender<Result<Bytes, String>>,
 ) {
     while let Some(batch) = rows.next().await {
@@ -225,7 +266,7 @@ async fn send(
 }
 
 /// Cuts the pieces of a batch to a stretch of their sequence.
-fn cut(batch: &RecordBatch, stretch: &std::ops::Range<u64>) -> Result<Vec<Bytes>, String> {
+fn cut(batch: &RecordBatch, stretch: &Range<u64>) -> Result<Vec<Bytes>, String> {
     let column = |place: usize, data_type| {
         cast(batch.column(place), data_type)
             .map_err(|error: datafusion::arrow::error::ArrowError| error.to_string())

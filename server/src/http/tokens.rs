@@ -1,6 +1,6 @@
 //! Tokens: making, listing and revoking them, for admins.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use axum::{
     Extension, Json,
@@ -14,7 +14,7 @@ use genomdb_formats::text;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{App, openapi::Operating, problem::Problem, request_body::decoded};
+use super::{App, openapi::Operating, problem::Problem, request_body::decoded, user};
 
 /// A token to create.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -39,16 +39,22 @@ pub(super) struct Shown {
     created_ms: u64,
     expires_ms: Option<u64>,
     expired: bool,
+    /// The settings `query.…` with which the queries of the token begin on this node.
+    limits: BTreeMap<String, String>,
 }
 
-impl From<&Account> for Shown {
-    fn from(account: &Account) -> Self {
+impl Shown {
+    fn of(app: &App, account: &Account) -> Self {
         Self {
             name: account.name.clone(),
             role: account.role.name(),
             created_ms: milliseconds::since_1970(account.created),
             expires_ms: account.expires.map(milliseconds::since_1970),
             expired: account.is_expired(),
+            limits: user::limits(
+                &app.node,
+                Principal { name: account.name.as_str().into(), role: account.role },
+            ),
         }
     }
 }
@@ -73,7 +79,7 @@ pub(super) async fn list(
 ) -> Result<Json<Vec<Shown>>, Problem> {
     Problem::unless_allowed(&principal, Role::Admin)?;
     let accounts = app.node.accounts().list().await.map_err(problem)?;
-    Ok(Json(accounts.iter().map(Shown::from).collect()))
+    Ok(Json(accounts.iter().map(|account| Shown::of(&app, account)).collect()))
 }
 
 /// Creates a token; only this answer shows its secret.
@@ -99,7 +105,7 @@ pub(super) async fn create(
     let lifetime = wanted.expires_in_s.map(Duration::from_secs);
     let made = app.node.accounts().create(&wanted.name, role, lifetime).await;
     let (account, token) = made.map_err(problem)?;
-    let made = Made { shown: (&account).into(), token: token.reveal() };
+    let made = Made { shown: Shown::of(&app, &account), token: token.reveal() };
     let mut response = (StatusCode::CREATED, Json(made)).into_response();
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)

@@ -90,3 +90,41 @@ fn tickets_follow_the_specification() {
         (&"htsget".into(), &"CRAM".into())
     );
 }
+
+#[test]
+fn an_id_is_a_table_a_view_or_a_query() {
+    let served = Served::start();
+    let get = |path: &str| call(served.address(), "GET", path, &[], "");
+    for (table, sample, places) in [("v4.3", "a", [5, 50]), ("two", "a", [5, 50]), ("two", "b", [7, 70])] {
+        let header =
+            "##fileformat=VCFv4.3\n##contig=<ID=1>\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT";
+        let lines = places.map(|pos| format!("1\t{pos}\t.\tA\tC\t.\t.\t.\tGT\t0/1\n")).concat();
+        let path = format!("/v1/load?table={table}&name={sample}.vcf");
+        assert_eq!(
+            call(served.address(), "POST", &path, &[], &format!("{header}\t{sample}\n{lines}")).status,
+            200
+        );
+    }
+    assert_eq!(served.post("CREATE VIEW late AS SELECT * FROM \"v4.3\" WHERE pos > 9", &[]).status, 200);
+    for (id, expected) in [
+        ("v4.3", Ok("5 50")),
+        ("late?referenceName=1", Ok("50")),
+        ("two?source=b.vcf&referenceName=1&end=20", Ok("7")),
+        ("two?source=b.vcf&class=header", Ok("")),
+        ("(FROM%20two%20WHERE%20pos=70)?referenceName=1", Ok("70")),
+        ("two?source=c.vcf", Err(404)),
+        ("late?referenceName=2", Err(404)),
+        ("(SELECT%201)", Err(404)),
+        ("(SELECT%20nothing%20FROM%20two)", Err(400)),
+        ("(FROM%20two);DROP%20TABLE%20two", Err(400)),
+    ] {
+        let ticket = get(&format!("/htsget/variants/{id}"));
+        let found = ticket.json()["htsget"]["urls"][0]["url"].as_str().map(|url| {
+            let file = get(&url[url.find("/v1/").unwrap()..]);
+            assert!(file.status == 200 && file.whole, "{id}: {}", file.text());
+            let records = file.text().lines().filter(|line| !line.starts_with('#'));
+            records.map(|line| line.split('\t').nth(1).unwrap()).collect::<Vec<_>>().join(" ")
+        });
+        assert_eq!(found.as_deref().ok_or(ticket.status), expected, "{id}: {}", ticket.text());
+    }
+}

@@ -6,6 +6,7 @@ mod browser;
 mod client;
 mod cluster;
 mod connections;
+mod editor;
 mod htsget;
 mod idempotency;
 mod kv;
@@ -17,6 +18,7 @@ mod refget;
 mod sam;
 mod tls;
 mod tokens;
+mod windows;
 
 use std::{
     io::{Read as _, Write as _},

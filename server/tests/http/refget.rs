@@ -30,10 +30,23 @@ fn sequences_are_found_by_their_digests() {
         ("nothing".to_owned(), 404),
         (format!("{MD5}?start=4"), 416),
         (format!("{MD5}?end=5"), 416),
-        (format!("{MD5}?start=3&end=2"), 416),
+        (format!("{MD5}?start=3&end=2"), 501),
         (format!("{MD5}?start=-1"), 400),
     ] {
         assert_eq!(get(&path).status, status, "{path}");
+    }
+    for (header, status, letters) in [
+        ("Range: bytes=1-2", 206, Some("CG")),
+        ("Range: bytes=2-99", 206, Some("GT")),
+        ("Range: bytes=3-", 206, Some("T")),
+        ("Range: bytes=4-5", 416, None),
+        ("Range: bytes=2-1", 416, None),
+        ("Range: letters=1-2", 400, None),
+        ("Accept: text/vnd.ga4gh.refget.v2.0.0+plain", 200, Some("ACGT")),
+        ("Accept: text/x-fasta", 406, None),
+    ] {
+        let reply = call(served.address(), "GET", &format!("/refget/sequence/{MD5}"), &[header], "");
+        assert_eq!((reply.status, (status < 300).then(|| reply.text())), (status, letters), "{header}");
     }
     let metadata = get(&format!("{MD5}/metadata")).json();
     let metadata = &metadata["metadata"];
@@ -43,8 +56,21 @@ fn sequences_are_found_by_their_digests() {
     let contigs = served.post("SHOW CONTIGS FROM x", &["Accept: text/csv"]);
     let md5 = contigs.text().lines().nth(1).unwrap().rsplit(',').next().unwrap().to_owned();
     let upper = long.to_uppercase();
-    assert!(get(&md5).text() == upper);
+    let whole =
+        call(served.address(), "GET", &format!("/refget/sequence/{md5}"), &["Accept-Encoding: gzip"], "");
+    assert!(whole.header("content-length") == Some("3300000") && whole.text() == upper);
     for (start, end) in [(0, 1), (999_999, 2_100_003), (3_299_998, 3_300_000)] {
         assert!(get(&format!("{md5}?start={start}&end={end}")).text() == &upper[start..end], "{start}-{end}");
     }
+}
+
+#[test]
+fn an_upload_becomes_a_new_reference() {
+    let served = Served::start();
+    for (table, status) in [("", 400), ("&table=x", 200), ("&table=x&force=true", 409)] {
+        let loaded =
+            call(served.address(), "POST", &format!("/v1/load?as_reference=true{table}"), &[], ">b\nACGT\n");
+        assert_eq!(loaded.status, status, "{}", loaded.text());
+    }
+    assert_eq!(call(served.address(), "GET", &format!("/refget/sequence/{MD5}"), &[], "").text(), "ACGT");
 }

@@ -173,3 +173,47 @@ fn others_queries_are_nobodys_business() {
     assert_eq!((stop(&two), stop(&admin)), (404, 204));
     served.wait_until_nothing_runs();
 }
+
+#[test]
+fn the_page_needs_no_token_and_tells_of_no_user() {
+    let served = served();
+    let get = |path: &str, headers: &[&str]| call(served.address(), "GET", path, headers, "");
+    let page = get("/", &[]);
+    assert_eq!((page.status, page.header("content-type")), (200, Some("text/html; charset=utf-8")));
+    let policy = page.header("content-security-policy").unwrap();
+    assert!(policy.starts_with("default-src 'none'") && !policy.contains("unsafe"), "{policy}");
+    for path in ["/v1/user", "/page/nothing.js", "/v1/downloads"] {
+        assert_eq!(get(path, &[]).status, 401, "{path}");
+    }
+    let user = get("/v1/user", &[&bearer(&made(&served, "lab", Role::Reader))]).json();
+    let told = json!([user["name"], user["role"], user["limits"]["query.max_memory"]]);
+    assert_eq!(told, json!(["lab", "reader", "2GiB"]));
+}
+
+#[test]
+fn a_download_serves_once_what_its_user_may_read() {
+    let served = served();
+    let [one, other] = ["one", "other"].map(|name| bearer(&made(&served, name, Role::Writer)));
+    let begin = |user: &str, wanted: &serde_json::Value| {
+        let headers = [user, "Content-Type: application/json"];
+        call(served.address(), "POST", "/v1/downloads", &headers, &wanted.to_string())
+    };
+    let kept = served.post("SELECT 7 AS n", &[&one, "Prefer: respond-async, wait=60"]).json();
+    let of_result = json!({ "name": "a\r\n.csv", "format": "csv", "result": kept["query_id"] });
+    for wanted in [&of_result, &json!({ "name": "a\r\n.csv", "format": "csv", "query": "SELECT 7 AS n" })] {
+        let begun = begin(&one, wanted).json();
+        let fetch = || call(served.address(), "GET", begun["path"].as_str().unwrap(), &[], "");
+        let file = fetch();
+        assert_eq!(file.text(), "n\n7\n");
+        assert_eq!(file.header("content-disposition"), Some("attachment; filename*=UTF-8''a%0D%0A%2Ecsv"));
+        assert_eq!(fetch().status, 404);
+    }
+    for (wanted, status) in [
+        (of_result, 404),
+        (json!({ "name": "a", "query": "CREATE TABLE t (a INT)" }), 403),
+        (json!({ "name": "a", "query": "SELECT 1", "format": "fastq" }), 406),
+        (json!({ "name": "a" }), 400),
+    ] {
+        assert_eq!(begin(&other, &wanted).status, status, "{wanted}");
+    }
+}

@@ -22,7 +22,7 @@ use utoipa::ToSchema;
 
 use super::{deque::Side, json_bytes::JsonBytes, span};
 use crate::http::{
-    App, Report, openapi::Reading, parameters::Parameters, problem::Problem, request_body::only,
+    App, Unpacked, openapi::Reading, parameters::Parameters, problem::Problem, request_body::only,
 };
 
 /// The longest wait for a change. Then a position is sent, so that both sides know that the other is there.
@@ -140,7 +140,7 @@ pub(super) async fn watch(State(app): State<App>, uri: Uri, headers: HeaderMap) 
     let body = Body::from_stream(chunks(first, watching));
     let media_type = if form == Form::Lines { LINES } else { EVENTS };
     let headers = [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, "no-store")];
-    Ok((headers, Extension(Report), body).into_response())
+    Ok((headers, Extension(Unpacked), body).into_response())
 }
 
 fn form(headers: &HeaderMap) -> Result<Form, Problem> {

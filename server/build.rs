@@ -1,0 +1,113 @@
+//! Builds the page for browsers with npm, and lists its files for `src/http/page.rs`.
+//!
+//! | `GENOMDB_PAGE` | the server has |
+//! |---|---|
+//! | not set | the page; if npm cannot build it, a notice in its place |
+//! | `required` | the page, or the build fails |
+//! | `off` | the notice; npm is not run |
+//! | an absolute path | the page that `npm run build` wrote into this folder |
+
+use std::{
+    env, fs, io,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+/// The files and folders of `page/` from which the page is built.
+const SOURCES: [&str; 5] = ["package.json", "package-lock.json", "tsconfig.json", "build", "src"];
+
+const NOTICE: &str = "<!doctype html><html lang=en><title>GenomDB</title><h1>GenomDB</h1>\
+    <p>This server answers queries, but was built without its page. To get the page, install Node.js 20 or newer \
+    with npm, and build again:<pre>GENOMDB_PAGE=required cargo build --release</pre>";
+
+fn main() -> io::Result<()> {
+    println!("cargo::rerun-if-env-changed=GENOMDB_PAGE");
+    let out = PathBuf::from(env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("cargo sets OUT_DIR"))?);
+    let built = match env::var("GENOMDB_PAGE").unwrap_or_default().as_str() {
+        "" => build(&out.join("page"))
+            .inspect_err(|error| {
+                let cause = error.to_string().replace('\n', " ");
+                println!("cargo::warning=the server is built without its page (docs/install.md): {cause}");
+            })
+            .ok(),
+        "required" => Some(build(&out.join("page"))?),
+        "off" => None,
+        folder if Path::new(folder).is_absolute() && Path::new(folder).join("index.html").is_file() => {
+            println!("cargo::rerun-if-changed={folder}");
+            Some(PathBuf::from(folder))
+        }
+        other => {
+            let allowed = "`required`, `off`, or the absolute path of a built page";
+            return Err(io::Error::other(format!("GENOMDB_PAGE is {allowed}, not `{other}`")));
+        }
+    };
+    let files = match built {
+        Some(folder) => listed(&folder)?,
+        None => format!("(\"/\", b{NOTICE:?})"),
+    };
+    fs::write(out.join("page.rs"), format!("&[{files}]"))
+}
+
+/// Builds the page in a copy of its sources, as a build must not write into the checkout. Returns its folder.
+fn build(copy: &Path) -> io::Result<PathBuf> {
+    fs::create_dir_all(copy)?;
+    for name in SOURCES {
+        let source = Path::new("../page").join(name);
+        println!("cargo::rerun-if-changed={}", source.display());
+        replace(&copy.join(name), &source)?;
+    }
+    let (lock, installed) = (fs::read(copy.join("package-lock.json"))?, copy.join("node_modules/.installed"));
+    if fs::read(&installed).ok().as_ref() != Some(&lock) {
+        // Without a network, npm would try for minutes.
+        let soon = [
+            "--prefer-offline",
+            "--fetch-retries=1",
+            "--fetch-retry-mintimeout=1000",
+            "--fetch-timeout=60000",
+        ];
+        npm(copy, &[["ci", "--omit=dev", "--ignore-scripts", "--no-audit"], soon].concat())?;
+        fs::write(installed, lock)?;
+    }
+    npm(copy, &["run", "build"])?;
+    Ok(copy.join("dist"))
+}
+
+/// Replaces a file or a folder with a copy of `source`.
+fn replace(target: &Path, source: &Path) -> io::Result<()> {
+    if !source.is_dir() {
+        return fs::write(target, fs::read(source)?);
+    }
+    if target.exists() {
+        fs::remove_dir_all(target)?;
+    }
+    fs::create_dir(target)?;
+    for entry in fs::read_dir(source)? {
+        let name = entry?.file_name();
+        replace(&target.join(&name), &source.join(&name))?;
+    }
+    Ok(())
+}
+
+fn npm(folder: &Path, arguments: &[&str]) -> io::Result<()> {
+    let output = Command::new("npm").args(arguments).current_dir(folder).output();
+    let output = output.map_err(|error| io::Error::other(format!("npm cannot be started: {error}")))?;
+    match output.status.success() {
+        true => Ok(()),
+        false => Err(io::Error::other(format!("npm failed: {}", String::from_utf8_lossy(&output.stderr)))),
+    }
+}
+
+/// Returns the files of a built page as Rust: for each its path at the server, and its bytes.
+fn listed(folder: &Path) -> io::Result<String> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        let path = match entry.file_name().to_string_lossy().as_ref() {
+            "index.html" => "/".to_owned(),
+            name => format!("/page/{name}"),
+        };
+        files.push(format!("({path:?}, include_bytes!({:?}))", entry.path()));
+    }
+    files.sort();
+    Ok(files.join(",\n"))
+}

@@ -1,0 +1,141 @@
+//! Downloads for browsers, which save an answer of any size only if they fetch it themselves, and then send no
+//! token.
+//!
+//! A request with a token begins the answer. The answer waits under a secret address, which serves once.
+
+use std::{collections::HashMap, sync::Arc, time::Duration};
+
+use axum::{
+    Extension, Json,
+    body::Bytes,
+    extract::{Path, State},
+    http::{HeaderMap, HeaderValue, StatusCode, header},
+    response::{IntoResponse as _, Response},
+};
+use genomdb_engine::{Principal, Token};
+use parking_lot::Mutex;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{
+    App,
+    asked::{self, Asked},
+    format,
+    openapi::{Asking, Operating},
+    problem::Problem,
+    query::Request,
+    request_body,
+};
+
+/// The beginning of the addresses under which answers wait.
+pub(super) const PREFIX: &str = "/v1/downloads/";
+/// The time for which an answer waits; its query keeps a place among the running ones meanwhile.
+const WAITS_FOR: Duration = Duration::from_secs(30);
+/// The most answers that wait.
+const WAITING_MAX: usize = 256;
+
+/// The answers that wait, by their secrets; clones share them.
+#[derive(Clone, Default)]
+pub(super) struct Downloads(Arc<Mutex<HashMap<String, Response>>>);
+
+impl std::fmt::Debug for Downloads {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        // The secrets must not get into a log.
+        formatter.debug_struct("Downloads").finish_non_exhaustive()
+    }
+}
+
+impl Downloads {
+    /// Lets an answer wait, and returns its secret.
+    fn keep(&self, answer: Response) -> Result<String, Problem> {
+        let random = Token::random().map_err(|error| Problem::internal(&error.to_string()))?;
+        // Without its prefix, nobody takes the secret for a token.
+        let secret = random.reveal().trim_start_matches("gdb_").to_owned();
+        let mut waiting = self.0.lock();
+        if waiting.len() >= WAITING_MAX {
+            return Err(Problem::busy(format!("{WAITING_MAX} downloads wait to be fetched")));
+        }
+        waiting.insert(secret.clone(), answer);
+        let (downloads, expired) = (self.clone(), secret.clone());
+        tokio::spawn(async move {
+            tokio::time::sleep(WAITS_FOR).await;
+            downloads.take(&expired);
+        });
+        Ok(secret)
+    }
+
+    fn take(&self, secret: &str) -> Option<Response> {
+        self.0.lock().remove(secret)
+    }
+}
+
+/// A file to download: the answer to a `query`, or a kept `result`.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct DownloadWanted {
+    /// The name under which the browser saves the file.
+    name: String,
+    /// Format of the file, as for `/v1/query`.
+    format: Option<String>,
+    /// A statement that only reads.
+    query: Option<String>,
+    /// The id of a query that was sent with `Prefer: respond-async`.
+    result: Option<String>,
+}
+
+/// A download that waits.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct Download {
+    /// The path of the file. It needs no token, and serves once within 30 seconds.
+    path: String,
+}
+
+/// Begins an answer that a browser then fetches without a token.
+#[utoipa::path(
+    post, path = "/v1/downloads", tag = "queries",
+    request_body = DownloadWanted,
+    responses((status = 201, description = "The answer waits.", body = Download), Asking, Operating),
+)]
+pub(super) async fn begin_download(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, Problem> {
+    let DownloadWanted { name, format, query, result } = request_body::json(&headers, &body)?;
+    // `Accept` is about the answer to this request, not about the file.
+    let no_headers = HeaderMap::new();
+    let mut answer = match (query, result) {
+        (Some(query), None) => {
+            let request = Request { format, ..Request::new(query) };
+            Asked::new(&app, &principal, &request, &no_headers, true)?.now(&app).await?
+        }
+        (None, Some(id)) => {
+            let (id, result) = app.results.named(&id, &principal)?;
+            asked::fetch(&app, id, result, format::choose(format.as_deref(), &no_headers)?, None)?
+        }
+        _ => return Err(Problem::bad_request("a download has either a `query` or a `result`")),
+    };
+    let saved = format!("attachment; filename*=UTF-8''{}", utf8_percent_encode(&name, NON_ALPHANUMERIC));
+    let headers = answer.headers_mut();
+    headers.extend(HeaderValue::from_str(&saved).map(|saved| (header::CONTENT_DISPOSITION, saved)));
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    let path = format!("{PREFIX}{}", app.downloads.keep(answer)?);
+    Ok((StatusCode::CREATED, Json(Download { path })).into_response())
+}
+
+/// Returns the file of a download, once.
+#[utoipa::path(
+    get, path = "/v1/downloads/{secret}", tag = "queries",
+    params(("secret" = String, Path, description = "The end of the download's `path`.")),
+    responses((status = 200, description = "The file.", body = Vec<u8>, content_type = "*/*"), Operating),
+)]
+pub(super) async fn download(
+    State(app): State<App>,
+    Path(secret): Path<String>,
+) -> Result<Response, Problem> {
+    app.downloads
+        .take(&secret)
+        .ok_or_else(|| Problem::not_found("this download was fetched already, or has expired"))
+}

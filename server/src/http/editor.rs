@@ -1,0 +1,174 @@
+//! Help for editors of GQL: names at the cursor, and errors before a statement runs.
+
+use axum::{Extension, Json, body::Bytes, extract::State, http::HeaderMap};
+use futures::TryStreamExt as _;
+use genomdb_engine::{
+    Principal, Statement,
+    completion::{self, Offer},
+};
+use genomdb_grammar::ast;
+use genomdb_planner::{FILES, TableName};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{
+    App, on_behalf,
+    openapi::Operating,
+    problem::{Details, Problem},
+    request_body,
+};
+
+/// The most statements that one request plans, or runs to list one kind of names.
+const STATEMENTS_MAX: usize = 32;
+
+/// The text of an editor, with its cursor.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Cursor {
+    /// Statements, finished or not.
+    query: String,
+    /// Place of the cursor, in bytes from 0; by default the end.
+    offset: Option<usize>,
+}
+
+/// The names that can stand at a cursor.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct Completions {
+    /// Start of the text that a name replaces, in bytes from 0.
+    offset: usize,
+    /// The names, the most likely first.
+    names: Vec<Completion>,
+}
+
+/// A name that can stand at a cursor.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct Completion {
+    name: String,
+    /// A type, a length or a purpose; may be empty.
+    about: String,
+}
+
+/// Lists the names that can stand at a cursor, as the shell does at Tab.
+#[utoipa::path(
+    post, path = "/v1/complete", tag = "queries",
+    request_body = Cursor,
+    responses((status = 200, description = "The names that begin with the typed text.", body = Completions), Operating),
+)]
+pub(super) async fn complete(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Json<Completions>, Problem> {
+    let Cursor { query, offset } = request_body::json(&headers, &body)?;
+    let offset = offset.unwrap_or(query.len());
+    if !query.is_char_boundary(offset) {
+        return Err(Problem::bad_request("`offset` lies within a character, or behind the text"));
+    }
+    let context = completion::context(&query, offset);
+    let mut offers = Vec::new();
+    for wanted in &context.wanted {
+        let mut batches = Vec::new();
+        for text in wanted.statements().iter().take(STATEMENTS_MAX) {
+            // A table whose name is misspelt has no names to offer.
+            if let Ok(rows) = on_behalf::rows(&app, &principal, text).await {
+                batches.extend(rows.try_collect::<Vec<_>>().await.unwrap_or_default());
+            }
+        }
+        offers.extend(wanted.offers(&batches, &context.prefix));
+    }
+    let names = completion::fitting(offers, &context.prefix).into_iter();
+    let names = names.map(|Offer { name, about }| Completion { name, about }).collect();
+    Ok(Json(Completions { offset: context.begin, names }))
+}
+
+/// The text of an editor.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Script {
+    /// Statements with `;` between them.
+    query: String,
+}
+
+/// The statements of a script, and its first error.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct CheckedScript {
+    /// The statements; none if the script has an error of syntax.
+    statements: Vec<CheckedStatement>,
+    problem: Option<Details>,
+}
+
+/// A statement of a script.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct CheckedStatement {
+    /// Start of the statement, in bytes from 0.
+    offset: u32,
+    /// End of the statement; the byte there is not included.
+    end: u32,
+    kind: StatementKind,
+}
+
+/// A `query`, another statement that only reads (`report`), or one that may make a `change`.
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum StatementKind {
+    Query,
+    Report,
+    Change,
+}
+
+impl StatementKind {
+    const fn of(statement: &Statement) -> Self {
+        match statement.ast() {
+            ast::Statement::Query(_) => Self::Query,
+            ast::Statement::Explain(_) | ast::Statement::Show(_) | ast::Statement::Describe(_) => {
+                Self::Report
+            }
+            _ => Self::Change,
+        }
+    }
+}
+
+/// Divides a script into statements and finds its first error, without running anything.
+///
+/// Names and types are checked in the queries before the first change, unless they read files.
+#[utoipa::path(
+    post, path = "/v1/check", tag = "queries",
+    request_body = Script,
+    responses((status = 200, description = "The statements, and the first error.", body = CheckedScript), Operating),
+)]
+pub(super) async fn check_script(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Json<CheckedScript>, Problem> {
+    let Script { query } = request_body::json(&headers, &body)?;
+    let (statements, problem) = match Statement::parse_script(&query) {
+        Ok(statements) => {
+            let problem = plan(&app, &principal, &statements).await.err();
+            (statements, problem)
+        }
+        Err(error) => (Vec::new(), Some(Problem::of_statement(&error, &query))),
+    };
+    let statements = statements.iter().map(|statement| CheckedStatement {
+        offset: statement.span().start,
+        end: statement.span().end,
+        kind: StatementKind::of(statement),
+    });
+    Ok(Json(CheckedScript { statements: statements.collect(), problem: problem.map(Problem::into_details) }))
+}
+
+async fn plan(app: &App, principal: &Principal, statements: &[Statement]) -> Result<(), Problem> {
+    // A change may create the tables of the queries behind it.
+    let before =
+        statements.iter().take_while(|statement| StatementKind::of(statement) != StatementKind::Change);
+    for statement in before.take(STATEMENTS_MAX) {
+        let ast::Statement::Query(query) = statement.ast() else { continue };
+        // Planning reads files for their columns, which takes too long for each keystroke.
+        if TableName::all_of(query, statement.script()).iter().all(|table| table.dataset != FILES) {
+            on_behalf::plan(app, principal, statement.clone()).await?;
+        }
+    }
+    Ok(())
+}

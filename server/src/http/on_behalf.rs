@@ -1,0 +1,45 @@
+//! Statements that the server runs or plans on behalf of a user, with that user's rights.
+
+use std::sync::Arc;
+
+use datafusion::execution::SendableRecordBatchStream;
+use genomdb_engine::{Answer, Observer, OwnedTask, Prepared, Principal, QueryError, Silent, Statement};
+
+use super::{App, problem::Problem};
+
+/// Begins a statement that has rows.
+pub(super) async fn rows(
+    app: &App,
+    principal: &Principal,
+    text: &str,
+) -> Result<SendableRecordBatchStream, Problem> {
+    let statement = Statement::parse(text).map_err(|error| Problem::of_statement(&error, text))?;
+    let (node, session) = (Arc::clone(&app.node), app.node.session_of_client(principal.clone()));
+    let observer: Arc<dyn Observer> = Arc::new(Silent);
+    match among_queries(app, text, async move { node.query(&session, &statement, &observer).await }).await? {
+        Answer::Rows(rows) => Ok(rows),
+        Answer::Done(message) => Err(Problem::internal(&message)),
+    }
+}
+
+/// Plans a query.
+pub(super) async fn plan(
+    app: &App,
+    principal: &Principal,
+    statement: Statement,
+) -> Result<Prepared, Problem> {
+    let (node, session) = (Arc::clone(&app.node), app.node.session_of_client(principal.clone()));
+    let text = Arc::clone(statement.script());
+    among_queries(app, &text, async move { node.prepare(&session, &statement).await }).await
+}
+
+/// Does the work for a statement on the threads of queries.
+async fn among_queries<T: Send + 'static>(
+    app: &App,
+    text: &str,
+    work: impl Future<Output = Result<T, QueryError>> + Send + 'static,
+) -> Result<T, Problem> {
+    let done = OwnedTask::spawn(&app.queries, work).await;
+    let done = done.map_err(|error| Problem::unavailable(error.to_string()))?;
+    done.map_err(|error| Problem::of_statement(&error, text))
+}

@@ -1,0 +1,38 @@
+//! `/v1/user`: the sender of a request, with role and limits.
+
+use std::collections::BTreeMap;
+
+use axum::{Extension, Json, extract::State};
+use genomdb_engine::{Node, Principal};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::App;
+
+/// The sender of a request.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct User {
+    /// The name of the token; `local` on a server without authentication.
+    name: String,
+    /// `reader`, `writer` or `admin`.
+    role: &'static str,
+    /// The settings `query.…` with which the user's queries begin on this node.
+    limits: BTreeMap<String, String>,
+}
+
+/// Shows the name, the role and the limits of the sender.
+#[utoipa::path(
+    get, path = "/v1/user", tag = "tokens",
+    responses((status = 200, description = "The sender of the request.", body = User)),
+)]
+pub(super) async fn user(State(app): State<App>, Extension(principal): Extension<Principal>) -> Json<User> {
+    let (name, role) = (principal.name.to_string(), principal.role.name());
+    Json(User { name, role, limits: limits(&app.node, principal) })
+}
+
+/// Returns the settings that limit the queries of a user.
+pub(super) fn limits(node: &Node, principal: Principal) -> BTreeMap<String, String> {
+    let settings = node.session(principal).settings().into_iter();
+    let limits = settings.filter(|(name, ..)| name.starts_with("query."));
+    limits.filter_map(|(name, value, _)| Some((name, value?))).collect()
+}
