@@ -1,8 +1,15 @@
 # genomdb and gql in a small image. Built from the top folder of the repository:
 #   docker build --file deploy/Dockerfile --tag genomdb:local .
+FROM node:22-bookworm-slim AS page
+WORKDIR /page
+COPY page .
+RUN npm ci --omit=dev --ignore-scripts && npm run build
+
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
 COPY . .
+COPY --from=page /page/dist /page
+ENV GENOMDB_PAGE=/page
 RUN cargo build --release --locked --bin genomdb --bin gql
 
 FROM debian:bookworm-slim

@@ -9,9 +9,12 @@ pub(crate) struct Tree {
 }
 
 /// Folders without sources: those that git ignores, and git's own.
-const SKIPPED: &[&str] = &["target", ".git", "genomdb-data", "node_modules"];
+const SKIPPED: &[&str] = &["target", ".git", "genomdb-data", "node_modules", "dist", "test-results"];
 /// A file without one of these endings is data, and no rule reads it.
-const ENDINGS: &[&str] = &[".rs", ".toml", ".md", ".pest", ".gql", ".slt", ".sh", ".py", ".tsv", ".ci/run"];
+const ENDINGS: &[&str] = &[
+    ".rs", ".toml", ".md", ".pest", ".gql", ".slt", ".sh", ".py", ".ts", ".tsx", ".js", ".css", ".json",
+    ".tsv", ".ci/run",
+];
 
 impl Tree {
     /// Returns the tree of all files below the folder that holds the workspace.

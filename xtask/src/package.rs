@@ -48,11 +48,12 @@ pub(crate) fn run(args: &PackageArgs) -> Result<(), TaskError> {
     Ok(())
 }
 
-/// Builds a release of `genomdb`, and returns its path.
+/// Builds a release of `genomdb` with its page, and returns its path.
 fn build(root: &Path) -> Result<PathBuf, TaskError> {
     let output = Command::new(env!("CARGO"))
         .args(["build", "--locked", "--release", "--package", "genomdb-cli", "--bin", "genomdb"])
         .args(["--message-format", "json-render-diagnostics"])
+        .env("GENOMDB_PAGE", std::env::var_os("GENOMDB_PAGE").unwrap_or_else(|| "required".into()))
         .current_dir(root)
         .stdin(Stdio::null())
         .stderr(Stdio::inherit())

@@ -1,0 +1,59 @@
+// Builds the page into dist/: index.html, and files with a digest of their bytes in their names.
+
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { build } from "esbuild";
+import { patchedIgv } from "./igv.js";
+
+rmSync("dist", { recursive: true, force: true });
+const { metafile } = await build({
+  entryPoints: ["src/main.tsx", "src/style.css", "src/icon.svg"],
+  outdir: "dist",
+  entryNames: "[name]-[hash]",
+  chunkNames: "[name]-[hash]",
+  loader: { ".svg": "copy" },
+  format: "esm",
+  target: "es2023",
+  bundle: true,
+  splitting: true,
+  minify: true,
+  metafile: true,
+  plugins: [patchedIgv],
+  logLevel: "error",
+});
+
+const notices = licences(Object.keys(metafile.inputs));
+const digest = createHash("sha256").update(notices).digest("hex").slice(0, 8);
+writeFileSync(`dist/licences-${digest}.txt`, notices);
+
+const html = readFileSync("src/index.html", "utf8");
+writeFileSync(
+  "dist/index.html",
+  html.replace(/"\.\/(\w+)\.\w+"/g, (_, stem) => `"page/${built(stem)}"`),
+);
+
+/**
+ * Returns the name of the file that was built from an entry point.
+ * @param {string} stem
+ * @returns {string}
+ */
+function built(stem) {
+  const name = readdirSync("dist").find((name) => name.startsWith(`${stem}-`));
+  if (!name) throw new Error(`index.html names ${stem}, which was not built`);
+  return name;
+}
+
+/**
+ * Returns the licences of the packages whose files are in the page.
+ * @param {string[]} inputs
+ * @returns {string}
+ */
+function licences(inputs) {
+  const folders = new Set(inputs.flatMap((path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
+  const texts = [...folders].sort().map((folder) => {
+    const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name));
+    if (!file) throw new Error(`${folder} has no licence`);
+    return `== ${folder.replace("node_modules/", "")}\n\n${readFileSync(`${folder}/${file}`, "utf8")}`;
+  });
+  return texts.join("\n\n");
+}

@@ -1,0 +1,38 @@
+// Changes to igv.js while it is bundled: names from users' files stay text, and no style is inline.
+
+import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
+
+/** The uses of `innerHTML` in the pinned version. All were read: with another count, read the new ones. */
+const MARKUP_USES = 51;
+
+/** @type {[string, string][]} */
+const PATCHES = [
+  // The name of a track, a value in a legend, and a contig above a split view.
+  ["trackLabelElement.innerHTML = label", "trackLabelElement.textContent = label"],
+  [" div.innerHTML = label", " div.textContent = label"],
+  ["textDiv.innerHTML =", "textDiv.textContent ="],
+  // The page shows the fields of a variant as text, so they need no escapes.
+  ['alternateBases.replace("<", "&lt;")', "alternateBases"],
+  // Style elements for the whole document, which do not reach into igv's shadow root anyway.
+  ["document.documentElement.firstElementChild.appendChild(style);", ""],
+  ['if (!stylesheetExists("circular-view.css"))', "if (false)"],
+];
+
+/** @type {import("esbuild").Plugin} */
+export const patchedIgv = {
+  name: "patched igv",
+  setup(build) {
+    build.onResolve({ filter: /^igv$/ }, () => ({ path: resolve("node_modules/igv/dist/igv.esm.js") }));
+    build.onLoad({ filter: /igv\.esm\.js$/ }, ({ path }) => {
+      let contents = readFileSync(path, "utf8");
+      const uses = contents.split("innerHTML").length - 1;
+      if (uses !== MARKUP_USES) throw new Error(`igv.js has ${uses} uses of innerHTML, not ${MARKUP_USES}`);
+      for (const [before, after] of PATCHES) {
+        if (!contents.includes(before)) throw new Error(`igv.js lacks \`${before}\``);
+        contents = contents.replaceAll(before, after);
+      }
+      return { contents };
+    });
+  },
+};

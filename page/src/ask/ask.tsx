@@ -1,0 +1,142 @@
+// The view Ask: an editor, and the answer below it.
+
+import type { VNode } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { useAction, useLoaded } from "../hooks";
+import { go, question, type ViewProps } from "../route";
+import { type Details, detailsOf } from "../server";
+import { Dialog } from "../ui/dialog";
+import { Form } from "../ui/form";
+import { Notice } from "../ui/notice";
+import type { Editor } from "./editor";
+import { Examples } from "./examples";
+import { Library, useQuestions } from "./library";
+import { Result } from "./result";
+import { type Answer, check, Run } from "./run";
+
+interface Outcome {
+  isRunning?: boolean;
+  answer?: Answer;
+  problem?: Details;
+  note?: string;
+}
+
+export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
+  const host = useRef<HTMLDivElement>(null);
+  const current = useRef<{ script: string; run: Run }>(null);
+  const [{ isRunning, answer, problem, note }, setOutcome] = useState<Outcome>({});
+  const questions = useQuestions(user);
+
+  /** Runs a script. One that the user has not typed, as that of a link, must not change anything unasked. */
+  const start = async (editor: Editor, isTyped: boolean): Promise<void> => {
+    const script = editor.text();
+    const show = (change: Outcome): void => {
+      if (current.current?.run === run) setOutcome((before) => ({ ...before, ...change }));
+    };
+    const run = new Run((answer) => show({ answer }));
+    current.current?.run.discard();
+    current.current = { script, run };
+    setOutcome({ isRunning: true });
+    if (isTyped) go("ask", { q: script });
+    let changes = false;
+    try {
+      const checked = await check(script);
+      changes = checked.statements.some(({ kind }) => kind === "change");
+      if (changes && !isTyped) return show({ note: "This changes data. Read it, then choose Run." });
+      if (checked.statements.length && !checked.problem) questions.remember(script);
+      await run.all(script, checked);
+    } catch (error) {
+      const problem = detailsOf(error);
+      show({ answer: undefined, ...(problem.code === "cancelled" ? { note: "Stopped." } : { problem }) });
+      editor.mark(script, problem);
+    } finally {
+      show({ isRunning: false });
+      if (changes) refreshTables();
+    }
+  };
+
+  const { value: editor, problem: unloaded } = useLoaded(async () => {
+    const { Editor } = await import("./editor");
+    return host.current && new Editor(host.current, (editor) => start(editor, true));
+  }, true);
+  const linked = params.get("q");
+  useEffect(() => {
+    if (!editor || linked === null) return;
+    const open = (): void => {
+      editor.setText(linked);
+      start(editor, false);
+    };
+    if (linked !== current.current?.script) open();
+    // A link to the question that is shown changes no address, and still asks it anew.
+    const clicked = ({ target }: MouseEvent): void => {
+      if ((target as Element).closest("main a")?.getAttribute("href") === question(linked)) open();
+    };
+    addEventListener("click", clicked);
+    return () => removeEventListener("click", clicked);
+  }, [editor, linked]);
+  useEffect(() => {
+    const leave = (): void => current.current?.run.discard();
+    addEventListener("pagehide", leave);
+    return () => removeEventListener("pagehide", leave);
+  }, []);
+
+  return (
+    <>
+      <div class="work">
+        <section class="card question" aria-label="Question">
+          <div ref={host} class="editor" />
+          <div class="bar">
+            <button
+              type="button"
+              class="primary"
+              disabled={!editor}
+              onClick={() => (isRunning ? current.current?.run.stop() : editor && start(editor, true))}
+            >
+              {isRunning ? "Stop" : "Run"}
+            </button>
+            <span class="grow muted keys">
+              <kbd>Ctrl</kbd> <kbd>Enter</kbd> runs, <kbd>Ctrl</kbd> <kbd>Space</kbd> completes
+            </span>
+            {editor && <Save onSave={(name) => questions.save({ name, text: editor.text() })} />}
+          </div>
+        </section>
+        <Notice problem={problem ?? unloaded} />
+        {note && (
+          <p class="notice warn" role="alert">
+            {note}
+          </p>
+        )}
+        {answer && <Result key={answer.progress.id} answer={answer} params={params} />}
+        {!linked && !answer && tables && <Examples tables={tables} user={user} />}
+      </div>
+      <Library tables={tables} questions={questions} />
+    </>
+  );
+}
+
+function Save({ onSave }: { onSave: (name: string) => void }): VNode {
+  const [isOpen, setOpen] = useState(false);
+  const [problem, act] = useAction();
+  const save = (name: string): void => {
+    onSave(name);
+    setOpen(false);
+  };
+  return (
+    <>
+      <button type="button" onClick={() => setOpen(true)}>
+        Save
+      </button>
+      {isOpen && (
+        <Dialog title="Save the question in this browser" onClose={() => setOpen(false)}>
+          <Form class="bar" onSubmit={({ name = "" }) => act(() => save(name))}>
+            <input class="grow" name="name" aria-label="Name" placeholder="Name" required />
+            <button type="submit" class="primary">
+              Save
+            </button>
+          </Form>
+          <Notice problem={problem} />
+        </Dialog>
+      )}
+    </>
+  );
+}

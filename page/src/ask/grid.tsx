@@ -1,0 +1,171 @@
+// The table of an answer. Only the rows in sight are in the page, and only some around them in memory.
+
+import type { VNode } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { useLoaded } from "../hooks";
+import { type Cell, type Column, isNumber } from "../rows";
+import { Form } from "../ui/form";
+import { Notice } from "../ui/notice";
+import { number } from "../words";
+import { type Answer, rowsOf } from "./run";
+import { ROW_PX, useScrolling } from "./scrolling";
+
+/** Rows are fetched anew after so many, with as many before and behind those in sight. */
+const STEP_ROWS = 40;
+/** The most characters for which a column makes room, and the most that a cell holds. */
+const WIDTH_MAX = 44;
+const CELL_LENGTH_MAX = 400;
+
+interface Props {
+  answer: Answer;
+  columns: Column[];
+  help: string;
+  onChoose: (row: number, cells: Cell[], wantsValues: boolean) => void;
+}
+
+export function Grid({ answer, columns, help, onChoose }: Props): VNode {
+  const frame = useRef<HTMLDivElement>(null);
+  const { first, fitting, heightPx, scrollTo } = useScrolling(frame, answer.rows);
+  const [chosen, setChosen] = useState(0);
+  const active = Math.min(Math.max(chosen, first), first + fitting - 1);
+  const offset = Math.max(Math.floor(first / STEP_ROWS) - 1, 0) * STEP_ROWS;
+  const limit = Math.min((3 + Math.ceil(fitting / STEP_ROWS)) * STEP_ROWS, answer.rows - offset);
+  const { value: held, problem } = useLoaded(
+    async (signal) => ({ offset, lines: await rowsOf(answer, offset, limit, signal) }),
+    `${offset}+${limit}`,
+  );
+  const cellsOf = (row: number): Cell[] | undefined => held?.lines[row - held.offset];
+  const widths = useWidths(columns, held?.lines ?? []);
+
+  const moveTo = (wanted: number): void => {
+    const row = Math.max(Math.min(wanted, answer.rows - 1), 0);
+    setChosen(row);
+    scrollTo(Math.min(Math.max(first, row - fitting + 1), row));
+    frame.current?.querySelector("table")?.focus({ preventScroll: true });
+  };
+  const choose = (row: number, wantsValues: boolean): void => {
+    const cells = cellsOf(row);
+    setChosen(row);
+    if (cells) onChoose(row, cells, wantsValues);
+  };
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const step = {
+      ArrowUp: -1,
+      ArrowDown: 1,
+      PageUp: -fitting,
+      PageDown: fitting,
+      Home: -Infinity,
+      End: Infinity,
+    }[event.key];
+    if (step) moveTo(active + step);
+    else if (event.key === "Enter" || event.key === " ") choose(active, event.key === " ");
+    else return;
+    event.preventDefault();
+  };
+
+  const inSight = Array.from({ length: Math.min(fitting, answer.rows - first) }, (_, index) => first + index);
+  const template = [number(answer.rows).length, ...widths]
+    .map((width) => `calc(${width + 0.5}ch + 24px)`)
+    .join(" ");
+  return (
+    <>
+      <Notice problem={problem} />
+      <div class="grid" ref={frame}>
+        <div style={{ height: `${heightPx}px`, "--columns": template, "--row": `${ROW_PX}px` }}>
+          <table
+            // biome-ignore lint/a11y/noNoninteractiveElementToInteractiveRole: the pattern of ARIA for a data grid
+            role="grid"
+            tabIndex={0}
+            aria-label="Rows"
+            aria-rowcount={answer.rows + 1}
+            aria-activedescendant={answer.rows ? `row-${active}` : undefined}
+            onKeyDown={onKeyDown}
+          >
+            <Headings columns={columns} />
+            <tbody>
+              {inSight.map((row) => (
+                <Line
+                  key={row - first}
+                  row={row}
+                  cells={cellsOf(row)}
+                  columns={columns}
+                  isActive={row === active}
+                  onChoose={choose}
+                />
+              ))}
+            </tbody>
+          </table>
+        </div>
+      </div>
+      <Form class="bar foot" onSubmit={({ row = "" }) => moveTo(Number(row.replace(/\D/g, "")) - 1)}>
+        <small class="grow muted">{help}</small>
+        <input
+          name="row"
+          inputMode="numeric"
+          aria-label="Go to row"
+          placeholder="Go to row"
+          size={10}
+          autocomplete="off"
+        />
+      </Form>
+    </>
+  );
+}
+
+/** Returns the widths of the columns in characters. They only grow, so that columns hold still while rows pass. */
+function useWidths(columns: Column[], lines: Cell[][]): number[] {
+  const widths = useRef(columns.map(({ name }) => name.length));
+  widths.current = widths.current.map((width, index) => {
+    const longest = Math.max(width, ...lines.map((cells) => (cells[index] ?? "NULL").length));
+    return Math.min(longest, index === columns.length - 1 ? CELL_LENGTH_MAX : WIDTH_MAX);
+  });
+  return widths.current;
+}
+
+function Headings({ columns }: { columns: Column[] }): VNode {
+  return (
+    <thead>
+      <tr aria-rowindex={1}>
+        <th scope="col">#</th>
+        {columns.map((column, index) => (
+          <th key={index} scope="col" class={isNumber(column) ? "number" : ""} title={column.type}>
+            {column.name}
+          </th>
+        ))}
+      </tr>
+    </thead>
+  );
+}
+
+interface LineProps {
+  row: number;
+  /** Undefined while the row is fetched. */
+  cells: Cell[] | undefined;
+  columns: Column[];
+  isActive: boolean;
+  onChoose: (row: number, wantsValues: boolean) => void;
+}
+
+function Line({ row, cells, columns, isActive, onChoose }: LineProps): VNode {
+  const clicked = (event: MouseEvent): void => {
+    // A drag over a value selects it for copying.
+    if (!getSelection()?.toString()) onChoose(row, (event.target as Element).tagName === "TH");
+  };
+  const shown = (cell: string): string =>
+    (cell.length > CELL_LENGTH_MAX ? `${cell.slice(0, CELL_LENGTH_MAX)}…` : cell)
+      .replaceAll("\n", "↵")
+      .replaceAll("\t", "⇥");
+  return (
+    <tr id={`row-${row}`} aria-rowindex={row + 2} aria-selected={isActive} onClick={clicked}>
+      <th scope="row">{number(row + 1)}</th>
+      {columns.map((column, index) => (
+        <td
+          key={index}
+          class={`${isNumber(column) ? "number" : ""} ${cells?.[index] === null ? "null" : ""}`}
+        >
+          {cells && shown(cells[index] ?? "NULL")}
+        </td>
+      ))}
+    </tr>
+  );
+}

@@ -1,0 +1,96 @@
+// The plot of an answer, and the choice of its kind and columns.
+
+import type { VNode } from "preact";
+import { useRef } from "preact/hooks";
+import { useLoaded } from "../hooks";
+import { amend } from "../route";
+import { type Cell, type Column, isNumber } from "../rows";
+import { Notice } from "../ui/notice";
+import { count, number } from "../words";
+import { type Answer, rowsOf } from "./run";
+import { KINDS, type Kind, series } from "./series";
+
+const ROWS_MAX = 100_000;
+const ROWS_AT_ONCE = 10_000;
+const BARS_MAX = 2000;
+
+interface Props {
+  answer: Answer;
+  columns: Column[];
+  params: URLSearchParams;
+}
+
+export function Plot({ answer, columns, params }: Props): VNode {
+  const canvas = useRef<HTMLCanvasElement>(null);
+  const names = columns.map(({ name }) => name);
+  const numbers = columns.filter(isNumber).map(({ name }) => name);
+  const usual: Kind =
+    columns.length === 1 ? "histogram" : answer.rows <= 100 || numbers.length < 2 ? "bars" : "points";
+  const kind = KINDS.find((kind) => kind === params.get("plot")) ?? usual;
+  const across = kind === "bars" ? names : numbers;
+  const x = across.find((name) => name === params.get("x")) ?? across[0];
+  const y = kind === "histogram" ? x : (numbers.find((name) => name === params.get("y")) ?? numbers.at(-1));
+
+  const { value: left, problem } = useLoaded(
+    async (signal) => {
+      if (x === undefined || y === undefined) throw new Error("a plot needs a column of numbers");
+      const most = kind === "bars" ? BARS_MAX : ROWS_MAX;
+      if (answer.rows > most) {
+        throw new Error(
+          `this kind of plot takes ${number(most)} rows; summarise them with GROUP BY, or choose some with TABLESAMPLE`,
+        );
+      }
+      const [{ draw }, pairs] = await Promise.all([
+        import("./chart"),
+        pairsOf(answer, names.indexOf(x), names.indexOf(y), signal),
+      ]);
+      const { points, left } = series(kind, pairs);
+      if (canvas.current && !signal.aborted)
+        draw(canvas.current, { kind, x, y: kind === "histogram" ? "rows" : y, points }, signal);
+      return left;
+    },
+    answer.isComplete && JSON.stringify([kind, x, y]),
+  );
+
+  const choice = (label: string, name: string, value: string | undefined, all: readonly string[]): VNode => (
+    <label class="beside">
+      {label}
+      <select value={value} onChange={(event) => amend("ask", { [name]: event.currentTarget.value })}>
+        {all.map((one, index) => (
+          <option key={index} value={one}>
+            {one}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+  return (
+    <div class="plot">
+      <div class="bar">
+        {choice("Kind", "plot", kind, KINDS)}
+        {choice("X", "x", x, across)}
+        {kind !== "histogram" && choice("Y", "y", y, numbers)}
+        {!problem && !!left && (
+          <span class="muted">Not drawn: {count(left, "row")} without a finite number</span>
+        )}
+      </div>
+      <Notice problem={problem} />
+      <div class="canvas">
+        <canvas
+          ref={canvas}
+          role="img"
+          aria-label={kind === "histogram" ? `Histogram of ${x}` : `${y} by ${x}, as ${kind}`}
+        />
+      </div>
+    </div>
+  );
+}
+
+async function pairsOf(answer: Answer, x: number, y: number, signal: AbortSignal): Promise<[Cell, Cell][]> {
+  const pairs: [Cell, Cell][] = [];
+  for (let offset = 0; offset < answer.rows; offset += ROWS_AT_ONCE) {
+    for (const cells of await rowsOf(answer, offset, ROWS_AT_ONCE, signal))
+      pairs.push([cells[x] ?? null, cells[y] ?? null]);
+  }
+  return pairs;
+}

@@ -1,0 +1,88 @@
+// An answer: its figures, and its rows as a table or a plot.
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { hasPlaces, locusText, placeOf, withMargin } from "../locus";
+import { amend, go, link } from "../route";
+import { type Cell, type Column, named } from "../rows";
+import { FieldsDialog } from "../ui/dialog";
+import { Share } from "../ui/share";
+import { count, duration, number, size } from "../words";
+import { Download } from "./download";
+import { Grid } from "./grid";
+import { Plot } from "./plot";
+import type { Answer } from "./run";
+
+export function Result({ answer, params }: { answer: Answer; params: URLSearchParams }): VNode {
+  const { columns, progress, isComplete, message } = answer;
+  const isPlot = params.has("plot");
+  const rows = count(answer.rows, "row");
+  const state = progress.state === "queued" ? "Waiting for its turn" : `Running: ${rows} so far`;
+  return (
+    <section class={`card result ${columns ? "tall" : ""}`} aria-label="Answer">
+      <div class="bar">
+        <p class="grow" role="status" aria-busy={!isComplete}>
+          <strong>{isComplete ? (message ?? rows) : state}</strong>
+          <span class="muted">
+            {` · ${duration(progress.elapsed_ms)}`}
+            {progress.bytes_read > 0 && ` · ${size(progress.bytes_read)} read`}
+          </span>
+        </p>
+        {columns && (
+          <>
+            <div class="switch">
+              <button type="button" aria-pressed={!isPlot} onClick={() => amend("ask", { plot: undefined })}>
+                Table
+              </button>
+              <button
+                type="button"
+                aria-pressed={isPlot}
+                onClick={() => isPlot || amend("ask", { plot: "" })}
+              >
+                Plot
+              </button>
+            </div>
+            {answer.isQuery && hasPlaces(columns) && (
+              <a class="button" href={link("look", { query: answer.statement, locus: undefined })}>
+                In the genome
+              </a>
+            )}
+            <Download answer={answer} columns={columns} />
+            <Share />
+          </>
+        )}
+      </div>
+      {columns &&
+        (isPlot ? (
+          <Plot answer={answer} columns={columns} params={params} />
+        ) : (
+          <Rows answer={answer} columns={columns} />
+        ))}
+    </section>
+  );
+}
+
+function Rows({ answer, columns }: { answer: Answer; columns: Column[] }): VNode {
+  const [opened, setOpened] = useState<{ row: number; cells: Cell[] }>();
+  const names = columns.map(({ name }) => name);
+  const choose = (row: number, cells: Cell[], wantsValues: boolean): void => {
+    const place = wantsValues ? undefined : placeOf(named(names, cells));
+    if (place) go("look", { query: answer.statement, locus: locusText(withMargin(place)) });
+    else setOpened({ row, cells });
+  };
+  const help = hasPlaces(columns)
+    ? "Click a row for its place (Enter), or its number for all values (Space)."
+    : "Click a row for all its values (Enter).";
+  return (
+    <>
+      <Grid answer={answer} columns={columns} help={help} onChoose={choose} />
+      {opened && (
+        <FieldsDialog
+          title={`Row ${number(opened.row + 1)}`}
+          fields={names.map((name, index) => ({ name, value: opened.cells[index] }))}
+          onClose={() => setOpened(undefined)}
+        />
+      )}
+    </>
+  );
+}

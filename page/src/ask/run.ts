@@ -1,0 +1,132 @@
+// Runs statements. Their rows stay on the server, and the page fetches those that it shows.
+
+import { indexAt } from "../gql";
+import { type Cell, type Column, parseLines } from "../rows";
+import { type Details, detailsOf, json, Problem, request } from "../server";
+
+const POLL_MS_MAX = 400;
+
+export interface Checked {
+  statements: { offset: number; end: number; kind: "query" | "report" | "change" }[];
+  problem: Details | null;
+}
+
+/** A query as the server lists it. */
+export interface Progress {
+  id: string;
+  user: string;
+  text: string;
+  state: string;
+  elapsed_ms: number;
+  rows_read: number;
+  bytes_read: number;
+  memory_bytes: number;
+}
+
+/** The answer to a statement, as far as it is there. */
+export interface Answer {
+  progress: Progress;
+  statement: string;
+  isQuery: boolean;
+  isComplete: boolean;
+  /** Undefined before the first rows, and for statements without any. */
+  columns?: Column[];
+  rows: number;
+  message?: string;
+}
+
+export function check(query: string): Promise<Checked> {
+  return json("v1/check", { body: { query } });
+}
+
+/** The run of a script: one statement after the other, up to the first that fails. */
+export class Run {
+  private answer?: Answer;
+  private isStopped = false;
+
+  constructor(private readonly onAnswer: (answer: Answer) => void) {}
+
+  /** Runs the statements; the place of an error counts from the beginning of the script. */
+  async all(script: string, { statements, problem }: Checked): Promise<void> {
+    if (problem) throw new Problem(problem);
+    for (const { offset, end, kind } of statements) {
+      try {
+        await this.one(script.slice(indexAt(script, offset), indexAt(script, end)), kind === "query");
+      } catch (error) {
+        const details = detailsOf(error);
+        if (details.offset === undefined) throw error;
+        throw new Problem({ ...details, offset: offset + details.offset, end: offset + (details.end ?? 0) });
+      }
+    }
+  }
+
+  /** Stops the statement that runs. Its outcome still comes: a change may have been made by then. */
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    if (!this.answer) return;
+    // The statement fails if the query has just ended.
+    await request("v1/query", { body: { query: `KILL QUERY '${this.answer.progress.id}'` } }).catch(() => {});
+  }
+
+  /** Ends the run for good. */
+  discard(): void {
+    this.isStopped = true;
+    this.free();
+  }
+
+  private free(): void {
+    // A result that cannot be deleted expires.
+    if (this.answer) request(`v1/queries/${this.answer.progress.id}`, { method: "DELETE" }).catch(() => {});
+  }
+
+  private async one(statement: string, isQuery: boolean): Promise<void> {
+    if (this.isStopped) throw new Problem({ detail: "the script was stopped", code: "cancelled" });
+    this.free();
+    const progress = await json<Progress>("v1/query", {
+      body: { query: statement },
+      headers: { Prefer: "respond-async" },
+    });
+    this.answer = { progress, statement, isQuery, isComplete: false, rows: 0 };
+    if (this.isStopped) await this.stop();
+    for (let pause = 5; !this.answer.isComplete; pause = Math.min(pause * 1.5, POLL_MS_MAX)) {
+      await new Promise((resolve) => setTimeout(resolve, pause));
+      const state = await stateOf(progress.id);
+      // A busy node forgets the figures of a query sooner than its result.
+      const latest = await json<Progress>(`v1/queries/${progress.id}`).catch(() => progress);
+      this.answer = { ...this.answer, ...state, progress: latest };
+      this.onAnswer(this.answer);
+    }
+  }
+}
+
+async function stateOf(id: string): Promise<Partial<Answer>> {
+  try {
+    const response = await request(`v1/queries/${id}/result?format=json&limit=0`);
+    const { schema, message } = await response.json();
+    const soFar = response.headers.get("X-GenomDB-Result-Rows-So-Far");
+    const rows = Number(soFar ?? response.headers.get("X-GenomDB-Result-Rows"));
+    return { columns: schema, message, rows, isComplete: soFar === null };
+  } catch (error) {
+    const { code, status } = detailsOf(error);
+    if (code === "running") return {};
+    throw status === 404
+      ? new Problem({ detail: "the query was stopped elsewhere, or the server has restarted" })
+      : error;
+  }
+}
+
+/** Fetches some rows of an answer. */
+export async function rowsOf(
+  answer: Answer,
+  offset: number,
+  limit: number,
+  signal?: AbortSignal,
+): Promise<Cell[][]> {
+  const path = `v1/queries/${answer.progress.id}/result?format=csv-quoted&offset=${offset}&limit=${limit}`;
+  const response = await request(path, { signal }).catch((error) => {
+    throw detailsOf(error).status === 404
+      ? new Error("the result has expired; run the question again")
+      : error;
+  });
+  return parseLines(await response.text()).slice(1);
+}

@@ -1,0 +1,46 @@
+// Names and texts as statements write them.
+
+import { json } from "./server";
+
+/** The words of the language in upper case, once {@link learnKeywords} has ended. */
+export const keywords = new Set<string>();
+
+export interface Completions {
+  offset: number;
+  names: { name: string; about: string }[];
+}
+
+export async function learnKeywords(): Promise<void> {
+  const { names } = await json<Completions>("v1/complete", { body: { query: "" } });
+  for (const { name } of names) keywords.add(name);
+}
+
+export function identifier(name: string): string {
+  const isPlain = /^[a-z_][a-z0-9_]*$/.test(name) && !keywords.has(name.toUpperCase());
+  return isPlain ? name : `"${name.replaceAll('"', '""')}"`;
+}
+
+export function tableName(dataset: string, name: string): string {
+  return dataset === "main" ? identifier(name) : `${identifier(dataset)}.${identifier(name)}`;
+}
+
+export function literal(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`;
+}
+
+/** Returns a query in parentheses; its last line may be a comment. */
+export function subquery(query: string): string {
+  return `(${query}\n)`;
+}
+
+/** Returns the length of a text as the server counts it: in bytes of UTF-8. */
+export function byteLength(text: string): number {
+  return new TextEncoder().encode(text).length;
+}
+
+/** Returns the place in a text that lies so many bytes from its beginning. */
+export function indexAt(text: string, offset: number): number {
+  return new TextDecoder("utf-8", { ignoreBOM: true }).decode(
+    new TextEncoder().encode(text).subarray(0, offset),
+  ).length;
+}

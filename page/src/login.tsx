@@ -1,0 +1,34 @@
+// The log-in, by a token.
+
+import type { VNode } from "preact";
+import { useAction } from "./hooks";
+import { request, setToken } from "./server";
+import { Form } from "./ui/form";
+import { Notice } from "./ui/notice";
+
+export function Login({ onToken }: { onToken: () => void }): VNode {
+  const [problem, act] = useAction();
+  const logIn = async (token: string): Promise<void> => {
+    if (!/^gdb_\w+$/.test(token)) throw new Error("a token is gdb_ with 72 digits and letters behind it");
+    await request("v1/user", { headers: { Authorization: `Bearer ${token}` } });
+    setToken(token);
+    onToken();
+  };
+  return (
+    <Form class="card login" onSubmit={({ token = "" }) => act(() => logIn(token))}>
+      <h1>Log in</h1>
+      <label class="field">
+        Token
+        <input name="token" type="password" autocomplete="current-password" placeholder="gdb_…" required />
+      </label>
+      <Notice problem={problem} />
+      <button type="submit" class="primary">
+        Log in
+      </button>
+      <p class="muted">
+        An administrator makes one with <code>genomdb token create</code>. This tab keeps it until you close
+        it.
+      </p>
+    </Form>
+  );
+}

@@ -1,0 +1,95 @@
+// Tracks of whole reads and variants: igv.js decodes the BAM or VCF that the page fetches by htsget.
+//
+// The requests of igv.js itself cannot name a contig with `#` or `+`, and fail on a contig that a table lacks.
+
+import { subquery } from "../gql";
+import { spellings } from "../locus";
+import { detailsOf, json, request } from "../server";
+import type { HtsgetReader, Igv, IgvTrack } from "./igv";
+import type { Track } from "./tracks";
+
+const READS = {
+  type: "alignment",
+  format: "bam",
+  height: 380,
+  alignmentRowHeight: 10,
+  samplingDepth: 5000,
+  // By default, igv.js hides duplicates and reads that failed QC.
+  filter: { duplicate: false, vendorFailed: false },
+};
+
+/** The most bases times samples in view: igv.js keeps an object for each call. */
+const CALL_BASES_MAX = 20_000_000;
+const VARIANT_BASES_MAX = 1_000_000;
+
+function variants(header: Uint8Array): object {
+  const columns = new TextDecoder().decode(header).trimEnd().split("\n").at(-1) ?? "";
+  const samples = Math.max(columns.split("\t").length - 9, 1);
+  return {
+    type: "variant",
+    format: "vcf",
+    visibilityWindow: Math.min(Math.ceil(CALL_BASES_MAX / samples), VARIANT_BASES_MAX),
+    expandQuery: false,
+    displayMode: samples > 20 ? "SQUISHED" : "EXPANDED",
+    height: Math.min(50 + 12 * samples, 290),
+  };
+}
+
+export async function recordTrack(
+  igv: Igv,
+  track: Track,
+  records: "reads" | "variants",
+  common: object,
+  signal: AbortSignal,
+): Promise<IgvTrack> {
+  const path = `htsget/${records}/${encodeURIComponent(subquery(track.query))}`;
+  const fetchFile = async (wish: object): Promise<Uint8Array> => {
+    const ticket = await json<{ htsget: { urls: { url: string }[] } }>(path, {
+      body: { source: track.source, ...wish },
+    });
+    // Behind a proxy, the server may not know the address under which the page reaches it.
+    const local = ticket.htsget.urls.map(({ url }) => `.${url.slice(url.indexOf("/v1/"))}`);
+    const parts = await Promise.all(local.map(async (url) => (await request(url, { signal })).arrayBuffer()));
+    return new Uint8Array(await new Blob(parts).arrayBuffer());
+  };
+  const header = await fetchFile({ class: "header" });
+  const transport: HtsgetReader = {
+    readHeaderData: async () => header,
+    async readData(chr, start, end) {
+      for (const referenceName of spellings(chr)) {
+        try {
+          return await fetchFile({
+            regions: [{ referenceName, start: Math.floor(start), end: Math.ceil(end) }],
+          });
+        } catch (error) {
+          if (detailsOf(error).status !== 404) throw error;
+        }
+      }
+      // The table lacks the contig; unless it is gone itself, which this request tells.
+      return fetchFile({ class: "header" });
+    },
+  };
+  const made = await igv.createTrack({
+    ...common,
+    ...(records === "reads" ? READS : variants(header)),
+    sourceType: "htsget",
+  });
+  const { bamReader, reader } = made.featureSource;
+  if (bamReader) {
+    const read = Object.assign(bamReader, transport).readAlignments.bind(bamReader);
+    bamReader.readAlignments = async (chr, start, end) => {
+      // The first call reads the header.
+      const found = await read(chr, start, end);
+      const own = spellings(chr).find((name) => bamReader.chrNames.has(name)) ?? chr;
+      return own === chr ? found : read(own, start, end);
+    };
+  }
+  if (reader) {
+    const read = Object.assign(reader, transport).readFeatures.bind(reader);
+    reader.readFeatures = async (chr, start, end) =>
+      (await read(chr, start, end))
+        .filter((one) => spellings(chr).includes(one.chr))
+        .map((one) => Object.assign(one, { chr }));
+  }
+  return made;
+}

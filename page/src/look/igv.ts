@@ -1,0 +1,96 @@
+// The parts of igv.js that the page uses. Its own types leave out readers, sequences and loci as numbers; the
+// version is pinned, and the tests in a browser go through each of these.
+
+import type { Locus } from "../locus";
+import type { Field } from "../ui/dialog";
+
+export interface Exon {
+  start: number;
+  end: number;
+  utr?: boolean;
+  cdStart?: number;
+  cdEnd?: number;
+}
+
+export interface Feature extends Locus {
+  name?: string;
+  strand?: string;
+  value?: number;
+  exons?: Exon[];
+  popupData?: () => Field[];
+}
+
+export interface Alignment {
+  start: number;
+  lengthOnRef: number;
+  /** The mates, if the two are drawn as one. */
+  firstAlignment?: Alignment;
+  secondAlignment?: Alignment;
+}
+
+export interface Alignments {
+  allAlignments(): Alignment[];
+  downsampledIntervals: { start: number; end: number }[];
+}
+
+export type Read<T> = (chr: string, start: number, end: number) => Promise<T>;
+
+export interface HtsgetReader {
+  readHeaderData(): Promise<Uint8Array>;
+  readData: Read<Uint8Array>;
+}
+
+export interface IgvTrack {
+  name: string;
+  type: string;
+  featureSource: {
+    bamReader?: HtsgetReader & { chrNames: Set<string>; readAlignments: Read<Alignments> };
+    reader?: HtsgetReader & { readFeatures: Read<Feature[]> };
+  };
+  trackView?: { viewports: { featureCache?: Locus & { features: Alignments | Feature[] } }[] };
+  visibilityWindow: number;
+}
+
+export interface Igv {
+  root: HTMLElement;
+  alert: { present(error: Error | string): void };
+  referenceFrameList: Locus[];
+  genome: {
+    chromosomes: Map<string, unknown>;
+    sequence: {
+      getSequenceRecord(chr: string): Promise<{ bpLength: number }>;
+      getSequence: Read<string | null>;
+    };
+    loadChromosome(chr: string): Promise<unknown>;
+  };
+  createTrack(config: object): Promise<IgvTrack>;
+  addTrack(track: IgvTrack): Promise<void>;
+  removeTrack(track: IgvTrack): void;
+  reorderTracks(): void;
+  updateLoci(loci: Locus[]): Promise<void>;
+  on(event: "locuschange" | "featuresloaded", listener: () => void): void;
+  on(
+    event: "trackclick",
+    listener: (track: IgvTrack, fields?: { name?: string; value?: unknown }[]) => false,
+  ): void;
+}
+
+/** Creates a browser that knows no genome yet, and asks no other server for anything. */
+export async function createIgv(host: HTMLElement): Promise<Igv> {
+  const { default: igv } = await import("igv");
+  const create = igv.createBrowser as unknown as (host: HTMLElement, config: object) => Promise<Igv>;
+  return create(host, {
+    reference: {
+      id: "genomdb",
+      format: "chromsizes",
+      url: new File(["none\t1000\n"], "sizes"),
+      wholeGenomeView: false,
+    },
+    loadDefaultGenomes: false,
+    search: false,
+    showNavigation: false,
+    showIdeogram: false,
+    showTrackDragHandles: false,
+    showSequence: false,
+  });
+}

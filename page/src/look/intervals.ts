@@ -1,0 +1,91 @@
+// Tracks of any rows with places: boxes, gene models, or a graph of numbers.
+
+import { hasColumns, recordsOf } from "../catalog";
+import { identifier, literal, subquery } from "../gql";
+import { hasPlaces, type Locus, placeOf, spellings } from "../locus";
+import { ask, type Column, isNumber } from "../rows";
+import { number } from "../words";
+import { geneModels, type Placed } from "./genes";
+import type { Feature, Igv, IgvTrack, Read } from "./igv";
+import type { Track } from "./tracks";
+
+const ROWS_MAX = 200_000;
+const PLACE = ["chrom", "start", "end", "pos"];
+/** Columns that are too long to fetch for a box. */
+const LONG = ["seq", "genotypes"];
+
+/** Returns the expressions for the start and the end of a row. */
+export function bounds(columns: Column[]): { start: string; end: string } {
+  if (!hasPlaces(columns)) throw new Error("a track needs the column chrom, and start or pos");
+  const start = hasColumns(columns, "start") ? "start" : "pos - 1";
+  return { start, end: hasColumns(columns, "end") ? '"end"' : `${start} + 1` };
+}
+
+/** Returns the clauses from FROM on that select the rows of a track in a region. */
+export function within(track: Track, columns: Column[], locus: Locus): string {
+  const { start, end } = bounds(columns);
+  const from = track.table && !track.source ? track.table.written : subquery(track.query);
+  const contigs = spellings(locus.chr).map(literal).join(", ");
+  // Sheets may have contigs as numbers.
+  const chrom = columns.some((column) => column.name === "chrom" && isNumber(column))
+    ? "chrom::text"
+    : "chrom";
+  return `FROM ${from}\nWHERE ${chrom} IN (${contigs}) AND ${start} < ${Math.ceil(locus.end)} AND ${end} > ${Math.floor(locus.start)}`;
+}
+
+export async function intervalTrack(
+  igv: Igv,
+  track: Track,
+  columns: Column[],
+  common: object,
+  signal: AbortSignal,
+): Promise<IgvTrack> {
+  const value = await graphed(track, columns);
+  const long = LONG.filter((name) => hasColumns(columns, name));
+  const items = long.length ? `* EXCLUDE (${long.map(identifier)})` : "*";
+  const readFeatures: Read<Feature[]> = async (chr, start, end) => {
+    const rows = await ask(
+      `SELECT ${items} ${within(track, columns, { chr, start, end })} LIMIT ${ROWS_MAX + 1}`,
+      signal,
+    );
+    if (rows.length > ROWS_MAX) throw new Error(`more than ${number(ROWS_MAX)} rows lie here; zoom in`);
+    const placed = rows.flatMap((row): Placed[] => {
+      const place = placeOf(row);
+      if (!place || (value && row[value] === null)) return [];
+      const feature: Feature = {
+        ...place,
+        chr,
+        name: row.name ?? row.qname ?? row.id ?? undefined,
+        strand: row.strand ?? undefined,
+        value: value ? Number(row[value]) : undefined,
+        popupData: () => Object.entries(row).map(([name, value]) => ({ name, value })),
+      };
+      return [{ row, feature }];
+    });
+    placed.sort((a, b) => a.feature.start - b.feature.start);
+    return recordsOf(columns) === "features" ? geneModels(placed) : placed.map(({ feature }) => feature);
+  };
+  const look = value
+    ? { type: "wig", format: "wig", name: `${track.label}: ${value}`, height: 80 }
+    : { type: "annotation", autoHeight: true, minHeight: 70, maxHeight: 240, margin: 28 };
+  return igv.createTrack({
+    ...common,
+    ...look,
+    reader: { readFeatures },
+    color: "rgb(11,110,105)",
+    visibilityWindow: 10_000_000,
+    expandQuery: false,
+  });
+}
+
+/** Returns the column to draw as a graph: the first beside the place if all are numbers, or the score of a bedGraph. */
+async function graphed({ table, source }: Track, columns: Column[]): Promise<string | undefined> {
+  if (table?.kind === "features") {
+    const files = (await ask(`SHOW SOURCES FROM ${table.written}`)).filter(
+      (file) => !source || file.source === source,
+    );
+    return files.every(({ format }) => /bedgraph|wig/i.test(format ?? "")) ? "score" : undefined;
+  }
+  const others = columns.filter(({ name }) => !PLACE.includes(name));
+  return others.every(isNumber) ? others[0]?.name : undefined;
+}

@@ -1,0 +1,66 @@
+// Finds places: by a region, a contig or a gene that the user typed, or where the data begins.
+
+import { columnsOf } from "../catalog";
+import { literal, subquery } from "../gql";
+import { type Locus, parseLocus, placeOf, withMargin } from "../locus";
+import { ask } from "../rows";
+import { type Contig, contigOf, contigsOf, disagree } from "./contigs";
+import { bounds } from "./intervals";
+import type { Track } from "./tracks";
+
+const FIRST_BASES = 2000;
+const NAMES = [
+  "name",
+  ...["gene_name", "Name", "gene", "gene_id", "transcript_id", "ID"].map((key) => `attributes['${key}']`),
+];
+
+/** Finds a place. Names are looked for in the tracks that are `shown`, and then in `all`. */
+export async function find(text: string, shown: Track[], all: Track[]): Promise<Locus> {
+  const locus = parseLocus(text);
+  const [whole] = await contigsOf(shown, text);
+  if (whole) return { chr: whole.name, start: 0, end: whole.length ?? FIRST_BASES };
+  if (locus) {
+    if (locus.end <= locus.start) throw new Error(`the region ${text} ends before it starts`);
+    return locus;
+  }
+  for (const { table, query } of new Set([...shown, ...all.filter(({ source }) => !source)])) {
+    if (table?.kind !== "features") continue;
+    // Of a gene and its transcripts and exons, which share its name, the gene is the longest.
+    const [row] = await ask(`SELECT chrom, start, "end" FROM ${subquery(query)}
+      WHERE upper(${literal(text)}) IN (${NAMES.map((name) => `upper(${name})`)}) ORDER BY "end" - start DESC LIMIT 1`);
+    const place = row && placeOf(row);
+    if (place) return withMargin(place);
+  }
+  throw new Error(`“${text}” is no region, no contig of these tracks, and no name in a table of features`);
+}
+
+/** Returns the place of the first row, of the first track that has one. */
+export async function firstPlace(tracks: Track[], signal: AbortSignal): Promise<Locus | undefined> {
+  for (const { query } of tracks) {
+    const { start } = bounds(await columnsOf(query));
+    const [row] = await ask(
+      `SELECT chrom, ${start} AS start FROM ${subquery(query)} WHERE chrom IS NOT NULL LIMIT 1`,
+      signal,
+    );
+    const place = row && placeOf(row);
+    if (place) return withMargin({ ...place, end: place.start + FIRST_BASES });
+  }
+  return undefined;
+}
+
+/** Returns the tracks for a user who has chosen none: of each kind the first table with the contig, of one assembly. */
+export async function usualTracks(all: Track[], chr: string): Promise<Track[]> {
+  const chosen = new Map<Track, Contig>();
+  for (const kind of ["alignments", "variants", "features", "sequences"]) {
+    for (const track of all.filter(({ table, source }) => table?.kind === kind && !source)) {
+      const contig = await contigOf(track, chr);
+      if (!contig || disagree([contig, ...chosen.values()])) continue;
+      // The reads of a whole cohort would be too many.
+      const file =
+        kind === "alignments" ? all.find(({ table, source }) => table === track.table && source) : undefined;
+      chosen.set(file ?? track, contig);
+      break;
+    }
+  }
+  return all.filter((track) => chosen.has(track));
+}

@@ -1,0 +1,52 @@
+// The things that can be tracks: tables, single files of them, and the answer to a question.
+
+import type { Table } from "../catalog";
+import { literal, subquery } from "../gql";
+import { ask } from "../rows";
+
+export interface Track {
+  /** The name of the track in the address of the page. */
+  id: string;
+  label: string;
+  /** The query that gives the rows of the track. */
+  query: string;
+  table?: Table;
+  source?: string;
+}
+
+/** The kinds of tables in the order of their tracks, from the top. */
+const KINDS = ["sequences", "features", "rows", "view", "variants", "alignments"];
+
+/** Lists the tables that have places, each followed by its files if it has several. */
+export async function listTracks(tables: Table[]): Promise<Track[]> {
+  const placed = await withContigColumn();
+  const fitting = tables.filter((table) => placed?.has(table.label) ?? true);
+  const ordered = KINDS.flatMap((kind) => fitting.filter((table) => table.kind === kind));
+  return (await Promise.all(ordered.map(tracksOf))).flat();
+}
+
+/** Returns the labels of the tables with a column `chrom`; undefined if a broken view keeps them from being listed. */
+async function withContigColumn(): Promise<Set<unknown> | undefined> {
+  const rows =
+    await ask(`SELECT CASE table_schema WHEN 'main' THEN '' ELSE table_schema || '.' END || table_name AS label
+    FROM information_schema.columns WHERE column_name = 'chrom'`).catch(() => undefined);
+  return rows && new Set(rows.map(({ label }) => label));
+}
+
+async function tracksOf(table: Table): Promise<Track[]> {
+  const whole = { id: table.written, label: table.label, query: `SELECT * FROM ${table.written}`, table };
+  if (table.sources < 2 || table.kind === "rows") return [whole];
+  const sources = (await ask(`SHOW SOURCES FROM ${table.written}`)).map(({ source }) => source ?? "");
+  const file = (source: string): Track => ({
+    id: `${whole.id}/${source}`,
+    label: source,
+    query: `${whole.query} WHERE source = ${literal(source)}`,
+    table,
+    source,
+  });
+  return [whole, ...sources.map(file)];
+}
+
+export function answerTrack(query: string): Track {
+  return { id: subquery(query), label: "Answer", query };
+}

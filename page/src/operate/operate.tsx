@@ -1,0 +1,114 @@
+// The view Operate: the findings that need attention, then nodes, queries, ranges, loads and users.
+
+import type { VNode } from "preact";
+import type { Progress } from "../ask/run";
+import { type Loaded, useAction, useLoaded } from "../hooks";
+import { question, type ViewProps } from "../route";
+import { ask, type Row } from "../rows";
+import { json, request } from "../server";
+import { Listing } from "../ui/listing";
+import { Notice } from "../ui/notice";
+import { count, duration, moment, number, size } from "../words";
+import { findings } from "./attention";
+import { Nodes, Ranges } from "./cluster";
+import { copiesWanted, readCluster, type Token } from "./state";
+import { OwnLimits, Users } from "./users";
+
+const OFTEN_MS = 1000;
+const SELDOM_MS = 15_000;
+/** Briefer queries, such as the page's own, would only make the list flicker. */
+const BRIEF_MS = 200;
+
+export function Operate({ user, isActive }: ViewProps): VNode {
+  const isAdmin = user.role === "admin";
+  const { value, problem } = useLoaded(readCluster, isActive, OFTEN_MS);
+  const queries = useLoaded(() => json<Progress[]>("v1/queries"), isActive, OFTEN_MS);
+  const tokens = useLoaded(() => json<Token[]>("v1/tokens"), isActive && isAdmin, SELDOM_MS);
+  const sources = useLoaded(() => ask("SHOW SOURCES"), isActive, SELDOM_MS);
+  // The last state that came would show nodes as up that nobody hears.
+  const cluster = problem ? undefined : value;
+  const found = findings(cluster, queries.value ?? [], tokens.value ?? [], Date.now());
+  return (
+    <div class="sheet wide">
+      <section class="stack" aria-label="Attention" aria-live="polite">
+        {problem && <p class="notice bad">The state of the cluster is not known: {problem.detail}</p>}
+        {found.map(({ level, text }) => (
+          <p key={text} class={`notice ${level}`}>
+            {text}
+          </p>
+        ))}
+        {cluster && !found.length && (
+          <p class="notice good">
+            <strong>Nothing needs attention.</strong> {count(cluster.nodes.length, "node")},{" "}
+            {count(copiesWanted(cluster), "copy", "copies")} of all data.
+          </p>
+        )}
+      </section>
+      {cluster && <Nodes cluster={cluster} />}
+      <Queries queries={queries} isAdmin={isAdmin} />
+      {cluster && <Ranges cluster={cluster} />}
+      <Sources sources={sources} />
+      {isAdmin ? <Users tokens={tokens} /> : <OwnLimits user={user} />}
+    </div>
+  );
+}
+
+function Queries({ queries, isAdmin }: { queries: Loaded<Progress[]>; isAdmin: boolean }): VNode {
+  const [problem, act] = useAction();
+  const stop = (id: string): Promise<void> =>
+    act(() => request(`v1/queries/${id}`, { method: "DELETE" }).then(queries.refresh));
+  return (
+    <section class="card">
+      <div class="bar">
+        <h2 class="grow">{isAdmin ? "Queries and loads" : "Your queries"} on this node</h2>
+        <a href={question("SELECT * FROM system.query_log ORDER BY began DESC")}>Ended ones</a>
+      </div>
+      <Notice problem={problem ?? queries.problem} />
+      <Listing
+        label="Queries"
+        items={queries.value?.filter(({ elapsed_ms }) => elapsed_ms >= BRIEF_MS)}
+        keyOf={({ id }) => id}
+        empty="Nothing runs now."
+        columns={{
+          Statement: ({ text }) => <code class="two-lines">{text.slice(0, 500)}</code>,
+          User: ({ user }) => user,
+          State: ({ state }) => state,
+          Time: ({ elapsed_ms }) => duration(elapsed_ms),
+          Read: ({ bytes_read }) => size(bytes_read),
+          Memory: ({ memory_bytes }) => size(memory_bytes),
+          Action: ({ id }) => (
+            <button type="button" onClick={() => stop(id)}>
+              Stop
+            </button>
+          ),
+        }}
+      />
+    </section>
+  );
+}
+
+function Sources({ sources }: { sources: Loaded<Row[]> }): VNode {
+  const newest = sources.value?.toSorted(
+    (a, b) => Date.parse(b.loaded_at ?? "") - Date.parse(a.loaded_at ?? ""),
+  );
+  return (
+    <section class="card">
+      <h2>Loaded files</h2>
+      <Notice problem={sources.problem} />
+      <Listing
+        label="Loaded files"
+        items={newest}
+        keyOf={(row) => JSON.stringify(row)}
+        empty="None yet."
+        columns={{
+          File: ({ source }) => <span class="wrap">{source}</span>,
+          Table: ({ table }) => <span class="wrap">{table}</span>,
+          Format: ({ format }) => format,
+          Records: ({ records }) => number(Number(records)),
+          Stored: ({ bytes }) => size(Number(bytes)),
+          Loaded: ({ loaded_at }) => moment(loaded_at ?? ""),
+        }}
+      />
+    </section>
+  );
+}

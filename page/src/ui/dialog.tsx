@@ -1,0 +1,52 @@
+// Dialogs. The browser keeps the focus within one, closes it at Escape, and gives the focus back.
+
+import type { ComponentChildren, VNode } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import type { Cell } from "../rows";
+
+interface Props {
+  title: string;
+  onClose: () => void;
+}
+
+export function Dialog({ title, onClose, children }: Props & { children: ComponentChildren }): VNode {
+  const element = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => {
+    const dialog = element.current;
+    dialog?.showModal();
+    dialog?.querySelector("input")?.select();
+    return () => dialog?.close();
+  }, []);
+  return (
+    <dialog ref={element} class="card" aria-label={title} onClose={onClose}>
+      <div class="bar">
+        <h2 class="grow">{title}</h2>
+        <button type="button" class="quiet" onClick={onClose}>
+          Close
+        </button>
+      </div>
+      {children}
+    </dialog>
+  );
+}
+
+export interface Field {
+  name: string;
+  value: Cell | undefined;
+}
+
+/** Shows all values of a row or a record, at full length. */
+export function FieldsDialog({ fields, ...props }: Props & { fields: Field[] }): VNode {
+  return (
+    <Dialog {...props}>
+      <dl class="fields">
+        {fields.map(({ name, value }, index) => (
+          <div key={index}>
+            <dt>{name}</dt>
+            <dd class={value == null ? "null" : ""}>{value ?? "NULL"}</dd>
+          </div>
+        ))}
+      </dl>
+    </Dialog>
+  );
+}

@@ -1,0 +1,187 @@
+// The log-in, and questions with their answers.
+
+import { readFileSync } from "node:fs";
+import { expect } from "@playwright/test";
+import { series } from "../src/ask/series";
+import { BAM, button, cells, ENDLESS, editor, logIn, run, test, view, write } from "./fixture";
+
+test("a log-in needs a valid token, and a reader sees what a reader may", async ({ page, node }) => {
+  await page.goto(node.url);
+  await page.getByLabel("Token").fill("gdb_00");
+  await button(page, "Log in").click();
+  await expect(page.getByRole("alert")).toContainText("not known");
+  await logIn(page, node, "", node.tokens.reader);
+  await expect(page.getByRole("navigation").getByRole("link")).toHaveText(["Ask", "Look", "Operate"]);
+  await run(page, "DROP TABLE reads");
+  await expect(page.getByRole("alert")).toContainText("needs a writer");
+  await view(page, "Operate");
+  await expect(page.getByText("timeout 600s")).toBeVisible();
+  await expect(button(page, "Create token")).toHaveCount(0);
+  await button(page, "Log out").click();
+  await expect(button(page, "Log in")).toBeVisible();
+});
+
+test("an error is underlined in place, and corrected by completion", async ({ page, node }) => {
+  await logIn(page, node);
+  const underlined = page.locator(".cm-lintRange-error");
+  await write(page, "SELECT 'é𝄞', count(*) FROM reads WHERE 30 <= mapx");
+  await expect(underlined).toHaveText("mapx");
+  await button(page, "Run").click();
+  await expect(page.getByRole("alert")).toContainText("mapq");
+  await editor(page).press("Control+End");
+  await editor(page).press("Backspace");
+  await editor(page).press("Control+Space");
+  await page.getByRole("option", { name: /^mapq/ }).click();
+  await editor(page).press("Control+Enter");
+  await expect(cells(page, 0)).toHaveText(["é𝄞", node.run("samtools", "view", "-c", "-q30", BAM).trim()]);
+  await expect(underlined).toHaveCount(0);
+  await run(page, "CREATE VIEW one AS SELECT 'é' AS a;\nSELECT bb FROM one");
+  await expect(underlined).toHaveText("bb");
+  await run(page, "DROP VIEW one");
+  await expect(page.getByRole("status")).toContainText("DROP VIEW");
+});
+
+test("values are shown as the server has them", async ({ page, node }) => {
+  await logIn(page, node);
+  await run(
+    page,
+    `SELECT 9007199254740993, 'NaN'::double, 1.10::decimal(30, 2), '', NULL::int, E'"a",\\nb', [1, 2]`,
+  );
+  await expect(cells(page, 0)).toHaveText(["9007199254740993", "NaN", "1.10", "", "NULL", '"a",↵b', "[1,2]"]);
+  await run(page, "VALUES (NULL), (5), (NULL)");
+  await expect(page.locator(".grid td")).toHaveText(["NULL", "5", "NULL"]);
+  await run(page, "SELECT * FROM reads WHERE false");
+  await expect(page.getByRole("status")).toContainText(/^0 rows/);
+});
+
+test("each of five million rows can be reached, with few of them in the page", async ({ page, node }) => {
+  await logIn(page, node);
+  await run(page, "SELECT value FROM range(5000000)");
+  await expect(page.getByRole("status")).toContainText(/^5,000,000 rows/);
+  await page.getByRole("grid").hover();
+  await page.mouse.wheel(0, 280);
+  await expect(page.locator(".grid td").first()).toHaveText("10");
+  await page.locator(".grid").evaluate((grid) => grid.scrollTo(0, grid.scrollHeight));
+  await expect(cells(page, 4_999_999)).toHaveText("4999999");
+  await expect(cells(page, 4_999_999)).toBeInViewport({ ratio: 0.9 });
+  await page.getByLabel("Go to row").fill("3,333,334");
+  for (const key of ["Enter", "ArrowUp"]) await page.keyboard.press(key);
+  await expect(cells(page, 3_333_332)).toHaveText("3333332");
+  expect(await page.getByRole("row").count()).toBeLessThan(40);
+  await page.keyboard.press("Enter");
+  await expect(page.getByRole("dialog", { name: "Row 3,333,333" })).toContainText("3333332");
+});
+
+test("a query is stopped", async ({ page, node }) => {
+  await logIn(page, node);
+  await run(page, ENDLESS);
+  await expect.poll(() => node.call("v1/queries")).toMatchObject([{ text: ENDLESS, state: "running" }]);
+  await button(page, "Stop").click();
+  await expect(page.getByRole("alert")).toHaveText("Stopped.");
+  await expect.poll(() => node.call("v1/queries")).toEqual([]);
+});
+
+test("a link gives the answer again, but changes nothing unasked", async ({ page, node }) => {
+  await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+  await logIn(page, node, `#ask?q=${encodeURIComponent("SELECT 1; DROP TABLE reads")}`);
+  await expect(page.getByRole("alert")).toContainText("This changes data");
+  await run(page, "SELECT chrom, count(*) + 0 AS n FROM reads GROUP BY 1 ORDER BY 1 -- 100% & #");
+  await button(page, "Plot").click();
+  await button(page, "Copy link").click();
+  await expect(button(page, "Copied")).toBeVisible();
+  const { hash } = new URL(await page.evaluate(() => navigator.clipboard.readText()));
+  const other = await page.context().newPage();
+  await logIn(other, node, hash, node.tokens.reader);
+  const inked = (canvas: HTMLCanvasElement) =>
+    canvas
+      .getContext("2d")
+      ?.getImageData(canvas.width / 5, canvas.height / 2, 1, 1)
+      .data.join();
+  await expect
+    .poll(() => other.getByRole("img", { name: "n by chrom, as bars" }).evaluate(inked))
+    .toBe("26,156,148,255");
+  await button(other, "Table").click();
+  await expect(cells(other, 0)).toHaveText(["11", "2249"]);
+});
+
+test("saved questions and the history outlast the page", async ({ page, node }) => {
+  await logIn(page, node);
+  await run(page, "SELECT 41");
+  await expect(cells(page, 0)).toHaveText("41");
+  await button(page, "Save").click();
+  await page.getByLabel("Name").fill("Mine");
+  await page.keyboard.press("Enter");
+  await run(page, "SELECT 42");
+  await expect(cells(page, 0)).toHaveText("42");
+  await page.reload();
+  await expect(page.getByRole("region", { name: "History" }).getByRole("link")).toHaveText([
+    "SELECT 42",
+    "SELECT 41",
+  ]);
+  await page.getByRole("link", { name: "Mine" }).click();
+  await expect(cells(page, 0)).toHaveText("41");
+  await run(page, "SELECT 41");
+  await write(page, "SELECT 0");
+  await page.getByRole("link", { name: "Mine" }).click();
+  await expect(editor(page)).toHaveText("SELECT 41");
+});
+
+test("every format is downloaded", async ({ page, node }) => {
+  await logIn(page, node, "", node.tokens.reader);
+  const download = async (label: string) => {
+    await button(page, "Download").click();
+    const [file] = await Promise.all([page.waitForEvent("download"), button(page, label).click()]);
+    const path = `${node.folder}/${file.suggestedFilename()}`;
+    await file.saveAs(path);
+    return path;
+  };
+  const rows = async (label: string) =>
+    node.genomdb(
+      "query",
+      "--data",
+      "other",
+      "--format",
+      "csv",
+      `SELECT count(*) AS n FROM '${await download(label)}'`,
+    );
+  await run(page, "SELECT * FROM reads WHERE interval INTERSECTS '20:6028000-6028040' -- eight");
+  await expect(page.getByRole("status")).toContainText(/^8 rows/);
+  const expected = node.run("samtools", "view", BAM, "20:6028000-6028040");
+  for (const label of ["BAM", "SAM"])
+    expect(node.run("samtools", "view", await download(label))).toBe(expected);
+  for (const label of ["CRAM", "FASTA", "FASTQ"])
+    expect(node.run("samtools", "view", "-c", await download(label))).toBe("8\n");
+  await run(page, "SELECT chrom, start, end FROM reads LIMIT 7");
+  await expect(page.getByRole("status")).toContainText(/^7 rows/);
+  for (const label of [
+    "CSV",
+    "CSV for spreadsheets",
+    "TSV",
+    "Excel",
+    "Parquet",
+    "Arrow",
+    "JSON lines",
+    "BED",
+  ])
+    expect(await rows(label), label).toBe("n\n7\n");
+  for (const label of ["JSON", "Markdown", "Text"])
+    expect(readFileSync(await download(label), "utf8")).toContain("5011924");
+  await run(page, "SELECT * FROM variants");
+  await expect(page.getByRole("status")).toContainText(/^3 rows/);
+  for (const label of ["VCF", "VCF.gz", "BCF"]) expect(await rows(label), label).toBe("n\n3\n");
+  await run(page, "SELECT * FROM features");
+  await expect(page.getByRole("status")).toContainText(/^6 rows/);
+  expect(await rows("GTF")).toBe("n\n6\n");
+  await button(page, "Download").click();
+  await button(page, "GFF3").click();
+  await expect(page.getByRole("alert")).toContainText("GTF");
+});
+
+test("a histogram counts each number once, and tells of the others", () => {
+  const { points, left } = series(
+    "histogram",
+    ["0.3", "0.39", "0", "5", null, "NaN", "inf"].map((cell) => [cell, cell]),
+  );
+  expect(points.filter(({ y }) => y).map(({ label, y }) => `${label}:${y}`)).toEqual(["0:1", "0.3:2", "5:1"]);
+  expect(left).toBe(3);
+});

@@ -1,0 +1,81 @@
+// Processes of `genomdb serve`, each with a folder of its own.
+
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+
+const PROGRAM = resolve(process.env.GENOMDB_PROGRAM ?? "../target/debug/genomdb");
+const SETTINGS = "placement: {disk_used_percent_max: 99}\nusers: {reader: {query.timeout: 10min}}\n";
+
+export class Node {
+  readonly folder = mkdtempSync(join(tmpdir(), "genomdb-page-"));
+  readonly tokens = { admin: "", reader: "" };
+  /** The address of the page, and the one for other nodes. */
+  url = "";
+  address = "";
+  private child?: ChildProcess;
+
+  run(program: string, ...args: string[]) {
+    return execFileSync(program, args, {
+      cwd: this.folder,
+      encoding: "utf8",
+      stdio: "pipe",
+      maxBuffer: 1 << 28,
+    });
+  }
+
+  genomdb(...args: string[]) {
+    return this.run(PROGRAM, ...args);
+  }
+
+  write(name: string, text: string) {
+    writeFileSync(join(this.folder, name), text);
+    return name;
+  }
+
+  example(name: string) {
+    copyFileSync(`../examples/data/${name}`, join(this.folder, name));
+    return name;
+  }
+
+  async start(...args: string[]) {
+    const places = [
+      "--listen",
+      "127.0.0.1:0",
+      "--http",
+      "127.0.0.1:0",
+      "--config",
+      this.write("node.yaml", SETTINGS),
+    ];
+    const child = spawn(PROGRAM, ["serve", ...places, ...args], { cwd: this.folder });
+    this.child = child;
+    let log = "";
+    child.stderr.on("data", (more) => {
+      log += more;
+    });
+    for await (const line of createInterface(child.stdout)) {
+      this.address ||= /listens at (\S+)/.exec(line)?.[1] ?? "";
+      this.url = /^open (\S+) in a browser/.exec(line)?.[1] ?? "";
+      if (this.url) return this;
+    }
+    throw new Error(`the node has ended: ${log}`);
+  }
+
+  /** Sends a request as the admin, and returns the JSON of the answer. */
+  async call(path: string, body?: string) {
+    const headers = { Authorization: `Bearer ${this.tokens.admin}` };
+    return (await fetch(this.url + path, { method: body ? "POST" : "GET", body, headers })).json();
+  }
+
+  async kill() {
+    if (this.child?.kill("SIGKILL")) await once(this.child, "exit");
+  }
+
+  async remove() {
+    await this.kill();
+    rmSync(this.folder, { recursive: true });
+  }
+}
