@@ -80,10 +80,19 @@ impl BlockReader {
     /// Returns QNAME, NULL for `*`.
     pub fn qname(&self, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         let names = self.names()?;
-        let mut texts = Texts::with_capacity(rows.len(), rows.len() * 40);
+        let mut texts = Texts::with_capacity(rows.len(), rows.len() * 48);
+        // The second mate copies the name that was put together for the first.
+        let mut written = vec![0..0; self.rows()];
         for row in rows.iter() {
             let before = texts.bytes.len();
-            names.put(row, &mut texts.bytes);
+            match names.owner(row).and_then(|owner| written.get_mut(owner)) {
+                Some(place) if place.start < place.end => texts.bytes.extend_from_within(place.clone()),
+                Some(place) => {
+                    names.put(row, &mut texts.bytes);
+                    *place = before..texts.bytes.len();
+                }
+                None => {}
+            }
             let valid = texts.bytes.len() > before;
             texts.end_row(valid);
         }
@@ -93,11 +102,13 @@ impl BlockReader {
     /// Returns CIGAR as text, NULL for `*`.
     pub fn cigar(&self, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         let cigars = self.cigars()?;
-        let mut texts = Texts::with_capacity(rows.len(), rows.len() * 5);
+        let mut texts = Texts::with_capacity(rows.len(), rows.len() * 6);
         if cigars.is_dictionary() {
             let mut known = Texts::with_capacity(cigars.distinct(), cigars.distinct() * 8);
             (0..cigars.distinct()).for_each(|number| known.push_cigar(cigars.string(number)));
-            rows.iter().for_each(|row| texts.push_or_null(known.get(cigars.number(row))));
+            for range in rows.ranges() {
+                texts.extend_from(&known, range.clone().map(|row| cigars.number(row)));
+            }
         } else {
             rows.iter().for_each(|row| texts.push_cigar(cigars.get(row)));
         }
@@ -263,8 +274,9 @@ pub(super) fn nulls(valid: impl Iterator<Item = bool> + Clone) -> Option<NullBuf
 
 /// Returns the offsets of an Arrow array; `None` where they are beyond its 2^31.
 pub(super) fn arrow_offsets(ends: &[usize]) -> Option<OffsetBuffer<i32>> {
-    let ends: Option<Vec<i32>> = ends.iter().map(|&end| i32::try_from(end).ok()).collect();
-    ends.map(|ends| OffsetBuffer::new(ScalarBuffer::from(ends)))
+    // The ends ascend, so the last one decides.
+    i32::try_from(*ends.last()?).ok()?;
+    Some(OffsetBuffer::new(ends.iter().map(|&end| end as i32).collect::<ScalarBuffer<_>>()))
 }
 
 /// The texts of an Arrow array, being appended.
@@ -289,15 +301,27 @@ impl Texts {
     }
 
     /// Ends a row whose bytes were appended.
+    #[inline]
     pub(super) fn end_row(&mut self, valid: bool) {
         self.ends.push(self.bytes.len());
         self.valid.push(valid);
     }
 
-    /// Appends a text, NULL where it is empty.
-    pub(super) fn push_or_null(&mut self, text: &[u8]) {
-        self.bytes.extend_from_slice(text);
-        self.end_row(!text.is_empty());
+    /// Appends the texts of `known` that have these numbers, NULL where one is empty.
+    fn extend_from(&mut self, known: &Self, numbers: impl Iterator<Item = usize>) {
+        /// A copy of so many bytes is one instruction, and one of any length a call.
+        const SHORT: usize = 16;
+        for number in numbers {
+            let [start, end] =
+                known.ends.get(number..).and_then(<[_]>::first_chunk).copied().unwrap_or_default();
+            let length = self.bytes.len() + end - start;
+            match known.bytes.get(start..).and_then(<[_]>::first_chunk::<SHORT>) {
+                Some(short) if end - start <= SHORT => self.bytes.extend_from_slice(short),
+                _ => self.bytes.extend_from_slice(known.get(number)),
+            }
+            self.bytes.truncate(length);
+            self.end_row(start < end);
+        }
     }
 
     fn push_cigar(&mut self, operations: &[u8]) {
@@ -318,7 +342,7 @@ impl Texts {
     /// Ends the array; bytes that are not UTF-8 are shown as U+FFFD.
     pub(super) fn finish(self, reader: &BlockReader, column: Column) -> Result<StringArray, LayoutError> {
         let nulls = nulls(self.valid.iter().copied());
-        if str::from_utf8(&self.bytes).is_err() {
+        if !self.bytes.is_ascii() && str::from_utf8(&self.bytes).is_err() {
             let text = |row| String::from_utf8_lossy(self.get(row));
             let texts = self.valid.iter().enumerate().map(|(row, valid)| valid.then(|| text(row)));
             return Ok(texts.collect());

@@ -24,7 +24,9 @@ pub(crate) struct Names {
     /// The stored names that lie apart, ascending.
     apart: Vec<u32>,
     apart_names: StringRows,
-    /// The delimiters between the fields.
+    /// The first fields, which are the same in all those names, with their delimiters: instrument, run, flowcell.
+    prefix: Vec<u8>,
+    /// The delimiters between the other fields.
     delimiters: Vec<u8>,
     fields: Vec<Column>,
 }
@@ -61,7 +63,7 @@ impl Names {
             return Err(cursor.corrupt("its names apart are not in order"));
         }
         let apart_names = StringRows::decode(cursor, apart_count)?;
-        let delimiters = cursor.bytes()?.to_vec();
+        let mut delimiters = cursor.bytes()?.to_vec();
         if delimiters.len() >= FIELDS_MAX {
             return Err(cursor.corrupt("a name has too many fields"));
         }
@@ -71,8 +73,20 @@ impl Names {
             TEXTS => StringRows::decode(cursor, count).map(Column::Texts),
             _ => Err(cursor.corrupt("its mode of a field is unknown")),
         };
-        let fields = (0..=delimiters.len()).map(|_| field(cursor)).collect::<Result<_, _>>()?;
-        Ok(Self { owners, apart, apart_names, delimiters, fields })
+        let mut fields = (0..=delimiters.len()).map(|_| field(cursor)).collect::<Result<Vec<_>, _>>()?;
+        let shared =
+            fields.iter().take(delimiters.len()).take_while(|field| field.is_constant(count)).count();
+        let mut prefix = Vec::new();
+        for (field, delimiter) in fields.drain(..shared).zip(delimiters.drain(..shared)) {
+            field.put(0, &mut prefix);
+            prefix.push(delimiter);
+        }
+        Ok(Self { owners, apart, apart_names, prefix, delimiters, fields })
+    }
+
+    /// Returns a number below that of the rows, which the records of a template share.
+    pub(crate) fn owner(&self, row: usize) -> Option<usize> {
+        self.owners.get(row).map(|owner| *owner as usize)
     }
 
     /// Appends the name of a row.
@@ -84,33 +98,52 @@ impl Names {
             Ok(index) => return out.extend_from_slice(self.apart_names.get(index)),
             Err(before) => owner as usize - before,
         };
+        out.extend_from_slice(&self.prefix);
         let mut delimiters = self.delimiters.iter();
         for field in &self.fields {
-            match field {
-                Column::Numbers(numbers) => {
-                    put_decimal(numbers.get(index).map_or(0, |number| number.unsigned_abs()), out)
-                }
-                Column::Texts(texts) => out.extend_from_slice(texts.get(index)),
+            field.put(index, out);
+            if let Some(delimiter) = delimiters.next() {
+                out.push(*delimiter);
             }
-            out.extend(delimiters.next());
+        }
+    }
+}
+
+impl Column {
+    fn is_constant(&self, count: usize) -> bool {
+        match self {
+            Self::Numbers(numbers) => numbers.array_windows().all(|[left, right]| left == right),
+            Self::Texts(texts) => (1..count).all(|index| texts.number(index) == texts.number(0)),
+        }
+    }
+
+    #[inline]
+    fn put(&self, index: usize, out: &mut Vec<u8>) {
+        match self {
+            Self::Numbers(numbers) => {
+                put_decimal(numbers.get(index).map_or(0, |number| number.unsigned_abs()), out)
+            }
+            Self::Texts(texts) => out.extend_from_slice(texts.get(index)),
         }
     }
 }
 
 /// Appends a number in decimal digits.
+#[inline]
 pub(crate) fn put_decimal(value: u64, out: &mut Vec<u8>) {
-    let mut digits = [0_u8; 20];
-    let mut left = value;
-    let mut used = 0;
-    for digit in digits.iter_mut().rev() {
-        *digit = b'0' + (left % 10) as u8;
-        left /= 10;
-        used += 1;
-        if left == 0 {
-            break;
-        }
+    if value >= 100_000_000 {
+        return out.extend_from_slice(itoa::Buffer::new().format(value).as_bytes());
     }
-    out.extend_from_slice(digits.split_at(20 - used).1);
+    // Eight digits are halved three times within one word, the first digit in its lowest byte. The products
+    // divide each part by 100 and by 10. No branch depends on the number of digits, which is random in names.
+    let fours = (value / 10_000) | ((value % 10_000) << 32);
+    let hundreds = ((fours * 10_486) >> 20) & 0x0000_007f_0000_007f;
+    let twos = hundreds | ((fours - hundreds * 100) << 16);
+    let tens = ((twos * 103) >> 10) & 0x000f_000f_000f_000f;
+    let digits = tens | ((twos - tens * 10) << 8);
+    let zeros = (digits.trailing_zeros() as usize / 8).min(7);
+    out.extend_from_slice(&((digits | u64::from_le_bytes([b'0'; 8])) >> (8 * zeros)).to_le_bytes());
+    out.truncate(out.len() - zeros);
 }
 
 #[cfg(test)]
@@ -133,6 +166,16 @@ mod tests {
             assert_eq!(found, *name, "row {row}");
         }
         bytes
+    }
+
+    #[test]
+    fn each_half_of_a_number_has_its_digits() {
+        let halves = (0..10_000).flat_map(|half| [half, half * 10_000, half * 10_001, half * 10_000 + 9_999]);
+        for value in halves.chain([100_000_000, u64::MAX]) {
+            let mut text = b"x".to_vec();
+            put_decimal(value, &mut text);
+            assert_eq!(text, format!("x{value}").as_bytes());
+        }
     }
 
     #[test]

@@ -290,6 +290,7 @@ impl StringRows {
     }
 
     /// Returns the number of the string of a row.
+    #[inline]
     pub(crate) fn number(&self, row: usize) -> usize {
         match &self.numbers {
             Some(numbers) => numbers.get(row).map_or(0, |&number| number as usize),
