@@ -99,16 +99,11 @@ const DEFINITIONS: &[Definition] = &[
     }),
     (
         "SELECT chrom, start, \"end\", count, covered, min_depth, max_depth, bases_2x, round(mean_depth * (\"end\" - start))::BIGINT FROM coverage({a}, {b}, thresholds => [2])",
-        |tables| {
-            let row = |(contig, start, end, _): &Made| {
-                let over = of(&tables.b, contig).filter(|of| of.1 < *end && *start < of.2).count();
-                let depths = &depths(&tables.b, contig)[*start as usize..*end as usize];
-                let reach = |least: i64| depths.iter().filter(|depth| **depth >= least).count() as i64;
-                let (min, max) = (*depths.iter().min().unwrap(), *depths.iter().max().unwrap());
-                row(contig, *start, *end, &[over as i64, reach(1), min, max, reach(2), depths.iter().sum()])
-            };
-            tables.a.iter().map(row).collect()
-        },
+        |tables| coverage(tables, Some(2)),
+    ),
+    (
+        "SELECT chrom, start, \"end\", count, covered, min_depth, max_depth, round(mean_depth * (\"end\" - start))::BIGINT FROM coverage({a}, {b})",
+        |tables| coverage(tables, None),
     ),
     ("SELECT chrom, start, \"end\" FROM tile({a}, 5, step => 3)", |tables| {
         let windows = |(contig, start, end, _): &Made| {
@@ -219,4 +214,19 @@ fn the_answers_follow_their_definitions() {
             assert_eq!(asked.sorted(&query), expected, "{query}");
         }
     }
+}
+
+/// Returns the rows of `coverage`, which counts in another way without thresholds.
+fn coverage(tables: &Tables, threshold: Option<i64>) -> Rows {
+    let row = |(contig, start, end, _): &Made| {
+        let over = of(&tables.b, contig).filter(|of| of.1 < *end && *start < of.2).count();
+        let depths = &depths(&tables.b, contig)[*start as usize..*end as usize];
+        let reach = |least: i64| depths.iter().filter(|depth| **depth >= least).count() as i64;
+        let (min, max) = (*depths.iter().min().unwrap(), *depths.iter().max().unwrap());
+        let mut numbers = vec![over as i64, reach(1), min, max];
+        numbers.extend(threshold.map(reach));
+        numbers.push(depths.iter().sum());
+        row(contig, *start, *end, &numbers)
+    };
+    tables.a.iter().map(row).collect()
 }

@@ -1,6 +1,6 @@
 //! The rows over each interval of another table, and the depth of its bases.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::HashMap, ops::Range, sync::Arc};
 
 use arrow::{
     array::{ArrayRef, Float64Array, Int64Array, RecordBatch},
@@ -90,6 +90,10 @@ impl Default for Sums {
 }
 
 impl Sums {
+    fn cover(&mut self, bases: i64, depth: i64) {
+        self.add(&Self { rows: 0, covered: bases, depth: bases * depth, min: depth, max: depth });
+    }
+
     fn add(&mut self, other: &Self) {
         self.rows += other.rows;
         self.covered += other.covered;
@@ -122,16 +126,22 @@ struct Near {
     begun: Vec<(Target, Sums)>,
     /// The first end of those that have begun.
     first_end: i64,
+    /// The ends of stretches that reach all those intervals, and no further one.
+    same_for: Range<i64>,
+    /// Sums that are new to each of them: most stretches pass no start or end, and are added up once for all.
+    shared: Sums,
 }
 
 impl Near {
     /// Calls `found` with the intervals that overlap a stretch. Stretches come in the order of their starts.
+    #[inline(never)]
     fn overlapping(
         &mut self,
         (targets, sums): (&[Target], &mut [Sums]),
         (start, end): (i64, i64),
         found: &mut impl FnMut(&Target, &mut Sums),
     ) {
+        self.share();
         while let Some(target) = targets.get(self.next).filter(|target| target.start < end) {
             self.begun.push((*target, Sums::default()));
             self.next += 1;
@@ -143,6 +153,13 @@ impl Near {
         for (target, sums) in self.begun.iter_mut().filter(|(target, _)| target.start < end) {
             found(target, sums);
         }
+        let last = self.begun.last().map_or(i64::MIN, |(target, _)| target.start + 1);
+        self.same_for = last..targets.get(self.next).map_or(i64::MAX, |target| target.start);
+    }
+
+    fn share(&mut self) {
+        let shared = std::mem::take(&mut self.shared);
+        self.begun.iter_mut().for_each(|(_, sums)| sums.add(&shared));
     }
 
     /// Leaves out the intervals that end before a position, and adds up their sums.
@@ -197,9 +214,10 @@ impl Targets {
 
     /// Adds up the sums of the present contig.
     fn end_contig(&mut self) {
-        self.near_row.end(i64::MAX, &mut self.sums);
-        self.near_run.end(i64::MAX, &mut self.sums);
-        (self.near_row, self.near_run) = Default::default();
+        for mut near in [&mut self.near_row, &mut self.near_run].map(std::mem::take) {
+            near.share();
+            near.end(i64::MAX, &mut self.sums);
+        }
     }
 
     fn columns(&mut self) -> Vec<ArrayRef> {
@@ -232,20 +250,28 @@ impl Depths for Targets {
         self.present = self.contigs.remove(name).unwrap_or_default();
     }
 
+    #[inline]
     fn row(&mut self, start: i64, end: i64) {
+        if start < self.near_row.first_end && self.near_row.same_for.contains(&end) {
+            self.near_row.shared.rows += 1;
+            return;
+        }
         let targets = (self.present.as_slice(), self.sums.as_mut_slice());
         self.near_row.overlapping(targets, (start, end), &mut |_, sums| sums.rows += 1);
     }
 
+    #[inline]
     fn run(&mut self, run: Run) {
+        // Runs do not overlap, so the intervals that have begun start before this one.
+        let near = &mut self.near_run;
+        if run.end <= near.first_end && near.same_for.contains(&run.end) && self.thresholds.is_empty() {
+            return near.shared.cover(run.end - run.start, run.depth);
+        }
         let (reached, thresholds) = (&mut self.reached, &self.thresholds);
         let targets = (self.present.as_slice(), self.sums.as_mut_slice());
         self.near_run.overlapping(targets, (run.start, run.end), &mut |target, sums| {
             let bases = run.end.min(target.end) - run.start.max(target.start);
-            sums.covered += bases;
-            sums.depth += bases * run.depth;
-            sums.min = sums.min.min(run.depth);
-            sums.max = sums.max.max(run.depth);
+            sums.cover(bases, run.depth);
             for (bases_of, _) in reached.iter_mut().zip(thresholds).filter(|(_, least)| **least <= run.depth)
             {
                 bases_of.get_mut(target.row).into_iter().for_each(|sum| *sum += bases);

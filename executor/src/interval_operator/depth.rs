@@ -64,18 +64,20 @@ impl Depths for DepthRows {
 
     fn row(&mut self, _: i64, _: i64) {}
 
+    #[inline]
     fn run(&mut self, run: Run) {
-        if self.within.is_none() {
-            self.rows.push(run.start, run.end, run.depth);
-        } else if let Some(stretches) = self.within.clone() {
-            self.write(run, &stretches);
+        match self.within {
+            None => self.rows.push(run.start, run.end, run.depth),
+            Some(_) => self.write(run),
         }
     }
 }
 
 impl DepthRows {
     /// Writes the part of a run that lies in a stretch.
-    fn write(&mut self, run: Run, stretches: &Stretches) {
+    #[inline(never)]
+    fn write(&mut self, run: Run) {
+        let Some(stretches) = &self.within.clone() else { return };
         let rest = stretches.get(self.stretch..).unwrap_or_default();
         // A contig has one stretch; those before it have no more reads.
         let Some(skipped) = rest.iter().position(|stretch| stretch.0 == self.contig) else { return };

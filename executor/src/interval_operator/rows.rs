@@ -40,6 +40,7 @@ impl IntervalRows {
         self.keys.resize(self.starts.len(), self.names.len() as i32 - 1);
     }
 
+    #[inline]
     pub(super) fn push(&mut self, start: i64, end: i64, number: i64) {
         self.starts.push(start);
         self.ends.push(end);
@@ -55,7 +56,11 @@ impl IntervalRows {
     /// Takes the rows; the next ones go on in the same contig.
     pub(super) fn finish(&mut self) -> Result<Finished> {
         self.end_contig();
-        let take = |column: &mut Vec<i64>| Arc::new(Int64Array::from(std::mem::take(column))) as ArrayRef;
+        // The next batch has about as many rows, and need not grow by copying.
+        let room = self.starts.len() + self.starts.len() / 8;
+        let take = |column: &mut Vec<i64>| {
+            Arc::new(Int64Array::from(std::mem::replace(column, Vec::with_capacity(room)))) as ArrayRef
+        };
         let last = self.names.last().cloned();
         let names = Arc::new(StringArray::from(std::mem::take(&mut self.names)));
         self.names.extend(last);

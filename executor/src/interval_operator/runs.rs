@@ -46,6 +46,7 @@ impl Runs {
     }
 
     /// Adds an interval that starts at the last position of [`Runs::make_room`], or later.
+    #[inline]
     pub(super) fn add(&mut self, start: i64, end: i64) {
         if start < end {
             self.change(start, EVENT + 1);
@@ -89,10 +90,10 @@ impl Runs {
         (self.at & !(GROUP - 1)).saturating_add(REACH)
     }
 
+    #[inline]
     fn change(&mut self, position: i64, by: i64) {
         if position >= self.reach() {
-            self.far.push(Reverse((position, by)));
-            return;
+            return self.put_off(position, by);
         }
         let place = (position & (REACH - 1)) as usize;
         let has_events = self.has_events.get_mut(place / GROUP as usize);
@@ -101,6 +102,11 @@ impl Runs {
             *has_events |= 1 << (position & (GROUP - 1));
             self.near_end = self.near_end.max(position);
         }
+    }
+
+    #[cold]
+    fn put_off(&mut self, position: i64, by: i64) {
+        self.far.push(Reverse((position, by)));
     }
 
     /// Counts the changes before a position that is within reach.
