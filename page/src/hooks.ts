@@ -1,6 +1,6 @@
 // State that comes from the server, or from the browser's storage.
 
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { type Details, detailsOf } from "./server";
 
 export interface Loaded<T> {
@@ -19,7 +19,8 @@ export function useLoaded<T>(
   const [state, setState] = useState<{ value?: T; problem?: Details }>({});
   const [round, setRound] = useState(0);
   const refresh = (): void => setRound((round) => round + 1);
-  useEffect(() => {
+  // A plain effect would begin only after the next frame.
+  useLayoutEffect(() => {
     if (key === false) return;
     const work = new AbortController();
     let timer: number | undefined;

@@ -33,6 +33,31 @@ test("a region has the reads that samtools counts", async ({ page, node }) => {
   );
 });
 
+test("bases, strands and qualities are those of the file", async ({ page, node }) => {
+  await logIn(page, node, "#look?track=reads&locus=11:5012572-5012612");
+  await expect(tracks(page)).toContainText("mapped reads");
+  const track = page.locator(".igv-viewport:has(.igv-track-label)");
+  const x = ((await track.boundingBox())?.width ?? 0) / 2;
+  const field = (name: string) => page.locator(`dt:text-matches("^${name}:?$") + dd`);
+  const everyRead = ["-ABxQ0", "--ff", "4", "--no-output-ends", "--output-QNAME", "-r", "11:5012592-5012592"];
+  const [bases = "", qualities = "", names = ""] = node
+    .run("samtools", "mpileup", ...everyRead, BAM)
+    .trim()
+    .split("\t")
+    .slice(4);
+  await track.click({ position: { x, y: 35 } });
+  for (const base of ["C", "T"]) {
+    const [forward, reverse] = [base, base.toLowerCase()].map((letter) => bases.split(letter).length - 1);
+    await expect(field(base)).toContainText(`${forward}+, ${reverse}-`);
+  }
+  await button(page, "Close").click();
+  await page.reload();
+  await expect(tracks(page)).toContainText("mapped reads");
+  await track.click({ position: { x: x + 4, y: 350 } });
+  const read = names.split(",").indexOf((await field("Read Name").textContent()) ?? "");
+  await expect(field("Base Quality")).toHaveText(`${qualities.charCodeAt(read) - 33}`);
+});
+
 test("a gene is found by its name, with tracks of every kind", async ({ page, node }) => {
   await logIn(page, node, "#look");
   await jump(page, "demo1");
@@ -108,7 +133,7 @@ test("files of a table are tracks, and letters come by refget", async ({ page, f
       `${header}${contig}\t12${reads}\t.\tA\tC\t.\t.\t.\tGT\t0/1\n`,
     );
   }
-  const letters = page.waitForResponse(/refget.*end=300/);
+  const letters = page.waitForResponse(/refget.*end=2\d\d/);
   await page.goto(`${node.url}#look?locus=${encodeURIComponent(`${contig}:101-200`)}`);
   expect(await (await letters).text()).toContain("ACGTACGT");
   await expect(tracks(page).getByRole("link")).toHaveText(["2 features", "2 mapped reads"]);

@@ -2,8 +2,6 @@
 //!
 //! The tests run where `npm ci` has been run in `page/`, and Chromium and samtools are installed, as in `.ci/run`.
 
-#![expect(clippy::print_stdout, reason = "a test says what it skips")]
-
 use std::{path::Path, process::Command};
 
 #[test]
@@ -11,7 +9,7 @@ fn the_page_works_in_a_browser() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../page");
     let browser = std::env::var("GENOMDB_BROWSER").unwrap_or_else(|_| "chromium".to_owned());
     let is_missing = |program: &str| Command::new(program).arg("--version").output().is_err();
-    let lacks_packages = !page.join("node_modules/@playwright").exists();
+    let lacks_packages = !page.join("node_modules/@playwright").is_dir();
     if lacks_packages
         || option_env!("GENOMDB_PAGE") == Some("off")
         || ["npm", "samtools", &browser].into_iter().any(is_missing)

@@ -44,13 +44,14 @@ export async function recordTrack(
 ): Promise<IgvTrack> {
   const path = `htsget/${records}/${encodeURIComponent(subquery(track.query))}`;
   const fetchFile = async (wish: object): Promise<Uint8Array> => {
-    const ticket = await json<{ htsget: { urls: { url: string }[] } }>(path, {
+    const ticket = await json<{ htsget: { urls: [{ url: string }] } }>(path, {
       body: { source: track.source, ...wish },
     });
     // Behind a proxy, the server may not know the address under which the page reaches it.
-    const local = ticket.htsget.urls.map(({ url }) => `.${url.slice(url.indexOf("/v1/"))}`);
-    const parts = await Promise.all(local.map(async (url) => (await request(url, { signal })).arrayBuffer()));
-    return new Uint8Array(await new Blob(parts).arrayBuffer());
+    const [{ url }] = ticket.htsget.urls;
+    return new Uint8Array(
+      await (await request(`.${url.slice(url.indexOf("/v1/"))}`, { signal })).arrayBuffer(),
+    );
   };
   const header = await fetchFile({ class: "header" });
   const transport: HtsgetReader = {

@@ -52,7 +52,6 @@ export interface IgvTrack {
 }
 
 export interface Igv {
-  root: HTMLElement;
   alert: { present(error: Error | string): void };
   referenceFrameList: Locus[];
   genome: {
@@ -79,7 +78,7 @@ export interface Igv {
 export async function createIgv(host: HTMLElement): Promise<Igv> {
   const { default: igv } = await import("igv");
   const create = igv.createBrowser as unknown as (host: HTMLElement, config: object) => Promise<Igv>;
-  return create(host, {
+  const created = await create(host, {
     reference: {
       id: "genomdb",
       format: "chromsizes",
@@ -93,4 +92,9 @@ export async function createIgv(host: HTMLElement): Promise<Igv> {
     showTrackDragHandles: false,
     showSequence: false,
   });
+  // A spinner that turns during a short wait only takes time from the drawing.
+  const calm = new CSSStyleSheet();
+  calm.replaceSync(".igv-loading-spinner-container > div { animation-delay: 0.5s !important }");
+  host.shadowRoot?.adoptedStyleSheets.push(calm);
+  return created;
 }
