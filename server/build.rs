@@ -77,7 +77,7 @@ fn replace(target: &Path, source: &Path) -> io::Result<()> {
     if !source.is_dir() {
         return fs::write(target, fs::read(source)?);
     }
-    if target.exists() {
+    if target.try_exists()? {
         fs::remove_dir_all(target)?;
     }
     fs::create_dir(target)?;

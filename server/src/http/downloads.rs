@@ -12,10 +12,11 @@ use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
-use genomdb_engine::{Principal, Token};
+use genomdb_engine::{OwnedTask, Principal, Token};
 use parking_lot::Mutex;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
+use tokio::runtime::Handle;
 use utoipa::ToSchema;
 
 use super::{
@@ -37,7 +38,13 @@ const WAITING_MAX: usize = 256;
 
 /// The answers that wait, by their secrets; clones share them.
 #[derive(Clone, Default)]
-pub(super) struct Downloads(Arc<Mutex<HashMap<String, Response>>>);
+pub(super) struct Downloads(Arc<Mutex<HashMap<String, Waiting>>>);
+
+struct Waiting {
+    answer: Response,
+    /// The task that drops the answer when its time is over.
+    _expiry: OwnedTask<()>,
+}
 
 impl std::fmt::Debug for Downloads {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -56,17 +63,17 @@ impl Downloads {
         if waiting.len() >= WAITING_MAX {
             return Err(Problem::busy(format!("{WAITING_MAX} downloads wait to be fetched")));
         }
-        waiting.insert(secret.clone(), answer);
         let (downloads, expired) = (self.clone(), secret.clone());
-        tokio::spawn(async move {
+        let expiry = OwnedTask::spawn(&Handle::current(), async move {
             tokio::time::sleep(WAITS_FOR).await;
             downloads.take(&expired);
         });
+        waiting.insert(secret.clone(), Waiting { answer, _expiry: expiry });
         Ok(secret)
     }
 
     fn take(&self, secret: &str) -> Option<Response> {
-        self.0.lock().remove(secret)
+        self.0.lock().remove(secret).map(|waiting| waiting.answer)
     }
 }
 
