@@ -20,7 +20,6 @@ mod store;
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Command,
 };
 
 use clap::Args;
@@ -209,7 +208,7 @@ pub(crate) fn build() -> Result<PathBuf, TaskError> {
     let root = workspace_root()?;
     let start = |source| TaskError::Start { program: "cargo".to_owned(), source };
     let cargo = |args: &[&str]| {
-        let mut command = Command::new(env!("CARGO"));
+        let mut command = crate::cargo();
         command.args(args).current_dir(&root);
         command
     };

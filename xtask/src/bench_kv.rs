@@ -1,7 +1,7 @@
 //! `cargo xtask bench-kv`: measures the replicated store against etcd, three processes of each on loopback,
 //! the cost of idle ranges, and that of a load through three nodes beside an embedded one.
 
-use std::{path::PathBuf, process::Command};
+use std::path::PathBuf;
 
 use clap::Args;
 
@@ -49,7 +49,7 @@ pub(crate) fn run(args: &BenchKvArgs) -> Result<(), TaskError> {
 }
 
 fn cargo<const N: usize>(words: [&str; N], more: &[String]) -> Result<(), TaskError> {
-    let mut command = Command::new(env!("CARGO"));
+    let mut command = crate::cargo();
     command.args(words).args(more).current_dir(workspace_root()?);
     let status =
         command.status().map_err(|source| TaskError::Start { program: "cargo".to_owned(), source })?;

@@ -22,7 +22,7 @@ pub(crate) struct BenchServeArgs {
 pub(crate) fn run(args: &BenchServeArgs) -> Result<(), TaskError> {
     let root = workspace_root()?;
     let build = ["build", "--release", "--workspace", "--bin", "genomdb", "--bin", "bench_serve"];
-    run_to_end(Command::new(env!("CARGO")).args(build).current_dir(&root))?;
+    run_to_end(crate::cargo().args(build).current_dir(&root))?;
     let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
     let release = root.join(target).join("release");
     let mut command = Command::new(release.join("bench_serve"));

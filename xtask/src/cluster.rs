@@ -100,7 +100,7 @@ pub(crate) fn run(args: &ClusterArgs) -> Result<(), TaskError> {
 /// Builds the binary, and returns its path.
 fn build(release: bool) -> Result<PathBuf, TaskError> {
     let root = workspace_root()?;
-    let mut command = Command::new(env!("CARGO"));
+    let mut command = crate::cargo();
     command.args(["build", "--bin", "genomdb", "--message-format", "json-render-diagnostics"]);
     command
         .args(release.then_some("--release"))

@@ -17,7 +17,7 @@ mod verify;
 use std::{
     io::{self, Write},
     path::{Path, PathBuf},
-    process::ExitCode,
+    process::{Command, ExitCode},
 };
 
 use clap::{Parser, Subcommand};
@@ -88,6 +88,18 @@ enum Task {
 pub(crate) fn say(line: &str) -> Result<(), TaskError> {
     writeln!(io::stdout().lock(), "{line}")
         .map_err(|source| TaskError::File { path: PathBuf::from("standard output"), source })
+}
+
+/// Returns cargo as a shell starts it, without the variables that `cargo run` has set for this package. The build
+/// script of ring watches these, so that DataFusion would be built again at each change between a task and a shell.
+pub(crate) fn cargo() -> Command {
+    let mut command = Command::new(env!("CARGO"));
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
+            command.env_remove(name);
+        }
+    }
+    command
 }
 
 fn main() -> ExitCode {

@@ -8,7 +8,7 @@ mod deb;
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::Stdio,
 };
 
 use clap::Args;
@@ -50,7 +50,7 @@ pub(crate) fn run(args: &PackageArgs) -> Result<(), TaskError> {
 
 /// Builds a release of `genomdb` with its page, and returns its path.
 fn build(root: &Path) -> Result<PathBuf, TaskError> {
-    let output = Command::new(env!("CARGO"))
+    let output = crate::cargo()
         .args(["build", "--locked", "--release", "--package", "genomdb-cli", "--bin", "genomdb"])
         .args(["--message-format", "json-render-diagnostics"])
         .env("GENOMDB_PAGE", std::env::var_os("GENOMDB_PAGE").unwrap_or_else(|| "required".into()))

@@ -113,7 +113,7 @@ fn target_folder(root: &Path) -> PathBuf {
 
 fn test(root: &Path, target: &Path) -> Command {
     let flags = env::var("RUSTFLAGS").unwrap_or_default();
-    let mut command = Command::new(env!("CARGO"));
+    let mut command = crate::cargo();
     command.args(["test", "--quiet", "--release", "--package", "genomdb-storage"]);
     command.current_dir(root).stdin(Stdio::null());
     command.env("CARGO_TARGET_DIR", target).env("RUSTFLAGS", format!("{flags} --cfg simulation").trim());

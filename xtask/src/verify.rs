@@ -3,7 +3,7 @@
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::Stdio,
     time::Instant,
 };
 
@@ -43,7 +43,7 @@ pub(crate) fn workspace_root() -> Result<PathBuf, TaskError> {
 fn cargo(root: &Path, args: &[&str]) -> Result<(), TaskError> {
     let began = Instant::now();
     say(&format!("-- cargo {}", args.join(" ")))?;
-    let mut command = Command::new(env!("CARGO"));
+    let mut command = crate::cargo();
     command.args(args).current_dir(root).env(STRICT_DOCS.0, STRICT_DOCS.1).stdin(Stdio::null());
     let status =
         command.status().map_err(|source| TaskError::Start { program: "cargo".to_owned(), source })?;
@@ -60,7 +60,7 @@ fn examples(root: &Path) -> Result<(), TaskError> {
     cargo(root, &["run", "--profile", "test", "--quiet", "--bin", "load_and_query"])?;
     say("-- examples/quickstart.gql")?;
     let folder = tempfile::tempdir().map_err(TaskError::file("a temporary folder"))?;
-    let output = Command::new(env!("CARGO"))
+    let output = crate::cargo()
         .args(["run", "--profile", "test", "--quiet", "--bin", "gql", "--", "--format", "table", "--data"])
         .arg(folder.path().join("data"))
         .args(["--file", "examples/quickstart.gql"])
