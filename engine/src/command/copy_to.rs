@@ -8,6 +8,7 @@ mod origins;
 mod partition;
 mod selected;
 mod target;
+mod unchanged;
 mod whole;
 
 use std::{path::Path, sync::Arc};
@@ -167,9 +168,11 @@ impl<'a> Subject<'a> {
         };
         let pin = context.node.pin_catalog().await?;
         let (dataset, view) = qualified(name)?;
-        let is_view = pin.catalog().view(&dataset, &view).is_some();
+        let catalog = pin.catalog();
+        let is_view = catalog.table(&dataset, &view).is_none()
+            && (catalog.view(&dataset, &view).is_some() || catalog.table_of_calls(&dataset, &view).is_some());
         if !is_view && (target.kind.is_some() || options.source.is_some()) {
-            let entry = table(pin.catalog(), name)?;
+            let entry = table(catalog, name)?;
             let source = whole::find_source(entry, name.at.0, options.source.as_deref())?;
             if let (Some(source), Some(kind), None) = (source, target.kind, &options.partition) {
                 match kind.takes(source) {

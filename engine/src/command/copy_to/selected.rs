@@ -2,12 +2,8 @@
 
 use std::{collections::BTreeSet, path::Path, sync::Arc};
 
-use arrow::{
-    array::AsArray as _,
-    compute::cast,
-    datatypes::{DataType, SchemaRef},
-};
-use datafusion::execution::SendableRecordBatchStream;
+use arrow::{array::AsArray as _, compute::cast, datatypes::DataType};
+use datafusion::{execution::SendableRecordBatchStream, logical_expr::LogicalPlan};
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use genomdb_formats::{Header, sam};
 use genomdb_genome::{
@@ -29,6 +25,7 @@ use super::{
     partition::{Part, Route, parts},
     query_of, refused,
     target::Target,
+    unchanged,
 };
 use crate::{
     Context, QueryError,
@@ -54,29 +51,31 @@ pub(super) enum Form {
 
 impl Form {
     /// Decides on the form of a query's rows in a file of records of a `kind`, and finds the files that they come from.
-    /// `schema` is that of the rows with all columns from which files are written again.
+    /// `plan` gives the rows with all columns from which files are written again.
     async fn of_records(
         context: &Context<'_>,
         pin: &Pin,
-        (query, text, schema): (&Query, &str, &SchemaRef),
-        (kind, target): (TableKind, &Target),
+        (query, text, plan): (&Query, &str, &LogicalPlan),
+        (kind, target, options): (TableKind, &Target, &Options),
     ) -> Result<(Self, Option<Origins>), QueryError> {
         let mut found = Origins::all_of(context, pin.catalog(), (query, text), kind).await?;
         let count = found.len();
         let only = found.pop().filter(|_| count == 1);
+        let schema = plan.schema().inner();
         let form = if kind == TableKind::Alignments {
             output::check(Format::Sam, schema).map_err(refused)?;
             Self::Reads
         } else {
-            let is_whole = ["source", LINE].iter().all(|name| schema.index_of(name).is_ok());
+            let columns = unchanged::columns(kind);
+            let whole = unchanged::check(plan, &columns);
+            // A column that divides the files need not be in them.
+            let has_more = schema.fields().len() > columns.fields().len() && options.partition.is_none();
             // Rows with places are BED, too.
             match target.format() {
-                Ok(format) if !is_whole || only.is_none() => return Ok((Self::Rows(format), None)),
-                Err(_) if !is_whole => {
-                    let message = "the file has whole records, and the query selects some of their columns";
-                    return Err(QueryError::invalid(message).with_hint("SELECT * gives whole records"));
+                Ok(format) if whole.is_err() || has_more || only.is_none() => {
+                    return Ok((Self::Rows(format), None));
                 }
-                _ => Self::Lines(kind),
+                _ => whole.map(|()| Self::Lines(kind))?,
             }
         };
         only.map(|only| (form, Some(only))).ok_or_else(|| {
@@ -87,8 +86,11 @@ impl Form {
         })
     }
 
-    /// Checks that the lines of features are those of the target's format. Any features can be rows of BED instead.
+    /// Checks that the files have lines of the target's format. Any features can be rows of BED instead.
     fn for_files(self, origins: &Origins, target: &Target) -> Result<Self, QueryError> {
+        if self == Self::Lines(TableKind::Variants) && origins.files.is_empty() {
+            return Err(QueryError::invalid("the table has no file, whose header a VCF needs"));
+        }
         let (Self::Lines(TableKind::Features), Some(kind)) = (self, target.kind) else { return Ok(self) };
         if target.ending == "wig" {
             return Err(QueryError::invalid("a line of wiggle has its place only within its whole file")
@@ -248,13 +250,12 @@ pub(super) async fn ready<'a>(
     let pin = context.node.pin_catalog().await?;
     let kind = target.kind.map(|kind| kind.kind).filter(|kind| *kind != TableKind::Sequences);
     let executor = executor_for(context, if kind.is_some() { Format::Sam } else { target.format()? })?;
-    let prepared = executor.prepare(pin.catalog(), query, text)?;
+    let plan = executor.plan(pin.catalog(), query, text)?;
     let (form, mut origins) = match kind {
-        Some(kind) => {
-            Form::of_records(context, &pin, (query, text, prepared.schema()), (kind, target)).await?
-        }
+        Some(kind) => Form::of_records(context, &pin, (query, text, &plan), (kind, target, options)).await?,
         None => (Form::Rows(target.format()?), None),
     };
+    let prepared = executor.optimize(pin.catalog(), plan)?;
     if let Form::Rows(format) = form {
         output::check(format, prepared.schema()).map_err(refused)?;
     }
