@@ -168,7 +168,7 @@ impl Bounded {
             if work.steps > ROW_STEPS_MAX {
                 let (name, steps) = (self.name(), work.steps);
                 return resources_err!(
-                    "`{name}` would take {steps} steps for one row, the most is {ROW_STEPS_MAX}"
+                    "`{name}` would take {steps} steps for one row, the maximum is {ROW_STEPS_MAX}"
                 );
             }
             let is_all = start == 0 && end == rows;

@@ -20,7 +20,8 @@ pub enum ExecutorError {
     },
     /// A value that another stored value names is not there.
     #[error(
-        "key {key} is missing, which {named_by} names: the table was dropped meanwhile, or the folder is damaged"
+        "key {key} is missing, though {named_by} refers to it: the table was dropped concurrently, or the \
+         data directory is damaged"
     )]
     Missing {
         /// The key.

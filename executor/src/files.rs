@@ -102,11 +102,11 @@ pub(crate) struct NoFiles;
 
 impl Files for NoFiles {
     fn open(&self, address: &str) -> Result<Arc<dyn FileTable>> {
-        plan_err!("`{address}`: files cannot be asked here")
+        plan_err!("`{address}`: files cannot be queried here")
     }
 
     fn sequences(&self, address: &str) -> Result<Arc<dyn Sequences>> {
-        plan_err!("`{address}`: files cannot be asked here")
+        plan_err!("`{address}`: files cannot be queried here")
     }
 }
 

@@ -56,7 +56,8 @@ impl NodeMemory {
 /// The queries of a node hold all memory that they may have together.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{operator} needs {more} MiB more, and the queries of this node hold their {all} MiB; ask again when less is going on"
+    "{operator} needs {more} MiB more, and the queries of this node hold their {all} MiB; retry when the \
+     node is less busy"
 )]
 pub struct NodeBusy {
     operator: String,

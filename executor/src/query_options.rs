@@ -13,15 +13,15 @@ extensions_options! {
     pub struct QueryOptions {
         /// Memory that a query may hold: bytes, or with a unit as in '512MiB' or '2GB'.
         pub max_memory: ByteCount, default = ByteCount(2 << 30)
-        /// Time that a query may take, its wait for its turn included: seconds, or with a unit as in '500ms', '30s', '5min'; 0 is no limit.
+        /// Time that a query may take, including time in the queue: seconds, or with a unit as in '500ms', '30s', '5min'; 0 is no limit.
         pub timeout: Timeout, default = Timeout(Duration::ZERO)
         /// Bytes of stored values that a query may read; 0 is no limit.
         pub max_bytes_scanned: ByteCount, default = ByteCount(0)
         /// Rows that a query may return; 0 is no limit. One more is an error, never a shorter result.
         pub max_result_rows: u64, default = 0
-        /// Bytes that the rows which a query returns may take in memory; 0 is no limit.
+        /// In-memory size of the result that a query may return, in bytes; 0 is no limit.
         pub max_result_bytes: ByteCount, default = ByteCount(0)
-        /// Whose turn it is first where queries wait: low, normal or high.
+        /// Priority of a query in the queue: low, normal or high.
         pub priority: Priority, default = Priority::Normal
     }
 }
@@ -86,7 +86,7 @@ impl FromStr for Priority {
             "low" => Ok(Self::Low),
             "normal" => Ok(Self::Normal),
             "high" => Ok(Self::High),
-            _ => config_err!("`{text}` is no priority; low, normal and high are"),
+            _ => config_err!("invalid priority `{text}`: expected low, normal or high"),
         }
     }
 }
@@ -124,7 +124,7 @@ impl FromStr for ByteCount {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let wrong = || {
             DataFusionError::Configuration(format!(
-                "`{text}` is no number of bytes: 0 for no limit, or as in 512MiB, 2GB"
+                "invalid size `{text}`: expected 0 for no limit, or a value such as 512MiB or 2GB"
             ))
         };
         let (number, unit) = split_unit(text);
@@ -163,7 +163,8 @@ impl FromStr for Timeout {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let wrong = || {
             DataFusionError::Configuration(format!(
-                "`{text}` is no time: 0 for no limit, or as in 500ms, 30s, 5min, 1h"
+                "invalid duration `{text}`: expected 0 for no limit, or a value such as 500ms, 30s, 5min or \
+                 1h"
             ))
         };
         let (number, unit) = split_unit(text);

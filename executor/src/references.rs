@@ -50,7 +50,7 @@ impl References for SnapshotReferences {
             let file = off_the_reactor(|| self.open(reference))?;
             let region = |text: &str| {
                 let region = Region::read(text, |name| file.named(name));
-                region.or_else(|error| plan_err!("`{text}` is no region of '{reference}': {error}"))
+                region.or_else(|error| plan_err!("invalid region `{text}` for '{reference}': {error}"))
             };
             let Some((contig, stretch)) = stretch(place, region)? else { return Ok(String::new()) };
             return off_the_reactor(|| file.letters(&contig, stretch));
@@ -71,12 +71,12 @@ fn stretch(
     match place {
         Place::Region(text) => match region(text)? {
             Region::Placed { contig, interval } => Ok(Some((contig, interval))),
-            Region::Unplaced => plan_err!("`*` is no place in a reference"),
+            Region::Unplaced => plan_err!("`*` is not a region of a reference"),
         },
         Place::Bases { chrom, start, end } => {
             let bounds = u64::try_from(start).ok().zip(u64::try_from(end).ok());
             let Some((start, end)) = bounds.filter(|(start, end)| start <= end) else {
-                return plan_err!("{start} to {end} is no part of a sequence");
+                return plan_err!("invalid sequence interval: {start} to {end}");
             };
             if start == end {
                 return Ok(None);
@@ -124,11 +124,12 @@ impl SnapshotReferences {
                 Ok(self.snapshot.dataset(table, View::Records))
             }
             Some(table) => plan_err!(
-                "`{name}` is a table of {}, not a reference: CREATE REFERENCE name FROM 'file.fa' makes one",
+                "`{name}` is a table of {}, not a reference: CREATE REFERENCE name FROM 'file.fa' creates \
+                 one",
                 table.kind.name()
             ),
             None => {
-                plan_err!("there is no reference `{name}`: CREATE REFERENCE {name} FROM 'file.fa' makes one")
+                plan_err!("unknown reference `{name}`: CREATE REFERENCE {name} FROM 'file.fa' creates one")
             }
         }
     }

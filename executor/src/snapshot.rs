@@ -109,7 +109,7 @@ impl Tables for SnapshotTables<'_> {
         };
         let opened = self.files.open(address)?;
         if view == View::Calls && opened.entry.kind != TableKind::Variants {
-            return plan_err!("`{address}` has no calls: they are of variants");
+            return plan_err!("`{address}` has no calls: only variant files do");
         }
         let dataset = self.snapshot.of_files(opened, view);
         Ok(provider_as_source(Arc::new(StoredTable::new(dataset, self.pushdown))))

@@ -34,7 +34,7 @@ impl TempFileFactory for SpillFolder {
         };
         let file = create().map_err(|error| {
             exec_datafusion_err!(
-                "the query needs more than its memory, and cannot spill to {}: {error}",
+                "the query exceeds its memory limit and cannot spill to {}: {error}",
                 self.0.display()
             )
         })?;

@@ -165,7 +165,7 @@ impl ExtensionOptions for RunOptions {
     }
 
     fn set(&mut self, key: &str, _: &str) -> Result<()> {
-        config_err!("there is no setting run.{key}")
+        config_err!("unknown setting run.{key}")
     }
 
     fn entries(&self) -> Vec<ConfigEntry> {

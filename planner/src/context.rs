@@ -53,7 +53,7 @@ pub trait Tables {
     ///
     /// If they cannot be read, or no files can.
     fn file(&self, address: &str) -> Result<Arc<dyn TableSource>> {
-        plan_err!("`{address}`: files cannot be asked here")
+        plan_err!("`{address}`: files cannot be queried here")
     }
 
     /// Returns a part of the headers of a table, or of files, as a table; `None` if there is no table of that name.
@@ -62,7 +62,7 @@ pub trait Tables {
     ///
     /// If the headers cannot be read.
     fn header(&self, header: HeaderTable, of: &TableName) -> Result<Option<Arc<dyn TableSource>>> {
-        plan_err!("`{}({of})`: headers cannot be asked here", header.name())
+        plan_err!("`{}({of})`: headers cannot be queried here", header.name())
     }
 
     /// Returns the names of the samples of a table, if they are known.
@@ -103,7 +103,7 @@ pub fn plan(query: &Query, text: &str, state: &SessionState, tables: &dyn Tables
             planned => return planned,
         };
     }
-    first.map_or_else(|| plan_err!("no way to name columns"), Err)
+    first.map_or_else(|| plan_err!("cannot assign column names"), Err)
 }
 
 /// Whether other names of columns may help.
@@ -209,10 +209,10 @@ impl Context<'_> {
 
     fn view(&self, text: &str) -> Result<Arc<dyn TableSource>> {
         if self.depth == VIEW_DEPTH_MAX {
-            return plan_err!("views name each other more than {VIEW_DEPTH_MAX} deep");
+            return plan_err!("views are nested more than {VIEW_DEPTH_MAX} deep");
         }
         let Statement::Query(query) = genomdb_grammar::parse(text).map_err(external)? else {
-            return plan_err!("a view is a query");
+            return plan_err!("a view must be a query");
         };
         let (operators, relations) = (Arc::clone(&self.operators), Arc::clone(&self.relations));
         let inner = Context { depth: self.depth + 1, operators, relations, ..*self };

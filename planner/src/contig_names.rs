@@ -72,7 +72,7 @@ impl ContigNames {
                     bearers.iter().filter_map(|&id| self.name(id)).collect::<Vec<_>>()[..]
                 {
                     return plan_err!(
-                        "`{contig}` is another name of `{first}` and of `{second}`: write one of these"
+                        "`{contig}` is an alias of both `{first}` and `{second}`: use one of these names"
                     );
                 }
                 Err(self.unknown_contig(contig, text).into())
@@ -197,7 +197,8 @@ mod tests {
         check(
             "shared:1-5",
             expect![
-                "Error during planning: `shared` is another name of `chr1` and of `chr2`: write one of these"
+                "Error during planning: `shared` is an alias of both `chr1` and `chr2`: use one of these \
+                 names"
             ],
         );
         check(

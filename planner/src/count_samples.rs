@@ -75,7 +75,7 @@ impl CountSamples {
         let options = RecordBatchOptions::new().with_row_count(Some(calls));
         let batch = RecordBatch::try_new_with_options(Arc::clone(&self.columns), columns, &options)?;
         let passed = self.condition.evaluate(&batch)?.into_array(calls)?;
-        let Some(passed) = passed.as_boolean_opt() else { return exec_err!("a condition is true or false") };
+        let Some(passed) = passed.as_boolean_opt() else { return exec_err!("a condition must be boolean") };
         // A sample for which the condition is NULL does not count.
         let passed = if passed.null_count() > 0 { prep_null_mask_filter(passed) } else { passed.clone() };
         Ok(passed.values().clone())
@@ -123,7 +123,7 @@ impl ScalarUDFImpl for CountSamples {
         let rows = args.number_rows;
         let arrays = args.args.iter().map(|argument| argument.to_array(rows)).collect::<Result<Vec<_>>>()?;
         let Some((genotypes, outer)) = arrays.split_first() else { return exec_err!("no genotypes") };
-        let Some(genotypes) = genotypes.as_map_opt() else { return exec_err!("genotypes are a map") };
+        let Some(genotypes) = genotypes.as_map_opt() else { return exec_err!("genotypes must be a map") };
         let lengths: Vec<usize> = (0..rows).map(|variant| genotypes.value_length(variant) as usize).collect();
         let entries = genotypes.entries().slice(genotypes.offsets().first() as usize, lengths.iter().sum());
         let mut columns = Vec::with_capacity(self.columns.fields().len());
@@ -232,7 +232,7 @@ const VARIANT: &str = "variant";
 fn count(genotypes: &Expr, condition: Lambda, schema: &DFSchema) -> Result<Expr> {
     let data_type = genotypes.get_type(schema)?;
     let Some(DataType::Struct(known)) = calls_of(&data_type).map(|call| call.data_type()) else {
-        return plan_err!("genotypes are a map of calls");
+        return plan_err!("genotypes must be a map of calls");
     };
     let mut columns = Columns::default();
     let is_volatile = condition.body.is_volatile();
@@ -246,7 +246,7 @@ fn count(genotypes: &Expr, condition: Lambda, schema: &DFSchema) -> Result<Expr>
                 [base, Expr::Literal(name, _), path @ ..] if parameter(base, 1) => {
                     let name = name.try_as_str().flatten().unwrap_or_default();
                     let Some((_, field)) = known.find(name) else {
-                        return plan_err!("no loaded file has a field {name} of FORMAT");
+                        return plan_err!("no loaded file has a FORMAT field {name}");
                     };
                     if !columns.fields.contains(field) {
                         columns.fields.push(Arc::clone(field));
@@ -263,7 +263,9 @@ fn count(genotypes: &Expr, condition: Lambda, schema: &DFSchema) -> Result<Expr>
                 columns.reads_names = true;
                 Expr::Column(Column::new_unqualified("sample"))
             }
-            _ if parameter(&expr, 1) => return plan_err!("a condition on samples names fields, such as GT"),
+            _ if parameter(&expr, 1) => {
+                return plan_err!("a condition on samples must refer to FORMAT fields, such as GT");
+            }
             Expr::Column(_) | Expr::OuterReferenceColumn(..) => {
                 let place = columns.outer.iter().position(|(known, _)| *known == expr);
                 let place = place.unwrap_or(columns.outer.len());

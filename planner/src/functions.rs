@@ -309,7 +309,7 @@ pub fn find(name: &str) -> Option<&'static Function> {
 pub(crate) fn call(name: &str, arguments: Vec<Expr>) -> Result<Expr> {
     match find(name) {
         Some(function) => Ok(call_of(function, arguments)),
-        None => plan_err!("no function `{name}`"),
+        None => plan_err!("unknown function `{name}`"),
     }
 }
 

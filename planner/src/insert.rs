@@ -44,7 +44,7 @@ pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Res
     let given = places(table, &insert.columns)?;
     let found = plan.schema().fields().len();
     if found != given.len() {
-        let message = format!("the query has {found} columns, and {} are wanted", given.len());
+        let message = format!("the query has {found} columns, expected {}", given.len());
         return Err(PlanError::mistake(insert.query.at.0, message).into());
     }
     let mut columns = Vec::with_capacity(table.schema.fields().len());
@@ -57,7 +57,7 @@ pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Res
             }
             None if field.is_nullable() => lit(ScalarValue::try_from(field.data_type())?),
             None => {
-                let message = format!("column `{}` holds no NULL, and is not given", field.name());
+                let message = format!("column `{}` is NOT NULL, but no value is given", field.name());
                 return Err(PlanError::mistake(insert.at.0, message).into());
             }
         };

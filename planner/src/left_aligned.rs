@@ -90,7 +90,7 @@ impl ScalarUDFImpl for LeftAligned {
         };
         let (names, chroms, references) = (text(reference)?, text(chroms)?, text(references)?);
         let (starts, ends) = (starts.as_primitive::<Int64Type>(), ends.as_primitive::<Int64Type>());
-        let Some(lists) = alleles.as_list_opt::<i32>() else { return exec_err!("alleles are a list") };
+        let Some(lists) = alleles.as_list_opt::<i32>() else { return exec_err!("alleles must be a list") };
         let mut letters = Letters { references: self.references.as_ref(), window: None };
         let mut made = Records::default();
         for row in 0..starts.len() {

@@ -29,7 +29,7 @@ const TYPE_DEPTH_MAX: usize = 64;
 fn deep_type(call: &sql::Function) -> Option<String> {
     let takes_type = call.name.to_string().to_lowercase().contains("arrow_");
     let is_deep = takes_type && call.args.to_string().matches('(').count() > TYPE_DEPTH_MAX;
-    is_deep.then(|| format!("a type has {TYPE_DEPTH_MAX} levels at most"))
+    is_deep.then(|| format!("a type can be nested {TYPE_DEPTH_MAX} levels at most"))
 }
 
 fn unread(call: &sql::Function, context: &dyn ContextProvider) -> Option<String> {
@@ -60,14 +60,16 @@ fn unread(call: &sql::Function, context: &dyn ContextProvider) -> Option<String>
     };
     if is_scalar {
         let word = said(&["DISTINCT", "ORDER BY", "WITHIN GROUP", "FILTER", "OVER", "IGNORE NULLS"])?;
-        return Some(format!("{word} is for functions of many rows, and `{name}` is one of a single row"));
+        return Some(format!(
+            "{word} is for aggregate and window functions, but `{name}` is a scalar function"
+        ));
     }
     if is_window && !is_aggregate {
         if call.over.is_none() {
-            return Some(format!("`{name}` needs OVER (…): it looks at the rows around each row"));
+            return Some(format!("`{name}` needs OVER (…): it is a window function"));
         }
         let word = said(&["DISTINCT", "ORDER BY", "WITHIN GROUP", "FILTER"])?;
-        return Some(format!("{word} is for aggregates, and `{name}` is none"));
+        return Some(format!("{word} is for aggregates, but `{name}` is not an aggregate"));
     }
     None
 }

@@ -27,7 +27,7 @@ pub enum PatternError {
     #[error("the pattern ends with its escape character")]
     EndsInEscape,
     /// An escape of more than one character.
-    #[error("an escape is one character, or none")]
+    #[error("the escape must be one character or empty")]
     LongEscape,
     /// A `[` without its `]`.
     #[error("the pattern has a `[` that is never closed")]

@@ -42,14 +42,14 @@ impl ScalarUDFImpl for PickSamples {
     fn return_type(&self, types: &[DataType]) -> Result<DataType> {
         match types {
             [genotypes @ DataType::Map(..), ..] => Ok(genotypes.clone()),
-            _ => plan_err!("SAMPLES stands behind a table of variants"),
+            _ => plan_err!("SAMPLES must follow a table of variants"),
         }
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let Some((genotypes, names)) = args.args.split_first() else { return exec_err!("no genotypes") };
         let genotypes = genotypes.to_array(args.number_rows)?;
-        let Some(genotypes) = genotypes.as_map_opt() else { return exec_err!("genotypes are a map") };
+        let Some(genotypes) = genotypes.as_map_opt() else { return exec_err!("genotypes must be a map") };
         let name = |name: &ColumnarValue| match name {
             ColumnarValue::Scalar(name) => name.try_as_str().flatten().map(str::to_owned),
             ColumnarValue::Array(_) => None,
@@ -70,7 +70,9 @@ impl ScalarUDFImpl for PickSamples {
         let count = genotypes.offsets().last() as usize - first;
         let entries = filter(&genotypes.entries().slice(first, count), &is_picked.slice(first, count))?;
         let entries: StructArray = entries.as_struct().clone();
-        let DataType::Map(entry, _) = genotypes.data_type() else { return exec_err!("genotypes are a map") };
+        let DataType::Map(entry, _) = genotypes.data_type() else {
+            return exec_err!("genotypes must be a map");
+        };
         let offsets = OffsetBuffer::from_lengths(lengths);
         let picked =
             MapArray::try_new(Arc::clone(entry), offsets, entries, genotypes.nulls().cloned(), false)?;

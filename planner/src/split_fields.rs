@@ -96,7 +96,7 @@ impl ScalarUDFImpl for SplitFields {
             return Ok(ColumnarValue::Array(fields));
         }
         let ColumnarValue::Scalar(numbers) = numbers else {
-            return exec_err!("numbers of fields are a text");
+            return exec_err!("field Numbers must be a string");
         };
         let numbers: HashMap<&str, Number> = numbers
             .try_as_str()
@@ -121,7 +121,7 @@ fn split_genotypes(
     alleles: &Alleles,
     numbers: &HashMap<&str, Number>,
 ) -> Result<MapArray> {
-    let DataType::Map(entry, _) = genotypes.data_type() else { return exec_err!("genotypes are a map") };
+    let DataType::Map(entry, _) = genotypes.data_type() else { return exec_err!("genotypes must be a map") };
     let lengths: Vec<usize> = (0..genotypes.len()).map(|row| genotypes.value_length(row) as usize).collect();
     let first = genotypes.offsets().first() as usize;
     let entries = genotypes.entries().slice(first, lengths.iter().sum());
@@ -159,7 +159,7 @@ fn split_struct(
 
 /// Keeps the values of one allele; a list whose length does not fit its record stays as it is.
 fn split_lists(lists: &ListArray, alleles: &Alleles, number: Number) -> Result<ListArray> {
-    let DataType::List(item) = lists.data_type() else { return exec_err!("the field is no list") };
+    let DataType::List(item) = lists.data_type() else { return exec_err!("the field is not a list") };
     let (mut kept, mut lengths) = (Vec::new(), Vec::with_capacity(lists.len()));
     for row in 0..lists.len() {
         let (start, length) =

@@ -108,7 +108,7 @@ pub fn written(name: &str) -> String {
 /// Returns the hint for an unknown name that is close to this one, which is written as [`written`] has it.
 pub fn did_you_mean(written: &str) -> String {
     if written.contains('"') {
-        format!("did you mean {written}? It needs its quotes: without them, a name is in small letters")
+        format!("did you mean {written}? It needs quotes: unquoted names are converted to lowercase")
     } else {
         format!("did you mean `{written}`?")
     }
@@ -143,7 +143,7 @@ mod tests {
             assert_eq!(written(name), text);
         }
         assert_eq!(did_you_mean("reads"), "did you mean `reads`?");
-        assert!(did_you_mean(&written("WGS")).starts_with("did you mean \"WGS\"? It needs its quotes"));
+        assert!(did_you_mean(&written("WGS")).starts_with("did you mean \"WGS\"? It needs quotes"));
         assert_eq!(TableName::new(Some("a"), "WGS").written(), "a.\"WGS\"");
     }
 

@@ -59,11 +59,11 @@ impl RelationPlanner for Sampling {
 
 /// Returns a plan of the chosen rows alone.
 fn sampled(plan: LogicalPlan, sample: &sql::TableSample) -> Result<LogicalPlan> {
-    let Some(quantity) = &sample.quantity else { return plan_err!("a sample has a size") };
+    let Some(quantity) = &sample.quantity else { return plan_err!("TABLESAMPLE needs a size") };
     let size = quantity.value.to_string();
     let seed = sample.seed.as_ref().map(|seed| seed.value.to_string().parse::<u32>());
     let (Ok(size), Ok(seed)) = (size.parse::<f64>(), seed.transpose()) else {
-        return plan_err!("`{sample}`: the size and the seed of a sample are numbers");
+        return plan_err!("`{sample}`: the size and the seed of a sample must be numbers");
     };
     let is_rows = quantity.unit == Some(sql::TableSampleUnit::Rows);
     let named = plan.schema().iter().filter(|(_, field)| field.name() == FRAGMENT);

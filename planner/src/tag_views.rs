@@ -80,7 +80,7 @@ fn named_view(fields: &Fields, name: &str) -> Result<Option<String>> {
     }
     let known = known.iter().map(|field| format!("tags['{}'] ({})", field.name(), field.data_type()));
     let known = known.collect::<Vec<_>>().join(", ");
-    plan_err!("no loaded file has a tag {key} of type {kind}; there is {known}")
+    plan_err!("no loaded file has a tag {key} of type {kind}; available: {known}")
 }
 
 /// Replaces plain names of tags in comparisons by the views that have the right type.

@@ -39,7 +39,7 @@ const HEAD: &str = "\
 # Functions
 
 Every function, with the types that it takes, what it does, and a call with its value. `SHOW FUNCTIONS` lists GQL's own.
-Brackets stand around what may be left out, and `…` where more of the same may follow. Where an example has columns, they
+Brackets mark optional arguments, and `…` marks arguments that may be repeated. Where an example has columns, they
 are those of this table:
 
 | x | y |
@@ -52,16 +52,16 @@ are those of this table:
 A `read` is the name of a table of alignments, or its alias, and stands for the columns of the longer form:
 `base_at(reads, 5000)` is `base_at(pos, cigar, seq, 5000)`.
 
-`ORDER BY chrom` sorts contigs as text, chr10 before chr2; `ORDER BY contig_order(chrom)` sorts them as the header lists
+`ORDER BY chrom` sorts contigs as strings, chr10 before chr2; `ORDER BY contig_order(chrom)` sorts them as the header lists
 them.
 ";
 
 const TABLES: &str = "
 ## Tables made of intervals
 
-These stand behind FROM, as `SELECT * FROM merge(peaks, distance => 100)`. A table is a name, a file as `'peaks.bed'`, a
+These are used in FROM, as in `SELECT * FROM merge(peaks, distance => 100)`. A table is a name, a file such as `'peaks.bed'`, a
 query, or another of these functions; its columns `chrom`, `start` and `end` are the intervals. Arguments are named, or
-stand in this order. Rows come in the order of the contigs and their places.
+given in this order. Results are coordinate-sorted.
 
 | function | does | columns | example |
 |---|---|---|---|

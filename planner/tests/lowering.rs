@@ -242,7 +242,7 @@ fn what_cannot_be_planned_is_pointed_at() {
     check(
         "SELECT CAST(a AS VARCHAR(1.5))",
         expect![[r#"
-        error: `1.5` is not a whole number that fits here
+        error: invalid or out-of-range integer: `1.5`
          --> line 1, column 18
           |
         1 | SELECT CAST(a AS VARCHAR(1.5))
@@ -295,7 +295,8 @@ fn a_very_long_list_is_refused_before_it_is_planned() {
     assert!(lower(&list(32_768)).is_ok());
     let error = lower(&list(32_769)).unwrap_err().to_string();
     expect_test::expect![[
-        "an IN list of 32769 values (the most is 32768; join with VALUES or a table instead) is not supported"
+        "an IN list of 32769 values (the maximum is 32768; join with VALUES or a table instead) is not \
+         supported"
     ]]
     .assert_eq(&error);
 }
@@ -355,7 +356,7 @@ fn aligned_blocks() {
     check(
         "SELECT 1 FROM reads WHERE aligned_blocks WITHIN 'chr1'",
         expect![[r#"
-            error: WITHIN behind aligned blocks is not supported
+            error: WITHIN after aligned blocks is not supported
              --> line 1, column 27
               |
             1 | SELECT 1 FROM reads WHERE aligned_blocks WITHIN 'chr1'

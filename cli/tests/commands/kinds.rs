@@ -174,7 +174,7 @@ fn a_reference_gives_any_part_of_a_genome() {
         assert_eq!(out.split_once('\n').unwrap().1, expected, "{query}");
     }
     for (query, expected) in [
-        ("SELECT sequence('hg19', 'chr1:1-2')", "there is no reference `hg19`"),
+        ("SELECT sequence('hg19', 'chr1:1-2')", "unknown reference `hg19`"),
         ("SELECT sequence('grch38', 'chr7:1-2')", "`grch38` has no contig `chr7`"),
         (create.as_str(), "`grch38` exists already"),
         ("CREATE REFERENCE x FROM 'a.fa' (speed 'high')", "`speed` is not an option of a reference"),

@@ -208,10 +208,10 @@ async fn rows_are_inserted() {
     assert_eq!(test.rows(all).await, ["a|1", "a2|", "b|2", "c|", "d|7"]);
     test.ask("CREATE TABLE reads TYPE ALIGNMENTS").await.unwrap();
     for (text, expected) in [
-        ("INSERT INTO samples VALUES ('x')", "the query has 1 columns, and 2 are wanted"),
+        ("INSERT INTO samples VALUES ('x')", "the query has 1 columns, expected 2"),
         ("INSERT INTO samples (name, ago) VALUES ('x', 1)", "table `samples` has no column `ago`"),
         ("INSERT INTO samples (name, name) VALUES ('x', 1)", "column `name` is given twice"),
-        ("INSERT INTO samples (age) VALUES (1)", "column `name` holds no NULL, and is not given"),
+        ("INSERT INTO samples (age) VALUES (1)", "column `name` is NOT NULL, but no value is given"),
         (
             "INSERT INTO samples VALUES ('x', [1])",
             "column `age` is of type Int64, the query gives List(Int64)",

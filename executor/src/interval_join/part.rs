@@ -97,7 +97,7 @@ impl Part {
     pub(super) fn take(&self, column: usize, rows: &UInt32Array) -> Result<ArrayRef> {
         match self.columns.get(column) {
             Some(column) => Ok(take(column, rows, None)?),
-            None => exec_err!("an interval join asks for column {column} of {}", self.columns.len()),
+            None => exec_err!("an interval join requests column {column} of {}", self.columns.len()),
         }
     }
 

@@ -25,7 +25,7 @@ impl Places {
     /// If a row ends before it starts.
     pub(super) fn of(batch: &RecordBatch) -> Result<Self> {
         let [_, chrom, start, end, ..] = batch.columns() else {
-            return Err(internal_datafusion_err!("rows have no place"));
+            return Err(internal_datafusion_err!("rows have no coordinates"));
         };
         let chrom = chrom.as_dictionary::<Int32Type>();
         let places = Self {
@@ -41,7 +41,7 @@ impl Places {
         let mut pairs = places.starts.iter().zip(&places.ends);
         match pairs.find(|(start, end)| end < start && end.is_some()) {
             Some((Some(start), Some(end))) => {
-                exec_err!("an interval ends before it starts: from {start} to {end}, counted from 0")
+                exec_err!("an interval ends before it starts: from {start} to {end} (0-based)")
             }
             _ => Ok(places),
         }

@@ -68,7 +68,7 @@ pub(super) fn column(
             return Ok(Arc::new(reader.alleles(samples, rows)?));
         }
         Some(Origin::Struct(_) | Origin::Genotypes(_) | Origin::SampleOfCall) | None => {
-            return Ok(internal_err!("column {index} is not one of records")?);
+            return Ok(internal_err!("column {index} is not a record column")?);
         }
     };
     let numbers = |decode: &Decode<'_>| kept((dataset, source, stored), (reader, rows), decode);
@@ -91,7 +91,7 @@ pub(super) fn column(
         // No tag but the read group is a column of its own.
         Field::Tag(_) | Field::Tags => Arc::new(reader.read_group(rows)?),
         Field::Named(..) | Field::Alleles => {
-            return Ok(internal_err!("a field of variants is no column")?);
+            return Ok(internal_err!("a variant field is not a column")?);
         }
         Field::Value(place) => reader.value(place, dataset.columns.schema.field(index), rows)?,
     })

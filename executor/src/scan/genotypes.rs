@@ -222,7 +222,7 @@ fn calls_of_one(
 }
 
 fn no_map() -> ColumnError {
-    ColumnError::Other(internal_datafusion_err!("genotypes are no map"))
+    ColumnError::Other(internal_datafusion_err!("genotypes are not a map"))
 }
 
 /// Returns the places of the calls in the order of the records, where the calls of each part follow those of the

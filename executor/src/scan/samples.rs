@@ -115,7 +115,7 @@ pub(super) fn counts_of_samples(
     let mut counts: Vec<ArrayRef> = Vec::with_capacity(read.counts.len());
     for count in &read.counts {
         let Some(counting) = Counting::of(count, table) else {
-            return Err(ColumnError::Other(internal_datafusion_err!("`{count}` counts no samples")));
+            return Err(ColumnError::Other(internal_datafusion_err!("`{count}` is not a sample count")));
         };
         let outer = counting
             .outer

@@ -16,7 +16,7 @@ async fn contigs_of_a_table() {
         ("SELECT * FROM contigs(a.nothing)", "unknown table `a.nothing`"),
         ("SELECT * FROM samples(5)", "`samples` of anything but a table"),
         ("SELECT * FROM programs(reads, 5)", "`programs` of anything but a table"),
-        ("SELECT * FROM read_groups('x.bam')", "files cannot be asked here"),
+        ("SELECT * FROM read_groups('x.bam')", "files cannot be queried here"),
     ] {
         let error = store.rows(text, true).await.unwrap_err().to_string();
         assert!(error.contains(said), "{text}: {error}");

@@ -120,7 +120,7 @@ async fn floats_texts_and_arrays_have_views_too() {
     assert!(error.contains("NM:i"), "{error}");
     let store = Store::of(vec![strands()], 3);
     let error = store.rows("SELECT tags['XS:i'] FROM reads", true).await.unwrap_err().to_string();
-    assert!(error.contains("no loaded file has a tag XS of type i; there is tags['XS'] (Utf8)"), "{error}");
+    assert!(error.contains("no loaded file has a tag XS of type i; available: tags['XS'] (Utf8)"), "{error}");
 }
 
 #[tokio::test]

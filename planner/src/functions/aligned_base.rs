@@ -23,7 +23,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         ],
         variadic: false,
         returns: DataType::Utf8,
-        purpose: "Returns the base that a read has at a position, counted from 1 as `pos`; `-` in a deletion, NULL where the read does not reach or skips an intron.",
+        purpose: "Returns the base of a read at a 1-based reference position; `-` in a deletion, NULL \
+                  outside the alignment or in an intron.",
         example: ("base_at(101, '3M2D3M', 'ACGTTA', 106)", "T"),
         evaluate: |arguments| {
             let mut bases = StringBuilder::with_capacity(arguments.rows, arguments.rows);

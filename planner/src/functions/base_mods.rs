@@ -45,7 +45,11 @@ pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
         ],
         variadic: false,
         returns: CALLS.clone(),
-        purpose: "Lists the calls of modified bases (MM and ML): their place on the contig from 0, strand, modification and probability. A modification is a letter, as `m` for 5mC, or a ChEBI number; a least probability may follow. Bases that the caller skipped as unmodified have the probability 0, inserted and clipped ones no `start`. NULL without MM, and where MM does not fit the bases.",
+        purpose: "Lists base modification calls (MM and ML): 0-based reference position, strand, \
+                  modification and probability. A modification is a one-letter code, such as `m` for 5mC, \
+                  or a ChEBI number; a minimum probability may follow. Bases that the caller skipped as \
+                  unmodified have probability 0; inserted and clipped bases have no `start`. NULL if MM is \
+                  missing or does not match the sequence.",
         example: (
             "base_mods(0, 100, '4M', 'ACGC', {MM: 'C+m?,1;', ML: [229]}, 'm', 0.8)",
             "[{start: 103, strand: +, modification: m, probability: 0.896484375}]",

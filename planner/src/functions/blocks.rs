@@ -29,7 +29,8 @@ pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
             forms: READ,
             variadic: false,
             returns: INTERVALS.clone(),
-            purpose: "Lists the parts of the contig that a read covers between its introns, as `bedtools -split` does: 0-based and half-open, deletions included.",
+            purpose: "Lists the reference intervals that a read covers between its introns, as `bedtools \
+                      -split` does: 0-based and half-open, deletions included.",
             example: (
                 "aligned_blocks(100, '5M2D5M1000N10M')",
                 "[{start: 100, end: 112}, {start: 1112, end: 1122}]",
@@ -68,7 +69,8 @@ pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
             ]],
             variadic: true,
             returns: DataType::Boolean,
-            purpose: "Tells whether an aligned block of a read shares a base with one of the regions: `reads.aligned_blocks INTERSECTS …`.",
+            purpose: "Whether an aligned block of a read overlaps one of the regions: `reads.aligned_blocks \
+                      INTERSECTS …`.",
             example: ("blocks_intersect('chr1', 100, 1120, '10M1000N10M', 'chr1:500-600')", "false"),
             evaluate: |arguments| {
                 let (starts, cigars) = (arguments.integers(1)?, arguments.text(3)?);
@@ -86,7 +88,7 @@ pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
             forms: &[&[Parameter::Start, Parameter::Cigar, Parameter::Start, Parameter::End]],
             variadic: false,
             returns: DataType::Boolean,
-            purpose: "Tells whether an aligned block of a read shares a base with an interval of the same contig.",
+            purpose: "Whether an aligned block of a read overlaps an interval on the same contig.",
             example: ("blocks_overlap(100, '10M1000N10M', 500, 1111)", "true"),
             evaluate: |arguments| {
                 let (starts, cigars) = (arguments.integers(0)?, arguments.text(1)?);

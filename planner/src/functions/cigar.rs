@@ -107,7 +107,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Cigar, Parameter::Letters]],
         variadic: false,
         returns: DataType::Boolean,
-        purpose: "Tells whether one of the operations, given by their letters, occurs.",
+        purpose: "Whether the CIGAR contains any of the given operation codes.",
         example: ("cigar_has('55M13394N21M', 'N')", "true"),
         evaluate: |arguments| {
             let (cigars, letters) = (arguments.text(0)?, arguments.text(1)?);
@@ -207,7 +207,7 @@ fn operations(text: &str) -> impl Iterator<Item = Result<(i64, u8)>> {
         // BAM has 28 bits for a length; longer ones only come from text that a query made up.
         Some(match operation {
             Some((&letter, _)) if number < 1 << 28 => Ok((number, letter)),
-            _ => exec_err!("`{text}` is not a CIGAR"),
+            _ => exec_err!("invalid CIGAR: `{text}`"),
         })
     })
 }

@@ -13,7 +13,7 @@ use super::{Arguments, Function, Parameter};
 
 /// The error of `contig_order` where no table gives the order.
 pub(crate) const NO_ORDER: &str =
-    "`contig_order(chrom)` needs the `chrom` of a table of alignments, whose header has the order";
+    "`contig_order(chrom)` needs the `chrom` of a table of alignments, whose header defines the order";
 
 pub(super) const FUNCTIONS: &[Function] = &[Function {
     name: "contig_order",
@@ -21,7 +21,9 @@ pub(super) const FUNCTIONS: &[Function] = &[Function {
     forms: &[&[Parameter::Contig]],
     variadic: false,
     returns: DataType::Int64,
-    purpose: "Returns the place of a contig in the header of its table, from 0; sort by it for chr2 before chr10. Where `chrom` is of a table of rows, the order is that of the one table of alignments in the query.",
+    purpose: "Returns the 0-based index of a contig in its table's header; sort by it to get chr2 before \
+              chr10. If `chrom` comes from a plain table, the order is that of the only table of alignments \
+              in the query.",
     example: ("contig_order(chrom)", "0"),
     evaluate: contig_order,
 }];

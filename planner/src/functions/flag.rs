@@ -98,86 +98,80 @@ macro_rules! mask {
 pub(super) const FUNCTIONS: &[Function] = &[
     mask!(
         "flags_all",
-        "Tells whether all of the flags are set (samtools view -f).",
+        "Whether all of the flags are set (samtools view -f).",
         "flags_all(99, 'paired,proper_pair')",
         "true"
     ),
     mask!(
         "flags_any",
-        "Tells whether one of the flags is set (samtools view --rf).",
+        "Whether one of the flags is set (samtools view --rf).",
         "flags_any(99, '0x904')",
         "false"
     ),
     mask!(
         "flags_none",
-        "Tells whether none of the flags is set (samtools view -F).",
+        "Whether none of the flags is set (samtools view -F).",
         "flags_none(1040, 'unmap,dup')",
         "false"
     ),
-    bit!("is_paired", &[], "Tells whether the read is one of a pair.", "is_paired(99)", "true"),
+    bit!("is_paired", &[], "Whether the read is one of a pair.", "is_paired(99)", "true"),
     bit!(
         "is_proper_pair",
         &[],
-        "Tells whether a mapped read of a pair is properly paired.",
+        "Whether a mapped read of a pair is properly paired.",
         "is_proper_pair(99)",
         "true"
     ),
-    bit!("is_unmapped", &[], "Tells whether the read is unmapped.", "is_unmapped(4)", "true"),
+    bit!("is_unmapped", &[], "Whether the read is unmapped.", "is_unmapped(4)", "true"),
     bit!(
         "is_mate_unmapped",
         &[],
-        "Tells whether the mate of a paired read is unmapped.",
+        "Whether the mate of a paired read is unmapped.",
         "is_mate_unmapped(8)",
         "false"
     ),
-    bit!("is_reverse", &[], "Tells whether SEQ is reverse complemented.", "is_reverse(16)", "true"),
+    bit!("is_reverse", &[], "Whether SEQ is reverse complemented.", "is_reverse(16)", "true"),
     bit!(
         "is_mate_reverse",
         &[],
-        "Tells whether SEQ of a paired read's mate is reverse complemented.",
+        "Whether SEQ of a paired read's mate is reverse complemented.",
         "is_mate_reverse(99)",
         "true"
     ),
     bit!(
         "is_read1",
         &["is_first", "is_first_in_pair"],
-        "Tells whether the read is the first of its pair.",
+        "Whether the read is the first of its pair.",
         "is_read1(99)",
         "true"
     ),
     bit!(
         "is_read2",
         &["is_last", "is_second_in_pair"],
-        "Tells whether the read is the last of its pair.",
+        "Whether the read is the last of its pair.",
         "is_read2(99)",
         "false"
     ),
-    bit!("is_secondary", &[], "Tells whether the alignment is secondary.", "is_secondary(256)", "true"),
-    bit!(
-        "is_qc_fail",
-        &["is_qcfail"],
-        "Tells whether the read failed quality checks.",
-        "is_qc_fail(512)",
-        "true"
-    ),
+    bit!("is_secondary", &[], "Whether the alignment is secondary.", "is_secondary(256)", "true"),
+    bit!("is_qc_fail", &["is_qcfail"], "Whether the read failed quality checks.", "is_qc_fail(512)", "true"),
     bit!(
         "is_duplicate",
         &["is_dup"],
-        "Tells whether the read is a PCR or optical duplicate.",
+        "Whether the read is a PCR or optical duplicate.",
         "is_duplicate(1024)",
         "true"
     ),
     bit!(
         "is_supplementary",
         &[],
-        "Tells whether the alignment is supplementary.",
+        "Whether the alignment is supplementary.",
         "is_supplementary(2048)",
         "true"
     ),
     bit!(
         "is_primary",
         &[],
-        "Tells whether the alignment is neither secondary nor supplementary.",
+        "Whether the alignment is neither secondary nor supplementary.",
         "is_primary(256)",
         "false"
     ),
@@ -221,7 +215,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
 
 fn constant_test(arguments: &Arguments<'_>, test: Option<FlagTest>) -> Result<ArrayRef> {
     let flags = arguments.array(0)?;
-    let Some(test) = test else { return exec_err!("no such test of FLAG") };
+    let Some(test) = test else { return exec_err!("unknown FLAG predicate") };
     Ok(Arc::new(BooleanArray::from_unary(flags.as_primitive::<UInt16Type>(), |flag| test.holds(flag))))
 }
 
@@ -262,6 +256,6 @@ fn parse_flags(value: &ScalarValue) -> Result<Option<u16>> {
     }
     match value.cast_to(&DataType::UInt16) {
         Ok(ScalarValue::UInt16(Some(bits))) => Ok(Some(bits)),
-        _ => exec_err!("{value} is no set of flags: it does not fit 16 bits"),
+        _ => exec_err!("invalid flags: {value} does not fit in 16 bits"),
     }
 }

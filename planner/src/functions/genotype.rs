@@ -38,7 +38,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: FORMS,
         variadic: false,
         returns: DataType::Float64,
-        purpose: "Returns the share of an allele among all that are called (AF of VCF), as `allele_count` counts them; NULL if none is called.",
+        purpose: "Returns the frequency of an allele among all called alleles (AF of VCF), as \
+                  `allele_count` counts them; NULL if none is called.",
         example: ("allele_frequency(MAP {'a': {GT: '0|1'}, 'b': {GT: '0|0'}})", "0.25"),
         evaluate: |arguments| {
             let share =
@@ -80,7 +81,7 @@ fn counts(arguments: &Arguments<'_>) -> Result<Vec<(Option<i64>, i64)>> {
     match (genotypes.as_map_opt(), genotypes.as_string_opt()) {
         (Some(genotypes), _) => each(genotypes, take)?,
         (None, Some(texts)) => each_of_texts(texts, take),
-        (None, None) => return exec_err!("genotypes are a map or text"),
+        (None, None) => return exec_err!("genotypes must be a map or a string"),
     }
     for (row, (count, _)) in counts.iter_mut().enumerate() {
         *count = count.filter(|_| genotypes.is_valid(row));
@@ -113,7 +114,7 @@ fn each(genotypes: &MapArray, mut take: impl FnMut(usize, i64, i64)) -> Result<(
                 }
                 (Some(_), _) => {}
                 (None, Some((numbers, counts))) => take(row, numbers.value(place), counts.value(place)),
-                (None, None) => return exec_err!("the genotypes have no field GT that is text"),
+                (None, None) => return exec_err!("the genotypes have no GT field of string type"),
             }
         }
     }

@@ -16,7 +16,9 @@ pub(super) const FUNCTIONS: &[Function] = &[Function {
     forms: &[&[Parameter::Read], &[Parameter::Cigar, Parameter::Tags(&["NM"])]],
     variadic: false,
     returns: DataType::Float64,
-    purpose: "Returns the share of a read's aligned bases that match the contig, where a gap of any length counts as one mismatch (1 - `de` of minimap2). Needs NM, or a CIGAR with `=` and `X`.",
+    purpose: "Returns the gap-compressed identity: the fraction of a read's aligned bases that match the \
+              reference, where a gap of any length counts as one mismatch (1 - `de` of minimap2). Needs NM, \
+              or a CIGAR with `=` and `X`.",
     example: ("seq_identity('50M2D49M', {NM: 3})", "0.98"),
     evaluate: |arguments| {
         let (cigars, tags) = (arguments.text(0)?, arguments.array(1)?);

@@ -33,7 +33,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[INTERVAL_AND_REGION],
         variadic: true,
         returns: DataType::Boolean,
-        purpose: "Tells whether an interval shares a base with one of the regions; `*` is what has no contig.",
+        purpose: "Whether an interval overlaps one of the regions; `*` matches records without a contig.",
         example: ("intersects('chr1', 999, 1100, 'chr1:1100-1200')", "true"),
         evaluate: intersects,
     },
@@ -43,7 +43,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[INTERVAL_AND_REGION],
         variadic: false,
         returns: DataType::Boolean,
-        purpose: "Tells whether a region lies inside an interval.",
+        purpose: "Whether an interval contains a region.",
         example: ("contains_region('chr1', 999, 1100, 'chr1:1001-1100')", "true"),
         evaluate: |arguments| {
             compare(arguments, 3, |_, mine, other| Ok(mine.0 <= other.0 && other.1 <= mine.1))
@@ -55,7 +55,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[INTERVAL_AND_REGION],
         variadic: false,
         returns: DataType::Boolean,
-        purpose: "Tells whether an interval lies inside a region.",
+        purpose: "Whether an interval is contained in a region.",
         example: ("within_region('chr1', 999, 1100, 'chr1:1001-1100')", "false"),
         evaluate: |arguments| {
             compare(arguments, 3, |_, mine, other| Ok(other.0 <= mine.0 && mine.1 <= other.1))
@@ -67,7 +67,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[INTERVAL_DISTANCE_AND_REGION],
         variadic: false,
         returns: DataType::Boolean,
-        purpose: "Tells whether at most so many bases lie between an interval and a region.",
+        purpose: "Whether at most the given number of bases separate an interval from a region.",
         example: ("within_distance('chr1', 999, 1100, 5, 'chr1:1106-1200')", "true"),
         evaluate: |arguments| {
             let distances = arguments.integers(3)?;
@@ -84,7 +84,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[INTERVAL],
         variadic: false,
         returns: DataType::Utf8,
-        purpose: "Writes an interval as region text, 1-based and closed as in samtools.",
+        purpose: "Formats an interval as a region string, 1-based and closed as in samtools.",
         example: ("region('chr1', 999, 1100)", "chr1:1000-1100"),
         evaluate: region,
     },
@@ -107,7 +107,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[TWO_INTERVALS, INTERVAL_AND_REGION],
         variadic: false,
         returns: DataType::Float64,
-        purpose: "Returns the share of the first interval's bases that lie in the second one (`bedtools -f`); 0 on different contigs.",
+        purpose: "Returns the fraction of the first interval's bases that overlap the second one (`bedtools \
+                  -f`); 0 on different contigs.",
         example: ("overlap_fraction('chr1', 0, 10, 'chr1', 7, 20)", "0.3"),
         evaluate: |arguments| {
             let shares = pairs(arguments, |mine, other| {
@@ -137,7 +138,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Position, Parameter::Bases]],
         variadic: false,
         returns: DataType::Int64,
-        purpose: "Returns the start of the bin of that many bases in which a position lies.",
+        purpose: "Returns the start of the bin of the given size that contains a position.",
         example: ("bin(4321, 2000)", "4000"),
         evaluate: bin,
     },
@@ -393,7 +394,7 @@ fn gap(a: (i64, i64), b: (i64, i64)) -> i64 {
 fn bin(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let widths = arguments.integers(1)?;
     if widths.iter().flatten().any(|width| width <= 0) {
-        return exec_err!("a bin has at least one base");
+        return exec_err!("the bin size must be at least 1");
     }
     let positions = arguments.array(0)?;
     let bins = arrow::compute::binary::<_, _, _, Int64Type>(

@@ -31,7 +31,7 @@ impl Lists {
     /// Ends the list of a row behind the first `values` values of all columns; without `is_some` it is NULL.
     pub(super) fn end(&mut self, values: usize, is_some: bool) -> Result<()> {
         let Ok(values) = i32::try_from(values) else {
-            return exec_err!("the lists for some rows are too long: ask for less at a time");
+            return exec_err!("the lists in one batch are too long: query less data at a time");
         };
         self.bounds.push(values);
         self.nulls.append(is_some);
@@ -40,8 +40,8 @@ impl Lists {
 
     /// Returns the lists, whose type is `list_type`, with the columns of their values.
     pub(super) fn finish(mut self, list_type: &DataType, columns: Vec<ArrayRef>) -> Result<ArrayRef> {
-        let DataType::List(item) = list_type else { return exec_err!("{list_type} is no list") };
-        let DataType::Struct(fields) = item.data_type() else { return exec_err!("{item} is no struct") };
+        let DataType::List(item) = list_type else { return exec_err!("{list_type} is not a list") };
+        let DataType::Struct(fields) = item.data_type() else { return exec_err!("{item} is not a struct") };
         let values = StructArray::try_new(fields.clone(), columns, None)?;
         let bounds = OffsetBuffer::new(ScalarBuffer::from(self.bounds));
         let lists = ListArray::try_new(Arc::clone(item), bounds, Arc::new(values), self.nulls.finish())?;

@@ -15,7 +15,8 @@ pub(super) const FUNCTIONS: &[Function] = &[Function {
     forms: &[&[Parameter::Seq]],
     variadic: false,
     returns: DataType::Utf8,
-    purpose: "Translates DNA or RNA into protein by the standard genetic code, from the first base on: `*` is a stop, `X` an ambiguous codon. (`translate` replaces letters of text.)",
+    purpose: "Translates DNA or RNA into protein by the standard genetic code, from the first base on: `*` \
+              is a stop, `X` an ambiguous codon. (`translate` replaces characters in a string.)",
     example: ("translate_dna('ATGGCNTAAC')", "MA*"),
     evaluate: |arguments| {
         let seqs = arguments.text(0)?;

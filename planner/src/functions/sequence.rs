@@ -12,7 +12,7 @@ use super::{Arguments, Function, Parameter};
 use crate::Place;
 
 /// The error of a call outside a data folder.
-const NO_REFERENCES: &str = "there are no references here";
+const NO_REFERENCES: &str = "references are not available here";
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function {
@@ -24,7 +24,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         ],
         variadic: false,
         returns: DataType::Utf8,
-        purpose: "Returns the letters of a reference in a region, or from a start up to an end, counted from 0; fewer where the sequence ends.",
+        purpose: "Returns the bases of a reference in a region, or from a start to an end (0-based, \
+                  half-open); truncated at the end of the sequence.",
         example: ("sequence('grch38', 'chr1:10,001-10,010')", "TAACCCTAAC"),
         evaluate: sequence,
     },
@@ -34,7 +35,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Seq]],
         variadic: false,
         returns: DataType::Float64,
-        purpose: "Returns the share of G, C and S among the bases that are not ambiguous between strong and weak; NULL where there is none.",
+        purpose: "Returns the fraction of G, C and S among the bases that are not ambiguous between strong \
+                  and weak; NULL where there is none.",
         example: ("gc_content('GGCAN')", "0.75"),
         evaluate: |arguments| {
             let seqs = arguments.text(0)?;
@@ -47,7 +49,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Seq]],
         variadic: false,
         returns: DataType::Utf8,
-        purpose: "Returns the other strand; case and IUPAC codes are kept.",
+        purpose: "Returns the reverse complement; case and IUPAC codes are kept.",
         example: ("reverse_complement('ACCTn')", "nAGGT"),
         evaluate: |arguments| {
             let seqs = arguments.text(0)?;
@@ -68,7 +70,7 @@ pub(super) static FUNCTIONS_OF_LISTS: LazyLock<Vec<Function>> = LazyLock::new(||
         forms: &[&[Parameter::Seq, Parameter::Bases]],
         variadic: false,
         returns: TEXTS.clone(),
-        purpose: "Lists the parts of a sequence with so many bases, one from each base on.",
+        purpose: "Lists the overlapping k-mers of a sequence, in order.",
         example: ("kmers('ACGTA', 3)", "[ACG, CGT, GTA]"),
         evaluate: kmers,
     }]
@@ -99,7 +101,7 @@ fn sequence(arguments: &Arguments<'_>) -> Result<ArrayRef> {
         });
         if letters.values_slice().len() > LETTERS_MAX {
             return exec_err!(
-                "`sequence` returns at most {LETTERS_MAX} letters for some rows: ask for less at a time"
+                "`sequence` returns at most {LETTERS_MAX} bases per batch: query less data at a time"
             );
         }
     }
@@ -115,7 +117,7 @@ fn kmers(arguments: &Arguments<'_>) -> Result<ArrayRef> {
             continue;
         };
         let Some(length) = usize::try_from(length).ok().filter(|length| *length > 0) else {
-            return exec_err!("a k-mer has at least one base");
+            return exec_err!("a k-mer must have at least one base");
         };
         for start in 0..(seq.len() + 1).saturating_sub(length) {
             lists.values().append_option(seq.get(start..start + length));
@@ -146,7 +148,7 @@ pub fn reverse_complement(seq: &str) -> Result<String> {
     let mut strand = String::with_capacity(seq.len());
     for base in seq.chars().rev() {
         let Some(other) = complement(base.to_ascii_uppercase()) else {
-            return exec_err!("`{base}` is no base");
+            return exec_err!("invalid base: `{base}`");
         };
         strand.push(if base.is_ascii_lowercase() { other.to_ascii_lowercase() } else { other });
     }

@@ -29,7 +29,9 @@ pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
         forms: &[&[Parameter::Read], &[Parameter::Start, Parameter::Cigar, Parameter::Seq]],
         variadic: false,
         returns: CLIPS.clone(),
-        purpose: "Lists the soft-clipped ends of a read: the place of the breakpoint, the side, and the clipped bases. Reads over a deletion of `[a,b)` are clipped on the right at `a` and on the left at `b`.",
+        purpose: "Lists the soft-clipped ends of a read: the position of the breakpoint, the side, and the \
+                  clipped bases. Reads over a deletion of `[a,b)` are clipped on the right at `a` and on \
+                  the left at `b`.",
         example: (
             "soft_clips(100, '2S5M3S', 'ACGTACGTAC')",
             "[{position: 100, side: left, seq: AC}, {position: 105, side: right, seq: TAC}]",

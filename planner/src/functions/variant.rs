@@ -21,7 +21,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: FORMS,
         variadic: false,
         returns: DataType::Utf8,
-        purpose: "Returns what an allele is: `snv`, `mnv`, `insertion`, `deletion`, `complex`, `symbolic`, `breakend`, `overlapping` for `*`, or `ref`; of several alleles, each type once.",
+        purpose: "Returns the type of an allele: `snv`, `mnv`, `insertion`, `deletion`, `complex`, \
+                  `symbolic`, `breakend`, `overlapping` for `*`, or `ref`; for several alleles, each type \
+                  once.",
         example: ("variant_type('CA', ['C', 'TA'])", "deletion,snv"),
         evaluate: |arguments| {
             let alleles = Alleles::of(arguments, 0)?;
@@ -32,14 +34,14 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::test(
         FORMS,
         "is_snv",
-        "Whether every allele has one base in place of another.",
+        "Whether every allele is a single-base substitution.",
         ("is_snv('A', 'G')", "true"),
         |arguments| all(arguments, |reference, allele| AlleleKind::of(reference, allele) == AlleleKind::Snv),
     ),
     Function::test(
         FORMS,
         "is_indel",
-        "Whether every allele adds bases or takes some away.",
+        "Whether every allele is an insertion or a deletion.",
         ("is_indel('A', ['AT', 'ATT'])", "true"),
         |arguments| {
             all(arguments, |reference, allele| {
@@ -50,7 +52,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::test(
         FORMS,
         "is_transition",
-        "Whether every allele has A in place of G, C in place of T, or the reverse.",
+        "Whether every allele is a transition: between A and G, or between C and T.",
         ("is_transition('A', 'G')", "true"),
         |arguments| all(arguments, is_transition),
     ),
@@ -79,7 +81,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
         ]],
         variadic: false,
         returns: DataType::Boolean,
-        purpose: "Whether two variants, each by its start, end, reference and other alleles, have an allele that changes the sequence in the same way. `a.variant MATCHES b.variant` also compares the contigs.",
+        purpose: "Whether two variants, each given by its start, end, reference and alternate alleles, have \
+                  an allele that changes the sequence in the same way. `a.variant MATCHES b.variant` also \
+                  compares the contigs.",
         example: ("matches(99, 102, 'CAA', 'CA', 100, 102, 'AA', 'A')", "true"),
         evaluate: matches,
     },
@@ -96,7 +100,9 @@ impl Alleles {
     /// Reads two neighbouring arguments: the reference, and the alleles beside it.
     fn of(arguments: &Arguments<'_>, reference: usize) -> Result<Self> {
         let lists = arguments.array(reference + 1)?;
-        let Some(lists) = lists.as_list_opt::<i32>().cloned() else { return exec_err!("alleles are a list") };
+        let Some(lists) = lists.as_list_opt::<i32>().cloned() else {
+            return exec_err!("alleles must be a list");
+        };
         let texts = cast(lists.values(), &DataType::Utf8)?.as_string::<i32>().clone();
         Ok(Self { references: arguments.text(reference)?, lists, texts })
     }

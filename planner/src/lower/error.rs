@@ -33,7 +33,7 @@ pub enum LowerError {
         span: Span,
     },
     /// A sample that the table does not have.
-    #[error("there is no sample `{name}`{}", .suggestion.as_ref().map(|near| format!("; did you mean `{near}`?")).unwrap_or_default())]
+    #[error("unknown sample `{name}`{}", .suggestion.as_ref().map(|near| format!("; did you mean `{near}`?")).unwrap_or_default())]
     UnknownSample {
         /// The sample.
         name: String,
@@ -51,7 +51,7 @@ pub enum LowerError {
         span: Span,
     },
     /// A number that a data type or a sample cannot have.
-    #[error("`{text}` is not a whole number that fits here")]
+    #[error("invalid or out-of-range integer: `{text}`")]
     NotANumber {
         /// The text in place of the number.
         text: String,
@@ -75,13 +75,13 @@ pub enum LowerError {
         span: Span,
     },
     /// A star of which nothing is left.
-    #[error("`*` stands for no column here")]
+    #[error("`*` matches no column here")]
     EmptyStar {
         /// The place in the query.
         span: Span,
     },
     /// A window that the query does not define.
-    #[error("there is no window `{name}`; WINDOW {name} AS (…) defines one")]
+    #[error("unknown window `{name}`; WINDOW {name} AS (…) defines one")]
     UnknownWindow {
         /// Its name.
         name: String,

@@ -35,7 +35,8 @@ impl Lower<'_> {
             }
             ExprKind::InList { list, .. } if list.len() > IN_LIST_MAX => {
                 let what = format!(
-                    "an IN list of {} values (the most is {IN_LIST_MAX}; join with VALUES or a table instead)",
+                    "an IN list of {} values (the maximum is {IN_LIST_MAX}; join with VALUES or a table \
+                     instead)",
                     list.len()
                 );
                 Err(LowerError::unsupported(what, span))
@@ -142,7 +143,7 @@ impl Lower<'_> {
             LikeKind::SimilarTo => matches(written),
             LikeKind::RLike | LikeKind::Regexp => match escape {
                 Some(escape) => {
-                    return Err(LowerError::unsupported("ESCAPE behind a regular expression", escape.at.0));
+                    return Err(LowerError::unsupported("ESCAPE after a regular expression", escape.at.0));
                 }
                 None => matches(written),
             },

@@ -108,7 +108,7 @@ impl Lower<'_> {
         let tables = resolve_table_references(&statement, true).map(|(tables, _)| tables).unwrap_or_default();
         let name = cte.name.folded();
         if tables.iter().any(|table| table.schema().is_none() && table.table() == name) {
-            let what = "WITH, ORDER BY, LIMIT or OFFSET in a query that names itself";
+            let what = "WITH, ORDER BY, LIMIT or OFFSET in a recursive query";
             return Err(LowerError::unsupported(what, cte.query.at.0));
         }
         Ok(plain_query(sql::SetExpr::Query(Box::new(query))))

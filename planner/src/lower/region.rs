@@ -52,7 +52,7 @@ impl Lower<'_> {
             return Err(LowerError::NotAnInterval { operator: name, span: operand.at.0 });
         };
         if place.is_blocks && operator != RegionOperator::Intersects {
-            return Err(LowerError::unsupported(format!("{name} behind aligned blocks"), operand.at.0));
+            return Err(LowerError::unsupported(format!("{name} after aligned blocks"), operand.at.0));
         }
         let predicate = Predicate { operator, distance, place, span };
         match target {

@@ -120,7 +120,7 @@ impl Lower<'_> {
             let expr = Box::new(sql::Expr::Identifier(self.made(&column.name, span)));
             select.selection = Some(sql::Expr::InList { expr, list: samples().collect(), negated: false });
         } else if !columns.iter().any(|column| column.name == "genotypes") {
-            return Err(LowerError::unsupported("SAMPLES behind a table without samples", span));
+            return Err(LowerError::unsupported("SAMPLES after a table without samples", span));
         }
         let alias = factor.alias.as_ref().map(|alias| self.alias(alias)).transpose()?;
         Ok(sql::TableFactor::Derived {

@@ -21,7 +21,7 @@ impl Lower<'_> {
     ) -> Result<sql::SetExpr> {
         let is_union = operator.kind == SetOperatorKind::Union;
         if operator.by_name && !is_union {
-            return Err(LowerError::unsupported("BY NAME behind anything but UNION", span));
+            return Err(LowerError::unsupported("BY NAME after anything but UNION", span));
         }
         match &self.scope {
             Some(scope) if operator.all == Some(true) && !is_union => {

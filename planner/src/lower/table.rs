@@ -77,7 +77,7 @@ impl Lower<'_> {
         Ok(match &factor.kind {
             // The planner would ignore WITH ORDINALITY here.
             TableKind::Table(_, true) | TableKind::Function(.., true) => {
-                let what = "WITH ORDINALITY behind anything but UNNEST";
+                let what = "WITH ORDINALITY after anything but UNNEST";
                 return Err(LowerError::unsupported(what, factor.at.0));
             }
             TableKind::Table(name, false) if !lateral => with_alias(self.plain_table(name), alias),

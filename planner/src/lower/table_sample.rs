@@ -18,10 +18,9 @@ impl Lower<'_> {
                 *slot = Some(sql::TableSampleKind::AfterTableAlias(Box::new(self.sample(sample)?)));
                 Ok(lowered)
             }
-            _ => Err(LowerError::unsupported(
-                "TABLESAMPLE behind anything but a table or a query",
-                sample.at.0,
-            )),
+            _ => {
+                Err(LowerError::unsupported("TABLESAMPLE after anything but a table or a query", sample.at.0))
+            }
         }
     }
 

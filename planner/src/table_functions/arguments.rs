@@ -24,7 +24,7 @@ use crate::{ContigNames, origin::table_of_expression};
 
 /// The error of a call that has no tables before it.
 pub(super) const NOT_LATERAL: &str =
-    "`nearest` stands behind a table: FROM peaks p CROSS JOIN LATERAL nearest(genes, p.interval) AS n";
+    "`nearest` must follow a table: FROM peaks p CROSS JOIN LATERAL nearest(genes, p.interval) AS n";
 
 /// The arguments of one call.
 pub(super) struct Arguments {
@@ -74,7 +74,7 @@ impl Arguments {
                     before.interval = columns.collect::<Result<Vec<_>>>()?.try_into().ok();
                 }
                 (ParameterKind::Table, _) => {
-                    return plan_err!("`{}` of `{}` is a table", parameter.name, function.name);
+                    return plan_err!("`{}` of `{}` must be a table", parameter.name, function.name);
                 }
                 (_, value) => {
                     let value = context.sql_to_expr(value, &DFSchema::empty())?;
@@ -112,11 +112,11 @@ impl Arguments {
                 Some(parameter) => (parameter, arg),
                 None => return plan_err!("too many arguments: {}", usage(function)),
             },
-            other => return plan_err!("`{other}` is no argument of `{}`", function.name),
+            other => return plan_err!("`{other}` is not a valid argument of `{}`", function.name),
         };
         match value {
             sql::FunctionArgExpr::Expr(value) => Ok((parameter, value)),
-            other => plan_err!("`{other}` is no argument of `{}`", function.name),
+            other => plan_err!("`{other}` is not a valid argument of `{}`", function.name),
         }
     }
 
@@ -129,10 +129,10 @@ impl Arguments {
                 ParameterKind::Word(words) => {
                     words.iter().map(|word| format!("'{word}'")).collect::<Vec<_>>().join(" or ")
                 }
-                ParameterKind::Interval => "the interval of a table before it, as p.interval".to_owned(),
-                ParameterKind::Text | ParameterKind::Table => "a text".to_owned(),
+                ParameterKind::Interval => "the interval of a preceding table, such as p.interval".to_owned(),
+                ParameterKind::Text | ParameterKind::Table => "a string".to_owned(),
             };
-            plan_datafusion_err!("`{}` of `{}` is {wanted}", parameter.name, self.function.name)
+            plan_datafusion_err!("`{}` of `{}` must be {wanted}", parameter.name, self.function.name)
         };
         let simplifier = ExprSimplifier::new(SimplifyContext::default());
         let value = simplifier.coerce(value, &DFSchema::empty()).and_then(|value| simplifier.simplify(value));
@@ -183,7 +183,7 @@ impl Arguments {
         };
         match number >= least {
             true => Ok(number),
-            false => plan_err!("`{name}` of `{}` is at least {least}, not {number}", self.function.name),
+            false => plan_err!("`{name}` of `{}` must be at least {least}, not {number}", self.function.name),
         }
     }
 
@@ -223,7 +223,7 @@ impl Arguments {
         match found {
             Some(contigs) => Ok(contigs),
             None => plan_err!(
-                "`{}` has to know the contigs and their lengths, which a table of rows has not",
+                "`{}` needs the contigs and their lengths, which a plain table does not have",
                 self.function.name
             ),
         }
@@ -236,7 +236,7 @@ impl Arguments {
                 let clamp = |position: u64| i64::try_from(position).unwrap_or(i64::MAX);
                 Ok(Arc::new(vec![(contig, clamp(interval.start()), clamp(interval.end()))]))
             }
-            Region::Unplaced => plan_err!("reads without a place have no depth"),
+            Region::Unplaced => plan_err!("unplaced reads have no depth"),
         }
     }
 

@@ -38,7 +38,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
     TableFunction {
         name: "cluster",
         parameters: &[table("table"), parameter("distance", ParameterKind::Number, "0"), STRAND],
-        purpose: "Numbers the rows that `merge` would join, so that GROUP BY can make anything of each group.",
+        purpose: "Assigns one cluster number to the rows that `merge` would join, for use with GROUP BY.",
         columns: "all of the table, cluster",
         example: "cluster(peaks, distance => 100)",
         plan: |arguments| {
@@ -50,7 +50,8 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
     TableFunction {
         name: "complement",
         parameters: &[table("table"), parameter("genome", ParameterKind::Table, "NULL")],
-        purpose: "Returns the stretches of the table's contigs that no row covers; `genome` is a table that knows their lengths, if this one does not.",
+        purpose: "Returns the intervals of the table's contigs that no row covers; `genome` is a table that \
+                  provides their lengths, if this one does not.",
         columns: "chrom, start, end",
         example: "complement(peaks)",
         plan: complement,
@@ -74,7 +75,9 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             parameter("max", ParameterKind::Number, "NULL"),
             parameter("mode", ParameterKind::Word(&["cover", "flat", "summit", "histogram"]), "'cover'"),
         ],
-        purpose: "Returns the stretches that at least `min` and at most `max` rows cover: the stretch, from the first start to the last end of its rows (`flat`), its highest parts (`summit`), or each part with its number of rows (`histogram`).",
+        purpose: "Returns the intervals covered by at least `min` and at most `max` rows: the interval \
+                  itself, the span from the first start to the last end of its rows (`flat`), its local \
+                  maxima (`summit`), or each segment with its row count (`histogram`).",
         columns: "chrom, start, end, count",
         example: "cover(peaks, min => 2)",
         plan: cover,
@@ -109,7 +112,8 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             parameter("zeros", ParameterKind::Truth, "false"),
             parameter("per_base", ParameterKind::Truth, "false"),
         ],
-        purpose: "Counts the reads over each base as `samtools depth` does, or the rows of any other table; neighbouring bases of one depth are one row.",
+        purpose: "Counts the reads over each base as `samtools depth` does, or the rows of any other table; \
+                  adjacent bases of equal depth form one row.",
         columns: "chrom, start, end, depth",
         example: "depth(reads, region => 'chr20', min_mapq => 20)",
         plan: depth,
@@ -134,7 +138,8 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
     TableFunction {
         name: "disjoin",
         parameters: &[table("table")],
-        purpose: "Cuts the rows at every start and end, and returns each piece once, with the number of rows over it.",
+        purpose: "Splits the rows at every start and end, and returns each segment once, with the number of \
+                  rows that cover it.",
         columns: "chrom, start, end, count",
         example: "disjoin(peaks)",
         plan: |arguments| one_table(arguments, Operation::Disjoin, false, false),
@@ -186,7 +191,8 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             TableParameter { name: "size", kind: ParameterKind::Number, default: None },
             parameter("step", ParameterKind::Number, "NULL"),
         ],
-        purpose: "Cuts each row into windows of `size` bases, which begin every `step` bases; without a step, one behind the other.",
+        purpose: "Splits each row into windows of `size` bases, which begin every `step` bases; without a \
+                  step, the windows are adjacent.",
         columns: "all of the table",
         example: "tile(contigs(reads), 1000)",
         plan: |arguments| {

@@ -28,7 +28,9 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
         parameter("overlapping", ParameterKind::Truth, "true"),
         parameter("ties", ParameterKind::Word(&["all", "first", "last"]), "'all'"),
     ],
-    purpose: "Returns the nearest rows of a table beside each row of those before it, and the bases between the two: 0 if they overlap or touch, negative if the neighbour lies before. `upstream` and `downstream` go by the strand of the row.",
+    purpose: "Returns, for each row of the preceding tables, the nearest rows of a table and the distance \
+              in bases: 0 if they overlap or touch, negative if the neighbour comes first. `upstream` and \
+              `downstream` are relative to the strand of the row.",
     columns: "all of the tables before it, all of the table, distance",
     example: "peaks p CROSS JOIN LATERAL nearest(genes, p.interval, k => 3) AS n",
     plan,

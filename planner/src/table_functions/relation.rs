@@ -107,7 +107,7 @@ fn beside(
         JoinOperator::Left(on) | JoinOperator::LeftOuter(on) if is_plain(on) => true,
         _ => {
             return plan_err!(
-                "`{NEAREST}` stands behind CROSS JOIN LATERAL, or behind LEFT JOIN LATERAL with ON TRUE"
+                "`{NEAREST}` must follow CROSS JOIN LATERAL, or LEFT JOIN LATERAL with ON TRUE"
             );
         }
     };
