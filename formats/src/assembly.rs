@@ -150,7 +150,7 @@ fn survey(
             Some(current) => current.add(&letters),
             None if letters.is_empty() => {}
             None => {
-                let reason = format!("`{}` stands before the first name", printable(line));
+                let reason = format!("`{}` appears before the first name", printable(line));
                 return Err(wrong(number, Fault::new("name", reason)));
             }
         }

@@ -71,7 +71,7 @@ impl Reader {
         findings.slips.at(Place::Record(number));
         let file = self.bytes.file().clone();
         let truncated = || {
-            let reason = format!("record {number} breaks off");
+            let reason = format!("record {number} is truncated");
             FormatError::Truncated { file: file.clone(), reason }
         };
         let length = match *self.bytes.take(4)? {

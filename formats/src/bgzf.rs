@@ -237,7 +237,7 @@ impl Blocks {
     }
 
     fn breaks_off(&self) -> FormatError {
-        let reason = format!("the BGZF block at byte {} breaks off", self.offset);
+        let reason = format!("the BGZF block at byte {} is truncated", self.offset);
         FormatError::Truncated { file: self.file.clone(), reason }
     }
 

@@ -288,7 +288,7 @@ fn stream_error(file: &Arc<str>, source: std::io::Error) -> FormatError {
     let file = file.clone();
     match source.kind() {
         ErrorKind::UnexpectedEof => {
-            FormatError::Truncated { file, reason: "the gzip stream breaks off".into() }
+            FormatError::Truncated { file, reason: "the gzip stream is truncated".into() }
         }
         // Errors of these kinds come from the inflater, never from the system.
         ErrorKind::InvalidInput | ErrorKind::InvalidData => {

@@ -335,7 +335,9 @@ fn read_definition(input: &mut impl Read, file: &Arc<str>) -> Result<Version, Fo
 fn header_text(container: &Container, version: Version) -> Result<Vec<u8>, Corrupt> {
     let block = Block::read(&mut Cursor(&container.bytes), version)?;
     if block.kind != FILE_HEADER {
-        return Err(format!("a block of kind {} stands where the file's header must", block.kind).into());
+        return Err(
+            format!("a block of kind {} appears where the file's header is expected", block.kind).into()
+        );
     }
     let bytes = block.decompress(&mut Budget::of_blocks(container.bytes.len()))?;
     let mut cursor = Cursor(&bytes);

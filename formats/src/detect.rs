@@ -89,8 +89,8 @@ const OTHERS: [(&[u8], &str); 17] = [
     (b".sff", "SFF"),
     (b"%PDF", "PDF"),
     (b"<", "markup, perhaps an error page"),
-    (b"[{", "an array of JSON; write each object on a line of its own, as `jq -c '.[]'` does"),
-    (b"[\n", "an array of JSON; write each object on a line of its own, as `jq -c '.[]'` does"),
+    (b"[{", "a JSON array; write each object on a line of its own, as `jq -c '.[]'` does"),
+    (b"[\n", "a JSON array; write each object on a line of its own, as `jq -c '.[]'` does"),
     (b"\x1f\x8b", "gzip within gzip"),
 ];
 
@@ -250,7 +250,7 @@ mod tests {
 
     #[test]
     fn tells_by_content() {
-        check(b"", expect!["x: of no format that can be loaded: the file is empty"]);
+        check(b"", expect!["x: unsupported format: the file is empty"]);
         check(b"BAM\x01\0\0\0\0\0\0\0\0", expect!["None BAM"]);
         check(b"CRAM\x03\x01", expect!["None CRAM"]);
         check(b"@HD\tVN:1.6\r\n", expect!["None SAM"]);
@@ -261,38 +261,27 @@ mod tests {
         check(b"\n@read 1\r\nACG", expect!["None FASTQ"]);
         check(
             b"@HD VN:1.6\n@SQ SN:1 LN:2\n",
-            expect!["x: of no format that can be loaded: found a malformed SAM header: `@HD VN:1.6`"],
+            expect!["x: unsupported format: found a malformed SAM header: `@HD VN:1.6`"],
         );
         check(b"\n>chr1 a\tb\nACGT\n", expect!["None FASTA"]);
         check(b"chr1\t1\t2\n", expect!["None BED"]);
         check(b"chr1\t1\n", expect!["None TSV"]);
-        check(
-            b"chr1 1\n",
-            expect![[r"x: of no format that can be loaded: found text that starts with `chr1 1`"]],
-        );
+        check(b"chr1 1\n", expect![[r"x: unsupported format: found text that starts with `chr1 1`"]]);
         check(b"##fileformat=VCFv4.3\n", expect!["None VCF"]);
         check(b"BCF\x02\x02", expect!["None BCF"]);
         check(b" { \"a\": 1, \"b\": 2 }\n", expect!["None JSON lines"]);
-        check(b"PK\x03\x04", expect!["x: of no format that can be loaded: found a ZIP archive"]);
-        check(
-            b"\x1f\x8b",
-            expect!["x: of no format that can be loaded: damaged gzip (unexpected end of file)"],
-        );
+        check(b"PK\x03\x04", expect!["x: unsupported format: found a ZIP archive"]);
+        check(b"\x1f\x8b", expect!["x: unsupported format: damaged gzip (unexpected end of file)"]);
         check(b"\xef\xbb\xbf@HD\tVN:1.6\n", expect!["None SAM"]);
         check(b"\xfe\xff\0@\0H\0D\0\t", expect!["None SAM"]);
         check(
             b"@\0H\0D\0\t\0",
             expect![
-                "x: of no format that can be loaded: found text, but it looks like UTF-16 without a byte-order mark; save the text as UTF-8"
+                "x: unsupported format: found text, but it looks like UTF-16 without a byte-order mark; \
+                 save the text as UTF-8"
             ],
         );
-        check(
-            b"\xff\xfec\0h\0r\0",
-            expect!["x: of no format that can be loaded: found text that starts with `chr`"],
-        );
-        check(
-            b"\0\0\0",
-            expect![[r"x: of no format that can be loaded: found bytes that start with `\x00\x00\x00`"]],
-        );
+        check(b"\xff\xfec\0h\0r\0", expect!["x: unsupported format: found text that starts with `chr`"]);
+        check(b"\0\0\0", expect![[r"x: unsupported format: found bytes that start with `\x00\x00\x00`"]]);
     }
 }

@@ -17,7 +17,7 @@ pub enum FormatError {
         source: io::Error,
     },
     /// The content is no format that GenomDB reads.
-    #[error("{file}: of no format that can be loaded: {found}")]
+    #[error("{file}: unsupported format: {found}")]
     UnknownFormat {
         /// The file's name.
         file: Arc<str>,

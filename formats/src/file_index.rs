@@ -158,7 +158,7 @@ impl FileIndex {
         });
         let place = (number, start);
         if place < self.last {
-            self.fault = Some("the records are not in the order of their places");
+            self.fault = Some("records are not coordinate-sorted");
         }
         self.last = place;
         let start = start.max(0);

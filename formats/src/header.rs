@@ -142,7 +142,7 @@ impl Collected {
         };
         match self.ids.entry((line.kind, id.to_vec())) {
             Entry::Occupied(first) => slips.forgive("an ID twice", || {
-                format!("ID `{}` of {code} stands on line {} too", id.escape_ascii(), first.get())
+                format!("ID `{}` of {code} appears on line {} too", id.escape_ascii(), first.get())
             }),
             Entry::Vacant(free) => {
                 free.insert(number);
@@ -222,7 +222,7 @@ mod tests {
         check("@HD\tVN:1.4\n@SQ\tSN:a(+)\tLN:1\n", expect!["a(+):1  28 bytes"]);
         check("@SQ\tSN:a\tLN:0\n", expect!["x: header line 1: LN: `0` is not a length"]);
         check("@SQ\tSN:a\n", expect!["x: header line 1: @SQ has no LN"]);
-        check("@SQ\tSN:a\tLN:1\tLN:2\n", expect!["x: header line 1: LN stands twice"]);
+        check("@SQ\tSN:a\tLN:1\tLN:2\n", expect!["x: header line 1: LN appears twice"]);
         check(
             "@SQ\tSN:a\tLN:1\n@SQ\tSN:a\tLN:1\n",
             expect!["x: header line 2: @SQ: contig `a` is listed twice"],
@@ -231,7 +231,7 @@ mod tests {
             "@SQ\tSN:a\tLN:1\tAN:b\n@SQ\tSN:b\tLN:1\n",
             expect!["x: header line 1: AN: `b` names another contig too"],
         );
-        check("@RG\tID:a\n@RG\tID:a\n", expect!["x: header line 2: ID `a` of @RG stands on line 1 too"]);
+        check("@RG\tID:a\n@RG\tID:a\n", expect!["x: header line 2: ID `a` of @RG appears on line 1 too"]);
         check("@RG\tID:1\tDT:2020-23-06\n", expect!["x: header line 1: DT: `2020-23-06` is not a date"]);
         check("@RG ID:1\n", expect!["x: header line 1: `@RG ID:1` is not @HD, @SQ, @RG, @PG or @CO"]);
         check("@RG\tID\n", expect!["x: header line 1: `ID` is not of the form TAG:VALUE"]);
@@ -255,19 +255,20 @@ mod tests {
         check(
             "@RG\tID:a\tSM:s\n@RG\tID:a\tSM:t\n@PG\tID:x\n@PG\tID:x\n@PG\tPN:y\n",
             expect![[
-                r#" a=Some("s"),a=Some("t") 55 bytes; header line 2: ID `a` of @RG stands on line 1 too (and once more); header line 5: @PG has no ID"#
+                r#" a=Some("s"),a=Some("t") 55 bytes; header line 2: ID `a` of @RG appears on line 1 too (and once more); header line 5: @PG has no ID"#
             ]],
         );
         check(
             "@RG\tID:a\tSM:s\tDS:\tPL:x\tPL:y\tPI:350.5\tDT:2014-00-00\t\n",
             expect![[
-                r#" a=Some("s") 52 bytes; header line 1: `DS:` is not of the form TAG:VALUE (and once more); header line 1: PL stands twice; header line 1: PI: `350.5` is not an insert size; header line 1: DT: `2014-00-00` is not a date"#
+                r#" a=Some("s") 52 bytes; header line 1: `DS:` is not of the form TAG:VALUE (and once more); header line 1: PL appears twice; header line 1: PI: `350.5` is not an insert size; header line 1: DT: `2014-00-00` is not a date"#
             ]],
         );
         check(
             "@SQ\tSN:a\tLN:1\tLN:2\tM5:0123456789ABCDEF0123456789ABCDEF\n",
             expect![
-                "a:2  55 bytes; header line 1: LN stands twice; header line 1: M5: `0123456789ABCDEF0123456789ABCDEF` is not an MD5 in 32 lower-case hexadecimal digits"
+                "a:2  55 bytes; header line 1: LN appears twice; header line 1: M5: \
+                 `0123456789ABCDEF0123456789ABCDEF` is not an MD5 in 32 lower-case hexadecimal digits"
             ],
         );
         check(

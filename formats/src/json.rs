@@ -99,7 +99,7 @@ impl<'de> Deserialize<'de> for Object {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         match Kind::deserialize(deserializer)? {
             Kind::Object(object) => Ok(object),
-            _ => Err(D::Error::custom("a row is no object")),
+            _ => Err(D::Error::custom("a row is not an object")),
         }
     }
 }
@@ -249,7 +249,7 @@ mod tests {
     fn what_is_no_row_is_an_error() {
         for (text, expected) in [
             ("{\"a\":1}\n{\"a\":", "x: JSON: EOF while parsing a value at line 2 column 5"),
-            ("{\"a\":1}\n[1]", "x: JSON: a row is no object"),
+            ("{\"a\":1}\n[1]", "x: JSON: a row is not an object"),
             (
                 "{\"a\":1}\n{\"a\":[1]}",
                 "x: JSON: row 2: `a`: it has lists or objects in some rows, and other values in others",

@@ -252,7 +252,8 @@ impl Wanted {
         let name = &self.contig.name;
         let md5 = self.contig.md5.as_ref().map(|md5| format!(" (M5 {md5})")).unwrap_or_default();
         format!(
-            "it is packed against a reference, and the sequence of contig `{name}`{md5} was not found: {}; give a FASTA file with it as the reference (--reference)",
+            "it is compressed against a reference, and the sequence of contig `{name}`{md5} was not found: \
+             {}; give a FASTA file with it as the reference (--reference)",
             missed.join("; ")
         )
     }

@@ -55,7 +55,7 @@ impl RegionIndex {
             read.map_err(|error| damaged(error.to_string()))?;
             bytes = inflated;
         }
-        let (index, columns) = Self::read(&bytes).ok_or_else(|| damaged("it breaks off".to_owned()))?;
+        let (index, columns) = Self::read(&bytes).ok_or_else(|| damaged("it is truncated".to_owned()))?;
         Ok(columns.is_none_or(|columns| columns == format.columns()).then_some(index))
     }
 
@@ -234,7 +234,7 @@ mod tests {
         }
         let open = |length: usize, format| RegionIndex::of("x.vcf.gz.tbi", bytes[..length].to_vec(), format);
         let error = open(40, IndexedFormat::Vcf).unwrap_err().to_string();
-        assert_eq!(error, "x.vcf.gz.tbi: index: it breaks off");
+        assert_eq!(error, "x.vcf.gz.tbi: index: it is truncated");
         assert!(open(bytes.len(), IndexedFormat::Vcf).unwrap().is_some());
         assert!(open(bytes.len(), IndexedFormat::Bed).unwrap().is_none(), "its columns are others");
         let mut bytes = b"CSI\x01".to_vec();

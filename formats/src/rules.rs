@@ -86,7 +86,7 @@ fn check_inside(record: &Record<'_>, contigs: &Contigs, slips: &mut Slips) -> Re
     {
         return slips.forgive("POS", || {
             let position = record.start + 1;
-            let reason = format!("{position} lies outside `{}`, which has {length} bases", contig.name);
+            let reason = format!("{position} is outside `{}`, which has {length} bases", contig.name);
             Fault::new("POS", reason)
         });
     }
@@ -156,7 +156,7 @@ mod tests {
         );
         check_record(|r| r.start = 98, expect!["good"]);
         check_record(|r| r.start = 100, expect!["good"]);
-        check_record(|r| r.start = 101, expect!["a slip: POS: 102 lies outside `chr1`, which has 100 bases"]);
+        check_record(|r| r.start = 101, expect!["a slip: POS: 102 is outside `chr1`, which has 100 bases"]);
         check_record(|r| (r.start, r.flag) = (101, 0x100), expect!["good"]);
         check_record(|r| r.start = -2, expect!["POS: -1 is out of range"]);
         check_record(
@@ -174,7 +174,7 @@ mod tests {
         // 2M2S1M, 2H4M, 2M2I1H
         check_record(
             |r| r.cigar = Cigar::from_bytes(&[0x20, 0, 0, 0, 0x24, 0, 0, 0, 0x10, 0, 0, 0]),
-            expect!["CIGAR: covers 5 bases, SEQ has 4: CIGAR: a clip lies inside `2M2S1M`"],
+            expect!["CIGAR: covers 5 bases, SEQ has 4: CIGAR: a clip is inside `2M2S1M`"],
         );
         check_record(|r| r.cigar = Cigar::from_bytes(&[0x25, 0, 0, 0, 0x40, 0, 0, 0]), expect!["good"]);
         check_record(

@@ -220,7 +220,7 @@ impl SequenceReader {
             let blank = self
                 .findings
                 .slips
-                .forgive("blank lines", || Fault::new("name", "a blank line stands before it"));
+                .forgive("blank lines", || Fault::new("name", "a blank line appears before it"));
             blank.map_err(|fault| FormatError::record(&self.file, self.record + 1, None, fault))?;
         };
         self.record += 1;
@@ -290,8 +290,8 @@ impl SequenceReader {
         if !behind.is_empty() && behind == self.header {
             lines.push('+');
         } else if !behind.is_empty() {
-            let differs = self.findings.slips.forgive("text behind +", || {
-                Fault::new("+", format!("`{}` differs from the name, and is left out", printable(behind)))
+            let differs = self.findings.slips.forgive("text after +", || {
+                Fault::new("+", format!("`{}` differs from the name, and is ignored", printable(behind)))
             });
             differs.map_err(|fault| self.wrong(fault))?;
         }
@@ -318,12 +318,12 @@ impl SequenceReader {
             }
         }
         if qualities.len() != wanted {
-            let reason = format!("{} for {wanted} letters", qualities.len());
+            let reason = format!("{} for {wanted} bases", qualities.len());
             return Err(self.wrong(Fault::new("qualities", reason)));
         }
         if wanted > 0 && lengths != self.lengths {
             let reason =
-                || Fault::new("qualities", "their lines are divided otherwise than those of the letters");
+                || Fault::new("qualities", "their lines are wrapped differently from those of the bases");
             self.findings.slips.forgive("lines of qualities", reason).map_err(|fault| self.wrong(fault))?;
         }
         self.sequence.qualities = Some(qualities);
@@ -375,7 +375,7 @@ pub(crate) fn split_header(line: &[u8], slips: &mut Slips) -> Result<(String, Op
     let text = text.trim_end_matches('\r');
     let words = text.trim_start_matches([' ', '\t']);
     if words.len() < text.len() {
-        slips.forgive("blank", || Fault::new("name", "a blank stands before it, and is left out"))?;
+        slips.forgive("blank", || Fault::new("name", "leading whitespace is ignored"))?;
     }
     let end = words.find([' ', '\t']).unwrap_or(words.len());
     let (name, rest) = words.split_at_checked(end).unwrap_or((words, ""));
@@ -398,12 +398,12 @@ pub(crate) fn add(
                 let reason = format!("`{}` is not allowed there", printable(&[byte]));
                 return Err(Fault::new("sequence", reason));
             }
-            slips.forgive("blanks", || Fault::new("sequence", "it has blanks, which are left out"))?;
+            slips.forgive("blanks", || Fault::new("sequence", "it has whitespace, which is ignored"))?;
             out.extend(line.iter().filter(|&&byte| is_right(byte)).map(|&byte| char::from(byte)));
         }
     }
     if out.len() > SEQUENCE_BYTES_MAX {
-        return Err(Fault::new("sequence", format!("it has more than {SEQUENCE_BYTES_MAX} letters")));
+        return Err(Fault::new("sequence", format!("it has more than {SEQUENCE_BYTES_MAX} bases")));
     }
     Ok(out.len() - before)
 }

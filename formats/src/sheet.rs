@@ -173,7 +173,7 @@ fn meanings(
                 findings.slip("thousands", || {
                     Fault::new(
                         name(),
-                        "its commas may divide thousands or begin fractions, and it stays text",
+                        "its commas may be thousands or decimal separators, so it is read as a string",
                     )
                 })?;
                 meaning
@@ -235,7 +235,7 @@ fn columns_of(
         };
         let free = column.and_then(|column| places.get_mut(column)).filter(|known| known.is_none());
         let unknown = || match name {
-            Some(name) => format!("the table has no column `{name}`, or the sheet has two"),
+            Some(name) => format!("the table has no column `{name}`, or the file has two"),
             None => format!("it has {} columns, the table {}", meanings.len(), table.fields().len()),
         };
         *free.ok_or_else(|| findings.wrong(unknown()))? = Some(place);

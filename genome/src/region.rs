@@ -59,7 +59,7 @@ pub enum ParseRegionError {
     #[error("`{0}` is not a position")]
     Number(String),
     /// The end lies before the start.
-    #[error("the end of `{0}` lies before its start")]
+    #[error("the end of `{0}` is before its start")]
     Inverted(String),
     /// Bytes after the region.
     #[error("`{0}` is not of the form `chr1:1-1000`, `chr1:[999,1000)`, `chr1` or `*`")]
@@ -363,8 +363,8 @@ mod tests {
                 "error: `chr1:1000` is ambiguous: write `chr1:1000-1000` for one base or `chr1:1000-` to the end"
             ],
         );
-        check("chr1:9-5", expect!["error: the end of `chr1:9-5` lies before its start"]);
-        check("chr1:[9,5)", expect!["error: the end of `chr1:[9,5)` lies before its start"]);
+        check("chr1:9-5", expect!["error: the end of `chr1:9-5` is before its start"]);
+        check("chr1:[9,5)", expect!["error: the end of `chr1:[9,5)` is before its start"]);
         check(
             "chr1:[9",
             expect!["error: `chr1:[9` is not of the form `chr1:1-1000`, `chr1:[999,1000)`, `chr1` or `*`"],

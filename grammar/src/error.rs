@@ -52,7 +52,7 @@ pub enum ParseErrorKind {
         opened: Span,
     },
     /// The text is too long.
-    #[error("the statement has {bytes} bytes, the most is {bytes_max}")]
+    #[error("the statement has {bytes} bytes, the maximum is {bytes_max}")]
     TooLong {
         /// Its length.
         bytes: usize,
@@ -66,7 +66,7 @@ pub enum ParseErrorKind {
         depth_max: usize,
     },
     /// A chain of operators, joins or set operations is too long.
-    #[error("a chain of {length} {what}, the most is {length_max}")]
+    #[error("a chain of {length} {what}, the maximum is {length_max}")]
     TooManyInChain {
         /// The things in the chain, such as operands.
         what: &'static str,
@@ -177,9 +177,9 @@ fn found_at(text: &str, offset: usize, end: usize) -> (Option<String>, Span) {
 
 /// Statements of other databases, and what to write instead.
 const FOREIGN: &[(&str, &str)] = &[
-    ("UPDATE", "loaded rows are never changed; drop the source and load it anew"),
-    ("DELETE", "rows go with their source: DROP SOURCE 'file' FROM table"),
-    ("MERGE", "rows come in by COPY table FROM 'file', or INSERT INTO table"),
+    ("UPDATE", "loaded rows are never changed; drop the source and load it again"),
+    ("DELETE", "rows are deleted with their source: DROP SOURCE 'file' FROM table"),
+    ("MERGE", "rows are added with COPY table FROM 'file', or INSERT INTO table"),
     ("TRUNCATE", "use DROP SOURCE or DROP TABLE"),
     ("ALTER", "tables take their columns from what is loaded"),
     ("BEGIN", "every statement is a transaction of its own"),
@@ -333,7 +333,7 @@ fn words(rule: Rule) -> String {
         }
         Rule::symbol => "an operator",
         Rule::word | Rule::quoted | Rule::name | Rule::setting_name => "a name",
-        Rule::string | Rule::escape_string | Rule::dollar_string | Rule::unicode_string => "a quoted text",
+        Rule::string | Rule::escape_string | Rule::dollar_string | Rule::unicode_string => "a quoted string",
         Rule::query | Rule::select | Rule::query_body | Rule::query_tail => "a query",
         Rule::table_factor | Rule::joined_table | Rule::paren_table | Rule::table_name => "a table",
         Rule::data_type | Rule::type_named | Rule::type_word => "a data type",

@@ -58,7 +58,7 @@ fn misspelt_words_are_guessed() {
     check(
         "SELECT a FROM t WHERE interval INTERSETCS 'chr1'",
         expect![[r#"
-        error: unexpected `INTERSETCS`, expected an expression, a quoted text, an operator, LIKE, BETWEEN, INTERSECTS or others
+        error: unexpected `INTERSETCS`, expected an expression, a quoted string, an operator, LIKE, BETWEEN, INTERSECTS or others
          --> line 1, column 32
           |
         1 | SELECT a FROM t WHERE interval INTERSETCS 'chr1'
@@ -266,7 +266,7 @@ fn what_is_missing_is_named() {
     check(
         "SELECT ANY (1)",
         expect![[r#"
-        error: ANY, SOME and ALL stand only after a comparison or a region operator
+        error: ANY, SOME and ALL are allowed only after a comparison or a region operator
          --> line 1, column 8
           |
         1 | SELECT ANY (1)
@@ -286,7 +286,7 @@ fn what_is_missing_is_named() {
     check(
         "COPY t FROM file.bam",
         expect![[r#"
-        error: unexpected `file`, expected a quoted text
+        error: unexpected `file`, expected a quoted string
          --> line 1, column 13
           |
         1 | COPY t FROM file.bam
@@ -296,7 +296,7 @@ fn what_is_missing_is_named() {
     check(
         "SELECT 1 LIMIT 1 LIMIT 2",
         expect![[r#"
-        error: LIMIT, OFFSET and FETCH stand once
+        error: LIMIT, OFFSET and FETCH may appear only once
          --> line 1, column 18
           |
         1 | SELECT 1 LIMIT 1 LIMIT 2
@@ -314,7 +314,7 @@ fn statements_of_other_databases_get_advice() {
          --> line 1, column 1
           |
         1 | delete from t
-          | ^^^^^^ rows go with their source: DROP SOURCE 'file' FROM table
+          | ^^^^^^ rows are deleted with their source: DROP SOURCE 'file' FROM table
     "#]],
     );
     check(
@@ -324,7 +324,7 @@ fn statements_of_other_databases_get_advice() {
          --> line 1, column 1
           |
         1 | UPDATE t SET a = 1
-          | ^^^^^^ loaded rows are never changed; drop the source and load it anew
+          | ^^^^^^ loaded rows are never changed; drop the source and load it again
     "#]],
     );
     check(
@@ -354,7 +354,7 @@ fn errors_of_a_script_are_where_they_are() {
     let text = "SELECT 1;\n\nSELECT 2 +;\nSELECT 3";
     let error = parse_script(text).unwrap_err();
     expect![[r#"
-        error: unexpected end of text, expected a name, an expression, a quoted text or NOT
+        error: unexpected end of text, expected a name, an expression, a quoted string or NOT
          --> line 3, column 11
           |
         3 | SELECT 2 +;

@@ -205,7 +205,7 @@ fn read_bam(path: &str) -> Result<Records, Box<dyn Error>> {
     MultiGzDecoder::new(File::open(path)?).take(3 << 30).read_to_end(&mut bytes)?;
     let mut rest = bytes.as_slice();
     let mut take = |length: usize| -> Result<&[u8], Box<dyn Error>> {
-        let (head, tail) = rest.split_at_checked(length).ok_or("the file breaks off")?;
+        let (head, tail) = rest.split_at_checked(length).ok_or("the file is truncated")?;
         rest = tail;
         Ok(head)
     };
@@ -220,7 +220,7 @@ fn read_bam(path: &str) -> Result<Records, Box<dyn Error>> {
     let mut records = Records::default();
     while let Ok(size) = take(4) {
         let body = take(number(size) as usize)?;
-        records.push(&record(body).ok_or("a record breaks off")?);
+        records.push(&record(body).ok_or("a record is truncated")?);
     }
     Ok(records)
 }

@@ -21,7 +21,7 @@ impl<'a> Cursor<'a> {
 
     pub(crate) fn take(&mut self, length: usize) -> Result<&'a [u8], LayoutError> {
         let (head, rest) =
-            self.bytes.split_at_checked(length).ok_or_else(|| self.corrupt("it breaks off"))?;
+            self.bytes.split_at_checked(length).ok_or_else(|| self.corrupt("it is truncated"))?;
         self.bytes = rest;
         Ok(head)
     }
@@ -37,7 +37,7 @@ impl<'a> Cursor<'a> {
 
     pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], LayoutError> {
         let (head, rest) =
-            self.bytes.split_first_chunk::<N>().ok_or_else(|| self.corrupt("it breaks off"))?;
+            self.bytes.split_first_chunk::<N>().ok_or_else(|| self.corrupt("it is truncated"))?;
         self.bytes = rest;
         Ok(*head)
     }
@@ -106,7 +106,7 @@ impl<'a> Cursor<'a> {
 
     pub(crate) fn text(&mut self) -> Result<&'a str, LayoutError> {
         let bytes = self.bytes()?;
-        std::str::from_utf8(bytes).map_err(|_| self.corrupt("a text is not UTF-8"))
+        std::str::from_utf8(bytes).map_err(|_| self.corrupt("a string is not UTF-8"))
     }
 
     /// Ends the reading: bytes that nobody asked for are an error.

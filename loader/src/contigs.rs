@@ -163,11 +163,7 @@ mod tests {
 
     #[test]
     fn contigs_that_a_file_does_not_list_may_come_in_any_order() {
-        check(
-            "1:5 2:7",
-            "2:7 1:5",
-            Err("contig `2` stands before `1` in the file and after it in the table"),
-        );
+        check("1:5 2:7", "2:7 1:5", Err("contig `2` comes before `1` in the file and after it in the table"));
         check_as(false, "1:5 2:7", "2: 1:", Ok(("1:5 2:7", &[1, 0])));
         check_as(false, "1:5 2:7", "3:", Ok(("1:5 2:7 3:", &[2])));
         check_as(false, "1:5 2:7", "chr2:", Err("the file calls `chr2` what the table calls `2`"));

@@ -57,7 +57,8 @@ pub enum LoadError {
     },
     /// The table has the same content already.
     #[error(
-        "table `{dataset}.{table}` has the content of {file} already, as source `{existing}`; say FORCE (or --force) to have it twice"
+        "table `{dataset}.{table}` has the content of {file} already, as source `{existing}`; use FORCE (or \
+         --force) to load it again"
     )]
     Duplicate {
         /// The file.
@@ -124,7 +125,7 @@ pub enum LoadError {
         name: String,
     },
     /// Files that a query reads as one table hold records of several kinds.
-    #[error("{} holds {}, and {} {}: ask files of one kind", files[0], kinds[0].name(), files[1], kinds[1].name())]
+    #[error("{} holds {}, and {} {}: query files of one kind", files[0], kinds[0].name(), files[1], kinds[1].name())]
     SeveralKinds {
         /// Two of the files.
         files: [String; 2],
@@ -198,7 +199,7 @@ pub enum LoadError {
         source: LayoutError,
     },
     /// The table was dropped, made anew or given contradicting contigs while the load ran.
-    #[error("table `{dataset}.{table}` was changed by somebody else during the load; load again")]
+    #[error("table `{dataset}.{table}` was changed by another client during the load; load again")]
     TableChanged {
         /// The dataset.
         dataset: String,

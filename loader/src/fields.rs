@@ -59,12 +59,12 @@ pub(crate) fn slips(header: &Header, seen: &FieldsSeen) -> Vec<Slip> {
 const fn name(shape: Shape) -> &'static str {
     match (shape.kind, shape.is_list) {
         (ValueKind::Flag, _) => "a flag",
-        (ValueKind::Integer, false) => "a whole number",
-        (ValueKind::Integer, true) => "whole numbers",
+        (ValueKind::Integer, false) => "an integer",
+        (ValueKind::Integer, true) => "integers",
         (ValueKind::Float, false) => "a number",
         (ValueKind::Float, true) => "numbers",
-        (ValueKind::Text, false) => "a text",
-        (ValueKind::Text, true) => "texts",
+        (ValueKind::Text, false) => "a string",
+        (ValueKind::Text, true) => "strings",
     }
 }
 
@@ -97,7 +97,7 @@ mod tests {
         );
         let reasons: Vec<_> = slips(&header, &seen).into_iter().map(|slip| slip.reason).collect();
         let expected = [
-            "INFO/DP is defined as a whole number, and has numbers",
+            "INFO/DP is defined as an integer, and has numbers",
             "INFO/X is not defined, and read as a flag",
         ];
         assert_eq!(reasons, expected);

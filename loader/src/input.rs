@@ -113,7 +113,7 @@ impl Stream {
             let bytes = buffer.get(..length).unwrap_or_default();
             self.keep(bytes).map_err(|error| {
                 let folder = self.folder.display();
-                io::Error::new(error.kind(), format!("cannot keep what was read in {folder}: {error}"))
+                io::Error::new(error.kind(), format!("cannot buffer the input in {folder}: {error}"))
             })?;
         }
         Ok(length)

@@ -97,7 +97,7 @@ pub(crate) fn undo(storage: &Storage, table: TableId, source: SourceId, error: &
         return;
     }
     if let Err(error) = erase(storage, [(table, source)]) {
-        tracing::warn!(%error, "what a failed load wrote was not removed; the next load does it");
+        tracing::warn!(%error, "the data of a failed load was not removed; the next load removes it");
     }
 }
 

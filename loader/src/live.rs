@@ -155,7 +155,7 @@ impl Drop for Live {
 fn give_back(storage: &Storage, leases: &[Lease]) {
     for leases in leases.chunks(lease::TOGETHER_MAX) {
         if let Err(error) = lease::release(storage, leases) {
-            tracing::debug!(%error, "leases were not given back; they expire");
+            tracing::debug!(%error, "leases were not released; they expire");
         }
     }
 }

@@ -91,7 +91,7 @@ impl LoadReport {
         let mut lines: Vec<_> = self.slips.iter().map(|slip| format!("{}: {slip}", self.name)).collect();
         if let Some(SetAsideRows { records, table }) = &self.set_aside {
             let count = if *records == 1 { "one record".to_owned() } else { format!("{records} records") };
-            lines.push(format!("{}: {count} set aside, to be read in table `{table}`", self.name));
+            lines.push(format!("{}: {count} rejected, see table `{table}`", self.name));
         }
         lines
     }

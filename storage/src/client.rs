@@ -154,7 +154,7 @@ impl Client {
     /// The node of this process.
     pub(crate) fn node(&self) -> Result<&Arc<Node>, StorageError> {
         self.local.as_ref().ok_or_else(|| StorageError::Refused {
-            reason: "this process has no node: ask one of the cluster's nodes".into(),
+            reason: "this process has no node: connect to one of the cluster's nodes".into(),
         })
     }
 

@@ -10,7 +10,7 @@ use crate::range::{NodeId, RangeId};
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum StorageError {
     /// Another process holds the data folder.
-    #[error("the data folder `{}` is in use by process {pid} (`{program}`, since {since})", path.display())]
+    #[error("the data directory `{}` is in use by process {pid} (`{program}`, since {since})", path.display())]
     InUse {
         /// The data folder.
         path: PathBuf,
@@ -22,20 +22,21 @@ pub enum StorageError {
         since: String,
     },
     /// There is no data folder.
-    #[error("there is no data folder `{}`", path.display())]
+    #[error("there is no data directory `{}`", path.display())]
     NoFolder {
         /// The folder that is missing.
         path: PathBuf,
     },
     /// This process may read the data folder and not write to it.
-    #[error("you may read the data folder `{}`, and not write to it: that is its owner's", path.display())]
+    #[error("the data directory `{}` is read-only for you: only its owner may write to it", path.display())]
     ReadOnly {
         /// The data folder.
         path: PathBuf,
     },
     /// The process that has the data folder open does not answer.
     #[error(
-        "process {pid} (`{program}`) has the data folder `{}` open and does not answer: if it was stopped, let it go on (`fg`), or end it",
+        "process {pid} (`{program}`) has the data directory `{}` open and does not respond: if it was \
+         stopped, resume it (`fg`), or end it",
         path.display()
     )]
     NoAnswer {
@@ -100,7 +101,7 @@ pub enum StorageError {
     },
     /// The disk is full; nothing of the write is or will be visible. Reads go on; writes work again
     /// when there is space.
-    #[error("the disk of `{}` is full: {available} bytes are free, {needed} are needed to go on safely", path.display())]
+    #[error("the disk of `{}` is full: {available} bytes are free, {needed} are needed to continue safely", path.display())]
     DiskFull {
         /// The data folder.
         path: PathBuf,
@@ -111,7 +112,7 @@ pub enum StorageError {
     },
     /// An earlier write or fsync failed, so nothing more is written until the folder is opened again.
     /// Reads go on. Whether this write took effect is known only after opening again.
-    #[error("writing has stopped until the folder is opened again, after: {reason}")]
+    #[error("writing has stopped until the directory is opened again, after: {reason}")]
     Poisoned {
         /// The failure that stopped it.
         reason: Arc<str>,
@@ -198,7 +199,7 @@ pub enum StorageError {
         node: NodeId,
     },
     /// The cluster did not answer in time; nothing was done.
-    #[error("the cluster does not answer: {reason}")]
+    #[error("the cluster does not respond: {reason}")]
     Unavailable {
         /// The failure of the last attempt.
         reason: Arc<str>,
@@ -211,7 +212,7 @@ pub enum StorageError {
     },
     /// A node that leads a range has a full disk: it takes no writes until there is space; reads go on.
     #[error(
-        "the disk of node {node} is full: {available} bytes are free, {needed} are needed to go on safely"
+        "the disk of node {node} is full: {available} bytes are free, {needed} are needed to continue safely"
     )]
     NodeFull {
         /// The number of the node.
@@ -243,7 +244,7 @@ pub enum StorageError {
 }
 
 /// The operation that [`StorageError::Io`] names for a data folder that cannot be made.
-pub(crate) const CREATE_FOLDER: &str = "create folder";
+pub(crate) const CREATE_FOLDER: &str = "create directory";
 
 impl StorageError {
     /// Whether the data folder is out of reach: it is not there and cannot be made, it may not be written to, or
@@ -267,7 +268,7 @@ impl StorageError {
 
     /// Returns the error for an answer that does not fit its request.
     pub(crate) fn other_answer() -> Self {
-        Self::Refused { reason: "an answer to something else".into() }
+        Self::Refused { reason: "an unexpected response".into() }
     }
 
     /// Whether the disk is full: the operation may work when there is space.

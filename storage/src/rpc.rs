@@ -114,7 +114,7 @@ pub(crate) fn decode_result(bytes: Bytes) -> Result<Result<Answer, Failure>, Rea
     let result = match reader.u8()? {
         0 => Ok(Answer::read(&mut reader)?),
         1 => Err(Failure::read(&mut reader)?),
-        _ => return Err("neither an answer nor a failure"),
+        _ => return Err("neither a response nor a failure"),
     };
     reader.finish(result)
 }

@@ -35,7 +35,7 @@ impl SetAside {
         let written = (|| {
             let names = disk.read_dir(folder)?;
             if let Some(earlier) = names.iter().find(|name| name.starts_with(PREFIX)) {
-                tracing::warn!(earlier, folder = %folder.display(), "damaged files from before take space");
+                tracing::warn!(earlier, folder = %folder.display(), "quarantined files are using disk space");
             }
             let file = disk.open(&draft, true)?;
             file.set_len(0)?;
@@ -61,7 +61,7 @@ impl SetAside {
         file.read_exact_at(&mut bytes, 0).map_err(failed)?;
         let text = String::from_utf8_lossy(&bytes);
         let since = text.strip_prefix(PREFIX).and_then(|since| since.trim_end().parse().ok());
-        let since = since.ok_or_else(|| StorageError::corrupt(&path, 0, "it names no folder"))?;
+        let since = since.ok_or_else(|| StorageError::corrupt(&path, 0, "it names no directory"))?;
         Ok(Some(Self { since }))
     }
 
@@ -91,7 +91,7 @@ impl SetAside {
             disk.sync_dir(&to)?;
             disk.sync_dir(&from)
         });
-        moved.map_err(|error| StorageError::io("set aside damaged files in", &target, error))?;
+        moved.map_err(|error| StorageError::io("quarantine damaged files in", &target, error))?;
         // HEAL-1: the votes are gone with the log, so the state must be too.
         let incarnation = identity.incarnation.saturating_add(1).max(self.since);
         let identity = NodeIdentity { incarnation, ..identity };

@@ -113,5 +113,5 @@ fn read_length(bytes: &mut ByteStream, file: &Arc<str>) -> Result<usize, FormatE
 }
 
 fn breaks_off(file: &Arc<str>) -> FormatError {
-    FormatError::Truncated { file: file.clone(), reason: "the header breaks off".into() }
+    FormatError::Truncated { file: file.clone(), reason: "the header is truncated".into() }
 }

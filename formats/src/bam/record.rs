@@ -121,7 +121,7 @@ fn odd_name<'a>(stored: &'a [u8], slips: &mut Slips) -> Result<&'a [u8], Fault> 
     let name = stored.split(|&byte| byte == 0).next().unwrap_or_default();
     let padding = stored.get(name.len()..).unwrap_or_default();
     if stored.is_empty() || padding.iter().any(|&byte| byte != 0) {
-        return Err(Fault::new("QNAME", "has bytes behind its NUL, or none at all"));
+        return Err(Fault::new("QNAME", "has bytes after its NUL, or none at all"));
     }
     let what = if name.is_empty() { "is empty, and read as `*`" } else { "does not end in one NUL" };
     slips.forgive("QNAME", || Fault::new("QNAME", what))?;
@@ -134,7 +134,7 @@ fn contig_id(field: &str, bytes: [u8; 4]) -> Result<Option<ContigId>, Fault> {
         -1 => Ok(None),
         number => match u32::try_from(number) {
             Ok(id) => Ok(Some(ContigId(id))),
-            Err(_) => Err(Fault::new(field, format!("{number} is no contig number"))),
+            Err(_) => Err(Fault::new(field, format!("{number} is not a valid contig number"))),
         },
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn is_bgzf(first: &[u8]) -> bool {
 /// Returns how many bytes of extra fields follow the fixed header.
 pub(super) fn extra_field_bytes(header: &[u8]) -> Result<usize, &'static str> {
     let &[id1, id2, method, flags, _, _, _, _, _, _, x0, x1, ..] = header else {
-        return Err("its header breaks off");
+        return Err("its header is truncated");
     };
     if [id1, id2] != [0x1f, 0x8b] {
         return Err("it does not start with the magic number of gzip");

@@ -32,7 +32,7 @@ impl<R: Read + Seek> RandomAccess<R> {
         let mut starts: Vec<(u64, u64)> = [(0, 0)].into_iter().chain(known).collect();
         let (mut offset, mut inflated) = starts.last().copied().unwrap_or_default();
         if !starts.is_sorted() || offset > length {
-            return Err(corrupt(offset, "its index (.gzi) is that of another file"));
+            return Err(corrupt(offset, "its index (.gzi) belongs to another file"));
         }
         while offset < length {
             file.seek(SeekFrom::Start(offset))?;

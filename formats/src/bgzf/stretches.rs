@@ -35,7 +35,7 @@ impl<R: Read + Seek> Stretches<R> {
     /// none.
     fn block(&mut self, offset: u64) -> io::Result<(Vec<u8>, u64)> {
         let wrong = |reason: &str| {
-            let reason = format!("the index does not fit the file: at byte {offset}, {reason}");
+            let reason = format!("the index does not match the file: at byte {offset}, {reason}");
             io::Error::new(io::ErrorKind::InvalidData, reason)
         };
         let mut block = Vec::new();
@@ -47,7 +47,7 @@ impl<R: Read + Seek> Stretches<R> {
         self.append(extra, &mut block)?;
         let rest = rest_bytes(&block).map_err(wrong)?;
         if !self.append(rest, &mut block)? {
-            return Err(wrong("a block breaks off"));
+            return Err(wrong("a block is truncated"));
         }
         let mut inflated = vec![0; BLOCK_INFLATED_BYTES_MAX];
         let length = Inflater::default().inflate(&block, &mut inflated).map_err(wrong)?;
@@ -162,7 +162,7 @@ mod tests {
         // An index of another file.
         let wrong = Stretches::new(Cursor::new(&file), vec![(77 << 16, 99 << 16)]).read_to_end(&mut packed);
         assert!(
-            wrong.unwrap_err().to_string().starts_with("the index does not fit the file: at byte 77, it ")
+            wrong.unwrap_err().to_string().starts_with("the index does not match the file: at byte 77, it ")
         );
     }
 }

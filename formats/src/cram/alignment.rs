@@ -424,7 +424,7 @@ impl Walk {
 
 /// Copies `bytes` into a read's part of a buffer, at a 1-based position that must lie in the read.
 fn put(buffer: &mut [u8], start: usize, position: i64, bytes: &[u8]) -> Result<(), Broken> {
-    let outside = || Broken::from("a difference lies outside of the read");
+    let outside = || Broken::from("a difference is outside of the read");
     let from = usize::try_from(position - 1).ok().and_then(|offset| start.checked_add(offset));
     let from = from.ok_or_else(outside)?;
     let place = from.checked_add(bytes.len()).and_then(|to| buffer.get_mut(from..to));

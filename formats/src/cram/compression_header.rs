@@ -134,9 +134,11 @@ impl CompressionHeader {
     ) -> Result<Self, Corrupt> {
         let block = Block::read(cursor, version)?;
         if block.kind != COMPRESSION_HEADER {
-            return Err(
-                format!("a block of kind {} stands where the compression header must", block.kind).into()
-            );
+            return Err(format!(
+                "a block of kind {} appears where the compression header is expected",
+                block.kind
+            )
+            .into());
         }
         let bytes = block.decompress(budget)?;
         Self::parse(&mut Cursor(&bytes))
@@ -161,7 +163,7 @@ impl CompressionHeader {
         let encodings_of = |list: &[u8]| -> Result<Vec<TagEncoding>, Corrupt> {
             let (keys, rest) = list.as_chunks::<3>();
             if !rest.is_empty() {
-                return Err("a list of tags is cut off".into());
+                return Err("a list of tags is truncated".into());
             }
             let with_encoding = |&key: &[u8; 3]| match encodings.get(&key) {
                 Some(encoding) => Ok(TagEncoding { key, encoding: encoding.clone() }),

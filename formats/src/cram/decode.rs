@@ -167,7 +167,7 @@ fn contig_id(field: &str, contig: i32) -> Result<Option<ContigId>, Fault> {
         -1 => Ok(None),
         _ => match u32::try_from(contig) {
             Ok(id) => Ok(Some(ContigId(id))),
-            Err(_) => Err(Fault::new(field, format!("{contig} is no contig number"))),
+            Err(_) => Err(Fault::new(field, format!("{contig} is not a valid contig number"))),
         },
     }
 }

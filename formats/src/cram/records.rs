@@ -258,7 +258,7 @@ impl RecordReader<'_> {
             return Ok(());
         }
         let key = bytes.get(..3).unwrap_or_default().escape_ascii();
-        Err(format!("the value of tag {key} is none of its type").into())
+        Err(format!("the value of tag {key} does not match its type").into())
     }
 
     fn read_alignment(&mut self, parts: &mut Parts, verbatim: Verbatim) -> Result<(), Broken> {

@@ -35,7 +35,9 @@ impl SliceHeader {
     fn read(cursor: &mut Cursor<'_>, shared: &Shared, budget: &mut Budget) -> Result<Self, Corrupt> {
         let block = Block::read(cursor, shared.version)?;
         if block.kind != MAPPED_SLICE_HEADER && block.kind != UNMAPPED_SLICE_HEADER {
-            return Err(format!("a block of kind {} stands where a slice's header must", block.kind).into());
+            return Err(
+                format!("a block of kind {} appears where a slice's header is expected", block.kind).into()
+            );
         }
         let bytes = block.decompress(budget)?;
         let cursor = &mut Cursor(&bytes);
@@ -81,7 +83,7 @@ impl Slice {
             match block.kind {
                 CORE_DATA => core = Some(bytes),
                 EXTERNAL_DATA => external.push((block.content_id, bytes)),
-                kind => return Err(format!("a block of kind {kind} stands inside a slice").into()),
+                kind => return Err(format!("a block of kind {kind} appears inside a slice").into()),
             }
         }
         let core = core.ok_or("a slice has no core block")?;

@@ -61,12 +61,11 @@ pub(super) fn place<'a>(
 ) -> Result<FeaturePlace<'a>, Fault> {
     let mut fields = Fields::of(line);
     if !fields.has_tabs {
-        let blanks = || Fault::new("columns", "blanks divide them, not tabs");
+        let blanks = || Fault::new("columns", "spaces separate them, not tabs");
         slips.forgive("columns divided by blanks", blanks)?;
     }
     if std::str::from_utf8(line).is_err() {
-        let foreign =
-            || Fault::new("text", "it is not UTF-8, and `\u{fffd}` stands for the bytes that are not");
+        let foreign = || Fault::new("text", "it is not UTF-8, and `\u{fffd}` replaces the invalid bytes");
         slips.forgive("text that is not UTF-8", foreign)?;
     }
     let is_gff = matches!(format, FeatureFormat::Gff3 | FeatureFormat::Gtf);
@@ -81,7 +80,8 @@ pub(super) fn place<'a>(
         _ => None,
     };
     if let Some(score) = score.filter(|score| !is_score(score)) {
-        let wrong = || Fault::new("score", format!("`{}` is no number, and read as NULL", printable(score)));
+        let wrong =
+            || Fault::new("score", format!("`{}` is not a valid number, and read as NULL", printable(score)));
         slips.forgive("score", wrong)?;
     }
     if format == FeatureFormat::Bedpe && contig == b"." {
@@ -107,8 +107,8 @@ fn position(name: &'static str, field: Option<&[u8]>, slips: &mut Slips) -> Resu
     if let Ok(position) = text.parse() {
         return Ok(position);
     }
-    let position =
-        whole(text).ok_or_else(|| Fault::new(name, format!("`{}` is no position", printable(field))))?;
+    let position = whole(text)
+        .ok_or_else(|| Fault::new(name, format!("`{}` is not a valid position", printable(field))))?;
     slips.forgive("a position with an exponent", || Fault::new(name, format!("`{text}` has an exponent")))?;
     Ok(position)
 }

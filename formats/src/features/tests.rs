@@ -93,7 +93,7 @@ fn places_and_contigs_are_read() {
 #[test]
 fn mistakes_name_line_and_column() {
     for (text, expected) in [
-        ("chr1\t5\t9\nchr1\t5\tx\n", "x: record 2: end: `x` is no position"),
+        ("chr1\t5\t9\nchr1\t5\tx\n", "x: record 2: end: `x` is not a valid position"),
         ("chr1\t5\t9\nchr1\t5\n", "x: record 2: end: it is missing"),
         ("chr1\t5\t9\nchr1\t-1\t4\n", "x: record 2: start: -1 is less than 0"),
         ("chr1\t5\t9\nchr1\t9\t5\n", "x: record 2: end: the feature ends at 5, before its start at 9"),
@@ -108,12 +108,12 @@ fn mistakes_name_line_and_column() {
     let (_, _, reader) = read(b"chr1 5 9\nchr1 6 9\n", Tolerance::default()).unwrap();
     assert_eq!(
         reader.slips()[0].to_string(),
-        "record 1: columns: blanks divide them, not tabs (and once more)"
+        "record 1: columns: spaces separate them, not tabs (and once more)"
     );
     let (_, _, reader) = read(b"chr1\t5\t9\tcaf\xe9\n", Tolerance::default()).unwrap();
     assert_eq!(
         reader.slips()[0].to_string(),
-        "record 1: text: it is not UTF-8, and `\u{fffd}` stands for the bytes that are not"
+        "record 1: text: it is not UTF-8, and `\u{fffd}` replaces the invalid bytes"
     );
     let strict = Tolerance { strict: true, ..Tolerance::default() };
     assert!(read(b"chr1 5 9\n", strict).is_err());
@@ -124,7 +124,7 @@ fn mistakes_name_line_and_column() {
         slips,
         [
             "record 1: start: `8e+02` has an exponent",
-            "record 1: score: `high` is no number, and read as NULL"
+            "record 1: score: `high` is not a valid number, and read as NULL"
         ]
     );
 }
@@ -138,8 +138,8 @@ fn a_declaration_places_the_values_behind_it() {
     assert_eq!(places, [(0, 10, 15), (0, 20, 25), (1, 6, 7)]);
     for (text, expected) in [
         ("fixedStep start=1\n1\n", "the declaration has none"),
-        ("fixedStep chrom=1 step=0\n1\n", "`0` is no number from 1 on"),
-        ("variableStep chrom=1\n1\n", "is no value"),
+        ("fixedStep chrom=1 step=0\n1\n", "`0` is not a positive integer"),
+        ("variableStep chrom=1\n1\n", "is not a valid value"),
     ] {
         let error = read(text.as_bytes(), Tolerance::default()).map(drop).unwrap_err();
         assert!(error.contains(expected), "{error}");

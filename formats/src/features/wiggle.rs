@@ -32,7 +32,7 @@ fn field<'a>(declaration: &'a [u8], key: &[u8]) -> Option<&'a [u8]> {
 fn whole(name: &'static str, field: &[u8]) -> Result<i64, Fault> {
     let number = std::str::from_utf8(field).ok().and_then(|field| field.parse().ok());
     let number = number.filter(|number| (1..=i64::from(u32::MAX)).contains(number));
-    number.ok_or_else(|| Fault::new(name, format!("`{}` is no number from 1 on", printable(field))))
+    number.ok_or_else(|| Fault::new(name, format!("`{}` is not a positive integer", printable(field))))
 }
 
 impl Steps {
@@ -54,7 +54,7 @@ impl Steps {
     /// Returns start and end of the next value.
     pub(super) fn place(&mut self, line: &[u8]) -> Result<(i64, i64), Fault> {
         if self.contig.is_empty() {
-            return Err(Fault::new("chrom", "no declaration stands before the value"));
+            return Err(Fault::new("chrom", "no declaration appears before the value"));
         }
         let mut fields = line.split(u8::is_ascii_whitespace).filter(|field| !field.is_empty());
         let start = match &mut self.next {
@@ -64,7 +64,7 @@ impl Steps {
         let value = fields.next().unwrap_or_default();
         let is_number = std::str::from_utf8(value).is_ok_and(|value| value.parse::<f64>().is_ok());
         if !is_number || fields.next().is_some() {
-            return Err(Fault::new("score", format!("`{}` is no value", printable(line))));
+            return Err(Fault::new("score", format!("`{}` is not a valid value", printable(line))));
         }
         Ok((start, start + self.span))
     }

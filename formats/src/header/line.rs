@@ -106,7 +106,7 @@ impl<'a> Line<'a> {
             return Ok(());
         };
         if self.kind != Kind::Program {
-            slips.forgive("a field twice", || format!("{} stands twice", printable(key)))?;
+            slips.forgive("a field twice", || format!("{} appears twice", printable(key)))?;
         }
         // As in htslib, the first of repeated fields counts, but the last SN and LN.
         if self.kind == Kind::Contig && [b"SN", b"LN"].contains(&key) {

@@ -38,7 +38,7 @@ impl Text {
         // Enough for the header of a BGZF block.
         const FIRST_BYTES: u64 = 64;
         if !std::fs::metadata(path)?.is_file() {
-            return Err(io::Error::other("it is no regular file"));
+            return Err(io::Error::other("it is not a regular file"));
         }
         let mut file = File::open(path)?;
         let mut first = Vec::new();

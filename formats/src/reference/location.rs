@@ -31,7 +31,7 @@ fn parse(text: &str, allowed: bool) -> Location {
     let path = text.strip_prefix("file:").map(|path| path.strip_prefix("//localhost").unwrap_or(path));
     if path.is_none() && text.contains("://") {
         return Location::Elsewhere(format!(
-            "`{text}` (UR of the header) is not asked, for only local files are read"
+            "`{text}` (UR of the header) is not fetched, because only local files are read"
         ));
     }
     if !allowed {

@@ -46,11 +46,11 @@ impl SearchPath {
     pub(super) fn describe(&self) -> String {
         let places: Vec<_> = self.templates.iter().map(|template| format!("`{template}`")).collect();
         let mut text = match places.is_empty() {
-            true => "REF_PATH and REF_CACHE name no folder".to_owned(),
+            true => "REF_PATH and REF_CACHE name no directory".to_owned(),
             false => format!("no file is named for its M5 in {} (REF_PATH, REF_CACHE)", places.join(", ")),
         };
         for server in &self.servers {
-            text += &format!("; `{server}` in REF_PATH is not asked, for only local files are read");
+            text += &format!("; `{server}` in REF_PATH is not fetched, because only local files are read");
         }
         text
     }
@@ -147,7 +147,7 @@ mod tests {
         let found = search("/a:/b/%s::x:http://h:80/%s:URL=https://i/md5/%s:file:///c:|/d", "/cache/%2s", "");
         assert_eq!(found.templates, ["/cache/%2s", "/a", "/b/%s:x", "/c", "/d"]);
         assert_eq!(found.servers, ["http://h:80/%s", "https://i/md5/%s"]);
-        assert!(found.describe().contains("`https://i/md5/%s` in REF_PATH is not asked"));
+        assert!(found.describe().contains("`https://i/md5/%s` in REF_PATH is not fetched"));
         assert_eq!(search("", "", ""), SearchPath::default());
         assert_eq!(search("", "", "/home/me").templates, ["/home/me/.cache/hts-ref/%2s/%2s/%s"]);
     }

@@ -127,7 +127,7 @@ impl Sequence {
         }
         Err(match self.name.as_str() {
             "" => format!("`{path}` holds more than the bases of one sequence"),
-            name => format!("`{name}` is not where the index of `{path}` (.fai) says; make the index anew"),
+            name => format!("`{name}` is not where the index of `{path}` (.fai) says; rebuild the index"),
         })
     }
 }

@@ -74,7 +74,7 @@ fn a_fasta_serves_bases_however_it_is_written() {
     }
     place.write("indexed.fa.fai", "one\t7\t23\t3\t5\ntwo\t11\t5\t4\t5\n");
     let stale = place.open(Some("indexed.fa"), ["", ""]).unwrap();
-    assert!(bases(&stale, 0).unwrap_err().contains("make the index anew"));
+    assert!(bases(&stale, 0).unwrap_err().contains("rebuild the index"));
     place.write("gzip.fa", [0x1f, 0x8b, 8]);
     assert!(place.open(Some("gzip.fa"), ["", ""]).unwrap_err().contains("it is gzip"));
     assert!(place.open(Some("absent.fa"), ["", ""]).unwrap_err().contains("absent.fa"));

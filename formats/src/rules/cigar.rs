@@ -23,7 +23,7 @@ pub(super) fn check(record: &Record<'_>, slips: &mut Slips) -> Result<(), Fault>
     let fault = |reason| Err(Fault::new("CIGAR", reason));
     let (operations, rest) = record.cigar.as_bytes().as_chunks::<4>();
     if !rest.is_empty() {
-        return fault("its bytes break off".into());
+        return fault("its bytes are truncated".into());
     }
     let (mut covered, mut spanned) = (0_u64, 0_u64);
     let (mut clips, mut clip_inside) = (Clips::default(), false);
@@ -39,7 +39,7 @@ pub(super) fn check(record: &Record<'_>, slips: &mut Slips) -> Result<(), Fault>
     }
     if clip_inside {
         slips.forgive("CIGAR with a clip inside", || {
-            Fault::new("CIGAR", format!("a clip lies inside `{}`", shown(record.cigar)))
+            Fault::new("CIGAR", format!("a clip is inside `{}`", shown(record.cigar)))
         })?;
     }
     if !operations.is_empty() && record.base_count > 0 && covered != u64::from(record.base_count) {

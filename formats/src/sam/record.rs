@@ -191,7 +191,7 @@ impl Parser {
         };
         slips.forgive("another name of a contig", || {
             let contig = header.contigs.get(id).map_or("", |contig| &contig.name);
-            Fault::new(field, format!("`{}` is another name (AN) of `{contig}`", printable(name)))
+            Fault::new(field, format!("`{}` is an alias (AN) of `{contig}`", printable(name)))
         })?;
         Ok(id)
     }
@@ -314,7 +314,7 @@ fn placed(
         return (flag | UNMAPPED, None);
     }
     if (contig.is_none() || !has_cigar) && flag & UNMAPPED == 0 {
-        slips.note("a mapped read without a place", || {
+        slips.note("a mapped read without a position", || {
             let missing = if contig.is_none() { "RNAME" } else { "CIGAR" };
             format!("{missing}: it is `*` for a mapped read, which counts as unmapped")
         });

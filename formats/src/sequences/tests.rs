@@ -56,22 +56,22 @@ fn reads_have_a_quality_for_each_letter() {
 #[test]
 fn slips_are_counted_and_a_strict_reader_refuses_them() {
     for (text, expected, said) in [
-        (&b"> a\nAC GT \n"[..], ">a\nACGT\n", "record 1: name: a blank stands before it, and is left out"),
+        (&b"> a\nAC GT \n"[..], ">a\nACGT\n", "record 1: name: leading whitespace is ignored"),
         (
             b">a M\xfcller\nAC\n",
             ">a Müller\nAC\n",
             "record 1: name: it is not UTF-8, and read as Windows-1252",
         ),
-        (b"@a\nAC\n+b\nII\n", "@a\nAC\n+\nII\n", "record 1: +: `b` differs from the name, and is left out"),
+        (b"@a\nAC\n+b\nII\n", "@a\nAC\n+\nII\n", "record 1: +: `b` differs from the name, and is ignored"),
         (
             b"@a\nAC\n+\nII\n\n@b\nA\n+\nI",
             "@a\nAC\n+\nII\n@b\nA\n+\nI\n",
-            "record 2: name: a blank line stands before it",
+            "record 2: name: a blank line appears before it",
         ),
         (
             b"@a\nACG\nT\n+\nII\nII\n",
             "@a\nACG\nT\n+\nIII\nI\n",
-            "record 1: qualities: their lines are divided",
+            "record 1: qualities: their lines are wrapped",
         ),
     ] {
         let (sequences, found) = read(text, false).unwrap();
@@ -85,8 +85,8 @@ fn slips_are_counted_and_a_strict_reader_refuses_them() {
 fn what_is_no_sequence_is_an_error() {
     for (text, expected) in [
         (&b">a\nAC\n>b\nA\x01C\n"[..], "x: record 2: sequence: `\\x01` is not allowed there"),
-        (b"@a\nACGT\n+\nIII\n@b\nA\n+\nI\n", "x: record 1 (read `a`): qualities: 3 for 4 letters"),
-        (b"@a\nAC\n+\nIII\n", "x: record 1 (read `a`): qualities: 3 for 2 letters"),
+        (b"@a\nACGT\n+\nIII\n@b\nA\n+\nI\n", "x: record 1 (read `a`): qualities: 3 for 4 bases"),
+        (b"@a\nAC\n+\nIII\n", "x: record 1 (read `a`): qualities: 3 for 2 bases"),
         (b"@a\nAC\n+\nII\nb\nA\n+\nI\n", "x: record 2: name: its line begins with `b`, not with `@`"),
         (b"@a\nAC\n+\nII\n@b\nACG\n", "x: truncated: the file ends within record 2, `b`"),
         (b"@a\nAC\n@b\nA\n+\nI\n", "x: record 1 (read `a`): sequence: `@` is not allowed there"),
@@ -135,7 +135,7 @@ fn what_cannot_be_read_is_set_aside_with_its_lines() {
     let set_aside = reader.take_set_aside();
     let shown = set_aside.iter().map(|aside| (aside.record, aside.reason.as_str(), aside.text.as_deref()));
     let expected = [
-        (1, "qualities: 2 for 4 letters", Some("@a\nACGT\n+\nII")),
+        (1, "qualities: 2 for 4 bases", Some("@a\nACGT\n+\nII")),
         (3, "sequence: `\\x01` is not allowed there", Some("@c x\nA\\x01C\n+\n@II")),
         (5, "truncated: the file ends within record 5, `e`", None),
     ];

@@ -121,7 +121,7 @@ impl SheetReader {
                 |row: &usize| values.is_null(*row) && (texts.is_valid(*row) || !field.is_nullable());
             for row in (0..texts.len()).filter(is_wrong) {
                 let found = if texts.is_null(row) { "nothing" } else { texts.value(row) };
-                let reason = || format!("{}: `{found}` is no {}", field.name(), field.data_type());
+                let reason = || format!("{}: `{found}` is not a valid {}", field.name(), field.data_type());
                 wrong.entry(row).or_insert_with(reason);
             }
         }

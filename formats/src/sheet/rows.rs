@@ -88,7 +88,7 @@ impl Rows {
                 (RowSource::Workbook(workbook), columns)
             }
             _ => {
-                let found = format!("found {format}, not a sheet");
+                let found = format!("found {format}, not a tabular file");
                 return Err(FormatError::UnknownFormat { file: findings.file, found });
             }
         };
@@ -128,13 +128,13 @@ impl Rows {
             let length = row.cells.len();
             let is_comment = row.cells.first().is_some_and(|first| first.starts_with('#'));
             if !self.has_begun && (filled < 2 || (is_comment && length != columns)) {
-                let title = || format!("`{}` stands above the columns, and is left out", row.cells.concat());
+                let title = || format!("`{}` precedes the columns, and is ignored", row.cells.concat());
                 findings.slips.note("title", title);
                 continue;
             }
             let beyond = row.cells.iter().skip(columns).find(|cell| !cell.is_empty());
             if let Some(beyond) = beyond {
-                let reason = format!("there are {columns} columns, and `{beyond}` stands behind them");
+                let reason = format!("there are {columns} columns, and `{beyond}` follows them");
                 return Err(findings.wrong(reason));
             }
             if length < columns {
@@ -166,7 +166,8 @@ fn trim(cell: &mut String, findings: &mut Findings) -> Result<(), FormatError> {
     }
     let trimmed = trimmed.to_owned();
     if !trimmed.is_empty() {
-        findings.slip("blanks", || Fault::new("text", format!("blanks around `{trimmed}` are left out")))?;
+        findings
+            .slip("blanks", || Fault::new("text", format!("whitespace around `{trimmed}` is ignored")))?;
     }
     *cell = trimmed;
     Ok(())

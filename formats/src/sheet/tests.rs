@@ -94,10 +94,10 @@ fn a_table_says_what_its_columns_are() {
     let columns = "name:Utf8 n:Int32 x:Float32";
     assert_eq!(read("N,name\n5,1.50\nNA,7\n").unwrap(), format!("{columns}; 1.50,5,; 7,,"));
     assert_eq!(read("7\t8\t0.5\n").unwrap(), format!("{columns}; 7,8,0.5"));
-    assert_eq!(read("name,n\na,5\nb,x\n").unwrap_err(), "x: line 3: n: `x` is no Int32");
+    assert_eq!(read("name,n\na,5\nb,x\n").unwrap_err(), "x: line 3: n: `x` is not a valid Int32");
     assert_eq!(
         read("name,m\na,5\n").unwrap_err(),
-        "x: line 1: the table has no column `m`, or the sheet has two"
+        "x: line 1: the table has no column `m`, or the file has two"
     );
 }
 
@@ -109,18 +109,18 @@ fn what_is_read_otherwise_is_said() {
     assert_eq!(
         said,
         [
-            "line 2: text: blanks around `a` are left out",
+            "line 2: text: whitespace around `a` is ignored",
             "line 2: `1-Mar` may be a gene whose name a spreadsheet took for a date",
             "line 4: row: it has 2 of 4 columns; the others are NULL",
             "line 1: x: `NA` is read as NULL",
-            "line 1: y: its commas may divide thousands or begin fractions, and it stays text",
+            "line 1: y: its commas may be thousands or decimal separators, so it is read as a string",
         ]
     );
     let strict = Tolerance { strict: true, ..Tolerance::default() };
     let refused = Sheet::of(source(text), &OpenOptions::default(), strict, &SheetOptions::default());
-    assert_eq!(refused.unwrap_err().to_string(), "x: line 2: text: blanks around `a` are left out");
+    assert_eq!(refused.unwrap_err().to_string(), "x: line 2: text: whitespace around `a` is ignored");
     let long = read(b"a,b\n1,2\n1,2,3\n1,2\n", &SheetOptions::default()).unwrap_err();
-    assert_eq!(long, "x: line 3: there are 2 columns, and `3` stands behind them");
+    assert_eq!(long, "x: line 3: there are 2 columns, and `3` follows them");
 }
 
 /// Makes a workbook of some sheets, as Excel writes them.
@@ -190,7 +190,7 @@ fn a_workbook_is_read_as_its_sheet_looks() {
         said,
         [
             "header: `samples` is read, and not the other sheets: notes",
-            "line 1: `Table S1` stands above the columns, and is left out",
+            "line 1: `Table S1` precedes the columns, and is ignored",
             "line 3: age: `#N/A` is read as NULL",
         ]
     );

@@ -138,11 +138,11 @@ impl Records {
             |reason: &str| FormatError::Header { file: Arc::clone(&file), line: None, reason: reason.into() };
         let length = match *bytes.take(9)? {
             [b'B', b'C', b'F', 2, _, a, b, c, d] => u32::from_le_bytes([a, b, c, d]) as usize,
-            _ => return Err(error("it is no BCF of version 2")),
+            _ => return Err(error("it is not a valid BCF of version 2")),
         };
         let text = bytes.take(length)?;
         if text.len() < length {
-            return Err(FormatError::Truncated { file, reason: "the header breaks off".into() });
+            return Err(FormatError::Truncated { file, reason: "the header is truncated".into() });
         }
         let text = text.split(|&byte| byte == 0).next().unwrap_or_default().to_vec();
         let mut records = Self { contigs: HashMap::new(), strings: HashMap::new(), samples: 0 };
@@ -189,7 +189,7 @@ impl Records {
     ) -> Result<bool, FormatError> {
         let file = Arc::clone(bytes.file());
         let truncated = || {
-            let reason = format!("record {number} breaks off");
+            let reason = format!("record {number} is truncated");
             FormatError::Truncated { file: Arc::clone(&file), reason }
         };
         let (shared, calls) = match *bytes.take(8)? {

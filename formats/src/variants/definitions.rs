@@ -120,12 +120,12 @@ pub(super) fn check(line: &str, is_first: bool) -> Result<Option<(Section, Strin
     let text = line.strip_prefix("##").unwrap_or(line);
     let Some((key, value)) = text.split_once('=').filter(|(key, value)| !key.is_empty() && !value.is_empty())
     else {
-        return Err("it is no `##key=value`".to_owned());
+        return Err("it is not a `##key=value`".to_owned());
     };
     if is_first {
         let is_known = ["VCFv4.1", "VCFv4.2", "VCFv4.3", "VCFv4.4", "VCFv4.5"].contains(&value);
         let is_known = key == "fileformat" && is_known;
-        return if is_known { Ok(None) } else { Err(format!("`{value}` is no version of VCF")) };
+        return if is_known { Ok(None) } else { Err(format!("`{value}` is not a valid VCF version")) };
     }
     let section = match key {
         "INFO" => Some(Section::Info),
@@ -142,15 +142,15 @@ pub(super) fn check(line: &str, is_first: bool) -> Result<Option<(Section, Strin
     if let Some((_, is_quoted)) = value("Description")
         && !is_quoted
     {
-        return Err("a Description stands in quotes".to_owned());
+        return Err("a Description must be in quotes".to_owned());
     }
     let number = value("Number").map(|(number, _)| Number::parse(number).ok_or("Number"));
     let data_type = value("Type").map(|(name, _)| Type::parse(name).ok_or("Type"));
-    let wrong = |field: &str| format!("`{}` is no {field}", plain(field));
+    let wrong = |field: &str| format!("`{}` is not a valid {field}", plain(field));
     let (number, data_type) = (number.transpose().map_err(wrong)?, data_type.transpose().map_err(wrong)?);
     if let Some(section) = section {
         if !names.starts_with(&["ID", "Number", "Type", "Description"]) {
-            return Err("ID, Number, Type and Description come in this order".to_owned());
+            return Err("ID, Number, Type and Description must be in this order".to_owned());
         }
         let (Some(number), Some(data_type)) = (number, data_type) else { return Ok(None) };
         let id = plain("ID").to_owned();
@@ -177,17 +177,17 @@ fn check_other(key: &str, values: &[(String, Value)]) -> Result<(), String> {
     };
     let needs_id = key != "PEDIGREE" || names.iter().all(|name| !name.starts_with("Name_"));
     if id.is_empty() && needs_id || id.contains(forbidden) {
-        return Err(format!("`{id}` is no ID of `##{key}`"));
+        return Err(format!("`{id}` is not a valid ID of `##{key}`"));
     }
     if key == "ALT" {
         let kinds = ["DEL", "INS", "DUP", "INV", "CNV", "BND"];
         if id.split_once(':').is_some_and(|(kind, _)| !kinds.contains(&kind)) {
-            return Err(format!("`{id}` begins with no kind of variant"));
+            return Err(format!("`{id}` does not begin with a variant type"));
         }
         if !names.is_sorted_by_key(|name| {
             ["ID", "Number", "Type", "Description"].iter().position(|known| known == name)
         }) {
-            return Err("ID, Number, Type and Description come in this order".to_owned());
+            return Err("ID, Number, Type and Description must be in this order".to_owned());
         }
     }
     let is_plain = |(name, (text, is_quoted)): &(String, Value)| match is_quoted {
@@ -195,10 +195,10 @@ fn check_other(key: &str, values: &[(String, Value)]) -> Result<(), String> {
         false => !text.contains([' ', ':', '<', '>']),
     };
     if matches!(key, "PEDIGREE" | "SAMPLE") && !values.iter().all(is_plain) {
-        return Err(format!("a value of `##{key}` has a character that may not stand there"));
+        return Err(format!("a value of `##{key}` has a character that is not allowed there"));
     }
     if key == "META" && !(plain("Values").starts_with('[') && plain("Values").ends_with(']')) {
-        return Err("Values stand in square brackets".to_owned());
+        return Err("Values must be in square brackets".to_owned());
     }
     Ok(())
 }
@@ -207,17 +207,17 @@ fn check_other(key: &str, values: &[(String, Value)]) -> Result<(), String> {
 fn parse(mut text: &str) -> Result<Vec<(String, Value)>, String> {
     let mut values = Vec::new();
     loop {
-        let (key, rest) = text.split_once('=').ok_or_else(|| format!("`{text}` is no `key=value`"))?;
+        let (key, rest) = text.split_once('=').ok_or_else(|| format!("`{text}` is not a `key=value`"))?;
         if key.is_empty()
             || !key.chars().all(|character| character.is_ascii_alphanumeric() || "_.".contains(character))
         {
-            return Err(format!("`{key}` is no key"));
+            return Err(format!("`{key}` is not a valid key"));
         }
         let (value, rest) = if let Some(quoted) = rest.strip_prefix('"') {
             let end = end_of_quoted(quoted).ok_or_else(|| format!("a quote of `{key}` is missing"))?;
             let (value, rest) = quoted.split_at(end);
             if key == "ID" || key == "Number" || key == "Type" {
-                return Err(format!("`{key}` stands without quotes"));
+                return Err(format!("`{key}` appears without quotes"));
             }
             ((value.to_owned(), true), rest.get(1..).unwrap_or_default())
         } else if rest.starts_with('[') {
@@ -226,7 +226,7 @@ fn parse(mut text: &str) -> Result<Vec<(String, Value)>, String> {
         } else {
             let (value, rest) = rest.split_at(rest.find(',').unwrap_or(rest.len()));
             if value.is_empty() || value.contains('"') && key != "ID" {
-                return Err(format!("`{value}` is no value of `{key}`"));
+                return Err(format!("`{value}` is not a valid value of `{key}`"));
             }
             ((value.to_owned(), false), rest)
         };
@@ -254,5 +254,5 @@ fn check_address(text: &str) -> Result<(), String> {
     let address = text.strip_prefix('<').and_then(|text| text.strip_suffix('>')).unwrap_or(text);
     let host = address.split_once("://").map(|(_, rest)| rest.split(['/', ':']).next().unwrap_or_default());
     let is_host = |host: &str| host.contains('.') || host.contains(|byte: char| byte.is_ascii_alphabetic());
-    if host.is_some_and(is_host) { Ok(()) } else { Err(format!("`{text}` is no address")) }
+    if host.is_some_and(is_host) { Ok(()) } else { Err(format!("`{text}` is not a valid URL")) }
 }

@@ -52,7 +52,7 @@ impl HeaderReader {
             let line = line.trim_ascii_end();
             self.header.samples = samples(line).map_err(error)?;
             if line.ends_with(b"\tFORMAT") {
-                let reason = || "FORMAT stands there without a sample".to_owned();
+                let reason = || "FORMAT is present without a sample".to_owned();
                 slips.forgive("#CHROM", reason).map_err(error)?;
             }
             return Ok(true);
@@ -72,7 +72,7 @@ fn samples(line: &[u8]) -> Result<Vec<String>, String> {
     if !columns.starts_with(&FIXED) {
         let blanks = line.starts_with(b"#CHROM") && line.contains(&b' ') && !line.contains(&b'\t');
         let reason = if blanks {
-            "blanks divide the columns, not tabs"
+            "spaces separate the columns, not tabs"
         } else {
             "the columns of a VCF must have names here"
         };
@@ -230,6 +230,6 @@ mod tests {
         check(format!("{head}\tFORMAT"), Ok(&[]));
         check(format!("{head}\tFORMAT\ta\tb c"), Ok(&["a", "b c"]));
         check(format!("{head}\tFORMAT\ta\ta"), Err("sample `a` has two columns"));
-        check("#CHROM POS".to_owned(), Err("blanks divide the columns, not tabs: `#CHROM POS`"));
+        check("#CHROM POS".to_owned(), Err("spaces separate the columns, not tabs: `#CHROM POS`"));
     }
 }

@@ -66,23 +66,22 @@ pub(super) fn place<'a>(
         return Err(Fault::new("columns", "there are fewer than eight, with tabs between them"));
     };
     if contig.is_empty() || contig.starts_with(b"#") {
-        return Err(Fault::new("CHROM", format!("`{}` is no contig", printable(contig))));
+        return Err(Fault::new("CHROM", format!("`{}` is not a valid contig", printable(contig))));
     }
     let found = calls.map_or(0, |calls| memchr::memchr_iter(b'\t', calls).count());
     if found != samples {
         return Err(Fault::new("columns", format!("there are {found} samples, and {samples} in the header")));
     }
     if std::str::from_utf8(line).is_err() {
-        let foreign =
-            || Fault::new("text", "it is not UTF-8, and `\u{fffd}` stands for the bytes that are not");
+        let foreign = || Fault::new("text", "it is not UTF-8, and `\u{fffd}` replaces the invalid bytes");
         slips.forgive("text that is not UTF-8", foreign)?;
     }
     if line.ends_with(b" ") {
-        let blanks = || Fault::new("text", "blanks stand at the end of the line");
+        let blanks = || Fault::new("text", "the line has trailing whitespace");
         slips.forgive("blanks at the end of a line", blanks)?;
     }
     let pos = integer(pos).filter(|pos| *pos >= 0);
-    let pos = pos.ok_or_else(|| Fault::new("POS", "it is no position"))?;
+    let pos = pos.ok_or_else(|| Fault::new("POS", "it is not a valid position"))?;
     if reference.is_empty() {
         return Err(Fault::new("REF", "it is empty"));
     }
@@ -93,7 +92,10 @@ pub(super) fn place<'a>(
             Some(found) => end = end.max(found),
             None => slips.forgive("END", || {
                 let found = printable(found);
-                Fault::new("END", format!("`{found}` is no place behind POS, so that REF tells the length"))
+                Fault::new(
+                    "END",
+                    format!("`{found}` is not a position after POS, so the length is taken from REF"),
+                )
             })?,
         }
     }

@@ -252,7 +252,7 @@ fn split(text: &[u8], byte: u8) -> (&[u8], Option<&[u8]>) {
 fn integer(what: &str, text: &[u8]) -> io::Result<i32> {
     let number = std::str::from_utf8(text.trim_ascii()).ok().and_then(|text| text.parse::<i32>().ok());
     let number = number.filter(|number| *number >= i32::MIN + 8);
-    number.ok_or_else(|| wrong(what, text, "is no whole number of 32 bits"))
+    number.ok_or_else(|| wrong(what, text, "is not a 32-bit integer"))
 }
 
 fn integers(what: &str, text: &[u8]) -> io::Result<Vec<Number>> {
@@ -269,7 +269,7 @@ fn float(what: &str, text: &[u8]) -> io::Result<u32> {
         return Ok(NO_FLOAT);
     }
     let number = std::str::from_utf8(text.trim_ascii()).ok().and_then(|text| text.parse::<f32>().ok());
-    number.map(f32::to_bits).ok_or_else(|| wrong(what, text, "is no number"))
+    number.map(f32::to_bits).ok_or_else(|| wrong(what, text, "is not a valid number"))
 }
 
 fn floats(what: &str, text: &[u8]) -> io::Result<Vec<u32>> {
@@ -422,8 +422,8 @@ mod tests {
         for (line, expected) in [
             ("3\t1\t.\tA\t.\t.\t.\t.", "CHROM: `3` has no line"),
             ("1\t1\t.\tA\t.\t.\tx\t.", "FILTER: `x` has no line"),
-            ("1\t1\t.\tA\t.\t.\t.\tDP=1.5", "`1.5` is no whole number"),
-            ("1\t1\t.\tA\t.\tx\t.\t.", "QUAL: `x` is no number"),
+            ("1\t1\t.\tA\t.\t.\t.\tDP=1.5", "`1.5` is not a 32-bit integer"),
+            ("1\t1\t.\tA\t.\tx\t.\t.", "QUAL: `x` is not a valid number"),
         ] {
             let error = encoder.put(line.as_bytes(), 1, &mut Vec::new()).unwrap_err().to_string();
             assert!(error.contains(expected), "{error}");

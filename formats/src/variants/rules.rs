@@ -45,7 +45,7 @@ impl Rules {
         };
         let bare = chrom.strip_prefix('<').and_then(|name| name.strip_suffix('>')).unwrap_or(chrom);
         need(!bare.contains([' ', '<', '>', ',', ':']), "CHROM", || {
-            format!("`{chrom}` is no name of a contig")
+            format!("`{chrom}` is not a valid contig name")
         })?;
         check_list("ID", id)?;
         let is_bases =
@@ -54,12 +54,12 @@ impl Rules {
         let alleles: Vec<&str> =
             if *alternatives == "." { Vec::new() } else { alternatives.split(',').collect() };
         let wrong = alleles.iter().find(|allele| !is_allele(allele, is_bases));
-        need(wrong.is_none(), "ALT", || format!("`{}` is no allele", wrong.unwrap_or(&"")))?;
+        need(wrong.is_none(), "ALT", || format!("`{}` is not a valid allele", wrong.unwrap_or(&"")))?;
         let is_quality = *qual == "." || is_float(qual) && !qual.starts_with('-');
-        need(is_quality, "QUAL", || format!("`{qual}` is no quality"))?;
+        need(is_quality, "QUAL", || format!("`{qual}` is not a valid quality"))?;
         check_list("FILTER", filter)?;
         need(!filter.split(';').any(|name| name == "0"), "FILTER", || {
-            "`0` is no name of a filter".to_owned()
+            "`0` is not a valid filter name".to_owned()
         })?;
         self.check_twice((chrom, pos), reference, alleles.iter().filter(|allele| is_bases(allele)))?;
         self.check_info(info, alleles.len())?;
@@ -83,7 +83,7 @@ impl Rules {
         self.last.1 = self.last.1.split_off(&(pos, String::new(), String::new()));
         for allele in alleles {
             let is_new = self.last.1.insert(change(pos, reference, allele));
-            need(is_new, "ALT", || format!("the change of {reference} to {allele} stands here twice"))?;
+            need(is_new, "ALT", || format!("the change of {reference} to {allele} appears here twice"))?;
         }
         Ok(())
     }
@@ -99,8 +99,8 @@ impl Rules {
         let mut known = HashSet::new();
         for field in info.split(';') {
             let (id, value) = field.split_once('=').map_or((field, None), |(id, value)| (id, Some(value)));
-            need(is_id(id) || id == "1000G", "INFO", || format!("`{id}` is no name of a field"))?;
-            need(known.insert(id), "INFO", || format!("`{id}` stands twice"))?;
+            need(is_id(id) || id == "1000G", "INFO", || format!("`{id}` is not a valid field name"))?;
+            need(known.insert(id), "INFO", || format!("`{id}` appears twice"))?;
             let Some(definition) = self.definition(Section::Info, id) else { continue };
             let wrong = || format!("`{field}` does not fit the definition of {id}");
             if definition.data_type == Type::Flag {
@@ -125,9 +125,9 @@ impl Rules {
         let ids: Vec<&str> = format.split(':').collect();
         let mut known = HashSet::new();
         for (place, id) in ids.iter().enumerate() {
-            need(is_id(id), "FORMAT", || format!("`{id}` is no name of a field"))?;
-            need(known.insert(id), "FORMAT", || format!("`{id}` stands twice"))?;
-            need(*id != "GT" || place == 0, "FORMAT", || "GT comes first".to_owned())?;
+            need(is_id(id), "FORMAT", || format!("`{id}` is not a valid field name"))?;
+            need(known.insert(id), "FORMAT", || format!("`{id}` appears twice"))?;
+            need(*id != "GT" || place == 0, "FORMAT", || "GT must come first".to_owned())?;
         }
         for call in samples {
             let values: Vec<&str> = call.split(':').collect();
@@ -137,7 +137,7 @@ impl Rules {
             let genotype = values.first().filter(|_| ids.first() == Some(&"GT"));
             if let Some(genotype) = genotype {
                 let is_right = is_genotype(genotype, alternatives);
-                need(is_right, "GT", || format!("`{genotype}` is no genotype of these alleles"))?;
+                need(is_right, "GT", || format!("`{genotype}` is not a valid genotype of these alleles"))?;
             }
             let ploidy = genotype.map_or(2, |genotype| genotype.split(['|', '/']).count());
             for (id, value) in ids.iter().zip(&values).filter(|(id, _)| **id != "GT") {
@@ -169,7 +169,7 @@ fn check_list(field: &str, text: &str) -> Checked {
     let mut known = HashSet::new();
     let is_name = |name: &str| !name.is_empty() && !name.contains(' ') && name != ".";
     let is_right = text == "." || text.split(';').all(|name| is_name(name) && known.insert(name));
-    need(is_right, field, || format!("`{text}` is no list of names"))
+    need(is_right, field, || format!("`{text}` is not a valid list of names"))
 }
 
 fn is_id(text: &str) -> bool {

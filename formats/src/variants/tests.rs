@@ -84,7 +84,7 @@ fn what_is_no_variant_is_an_error() {
     };
     let line = |line: &str| format!("{HEAD}\n{line}\n");
     check(line("1\t10\t.\tA"), "x: record 1: columns: there are fewer than eight, with tabs between them");
-    check(line("1\tx\t.\tA\tG\t.\t.\t."), "x: record 1: POS: it is no position");
+    check(line("1\tx\t.\tA\tG\t.\t.\t."), "x: record 1: POS: it is not a valid position");
     check(line("1\t1\t.\t\tG\t.\t.\t."), "x: record 1: REF: it is empty");
     check(
         line("1\t1\t.\tA\tG\t.\t.\t.\tGT\t0"),
@@ -123,10 +123,10 @@ fn a_strict_reader_knows_the_rules() {
     check("1\t5\ta;b\tA\tG,<DEL>\t.\tPASS\tN=1,2;END=9;DB\tGT:PL:X\t0/2:1,2,3,4,5,6:z", Ok(()));
     check("1\t5\t.\tA\tG[1:9[,.G,*\t1e3\tq;r\t.\tDP\t.", Ok(()));
     check("1\t5\t.\tR\tG\t.\t.\t.\tGT\t0", Err("REF: `R` has other characters than ACGTN"));
-    check("1\t5\t.\tA\t[1:9[\t.\t.\t.\tGT\t0", Err("ALT: `[1:9[` is no allele"));
+    check("1\t5\t.\tA\t[1:9[\t.\t.\t.\tGT\t0", Err("ALT: `[1:9[` is not a valid allele"));
     check("1\t5\t.\tA\tG\t.\t.\tN=1,2\tGT\t0", Err("INFO: `N=1,2` does not fit the definition of N"));
     check("1\t5\t.\tA\tG\t.\t.\tDP=x\tGT\t0", Err("INFO: `DP=x` does not fit the definition of DP"));
-    check("1\t5\t.\tA\tG\t.\t.\t.\tGT\t0/2", Err("GT: `0/2` is no genotype of these alleles"));
+    check("1\t5\t.\tA\tG\t.\t.\t.\tGT\t0/2", Err("GT: `0/2` is not a valid genotype of these alleles"));
     check("1\t5\t.\tA\tG\t.\t.\t.\tGT:PL\t0:1,2,3", Err("PL: `1,2,3` does not fit its definition"));
     let text = format!("{head}1\t5\t.\tA\tG\t.\t.\t.\tGT\t0");
     assert_eq!(

@@ -38,7 +38,7 @@ fn slips_in_a_cram_are_counted_by_the_number_of_the_record() {
     expect![[r#"
         header line 1: VN: `3.0.0` is not a version
         record 1001: QNAME: `r 1` has characters outside `[!-?A-~]`
-        record 1001: POS: 1500 lies outside `chr1`, which has 1000 bases
+        record 1001: POS: 1500 is outside `chr1`, which has 1000 bases
     "#]]
     .assert_eq(&slips.concat());
     assert!(read_strictly(bytes(cram)).is_err());

@@ -229,7 +229,7 @@ fn what_is_wrong_with_a_line_is_said() {
     );
     check(
         "@SQ SN:a LN:9\nr 0 a 11 0 5M * 0 0 * *\n",
-        expect!["bytes: record 1 (read `r`): POS: 11 lies outside `a`, which has 9 bases"],
+        expect!["bytes: record 1 (read `r`): POS: 11 is outside `a`, which has 9 bases"],
     );
     check(
         "@SQ SN:a LN:9\nr 0 a 1 0 268435456M * 0 0 * *\n",

@@ -100,14 +100,14 @@ fn what_lies_before_a_cut_is_read() {
             whole.len() - 10,
             expect![[r#"
                 4924 records
-                4925 None truncated: the BGZF block at byte 34113 breaks off | None
+                4925 None truncated: the BGZF block at byte 34113 is truncated | None
             "#]],
         ),
         (
             whole.len() / 2,
             expect![[r#"
                 2424 records
-                2425 None truncated: the BGZF block at byte 16780 breaks off | None
+                2425 None truncated: the BGZF block at byte 16780 is truncated | None
             "#]],
         ),
     ] {

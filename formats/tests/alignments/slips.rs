@@ -45,7 +45,7 @@ fn a_header_with_slips_is_read() {
         "@HD\tVN:1.6\n@RG\tID:a\tSM:s\tDS:\n@RG\tID:a\tSM:s\tPI:350.5\n",
         expect![[r#"
         header line 2: `DS:` is not of the form TAG:VALUE
-        header line 3: ID `a` of @RG stands on line 2 too
+        header line 3: ID `a` of @RG appears on line 2 too
         header line 3: PI: `350.5` is not an insert size
     "#]],
     );
@@ -62,13 +62,13 @@ fn a_record_with_slips_is_read() {
     check_record(
         "r 0 1 10 60 4M = 20 0 ACGT IIII",
         expect![[r#"
-        record 1: RNAME: `1` is another name (AN) of `chr1`
+        record 1: RNAME: `1` is an alias (AN) of `chr1`
     "#]],
     );
     check_record(
         "r 0 chr1 1500 60 4M * 0 0 ACGT IIII",
         expect![[r#"
-        record 1: POS: 1500 lies outside `chr1`, which has 1000 bases
+        record 1: POS: 1500 is outside `chr1`, which has 1000 bases
     "#]],
     );
     check_record(
@@ -87,7 +87,7 @@ fn a_record_with_slips_is_read() {
     check_record(
         "r 0 chr1 10 60 1M1S2M * 0 0 ACGT IIII",
         expect![[r#"
-        record 1: CIGAR: a clip lies inside `1M1S2M`
+        record 1: CIGAR: a clip is inside `1M1S2M`
     "#]],
     );
     check_record(

@@ -12,7 +12,7 @@ use genomdb_formats::{OpenOptions, Source, open};
 use crate::{corpus_folder, read, references::References};
 
 /// The corpus lacks the reference: htslib can count such records, but not print them either.
-const NO_REFERENCE: &str = "it is packed against a reference";
+const NO_REFERENCE: &str = "it is compressed against a reference";
 
 /// The file was cut; htslib warns and goes on, GenomDB must not load what may lack reads.
 const CUT: &str = "it lacks the container that ends a file";

@@ -166,7 +166,7 @@ pub enum ParseCigarError {
     #[error("CIGAR operation {0} is longer than 2^28-1")]
     TooLong(usize),
     /// A letter that is no operation.
-    #[error("CIGAR operation {0} is of no known kind")]
+    #[error("CIGAR operation {0} is unknown")]
     UnknownKind(usize),
     /// Digits at the end.
     #[error("CIGAR ends in a length without an operation")]

@@ -34,7 +34,8 @@ pub const NAMES: [&str; 12] = [
 /// A text names no flag.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "`{0}` is no flag; the names are paired, proper_pair, unmap, munmap, reverse, mreverse, read1, read2, secondary, qcfail, dup, supplementary"
+    "invalid flag `{0}`; the names are paired, proper_pair, unmap, munmap, reverse, mreverse, read1, read2, \
+     secondary, qcfail, dup, supplementary"
 )]
 pub struct ParseFlagsError(pub String);
 

@@ -8,31 +8,25 @@ use super::{Column, column, dictionary, text};
 
 /// Every column, in the order of `SELECT *`.
 pub const COLUMNS: &[Column] = &[
-    column(
-        "chrom",
-        dictionary,
-        "first column",
-        "contig on which the feature lies",
-        Some("it is `.` in a BEDPE"),
-    ),
+    column("chrom", dictionary, "first column", "contig of the feature", Some("it is `.` in a BEDPE")),
     column(
         "start",
         || DataType::Int64,
         "`chromStart`, or `start` - 1",
-        "first base of the contig that is covered, counted from 0",
+        "0-based start of the alignment",
         NO_PLACE,
     ),
     column(
         "end",
         || DataType::Int64,
         "`chromEnd`, `end`",
-        "base behind the last that is covered, counted from 0; the same as `start` for a place between two bases",
+        "0-based, exclusive end; equal to `start` for a position between two bases",
         NO_PLACE,
     ),
     column("name", text, "`name` of BED", "name", Some(MISSING)),
     column("score", || DataType::Float64, "`score`, or the value of a bedGraph", "score", Some(MISSING)),
     column("strand", text, "`strand`", "`+` or `-`", Some(MISSING)),
-    column("type", text, "`type` of GFF", "kind of the feature, as `gene`", Some(MISSING)),
+    column("type", text, "`type` of GFF", "feature type, such as `gene`", Some(MISSING)),
     column(
         "feature_source",
         text,
@@ -51,7 +45,7 @@ pub const COLUMNS: &[Column] = &[
         "attributes",
         attributes,
         "attributes of GFF, further columns of BED",
-        "texts by name: `attributes['gene_id']`; a name with several values stands several times",
+        "strings by name: `attributes['gene_id']`; a name with several values appears several times",
         None,
     ),
     column("source", dictionary, "–", "name of the loaded file", None),

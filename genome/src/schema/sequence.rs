@@ -6,10 +6,10 @@ use super::{Column, column, dictionary, text};
 
 /// Every column, in the order of `SELECT *`.
 pub const COLUMNS: &[Column] = &[
-    column("chrom", dictionary, "name behind `>`", "sequence to which the piece belongs", None),
-    column("start", || DataType::Int64, "–", "first letter of the piece, counted from 0", None),
-    column("end", || DataType::Int64, "–", "letter behind the last of the piece, counted from 0", None),
-    column("seq", text, "letters", "letters of the piece; lower-case ones are masked", None),
+    column("chrom", dictionary, "name after `>`", "sequence to which the piece belongs", None),
+    column("start", || DataType::Int64, "–", "0-based start of the piece", None),
+    column("end", || DataType::Int64, "–", "0-based, exclusive end of the piece", None),
+    column("seq", text, "sequence lines", "bases of the piece; lower-case ones are masked", None),
     column("source", dictionary, "–", "name of the loaded file", None),
 ];
 

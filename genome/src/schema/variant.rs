@@ -52,30 +52,25 @@ pub const CALL_COLUMNS: &[Column] = &[
     SOURCE,
 ];
 
-const CHROM: Column = column("chrom", dictionary, "CHROM", "contig on which the variant lies", None);
-const START: Column = column(
-    "start",
-    || DataType::Int64,
-    "POS - 1",
-    "first base of the contig that is covered, counted from 0",
-    BEFORE_FIRST,
-);
+const CHROM: Column = column("chrom", dictionary, "CHROM", "contig of the variant", None);
+const START: Column =
+    column("start", || DataType::Int64, "POS - 1", "0-based start of the alignment", BEFORE_FIRST);
 const END: Column = column(
     "end",
     || DataType::Int64,
     "POS, REF; END, SVLEN, LEN",
-    "base behind the last that is covered, counted from 0",
+    "0-based, exclusive end of the alignment",
     BEFORE_FIRST,
 );
-const POS: Column =
-    column("pos", || DataType::Int64, "POS", "first base that is covered, counted from 1", BEFORE_FIRST);
-const ID: Column = column("id", text, "ID", "names, `;` between two", Some(MISSING));
+const POS: Column = column("pos", || DataType::Int64, "POS", "1-based start of the alignment", BEFORE_FIRST);
+const ID: Column = column("id", text, "ID", "identifiers, separated by `;`", Some(MISSING));
 const REF: Column = column("ref", text, "REF", "bases of the reference", Some(MISSING));
-const ALT: Column = column("alt", texts, "ALT", "the other alleles: `alt[1]` is the first", Some(MISSING));
+const ALT: Column =
+    column("alt", texts, "ALT", "the alternate alleles: `alt[1]` is the first", Some(MISSING));
 const QUAL: Column =
     column("qual", || DataType::Float64, "QUAL", "quality of the call, Phred-scaled", Some(MISSING));
 const FILTER: Column =
-    column("filter", text, "FILTER", "`PASS`, or the filters that failed, `;` between two", Some(MISSING));
+    column("filter", text, "FILTER", "`PASS`, or the filters that failed, separated by `;`", Some(MISSING));
 const INFO: Column = column(
     "info",
     || DataType::Struct(Fields::empty()),

@@ -31,7 +31,7 @@ impl Build<'_> {
             None => ExprKind::Column(parts),
             Some(body) if body.as_rule() == Rule::lambda_body => {
                 if parts.len() > 1 {
-                    return self.invalid(name_span, "a parameter of a lambda is a plain name");
+                    return self.invalid(name_span, "a parameter of a lambda must be a plain name");
                 }
                 let body = Box::new(self.only_expr(body)?);
                 ExprKind::Lambda { parameters: parts, parenthesised: false, body }

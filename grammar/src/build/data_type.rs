@@ -19,7 +19,7 @@ impl Build<'_> {
                     Some(number) => match number.as_str().parse() {
                         Ok(size) => Some(size),
                         Err(_) => {
-                            return self.invalid(self.span(&number), "an array's size is a whole number");
+                            return self.invalid(self.span(&number), "an array's size must be an integer");
                         }
                     },
                     None => None,

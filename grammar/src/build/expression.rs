@@ -42,8 +42,10 @@ impl Build<'_> {
             Rule::rounding => self.rounding(node)?,
             Rule::of_samples => self.of_samples(node)?,
             Rule::quantified => {
-                return self
-                    .invalid(span, "ANY, SOME and ALL stand only after a comparison or a region operator");
+                return self.invalid(
+                    span,
+                    "ANY, SOME and ALL are allowed only after a comparison or a region operator",
+                );
             }
             _ => return self.confused(&node),
         };
@@ -89,7 +91,7 @@ impl Build<'_> {
                 Some(name) => Ok(name),
                 None => Err(self.missing(span, "a name")),
             },
-            _ => self.invalid(span, "a parameter of a lambda is a plain name"),
+            _ => self.invalid(span, "a parameter of a lambda must be a plain name"),
         }
     }
 
@@ -115,7 +117,7 @@ impl Build<'_> {
                     return Ok(Err(Box::new(self.query_with_tail(body, kid, inner)?)));
                 }
                 Rule::lambda_body => {
-                    return self.invalid(self.span(&kid), "a lambda does not stand here");
+                    return self.invalid(self.span(&kid), "a lambda is not allowed here");
                 }
                 _ => {}
             }
@@ -268,7 +270,7 @@ impl Build<'_> {
             }
         }
         let mut list = list.into_iter();
-        let Some(operand) = list.next() else { return Err(self.missing(span, "a text")) };
+        let Some(operand) = list.next() else { return Err(self.missing(span, "a string")) };
         if commas {
             from = list.next().map(Box::new);
             length = list.next().map(Box::new);
@@ -306,7 +308,7 @@ impl Build<'_> {
         let (what, operand) = match (from, first) {
             (Some(operand), what) => (what.map(Box::new), Box::new(operand)),
             (None, Some(operand)) => (None, Box::new(operand)),
-            (None, None) => return Err(self.missing(span, "a text")),
+            (None, None) => return Err(self.missing(span, "a string")),
         };
         Ok(ExprKind::Trim { side, what, operand, characters: list.collect() })
     }

@@ -225,7 +225,7 @@ impl Build<'_> {
         };
         if !matches!(operator, BinaryOperator::Symbol(_)) {
             return self
-                .invalid(span, "ANY, SOME and ALL stand only after a comparison or a region operator");
+                .invalid(span, "ANY, SOME and ALL are allowed only after a comparison or a region operator");
         }
         let right = match (list.pop(), list.is_empty()) {
             (Some(right), true) => Box::new(right),
@@ -442,7 +442,7 @@ impl Build<'_> {
                 self.climb(&mut rest, p::LOWEST)?
             }
             Some(other) if other.as_rule() == Rule::paren => self.primary(other)?,
-            _ => return self.invalid(place, "POSITION seeks in a text"),
+            _ => return self.invalid(place, "POSITION searches a string"),
         };
         match tokens.nodes.next() {
             Some(extra) => self.out_of_place(&extra),

@@ -157,7 +157,7 @@ impl Build<'_> {
             _ => limit.fetch.is_some() || limit.limit.is_some() || limit.limit_all,
         };
         if twice {
-            return self.invalid(span, "LIMIT, OFFSET and FETCH stand once");
+            return self.invalid(span, "LIMIT, OFFSET and FETCH may appear only once");
         }
         match node.as_rule() {
             Rule::limit if has(&words, Rule::kw_all) => limit.limit_all = true,
@@ -166,7 +166,7 @@ impl Build<'_> {
                 limit.limit = parts.next();
                 if let Some(second) = parts.next() {
                     if limit.offset.is_some() {
-                        return self.invalid(span, "OFFSET stands once");
+                        return self.invalid(span, "OFFSET may appear only once");
                     }
                     limit.comma = true;
                     limit.offset = limit.limit.replace(second);

@@ -48,7 +48,7 @@ impl BlockReader {
                     Encoding::Decimals => {
                         count_numbers(&DecimalRows::decode(cursor, found)?, width, &mut counts);
                     }
-                    _ => return Err(cursor.corrupt("its encoding is not that of texts")),
+                    _ => return Err(cursor.corrupt("its encoding is not that of strings")),
                 }
                 Ok(())
             })?;

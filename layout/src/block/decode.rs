@@ -160,7 +160,7 @@ impl BlockReader {
         let rows = self.rows();
         let cigars = self.decode_column(Column::Cigar, |encoding, cursor| strings(encoding, rows, cursor))?;
         let whole = (0..cigars.distinct()).all(|number| cigars.string(number).len() % 4 == 0);
-        if whole { Ok(cigars) } else { Err(self.corrupt(Column::Cigar, "an operation breaks off")) }
+        if whole { Ok(cigars) } else { Err(self.corrupt(Column::Cigar, "an operation is truncated")) }
     }
 
     /// Reads the bases, whose stored form depends on the place of each read.
@@ -237,7 +237,7 @@ pub(super) fn strings(
 ) -> Result<StringRows, LayoutError> {
     match encoding {
         Encoding::Texts => StringRows::decode(cursor, rows),
-        _ => Err(cursor.corrupt("its encoding is not that of texts")),
+        _ => Err(cursor.corrupt("its encoding is not that of strings")),
     }
 }
 
@@ -348,7 +348,7 @@ impl Texts {
             return Ok(texts.collect());
         }
         let offsets = arrow_offsets(&self.ends)
-            .ok_or_else(|| reader.corrupt(column, "its texts are longer than 2 GiB"))?;
+            .ok_or_else(|| reader.corrupt(column, "its strings are longer than 2 GiB"))?;
         StringArray::try_new(offsets, Buffer::from_vec(self.bytes), nulls)
             .map_err(|error| reader.corrupt(column, error))
     }

@@ -69,7 +69,7 @@ impl Stored {
         match encoding {
             Encoding::Texts => StringRows::decode(cursor, rows).map(Self::Texts),
             Encoding::Decimals => DecimalRows::decode(cursor, rows).map(Self::Decimals),
-            _ => Err(cursor.corrupt("its encoding is not that of texts")),
+            _ => Err(cursor.corrupt("its encoding is not that of strings")),
         }
     }
 

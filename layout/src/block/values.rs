@@ -33,7 +33,7 @@ impl BlockReader {
         let kept = self.text(place, rows)?;
         let letters = kept.iter().map(|kept| masked::letters(kept.unwrap_or_default()).map(Some));
         let letters: Option<StringArray> = letters.collect();
-        letters.ok_or_else(|| self.corrupt(Column::Value(place), "the case of its letters does not fit them"))
+        letters.ok_or_else(|| self.corrupt(Column::Value(place), "the case of its bases does not fit them"))
     }
 
     /// Returns a column of the table's schema; `place` is its place there, and `field` its field.

@@ -76,7 +76,7 @@ pub(super) fn read_part(cursor: &mut Cursor<'_>, catalog: &mut Catalog) -> Resul
         CONTIGS => {
             let table = Arc::make_mut(catalog.tables.last_mut().ok_or(lost)?);
             for contig in read_list(cursor, read_contig)? {
-                table.contigs.push(contig).map_err(|_| cursor.corrupt("a contig stands twice"))?;
+                table.contigs.push(contig).map_err(|_| cursor.corrupt("a contig appears twice"))?;
             }
         }
         SOURCE => {
@@ -146,7 +146,7 @@ pub(super) fn read_old_root(cursor: &mut Cursor<'_>) -> Result<Catalog, LayoutEr
 pub(super) fn read_old_table(cursor: &mut Cursor<'_>) -> Result<TableEntry, LayoutError> {
     let mut table = read_table_names(cursor)?;
     let contigs = read_list(cursor, read_contig)?;
-    table.contigs = Contigs::new(contigs).map_err(|_| cursor.corrupt("a contig stands twice"))?;
+    table.contigs = Contigs::new(contigs).map_err(|_| cursor.corrupt("a contig appears twice"))?;
     // The type that the table met first stood last: at first they ascended, and a number has the plain name.
     read_tags(cursor)?.into_iter().rev().for_each(|(key, kind)| table.add_tag(key, kind));
     table.sources = read_list(cursor, read_source)?;

@@ -37,7 +37,7 @@ pub enum ContigConflict {
         source_md5: Arc<str>,
     },
     /// Two contigs stand the other way round.
-    #[error("contig `{first}` stands before `{second}` in the file and after it in the table")]
+    #[error("contig `{first}` comes before `{second}` in the file and after it in the table")]
     Order {
         /// The one that is first in the file.
         first: Arc<str>,
@@ -146,7 +146,7 @@ mod tests {
             ),
             (
                 contigs(&[("chr2", None, None), ("chrX", None, None), ("chr1", None, None)]),
-                "contig `chr2` stands before `chr1` in the file and after it in the table",
+                "contig `chr2` comes before `chr1` in the file and after it in the table",
             ),
         ] {
             assert_eq!(merge_contigs(&table, &source, true).unwrap_err().to_string(), message);

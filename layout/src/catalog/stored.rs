@@ -257,7 +257,9 @@ impl Root {
         for (_, page) in &pages {
             let mut cursor = Cursor::new(WHAT, page);
             match old.next() {
-                Some(at) if at > catalog.tables.len() => return Err(cursor.corrupt("a table has no place")),
+                Some(at) if at > catalog.tables.len() => {
+                    return Err(cursor.corrupt("a table has no location"));
+                }
                 Some(at) => catalog.tables.insert(at, Arc::new(read_old_table(&mut cursor)?)),
                 None => {
                     while !cursor.is_empty() {

@@ -291,7 +291,7 @@ fn check_differences(
         let range = row.first_difference..row.first_difference + row.differences;
         let last: u64 = gaps.get(range).into_iter().flatten().map(|&gap| u64::from(gap)).sum();
         if row.differences > 0 && last >= to - from {
-            return Err(cursor.corrupt("a difference lies behind its row"));
+            return Err(cursor.corrupt("a difference is past the end of its row"));
         }
     }
     Ok(())

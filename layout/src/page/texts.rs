@@ -258,7 +258,7 @@ impl StringRows {
         let count = match mode {
             PLAIN => rows,
             DICTIONARY | SPARSE => cursor.number(rows)?,
-            _ => return Err(cursor.corrupt("its mode of texts is unknown")),
+            _ => return Err(cursor.corrupt("its mode of strings is unknown")),
         };
         let lengths: Vec<u32> = integers::decode(cursor, count)?;
         let mut bounds = Vec::with_capacity(count + 1);
@@ -269,11 +269,11 @@ impl StringRows {
             bounds.push(end);
         }
         if end > COLUMN_BYTES_MAX {
-            return Err(cursor.corrupt("its texts are too long"));
+            return Err(cursor.corrupt("its strings are too long"));
         }
         let bytes = blob::decode(cursor, end)?;
         if bytes.len() != end {
-            return Err(cursor.corrupt("its texts differ from their lengths"));
+            return Err(cursor.corrupt("its strings differ from their lengths"));
         }
         let (mut numbers, mut sparse) = (None, None);
         match mode {
@@ -284,7 +284,7 @@ impl StringRows {
         let of_others = sparse.iter().flat_map(|sparse| &sparse.others).map(|(_, number)| number);
         let common = sparse.as_ref().map(|sparse| &sparse.common);
         if numbers.iter().flatten().chain(of_others).chain(common).any(|&number| number as usize >= count) {
-            return Err(cursor.corrupt("a row names no text"));
+            return Err(cursor.corrupt("a row names no string"));
         }
         Ok((Self { bytes, bounds, numbers }, sparse))
     }

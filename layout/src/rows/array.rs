@@ -17,7 +17,7 @@ use crate::{
 
 // Arrow's buffers are in the byte order of the machine, and these bytes are little-endian.
 #[cfg(target_endian = "big")]
-compile_error!("tables of rows are stored by little-endian machines only");
+compile_error!("plain tables are stored by little-endian machines only");
 
 /// Values of an array, or of an array within it, at most.
 const VALUES_MAX: usize = 1 << 29;

@@ -40,7 +40,7 @@ pub fn check_schema(schema: &Schema) -> Result<(), LayoutError> {
         let mut cursor = Cursor::new("schema", bytes.get(start..).unwrap_or_default());
         match read_field(&mut cursor, 0) {
             Ok(read) if read == **field => {}
-            Ok(_) => return unusable(field.name(), "its type would not come back the same"),
+            Ok(_) => return unusable(field.name(), "its type cannot be stored losslessly"),
             Err(LayoutError::Corrupt { reason, .. }) => return unusable(field.name(), reason),
             Err(error) => return Err(error),
         }

@@ -57,7 +57,8 @@ fn the_same_content_twice() {
     check(
         &storage,
         &text,
-        "table `main.reads` has the content of b.sam already, as source `a.sam`; say FORCE (or --force) to have it twice",
+        "table `main.reads` has the content of b.sam already, as source `a.sam`; use FORCE (or --force) to \
+         load it again",
     );
     let mut again = request(&text, "b.sam");
     again.force = true;
@@ -143,6 +144,6 @@ fn a_table_made_anew_during_the_load() {
         load(&storage, request(&sam(9, Lie::Sorted, 1), "b"), &remake, &CancelToken::new()).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "table `main.reads` was changed by somebody else during the load; load again"
+        "table `main.reads` was changed by another client during the load; load again"
     );
 }

@@ -244,7 +244,7 @@ fn a_table_that_changes_meanwhile() {
         let report = ingest(storage, &request, &mut || Ok(batches.next()), &CancelToken::new()).unwrap();
         report.garbage.unwrap().collect().unwrap();
     };
-    let changed = Err("table `main.samples` was changed by somebody else during the load; load again");
+    let changed = Err("table `main.samples` was changed by another client during the load; load again");
     check(IngestMode::Append, &append, Ok(&[0..5, 7..9, 10..400]));
     check(IngestMode::Append, &replace, Ok(&[7..9, 10..400]));
     check(

@@ -81,7 +81,7 @@ impl Client {
         let range = route.descriptor.id;
         let Some(node) = self.choose(route, &request) else {
             self.routes.write().forget(range);
-            return Attempt::Moved(format!("nobody is known to have range {range}"));
+            return Attempt::Moved(format!("no node is known to have range {range}"));
         };
         let timeout = left.min(self.config.attempt_timeout);
         let writes = matches!(request, Request::Propose { .. } | Request::ProposeToDelete { .. });
@@ -209,5 +209,5 @@ fn any_replica_answers(request: &Request) -> bool {
 /// Decodes an answer; malformed bytes are a failure of the node that sent them.
 pub(super) fn decode(answer: Bytes) -> Result<Answer, Failure> {
     decode_result(answer)
-        .unwrap_or_else(|reason| Err(Failure::Broken(format!("a malformed answer: {reason}"))))
+        .unwrap_or_else(|reason| Err(Failure::Broken(format!("a malformed response: {reason}"))))
 }

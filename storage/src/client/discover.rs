@@ -248,7 +248,7 @@ impl Client {
                     }
                     Ok(identity)
                 }
-                Ok(other) => Err(format!("an answer to something else: {other:?}")),
+                Ok(other) => Err(format!("an unexpected response: {other:?}")),
                 Err(error) => Err(error.to_string()),
             };
             let found = identity.as_ref().is_ok_and(|identity| !identity.placement_nodes.is_empty());
@@ -301,7 +301,7 @@ impl Client {
                     return Err(reason);
                 }
                 Attempt::Failed(error) => return Err(error.to_string()),
-                Attempt::Answered(_) => return Err("an answer to something else".into()),
+                Attempt::Answered(_) => return Err("an unexpected response".into()),
             };
             let mut known = self.routes.write();
             for (key, value) in page.entries {

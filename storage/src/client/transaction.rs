@@ -124,7 +124,7 @@ impl Client {
         }
         let committed = self.decide(space, id, &primary, true, &mut self.patience()).await?;
         self.resolve(id, &primary, parts, committed).await;
-        Ok(if committed { Outcome::Committed } else { Outcome::Again("it was decided against".into()) })
+        Ok(if committed { Outcome::Committed } else { Outcome::Again("it was aborted".into()) })
     }
 
     /// Locks the keys of a part; `None` when they are locked.
@@ -171,7 +171,7 @@ impl Client {
                 Ok(Some(Outcome::ConditionFailed { condition, found }))
             }
             Said::Response(Response::Refused(Refusal::AlreadyDecided { committed: false })) => {
-                Ok(Some(Outcome::Again("somebody decided against it".into())))
+                Ok(Some(Outcome::Again("another client aborted it".into())))
             }
             Said::Response(other) => Err(unexpected(&other)),
         }

@@ -290,7 +290,7 @@ pub(super) fn unexpected(response: &Response) -> StorageError {
                 format!("the value of key {} is not a decimal number", key.escape_ascii()).into()
             }
             Response::Refused(Refusal::CounterOverflow { key }) => {
-                format!("the counter {} would leave 64 bits", key.escape_ascii()).into()
+                format!("the counter {} would overflow 64 bits", key.escape_ascii()).into()
             }
             other => format!("{other:?}").into(),
         },

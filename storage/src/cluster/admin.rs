@@ -56,7 +56,7 @@ impl Admin {
     fn read<T>(&self, admin: rpc::Admin, decode: fn(Bytes) -> Result<T, Reason>) -> Result<T, StorageError> {
         match self.ask(admin)? {
             Answer::Bytes(bytes) => decode(bytes).map_err(|reason| StorageError::Refused {
-                reason: format!("the cluster's answer is malformed: {reason}").into(),
+                reason: format!("the cluster's response is malformed: {reason}").into(),
             }),
             _ => Err(StorageError::other_answer()),
         }

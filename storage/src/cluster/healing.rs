@@ -27,8 +27,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// The time for which a running node asks whether it may give up its data; the next check asks again.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 /// The message to the operator of a node that may not.
-const NEEDED: &str = "damaged, but nothing is set aside, as the cluster needs what this node has: start the nodes \
-    that are down; if none is, save what can still be read";
+const NEEDED: &str = "\
+    damaged, but nothing is quarantined, as the cluster needs what this node has: start the nodes that are \
+    down; if none is, save what can still be read";
 
 /// Watches a node for damage.
 #[derive(Debug)]
@@ -120,7 +121,7 @@ async fn give_up(
     if transport.peers().is_empty() && join.is_empty() {
         return Err(damage);
     }
-    tracing::warn!(%damage, "damaged: the cluster is asked whether it needs what this node has");
+    tracing::warn!(%damage, "damaged: checking whether the cluster needs this node's data");
     let client = Client::new(None, Arc::clone(transport), join.clone(), storage.clone());
     if let Err(reason) = is_spared(&client, node, storage.request_timeout).await {
         tracing::error!(%damage, %reason, "{NEEDED}");

@@ -73,7 +73,8 @@ impl Neighbours {
             // HEAL-3: before it takes part, or soon after.
             if welcome.log_end > log_end {
                 let reason = format!(
-                    "the folder is older than what node {} knows of it: its log went on to {}, and ends at {log_end}",
+                    "the directory is older than what node {} knows of it: its log went on to {}, and ends \
+                     at {log_end}",
                     peer.node, welcome.log_end
                 );
                 return Err(StorageError::corrupt(self.peers.folder(), 0, reason));
@@ -108,14 +109,15 @@ impl Neighbours {
                     known.iter().map(|peer| format!("node {} at {}", peer.node, peer.address)).collect();
                 tracing::warn!(
                     known = known.join(", "),
-                    "no other node answers; if they have new addresses, start this one with one of them to join"
+                    "no other node responds; if they have new addresses, start this one with one of them to \
+                     join"
                 );
             }
             turns = turns.wrapping_add(1);
             if turns.is_multiple_of(KEPT_AFTER)
                 && let Err(error) = self.peers.keep_heard()
             {
-                tracing::debug!(%error, "what other nodes said is not kept");
+                tracing::debug!(%error, "peer information was not saved");
             }
         }
     }

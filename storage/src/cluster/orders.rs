@@ -46,13 +46,13 @@ async fn carry(node: &Arc<Node>, order: Order, lag_max: u64, silent_max: Duratio
     match order {
         Order::CreateReplica { descriptor, incarnation, configuration } => {
             if incarnation != node.identity.incarnation {
-                return Err(no("the order is for another data folder"));
+                return Err(no("the order is for another data directory"));
             }
             create(node, descriptor, configuration).await
         }
         Order::DropReplica { range, incarnation, configuration, settled_term } => {
             if incarnation != node.identity.incarnation {
-                return Err(no("the order is for another data folder"));
+                return Err(no("the order is for another data directory"));
             }
             let group = node.group(range)?;
             let replica = Knowledge {

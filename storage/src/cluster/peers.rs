@@ -148,7 +148,7 @@ impl PeersFile {
             let next = Kept { reports: known.report.saturating_add(REPORTS_AHEAD), ..known.kept.clone() };
             if let Err(error) = self.write(&mut known, next) {
                 // The number only matters to a restart with a clock that was set back.
-                tracing::debug!(%error, "the number of the next report is not kept");
+                tracing::debug!(%error, "the number of the next report is not saved");
             }
         }
         known.report

@@ -46,14 +46,14 @@ impl Reporter {
                     Ok(orders) => {
                         node.transport().learn(&orders.peers);
                         if let Err(error) = self.peers.keep(&orders.peers) {
-                            tracing::warn!(%error, "the addresses of the other nodes are not kept");
+                            tracing::warn!(%error, "the addresses of the other nodes are not saved");
                         }
                         orders::carry_out(&node, orders, &self.busy);
                     }
                     Err(reason) => tracing::warn!(reason, "the placement driver's orders are malformed"),
                 },
-                Ok(_) => tracing::warn!("the placement driver answered something else"),
-                Err(error) => tracing::debug!(%error, "the placement driver does not answer"),
+                Ok(_) => tracing::warn!("the placement driver sent an unexpected response"),
+                Err(error) => tracing::debug!(%error, "the placement driver does not respond"),
             }
         }
     }

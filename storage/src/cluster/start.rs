@@ -177,7 +177,7 @@ impl Current {
         match entrance.open().and_then(|socket| Server::local(socket, guests, ours, options)) {
             Ok(server) => shutdown.push(serve(server)),
             // The node serves other machines in the first place, and not every file system has sockets.
-            Err(error) => tracing::warn!(%error, "processes of this machine are not let into the folder"),
+            Err(error) => tracing::warn!(%error, "local processes cannot connect to the data directory"),
         }
         let client = Client::new(
             Some(Arc::clone(&node)),
@@ -218,7 +218,7 @@ pub(crate) fn identity(config: &NodeConfig) -> Result<(DataFolder, NodeIdentity,
     match (known, config.node) {
         (Some(known), Some(node)) if known.node != node => Err(StorageError::Refused {
             reason: format!(
-                "the folder `{}` belongs to node {}, not to node {node}",
+                "the directory `{}` belongs to node {}, not to node {node}",
                 config.folder.display(),
                 known.node
             )
@@ -286,7 +286,7 @@ pub(crate) async fn join(
         return Err(StorageError::other_answer());
     };
     let joined = decode_joined(bytes).map_err(|reason| StorageError::Refused {
-        reason: format!("the cluster's answer is malformed: {reason}").into(),
+        reason: format!("the cluster's response is malformed: {reason}").into(),
     })?;
     (who.node, who.cluster) = (joined.node, joined.cluster);
     Ok(joined.peers)

@@ -116,7 +116,7 @@ impl Reader {
     }
 
     pub(crate) fn text(&mut self) -> Result<String, Reason> {
-        String::from_utf8(self.bytes()?.to_vec()).map_err(|_| "a text that is not UTF-8")
+        String::from_utf8(self.bytes()?.to_vec()).map_err(|_| "a string that is not UTF-8")
     }
 
     pub(crate) fn option<T>(

@@ -277,7 +277,7 @@ impl Replay {
             Kind::Entry => {
                 let next = absent.map(|absent| absent + 1).max(group.next_index());
                 if next.is_some_and(|next| next != id.index) {
-                    return Err(format!("entry {id} of range {range} stands where {next:?} belongs"));
+                    return Err(format!("entry {id} of range {range} appears where {next:?} belongs"));
                 }
                 let (length, tag) = (header.length, header.tag);
                 group.push(id.index, Slot { term: id.term, tag, length, place, payload: None });

@@ -213,7 +213,7 @@ impl Worker {
         }
         if let Err(error) = self.writer.begin_segment(0) {
             // All records are durable in the old segments.
-            tracing::warn!(%error, "the log could not be made small");
+            tracing::warn!(%error, "the log could not be compacted");
             return Ok(());
         }
         self.writer.mark_durable();

@@ -37,7 +37,7 @@ pub(crate) enum CallError {
         address: String,
     },
     /// No answer in time.
-    #[error("{address} did not answer within {timeout:?}")]
+    #[error("{address} did not respond within {timeout:?}")]
     TimedOut {
         /// The address that was called.
         address: String,

@@ -34,8 +34,9 @@ pub(super) struct Destination {
 }
 
 /// Message for a port that speaks HTTP/2, but not as nodes do.
-const NO_NODE: &str = "no node listens at this port; if it is where a server answers HTTP, `--host` takes it, and its \
-                       node listens 80 ports lower unless `serve` was told otherwise";
+const NO_NODE: &str = "\
+    no node listens at this port; if it is the HTTP port of a server, `--host` takes it, and its node \
+    listens 80 ports lower unless `serve` was configured otherwise";
 
 /// Connects when there are requests to send and receives the answers, until the task is dropped.
 pub(super) async fn run(shared: Arc<Shared>, destination: Destination) {
@@ -47,7 +48,7 @@ pub(super) async fn run(shared: Arc<Shared>, destination: Destination) {
         let failure = match tokio::time::timeout(destination.options.connect_timeout, connecting).await {
             Ok(Ok(answers)) => {
                 if failures > 0 {
-                    info!(address, ?lane, "a node answers again");
+                    info!(address, ?lane, "a node responds again");
                 }
                 failures = 0;
                 receive(&shared, answers).await
@@ -60,7 +61,7 @@ pub(super) async fn run(shared: Arc<Shared>, destination: Destination) {
         };
         if failures == 0 {
             // Logged once: until the node answers again, every heartbeat would fail in the same way.
-            warn!(address, ?lane, ?failure, "a node does not answer");
+            warn!(address, ?lane, ?failure, "a node does not respond");
         }
         shared.fail(&failure);
         tokio::time::sleep(destination.options.backoff(failures)).await;

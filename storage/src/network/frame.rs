@@ -89,7 +89,7 @@ impl Messages {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Malformed {
     /// Too few bytes for a header.
-    #[error("a frame ends with {0} bytes that are no message")]
+    #[error("a frame ends with {0} bytes that are not a message")]
     Header(usize),
     /// An unknown kind.
     #[error("kind {0} of a message is not known")]

@@ -52,7 +52,7 @@ impl Greeting {
     pub(super) fn read(metadata: &MetadataMap) -> Result<Self, String> {
         let protocol = number(metadata, PROTOCOL_KEY)?;
         if protocol != PROTOCOL {
-            return Err(format!("protocol {protocol} is spoken there, {PROTOCOL} here"));
+            return Err(format!("the peer uses protocol {protocol}, this node {PROTOCOL}"));
         }
         let lane = match number(metadata, LANE_KEY)? {
             0 => Lane::Raft,

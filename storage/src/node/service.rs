@@ -242,7 +242,7 @@ impl Node {
                 match crate::rpc::decode_result(answer) {
                     Ok(Ok(Answer::Index(index))) => group.wait_applied(index, APPLY_TIMEOUT).await,
                     Ok(Err(failure)) => Err(failure),
-                    Ok(Ok(_)) | Err(_) => Err(Failure::Broken("an answer to something else".into())),
+                    Ok(Ok(_)) | Err(_) => Err(Failure::Broken("an unexpected response".into())),
                 }
             }
         }

@@ -248,7 +248,7 @@ pub(crate) fn decode_cluster(value: Value) -> Result<(ClusterId, Settings), &'st
         move_timeout: Duration::from_millis(found.move_timeout_ms),
         step_timeout: Duration::from_millis(found.step_timeout_ms),
     };
-    settings.check().map_err(|_| "a setting is out of its bounds")?;
+    settings.check().map_err(|_| "a setting is out of bounds")?;
     Ok((ClusterId(u128::from(found.id_high) << 64 | u128::from(found.id_low)), settings))
 }
 

@@ -56,7 +56,7 @@ pub enum PlacementError {
         address: String,
     },
     /// The data folder is older than the one that the node last came with.
-    #[error("node {node} comes with a data folder older than its last one")]
+    #[error("node {node} comes with a data directory older than its last one")]
     OldIncarnation {
         /// The node.
         node: NodeId,
@@ -125,7 +125,7 @@ pub enum PlacementError {
         key: Bytes,
     },
     /// The node is no healthy voter of the range, so it cannot lead it.
-    #[error("node {node} is no healthy voter of range {range}")]
+    #[error("node {node} is not a healthy voter of range {range}")]
     NotAVoter {
         /// The range.
         range: RangeId,

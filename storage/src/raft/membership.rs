@@ -41,7 +41,7 @@ fn put_nodes<'a>(bytes: &mut BytesMut, count: usize, nodes: impl Iterator<Item =
 
 /// Decodes a membership; the error says what is wrong.
 pub(crate) fn decode_membership(mut bytes: &[u8]) -> Result<RaftMembership, &'static str> {
-    const CUT: &str = "a membership that is cut off";
+    const CUT: &str = "a membership that is truncated";
     if bytes.try_get_u8().map_err(|_| CUT)? != VERSION {
         return Err("a membership of an unknown version");
     }
@@ -49,14 +49,14 @@ pub(crate) fn decode_membership(mut bytes: &[u8]) -> Result<RaftMembership, &'st
     let sets = (0..sets).map(|_| get_nodes(&mut bytes)).collect::<Result<Vec<_>, _>>()?;
     let nodes = get_nodes(&mut bytes)?;
     if !bytes.is_empty() {
-        return Err("a membership with bytes behind it");
+        return Err("a membership with bytes after it");
     }
     let nodes: BTreeMap<u64, EmptyNode> = nodes.into_iter().map(|node| (node, EmptyNode {})).collect();
     RaftMembership::new(sets, nodes).map_err(|_| "a membership with an empty voter set or an unknown voter")
 }
 
 fn get_nodes(bytes: &mut &[u8]) -> Result<BTreeSet<u64>, &'static str> {
-    let cut = |_| "a list of nodes that is cut off";
+    let cut = |_| "a list of nodes that is truncated";
     let count = bytes.try_get_u16_le().map_err(cut)?;
     let nodes: BTreeSet<u64> =
         (0..count).map(|_| bytes.try_get_u64_le().map_err(cut)).collect::<Result<_, _>>()?;
@@ -94,7 +94,7 @@ mod tests {
     #[test]
     fn what_is_no_membership_is_named() {
         assert_eq!(decode_membership(&[2]), Err("a membership of an unknown version"));
-        assert_eq!(decode_membership(&[1, 0, 0, 0, 7]), Err("a membership with bytes behind it"));
+        assert_eq!(decode_membership(&[1, 0, 0, 0, 7]), Err("a membership with bytes after it"));
         let unknown_voter = [1, 1, 1, 0, 9, 0, 0, 0, 0, 0, 0, 0, 0, 0];
         let reason = "a membership with an empty voter set or an unknown voter";
         assert_eq!(decode_membership(&unknown_voter), Err(reason));

@@ -83,7 +83,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 fn unexpected(reply: &RaftReply) -> RPCError<TypeConfig> {
     let text = match reply {
         RaftReply::Refused(reason) => reason.clone(),
-        other => format!("an answer to something else: {other:?}"),
+        other => format!("an unexpected response: {other:?}"),
     };
     RPCError::Unreachable(Unreachable::from_string(text))
 }
@@ -103,7 +103,7 @@ impl Connection {
             error => RPCError::Network(NetworkError::new(&error)),
         })?;
         RaftReply::decode(answer).map_err(|reason| {
-            RPCError::Network(NetworkError::from_string(format!("malformed answer: {reason}")))
+            RPCError::Network(NetworkError::from_string(format!("malformed response: {reason}")))
         })
     }
 

@@ -245,7 +245,7 @@ impl Incoming {
         self.file.read_exact_at(&mut length, offset).map_err(failed)?;
         let (start, length) = (offset + LENGTH_BYTES, u64::from(u32::from_le_bytes(length)));
         if start + length > self.bytes {
-            return Err(StorageError::corrupt(&self.path, offset, "a piece of a snapshot is cut off"));
+            return Err(StorageError::corrupt(&self.path, offset, "a piece of a snapshot is truncated"));
         }
         let mut chunk = vec![0; length as usize];
         self.file.read_exact_at(&mut chunk, start).map_err(failed)?;

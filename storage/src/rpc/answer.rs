@@ -187,7 +187,7 @@ impl Answer {
             8 => Self::Decision(reader.option(Reader::flag)?),
             9 => Self::Index(reader.u64()?),
             10 => Self::Bytes(reader.bytes()?),
-            _ => return Err("unknown answer"),
+            _ => return Err("unknown response"),
         })
     }
 }

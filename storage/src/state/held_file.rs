@@ -138,7 +138,7 @@ impl Pieces<'_> {
 }
 
 fn decode(bytes: &[u8]) -> Result<(Overlay, Slots), Reason> {
-    const SHORT: Reason = "the held pages are cut off";
+    const SHORT: Reason = "the held pages are truncated";
     let (content, hash) = bytes.split_last_chunk::<WORD>().ok_or(SHORT)?;
     if xxhash_rust::xxh3::xxh3_64(content) != u64::from_le_bytes(*hash) {
         return Err("the held pages do not match their checksum");

@@ -42,7 +42,7 @@ impl Guest {
         let identity = NodeIdentity::read(path, config.disk.as_ref())?;
         let identity =
             identity.ok_or_else(|| StorageError::corrupt(path.join("NODE"), 0, "the file is missing"))?;
-        let way = Way::to(path).map_err(|error| StorageError::io("find a way to", path, error))?;
+        let way = Way::to(path).map_err(|error| StorageError::io("connect to", path, error))?;
         let threads = Threads::start("storage")?;
         let book = AddressBook::new();
         book.set(identity.node, &format!("unix:{}", way.socket().display()));

@@ -37,7 +37,8 @@ impl Holder {
             tracing::warn!(%error, "what a crash left in the log stays there");
         }
         let guests = answer_guests(&embedded, &entrance, path, config);
-        let guests = guests.inspect_err(|error| tracing::debug!(%error, "no other process is let in")).ok();
+        let guests =
+            guests.inspect_err(|error| tracing::debug!(%error, "other processes cannot connect")).ok();
         Ok(Self { embedded, guests })
     }
 
@@ -84,7 +85,7 @@ fn answer_guests(
     drop(threads.handle().spawn(async move {
         // The server ends with the threads.
         if let Err(error) = server.serve(std::future::pending()).await {
-            tracing::warn!(%error, "guests are not answered any more");
+            tracing::warn!(%error, "local clients are no longer served");
         }
     }));
     Ok(threads)
@@ -98,7 +99,7 @@ impl Handler for GuestHandler {
         let embedded = self.0.upgrade();
         Box::pin(async move {
             let busy = |reason: String| encode_result(&Err(Failure::Busy(reason)));
-            let Some(embedded) = embedded else { return busy("the folder is being closed".to_owned()) };
+            let Some(embedded) = embedded else { return busy("the directory is being closed".to_owned()) };
             match embedded.node().await {
                 Ok(node) => NodeHandler(Arc::downgrade(&node)).handle(lane, request).await,
                 Err(error) => busy(error.to_string()),

@@ -260,7 +260,7 @@ impl SharedFolder {
     pub(super) fn held(&self) -> Result<Arc<Holder>, StorageError> {
         match self.role() {
             Role::Holder(holder) => Ok(holder),
-            _ => Err(StorageError::Refused { reason: "another process has the folder open".into() }),
+            _ => Err(StorageError::Refused { reason: "another process has the directory open".into() }),
         }
     }
 }
@@ -269,11 +269,11 @@ impl SharedFolder {
 fn is_made(path: &Path) -> Result<bool, StorageError> {
     match path.metadata() {
         Ok(found) if found.is_dir() => {
-            DataFolder::is_made(path).map_err(|error| StorageError::io("look into", path, error))
+            DataFolder::is_made(path).map_err(|error| StorageError::io("inspect", path, error))
         }
         Ok(_) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(StorageError::io("look into", path, error)),
+        Err(error) => Err(StorageError::io("inspect", path, error)),
     }
 }
 

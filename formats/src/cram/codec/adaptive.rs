@@ -32,7 +32,7 @@ impl<'a> RangeDecoder<'a> {
             self.code = self.code << 8 | u32::from(self.cursor.byte()?);
             self.range <<= 8;
             if self.range == 0 {
-                return Err("the range coder ran dry".into());
+                return Err("the range coder ran out of input".into());
             }
         }
         Ok(())

@@ -93,7 +93,7 @@ fn read_streams(
             }
         };
         let place = positions.last_mut().and_then(|position| position.get_mut(kind));
-        *place.ok_or("a token stream stands before its position")? = bytes;
+        *place.ok_or("a token stream appears before its position")? = bytes;
     }
     Ok(positions)
 }
@@ -190,13 +190,13 @@ impl Names {
                 Some(Token::Number { value, width: None }) => {
                     self.number(value.wrapping_add(u32::from(deltas.byte()?)), None)
                 }
-                _ => return Err("a step from what is no number".into()),
+                _ => return Err("a delta from a token that is not a number".into()),
             },
             PADDED_DELTA => match old {
                 Some(Token::Number { value, width: Some(width) }) => {
                     self.number(value.wrapping_add(u32::from(padded_deltas.byte()?)), Some(width))
                 }
-                _ => return Err("a step from what is no padded number".into()),
+                _ => return Err("a delta from a token that is not a padded number".into()),
             },
             MATCH => match old.ok_or("a token repeats one that is not there")? {
                 Token::Text { start: from, length } => {

@@ -59,7 +59,7 @@ impl Packed {
         };
         let (per_byte, mask) = (8 / bits, (1_u8 << bits) - 1);
         if bytes.len() < self.length.div_ceil(per_byte) {
-            return Err("packed symbols break off".into());
+            return Err("packed symbols are truncated".into());
         }
         let mut unpacked = Vec::with_capacity(self.length);
         'all: for &byte in bytes {

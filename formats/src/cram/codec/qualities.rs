@@ -159,7 +159,7 @@ fn read_table(cursor: &mut Cursor<'_>, size: usize) -> Result<Vec<u8>, Corrupt> 
     for value in 0..=u8::MAX {
         let mut length = 0;
         loop {
-            let part = runs.next().ok_or("a table of the quality codec breaks off")?;
+            let part = runs.next().ok_or("a table of the quality codec is truncated")?;
             length += usize::from(part);
             if part < 255 {
                 break;
@@ -170,7 +170,7 @@ fn read_table(cursor: &mut Cursor<'_>, size: usize) -> Result<Vec<u8>, Corrupt> 
             return Ok(table);
         }
     }
-    Err("a table of the quality codec breaks off".into())
+    Err("a table of the quality codec is truncated".into())
 }
 
 struct Models {

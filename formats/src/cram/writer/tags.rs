@@ -128,7 +128,7 @@ pub(super) fn split<'a>(mut bytes: &'a [u8], tags: &mut Vec<StoredTag<'a>>) -> i
         tags.push((key, value));
         bytes = rest;
     }
-    if bytes.is_empty() { Ok(()) } else { Err(other("the optional fields break off")) }
+    if bytes.is_empty() { Ok(()) } else { Err(other("the optional fields are truncated")) }
 }
 
 /// Returns the length of a value, with the NUL of a text, and the type and count of an array.

@@ -46,7 +46,7 @@ where
         let service = self.clone();
         Box::pin(async move {
             if request.uri().path() != SERVICE_PATH {
-                return Ok(Status::unimplemented("there is one method, and it is another").into_http());
+                return Ok(Status::unimplemented("unknown method").into_http());
             }
             let bytes_max = service.options.frame_bytes_max();
             let mut grpc = Grpc::new(FrameCodec).max_decoding_message_size(bytes_max);
