@@ -9,7 +9,7 @@ import { Notice } from "./ui/notice";
 export function Login({ onToken }: { onToken: () => void }): VNode {
   const [problem, act] = useAction();
   const logIn = async (token: string): Promise<void> => {
-    if (!/^gdb_\w+$/.test(token)) throw new Error("a token is gdb_ with 72 digits and letters behind it");
+    if (!/^gdb_\w+$/.test(token)) throw new Error("a token is gdb_ followed by 72 hexadecimal digits");
     await request("v1/user", { headers: { Authorization: `Bearer ${token}` } });
     setToken(token);
     onToken();

@@ -4,7 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { Table } from "./catalog";
 import type { User } from "./server";
 
-export const VIEWS = { ask: "Ask", look: "Look", load: "Load", operate: "Operate" };
+export const VIEWS = { ask: "Query", look: "Genome browser", load: "Load", operate: "Admin" };
 export type View = keyof typeof VIEWS;
 
 export interface ViewProps {

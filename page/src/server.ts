@@ -66,7 +66,7 @@ export async function request(
     keepalive: method === "DELETE",
     signal,
   }).catch(() => {
-    throw new Problem({ detail: "the server does not answer", code: "unreachable" });
+    throw new Problem({ detail: "the server does not respond", code: "unreachable" });
   });
   if (response.ok) return response;
   throw refusal(response.status, await response.text());
@@ -79,7 +79,7 @@ export async function json<T>(path: string, options?: Options): Promise<T> {
 /** Reads the body of a failed request: a problem, an error of htsget, or the words of a proxy. */
 export function refusal(status: number, body: string): Problem {
   if (status === 401) dispatchEvent(new Event(REFUSED));
-  const unknown = `the server answers with status ${status}`;
+  const unknown = `the server responded with status ${status}`;
   try {
     const said = JSON.parse(body);
     return new Problem({ detail: said.htsget?.message ?? unknown, ...said, status });

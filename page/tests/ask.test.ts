@@ -11,10 +11,14 @@ test("a log-in needs a valid token, and a reader sees what a reader may", async 
   await button(page, "Log in").click();
   await expect(page.getByRole("alert")).toContainText("not known");
   await logIn(page, node, "", node.tokens.reader);
-  await expect(page.getByRole("navigation").getByRole("link")).toHaveText(["Ask", "Look", "Operate"]);
+  await expect(page.getByRole("navigation").getByRole("link")).toHaveText([
+    "Query",
+    "Genome browser",
+    "Admin",
+  ]);
   await run(page, "DROP TABLE reads");
   await expect(page.getByRole("alert")).toContainText("needs a writer");
-  await view(page, "Operate");
+  await view(page, "Admin");
   await expect(page.getByText("timeout 600s")).toBeVisible();
   await expect(button(page, "Create token")).toHaveCount(0);
   await button(page, "Log out").click();

@@ -32,9 +32,9 @@ test("a damaged file names its record; the rest can be loaded, with warnings", a
     node.write("x.sam", HEADER + samLine("a", "c", "1", "\t1x:i:0") + samLine("b", "c", "ten")),
   );
   await expect(page.getByRole("alert")).toContainText(/record 2.*POS/);
-  await button(page, "Load the rest, and set such records aside").click();
+  await button(page, "Load the rest, and reject such records").click();
   await expect(page.getByRole("article").first()).toContainText(
-    /1 record of SAM.*1 record set aside.*1x.*record 1/,
+    /1 record of SAM.*1 record rejected.*1x.*record 1/,
   );
   await page.getByRole("link", { name: "reads_set_aside" }).click();
   await expect(cells(page, 0)).toContainText([/ten/]);

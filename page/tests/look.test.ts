@@ -92,7 +92,7 @@ test("a row leads to its place, with the answer as a track", async ({ page, node
     ["SELECT * FROM variants WHERE pos > 5014000", "1 variant"],
     ["SELECT 11 AS chrom, value AS pos, 'x' AS name FROM range(100, 103)", "3 features"],
   ] as const) {
-    await view(page, "Ask");
+    await view(page, "Query");
     await run(page, query);
     await page.getByRole("link", { name: "In the genome" }).click();
     await expect(answer).toHaveText(words);
@@ -108,7 +108,7 @@ test("a slow answer is given up with its track", async ({ page, node }) => {
     `#look?${new URLSearchParams({ query, locus: "11:5013001-5013400", track: "reads" })}`,
   );
   await expect.poll(async () => JSON.stringify(await node.call("v1/queries"))).toContain("LIMIT");
-  await tracks(page).getByLabel("Answer").click();
+  await tracks(page).getByLabel("Result").click();
   await expect(tracks(page).getByRole("link")).toHaveText(mapped(node, "11:5013001-5013400"));
   await expect.poll(() => node.call("v1/queries")).toEqual([]);
   await expect(page.getByRole("alert")).toHaveCount(0);

@@ -14,13 +14,13 @@ test("a killed node is seen first, with its lag", async ({ page, fresh }) => {
   await expect(nodes).toHaveText([/active.*none/, /active.*none/, /active.*none/]);
   await third.kill();
   await expect(attention).toContainText(
-    new RegExp(`Node 3 at ${third.address} is down.*fewer than 3 healthy copies`),
+    new RegExp(`Node 3 at ${third.address} is down.*fewer than 3 healthy replicas`),
   );
   await first.call("v1/query", "CREATE TABLE t AS SELECT 1");
   await expect(nodes).toHaveText([/^3 .*down for.*\d entr/, /active.*none/, /active.*none/]);
   await page.screenshot({ path: "test-results/views/operate-node-down.png" });
   await first.kill();
-  await expect(attention).toContainText("the server does not answer");
+  await expect(attention).toContainText("the server does not respond");
   await expect(nodes).toHaveCount(0);
 });
 

@@ -68,7 +68,7 @@ test("markup and escape codes are shown as text", async ({ page, fresh }) => {
   await editor(page).press("Control+Space");
   await isText(page.getByRole("listbox"), NAME);
 
-  await view(page, "Operate");
+  await view(page, "Admin");
   await isText(page.getByRole("table", { name: "Queries" }), SHOWN);
   await isText(page.getByRole("table", { name: "Loaded files" }), `${NAME}.sam`);
   await page
@@ -76,7 +76,7 @@ test("markup and escape codes are shown as text", async ({ page, fresh }) => {
     .getByRole("button")
     .click();
 
-  await view(page, "Look");
+  await view(page, "Genome browser");
   await jump(page, `${NAME}:91-210`);
   await expect(page.getByText("120 bases")).toBeVisible();
   await isText(tracks(page), NAME, "30 mapped reads");

@@ -56,7 +56,7 @@ for (const [width, colorScheme] of [
     await expect(page.getByRole("status")).toHaveText(["loaded", "not loaded"]);
     await look("load");
     await node.call("v1/query", "DROP TABLE dropped");
-    await view(page, "Operate");
+    await view(page, "Admin");
     for (const name of ["Nodes", "Loaded files", "Users"])
       await expect(page.getByRole("table", { name })).toBeVisible();
     await look("operate");

@@ -83,7 +83,7 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
   return (
     <>
       <div class="work">
-        <section class="card question" aria-label="Question">
+        <section class="card question" aria-label="Query">
           <div ref={host} class="editor" />
           <div class="bar">
             <button
@@ -127,7 +127,7 @@ function Save({ onSave }: { onSave: (name: string) => void }): VNode {
         Save
       </button>
       {isOpen && (
-        <Dialog title="Save the question in this browser" onClose={() => setOpen(false)}>
+        <Dialog title="Save the query in this browser" onClose={() => setOpen(false)}>
           <Form class="bar" onSubmit={({ name = "" }) => act(() => save(name))}>
             <input class="grow" name="name" aria-label="Name" placeholder="Name" required />
             <button type="submit" class="primary">

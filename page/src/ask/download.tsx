@@ -69,7 +69,7 @@ export function Download({ answer, columns }: { answer: Answer; columns: Column[
           </div>
           {answer.isQuery && files.length > 0 && (
             <>
-              <h3>As records, for which the question runs again</h3>
+              <h3>As records, for which the query runs again</h3>
               <div class="bar">
                 {files.map((label) => button(label, label.toLowerCase(), copy(label.toLowerCase())))}
               </div>

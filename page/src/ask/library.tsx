@@ -45,8 +45,7 @@ export function useQuestions(user: User): Questions {
     clearHistory: () => setHistory(() => []),
     save: (one) =>
       setSaved((all) => {
-        if (all.some(({ name }) => name === one.name))
-          throw new Error("a saved question has this name already");
+        if (all.some(({ name }) => name === one.name)) throw new Error("a saved query has this name already");
         return [...all, one];
       }),
     remove: (name) => setSaved((all) => all.filter((one) => one.name !== name)),

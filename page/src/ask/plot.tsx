@@ -33,7 +33,7 @@ export function Plot({ answer, columns, params }: Props): VNode {
 
   const { value: left, problem } = useLoaded(
     async (signal) => {
-      if (x === undefined || y === undefined) throw new Error("a plot needs a column of numbers");
+      if (x === undefined || y === undefined) throw new Error("a plot needs a numeric column");
       const most = kind === "bars" ? BARS_MAX : ROWS_MAX;
       if (answer.rows > most) {
         throw new Error(

@@ -17,9 +17,9 @@ export function Result({ answer, params }: { answer: Answer; params: URLSearchPa
   const { columns, progress, isComplete, message } = answer;
   const isPlot = params.has("plot");
   const rows = count(answer.rows, "row");
-  const state = progress.state === "queued" ? "Waiting for its turn" : `Running: ${rows} so far`;
+  const state = progress.state === "queued" ? "Queued" : `Running: ${rows} so far`;
   return (
-    <section class={`card result ${columns ? "tall" : ""}`} aria-label="Answer">
+    <section class={`card result ${columns ? "tall" : ""}`} aria-label="Result">
       <div class="bar">
         <p class="grow" role="status" aria-busy={!isComplete}>
           <strong>{isComplete ? (message ?? rows) : state}</strong>
@@ -71,7 +71,7 @@ function Rows({ answer, columns }: { answer: Answer; columns: Column[] }): VNode
     else setOpened({ row, cells });
   };
   const help = hasPlaces(columns)
-    ? "Click a row for its place (Enter), or its number for all values (Space)."
+    ? "Click a row for its locus (Enter), or its number for all values (Space)."
     : "Click a row for all its values (Enter).";
   return (
     <>

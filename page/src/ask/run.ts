@@ -124,9 +124,7 @@ export async function rowsOf(
 ): Promise<Cell[][]> {
   const path = `v1/queries/${answer.progress.id}/result?format=csv-quoted&offset=${offset}&limit=${limit}`;
   const response = await request(path, { signal }).catch((error) => {
-    throw detailsOf(error).status === 404
-      ? new Error("the result has expired; run the question again")
-      : error;
+    throw detailsOf(error).status === 404 ? new Error("the result has expired; run the query again") : error;
   });
   return parseLines(await response.text()).slice(1);
 }

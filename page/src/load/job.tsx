@@ -57,7 +57,7 @@ export function JobCard({
       {maySkip && (
         <p>
           <button type="button" onClick={() => onRetry({ on_bad_record: "skip" })}>
-            Load the rest, and set such records aside
+            Load the rest, and reject such records
           </button>
         </p>
       )}
@@ -91,7 +91,7 @@ function Loaded({ report }: { report: Report }): VNode {
       </p>
       {report.set_aside_table && (
         <p class="notice warn">
-          {count(report.set_aside, "record")} set aside, with the reasons, in {rows(report.set_aside_table)}
+          {count(report.set_aside, "record")} rejected, with the reasons, in {rows(report.set_aside_table)}
         </p>
       )}
       {report.warnings.map((warning) => (

@@ -76,7 +76,7 @@ export function Load({ user, refreshTables, isActive }: ViewProps): VNode {
           Sample of the reads <input name="sample" placeholder="from the header" />
         </label>
         <label class="beside">
-          <input type="checkbox" name="on_bad_record" value="skip" /> Set unreadable records aside
+          <input type="checkbox" name="on_bad_record" value="skip" /> Reject unreadable records
         </label>
         <label class="beside">
           <input type="checkbox" name="strict" value="true" /> Refuse what the format forbids

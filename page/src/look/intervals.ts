@@ -48,7 +48,8 @@ export async function intervalTrack(
       `SELECT ${items} ${within(track, columns, { chr, start, end })} LIMIT ${ROWS_MAX + 1}`,
       signal,
     );
-    if (rows.length > ROWS_MAX) throw new Error(`more than ${number(ROWS_MAX)} rows lie here; zoom in`);
+    if (rows.length > ROWS_MAX)
+      throw new Error(`more than ${number(ROWS_MAX)} rows are in this region; zoom in`);
     const placed = rows.flatMap((row): Placed[] => {
       const place = placeOf(row);
       if (!place || (value && row[value] === null)) return [];

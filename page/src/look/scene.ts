@@ -22,7 +22,10 @@ export async function sceneOf(params: URLSearchParams, all: Track[], signal: Abo
     ? await find(text, chosen, all)
     : await firstPlace([...answers, ...chosen.toReversed(), ...reads, ...all.toReversed()], signal);
   if (!locus)
-    return { shown: [], warning: "No table has rows with places yet. Load reads, variants or features." };
+    return {
+      shown: [],
+      warning: "No table has rows with genomic coordinates yet. Load reads, variants or features.",
+    };
   const tables = ids.length ? chosen : await usualTracks(all, locus.chr);
   const isReference = ({ table }: Track): boolean => table?.kind === "sequences";
   const shown = [...tables.filter(isReference), ...answers, ...tables.filter((track) => !isReference(track))];

@@ -31,7 +31,7 @@ export async function find(text: string, shown: Track[], all: Track[]): Promise<
     const place = row && placeOf(row);
     if (place) return withMargin(place);
   }
-  throw new Error(`“${text}” is no region, no contig of these tracks, and no name in a table of features`);
+  throw new Error(`“${text}” is not a region, a contig of these tracks, or a name in a table of features`);
 }
 
 /** Returns the place of the first row, of the first track that has one. */

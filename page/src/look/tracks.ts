@@ -48,5 +48,5 @@ async function tracksOf(table: Table): Promise<Track[]> {
 }
 
 export function answerTrack(query: string): Track {
-  return { id: subquery(query), label: "Answer", query };
+  return { id: subquery(query), label: "Result", query };
 }

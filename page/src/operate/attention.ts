@@ -60,6 +60,6 @@ function ofCluster(cluster: Cluster): Finding[] {
   }
   const wanted = copiesWanted(cluster);
   const thin = cluster.ranges.filter(({ available, healthy }) => available && healthy < wanted).length;
-  if (thin) add("warn", `${count(thin, "range has", "ranges have")} fewer than ${wanted} healthy copies.`);
+  if (thin) add("warn", `${count(thin, "range has", "ranges have")} fewer than ${wanted} healthy replicas.`);
   return found;
 }

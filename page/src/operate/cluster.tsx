@@ -31,7 +31,7 @@ export function Nodes({ cluster }: { cluster: Cluster }): VNode {
               {live ? state : `down for ${duration(silent_ms)}`}
             </span>
           ),
-          Copies: ({ replicas }) => number(replicas),
+          Replicas: ({ replicas }) => number(replicas),
           Leaders: ({ leaders }) => number(leaders),
           Lag: ({ id }) => lag(lagOf(cluster, "node", id)),
           Disk: (node) =>
@@ -66,7 +66,7 @@ export function Ranges({ cluster }: { cluster: Cluster }): VNode {
               <strong class="id">{id}</strong> <span class="muted">{space}</span>
             </span>
           ),
-          Copies: ({ available, healthy }) => (
+          Replicas: ({ available, healthy }) => (
             <span class={`badge ${!available ? "bad" : healthy < wanted ? "warn" : "good"}`}>
               {available ? `${healthy} of ${wanted}` : "unavailable"}
             </span>
@@ -81,7 +81,7 @@ export function Ranges({ cluster }: { cluster: Cluster }): VNode {
       />
       {cluster.operators.map(({ range, what, reason }) => (
         <p key={range} class="muted">
-          Under way for range {range}: {what} ({reason})
+          In progress for range {range}: {what} ({reason})
         </p>
       ))}
     </section>

@@ -40,7 +40,7 @@ export function Operate({ user, isActive }: ViewProps): VNode {
         {cluster && !found.length && (
           <p class="notice good">
             <strong>Nothing needs attention.</strong> {count(cluster.nodes.length, "node")},{" "}
-            {count(copiesWanted(cluster), "copy", "copies")} of all data.
+            {count(copiesWanted(cluster), "replica", "replicas")} of all data.
           </p>
         )}
       </section>
@@ -61,14 +61,14 @@ function Queries({ queries, isAdmin }: { queries: Loaded<Progress[]>; isAdmin: b
     <section class="card">
       <div class="bar">
         <h2 class="grow">{isAdmin ? "Queries and loads" : "Your queries"} on this node</h2>
-        <a href={question("SELECT * FROM system.query_log ORDER BY began DESC")}>Ended ones</a>
+        <a href={question("SELECT * FROM system.query_log ORDER BY began DESC")}>Finished</a>
       </div>
       <Notice problem={problem ?? queries.problem} />
       <Listing
         label="Queries"
         items={queries.value?.filter(({ elapsed_ms }) => elapsed_ms >= BRIEF_MS)}
         keyOf={({ id }) => id}
-        empty="Nothing runs now."
+        empty="Nothing is running."
         columns={{
           Statement: ({ text }) => <code class="two-lines">{text.slice(0, 500)}</code>,
           User: ({ user }) => user,
