@@ -1,4 +1,4 @@
-# genomdb and gql in a small image. Built from the top folder of the repository:
+# genomdb and gql in a small image. Built from the root directory of the repository:
 #   docker build --file deploy/Dockerfile --tag genomdb:local .
 FROM node:22-bookworm-slim AS page
 WORKDIR /page
@@ -18,6 +18,6 @@ COPY --from=build /source/target/release/genomdb /source/target/release/gql /usr
 USER genomdb
 VOLUME /data
 ENV GENOMDB_DATA=/data
-# SIGTERM, which docker sends, lets other nodes lead and writes a checkpoint.
+# SIGTERM, which docker sends, transfers leadership and writes a checkpoint.
 ENTRYPOINT ["genomdb"]
 CMD ["serve"]

@@ -3,7 +3,7 @@
 # No port is published: between nodes there is no encryption and no authentication yet, so only the network of
 # these containers is trusted. Clients run in it:  docker compose exec node1 genomdb query 'SHOW TABLES'
 #
-# A binary that was built already can stand in for the image: see docs/cluster.md.
+# A prebuilt binary can replace the image: see docs/cluster.md.
 
 name: genomdb
 
@@ -13,10 +13,10 @@ x-node: &node
     context: ..
     dockerfile: deploy/Dockerfile
   restart: unless-stopped
-  # Handing over and the last checkpoint take seconds; after that docker ends it.
+  # Leadership transfer and the last checkpoint take seconds; after this period docker kills the node.
   stop_grace_period: 60s
   healthcheck:
-    # Whether the cluster answers through this node.
+    # Whether the cluster responds through this node.
     test: [CMD, genomdb, cluster, status, --connect, "127.0.0.1:7400"]
     interval: 10s
     timeout: 15s
