@@ -16,9 +16,10 @@ use std::{
 /// The files and folders of `page/` from which the page is built.
 const SOURCES: [&str; 5] = ["package.json", "package-lock.json", "tsconfig.json", "build", "src"];
 
-const NOTICE: &str = "<!doctype html><html lang=en><title>GenomDB</title><h1>GenomDB</h1>\
-    <p>This server answers queries, but was built without its page. To get the page, install Node.js 20 or newer \
-    with npm, and build again:<pre>GENOMDB_PAGE=required cargo build --release</pre>";
+const NOTICE: &str = "\
+    <!doctype html><html lang=en><title>GenomDB</title><h1>GenomDB</h1><p>This server accepts queries, but \
+    was built without its web UI. To get the web UI, install Node.js 20 or newer with npm, and build \
+    again:<pre>GENOMDB_PAGE=required cargo build --release</pre>";
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-env-changed=GENOMDB_PAGE");
@@ -27,7 +28,7 @@ fn main() -> io::Result<()> {
         "" => build(&out.join("page"))
             .inspect_err(|error| {
                 let cause = error.to_string().replace('\n', " ");
-                println!("cargo::warning=the server is built without its page (docs/install.md): {cause}");
+                println!("cargo::warning=the server is built without its web UI (docs/install.md): {cause}");
             })
             .ok(),
         "required" => Some(build(&out.join("page"))?),
@@ -37,8 +38,8 @@ fn main() -> io::Result<()> {
             Some(PathBuf::from(folder))
         }
         other => {
-            let allowed = "`required`, `off`, or the absolute path of a built page";
-            return Err(io::Error::other(format!("GENOMDB_PAGE is {allowed}, not `{other}`")));
+            let allowed = "`required`, `off`, or the absolute path of a built web UI";
+            return Err(io::Error::other(format!("GENOMDB_PAGE must be {allowed}, not `{other}`")));
         }
     };
     let files = match built {

@@ -39,14 +39,15 @@ Examples:
   samtools view -u x.cram | genomdb load - --name x
   genomdb query \"SELECT count(*) FROM reads WHERE interval INTERSECTS 'chr20:1,000,000-2,000,000'\"
   genomdb query --format tsv 'SELECT chrom, count(*) FROM reads GROUP BY 1' | head
-  gql                                             a prompt on the same folder
-  genomdb serve --data genomdb-data               makes the folder a cluster that other nodes can join
+  gql                                             a prompt on the same directory
+  genomdb serve --data genomdb-data               makes the directory a cluster that other nodes can join
   genomdb query --connect 127.0.0.1:7400 'SHOW TABLES'";
 
 /// The commands of `genomdb`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Loads alignments (SAM, BAM, CRAM) or features (BED, GFF3, GTF) into a table; the content tells the format.
+    /// Loads files into a table: SAM, BAM, CRAM, VCF, BCF, BED, GFF3, GTF, FASTA, FASTQ, CSV, TSV, XLSX, JSON
+    /// lines, Parquet or Arrow; the format is detected from the content.
     #[command(after_help = load::EXAMPLES)]
     Load(Load),
     /// Writes a table as a file: SAM, BAM, VCF, BED, GFF3, FASTA, CSV, Parquet and others.
@@ -55,10 +56,10 @@ pub enum Command {
     /// Runs GQL statements and prints their results.
     #[command(after_help = QUERY_EXAMPLES)]
     Query(Query),
-    /// Runs a node of a cluster on a data folder.
+    /// Runs a node of a cluster on a data directory.
     #[command(after_help = serve::EXAMPLES)]
     Serve(serve::Serve),
-    /// Reads and changes keys and values, which are stored beside the tables.
+    /// Reads and changes keys and values, which are stored separately from the tables.
     #[command(after_help = kv::EXAMPLES)]
     Kv(kv::Kv),
     /// Shows and changes the state of a cluster.
@@ -77,16 +78,16 @@ Examples:
   genomdb query --host http://127.0.0.1:7480 'SHOW TABLES'
   genomdb query \"EXPLAIN SELECT pos, mapq FROM reads WHERE interval INTERSECTS 'chr1:1-1000'\"
 
-Exit codes: 0 done, 1 the query failed, 2 wrong usage, 3 the data folder cannot be opened or the cluster
-or server does not answer, 130 interrupted.";
+Exit codes: 0 done, 1 the query failed, 2 wrong usage, 3 the data directory cannot be opened or the cluster
+or server does not respond, 130 interrupted.";
 
-/// The place of the data: a folder or a cluster.
+/// The location of the data: a directory or a cluster.
 #[derive(Args, Clone, Debug)]
 pub struct Data {
-    /// The data folder; created by the first load.
+    /// The data directory; created by the first load.
     #[arg(long, value_name = "DIR", env = "GENOMDB_DATA", default_value = "./genomdb-data", global = true)]
     pub data: PathBuf,
-    /// Addresses of one or more nodes of a cluster, to use instead of a data folder.
+    /// Addresses of one or more nodes of a cluster, to use instead of a data directory.
     #[arg(
         long,
         value_name = "HOST:PORT",
@@ -107,7 +108,7 @@ fn format_parser() -> impl TypedValueParser<Value = Format> {
 /// The parameters and the time limit of statements.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Asking {
-    /// Value of `$NAME` in the statements: a number, true, false, null, or a text; it never becomes part of
+    /// Value of `$NAME` in the statements: a number, true, false, null, or a string; it never becomes part of
     /// the statement's text.
     #[arg(long = "param", value_name = "NAME=VALUE")]
     pub parameters: Vec<Parameter>,
@@ -131,7 +132,7 @@ pub struct Query {
     /// The parameters and the time limit of statements.
     #[command(flatten)]
     pub asking: Asking,
-    /// The place of the data.
+    /// The location of the data.
     #[command(flatten)]
     pub reach: Reach,
 }
@@ -175,7 +176,7 @@ pub struct Gql {
     /// Settings file to read instead of ~/.config/genomdb/gql.toml; `none` reads no file.
     #[arg(long, value_name = "FILE", env = "GQL_CONFIG")]
     pub config: Option<PathBuf>,
-    /// The place of the data.
+    /// The location of the data.
     #[command(flatten)]
     pub reach: Reach,
 }
@@ -184,11 +185,11 @@ const GQL_EXAMPLES: &str = "\
 Examples:
   gql                                   a prompt; statements end in `;`, \\? lists its commands
   gql -c 'SHOW TABLES'
-  gql -f questions.gql --format csv
-  gql --host http://127.0.0.1:7480      the same at a server
+  gql -f queries.gql --format csv
+  gql --host http://127.0.0.1:7480      the same on a server
   gql --connect 127.0.0.1:7400
   gql --param n=30 -c 'SELECT count(*) FROM reads WHERE mapq >= $n'
   echo 'SELECT count(*) FROM reads' | gql
 
-Exit codes: 0 done, 1 a statement failed, 2 wrong usage, 3 the data folder cannot be opened or the server does
-not answer, 130 interrupted.";
+Exit codes: 0 done, 1 a statement failed, 2 wrong usage, 3 the data directory cannot be opened or the server does
+not respond, 130 interrupted.";

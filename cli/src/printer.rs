@@ -447,8 +447,8 @@ impl Printer {
         let one_only = is_binary || matches!(format, Format::Json | Format::JsonQuoted);
         if self.results > 0 && one_only && !self.is_on_terminal() {
             return Err(RunError::Usage(
-                "a file of this format holds one result; ask one question at a time, or choose csv, tsv, ndjson or \
-                 table"
+                "a file of this format holds one result; run one query at a time, or choose csv, tsv, \
+                 ndjson or table"
                     .to_owned(),
             ));
         }

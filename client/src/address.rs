@@ -21,11 +21,11 @@ impl Address {
         let is_encrypted = match scheme.to_ascii_lowercase().as_str() {
             "http" => false,
             "https" => true,
-            _ => return Err(fail("it begins with http:// or https://")),
+            _ => return Err(fail("it must begin with http:// or https://")),
         };
         let rest = rest.strip_suffix('/').unwrap_or(rest);
         if rest.contains(['/', '?', '#', '@']) || rest.contains(char::is_whitespace) {
-            return Err(fail("it is a host and a port, nothing else"));
+            return Err(fail("it must be a host and a port, nothing else"));
         }
         // An IPv6 address stands in brackets: its colons do not begin the port.
         let (host, port) = match rest.strip_prefix('[').map(|rest| rest.split_once(']')) {
@@ -33,7 +33,7 @@ impl Address {
             Some(None) => return Err(fail("its bracket is never closed")),
             None => match rest.rsplit_once(':') {
                 Some((host, _)) if host.contains(':') => {
-                    return Err(fail("an IPv6 address stands in brackets"));
+                    return Err(fail("an IPv6 address must be in brackets"));
                 }
                 Some((host, port)) => (host, Some(port)),
                 None => (rest, Some("")),
@@ -44,7 +44,7 @@ impl Address {
             Some(port) => port.parse().ok().filter(|&port| port > 0),
             None => None,
         };
-        let port = port.ok_or_else(|| fail("its port is a number from 1 to 65535"))?;
+        let port = port.ok_or_else(|| fail("its port must be a number from 1 to 65535"))?;
         if host.is_empty() {
             return Err(fail("it has no host"));
         }

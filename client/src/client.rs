@@ -56,7 +56,7 @@ impl Client {
     pub fn new(config: &Config) -> Result<Self, Error> {
         let authorization = config.token.as_ref().map(|token| {
             let mut value = HeaderValue::from_str(&format!("Bearer {}", token.secret()))
-                .map_err(|_| Error::Request("a token with such characters"))?;
+                .map_err(|_| Error::Request("a token with invalid characters"))?;
             value.set_sensitive(true);
             Ok(value)
         });
@@ -173,7 +173,7 @@ impl Client {
             .header(header::HOST, self.connections.address().authority())
             .header(header::USER_AGENT, concat!("genomdb-client/", env!("CARGO_PKG_VERSION")))
             .body(body)
-            .map_err(|_| Error::Request("a request with such a path"))?;
+            .map_err(|_| Error::Request("a request with an invalid path"))?;
         if let Some(authorization) = &self.authorization {
             request.headers_mut().insert(header::AUTHORIZATION, authorization.clone());
         }
@@ -196,7 +196,7 @@ async fn text(response: Response<Incoming>, lease: Lease) -> Result<Bytes, Error
     while let Some(frame) = body.frame().await {
         if let Ok(data) = frame.map_err(Error::Broken)?.into_data() {
             if bytes.len() + data.len() > TEXT_BYTES_MAX {
-                return Err(Error::Truncated("it is longer than such an answer can be"));
+                return Err(Error::Truncated("it exceeds the size limit for this response"));
             }
             bytes.extend_from_slice(&data);
         }

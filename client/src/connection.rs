@@ -20,10 +20,11 @@ use tokio_rustls::{TlsConnector, rustls::pki_types::ServerName};
 use crate::{Config, Error, address::Address, trust};
 
 /// Message for a port that answers, but not in HTTP/1.1.
-const NO_HTTP: &str = "it answers, but not as a server of questions: it may be the port at which nodes talk to each \
-    other, which `--connect` takes; HTTP is answered 80 ports further unless `serve --http` says otherwise";
+const NO_HTTP: &str = "\
+    it responds, but not as a query server: this may be the inter-node port, which `--connect` takes; the \
+    HTTP port is 80 higher unless `serve --http` sets another";
 /// Message for a port that answers https without TLS.
-const NO_TLS: &str = "it does not encrypt: its address begins with http://";
+const NO_TLS: &str = "it does not use TLS: its address begins with http://";
 
 /// The body of a request.
 pub(crate) type Body = UnsyncBoxBody<Bytes, io::Error>;

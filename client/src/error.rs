@@ -9,7 +9,7 @@ use serde::Deserialize;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The address of the server is wrong.
-    #[error("`{address}` is no address of a server: {reason}")]
+    #[error("invalid server address `{address}`: {reason}")]
     Address {
         /// The address as given.
         address: String,
@@ -45,16 +45,16 @@ pub enum Error {
         within: Duration,
     },
     /// The connection broke before the answer began.
-    #[error("the server ended the connection without an answer")]
+    #[error("the server closed the connection without a response")]
     NoAnswer(#[source] hyper::Error),
     /// The connection broke in the middle of the answer: the rows so far are not the whole result.
-    #[error("the answer broke off: the query failed behind its first rows, or the server is gone")]
+    #[error("the response is truncated: the query failed after its first rows, or the server disconnected")]
     Broken(#[source] hyper::Error),
     /// The answer ended without an error of the connection, but it is not complete.
-    #[error("the answer is not whole: {0}")]
+    #[error("the response is incomplete: {0}")]
     Truncated(&'static str),
     /// Bytes of the answer are no Arrow stream.
-    #[error("the answer cannot be read")]
+    #[error("the response cannot be read")]
     Decode(#[source] ArrowError),
     /// A file that was to be sent cannot be read.
     #[error("cannot read {}", path.display())]
@@ -69,7 +69,7 @@ pub enum Error {
     #[error("{}", .0.detail)]
     Refused(Box<Problem>),
     /// The answer is not one of GenomDB.
-    #[error("the server answers {status}, which is not an answer of GenomDB: {detail}")]
+    #[error("the server returned {status}, which is not a GenomDB response: {detail}")]
     Unexpected {
         /// The status of HTTP.
         status: u16,

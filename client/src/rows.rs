@@ -151,7 +151,7 @@ impl Source {
         let mut probe = Buffer::from(vec![0_u8]);
         let is_marked = matches!(self.decoder.decode(&mut probe), Err(ArrowError::IpcError(_)));
         if !is_marked {
-            return Err(Error::Truncated("it has no mark of its end"));
+            return Err(Error::Truncated("it has no end-of-stream marker"));
         }
         if self.totals.rows.is_some_and(|rows| rows != self.rows) {
             return Err(Error::Truncated("rows are missing"));

@@ -61,7 +61,7 @@ impl Named {
         let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text).collect();
         let certificates = certificates.map_err(|error| fail(error.to_string()))?;
         if certificates.is_empty() {
-            return Err(fail("there is none in it".to_owned()));
+            return Err(fail("it contains no certificate".to_owned()));
         }
         let mut roots = RootCertStore::empty();
         for certificate in &certificates {

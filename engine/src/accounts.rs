@@ -30,18 +30,18 @@ const READ_PAUSE: Duration = Duration::from_millis(50);
 pub enum AccountError {
     /// The text is not allowed as the name of a token.
     #[error(
-        "this cannot be the name of a token: that is 1 to 64 letters, digits and `.`, `_`, `-`, `@`, not \
-         `local`, and nothing that begins with `gdb_`"
+        "invalid token name: use 1 to 64 letters, digits and `.`, `_`, `-`, `@`; `local` and names that \
+         begin with `gdb_` are reserved"
     )]
     Name,
     /// A token of that name exists.
-    #[error("there is a token `{0}`; revoke it first, or take another name")]
+    #[error("token `{0}` already exists; revoke it first, or choose another name")]
     Exists(String),
     /// The number of tokens has reached its limit.
-    #[error("there are {TOKENS_MAX} tokens, and no more may be made; revoke some")]
+    #[error("the limit of {TOKENS_MAX} tokens is reached; revoke some")]
     Full,
     /// The token would expire before its first use.
-    #[error("a token that expires at once is of no use")]
+    #[error("the lifetime of a token must be greater than zero")]
     Expired,
     /// The system gives no random bytes for a token.
     #[error(transparent)]
@@ -167,7 +167,7 @@ impl Accounts {
             return Err(AccountError::Exists(name.to_owned()));
         }
         self.forget();
-        tracing::info!(name, %role, "a token was made");
+        tracing::info!(name, %role, "a token was created");
         Ok((Account { name: name.to_owned(), role, created: now, expires }, token))
     }
 

@@ -60,7 +60,7 @@ pub(crate) enum Lane {
 
 /// The refusal of a query: too many wait, or it has waited too long.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{reason}; ask again in {} s", .retry_after.as_secs())]
+#[error("{reason}; retry in {} s", .retry_after.as_secs())]
 pub struct Busy {
     reason: String,
     /// The time after which to ask again.
@@ -132,7 +132,8 @@ impl Admission {
                 line.waiting.retain(|waiter| !waiter.turn.is_closed());
             }
             if line.waiting.len() >= self.0.config.queued_max {
-                let reason = format!("{} queries run and {} wait", line.running, line.waiting.len());
+                let reason =
+                    format!("{} queries are running and {} are queued", line.running, line.waiting.len());
                 return Err(Busy { reason, retry_after: Duration::from_secs(1) });
             }
             line.waiting.push_back(Waiter { priority, since: Instant::now(), turn });
@@ -143,7 +144,7 @@ impl Admission {
             Ok(Ok(())) => Ok(Permit { shared: Arc::clone(&self.0), lane }),
             // The sender is dropped only with the node.
             Ok(Err(_)) | Err(_) => {
-                let reason = format!("its turn did not come within {} s", timeout.as_secs());
+                let reason = format!("the query was still queued after {} s", timeout.as_secs());
                 Err(Busy { reason, retry_after: Duration::from_secs(5) })
             }
         }

@@ -62,7 +62,7 @@ pub(crate) fn unknown_table(catalog: &Catalog, dataset: &str, table: &str, span:
     } else if catalog.tables.is_empty() {
         error.with_hint("there is no table yet: `genomdb load FILE`, or COPY … FROM 'file'")
     } else {
-        error.with_hint("SHOW TABLES lists what there is")
+        error.with_hint("SHOW TABLES lists the tables")
     }
 }
 

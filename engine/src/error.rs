@@ -20,7 +20,7 @@ pub enum OpenError {
     #[error(transparent)]
     Storage(#[from] StorageError),
     /// The session that queries run in cannot be made.
-    #[error("cannot make the query session")]
+    #[error("cannot create the query session")]
     Session(#[source] DataFusionError),
 }
 
@@ -168,7 +168,7 @@ impl QueryError {
             QueryErrorKind::Parse(error) => error.hint.as_deref(),
             QueryErrorKind::Invalid { hint, .. } => hint.as_deref(),
             QueryErrorKind::Load(error) if error.is_of_bad_record() => {
-                Some("with (ON_BAD_RECORD 'skip') what cannot be read is set aside, and the rest loads")
+                Some("with (ON_BAD_RECORD 'skip') unreadable records are rejected, and the rest is loaded")
             }
             _ => None,
         }

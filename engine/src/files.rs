@@ -112,16 +112,14 @@ impl DataFiles {
         };
         let found = objects::find(address).and_then(|found| match <[Place; 1]>::try_from(found) {
             Ok([file]) => Ok(file.source()),
-            Err(found) => {
-                Err(io::Error::other(format!("{} files are there; load one at a time", found.len())))
-            }
+            Err(found) => Err(io::Error::other(format!("{} files match; load one at a time", found.len()))),
         });
         found.map_err(|source| FormatError::Io { file: address.into(), source })
     }
 }
 
 fn denied(address: &str) -> DataFusionError {
-    external(QueryError::denied(format!("`{address}` is no file in a folder that queries may read")))
+    external(QueryError::denied(format!("`{address}` is not a file in a directory that queries may read")))
 }
 
 fn external(error: impl std::error::Error + Send + Sync + 'static) -> DataFusionError {
@@ -165,7 +163,7 @@ impl Files for DataFiles {
         let path = match self.find(address)?.as_slice() {
             [Place::Here(path)] => path.clone(),
             [] => return Err(external(LoadError::NoFile { name: address.to_owned() })),
-            _ => return Err(unreadable(format!("`{address}` is no FASTA of this machine"))),
+            _ => return Err(unreadable(format!("`{address}` is not a local FASTA file"))),
         };
         FastaFile::open(&path).map(|file| Arc::new(Fasta(file)) as _).map_err(unreadable)
     }

@@ -16,10 +16,10 @@ pub fn sql_value(value: &Value) -> Result<ScalarValue, &'static str> {
         Value::Number(number) => match (number.as_i64(), number.as_f64()) {
             (Some(number), _) => ScalarValue::Int64(Some(number)),
             (None, Some(number)) => ScalarValue::Float64(Some(number)),
-            (None, None) => return Err("a parameter is out of the range of numbers"),
+            (None, None) => return Err("a numeric parameter is out of range"),
         },
         Value::Array(_) | Value::Object(_) => {
-            return Err("a parameter is a number, a string, true, false or null");
+            return Err("a parameter must be a number, a string, true, false or null");
         }
     })
 }

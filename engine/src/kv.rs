@@ -35,13 +35,13 @@ pub enum KvError {
         max: u64,
     },
     /// The name of a request is empty or too long.
-    #[error("the name of a request has 1 to {} bytes", once::NAME_BYTES_MAX)]
+    #[error("an idempotency key must have 1 to {} bytes", once::NAME_BYTES_MAX)]
     RequestName,
     /// An earlier request had the same name, and asked for something else.
-    #[error("another request had the same name and asked for something else; a new request has a new name")]
+    #[error("this idempotency key was used for a different request; use a new key for each new request")]
     OtherRequest,
     /// The position of a watch is malformed.
-    #[error("this is no position of a watch")]
+    #[error("invalid watch position")]
     Position,
     /// The store returned an error.
     #[error(transparent)]

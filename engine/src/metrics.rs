@@ -125,16 +125,16 @@ impl Metrics {
     /// Registers all counters, with names and units.
     pub fn register(&self, registry: &mut Registry) {
         let all = &*self.0;
-        registry.register("genomdb_queries", "Queries that have ended", all.queries.clone());
+        registry.register("genomdb_queries", "Completed queries", all.queries.clone());
         registry.register_with_unit(
             "genomdb_query_duration",
-            "Time from a query's beginning to its end",
+            "Query duration",
             Unit::Seconds,
             all.query_seconds.clone(),
         );
         registry.register_with_unit(
             "genomdb_query_queue_duration",
-            "Time for which a query waited for its turn",
+            "Time that a query spent in the queue",
             Unit::Seconds,
             all.queue_seconds.clone(),
         );
@@ -163,18 +163,14 @@ impl Metrics {
         );
         registry.register(
             "genomdb_query_blocks_pruned",
-            "Column blocks that the index made it unnecessary to read",
+            "Column blocks pruned by the index",
             all.blocks_pruned.clone(),
         );
-        registry.register("genomdb_loads", "Loads that have ended", all.loads.clone());
-        registry.register(
-            "genomdb_loads_running",
-            "Loads that run or wait for their turn",
-            all.loads_running.clone(),
-        );
+        registry.register("genomdb_loads", "Completed loads", all.loads.clone());
+        registry.register("genomdb_loads_running", "Running or queued loads", all.loads_running.clone());
         registry.register_with_unit(
             "genomdb_load_duration",
-            "Time from a load's beginning to its end",
+            "Load duration",
             Unit::Seconds,
             all.load_seconds.clone(),
         );

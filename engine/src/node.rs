@@ -411,6 +411,6 @@ impl Node {
             Ok::<_, LoadError>(())
         };
         let dropped = ended(tokio::task::spawn_blocking(work)).await;
-        Ok(dropped.ok_or_else(|| QueryError::invalid("the node is closing"))??)
+        Ok(dropped.ok_or_else(|| QueryError::invalid("the node is shutting down"))??)
     }
 }

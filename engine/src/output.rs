@@ -153,22 +153,22 @@ impl Format {
             Self::Vertical => "One value per line, for wide rows",
             Self::Markdown => "A table in Markdown",
             Self::Csv => "Comma-separated values with a header line (RFC 4180)",
-            Self::CsvQuoted => "CSV with all texts in quotes: a missing value is no empty text",
-            Self::Spreadsheet => "CSV in which texts that look like formulas begin with an apostrophe",
+            Self::CsvQuoted => "CSV with all strings quoted, so that NULL differs from an empty string",
+            Self::Spreadsheet => "CSV in which strings that look like formulas begin with an apostrophe",
             Self::Tsv => "Tab-separated values with a header line; nothing is quoted",
             Self::Json => "One JSON array of objects",
             Self::JsonQuoted => {
-                "JSON with integers of 64 bits as texts, for programs that read numbers as doubles"
+                "JSON with 64-bit integers as strings, for programs that read numbers as doubles"
             }
             Self::Ndjson => "One JSON object per line",
-            Self::NdjsonQuoted => "JSON lines with integers of 64 bits as texts",
+            Self::NdjsonQuoted => "JSON lines with 64-bit integers as strings",
             Self::Arrow => "An Arrow IPC stream",
             Self::Parquet => "An Apache Parquet file, compressed by zstd",
             Self::Sam => "SAM lines without a header, of rows with all fields of an alignment",
             Self::Bed => "BED, of rows with `chrom`, `start` and `end`; the other columns follow",
             Self::Fasta => "FASTA, of rows with `seq` and `name` or `qname`",
             Self::Fastq => "FASTQ, of rows with `seq`, `qual` and `name` or `qname`",
-            Self::Xlsx => "A sheet for Excel, of at most 1,048,575 rows",
+            Self::Xlsx => "An Excel worksheet of at most 1,048,575 rows",
             Self::Bytes => "The bytes of a file",
         }
     }
@@ -181,10 +181,12 @@ impl FromStr for Format {
         let named = Self::ALL.into_iter().find(|format| format.name().eq_ignore_ascii_case(text));
         named.ok_or_else(|| {
             if text.eq_ignore_ascii_case("vcf") {
-                return "results are not written as VCF".to_owned();
+                return "VCF is a file format, not a result format: use `--output FILE.vcf` or COPY … TO \
+                     'FILE.vcf'"
+                    .to_owned();
             }
             let names = Self::ALL.map(Self::name).join(", ");
-            format!("`{text}` is no format; there are {names}")
+            format!("unknown format `{text}`; the formats are {names}")
         })
     }
 }
@@ -202,7 +204,7 @@ pub enum OutputError {
     #[error("the result does not fit Parquet")]
     Parquet(#[source] ParquetError),
     /// The result does not fit a sheet.
-    #[error("the result does not fit a sheet of Excel")]
+    #[error("the result does not fit an Excel worksheet")]
     Xlsx(#[source] rust_xlsxwriter::XlsxError),
     /// The result is to be SAM, and its rows are no alignments.
     #[error("SAM needs rows with all fields of an alignment, as SELECT * FROM reads gives: no `{0}`")]

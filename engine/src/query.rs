@@ -244,7 +244,7 @@ fn explain_format(format: &OptionValue) -> Result<String, QueryError> {
         "json" => Ok("pgjson".to_owned()),
         "text" => Ok("indent".to_owned()),
         "pgjson" | "indent" | "tree" | "graphviz" => Ok(name),
-        _ => Err(QueryError::at(format.at.0, format!("`{name}` is no format of EXPLAIN"))
+        _ => Err(QueryError::at(format.at.0, format!("unknown EXPLAIN format `{name}`"))
             .with_hint("the formats are text, tree, json and graphviz")),
     }
 }

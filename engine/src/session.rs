@@ -57,7 +57,7 @@ impl std::str::FromStr for Role {
 
 /// The error of a name that no role has.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is no role; the roles are reader, writer and admin")]
+#[error("unknown role `{0}`; the roles are reader, writer and admin")]
 pub struct UnknownRole(String);
 
 /// The user who sends statements.

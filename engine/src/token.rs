@@ -27,14 +27,12 @@ impl fmt::Debug for Token {
 
 /// The error of a text that is no token. It does not quote the text, which may be a mistyped token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "this is no token: one is `gdb_` and 72 hexadecimal digits, the last eight of which check the others"
-)]
+#[error("invalid token: expected `gdb_` and 72 hexadecimal digits, the last eight of which are a checksum")]
 pub struct NoToken;
 
 /// The system gave no random bytes.
 #[derive(Debug, thiserror::Error)]
-#[error("the system gives no random numbers")]
+#[error("the system's random number generator failed")]
 pub struct NoChance(#[source] rand::rand_core::OsError);
 
 /// The stored hash of a token.

@@ -372,12 +372,15 @@ async fn what_cannot_be_read_is_an_error() {
     assert!(error(format!("SELECT * FROM '{}'", at("none.bam"))).await.contains("/none.bam"));
     assert_eq!(error(format!("SELECT * FROM '{}'", at("*.bam"))).await, "there is no file `/*.bam`");
     let found = error("SELECT * FROM 'http://169.254.169.254/x.bam'".to_owned()).await;
-    assert!(found.ends_with("x.bam: it belongs to the machine that asks, and holds no data"), "{found}");
+    assert!(
+        found.ends_with("x.bam: it is an internal address of the requesting machine, not a data source"),
+        "{found}"
+    );
     fs::write(lab.path("a.bed"), "chr1\t1\t5\n").unwrap();
     fs::write(lab.path("b.vcf"), "##fileformat=VCFv4.2\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\n")
         .unwrap();
     let found = error(format!("SELECT * FROM '{}'", at("?.*"))).await;
-    assert_eq!(found, "/a.bed holds features, and /b.vcf variants: ask files of one kind");
+    assert_eq!(found, "/a.bed holds features, and /b.vcf variants: query files of one kind");
     // A file that breaks off gives no answer as if it were whole.
     let bytes = fs::read(example()).unwrap();
     fs::write(lab.path("cut.bam"), &bytes[..bytes.len() / 2]).unwrap();
@@ -387,7 +390,7 @@ async fn what_cannot_be_read_is_an_error() {
     fs::write(lab.path("whole.bam"), &bytes).unwrap();
     fs::write(lab.path("whole.bam.bai"), b"BAI\x01\x01").unwrap();
     let region = format!("SELECT count(*) FROM '{}' WHERE interval INTERSECTS '20:1-9'", at("whole.bam"));
-    assert_eq!(error(region).await, "/whole.bam.bai: index: it breaks off");
+    assert_eq!(error(region).await, "/whole.bam.bai: index: it is truncated");
     let client = lab.node.session_of_client(Principal::local());
     fs::write(lab.path("a.fa"), ">a\nACGT\n").unwrap();
     assert_eq!(lab.ask(&format!("SELECT sequence('{}', 'a:2-3')", at("a.fa"))).await, ["CG"]);
@@ -396,6 +399,6 @@ async fn what_cannot_be_read_is_an_error() {
     let lab = Lab { session: client, ..lab };
     for question in questions {
         let refused = lab.try_ask(&question).await.unwrap_err().to_string();
-        assert!(refused.contains("is no file in a folder that queries may read"), "{refused}");
+        assert!(refused.contains("is not a file in a directory that queries may read"), "{refused}");
     }
 }

@@ -27,36 +27,36 @@ pub struct Cluster {
 /// The commands of `genomdb cluster`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum Action {
-    /// Founds a cluster in a data folder, even if the folder's earlier data is lost.
+    /// Creates a cluster in a data directory, even if the directory's earlier data is lost.
     Init(super::Data),
-    /// Shows the nodes, the number of ranges with too few copies, and the tasks under way.
+    /// Shows the nodes, the number of ranges with too few replicas, and the tasks in progress.
     Status(Status),
-    /// Shows the ranges: their keys, copies, size and load.
+    /// Shows the ranges: their keys, replicas, size and load.
     Ranges,
-    /// Waits until a node is a member and holds copies; prints how to start the node.
+    /// Waits until a node is a member and holds replicas; prints how to start the node.
     #[command(after_help = JOIN)]
     Join(Join),
     /// Removes a drained or lost node from the cluster.
     Remove(Remove),
-    /// Moves leaders and copies off a node; it stays a member.
+    /// Moves leaders and replicas off a node; it stays a member.
     Drain(Drain),
-    /// Puts a drained node back into use.
+    /// Puts a drained node back into service.
     Undrain(Node),
     /// Splits a range in two.
     Split(Split),
     /// Makes another node the leader of a range.
     TransferLeader(TransferLeader),
-    /// Compares the copies of ranges; exits with code 1 if they differ.
+    /// Compares the replicas of ranges; exits with code 1 if they differ.
     Check(Check),
 }
 
 /// `genomdb cluster status`.
 #[derive(Args, Clone, Debug)]
 pub struct Status {
-    /// Wait until every range has all its copies and no task is under way, for at most this many seconds.
+    /// Wait until every range has all its replicas and no task is in progress, for at most this many seconds.
     #[arg(long, value_name = "SECONDS")]
     pub wait: Option<u64>,
-    /// Exit with code 1 unless every range has all its copies.
+    /// Exit with code 1 unless every range has all its replicas.
     #[arg(long)]
     pub healthy: bool,
 }
@@ -64,16 +64,16 @@ pub struct Status {
 /// A command about one node.
 #[derive(Args, Clone, Debug)]
 pub struct Node {
-    /// The number of the node.
+    /// The id of the node.
     pub node: u64,
 }
 
 /// `genomdb cluster join`.
 #[derive(Args, Clone, Debug)]
 pub struct Join {
-    /// The number of the node.
+    /// The id of the node.
     pub node: u64,
-    /// Longest time to wait for the node, in seconds.
+    /// Maximum time to wait for the node, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     pub timeout: u64,
 }
@@ -81,9 +81,9 @@ pub struct Join {
 /// `genomdb cluster remove`.
 #[derive(Args, Clone, Debug)]
 pub struct Remove {
-    /// The number of the node; the number is never used again.
+    /// The node id; it is never reused.
     pub node: u64,
-    /// Remove a node whose disk is lost; other nodes make new copies of its data.
+    /// Remove a node whose disk is lost; other nodes make new replicas of its data.
     #[arg(long)]
     pub force: bool,
 }
@@ -91,9 +91,9 @@ pub struct Remove {
 /// `genomdb cluster drain`.
 #[derive(Args, Clone, Debug)]
 pub struct Drain {
-    /// The number of the node.
+    /// The id of the node.
     pub node: u64,
-    /// Wait until the node holds no copies, for at most this many seconds.
+    /// Wait until the node holds no replicas, for at most this many seconds.
     #[arg(long, value_name = "SECONDS")]
     pub wait: Option<u64>,
 }
@@ -101,7 +101,7 @@ pub struct Drain {
 /// `genomdb cluster split`.
 #[derive(Args, Clone, Debug)]
 pub struct Split {
-    /// The number of the range.
+    /// The id of the range.
     pub range: u64,
     /// The first key of the second part, written as in the output of `ranges`; by default the middle of the
     /// range.
@@ -112,16 +112,16 @@ pub struct Split {
 /// `genomdb cluster transfer-leader`.
 #[derive(Args, Clone, Debug)]
 pub struct TransferLeader {
-    /// The number of the range.
+    /// The id of the range.
     pub range: u64,
-    /// The number of the node that becomes the leader.
+    /// The id of the node that becomes the leader.
     pub node: u64,
 }
 
 /// `genomdb cluster check`.
 #[derive(Args, Clone, Debug)]
 pub struct Check {
-    /// The number of the range.
+    /// The id of the range.
     #[arg(required_unless_present = "all")]
     pub range: Option<u64>,
     /// Check every range.
@@ -132,18 +132,18 @@ pub struct Check {
 const JOIN: &str = "\
 A node joins by itself when it is started:
   genomdb serve --data DIR --node-id 4 --listen HOST:PORT --join 127.0.0.1:7400
-This command waits until the node is a member and holds copies, so that a script can go on.";
+This command waits until the node is a member and holds replicas, so that a script can continue.";
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   genomdb cluster status
   genomdb cluster status --connect node1:7400,node2:7400 --json
   genomdb cluster ranges
-  genomdb cluster join 4                 waits until node 4 is a member and holds copies
+  genomdb cluster join 4                 waits until node 4 is a member and holds replicas
   genomdb cluster drain 2 --wait 600 && genomdb cluster remove 2
   genomdb cluster split 2 --at '\\x06\\x00\\x00\\x00\\x02'
   genomdb cluster transfer-leader 2 3
   genomdb cluster check --all
 
-Exit codes: 0 done, 1 refused, not in time, or copies differ, 2 wrong usage, 3 the cluster does not answer,
+Exit codes: 0 done, 1 refused, timed out, or replicas differ, 2 wrong usage, 3 the cluster does not respond,
 130 interrupted.";

@@ -12,16 +12,16 @@ pub struct Export {
     /// The table, as statements name it.
     #[arg(value_name = "TABLE")]
     pub table: String,
-    /// The file; its ending decides on the format, and `.gz` compresses.
+    /// The file; its extension determines the format, and `.gz` compresses.
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// The loaded file to write, if the table has several; without it, their records are merged.
     #[arg(long, value_name = "NAME")]
     pub source: Option<String>,
-    /// The samples of a VCF, with commas between them; by default all.
+    /// The samples of a VCF, comma-separated; by default all.
     #[arg(long, value_name = "NAME,NAME")]
     pub samples: Option<String>,
-    /// The tags of reads, with commas between them; by default all.
+    /// The tags of reads, comma-separated; by default all.
     #[arg(long, value_name = "NM,MD")]
     pub tags: Option<String>,
     /// A FASTA with the reference of a CRAM.
@@ -30,16 +30,16 @@ pub struct Export {
     /// The version of a CRAM: 3.0 or 3.1.
     #[arg(long, value_name = "VERSION")]
     pub cram_version: Option<String>,
-    /// Write a file for each value of a column, as `sample`; the value stands before the ending.
+    /// Write one file per value of a column such as `sample`, e.g. reads.NA12878.bam.
     #[arg(long, value_name = "COLUMN")]
     pub partition_by: Option<String>,
-    /// Write no line into the header that names this program.
+    /// Do not add a header line that names this program.
     #[arg(long)]
     pub no_program: bool,
-    /// Write no index beside the file.
+    /// Do not write a sidecar index.
     #[arg(long)]
     pub no_index: bool,
-    /// The place of the data.
+    /// The location of the data.
     #[command(flatten)]
     pub reach: Reach,
 }
@@ -52,4 +52,4 @@ Examples:
   genomdb export reads reads.bam --partition-by sample     reads.NA12878.bam and others
   genomdb query --output small.bam \"SELECT * FROM reads WHERE interval INTERSECTS 'chr20:1-10,000'\"
 
-The file gets its name when it is whole.";
+The file appears under its name only when it is complete.";

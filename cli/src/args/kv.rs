@@ -10,7 +10,7 @@ pub struct Kv {
     /// The command to run.
     #[command(subcommand)]
     pub action: Action,
-    /// The data folder.
+    /// The data directory.
     #[command(flatten)]
     pub data: Data,
 }
@@ -49,7 +49,7 @@ pub struct Key {
 pub struct Put {
     /// The key.
     pub key: String,
-    /// The value; read from standard input if it is left out.
+    /// The value; read from standard input if omitted.
     pub value: Option<String>,
     /// Time until the value expires, in seconds.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
@@ -62,10 +62,10 @@ pub struct Put {
 /// `genomdb kv scan`.
 #[derive(Args, Debug)]
 pub struct Scan {
-    /// The beginning of the keys to list; all keys by default.
+    /// The prefix of the keys to list; all keys by default.
     #[arg(default_value = "")]
     pub prefix: String,
-    /// Largest number of keys to list.
+    /// Maximum number of keys to list.
     #[arg(long, value_name = "N")]
     pub limit: Option<usize>,
     /// List the keys without their values.
@@ -88,7 +88,7 @@ pub struct Add {
 pub struct Push {
     /// The key.
     pub key: String,
-    /// The element; read from standard input if it is left out.
+    /// The element; read from standard input if omitted.
     pub value: Option<String>,
     /// Add the element at the front instead of the back.
     #[arg(long)]
@@ -115,5 +115,5 @@ Examples:
   genomdb kv push jobs 'first job' && genomdb kv pop jobs
   genomdb kv get config/owner --connect 127.0.0.1:7400
 
-Exit codes: 0 done, 1 there is no such value, or a condition does not hold, 2 wrong usage, 3 the folder cannot
-be opened or the cluster does not answer.";
+Exit codes: 0 done, 1 there is no such value, or a condition does not hold, 2 wrong usage, 3 the directory cannot
+be opened or the cluster does not respond.";

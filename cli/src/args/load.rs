@@ -18,7 +18,7 @@ pub struct Load {
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// The table, created if it does not exist; by default `reads`, `variants`, `features`, or the name of a
-    /// file of rows.
+    /// tabular file.
     #[arg(long, value_name = "TABLE")]
     pub into: Option<String>,
     /// The reference sequences (FASTA) of a CRAM that does not carry its own.
@@ -30,7 +30,7 @@ pub struct Load {
     /// The sample of every read, instead of the sample of its read group.
     #[arg(long, value_name = "SAMPLE")]
     pub sample: Option<String>,
-    /// Whether the first row of a sheet names its columns; by default, its rows tell.
+    /// Whether the first row of a tabular file names its columns; detected by default.
     #[arg(long, value_name = "yes|no", value_parser = clap::builder::BoolishValueParser::new())]
     pub header: Option<bool>,
     /// Load even if the table holds the same content already.
@@ -39,7 +39,7 @@ pub struct Load {
     /// Refuse what the specification of the format forbids, also where nothing would be lost.
     #[arg(long)]
     pub strict: bool,
-    /// Treatment of unreadable records, and of files that are cut off.
+    /// Treatment of unreadable records, and of truncated files.
     #[arg(long, value_name = "WHAT", value_parser = on_bad_record_parser(), default_value = "fail")]
     pub on_bad_record: OnBadRecord,
     /// Number of threads that read and encode, at most 64; by default one for each processor.
@@ -48,15 +48,15 @@ pub struct Load {
     /// Print only errors.
     #[arg(long, short)]
     pub quiet: bool,
-    /// The data folder.
+    /// The data directory.
     #[command(flatten)]
     pub data: Data,
 }
 
 fn on_bad_record_parser() -> impl TypedValueParser<Value = OnBadRecord> {
     let help = [
-        "Load nothing of the file",
-        "Set unreadable records aside in the table TABLE_set_aside, and load the rest",
+        "Load nothing from the file",
+        "Reject unreadable records into the table TABLE_set_aside, and load the rest",
     ];
     let names = OnBadRecord::NAMES.into_iter().zip(help);
     let values = names.map(|(name, help)| PossibleValue::new(name).help(help));
@@ -72,6 +72,6 @@ Examples:
   genomdb load --connect node1:7400,node2:7400 *.bam
   genomdb load damaged.bam --on-bad-record skip
 
-Each file becomes one source of the table and appears at once or not at all.
+Each file becomes one source of the table and appears atomically.
 Unsorted input is sorted on the way in.
-Files that samtools reads are loaded; their breaches of the specification are warnings.";
+Files that samtools reads are loaded; their violations of the specification are warnings.";

@@ -9,8 +9,8 @@ pub fn node_address(text: &str) -> Result<String, String> {
     let text = text.trim();
     if text.contains("://") {
         return Err(
-            "this is where a server answers HTTP, which `--host` takes; nodes are HOST:PORT, such as \
-                    127.0.0.1:7400"
+            "this is the HTTP address of a server, which `--host` takes; nodes are HOST:PORT, such as \
+             127.0.0.1:7400"
                 .to_owned(),
         );
     }

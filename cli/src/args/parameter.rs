@@ -17,7 +17,7 @@ impl FromStr for Parameter {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (name, value) = text.split_once('=').ok_or("it is written NAME=VALUE")?;
+        let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE")?;
         let name = name.strip_prefix('$').unwrap_or(name);
         if name.is_empty() || !name.chars().all(|character| character.is_alphanumeric() || character == '_') {
             return Err("a name has letters, digits and `_`".to_owned());
@@ -49,11 +49,13 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
         "" | "s" => 1.0,
         "m" | "min" => 60.0,
         "h" => 3600.0,
-        _ => return Err(format!("`{unit}` is no unit of time; there are ms, s, m and h")),
+        _ => return Err(format!("unknown time unit `{unit}`; the units are ms, s, m and h")),
     };
     let duration =
         number.parse().ok().and_then(|number: f64| Duration::try_from_secs_f64(number * seconds).ok());
-    duration.filter(|duration| !duration.is_zero()).ok_or_else(|| format!("`{text}` is no time above zero"))
+    duration
+        .filter(|duration| !duration.is_zero())
+        .ok_or_else(|| format!("`{text}` is not a positive duration"))
 }
 
 #[cfg(test)]

@@ -9,22 +9,22 @@ use serde::Deserialize;
 /// `genomdb serve`.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Serve {
-    /// The data folder; a folder made by `genomdb load` becomes node 1 of a cluster. [default:
+    /// The data directory; a directory made by `genomdb load` becomes node 1 of a cluster. [default:
     /// ./genomdb-data]
     #[arg(long, value_name = "DIR", env = "GENOMDB_DATA")]
     pub data: Option<PathBuf>,
-    /// The number of this node. A folder keeps its number; by default, a new cluster begins with node 1, and
-    /// a joining node gets the next number. The number of a removed node is never used again.
+    /// The id of this node. A directory keeps its id; by default, a new cluster begins with node 1, and a
+    /// joining node gets the next id. The id of a removed node is never reused.
     #[arg(long, value_name = "N", env = "GENOMDB_NODE_ID")]
     pub node_id: Option<u64>,
-    /// Address to listen at for other nodes and for `--connect`; port 0 takes a free port. [default:
+    /// Address to listen on for other nodes and for `--connect`; port 0 takes a free port. [default:
     /// 127.0.0.1:7400]
     #[arg(long, value_name = "HOST:PORT", env = "GENOMDB_LISTEN")]
     pub listen: Option<String>,
     /// Address at which other nodes reach this node, if it differs from `--listen`.
     #[arg(long, value_name = "HOST:PORT", env = "GENOMDB_ADVERTISE")]
     pub advertise: Option<String>,
-    /// Address to listen at for HTTP, with queries at /v1/query; `off` turns HTTP off. [default: the host of
+    /// Address to listen on for HTTP, with queries at /v1/query; `off` turns HTTP off. [default: the host of
     /// --listen, with its port plus 80: 127.0.0.1:7480]
     #[arg(long, value_name = "HOST:PORT|off", env = "GENOMDB_HTTP")]
     pub http: Option<String>,
@@ -35,12 +35,12 @@ pub struct Serve {
     /// PEM file with the private key of the certificate.
     #[arg(long, value_name = "FILE", env = "GENOMDB_TLS_KEY")]
     pub tls_key: Option<PathBuf>,
-    /// Whether HTTP requests need a token; `genomdb token create` makes tokens. [default: off on loopback, on
-    /// elsewhere]
+    /// Whether HTTP requests need a token; `genomdb token create` creates tokens. [default: off on loopback,
+    /// on elsewhere]
     #[arg(long, value_name = "on|off", env = "GENOMDB_AUTH")]
     pub auth: Option<Switch>,
-    /// Addresses of nodes of the cluster to join. Without any, the node founds a cluster, unless its folder
-    /// belongs to one.
+    /// Addresses of nodes of the cluster to join. Without any, the node creates a cluster, unless its
+    /// directory belongs to one.
     #[arg(
         long,
         value_name = "HOST:PORT",
@@ -49,13 +49,13 @@ pub struct Serve {
         value_parser = super::node_address
     )]
     pub join: Vec<String>,
-    /// Location of the node, such as `zone=a`; the copies of a range are spread over different zones.
+    /// Location of the node, such as `zone=a`; the replicas of a range are spread over different zones.
     #[arg(long = "label", value_name = "KEY=VALUE", env = "GENOMDB_LABELS", value_delimiter = ',')]
     pub labels: Vec<String>,
-    /// Number of copies of each range, if this node founds a cluster: 1, 3, 5, 7 or 9. [default: 3]
+    /// Number of replicas of each range, if this node creates a cluster: 1, 3, 5, 7 or 9. [default: 3]
     #[arg(long, value_name = "N", env = "GENOMDB_REPLICAS")]
     pub replicas: Option<usize>,
-    /// Listen at addresses that other machines can reach, even without encryption or without tokens.
+    /// Listen on addresses that other machines can reach, even without encryption or without tokens.
     #[arg(
         long,
         value_name = "BOOL",
@@ -65,7 +65,7 @@ pub struct Serve {
         default_missing_value = "true"
     )]
     pub insecure: Option<bool>,
-    /// Folders, or addresses such as s3://bucket/runs, whose files queries may read, and clients with the role
+    /// Directories, or URLs such as s3://bucket/runs, whose files queries may read, and clients with the role
     /// admin may load (POST /v1/load); may be given several times. [default: none]
     #[arg(long, value_name = "DIR", env = "GENOMDB_ALLOW_LOAD_FROM", value_delimiter = ',')]
     pub allow_load_from: Vec<PathBuf>,
@@ -91,7 +91,7 @@ pub enum Switch {
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
-  genomdb serve --data a                                     founds a cluster, or goes on with a folder
+  genomdb serve --data a                                     creates a cluster, or resumes from a directory
   genomdb serve --data b --listen 127.0.0.1:7401 --join 127.0.0.1:7400
   genomdb serve --config /etc/genomdb.yaml
   genomdb serve --listen 0.0.0.0:7400 --advertise node1:7400 --insecure
@@ -111,7 +111,7 @@ The file of --config has the names of the flags, and limits of the store:
   settings: {query.timeout: 10min, query.max_memory: 2GiB}
   users: {alice: {query.priority: high}}
 
-On SIGINT or SIGTERM, the node lets other nodes lead, writes a checkpoint and exits with code 0; a second
+On SIGINT or SIGTERM, the node transfers leadership, writes a checkpoint and exits with code 0; a second
 signal ends it at once.
 GENOMDB_LOG sets the level of the log on standard error: error, warn, info (default), debug, trace, off.
-Exit codes: 0 stopped, 1 failed, 2 wrong settings, 3 the folder cannot be opened or the cluster not joined.";
+Exit codes: 0 stopped, 1 failed, 2 wrong settings, 3 the directory cannot be opened or the cluster not joined.";

@@ -16,7 +16,7 @@ pub struct Token {
     /// Print JSON, for programs.
     #[arg(long, global = true)]
     pub json: bool,
-    /// The data folder.
+    /// The data directory.
     #[command(flatten)]
     pub data: Data,
 }
@@ -61,13 +61,14 @@ fn lifetime(text: &str) -> Result<Duration, String> {
         let number: u64 = text.strip_suffix(unit)?.parse().ok()?;
         number.checked_mul(seconds).filter(|seconds| *seconds > 0)
     });
-    let seconds = seconds.ok_or_else(|| "a time is a number and a unit: 30d, 12h, 15m or 90s".to_owned())?;
+    let seconds =
+        seconds.ok_or_else(|| "a duration is a number and a unit: 30d, 12h, 15m or 90s".to_owned())?;
     Ok(Duration::from_secs(seconds))
 }
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
-  genomdb token create alice --role admin                      on a data folder
+  genomdb token create alice --role admin                      on a data directory
   genomdb token create pipeline --role writer --expires 30d --connect 127.0.0.1:7400 > token
   curl -H \"Authorization: Bearer $(cat token)\" -d 'SHOW TABLES' https://localhost:7480/v1/query
   genomdb token list

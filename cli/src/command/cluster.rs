@@ -31,18 +31,19 @@ enum ClusterError {
     #[error(transparent)]
     Storage(#[from] StorageError),
     /// The cluster did not reach the awaited state in time.
-    #[error("not within {} s: {what}", limit.as_secs())]
+    #[error("timed out after {} s: {what}", limit.as_secs())]
     NotInTime { what: String, limit: Duration },
     /// Replicas of a range have different contents.
     #[error(
-        "copies of range {ranges} differ; a copy is built anew when its node begins with an empty folder"
+        "replicas of range {ranges} differ; a replica is rebuilt when its node starts with an empty \
+         directory"
     )]
     Differ { ranges: String },
     /// Replicas of a range did not answer.
-    #[error("not every copy of range {ranges} answered; those that did are alike")]
+    #[error("not every replica of range {ranges} responded; those that did are identical")]
     Silent { ranges: String },
     /// Not every range has all its copies.
-    #[error("{under_replicated} ranges have too few copies, and {unavailable} are unavailable")]
+    #[error("{under_replicated} ranges have too few replicas, and {unavailable} are unavailable")]
     Unhealthy { under_replicated: usize, unavailable: usize },
     #[error(transparent)]
     Key(#[from] BadKey),
@@ -106,7 +107,7 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
         Action::Init(_) => Ok(()),
         Action::Status(options) => {
             let status = match options.wait {
-                Some(seconds) => wait(admin, seconds, "every range has all its copies", is_settled)?,
+                Some(seconds) => wait(admin, seconds, "every range has all its replicas", is_settled)?,
                 None => admin.status()?,
             };
             say.both(|| show::status(&status), || json!(report::Cluster::from(&status)));
@@ -125,13 +126,13 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
         Action::Join(options) => join(admin, options, addresses, say),
         Action::Remove(options) => {
             admin.remove(NodeId(options.node), options.force)?;
-            say.done(&format!("node {} is no member any more", options.node));
+            say.done(&format!("node {} is no longer a member", options.node));
             Ok(())
         }
         Action::Drain(options) => drain(admin, options, say),
         Action::Undrain(options) => {
             admin.drain(NodeId(options.node), false)?;
-            say.done(&format!("node {} is used again", options.node));
+            say.done(&format!("node {} is back in service", options.node));
             Ok(())
         }
         Action::Split(options) => split(admin, options, say),
@@ -198,7 +199,7 @@ fn join(admin: &Admin, options: &Join, addresses: &str, say: Say) -> Result<(), 
     let id = NodeId(options.node);
     let is_member = |status: &Status| status.nodes.iter().any(|node| node.id == id && node.live);
     if !admin.status().is_ok_and(|status| is_member(&status)) {
-        eprintln!("waiting for node {id}; where it shall run:");
+        eprintln!("waiting for node {id}; run this on its machine:");
         eprintln!("  genomdb serve --data DIR --node-id {id} --listen HOST:PORT --join {addresses}");
     }
     let holds = |status: &Status| {
@@ -206,7 +207,7 @@ fn join(admin: &Admin, options: &Join, addresses: &str, say: Say) -> Result<(), 
         // Where every range has its copies already, the new node need not get any.
         node.is_some_and(|node| node.replicas > 0 || is_settled(status))
     };
-    let status = wait(admin, options.timeout, &format!("node {id} is a member and holds copies"), holds)?;
+    let status = wait(admin, options.timeout, &format!("node {id} is a member and holds replicas"), holds)?;
     let replicas = status.nodes.iter().find(|node| node.id == id).map_or(0, |node| node.replicas);
     let copies = if replicas == 1 { "1 copy".to_owned() } else { format!("{replicas} copies") };
     say.done(&format!("node {id} is a member and holds {copies}"));

@@ -28,9 +28,9 @@ enum CommandError {
     Kv(#[from] KvError),
     #[error(transparent)]
     Key(#[from] key_text::BadKey),
-    #[error("cannot read the value, or write what was found")]
+    #[error("cannot read the value, or write the result")]
     Io(#[from] io::Error),
-    #[error("the store gave another answer than was asked for")]
+    #[error("unexpected response from the store")]
     OtherAnswer,
 }
 

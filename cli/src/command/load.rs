@@ -36,7 +36,7 @@ pub fn run(arguments: &Load) -> ExitCode {
 /// Cancels the load at Ctrl-C; what it wrote is then taken back before the process ends.
 async fn watch(cancel: CancelToken) {
     if tokio::signal::ctrl_c().await.is_ok() {
-        eprintln!("interrupted: taking back what was written");
+        eprintln!("interrupted: rolling back");
         cancel.cancel();
     }
 }
@@ -81,10 +81,13 @@ async fn load_file(node: &Node, arguments: &Load, file: &Path, cancel: &CancelTo
 /// Returns a hint on how the file loads all the same, if it can.
 fn hint(error: &LoadError, arguments: &Load) -> Option<&'static str> {
     if arguments.strict && error.may_be_slip() {
-        return Some("without --strict, what samtools reads loads, and a slip is a warning");
+        return Some(
+            "without --strict, files that samtools reads are loaded, with warnings for violations of the \
+             specification",
+        );
     }
     let can_skip = error.is_of_bad_record() && arguments.on_bad_record == OnBadRecord::Fail;
-    can_skip.then_some("with --on-bad-record skip, what cannot be read is set aside, and the rest loads")
+    can_skip.then_some("with --on-bad-record skip, unreadable records are rejected, and the rest is loaded")
 }
 
 fn summary(report: &LoadReport) -> String {

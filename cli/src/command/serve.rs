@@ -72,7 +72,7 @@ pub fn run(arguments: &Serve) -> ExitCode {
     if let Some(http) = &http {
         said.push_str(&format!("queries are answered at {scheme}://{}/v1/query\n", http.address()));
         if asks {
-            said.push_str("who asks shows a token; `genomdb token create` makes one\n");
+            said.push_str("requests need a token; `genomdb token create` creates one\n");
         }
         said.push_str(&format!("open {scheme}://{}/ in a browser\n", for_browser(http.address())));
     }
@@ -84,7 +84,7 @@ pub fn run(arguments: &Serve) -> ExitCode {
             () = remembered::remember(&node, &folder) => signals.next().await,
         }
     });
-    tracing::info!("stopping: other nodes shall lead; a second signal ends at once");
+    tracing::info!("stopping: transferring leadership; a second signal exits at once");
     stop(node, http, &runtime, signals)
 }
 
@@ -99,7 +99,7 @@ fn for_browser(address: SocketAddr) -> String {
 /// The HTTP server cannot start.
 #[derive(Debug, thiserror::Error)]
 enum HttpError {
-    #[error("cannot answer HTTP at {address}; --http says where else, or off")]
+    #[error("cannot serve HTTP at {address}; set --http to another address, or to off")]
     Listen {
         address: SocketAddr,
         #[source]
@@ -195,9 +195,9 @@ impl Signals {
                 _ = self.interrupt.recv() => return,
                 _ = self.terminate.recv() => return,
                 tls = hangup => match tls.reload() {
-                    Ok(()) => tracing::info!("the certificate was read again"),
+                    Ok(()) => tracing::info!("the certificate was reloaded"),
                     Err(error) => tracing::error!(
-                        error = exit::chain(&error), "the certificate stays the one that it was"
+                        error = exit::chain(&error), "the previous certificate stays in use"
                     ),
                 },
             }

@@ -20,7 +20,7 @@ enum TokenError {
     #[error(transparent)]
     Account(#[from] AccountError),
     /// The name is not quoted: it may be a token.
-    #[error("there is no token of that name; `genomdb token list` shows those that there are")]
+    #[error("there is no token of that name; `genomdb token list` lists the tokens")]
     None,
 }
 
@@ -68,7 +68,7 @@ async fn act(node: &Node, arguments: &Token) -> Result<(), TokenError> {
             } else {
                 println!("{}", token.reveal());
                 let role = account.role.with_article();
-                eprintln!("made `{}`, {role}; the token is shown this once", account.name);
+                eprintln!("created `{}`, {role}; the token is shown only once", account.name);
             }
         }
         Action::List => {

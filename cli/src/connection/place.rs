@@ -11,16 +11,17 @@ use crate::args::node_address;
 /// The data folder if no place is given.
 const FOLDER: &str = "./genomdb-data";
 
-/// The place of the data, as given by flags.
+/// The location of the data, as given by flags.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Reach {
-    /// The data folder; created by the first load. [env: GENOMDB_DATA] [default: ./genomdb-data]
+    /// The data directory; created by the first load. [env: GENOMDB_DATA] [default: ./genomdb-data]
     #[arg(long, value_name = "DIR", group = "place")]
     pub data: Option<PathBuf>,
-    /// Addresses of one or more nodes of a cluster, to use instead of a data folder. [env: GENOMDB_CONNECT]
+    /// Addresses of one or more nodes of a cluster, to use instead of a data directory. [env:
+    /// GENOMDB_CONNECT]
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = node_address, group = "place")]
     pub connect: Vec<String>,
-    /// HTTP address of a server, such as http://127.0.0.1:7480, to use instead of a data folder. [env:
+    /// HTTP address of a server, such as http://127.0.0.1:7480, to use instead of a data directory. [env:
     /// GENOMDB_HOST]
     #[arg(long, value_name = "URL", group = "place")]
     pub host: Option<String>,
@@ -153,7 +154,7 @@ fn read_token(path: &Path) -> std::io::Result<Token> {
 impl std::fmt::Display for Place {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Folder(folder) => write!(formatter, "the data folder {}", folder.display()),
+            Self::Folder(folder) => write!(formatter, "the data directory {}", folder.display()),
             Self::Cluster(nodes) => write!(formatter, "the cluster of {}", nodes.join(", ")),
             Self::Server(config) => write!(formatter, "the server {}", config.address),
         }
@@ -175,13 +176,13 @@ mod tests {
     fn flags_win_over_the_environment_and_that_over_the_file() {
         let none = Reach::default();
         let file = Settings { host: Some("http://file".to_owned()), ..Settings::default() };
-        assert_eq!(place(&none, &Settings::default(), &[]), "the data folder ./genomdb-data");
+        assert_eq!(place(&none, &Settings::default(), &[]), "the data directory ./genomdb-data");
         assert_eq!(place(&none, &file, &[]), "the server http://file");
-        assert_eq!(place(&none, &file, &[("GENOMDB_DATA", "d")]), "the data folder d");
+        assert_eq!(place(&none, &file, &[("GENOMDB_DATA", "d")]), "the data directory d");
         let both = [("GENOMDB_HOST", "http://variable"), ("GENOMDB_DATA", "d"), ("GENOMDB_CONNECT", " ")];
         assert_eq!(place(&none, &file, &both), "the server http://variable");
         let folder = Reach { data: Some("flag".into()), ..Reach::default() };
-        assert_eq!(place(&folder, &file, &both), "the data folder flag");
+        assert_eq!(place(&folder, &file, &both), "the data directory flag");
         assert_eq!(place(&none, &file, &[("GENOMDB_CONNECT", "a:1, b:2,")]), "the cluster of a:1, b:2");
     }
 

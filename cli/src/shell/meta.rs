@@ -83,10 +83,10 @@ const fn command(name: &'static str, usage: &'static str, purpose: &'static str)
 pub(super) const COMMANDS: &[Command] = &[
     command("?", "", "list these commands"),
     command("h", "[STATEMENT]", "show the syntax of statements"),
-    command("q", "", "leave (as does Ctrl-D)"),
+    command("q", "", "quit (as does Ctrl-D)"),
     command("conninfo", "", "show where the data is"),
     command("d", "[TABLE]", "list the tables, or describe one"),
-    command("dt", "[PATTERN]", "list the tables; * stands for anything"),
+    command("dt", "[PATTERN]", "list the tables; * matches anything"),
     command("df", "[PATTERN]", "list the functions"),
     command("l", "", "list the datasets"),
     command("g", "[FILE]", "run the statement; `SELECT 1 \\g` needs no `;`"),
@@ -94,9 +94,9 @@ pub(super) const COMMANDS: &[Command] = &[
     command("e", "[FILE]", "edit the last statement, or a file, with $EDITOR, and run it"),
     command("i", "FILE", "run the statements and commands of a file"),
     command("o", "[FILE]", "write results into a file; without FILE, to standard output again"),
-    command("watch", "[SECONDS]", "run the statement again and again, until Ctrl-C"),
+    command("watch", "[SECONDS]", "run the statement repeatedly, until Ctrl-C"),
     command("copy", "{TABLE | (QUERY)} to FILE [FORMAT]", "write rows into a file"),
-    command("copy", "TABLE from FILE", "load a file of alignments into a table"),
+    command("copy", "TABLE from FILE", "load a file into a table"),
     command("plot", "[FILE]", "draw the last result as its columns suggest"),
     command("plot", "histogram [COLUMN] [FILE]", "draw the distribution of a numeric column"),
     command("plot", "bars [LABEL NUMBER] [FILE]", "draw a number for each label"),
@@ -122,9 +122,9 @@ pub(super) fn help() -> String {
         text.push_str(&format!("{head:<42} {purpose}\n"));
     }
     text.push_str(
-        "\nStatements end in `;` and may have many lines. Tab completes, Ctrl-R searches what was typed before,\n\
-         Ctrl-C ends a query and nothing else. For example:\n  \
-         SELECT qname, pos, cigar FROM reads WHERE interval INTERSECTS 'chr1:10,000-20,000' LIMIT 5;",
+        "\nStatements end in `;` and may have many lines. Tab completes, Ctrl-R searches the \
+         history,\nCtrl-C cancels only the running query. For example:\n  SELECT qname, pos, cigar FROM \
+         reads WHERE interval INTERSECTS 'chr1:10,000-20,000' LIMIT 5;",
     );
     text
 }
@@ -185,7 +185,7 @@ pub(super) fn parse(text: &str) -> Result<Meta, String> {
 fn unknown(name: &str) -> String {
     match suggest(name, COMMANDS.iter().map(|command| command.name)) {
         Some(near) => format!("there is no command \\{name}; did you mean \\{near}?"),
-        None => format!("there is no command \\{name}; \\? lists what there is"),
+        None => format!("there is no command \\{name}; \\? lists the commands"),
     }
 }
 
@@ -210,7 +210,7 @@ pub(super) fn expanded(word: &str) -> Result<Expanded, String> {
 
 fn seconds(word: &str) -> Result<f64, String> {
     let seconds = word.parse().ok().filter(|seconds| (0.0..=86_400.0).contains(seconds));
-    seconds.ok_or_else(|| format!("`{word}` is no number of seconds up to a day"))
+    seconds.ok_or_else(|| format!("`{word}` is not a number of seconds up to a day"))
 }
 
 #[cfg(test)]
@@ -260,8 +260,8 @@ mod tests {
         check("\\", "has a name");
         check("\\i", "needs a file");
         check("\\i a b", "takes no `b`");
-        check("\\format gif", "no format");
-        check("\\format vcf", "not written as VCF");
+        check("\\format gif", "unknown format");
+        check("\\format vcf", "not a result format");
         check("\\x maybe", "neither on, off nor auto");
         check("\\timing maybe", "neither on nor off");
         check("\\watch -1", "seconds");

@@ -33,7 +33,7 @@ pub(super) fn change(
         _ => {
             return Err(match suggest(name, OPTIONS) {
                 Some(near) => format!("there is no option `{name}`; did you mean `{near}`?"),
-                None => format!("there is no option `{name}`; there are {}", OPTIONS.join(", ")),
+                None => format!("there is no option `{name}`; the options are {}", OPTIONS.join(", ")),
             });
         }
     }
@@ -67,7 +67,7 @@ fn show(style: &Style, timing: bool, name: &str) -> String {
 
 /// Parses a limit; 0 means none.
 fn number(value: &str) -> Result<Option<usize>, String> {
-    let number: usize = value.parse().map_err(|_| format!("`{value}` is no number"))?;
+    let number: usize = value.parse().map_err(|_| format!("invalid number: `{value}`"))?;
     Ok((number > 0).then_some(number))
 }
 

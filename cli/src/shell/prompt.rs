@@ -50,7 +50,7 @@ pub(super) fn run(shell: &mut Shell<'_>, looks: Looks) -> ExitCode {
         tempfile::Builder::new().prefix("gql-").permissions(Permissions::from_mode(0o700)).tempdir().ok();
     let mut editor = editor(Arc::clone(&shell.names), looks, scratch.as_ref().map(TempDir::path));
     if !shell.printer.style.quiet {
-        println!("GenomDB {}. Statements end in `;`, \\? helps, \\q leaves.", env!("CARGO_PKG_VERSION"));
+        println!("GenomDB {}. Statements end in `;`, \\? shows help, \\q quits.", env!("CARGO_PKG_VERSION"));
     }
     loop {
         if let Some(text) = shell.prefill.take() {
@@ -103,7 +103,7 @@ fn editor(names: Arc<Names>, looks: Looks, scratch: Option<&Path>) -> Reedline {
     }
     match history() {
         Some(Ok(history)) => editor = editor.with_history(Box::new(history)),
-        Some(Err(error)) => eprintln!("note: this session is not remembered: {error}"),
+        Some(Err(error)) => eprintln!("note: the history is not saved: {error}"),
         None => {}
     }
     editor

@@ -143,8 +143,8 @@ mod tests {
     fn what_it_cannot_say() {
         for (text, expected) in [
             ("hots = 'a'", "unknown field `hots`"),
-            ("format = 'gif'", "no format"),
-            ("timeout = 'x'", "no unit"),
+            ("format = 'gif'", "unknown format"),
+            ("timeout = 'x'", "unknown time unit"),
             ("edit_mode = 'nano'", "nano"),
             ("expanded = 'perhaps'", "perhaps"),
             ("maxrows = -1", "maxrows"),

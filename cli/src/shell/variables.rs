@@ -17,7 +17,7 @@ impl Variables {
     pub(super) fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
         let begins_well = name.starts_with(|first: char| first.is_alphabetic() || first == '_');
         if !begins_well || !name.chars().all(|character| character.is_alphanumeric() || character == '_') {
-            return Err(format!("`{name}` is no name: it has letters, digits and `_`"));
+            return Err(format!("invalid name `{name}`: use letters, digits and `_`"));
         }
         self.0.insert(name.to_owned(), value.to_owned());
         Ok(())

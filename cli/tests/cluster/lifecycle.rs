@@ -124,7 +124,7 @@ fn ranges_are_split_handed_over_and_checked() {
     succeed_in_time(&["cluster", "check", "--all", "--connect", &addresses]);
     assert_eq!(succeed(&["query", COUNT, "--connect", &addresses]), COUNTED);
     let (code, _, err) = genomdb(&["cluster", "split", "2", "--at", "\\x0", "--connect", &addresses]);
-    assert!(code == 2 && err.contains("is no key"), "{err}");
+    assert!(code == 2 && err.contains("invalid key"), "{err}");
     let (code, _, err) = genomdb(&["cluster", "split", "99", "--connect", &addresses]);
     assert!(code == 1 && err.contains("99"), "{err}");
     let (code, _, _) = genomdb(&["cluster", "status", "--connect", "127.0.0.1:1"]);
@@ -198,7 +198,8 @@ fn a_silent_node_is_told_of_once() {
         assert!(began.elapsed() < PATIENCE, "nobody misses the node");
     }
     let logged = std::fs::read_to_string(&log).unwrap();
-    let told = logged.lines().filter(|line| line.contains("does not answer") && line.contains(&gone)).count();
+    let told =
+        logged.lines().filter(|line| line.contains("does not respond") && line.contains(&gone)).count();
     assert!((1..=LANES).contains(&told), "{logged}");
     assert!(!logged.contains("openraft"), "{logged}");
 }

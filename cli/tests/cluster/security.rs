@@ -60,7 +60,7 @@ fn a_token_counts_on_every_node_and_ends_on_every_node() {
     let list = succeed(&["token", "list", "--connect", &three.address]);
     assert!(list.contains("pipeline  reader  ") && !list.contains("gdb_"), "{list}");
     let (code, _, err) = genomdb(&[&create[..], &connect].concat());
-    assert!(code == 1 && err.contains("there is a token `pipeline`"), "{err}");
+    assert!(code == 1 && err.contains("token `pipeline` already exists"), "{err}");
     let (code, _, err) = genomdb(&[&["token", "revoke", token.as_str()], &connect[..]].concat());
     assert!(code == 1 && err.contains("no token of that name") && !err.contains(&token), "{err}");
     succeed(&["token", "revoke", "pipeline", "--connect", &two.address]);

@@ -326,7 +326,7 @@ fn every_way_to_a_file_gives_its_format_or_an_error() {
         ("(SELECT * EXCLUDE (genotypes) FROM v)", "vcf", "", Err("whole records")),
         ("(FROM v WHERE ANY SAMPLE (is_het(GT)))", "vcf", "", Ok("##fileformat")),
         ("w", "csv", ", SOURCE 'none'", Err("no source 'none'")),
-        ("(FROM g)", "gff3", "", Err("came as GTF")),
+        ("(FROM g)", "gff3", "", Err("was loaded from GTF")),
         ("(FROM w WHERE start > 3)", "wig", "", Err("wiggle")),
         ("(SELECT start FROM g)", "gtf", "", Err("whole records")),
     ] {

@@ -66,7 +66,7 @@ fn variants_are_asked_by_field_and_by_sample() {
     let alone = write("alone.vcf", "aunt", &["20\t150\t.\tC\tT\t9.5\t.\tDP=2.5\tGT\t1|1"]);
     let (code, out, err) = genomdb(folder.path(), &["load", &trio, &alone]);
     assert!(code == 0 && out.contains("trio.vcf: 2 records into `variants`"), "{out}{err}");
-    let warning = "alone.vcf: header: INFO/DP is defined as a whole number, and has a number";
+    let warning = "alone.vcf: header: INFO/DP is defined as an integer, and has a number";
     assert_eq!(err, format!("warning: {warning}\n"));
     for (query, expected) in [
         (
@@ -259,7 +259,7 @@ fn sheets_join_with_reads_and_add_to_their_table() {
     assert_eq!(out, "sum(again.dose)\n13.0\n");
     let wrong = write("wrong.csv", "sample,dose\nNA3,high\n");
     let (code, _, err) = genomdb(folder.path(), &["load", &wrong, "--into", "sample_sheet"]);
-    assert!(code == 1 && err.contains("wrong.csv: line 2: dose: `high` is no Float64"), "{err}");
+    assert!(code == 1 && err.contains("wrong.csv: line 2: dose: `high` is not a valid Float64"), "{err}");
     let unclear = write("unclear.csv", "a,b\nc,d\n");
     let (code, _, err) = genomdb(folder.path(), &["load", &unclear]);
     assert!(code == 1 && err.contains("--header yes or no"), "{err}");

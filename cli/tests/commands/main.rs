@@ -129,7 +129,7 @@ fn a_load_says_what_is_wrong_and_what_becomes_of_it() {
     let (code, _, err) = load(&["--into", "t"], &bad);
     assert!(code == 1 && err.contains("`chr9`") && err.contains("--on-bad-record skip"), "{err}");
     let (code, _, err) = load(&["--into", "t", "--on-bad-record", "skip"], &bad);
-    assert!(code == 0 && err.contains("one record set aside, to be read in table `t_set_aside`"), "{err}");
+    assert!(code == 0 && err.contains("one record rejected, see table `t_set_aside`"), "{err}");
     let asked = "SELECT table_name, source, file, record, name, reason, text FROM t_set_aside";
     let (_, out, _) = genomdb(folder.path(), &["query", "--format", "csv", asked]);
     let rows = "t,standard input,standard input,2,r 1,RNAME: the header has no contig `chr9`,\"r 1\t0\tchr9";
@@ -174,7 +174,7 @@ fn copy_takes_the_wishes_of_a_load() {
     let expected = [
         "COPY 1\n",
         "warning: a.sam: header line 1: VN: `1` is not a version\n",
-        "warning: a.sam: one record set aside, to be read in table `t_set_aside`\n",
+        "warning: a.sam: one record rejected, see table `t_set_aside`\n",
     ];
     assert_eq!((code, said), (0, expected.concat()));
 }
@@ -238,7 +238,7 @@ fn nodes_that_cannot_be_reached_are_named_and_so_is_what_is_no_node() {
             |address: &str| parts(run(binary, folder.path(), &[asks, &["--connect", address]].concat(), ""));
         let (code, out, err) = ask(&taken);
         assert_eq!((code, out.as_str()), (3, ""), "{err}");
-        assert!(err.contains("does not answer") && err.contains(&taken), "{err}");
+        assert!(err.contains("does not respond") && err.contains(&taken), "{err}");
         let (code, _, err) = ask("http://127.0.0.1:7480");
         assert_eq!(code, 2, "{err}");
         assert!(err.contains("--host"), "{err}");

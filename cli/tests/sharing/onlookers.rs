@@ -87,7 +87,7 @@ fn a_folder_of_somebody_else_is_read_and_left_as_it_is() {
     ] {
         let (code, out, err) = ask(change);
         assert_eq!((code, out.as_str()), (3, ""), "{change:?}: {err}");
-        assert!(err.contains("not write to it"), "{change:?}: {err}");
+        assert!(err.contains("is read-only for you"), "{change:?}: {err}");
     }
     // Several readers at once.
     let readers: Vec<_> =

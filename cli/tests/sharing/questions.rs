@@ -18,7 +18,7 @@ fn where_there_is_no_folder_questions_say_so_and_make_none() {
     for question in ["SHOW TABLES", "SELECT count(*) FROM reads", "DESCRIBE reads", "DROP TABLE reads"] {
         let (code, out, err) = folder.run(&["query", question]);
         assert_eq!((code, out.as_str()), (3, ""), "{question}: {err}");
-        assert!(err.contains("there is no data folder") && err.contains("data`"), "{question}: {err}");
+        assert!(err.contains("there is no data directory") && err.contains("data`"), "{question}: {err}");
     }
     for command in [&["kv", "get", "a"][..], &["kv", "scan"], &["token", "list"]] {
         assert_eq!(folder.run(command).0, 3, "{command:?}");

@@ -28,11 +28,11 @@ fn lists_and_help() {
         check(&shell, "\\l", "│ dataset │");
         check(&shell, "\\h kill", "KILL QUERY 'id'");
         check(&shell, "\\h", "CREATE VIEW");
-        let expected = if place.is_server() { "the server http://127.0.0.1" } else { "the data folder" };
+        let expected = if place.is_server() { "the server http://127.0.0.1" } else { "the data directory" };
         check(&shell, "\\conninfo", expected);
-        check(&shell, "\\?", "Ctrl-C ends a query and nothing else");
-        check(&shell, "help", "Ctrl-C ends a query and nothing else");
-        check(&shell, "help;", "Ctrl-C ends a query and nothing else");
+        check(&shell, "\\?", "Ctrl-C cancels only the running query");
+        check(&shell, "help", "Ctrl-C cancels only the running query");
+        check(&shell, "help;", "Ctrl-C cancels only the running query");
         check(&shell, "help kill", "KILL QUERY 'id'");
         check(&shell, "\\dtt", "did you mean \\dt?");
         check(&shell, "\\d nothing", "unknown table `nothing`");
@@ -56,7 +56,7 @@ fn how_results_are_written() {
         check(&shell, "SELECT 1 AS a;", "[{\"a\":1}]");
         check(&shell, "\\format parquet", "parquet");
         check(&shell, "SELECT 1 AS a;", "parquet is for files");
-        check(&shell, "\\format vcf", "not written as VCF");
+        check(&shell, "\\format vcf", "not a result format");
         check(&shell, "\\pset format table", "format    table");
         check(&shell, "\\pset", "pager     on");
         check(&shell, "\\pset maxrows 2", "maxrows   2");
@@ -117,7 +117,7 @@ fn again_and_again() {
         shell.wait_for("it twice", |screen| screen.matches("│     3 │").count() >= 2);
         shell.press(&ctrl('c'));
         shell.wait_for("a prompt", |screen| screen.trim_end().ends_with("gql>"));
-        check(&shell, "\\watch x", "no number of seconds");
+        check(&shell, "\\watch x", "not a number of seconds");
         check(&shell, "\\timing on", "Timing is on.");
     }
 }

@@ -37,7 +37,7 @@ async fn light_queries_do_not_wait_for_heavy_ones() {
     let _heavy = admission.admit(admission.lane(None), Priority::Normal).await.unwrap();
     let _light = admission.admit(admission.lane(Some(1 << 20)), Priority::Normal).await.unwrap();
     let refused = admission.admit(admission.lane(Some(1 << 30)), Priority::High).await.unwrap_err();
-    assert_eq!(refused.to_string(), "1 queries run and 0 wait; ask again in 1 s");
+    assert_eq!(refused.to_string(), "1 queries are running and 0 are queued; retry in 1 s");
 }
 
 #[tokio::test]

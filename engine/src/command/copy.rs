@@ -17,7 +17,7 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Answer
     let (table, files) = match (&copy.source, &copy.target) {
         (_, CopyTarget::To(file)) => return super::copy_to::run(context, copy, file).await,
         (_, CopyTarget::ToClient) => {
-            return Err(QueryError::at(copy.at.0, "the bytes of a file are rows of the answer"));
+            return Err(QueryError::at(copy.at.0, "the bytes of a file are rows of the result"));
         }
         (CopySource::Table(table), CopyTarget::From(files)) => (table, files),
         (CopySource::Query(_), CopyTarget::From(_)) => {
@@ -73,12 +73,13 @@ fn set_option(request: &mut LoadRequest, option: &OptionEntry) -> Result<(), Que
         "on_bad_record" => {
             let wish = OnBadRecord::of_name(&text()?);
             request.on_bad_record =
-                wish.ok_or_else(|| QueryError::at(option.at.0, "`on_bad_record` is 'fail' or 'skip'"))?;
+                wish.ok_or_else(|| QueryError::at(option.at.0, "`on_bad_record` must be 'fail' or 'skip'"))?;
         }
         "threads" => {
             let threads = text()?.parse().ok().filter(|&threads| threads > 0);
-            request.threads =
-                Some(threads.ok_or_else(|| QueryError::at(option.at.0, "`threads` is a number from 1"))?);
+            request.threads = Some(
+                threads.ok_or_else(|| QueryError::at(option.at.0, "`threads` must be a positive integer"))?,
+            );
         }
         _ => {
             let error = QueryError::at(option.at.0, format!("`{name}` is not an option of COPY … FROM"));
@@ -97,6 +98,6 @@ pub(super) fn is_on(option: &OptionEntry) -> Result<bool, QueryError> {
     match option.value.as_ref().map(|value| &value.kind) {
         None | Some(OptionValueKind::Boolean(true)) => Ok(true),
         Some(OptionValueKind::Boolean(false)) => Ok(false),
-        Some(_) => Err(QueryError::at(option.at.0, "the value is TRUE or FALSE")),
+        Some(_) => Err(QueryError::at(option.at.0, "the value must be TRUE or FALSE")),
     }
 }

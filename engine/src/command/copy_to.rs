@@ -83,7 +83,7 @@ impl Options {
                     read.cram.version = match text()?.as_str() {
                         "3" | "3.0" => CramVersion::V3_0,
                         "3.1" => CramVersion::V3_1,
-                        _ => return Err(QueryError::at(option.at.0, "a CRAM has the version 3.0 or 3.1")),
+                        _ => return Err(QueryError::at(option.at.0, "the CRAM version must be 3.0 or 3.1")),
                     }
                 }
                 _ => {
@@ -101,11 +101,11 @@ impl Options {
     fn check(&self, kind: Option<TableKind>) -> Result<(), QueryError> {
         if self.samples.is_some() && kind != Some(TableKind::Variants) {
             return Err(QueryError::invalid(
-                "`samples` chooses those of a VCF or BCF; a query chooses its own columns",
+                "`samples` selects the samples of a VCF or BCF; a query selects its own columns",
             ));
         }
         if self.tags.is_some() && kind != Some(TableKind::Alignments) {
-            return Err(QueryError::invalid("`tags` chooses those of a SAM, BAM or CRAM"));
+            return Err(QueryError::invalid("`tags` selects the tags of a SAM, BAM or CRAM"));
         }
         Ok(())
     }
@@ -115,7 +115,7 @@ impl Options {
 fn tags(names: &str) -> Result<Vec<TagKey>, String> {
     let tag = |name: &str| match *name.trim().as_bytes() {
         [a, b] => Ok(TagKey([a, b])),
-        _ => Err(format!("`{name}` is no tag: one has two characters, as NM")),
+        _ => Err(format!("invalid tag `{name}`: expected two characters, such as NM")),
     };
     names.split(',').map(tag).collect()
 }
@@ -224,7 +224,7 @@ pub(crate) async fn send(context: &mut Context<'_>, copy: &Copy) -> Result<Start
             selected::ready(context, (&query, &text), &options, &target).await?.begin_one(context).await?
         }
     };
-    let permit = working.permit.take().ok_or_else(|| QueryError::invalid("the query has no place"))?;
+    let permit = working.permit.take().ok_or_else(|| QueryError::invalid("the query has no source span"))?;
     Ok(Started { rows: client::rows(received, working), permit, options: context.session.query_options() })
 }
 
@@ -270,5 +270,5 @@ fn refused(error: impl std::fmt::Display) -> QueryError {
 
 /// Waits for work that writes a file.
 async fn joined(work: tokio::task::JoinHandle<Result<u64, QueryError>>) -> Result<u64, QueryError> {
-    ended(work).await.unwrap_or_else(|| Err(QueryError::invalid("the node is closing")))
+    ended(work).await.unwrap_or_else(|| Err(QueryError::invalid("the node is shutting down")))
 }

@@ -89,11 +89,11 @@ pub(super) const fn done(kind: &CreateKind) -> &'static str {
 fn refuse_unread(create: &Create) -> Result<(), QueryError> {
     let is_dataset = matches!(create.kind, CreateKind::Dataset);
     let refused = if create.temporary {
-        "what is TEMPORARY is not part of this version"
+        "TEMPORARY objects are not supported"
     } else if create.or_replace && create.if_not_exists {
-        "OR REPLACE and IF NOT EXISTS say different things; use one of them"
+        "OR REPLACE and IF NOT EXISTS are mutually exclusive; use one of them"
     } else if create.or_replace && is_dataset {
-        "a dataset is not replaced"
+        "a dataset cannot be replaced"
     } else {
         return Ok(());
     };
@@ -151,7 +151,9 @@ async fn create_reference(
 ) -> Result<Answer, QueryError> {
     let (dataset, table) = qualified(&create.name)?;
     if create.or_replace {
-        return Err(QueryError::at(create.at.0, "a reference is not replaced").with_hint("DROP TABLE first"));
+        return Err(
+            QueryError::at(create.at.0, "a reference cannot be replaced").with_hint("DROP TABLE first")
+        );
     }
     if !is_free(&*context.node.catalog().await?, create, &dataset, &table)? {
         return Ok(Answer::done(done(&create.kind)));
@@ -162,7 +164,7 @@ async fn create_reference(
         let path = option.value.as_ref().and_then(OptionValue::as_text);
         let Some(path) = path.filter(|_| name == "aliases") else {
             return Err(QueryError::at(option.at.0, format!("`{name}` is not an option of a reference"))
-                .with_hint("aliases 'chromAlias.txt': a file with other names of the sequences"));
+                .with_hint("aliases 'chromAlias.txt': a file with contig aliases"));
         };
         aliases = Aliases::read(Path::new(&path)).map_err(|reason| QueryError::at(option.at.0, reason))?;
     }
@@ -206,7 +208,7 @@ fn table_kind(kind: &Ident) -> Result<TableKind, QueryError> {
         "features" => Ok(TableKind::Features),
         "sequences" => Err(QueryError::at(kind.at.0, "a table of sequences is made from a file")
             .with_hint("CREATE REFERENCE name FROM 'file.fa'")),
-        "rows" => Err(QueryError::at(kind.at.0, "a table of rows has columns, or takes them from a query")
+        "rows" => Err(QueryError::at(kind.at.0, "a plain table needs a column list or a query")
             .with_hint("CREATE TABLE name (column TYPE, …), or CREATE TABLE name AS SELECT …")),
         _ => Err(QueryError::at(kind.at.0, format!("`{}` is not a kind of table", kind.value))
             .with_hint("CREATE TABLE name TYPE ALIGNMENTS, TYPE VARIANTS or TYPE FEATURES")),
@@ -244,7 +246,7 @@ fn create_table(
     if create.or_replace {
         return Err(QueryError::at(
             create.at.0,
-            "a table is not replaced: that would drop its sources unasked",
+            "a table cannot be replaced: that would implicitly drop its sources",
         )
         .with_hint("DROP TABLE first, or CREATE TABLE IF NOT EXISTS"));
     }
@@ -264,7 +266,7 @@ fn find_reference(catalog: &Catalog, name: &Name) -> Result<(TableId, Contigs), 
     if found.kind == TableKind::Sequences {
         return Ok((found.id, found.contigs.clone()));
     }
-    let message = format!("`{}` is a table of {}, no reference", found.name, found.kind.name());
+    let message = format!("`{}` is a table of {}, not a reference", found.name, found.kind.name());
     Err(QueryError::at(name.at.0, message).with_hint("SHOW REFERENCES lists them"))
 }
 

@@ -28,7 +28,7 @@ pub(crate) async fn run(context: &Context<'_>, describe: &Describe) -> Result<An
                     let genomdb_grammar::ast::Statement::Query(query) = query else {
                         return Err(QueryError::at(
                             name.at.0,
-                            format!("the text of view `{}` is no query", view.name),
+                            format!("the text of view `{}` is not a query", view.name),
                         ));
                     };
                     schema(session.executor().plan(&catalog, &query, &view.text)?.schema().as_arrow())

@@ -112,7 +112,10 @@ async fn drop_dataset(
     let [dataset]: [String; 1] =
         name.folded().try_into().map_err(|_| QueryError::at(at, "a dataset has a plain name"))?;
     if dataset == DEFAULT_DATASET {
-        return Err(QueryError::at(at, format!("`{DEFAULT_DATASET}` is the default dataset and stays")));
+        return Err(QueryError::at(
+            at,
+            format!("`{DEFAULT_DATASET}` is the default dataset and cannot be dropped"),
+        ));
     }
     let catalog = node.catalog().await?;
     let tables = catalog.tables.iter().filter(|table| table.dataset == dataset);
@@ -133,7 +136,7 @@ async fn drop_dataset(
             || catalog.views.iter().any(|view| view.dataset == dataset)
         {
             return Err(QueryError::at(at, format!("dataset `{dataset}` is not empty"))
-                .with_hint("CASCADE drops what is in it, too"));
+                .with_hint("CASCADE also drops its contents"));
         }
         let before = catalog.datasets.len();
         catalog.datasets.retain(|known| *known != dataset);
@@ -175,7 +178,7 @@ fn refuse_dependents(
     match views.first() {
         Some(view) if cascade == Some(false) => {
             Err(QueryError::at(name.at.0, format!("view `{view}` reads `{name}`"))
-                .with_hint("CASCADE drops what reads it, too"))
+                .with_hint("CASCADE also drops dependent views"))
         }
         _ => Ok(()),
     }

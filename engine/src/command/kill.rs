@@ -12,7 +12,8 @@ pub(crate) fn run(context: &Context<'_>, kill: &Kill) -> Result<Answer, QueryErr
         Some(id) => Ok(Answer::done(&format!("KILL {id}"))),
         None => {
             let message = format!("no query `{}` runs here", kill.query_id.value);
-            Err(QueryError::at(kill.query_id.at.0, message).with_hint("SHOW QUERIES lists those that run"))
+            Err(QueryError::at(kill.query_id.at.0, message)
+                .with_hint("SHOW QUERIES lists the running queries"))
         }
     }
 }

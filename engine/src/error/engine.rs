@@ -44,7 +44,7 @@ pub(super) fn explain(error: &DataFusionError, text: &str) -> Option<QueryErrorK
                 invalid(message, span, column_hint(field, valid_fields))
             }
             SchemaError::AmbiguousReference { field } => {
-                let hint = Some("write the table before it, as in `reads.pos`".to_owned());
+                let hint = Some("qualify it with its table, as in `reads.pos`".to_owned());
                 let span = place.or_else(|| find_word(text, &field.name));
                 invalid(format!("column `{}` is ambiguous", field.name), span, hint)
             }
@@ -57,7 +57,7 @@ pub(super) fn explain(error: &DataFusionError, text: &str) -> Option<QueryErrorK
             match source.downcast_ref::<PlanError>()? {
                 PlanError::UnknownTable { name, suggestion } => {
                     let hint = suggestion.as_ref().map(|near| did_you_mean(near));
-                    let hint = hint.or_else(|| Some("SHOW TABLES lists what there is".to_owned()));
+                    let hint = hint.or_else(|| Some("SHOW TABLES lists the tables".to_owned()));
                     let last = name.rsplit('.').next().unwrap_or(name);
                     let span = place.or_else(|| find_word(text, last));
                     wrong(format!("unknown table `{name}`"), span, hint, Some(Existence::Missing))
@@ -87,7 +87,7 @@ pub(super) fn explain(error: &DataFusionError, text: &str) -> Option<QueryErrorK
         DataFusionError::Plan(said) | DataFusionError::Execution(said)
             if let Some(name) = missing_field(said) =>
         {
-            let hint = "DESCRIBE table lists the fields that there are, such as `tags.NM`";
+            let hint = "DESCRIBE table lists the available fields, such as `tags.NM`";
             invalid(format!("there is no field `{name}`"), find_word(text, name), Some(hint.to_owned()))
         }
         DataFusionError::Plan(_) if place.is_some() => invalid(message(error), place, None),

@@ -57,7 +57,7 @@ pub(super) fn open(address: &str, purpose: Purpose) -> io::Result<(Arc<dyn Objec
     let invalid = |error| io::Error::new(io::ErrorKind::InvalidInput, error);
     let url = Url::parse(address).map_err(|error| invalid(error.to_string()))?;
     if is_of_the_machine(&url) {
-        let refused = "it belongs to the machine that asks, and holds no data";
+        let refused = "it is an internal address of the requesting machine, not a data source";
         return Err(io::Error::new(io::ErrorKind::PermissionDenied, refused));
     }
     // Requests need what encrypts them.
@@ -92,7 +92,7 @@ pub(super) fn open(address: &str, purpose: Purpose) -> io::Result<(Arc<dyn Objec
         ObjectStoreScheme::GoogleCloudStorage => store!(GoogleCloudStorageBuilder, url),
         ObjectStoreScheme::MicrosoftAzure => store!(MicrosoftAzureBuilder, url),
         ObjectStoreScheme::Http => store!(HttpBuilder, &url[..Position::BeforePath]),
-        _ => return Err(invalid(format!("`{}://` leads to no store", url.scheme()))),
+        _ => return Err(invalid(format!("unsupported URL scheme `{}://`", url.scheme()))),
     };
     Ok((store, path))
 }
@@ -101,7 +101,7 @@ pub(super) fn open(address: &str, purpose: Purpose) -> io::Result<(Arc<dyn Objec
 fn silence(said: Option<&str>) -> Result<Duration, String> {
     let Some(said) = said else { return Ok(SILENCE_MAX) };
     let silence = said.parse().ok().and_then(|timeout: Timeout| timeout.limit());
-    silence.ok_or_else(|| format!("{SILENCE} is a time as 30s, and not `{said}`"))
+    silence.ok_or_else(|| format!("{SILENCE} must be a duration such as 30s, not `{said}`"))
 }
 
 /// Returns the settings that limit the time of a request.

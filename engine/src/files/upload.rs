@@ -61,7 +61,7 @@ impl Upload {
     pub(crate) fn begin(address: &str) -> io::Result<Self> {
         let (store, path) = store::open(address, Purpose::Write)?;
         if path.as_ref().is_empty() {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the address names no file"));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the URL names no file"));
         }
         let parts = Parts {
             store,
@@ -138,7 +138,7 @@ impl Parts {
     fn begun(&mut self) -> io::Result<()> {
         match self.state {
             State::TakesParts(_) | State::TakesWhole => return Ok(()),
-            State::Ended => return Err(io::Error::other("the store did not take all of its parts")),
+            State::Ended => return Err(io::Error::other("the object store did not accept all of its parts")),
             State::New => {}
         }
         let (store, path) = (Arc::clone(&self.store), self.path.clone());
@@ -161,7 +161,7 @@ impl Parts {
         }
         let State::TakesParts(upload) = &mut self.state else {
             let message = format!(
-                "a web server takes files of at most {} MiB; a store as s3:// takes larger ones",
+                "a web server takes files of at most {} MiB; an object store such as s3:// takes larger ones",
                 WHOLE_BYTES_MAX >> 20
             );
             return Err(io::Error::new(io::ErrorKind::FileTooLarge, message));
@@ -230,7 +230,7 @@ impl Parts {
         let State::TakesParts(mut upload) = mem::replace(&mut self.state, State::Ended) else { return };
         let abort = Request::begin(async move { upload.abort().await });
         if !matches!(abort.and_then(|abort| abort.wait_for(ABORT_TIME_MAX)), Ok(Ok(()))) {
-            warn!(address = self.address, "parts of an unfinished file remain in its store");
+            warn!(address = self.address, "parts of an incomplete upload remain in the object store");
         }
     }
 }
@@ -253,7 +253,7 @@ async fn unless<T>(cancel: CancelToken, work: impl Future<Output = Result<T>>) -
 fn refused(error: Error) -> io::Error {
     match error {
         Error::NotFound { .. } => {
-            io::Error::new(io::ErrorKind::NotFound, "there is no such bucket or folder")
+            io::Error::new(io::ErrorKind::NotFound, "there is no such bucket or directory")
         }
         error => explained(error),
     }

@@ -56,7 +56,8 @@ pub struct FileFormat {
 pub enum FileNameError {
     /// The ending is unknown, or that of a format that is only read.
     #[error(
-        "`{file}`: a result cannot be written as `.{ending}`; the endings are {}, or name a format",
+        "`{file}`: a result cannot be written as `.{ending}`; the supported file extensions are {}, or name \
+         a format",
         endings()
     )]
     Ending {
@@ -66,7 +67,7 @@ pub enum FileNameError {
         ending: String,
     },
     /// Parquet is compressed column by column, and its readers look for its end.
-    #[error("`{file}`: Parquet is compressed by itself, and is not written as `.gz`")]
+    #[error("`{file}`: Parquet has its own compression, and cannot be written as `.gz`")]
     Compressed {
         /// The file.
         file: String,

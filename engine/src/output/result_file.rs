@@ -107,7 +107,7 @@ impl ResultFile {
         FileFormat { format, is_compressed }: FileFormat,
     ) -> Self {
         let output = Output::new(Unfinished::WithReader(reader), is_compressed);
-        let name = PathBuf::from("the answer");
+        let name = PathBuf::from("the response");
         Self {
             name,
             format,
@@ -224,7 +224,7 @@ impl ResultFile {
         let Self { name, output, naming, is_broken, .. } = self;
         let settle = || {
             if is_broken {
-                return Err(io::Error::other("a result that broke off could not be taken back"));
+                return Err(io::Error::other("an incomplete result could not be removed"));
             }
             let file = match output {
                 Output::Plain(file) => file,
@@ -383,7 +383,7 @@ mod tests {
         file.write_all(b"broken").unwrap();
         file.take_back();
         let error = file.finish().unwrap_err().to_string();
-        assert!(error.contains("could not be taken back"), "{error}");
+        assert!(error.contains("could not be removed"), "{error}");
         assert_eq!(names(folder.path()), [""; 0]);
     }
 

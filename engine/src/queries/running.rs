@@ -47,7 +47,7 @@ impl fmt::Display for QueryId {
 
 /// The error of a text that is no id of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a query is named by 16 hexadecimal digits")]
+#[error("a query id must be 16 hexadecimal digits")]
 pub struct NoQueryId;
 
 impl std::str::FromStr for QueryId {

@@ -49,7 +49,9 @@ async fn what_cannot_be_written_leaves_no_file() {
     let out = path("out.bed");
     assert!(test.error(&format!("COPY f TO '{out}' (SOURCE 'c')")).await.contains("no source 'c'"));
     assert!(
-        test.error(&format!("COPY f TO '{}' (SOURCE 'b.bed')", path("x.vcf"))).await.contains("came as BED")
+        test.error(&format!("COPY f TO '{}' (SOURCE 'b.bed')", path("x.vcf")))
+            .await
+            .contains("was loaded from BED")
     );
     assert!(test.error(&format!("COPY (SELECT 1) TO '{}'", path("x.sam"))).await.contains("no `qname`"));
     assert!(test.error(&format!("COPY (SELECT 1 / 0) TO '{}'", path("x.csv"))).await.contains("zero"));
@@ -147,7 +149,7 @@ async fn selected_variants_and_features_are_the_lines_of_their_file() {
     let error = test.error(&format!("COPY calls TO '{}' (SAMPLES 'C')", path("x.vcf"))).await;
     assert!(error.contains("no sample `C`"), "{error}");
     let error = test.error(&format!("COPY calls TO '{}' (INDEX)", path("x.vcf.gz"))).await;
-    assert!(error.contains("not in the order of their places"), "{error}");
+    assert!(error.contains("not coordinate-sorted"), "{error}");
     test.ask(&format!("COPY calls TO '{}'", path("plain.vcf.gz"))).await.unwrap();
     test.ask(&format!("COPY (SELECT * FROM calls) TO '{}' (INDEX)", path("sorted.vcf.gz"))).await.unwrap();
     let there = |name: &str| fs::exists(path(name)).unwrap();

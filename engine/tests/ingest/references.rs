@@ -70,5 +70,5 @@ async fn reads_must_be_of_the_reference_and_keep_their_names() {
     test.ask("DROP REFERENCE g").await.unwrap();
     assert_eq!(test.rows("SELECT count(*) FROM reads WHERE chrom = 'chr1'").await, ["1"]);
     assert!(test.error("CREATE TABLE t TYPE VARIANTS REFERENCE g").await.contains("unknown table `g`"));
-    assert!(test.error("CREATE TABLE t TYPE VARIANTS REFERENCE reads").await.contains("no reference"));
+    assert!(test.error("CREATE TABLE t TYPE VARIANTS REFERENCE reads").await.contains("not a reference"));
 }

@@ -21,13 +21,13 @@ async fn a_row_with_too_many_cells_or_a_wrong_value() {
     let test = TestNode::new();
     let sheet = "name,age\na,1\nb,2,3\nc,4\n";
     let error = load(&test, "people.csv", sheet, false).await.unwrap_err();
-    assert!(error.contains("line 3: there are 2 columns, and `3` stands behind them"), "{error}");
+    assert!(error.contains("line 3: there are 2 columns, and `3` follows them"), "{error}");
     assert!(test.error("SELECT 1 FROM people").await.contains("unknown table"));
     let report = load(&test, "people.csv", sheet, true).await.unwrap();
     assert_eq!((report.records, report.warnings().len()), (2, 1));
     // The table keeps its columns, so that a text is no age.
     let error = load(&test, "people.csv", "name,age\nd,old\ne,6\n", false).await.unwrap_err();
-    assert!(error.contains("line 2: age: `old` is no Int64"), "{error}");
+    assert!(error.contains("line 2: age: `old` is not a valid Int64"), "{error}");
     load(&test, "people.csv", "name,age\nd,old\ne,6\n", true).await.unwrap();
     assert_eq!(test.rows("SELECT name, age FROM people ORDER BY age").await, ["a|1", "c|4", "e|6"]);
     let aside =
@@ -35,8 +35,8 @@ async fn a_row_with_too_many_cells_or_a_wrong_value() {
     assert_eq!(
         test.rows(aside).await,
         [
-            "people.csv|3|there are 2 columns, and `3` stands behind them|b 2 3",
-            "people.csv#2|2|age: `old` is no Int64|d old"
+            "people.csv|3|there are 2 columns, and `3` follows them|b 2 3",
+            "people.csv#2|2|age: `old` is not a valid Int64|d old"
         ]
     );
 }
@@ -45,7 +45,7 @@ async fn a_row_with_too_many_cells_or_a_wrong_value() {
 async fn a_read_without_all_qualities() {
     let test = TestNode::new();
     let reads = "@a\nACGT\n+\nIIII\n@b\nAC\n+\nI\n@c\nA\n+\nI\n";
-    assert!(load(&test, "r.fastq", reads, false).await.unwrap_err().contains("1 for 2 letters"));
+    assert!(load(&test, "r.fastq", reads, false).await.unwrap_err().contains("1 for 2 bases"));
     assert_eq!(load(&test, "r.fastq", reads, true).await.unwrap().records, 2);
     assert_eq!(test.rows("SELECT name, qual FROM r").await, ["a|IIII", "c|I"]);
     let aside = test.rows("SELECT record, name, replace(text, chr(10), ' ') FROM r_set_aside").await;

@@ -148,10 +148,7 @@ async fn a_query_makes_a_table() {
     let fails = test.error("CREATE TABLE u AS SELECT 1 / (a - 10) AS x FROM t").await;
     assert!(fails.contains("Divide by zero"), "{fails}");
     assert_eq!(test.error("SELECT * FROM u").await, "unknown table `u`");
-    assert_eq!(
-        test.error("CREATE TABLE u TYPE ROWS").await,
-        "a table of rows has columns, or takes them from a query"
-    );
+    assert_eq!(test.error("CREATE TABLE u TYPE ROWS").await, "a plain table needs a column list or a query");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,7 +4,7 @@ use genomdb_storage::Key;
 
 /// The error of a text that is no key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is no key: a backslash begins one of \\xNN, \\n, \\r, \\t, \\\\, \\', \\\"")]
+#[error("invalid key `{text}`: a backslash begins one of \\xNN, \\n, \\r, \\t, \\\\, \\', \\\"")]
 pub struct BadKey {
     text: String,
 }

@@ -21,28 +21,28 @@ pub struct Cluster {
     pub under_replicated: usize,
     /// Number of ranges without a leader or a quorum.
     pub unavailable: usize,
-    /// Numbers of the nodes that do not report.
+    /// Ids of the nodes that do not report.
     pub down: Vec<u64>,
     /// All nodes that were not removed.
     pub nodes: Vec<Node>,
     /// Number of ranges.
     pub ranges: usize,
-    /// Tasks under way.
+    /// Tasks in progress.
     pub operators: Vec<Operator>,
 }
 
 /// The state of a node.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Node {
-    /// Number of the node.
+    /// Id of the node.
     pub id: u64,
     /// Address at which other nodes reach the node.
     pub address: String,
     /// Labels of the node's location.
     pub labels: BTreeMap<String, String>,
-    /// Use of the node: active, draining or removed.
+    /// State of the node: active, draining or removed.
     pub state: &'static str,
-    /// Whether the node reported lately.
+    /// Whether the node reported recently.
     pub live: bool,
     /// Time since the last report of the node, in milliseconds.
     pub silent_ms: u64,
@@ -50,16 +50,16 @@ pub struct Node {
     pub capacity_bytes: u64,
     /// Free bytes of the disk.
     pub free_bytes: u64,
-    /// Number of copies of ranges on the node.
+    /// Number of replicas on the node.
     pub replicas: usize,
     /// Number of ranges that the node leads.
     pub leaders: usize,
 }
 
-/// A task under way for a range.
+/// A task in progress for a range.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Operator {
-    /// Number of the range.
+    /// Id of the range.
     pub range: u64,
     /// Reason for the task.
     pub reason: &'static str,
@@ -79,7 +79,7 @@ pub struct Ranges {
 /// The state of a range.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Range {
-    /// Number of the range.
+    /// Id of the range.
     pub id: u64,
     /// Space of the keys: data, or placement for the cluster's own keys.
     pub space: &'static str,
@@ -89,48 +89,48 @@ pub struct Range {
     pub end: Option<String>,
     /// Version of the range, which grows by one with each split.
     pub version: u64,
-    /// Number of the node that leads the range, or last led it.
+    /// Id of the node that leads the range, or last led it.
     pub leader: Option<u64>,
-    /// Numbers of the nodes that vote.
+    /// Ids of the nodes that vote.
     pub voters: Vec<u64>,
-    /// Numbers of the nodes that receive the log and do not vote.
+    /// Ids of the nodes that receive the log and do not vote.
     pub learners: Vec<u64>,
-    /// Number of voters that are heard and up to date.
+    /// Number of voters that are reachable and up to date.
     pub healthy: usize,
     /// Whether the range has a leader that reports, and a quorum.
     pub available: bool,
     /// Approximate bytes of keys and values.
     pub bytes: u64,
-    /// Writes each second.
+    /// Writes per second.
     pub writes_per_second: u64,
-    /// Reads each second.
+    /// Reads per second.
     pub reads_per_second: u64,
 }
 
-/// The results of comparing the copies of ranges.
+/// The results of comparing the replicas of ranges.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Checks {
     /// The compared ranges.
     pub ranges: Vec<Check>,
 }
 
-/// The result of comparing the copies of a range.
+/// The result of comparing the replicas of a range.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Check {
-    /// Number of the range.
+    /// Id of the range.
     pub range: u64,
-    /// Whether all copies answered with the same checksum.
+    /// Whether all replicas returned the same checksum.
     pub equal: bool,
-    /// The copies.
+    /// The replicas.
     pub replicas: Vec<Replica>,
 }
 
-/// One copy of a range.
+/// One replica of a range.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Replica {
-    /// Number of the node that has the copy.
+    /// Id of the node that has the replica.
     pub node: u64,
-    /// Checksum in hexadecimal, as numbers of 64 bits are not safe in JSON; null if the copy did not answer.
+    /// Checksum in hexadecimal, as 64-bit integers are not safe in JSON; null if the replica did not respond.
     pub checksum: Option<String>,
 }
 

@@ -24,13 +24,13 @@ use super::{
 /// The actions and their descriptions, for `ListActions`.
 const ACTIONS: [(&str, &str); 8] = [
     ("CreatePreparedStatement", "Plans a statement, to be run with parameters."),
-    ("ClosePreparedStatement", "Ends a prepared statement."),
+    ("ClosePreparedStatement", "Closes a prepared statement."),
     ("CancelQuery", "Stops the query of a FlightInfo; CancelFlightInfo is its newer name."),
     ("CancelFlightInfo", "Stops the query of a FlightInfo."),
     ("RenewFlightEndpoint", "Returns the endpoint as it is: tickets do not expire."),
     ("SetSessionOptions", "Changes settings of the session: schema, genomdb.…, datafusion.…"),
     ("GetSessionOptions", "Returns the settings of the session."),
-    ("CloseSession", "Forgets the settings of the session."),
+    ("CloseSession", "Discards the settings of the session."),
 ];
 
 /// Returns all actions.
@@ -78,7 +78,9 @@ pub(super) async fn act(
         "CloseSession" => Some(session_options::close(flight, &mut caller)),
         "CreatePreparedSubstraitPlan" => return Err(no_substrait()),
         "BeginTransaction" | "EndTransaction" | "BeginSavepoint" | "EndSavepoint" => {
-            return Err(Status::unimplemented("there are no transactions: a statement is one by itself"));
+            return Err(Status::unimplemented(
+                "there are no transactions: each statement commits on its own",
+            ));
         }
         other => return Err(Status::unimplemented(format!("there is no action `{other}`"))),
     };
@@ -125,5 +127,5 @@ fn decode<M: Message + Default>(bytes: &Bytes) -> Result<M, Status> {
 fn unpack<M: ProstMessageExt>(bytes: &Bytes) -> Result<M, Status> {
     let any: Any = decode(bytes)?;
     let message = any.unpack().map_err(|error| Status::invalid_argument(error.to_string()))?;
-    message.ok_or_else(|| Status::invalid_argument("the body of the action is of another action"))
+    message.ok_or_else(|| Status::invalid_argument("the body of the action belongs to another action"))
 }

@@ -25,7 +25,8 @@ impl Caller {
     /// Reads the user from the extensions of a call, and the session from its metadata.
     pub(super) fn of<T>(request: &Request<T>, sessions: &Sessions) -> Result<Self, Status> {
         let principal = request.extensions().get::<Principal>().cloned();
-        let principal = principal.ok_or_else(|| Status::unauthenticated("the call says not who makes it"))?;
+        let principal =
+            principal.ok_or_else(|| Status::unauthenticated("the call has no caller identity"))?;
         let metadata = request.metadata();
         let session = match (cookie(metadata), bearer(metadata)) {
             (Some(id), _) => Some(sessions.key(&principal, COOKIE, id)),

@@ -35,9 +35,9 @@ impl Handle {
 
     pub(super) fn from_bytes(bytes: &[u8]) -> Result<Self, Status> {
         if bytes.len() > BYTES_MAX {
-            return Err(Status::invalid_argument("the handle is too long to be one of ours"));
+            return Err(Status::invalid_argument("invalid handle: too long"));
         }
-        Self::decode(bytes).map_err(|_| Status::invalid_argument("the handle is none of ours"))
+        Self::decode(bytes).map_err(|_| Status::invalid_argument("invalid handle"))
     }
 
     pub(super) fn to_bytes(&self) -> Result<Bytes, Status> {

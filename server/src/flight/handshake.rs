@@ -19,7 +19,7 @@ pub(super) async fn answer(
     let answer = HandshakeResponse { protocol_version, payload };
     let mut response = Response::new(Box::pin(stream::iter([Ok(answer)])) as Stream<_>);
     let bearer = MetadataValue::try_from(format!("Bearer {token}"));
-    let mut bearer = bearer.map_err(|_| Status::internal("the token is no value of a header"))?;
+    let mut bearer = bearer.map_err(|_| Status::internal("the token is not a valid header value"))?;
     bearer.set_sensitive(true);
     response.metadata_mut().insert("authorization", bearer);
     Ok(response)

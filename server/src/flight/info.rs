@@ -35,10 +35,10 @@ impl Asked {
             DescriptorType::Path => match descriptor.path.as_slice() {
                 [table] => Ok(Self::Statement(Handle::of(metadata::select(None, table)))),
                 [dataset, table] => Ok(Self::Statement(Handle::of(metadata::select(Some(dataset), table)))),
-                _ => Err(Status::invalid_argument("a path is `table` or `dataset`, `table`")),
+                _ => Err(Status::invalid_argument("a path must be `table` or `dataset`, `table`")),
             },
             DescriptorType::Cmd => Self::of_bytes(&descriptor.cmd),
-            DescriptorType::Unknown => Err(Status::invalid_argument("the descriptor is of no known type")),
+            DescriptorType::Unknown => Err(Status::invalid_argument("unknown descriptor type")),
         }
     }
 
@@ -47,7 +47,7 @@ impl Asked {
         let any = Any::decode(bytes.as_ref()).ok().filter(|any| any.type_url.contains("arrow.flight"));
         let Some(any) = any else {
             let text = std::str::from_utf8(bytes);
-            let text = text.map_err(|_| Status::invalid_argument("neither a command nor a text"))?;
+            let text = text.map_err(|_| Status::invalid_argument("neither a command nor query text"))?;
             return Ok(Self::Statement(Handle::of(text)));
         };
         let command = Command::try_from(any);

@@ -70,7 +70,7 @@ fn request(command: &CommandStatementIngest) -> Result<IngestRequest, Status> {
         return Err(Status::invalid_argument(format!("there is no catalog `{catalog}`, only `{CATALOG}`")));
     }
     if command.table.is_empty() {
-        return Err(Status::invalid_argument("the table that rows are put into has no name"));
+        return Err(Status::invalid_argument("the target table has no name"));
     }
     let options = command.table_definition_options.unwrap_or_default();
     let mode = match (options.if_not_exist(), options.if_exists()) {
@@ -80,8 +80,7 @@ fn request(command: &CommandStatementIngest) -> Result<IngestRequest, Status> {
         (TableNotExistOption::Fail, TableExistsOption::Append) => IngestMode::Append,
         _ => {
             return Err(Status::invalid_argument(
-                "rows are put into a new table, added to one, or both, or replace one; the options say none \
-                 of that",
+                "invalid ingest options: the mode must be create, append, create-or-append or replace",
             ));
         }
     };

@@ -67,7 +67,7 @@ fn message(metadata: Bytes, body: Vec<Buffer>) -> Result<Vec<Bytes>, ArrowError>
             .map_err(|error| ArrowError::ExternalError(Box::new(error)))?;
     }
     let length = u32::try_from(data.len() + body_bytes)
-        .map_err(|_| ArrowError::IpcError("a row is longer than a message can be".to_owned()))?;
+        .map_err(|_| ArrowError::IpcError("a row exceeds the maximum message size".to_owned()))?;
     let mut pieces = Pieces::default();
     pieces.copy(&[0]);
     pieces.copy(&length.to_be_bytes());

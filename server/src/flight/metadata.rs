@@ -56,7 +56,7 @@ pub(super) async fn rows(node: &Node, session: &Session, command: Command) -> Re
         Command::CommandGetExportedKeys(_)
         | Command::CommandGetImportedKeys(_)
         | Command::CommandGetCrossReference(_) => Ok(RecordBatch::new_empty(foreign_keys())),
-        other => Err(Status::unimplemented(format!("`{}` is not served", other.type_url()))),
+        other => Err(Status::unimplemented(format!("`{}` is not supported", other.type_url()))),
     }
 }
 
@@ -109,7 +109,7 @@ async fn tables(node: &Node, session: &Session, command: CommandGetTables) -> Re
     }
     let mut builder = GetTablesBuilder::new(None::<&str>, None::<&str>, None::<&str>, None::<&str>, true);
     let [_, datasets, names, types] = found.columns() else {
-        return Err(Status::internal("the tables have other columns than is prescribed"));
+        return Err(Status::internal("the table listing does not match the Flight SQL schema"));
     };
     let (datasets, names) = (datasets.as_string::<i32>(), names.as_string::<i32>());
     for ((dataset, name), table_type) in datasets.iter().zip(names).zip(types.as_string::<i32>()) {

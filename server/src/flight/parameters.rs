@@ -36,7 +36,7 @@ pub(super) fn from_bytes(bytes: &Bytes) -> Result<Parameters, Status> {
     if bytes.is_empty() {
         return Ok(Parameters::default());
     }
-    let refused = |_| Status::invalid_argument("the handle is none of ours");
+    let refused = |_| Status::invalid_argument("invalid handle");
     let reader = StreamReader::try_new(bytes.as_ref(), None).map_err(refused)?;
     Ok(Parameters::new(reader.collect::<Result<_, _>>().map_err(refused)?))
 }

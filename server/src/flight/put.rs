@@ -34,9 +34,8 @@ pub(super) async fn put(
         Some(Err(status)) => return Err(status.clone()),
         None => None,
     };
-    let descriptor = descriptor.ok_or_else(|| {
-        Status::invalid_argument("the first message says not what is to be done: it lacks a descriptor")
-    })?;
+    let descriptor =
+        descriptor.ok_or_else(|| Status::invalid_argument("the first message lacks a descriptor"))?;
     let command = Any::decode(descriptor.cmd.as_ref()).ok().and_then(|any| Command::try_from(any).ok());
     let app_metadata = match command {
         Some(Command::CommandStatementUpdate(update)) => {
@@ -62,7 +61,7 @@ pub(super) async fn put(
             DoPutUpdateResult { record_count }.encode_to_vec().into()
         }
         Some(Command::CommandStatementSubstraitPlan(_)) => return Err(no_substrait()),
-        _ => return Err(Status::invalid_argument("nothing that can be put is meant by the descriptor")),
+        _ => return Err(Status::invalid_argument("the descriptor is not a valid DoPut command")),
     };
     Ok(PutResult { app_metadata })
 }

@@ -82,7 +82,7 @@ async fn write(schema: &SchemaRef, mut rows: Rows, reader: &Reader<Part>) -> Res
     loop {
         for message in messages {
             if !reader.give(Part::Message(message)).await {
-                return Err(Status::deadline_exceeded("nobody reads the rows"));
+                return Err(Status::deadline_exceeded("the client stopped reading the rows"));
             }
         }
         let batch = tokio::select! {

@@ -172,6 +172,6 @@ impl FlightService for Flight {
         'a: 'b,
         Self: 'b,
     {
-        ready(Err(Status::unimplemented("nothing is exchanged: rows come with DoGet and go with DoPut")))
+        ready(Err(Status::unimplemented("DoExchange is not supported: use DoGet and DoPut")))
     }
 }

@@ -26,7 +26,8 @@ pub(super) fn parse(text: &str, caller: &Caller) -> Result<Statement, Status> {
     let statement = Statement::parse(text).map_err(|error| status::of_text(&error, text))?;
     match statement.ast() {
         ast::Statement::Copy(_) => Err(Status::permission_denied(
-            "COPY reads and writes files of the server, which clients may not do; bulk ingest puts rows in",
+            "COPY reads and writes files of the server, which clients may not do; use bulk ingest to add \
+             rows",
         )),
         statement if statement.reads_files() => Err(Status::permission_denied(
             "CREATE REFERENCE reads a file of the server, which clients may not do",
@@ -212,7 +213,7 @@ impl Query {
         let rows = self.prepared.run_as(&self.node, &self.session, values, registration).await;
         let rows = rows.map_err(|error| status::of_statement(&error, statement))?;
         if rows.schema().fields().len() != schema.fields().len() {
-            return Err(Status::internal("the query returns other columns than it promised"));
+            return Err(Status::internal("the query returned columns that differ from its announced schema"));
         }
         let statement = statement.clone();
         Ok(rows.map_err(move |error| status::of_statement(&statement.error(error), &statement)).boxed())

@@ -72,7 +72,7 @@ impl Asked {
         let mut statement = parsed.map_err(|error| Problem::of_statement(&error, &request.query))?;
         let wished = request.format.as_deref();
         let format = if let Some(file) = format::file(wished, headers)? {
-            let only = || Problem::not_acceptable(format!("only a query can be answered with {file}"));
+            let only = || Problem::not_acceptable(format!("only a query can return {file}"));
             statement = statement.as_file(file).ok_or_else(only)?;
             Format::Bytes
         } else {
@@ -203,7 +203,7 @@ async fn once(
     let begun = work(node, session, statement, parameters, registration).await?;
     if let Err(error) = named.is_done(&storage).await {
         // The statement took effect. A repeated request finds its rows, or the object that it made.
-        tracing::warn!(%error, "the answer to a request is not remembered");
+        tracing::warn!(%error, "the response to an idempotent request was not stored");
     }
     Ok(begun)
 }
@@ -304,7 +304,7 @@ fn begin(
     let id = id.to_str().map_err(|_| NoQueryId).and_then(str::parse);
     let id = id.map_err(|error: NoQueryId| Problem::bad_request(error.to_string()))?;
     let registration = node.queries().begin_as(id, Arc::clone(statement.script()), principal);
-    registration.ok_or_else(|| Problem::conflict(format!("there is a query `{id}` already")))
+    registration.ok_or_else(|| Problem::conflict(format!("query id `{id}` is already in use")))
 }
 
 /// Returns the answer to a statement without rows.
@@ -328,7 +328,7 @@ fn allow(statement: &ast::Statement, only_reads: bool) -> Result<(), Problem> {
         | ast::Statement::Show(_)
         | ast::Statement::Describe(_) => Ok(()),
         ast::Statement::Set(_) | ast::Statement::Reset(_) => Err(Problem::forbidden(
-            "requests share no session, so that a setting would be lost or meet others",
+            "requests share no session, so a setting would be lost or affect other requests",
         )),
         ast::Statement::Copy(copy) if copy.target == ast::CopyTarget::ToClient => Ok(()),
         ast::Statement::Copy(_) => {
@@ -338,7 +338,8 @@ fn allow(statement: &ast::Statement, only_reads: bool) -> Result<(), Problem> {
             Err(Problem::forbidden("CREATE REFERENCE reads a file of the server, which requests may not do"))
         }
         _ if only_reads => {
-            Err(Problem::forbidden("a GET changes nothing").with_hint("send the statement with POST"))
+            Err(Problem::forbidden("a GET request must be read-only")
+                .with_hint("send the statement with POST"))
         }
         _ => Ok(()),
     }

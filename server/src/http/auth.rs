@@ -42,7 +42,7 @@ pub(super) struct Gate {
 /// The reason why a request is refused.
 #[derive(Debug, thiserror::Error)]
 enum Refused {
-    #[error("who asks? Send a token: `Authorization: Bearer gdb_…`")]
+    #[error("authentication required; send a token: `Authorization: Bearer gdb_…`")]
     Nobody,
     #[error("the Authorization header is neither `Bearer TOKEN` nor `Basic` with a token as password")]
     Malformed,
@@ -62,13 +62,16 @@ pub(super) fn needs_token(path: &str) -> bool {
 pub(super) async fn authenticate(State(gate): State<Gate>, mut request: Request, next: Next) -> Response {
     let path = request.uri().path();
     if is_of_another_page(&request, &gate.origins) {
-        return Problem::forbidden("a page of another site asks, and not whoever sits before it")
-            .with_hint("genomdb serve --allow-origin https://lab.example.org lets the pages of a site ask")
+        return Problem::forbidden("cross-site request refused: it comes from a page of another origin")
+            .with_hint(
+                "genomdb serve --allow-origin https://lab.example.org allows requests from that origin",
+            )
             .into_response();
     }
     if !gate.is_closed && gate.is_local && is_of_the_web(&request) {
         return Problem::forbidden(
-            "a name of the web leads to this machine: ask for localhost or an address, or start the server with --auth",
+            "the Host header is an external name: use localhost or an IP address, or start the server with \
+             --auth",
         )
         .into_response();
     }

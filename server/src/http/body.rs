@@ -83,7 +83,7 @@ impl Rows {
             let (id, text) = (self.id, Arc::clone(self.statement.script()));
             let reader = Reader { sender, patience };
             if let Err(broken) = self.send(&reader).await {
-                tracing::warn!(%id, %text, %broken, "a result ends in its middle");
+                tracing::warn!(%id, %text, %broken, "a result is truncated");
                 // The reader may be gone, too.
                 let _gone = reader.give(Err(broken)).await;
             }

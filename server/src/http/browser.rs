@@ -25,7 +25,7 @@ pub struct Origin(HeaderValue);
 
 /// The error of a text that is no [`Origin`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is no origin of pages; https://lab.example.org is, or http://localhost:3000")]
+#[error("invalid origin `{0}`; examples are https://lab.example.org and http://localhost:3000")]
 pub struct NoOrigin(String);
 
 impl FromStr for Origin {

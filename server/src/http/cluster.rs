@@ -40,11 +40,11 @@ pub(super) struct Done {
     done: String,
 }
 
-/// The place where a range is split.
+/// The key at which a range is split.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Cut {
-    /// The first key of the second part, written as in the answer of `/v1/cluster/ranges`; by default the
+    /// The first key of the second part, written as in the response of `/v1/cluster/ranges`; by default the
     /// middle of the range.
     at: Option<String>,
 }
@@ -53,48 +53,48 @@ pub(super) struct Cut {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Leader {
-    /// The number of a node that votes in the range.
+    /// The id of a node that votes in the range.
     node: u64,
 }
 
-/// A copy of a range that is behind its leader.
+/// A replica of a range that is behind its leader.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Lag {
-    /// Number of the range.
+    /// Id of the range.
     range: u64,
-    /// Number of the node that has the copy.
+    /// Id of the node that has the replica.
     node: u64,
-    /// Entries of the leader's log that the copy has not acknowledged to this leader.
+    /// Entries of the leader's log that the replica has not acknowledged to this leader.
     entries: u64,
 }
 
-/// Shows the state of the cluster: nodes, missing copies and tasks under way.
+/// Shows the state of the cluster: nodes, missing replicas and tasks in progress.
 #[utoipa::path(
     get, path = "/v1/cluster", tag = "cluster",
     responses((status = 200, description = "The state of the cluster.", body = report::Cluster), Reading,
-        (status = 409, description = "The data folder of this server belongs to no cluster.", body = super::problem::Details, content_type = "application/problem+json")),
+        (status = 409, description = "The data directory of this server belongs to no cluster.", body = super::problem::Details, content_type = "application/problem+json")),
 )]
 pub(super) async fn status(State(app): State<App>, uri: Uri) -> Result<Json<report::Cluster>, Problem> {
     Parameters::of(&uri)?.finish()?;
     Ok(Json(report::Cluster::from(&ask(&app, Admin::status).await?)))
 }
 
-/// Lists the ranges with their keys, copies, size and load.
+/// Lists the ranges with their keys, replicas, size and load.
 #[utoipa::path(
     get, path = "/v1/cluster/ranges", tag = "cluster",
     responses((status = 200, description = "The ranges, ordered by their keys.", body = report::Ranges), Reading,
-        (status = 409, description = "The data folder of this server belongs to no cluster.", body = super::problem::Details, content_type = "application/problem+json")),
+        (status = 409, description = "The data directory of this server belongs to no cluster.", body = super::problem::Details, content_type = "application/problem+json")),
 )]
 pub(super) async fn ranges(State(app): State<App>, uri: Uri) -> Result<Json<report::Ranges>, Problem> {
     Parameters::of(&uri)?.finish()?;
     Ok(Json(report::Ranges::from(&ask(&app, Admin::status).await?)))
 }
 
-/// Lists the copies that are behind their leaders.
+/// Lists the replicas that are behind their leaders.
 #[utoipa::path(
     get, path = "/v1/cluster/lags", tag = "cluster",
-    responses((status = 200, description = "The copies, ordered by range and node.", body = [Lag]), Reading,
-        (status = 409, description = "The data folder of this server belongs to no cluster.", body = super::problem::Details, content_type = "application/problem+json")),
+    responses((status = 200, description = "The replicas, ordered by range and node.", body = [Lag]), Reading,
+        (status = 409, description = "The data directory of this server belongs to no cluster.", body = super::problem::Details, content_type = "application/problem+json")),
 )]
 pub(super) async fn lags(State(app): State<App>, uri: Uri) -> Result<Json<Vec<Lag>>, Problem> {
     Parameters::of(&uri)?.finish()?;
@@ -102,10 +102,10 @@ pub(super) async fn lags(State(app): State<App>, uri: Uri) -> Result<Json<Vec<La
     Ok(Json(lags.map(|lag| Lag { range: lag.range.0, node: lag.node.0, entries: lag.entries }).collect()))
 }
 
-/// Moves leaders and copies off a node, which stays a member.
+/// Moves leaders and replicas off a node, which stays a member.
 #[utoipa::path(
     post, path = "/v1/cluster/nodes/{node}/drain", tag = "cluster",
-    params(("node" = u64, Path, description = "The number of the node.")),
+    params(("node" = u64, Path, description = "The node id.")),
     responses((status = 202, description = "The node is being drained; its `replicas` in the state of the cluster fall to 0.", body = Done), Operating),
 )]
 pub(super) async fn drain(
@@ -118,11 +118,11 @@ pub(super) async fn drain(
     Ok((StatusCode::ACCEPTED, Json(Done { done: format!("node {node} is being drained") })))
 }
 
-/// Puts a drained node back into use.
+/// Puts a drained node back into service.
 #[utoipa::path(
     delete, path = "/v1/cluster/nodes/{node}/drain", tag = "cluster",
-    params(("node" = u64, Path, description = "The number of the node.")),
-    responses((status = 200, description = "The node is used again.", body = Done), Operating),
+    params(("node" = u64, Path, description = "The node id.")),
+    responses((status = 200, description = "The node is back in service.", body = Done), Operating),
 )]
 pub(super) async fn undrain(
     State(app): State<App>,
@@ -131,15 +131,15 @@ pub(super) async fn undrain(
 ) -> Result<Json<Done>, Problem> {
     let node = NodeId(number(&app, &principal, &uri)?);
     ask(&app, move |admin| admin.drain(node, false)).await?;
-    Ok(Json(Done { done: format!("node {node} is used again") }))
+    Ok(Json(Done { done: format!("node {node} is back in service") }))
 }
 
 /// Removes a drained or lost node from the cluster.
 #[utoipa::path(
     delete, path = "/v1/cluster/nodes/{node}", tag = "cluster",
     params(
-        ("node" = u64, Path, description = "The number of the node; the number is never used again."),
-        ("force" = Option<bool>, Query, description = "Removes a node whose disk is lost; other nodes make new copies of its data."),
+        ("node" = u64, Path, description = "The node id; it is never reused."),
+        ("force" = Option<bool>, Query, description = "Removes a node whose disk is lost; other nodes make new replicas of its data."),
     ),
     responses((status = 200, description = "The node is no longer a member.", body = Done), Operating),
 )]
@@ -153,14 +153,14 @@ pub(super) async fn remove(
     parameters.finish()?;
     let node = NodeId(number_of_path(&app, &principal, &uri)?);
     ask(&app, move |admin| admin.remove(node, force)).await?;
-    Ok(Json(Done { done: format!("node {node} is no member any more") }))
+    Ok(Json(Done { done: format!("node {node} is no longer a member") }))
 }
 
 /// Splits a range in two.
 #[utoipa::path(
     post, path = "/v1/cluster/ranges/{range}/split", tag = "cluster",
-    params(("range" = u64, Path, description = "The number of the range.")),
-    request_body(content = Option<Cut>, description = "The place of the split; by default the middle of the range."),
+    params(("range" = u64, Path, description = "The range id.")),
+    request_body(content = Option<Cut>, description = "The split key; by default the middle of the range."),
     responses((status = 202, description = "The range is being split.", body = Done), Operating),
 )]
 pub(super) async fn split(
@@ -185,7 +185,7 @@ pub(super) async fn split(
 /// Makes another node the leader of a range.
 #[utoipa::path(
     post, path = "/v1/cluster/ranges/{range}/leader", tag = "cluster",
-    params(("range" = u64, Path, description = "The number of the range.")),
+    params(("range" = u64, Path, description = "The range id.")),
     request_body = Leader,
     responses((status = 202, description = "The range is being handed to its new leader.", body = Done), Operating),
 )]
@@ -204,11 +204,11 @@ pub(super) async fn transfer_leader(
     Ok((StatusCode::ACCEPTED, Json(Done { done })))
 }
 
-/// Compares the copies of a range by their checksums at the same entry of the log.
+/// Compares the replicas of a range by their checksums at the same entry of the log.
 #[utoipa::path(
     post, path = "/v1/cluster/ranges/{range}/check", tag = "cluster",
-    params(("range" = u64, Path, description = "The number of the range.")),
-    responses((status = 200, description = "The checksum of each copy.", body = report::Check), Operating),
+    params(("range" = u64, Path, description = "The range id.")),
+    responses((status = 200, description = "The checksum of each replica.", body = report::Check), Operating),
 )]
 pub(super) async fn check(
     State(app): State<App>,
@@ -233,7 +233,7 @@ fn number_of_path(app: &App, principal: &Principal, uri: &Uri) -> Result<u64, Pr
     }
     // /v1/cluster/nodes/{node}…, /v1/cluster/ranges/{range}…
     let number = uri.path().split('/').nth(4).and_then(|text| text.parse().ok());
-    number.ok_or_else(|| Problem::bad_request("nodes and ranges have numbers"))
+    number.ok_or_else(|| Problem::bad_request("node and range ids must be integers"))
 }
 
 /// Asks the placement driver; the answer may take long, so a thread of its own waits for it.
@@ -243,10 +243,10 @@ async fn ask<T: Send + 'static>(
 ) -> Result<T, Problem> {
     let admin = app.node.storage().admin().ok_or_else(no_cluster)?;
     let answer = tokio::task::spawn_blocking(move || question(&admin)).await;
-    let answer = answer.map_err(|_| Problem::internal("the cluster could not be asked"))?;
+    let answer = answer.map_err(|_| Problem::internal("the request to the cluster failed"))?;
     answer.map_err(|error| Problem::of_storage(&error))
 }
 
 fn no_cluster() -> Problem {
-    Problem::conflict("this is a folder by itself, and no cluster")
+    Problem::conflict("this is a standalone data directory, not a cluster")
 }

@@ -77,7 +77,7 @@ impl Downloads {
     }
 }
 
-/// A file to download: the answer to a `query`, or a kept `result`.
+/// A file to download: the result of a `query`, or a kept `result`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct DownloadWanted {
@@ -91,18 +91,18 @@ pub(super) struct DownloadWanted {
     result: Option<String>,
 }
 
-/// A download that waits.
+/// A pending download.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Download {
     /// The path of the file. It needs no token, and serves once within 30 seconds.
     path: String,
 }
 
-/// Begins an answer that a browser then fetches without a token.
+/// Prepares a download that a browser then fetches without a token.
 #[utoipa::path(
     post, path = "/v1/downloads", tag = "queries",
     request_body = DownloadWanted,
-    responses((status = 201, description = "The answer waits.", body = Download), Asking, Operating),
+    responses((status = 201, description = "The download is ready.", body = Download), Asking, Operating),
 )]
 pub(super) async fn begin_download(
     State(app): State<App>,

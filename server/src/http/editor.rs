@@ -27,20 +27,20 @@ const STATEMENTS_MAX: usize = 32;
 pub(super) struct Cursor {
     /// Statements, finished or not.
     query: String,
-    /// Place of the cursor, in bytes from 0; by default the end.
+    /// Byte offset of the cursor; by default the end.
     offset: Option<usize>,
 }
 
-/// The names that can stand at a cursor.
+/// The completions at a cursor.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Completions {
-    /// Start of the text that a name replaces, in bytes from 0.
+    /// Start of the text that a name replaces, as a byte offset.
     offset: usize,
     /// The names, the most likely first.
     names: Vec<Completion>,
 }
 
-/// A name that can stand at a cursor.
+/// A completion at a cursor.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Completion {
     name: String,
@@ -48,7 +48,7 @@ pub(super) struct Completion {
     about: String,
 }
 
-/// Lists the names that can stand at a cursor, as the shell does at Tab.
+/// Lists the completions at a cursor, as the shell does at Tab.
 #[utoipa::path(
     post, path = "/v1/complete", tag = "queries",
     request_body = Cursor,
@@ -63,7 +63,7 @@ pub(super) async fn complete(
     let Cursor { query, offset } = request_body::json(&headers, &body)?;
     let offset = offset.unwrap_or(query.len());
     if !query.is_char_boundary(offset) {
-        return Err(Problem::bad_request("`offset` lies within a character, or behind the text"));
+        return Err(Problem::bad_request("`offset` is inside a character, or past the end of the text"));
     }
     let context = completion::context(&query, offset);
     let mut offers = Vec::new();
@@ -86,14 +86,14 @@ pub(super) async fn complete(
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Script {
-    /// Statements with `;` between them.
+    /// Statements separated by `;`.
     query: String,
 }
 
 /// The statements of a script, and its first error.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct CheckedScript {
-    /// The statements; none if the script has an error of syntax.
+    /// The statements; none if the script has a syntax error.
     statements: Vec<CheckedStatement>,
     problem: Option<Details>,
 }
@@ -101,9 +101,9 @@ pub(super) struct CheckedScript {
 /// A statement of a script.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct CheckedStatement {
-    /// Start of the statement, in bytes from 0.
+    /// Start of the statement, as a byte offset.
     offset: u32,
-    /// End of the statement; the byte there is not included.
+    /// End of the statement; exclusive.
     end: u32,
     kind: StatementKind,
 }
@@ -129,7 +129,7 @@ impl StatementKind {
     }
 }
 
-/// Divides a script into statements and finds its first error, without running anything.
+/// Splits a script into statements and finds its first error, without running anything.
 ///
 /// Names and types are checked in the queries before the first change, unless they read files.
 #[utoipa::path(

@@ -79,7 +79,7 @@ pub(super) fn choose(named: Option<&str>, headers: &HeaderMap) -> Result<Format,
     wishes.iter().find_map(|media_type| matching(media_type)).ok_or_else(|| {
         let mut known = Format::ALL.map(bare).to_vec();
         known.dedup();
-        Problem::not_acceptable(format!("an answer can be {}", known.join(", ")))
+        Problem::not_acceptable(format!("the response can be {}", known.join(", ")))
     })
 }
 
@@ -87,7 +87,7 @@ pub(super) fn choose(named: Option<&str>, headers: &HeaderMap) -> Result<Format,
 pub(super) fn wishes(headers: &HeaderMap) -> Result<Vec<String>, Problem> {
     let mut wishes = Vec::new();
     for value in headers.get_all(header::ACCEPT) {
-        let text = value.to_str().map_err(|_| Problem::bad_request("the Accept header is no text"))?;
+        let text = value.to_str().map_err(|_| Problem::bad_request("the Accept header is not valid text"))?;
         wishes.extend(text.split(',').filter_map(wish));
     }
     wishes.sort_by(|(_, a), (_, b)| b.total_cmp(a));

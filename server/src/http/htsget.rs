@@ -62,20 +62,20 @@ pub(super) struct Wish {
     /// Names of tags to leave out; all tags are sent.
     #[serde(default)]
     notags: Vec<String>,
-    /// Parts of contigs; a record that overlaps several is sent once.
+    /// Regions; a record that overlaps several is sent once.
     regions: Option<Vec<Region>>,
 }
 
-/// A part of a contig.
+/// A region.
 #[derive(Debug, Deserialize, ToSchema)]
 #[schema(as = HtsgetRegion)]
 #[serde(rename_all = "camelCase")]
 struct Region {
-    /// The contig; `*` for reads without a place.
+    /// The contig; `*` for unplaced reads.
     reference_name: String,
-    /// First base, counted from 0.
+    /// Start position, 0-based.
     start: Option<u64>,
-    /// The base behind the last one, counted from 0.
+    /// End position, 0-based and exclusive.
     end: Option<u64>,
 }
 
@@ -126,14 +126,14 @@ impl IntoResponses for Ticketed {
         };
         let all = [
             ("200", "A ticket."),
-            ("400", "The request is wrong."),
+            ("400", "The request is invalid."),
             ("404", "There is no such table, source or contig."),
         ];
         all.map(described).into()
     }
 }
 
-/// Tells where the records of a table are, whole or of a region.
+/// Returns a ticket for the records of a table, or of one region.
 #[utoipa::path(
     get, path = "/htsget/{records}/{id}", tag = "htsget",
     params(
@@ -142,9 +142,9 @@ impl IntoResponses for Ticketed {
         ("format" = Option<String>, Query, description = "`BAM` or `CRAM` for reads, `VCF` or `BCF` for variants."),
         ("class" = Option<String>, Query, description = "`header`: the header alone."),
         ("source" = Option<String>, Query, description = "One of the loaded files of the table; an addition to the specification."),
-        ("referenceName" = Option<String>, Query, description = "A contig; `*` for reads without a place."),
-        ("start" = Option<u64>, Query, description = "First base, counted from 0."),
-        ("end" = Option<u64>, Query, description = "The base behind the last one, counted from 0."),
+        ("referenceName" = Option<String>, Query, description = "A contig; `*` for unplaced reads."),
+        ("start" = Option<u64>, Query, description = "Start position, 0-based."),
+        ("end" = Option<u64>, Query, description = "End position, 0-based and exclusive."),
     ),
     responses(Ticketed),
 )]
@@ -225,7 +225,7 @@ impl Wish {
         };
         let number = |text: Option<String>| {
             let number = text.map(|text| text.parse::<u64>()).transpose();
-            number.map_err(|_| Refused::input("`start` and `end` are whole numbers"))
+            number.map_err(|_| Refused::input("`start` and `end` must be non-negative integers"))
         };
         let (start, end) = (number(take("start"))?, number(take("end"))?);
         let regions = match take("referenceName") {
@@ -253,11 +253,11 @@ async fn ticket(
         Some(wished) => records.formats.into_iter().find(|format| format.eq_ignore_ascii_case(wished)),
     };
     let Some(format) = format else {
-        let message = format!("{name} come as {}", records.formats.join(" or "));
+        let message = format!("{name} are available as {}", records.formats.join(" or "));
         return Err(Refused(StatusCode::BAD_REQUEST, "UnsupportedFormat", message));
     };
     if let Some(tag) = wish.tags.iter().find(|tag| wish.notags.contains(tag)) {
-        return Err(Refused::input(format!("the tag {tag} is both wanted and not wanted")));
+        return Err(Refused::input(format!("the tag {tag} is both included and excluded")));
     }
     let catalog = app.node.catalog().await;
     let catalog = catalog
@@ -266,7 +266,7 @@ async fn ticket(
     let all = format!("SELECT * FROM {from}");
     let statement = Statement::parse(&all).map_err(|error| Problem::of_statement(&error, &all))?;
     let ast::Statement::Query(query) = statement.ast() else {
-        return Err(Refused::input("the id is no query"));
+        return Err(Refused::input("the id is not a query"));
     };
     let read = TableName::read_by(&catalog, query, &all);
     let mut stored = read.iter().filter_map(|table| catalog.table(&table.dataset, &table.name));
@@ -282,7 +282,7 @@ async fn ticket(
     let condition = match wish.class.as_deref() {
         None => wish.regions.as_deref().map(|regions| condition(entry, regions)).transpose()?,
         Some("header") => Some("FALSE".to_owned()),
-        Some(class) => return Err(Refused::input(format!("`{class}` is no class that can be asked for"))),
+        Some(class) => return Err(Refused::input(format!("invalid class: `{class}`"))),
     };
     let condition = condition.map(|condition| format!(" WHERE {condition}")).unwrap_or_default();
     let query = format!("COPY ({all}{condition}) TO STDOUT (FORMAT {format}, PROGRAM FALSE{source})");
@@ -320,17 +320,18 @@ fn source_option(table: Option<&TableEntry>, source: &str) -> Result<String, Ref
 /// Returns the condition for the records of some regions. Files in place have no `table` that knows their contigs.
 fn condition(table: Option<&TableEntry>, regions: &[Region]) -> Result<String, Refused> {
     if regions.is_empty() {
-        return Err(Refused::input("`regions` has none"));
+        return Err(Refused::input("`regions` is empty"));
     }
     if regions.len() > REGIONS_MAX {
-        let message = format!("a ticket has at most {REGIONS_MAX} regions, and here are {}", regions.len());
+        let message =
+            format!("a ticket has at most {REGIONS_MAX} regions, but {} were requested", regions.len());
         return Err(Refused(StatusCode::PAYLOAD_TOO_LARGE, "PayloadTooLarge", message));
     }
     let (mut texts, mut unplaced) = (String::new(), false);
     for Region { reference_name: contig, start, end } in regions {
         if contig == UNPLACED {
             if start.or(*end).is_some() {
-                return Err(Refused::input("reads without a place have no `start` and `end`"));
+                return Err(Refused::input("unplaced reads have no `start` and `end`"));
             }
             unplaced = true;
             continue;

@@ -74,7 +74,7 @@ impl Call {
         let name = match parameters.base64("key_base64")? {
             Some(name) if text == ELSEWHERE => name,
             Some(_) => {
-                let problem = Problem::bad_request("the key stands in the path and in key_base64");
+                let problem = Problem::bad_request("the key is given both in the path and in key_base64");
                 return Err(problem.with_hint("/v1/kv/-?key_base64=…"));
             }
             None => parameters::decode(text)?,
@@ -108,13 +108,13 @@ fn until(kv: &KeyValues, expires_at: Option<u64>, ttl_ms: Option<u64>) -> Result
     match (expires_at, ttl_ms) {
         (None, None) => Ok(None),
         (Some(moment), None) => Ok(Some(Timestamp(moment))),
-        (None, Some(0)) => Err(Problem::bad_request("`ttl_ms` is 1 or more")),
+        (None, Some(0)) => Err(Problem::bad_request("`ttl_ms` must be at least 1")),
         (None, Some(ttl_ms)) => {
             let until = kv.now().0.checked_add(ttl_ms);
             until.map(|until| Some(Timestamp(until))).ok_or_else(|| {
-                Problem::bad_request("`ttl_ms` is beyond the end of time; without it, the value stays")
+                Problem::bad_request("`ttl_ms` is too large; without it, the value never expires")
             })
         }
-        (Some(_), Some(_)) => Err(Problem::bad_request("either `expires_at` or `ttl_ms`")),
+        (Some(_), Some(_)) => Err(Problem::bad_request("use either `expires_at` or `ttl_ms`")),
     }
 }

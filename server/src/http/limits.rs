@@ -74,7 +74,7 @@ impl Default for Limits {
 
 /// The error of a limit that is out of its bounds.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{field}` is out of its bounds: {bounds}")]
+#[error("`{field}` is out of bounds: {bounds}")]
 pub struct OutOfBounds {
     /// The name of the limit.
     pub field: &'static str,

@@ -139,7 +139,7 @@ impl House {
             return Place::Served(Some(permit));
         }
         if told.is_none_or(|told| told.elapsed() > TELL_EVERY) {
-            tracing::warn!("there are as many connections as may be; the next ones wait");
+            tracing::warn!("the connection limit is reached; new connections wait");
             *told = Some(Instant::now());
         }
         match Arc::clone(&self.queue).acquire_owned().await {
@@ -214,7 +214,7 @@ impl Shared {
         match shaken {
             Ok(Ok(Some(stream))) => self.speak(stream, peer, activity).await,
             Ok(Ok(None)) | Err(_) => {}
-            Ok(Err(error)) => tracing::debug!(peer = %address, %error, "TLS did not come about"),
+            Ok(Err(error)) => tracing::debug!(peer = %address, %error, "the TLS handshake failed"),
         }
     }
 
@@ -295,8 +295,9 @@ impl Shared {
 
 /// Begins TLS; a client that speaks plain HTTP gets an error, and no more.
 async fn shake_hands(tls: &TlsAcceptor, mut stream: Watched) -> io::Result<Option<TlsStream<Watched>>> {
-    const PLAIN: &[u8] = b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n\
-        TLS is spoken here: ask https://\n";
+    const PLAIN: &[u8] =
+        b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nThis port \
+         requires TLS: use https://\n";
     /// The first byte of a TLS connection.
     const HANDSHAKE: u8 = 22;
     let mut first = [0];

@@ -46,9 +46,9 @@ pub(super) fn router() -> OpenApiRouter<App> {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ServerFile {
-    /// Path of the file, in one of the folders of `--allow-load-from`.
+    /// Path of the file, in one of the directories of `--allow-load-from`.
     path: String,
-    /// Path of a FASTA with the reference sequences of a CRAM, also in one of these folders.
+    /// Path of a FASTA with the reference sequences of a CRAM, also in one of these directories.
     reference: Option<String>,
 }
 
@@ -71,11 +71,11 @@ pub(super) struct Report {
     stored_bytes: u64,
     /// Bytes of the file that were read.
     bytes_read: u64,
-    /// Breaches of the specification that did not stop the load, one entry for each kind.
+    /// Violations of the specification that did not stop the load, one entry for each kind.
     warnings: Vec<Warning>,
-    /// Number of unreadable records that were set aside, with `on_bad_record=skip`.
+    /// Number of unreadable records that were rejected, with `on_bad_record=skip`.
     set_aside: u64,
-    /// The table with the records that were set aside; null if there are none.
+    /// The table with the records that were rejected; null if there are none.
     set_aside_table: Option<String>,
     /// Whether the records had to be sorted.
     sorted: bool,
@@ -83,18 +83,18 @@ pub(super) struct Report {
     elapsed_ms: u64,
 }
 
-/// All breaches of one kind in a file.
+/// All violations of one kind in a file.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Warning {
     /// The kind: a field as the specification names it, or a few words.
     kind: &'static str,
-    /// Line of the first breach, in the header or in a sheet, from 1; null if that is in a record.
+    /// Line of the first violation, in the header or in a tabular file, from 1; null if that is in a record.
     line: Option<u64>,
-    /// Number of the record with the first breach, from 1; null if that is in the header.
+    /// Number of the record with the first violation, from 1; null if that is in the header.
     record: Option<u64>,
-    /// Description of the breach.
+    /// Description of the violation.
     reason: String,
-    /// Number of breaches of this kind.
+    /// Number of violations of this kind.
     count: u64,
 }
 
@@ -112,24 +112,26 @@ impl Warning {
 
 /// Loads a file into a table: all of it, or nothing.
 ///
-/// The body is a file that can be loaded, compressed or not, recognised by its content; or, for administrators, JSON
-/// that names a file on the server. With `Accept: application/x-ndjson`, a line of the answer shows the
-/// progress about once a second, and the last line is `{"report": …}` or `{"error": …}`; otherwise the answer
-/// is the report.
+/// The body is a file that can be loaded, compressed or not, recognised by its content; or, for
+/// administrators, JSON that names a file on the server. With `Accept: application/x-ndjson`, a line of the
+/// response shows the progress about once a second, and the last line is `{"report": …}` or `{"error": …}`;
+/// otherwise the response is the report.
 #[utoipa::path(
     post, path = "/v1/load", tag = "loads",
     params(
-        ("table" = Option<String>, Query, description = "The table, created if it does not exist; by default `reads`, `variants`, `features`, or the name of a file of rows."),
+        ("table" = Option<String>, Query, description = "The table, created if it does not exist; by default `reads`, `variants`, `features`, or the \
+             name of a tabular file."),
         ("dataset" = Option<String>, Query, description = "The dataset of the table; by default `main`."),
         ("name" = Option<String>, Query, description = "The name of the source, instead of the name of the file."),
         ("sample" = Option<String>, Query, description = "The sample of every read, instead of the sample of its read group."),
-        ("header" = Option<bool>, Query, description = "Whether the first row of a sheet has the names of its columns; by default, its rows tell."),
+        ("header" = Option<bool>, Query, description = "Whether the first row of a tabular file has the column names; detected by default."),
         ("as_reference" = Option<bool>, Query, description = "Stores a FASTA as the new reference `table`, as CREATE REFERENCE does."),
         ("force" = Option<bool>, Query, description = "Loads the file even if the table has the same content already."),
         ("strict" = Option<bool>, Query, description = "Refuses what the specification of the format forbids."),
-        ("on_bad_record" = Option<String>, Query, description = "Treatment of unreadable records: `fail` (default), or `skip`, which sets them aside."),
+        ("on_bad_record" = Option<String>, Query, description = "Treatment of unreadable records: `fail` (default), or `skip`, which rejects them and loads the \
+             rest."),
         ("Accept" = Option<String>, Header, description = "`application/json` (default) or `application/x-ndjson`."),
-        ("Idempotency-Key" = Option<String>, Header, description = "Name of the request, which may then be repeated: content that is loaded already is no error.", min_length = 1, max_length = 255),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, which makes retries safe: content that is loaded already is not an error.", min_length = 1, max_length = 255),
     ),
     request_body(content((Vec<u8> = "application/octet-stream"), (ServerFile = "application/json"))),
     responses(
@@ -169,14 +171,15 @@ pub(super) async fn load(
     }
     let may_come_again = idempotency::is_named(&headers);
     if may_come_again && request.force {
-        let detail = "`force` loads again what is there, and `Idempotency-Key` does not: use one of them";
+        let detail = "`force` reloads existing content, and `Idempotency-Key` does not: use one of them";
         return Err(Problem::bad_request(detail));
     }
     let running = match request_body::media_type(&headers)?.as_deref() {
         Some("application/json") => {
             Problem::unless_allowed(&principal, Role::Admin)?;
             let body = axum::body::to_bytes(body, JSON_BYTES_MAX).await;
-            let body = body.map_err(|_| Problem::too_large("a request that names a file is short"))?;
+            let body =
+                body.map_err(|_| Problem::too_large("the body is too long for a request that names a file"))?;
             let file: ServerFile = request_body::json(&headers, &body)?;
             request.path = Some(local_file::find(&app, &file.path).await?);
             if let Some(reference) = &file.reference {
@@ -204,7 +207,7 @@ pub(super) async fn load(
 /// Returns the treatment of records that cannot be read.
 fn on_bad_record(parameters: &mut Parameters) -> Result<OnBadRecord, Problem> {
     let Some(name) = parameters.text("on_bad_record")? else { return Ok(OnBadRecord::default()) };
-    OnBadRecord::of_name(&name).ok_or_else(|| Problem::bad_request("`on_bad_record` is fail or skip"))
+    OnBadRecord::of_name(&name).ok_or_else(|| Problem::bad_request("`on_bad_record` must be fail or skip"))
 }
 
 /// Returns whether the client wants lines that report the progress.
@@ -220,7 +223,7 @@ fn as_lines(headers: &HeaderMap) -> Result<bool, Problem> {
             _ => {}
         }
     }
-    Err(Problem::not_acceptable(format!("an answer can be application/json or {LINES}")))
+    Err(Problem::not_acceptable(format!("the response can be application/json or {LINES}")))
 }
 
 /// Refuses names that are empty or too long, or have control characters.

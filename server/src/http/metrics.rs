@@ -49,7 +49,7 @@ pub(super) async fn page(State(app): State<App>) -> Result<Response, Problem> {
     app.node.queries().metrics().register(&mut registry);
     app.traffic.register(&mut registry);
     let running = app.node.queries().list();
-    gauge(&mut registry, "genomdb_queries_running", "Queries that run or wait for their turn", running.len());
+    gauge(&mut registry, "genomdb_queries_running", "Running or queued queries", running.len());
     let watches = super::WATCHES_MAX.saturating_sub(app.watches.available_permits());
     gauge(&mut registry, "genomdb_kv_watches", "Clients that watch keys", watches);
     store(&app, &mut registry).await;
@@ -60,10 +60,10 @@ pub(super) async fn page(State(app): State<App>) -> Result<Response, Problem> {
         of_node(&figures, &mut registry);
     }
     let build = Info::new(vec![("version", env!("CARGO_PKG_VERSION"))]);
-    registry.register("genomdb_build", "The program that runs", build);
+    registry.register("genomdb_build", "Build information", build);
     process::register(&mut registry);
     let mut text = String::new();
-    encode(&mut text, &registry).map_err(|_| Problem::internal("the page cannot be written"))?;
+    encode(&mut text, &registry).map_err(|_| Problem::internal("the metrics cannot be written"))?;
     Ok(([(header::CONTENT_TYPE, MEDIA_TYPE)], text).into_response())
 }
 
@@ -97,21 +97,21 @@ async fn store(app: &App, registry: &mut Registry) {
 
 /// Adds the figures of this node: its replicas, its log and its disk.
 fn of_node(figures: &Figures, registry: &mut Registry) {
-    let help = "Bytes that are free on the disk of the data folder";
+    let help = "Bytes that are free on the disk of the data directory";
     bytes(registry, "genomdb_disk_free", help, figures.disk_free_bytes);
     gauge(registry, "genomdb_raft_replicas", "Ranges that this node has a replica of", figures.replicas);
     gauge(registry, "genomdb_raft_led", "Ranges that this node leads", figures.led);
-    let help = "Entries that the follower lacks which is furthest behind, of all ranges that this node leads";
+    let help = "Largest follower lag in log entries, over all ranges that this node leads";
     gauge(registry, "genomdb_raft_follower_lag", help, figures.follower_lag);
     let (changes, syncs): (Counter, Counter) = (Counter::default(), Counter::default());
     changes.inc_by(figures.leader_changes);
-    let help = "How often a range got another leader, as this node saw it";
+    let help = "Leader changes observed by this node";
     registry.register("genomdb_raft_leader_changes", help, changes);
     syncs.inc_by(figures.log_syncs);
-    registry.register("genomdb_log_syncs", "How often the log was made durable", syncs);
+    registry.register("genomdb_log_syncs", "Log syncs", syncs);
     let took: Counter<f64, AtomicU64> = Counter::default();
     took.inc_by(figures.log_sync_time.as_secs_f64());
-    registry.register_with_unit("genomdb_log_sync", "Time that this took in all", Unit::Seconds, took);
+    registry.register_with_unit("genomdb_log_sync", "Total time of log syncs", Unit::Seconds, took);
 }
 
 async fn cluster(app: &App) -> Option<Status> {
@@ -126,7 +126,7 @@ fn of_cluster(status: &Status, registry: &mut Registry) {
     gauge(registry, "genomdb_cluster_nodes", "Nodes of the cluster", status.nodes.len());
     gauge(registry, "genomdb_cluster_nodes_live", "Nodes that report", live);
     gauge(registry, "genomdb_cluster_ranges", "Ranges of keys", status.ranges.len());
-    let help = "Ranges with fewer healthy voters than they shall have";
+    let help = "Ranges with fewer healthy voters than configured";
     gauge(registry, "genomdb_cluster_ranges_under_replicated", help, status.under_replicated);
     let help = "Ranges without a leader or a quorum";
     gauge(registry, "genomdb_cluster_ranges_unavailable", help, status.unavailable);
@@ -135,7 +135,7 @@ fn of_cluster(status: &Status, registry: &mut Registry) {
     bytes(
         registry,
         "genomdb_cluster_data",
-        "Bytes of keys and values of all ranges, each once, about",
+        "Approximate bytes of keys and values in all ranges, before replication",
         bytes_in_all,
     );
 }

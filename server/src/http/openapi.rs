@@ -28,10 +28,10 @@ pub(super) const PATH: &str = "/openapi.json";
     components(schemas(problem::Details)),
     tags(
         (name = "queries", description = "Statements in GQL"),
-        (name = "htsget", description = "Whole records of a region, as the GA4GH specification htsget 1.3 has them"),
-        (name = "refget", description = "Sequences by their digests, as the GA4GH specification refget 2.0 has them"),
+        (name = "htsget", description = "Whole records of a region, following GA4GH htsget 1.3"),
+        (name = "refget", description = "Sequences by their digests, following GA4GH refget 2.0"),
         (name = "loads", description = "Loads of files into tables"),
-        (name = "keys and values", description = "Values that clients store under keys, beside the tables"),
+        (name = "keys and values", description = "Key-value store for clients, separate from the tables"),
         (name = "cluster", description = "Nodes and ranges"),
         (name = "tokens", description = "Tokens, which identify users"),
         (name = "state", description = "Health and metrics of the node"),
@@ -198,19 +198,19 @@ fn problem(status: u16) -> Response {
 /// Returns the meaning of a status in this API.
 fn meaning(status: u16) -> &'static str {
     match status {
-        400 => "The request is wrong.",
+        400 => "The request is invalid.",
         401 => "The request has no valid token.",
         403 => "The request is not allowed.",
         404 => "The named object does not exist.",
-        406 => "The answer cannot have the requested format.",
+        406 => "The response cannot have the requested format.",
         408 => "The body of the request came too slowly.",
         409 => "The request conflicts with the present state.",
         412 => "A condition does not hold; nothing was changed.",
         413 => "The request is too large.",
         415 => "The media type of the request is not supported.",
-        429 => "Too many queries wait, or the running ones hold all memory; try again.",
+        429 => "Too many queries are queued, or the running ones hold all memory; try again.",
         422 => "The request is well-formed, but cannot be carried out.",
-        503 => "The cluster does not answer, or has no capacity left; try again.",
+        503 => "The cluster does not respond, or has no capacity left; try again.",
         504 => "The query took longer than its timeout.",
         507 => "The disk is full.",
         _ => {

@@ -22,7 +22,7 @@ impl Parameters {
             let name = name.map_err(|_| Problem::bad_request("the name of a parameter is not UTF-8"))?;
             let value = decode(&value.replace('+', " "))?;
             if parameters.insert(name.clone(), value).is_some() {
-                return Err(Problem::bad_request(format!("`{name}` stands there twice")));
+                return Err(Problem::bad_request(format!("`{name}` is given twice")));
             }
         }
         Ok(Self(parameters))
@@ -52,7 +52,7 @@ impl Parameters {
     pub(super) fn number<T: FromStr>(&mut self, name: &str) -> Result<Option<T>, Problem> {
         let Some(text) = self.text(name)? else { return Ok(None) };
         let number = text.parse().map(Some);
-        number.map_err(|_| Problem::bad_request(format!("`{name}` is no number that is meant here")))
+        number.map_err(|_| Problem::bad_request(format!("`{name}` is not a valid number")))
     }
 
     /// Takes out a parameter that is `true` or `false`; false if it is not given.
@@ -66,7 +66,7 @@ impl Parameters {
             None => Ok(None),
             Some("false") => Ok(Some(false)),
             Some("true") => Ok(Some(true)),
-            Some(_) => Err(Problem::bad_request(format!("`{name}` is true or false"))),
+            Some(_) => Err(Problem::bad_request(format!("`{name}` must be true or false"))),
         }
     }
 
@@ -78,7 +78,7 @@ impl Parameters {
     /// Refuses parameters that were not read.
     pub(super) fn finish(&self) -> Result<(), Problem> {
         match self.0.keys().next() {
-            Some(name) => Err(Problem::bad_request(format!("`{name}` means nothing here"))),
+            Some(name) => Err(Problem::bad_request(format!("unknown parameter `{name}`"))),
             None => Ok(()),
         }
     }
@@ -90,7 +90,7 @@ pub(super) fn decode(text: &str) -> Result<Vec<u8>, Problem> {
         |rest: &str| rest.as_bytes().get(..2).is_some_and(|two| two.iter().all(u8::is_ascii_hexdigit));
     if !text.split('%').skip(1).all(digits) {
         return Err(Problem::bad_request(
-            "a percent sign of the address has two hexadecimal digits behind it",
+            "a percent sign in the URL must be followed by two hexadecimal digits",
         ));
     }
     Ok(percent_decode(text.as_bytes()).collect())

@@ -32,10 +32,10 @@ pub(super) struct Details {
     /// Column of the error in its line, in characters from 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     column: Option<u32>,
-    /// Start of the wrong part of the statement, in bytes from 0.
+    /// Start of the invalid part of the statement, as a byte offset.
     #[serde(skip_serializing_if = "Option::is_none")]
     offset: Option<u32>,
-    /// End of the wrong part, in bytes from 0; the byte there is not included.
+    /// End of the invalid part, as a byte offset; exclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     end: Option<u32>,
     /// Advice that may help.
@@ -44,10 +44,10 @@ pub(super) struct Details {
     /// The file that cannot be loaded.
     #[serde(skip_serializing_if = "Option::is_none")]
     file: Option<String>,
-    /// Number of the wrong record in the file, from 1.
+    /// Number of the invalid record in the file, from 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     record: Option<u64>,
-    /// The wrong field of the record, named as in the specification of the format.
+    /// The invalid field of the record, named as in the specification of the format.
     #[serde(skip_serializing_if = "Option::is_none")]
     field: Option<String>,
     /// The id of the query.
@@ -155,7 +155,7 @@ impl Problem {
     }
 
     pub(super) fn method_not_allowed() -> Self {
-        Self::new(StatusCode::METHOD_NOT_ALLOWED, "method_not_allowed", "the path takes other methods")
+        Self::new(StatusCode::METHOD_NOT_ALLOWED, "method_not_allowed", "method not allowed for this path")
     }
 
     pub(super) fn not_acceptable(detail: impl Into<String>) -> Self {

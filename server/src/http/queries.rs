@@ -105,10 +105,10 @@ pub(super) async fn get(
     get, path = "/v1/queries/{id}/result", tag = "queries",
     params(
         ("id" = String, Path, description = "The id of the query, from the header X-GenomDB-Query-Id."),
-        ("format" = Option<String>, Query, description = "Format of the answer: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept."),
-        ("offset" = Option<u64>, Query, description = "Number of rows that are left out at the beginning."),
-        ("limit" = Option<u64>, Query, description = "The most rows of the answer; a query that still runs answers once it has them all."),
-        ("Accept" = Option<String>, Header, description = "The media type of the answer."),
+        ("format" = Option<String>, Query, description = "Format of the response: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept."),
+        ("offset" = Option<u64>, Query, description = "Number of rows to skip."),
+        ("limit" = Option<u64>, Query, description = "Maximum number of rows; a query that is still running responds once it has that many."),
+        ("Accept" = Option<String>, Header, description = "The media type of the response."),
     ),
     responses(
         Answered,
@@ -141,7 +141,7 @@ pub(super) struct ResultOptions {
 
 /// Stops a query, and deletes its result.
 ///
-/// A statement that writes may be complete before it is stopped; its answer, or `GET`, tells the outcome.
+/// A statement that writes may be complete before it is stopped; its response, or `GET`, tells the outcome.
 #[utoipa::path(
     delete, path = "/v1/queries/{id}", tag = "queries",
     params(("id" = String, Path, description = "The id of the query, from the header X-GenomDB-Query-Id.")),

@@ -42,7 +42,7 @@ pub(super) struct Request {
     /// Values of `$1`, `$2`, …: numbers, strings, true, false, null.
     #[serde(default)]
     pub(super) params: Vec<Value>,
-    /// Format of the answer: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept.
+    /// Format of the response: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept.
     pub(super) format: Option<String>,
     /// Time limit of the query, in milliseconds.
     pub(super) timeout_ms: Option<u64>,
@@ -62,11 +62,12 @@ impl Request {
     get, path = "/v1/query", tag = "queries",
     params(
         ("q" = String, Query, description = "The statement: SELECT, SHOW, DESCRIBE or EXPLAIN."),
-        ("format" = Option<String>, Query, description = "Format of the answer: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept."),
+        ("format" = Option<String>, Query, description = "Format of the response: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept."),
         ("timeout_ms" = Option<u64>, Query, description = "Time limit of the query, in milliseconds."),
-        ("Accept" = Option<String>, Header, description = "The media type of the answer."),
+        ("Accept" = Option<String>, Header, description = "The media type of the response."),
         ("X-GenomDB-Query-Id" = Option<String>, Header, description = "An id for the query that was never used before: 16 hexadecimal digits."),
-        ("Prefer" = Option<String>, Header, description = "`respond-async`: the result is fetched later; with `wait=N`, a result that is complete within N seconds is the answer."),
+        ("Prefer" = Option<String>, Header, description = "`respond-async`: the result is fetched later; with `wait=N`, a result that is complete within \
+             N seconds is the response."),
     ),
     responses(Answered),
 )]
@@ -89,12 +90,13 @@ pub(super) async fn get(
 #[utoipa::path(
     post, path = "/v1/query", tag = "queries",
     params(
-        ("format" = Option<String>, Query, description = "Format of the answer: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept."),
+        ("format" = Option<String>, Query, description = "Format of the response: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept."),
         ("timeout_ms" = Option<u64>, Query, description = "Time limit of the query, in milliseconds."),
-        ("Accept" = Option<String>, Header, description = "The media type of the answer."),
+        ("Accept" = Option<String>, Header, description = "The media type of the response."),
         ("X-GenomDB-Query-Id" = Option<String>, Header, description = "An id for the query that was never used before: 16 hexadecimal digits."),
-        ("Prefer" = Option<String>, Header, description = "`respond-async`: the result is fetched later; with `wait=N`, a result that is complete within N seconds is the answer."),
-        ("Idempotency-Key" = Option<String>, Header, description = "Name of the request, known for 30 minutes: a repeated statement that writes takes effect once.", min_length = 1, max_length = 255),
+        ("Prefer" = Option<String>, Header, description = "`respond-async`: the result is fetched later; with `wait=N`, a result that is complete within \
+             N seconds is the response."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated statement that writes takes effect once.", min_length = 1, max_length = 255),
     ),
     request_body(content((Request = "application/json"), (String = "text/plain"), (String = "application/sql"))),
     responses(Answered),
@@ -108,19 +110,22 @@ pub(super) async fn post(
 ) -> Result<Response, Problem> {
     let UrlQuery(options) = options.map_err(|error| Problem::bad_request(error.body_text()))?;
     if options.q.is_some() {
-        return Err(Problem::bad_request("the statement is the body of a POST"));
+        return Err(Problem::bad_request("the statement must be the body of a POST"));
     }
     let media_type = headers.get(header::CONTENT_TYPE).map(|value| value.to_str().unwrap_or_default());
     let media_type = media_type.map(|text| text.split(';').next().unwrap_or_default().trim());
     let mut request = match media_type.map(str::to_ascii_lowercase).as_deref() {
-        Some("application/json") => serde_json::from_str(&decoded(text::decode(&body))?)
-            .map_err(|error| Problem::bad_request(format!("the body is not a request in JSON: {error}")))?,
+        Some("application/json") => {
+            serde_json::from_str(&decoded(text::decode(&body))?).map_err(|error| {
+                Problem::bad_request(format!("the body is not a valid JSON request: {error}"))
+            })?
+        }
         // `curl --data` sends the last of these types by default.
         None | Some("text/plain" | "application/sql" | "application/x-www-form-urlencoded") => {
             Request::new(decoded(script_text(&body))?.into_owned())
         }
         Some(other) => {
-            let detail = format!("a statement is text/plain or application/json, not {other}");
+            let detail = format!("a statement must be text/plain or application/json, not {other}");
             return Err(Problem::unsupported(detail));
         }
     };

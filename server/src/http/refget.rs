@@ -42,18 +42,18 @@ struct Sequence {
     ga4gh: Option<String>,
 }
 
-/// Returns the letters of a sequence, or of a part of it.
+/// Returns the bases of a sequence, or of a part of it.
 #[utoipa::path(
     get, path = "/refget/sequence/{id}", tag = "refget",
     params(
         ("id" = String, Path, description = "The MD5 or the GA4GH digest (`SQ.…`) of the sequence, also as `md5:…` or `ga4gh:…`."),
-        ("start" = Option<u64>, Query, description = "First letter, counted from 0."),
-        ("end" = Option<u64>, Query, description = "The letter behind the last one, counted from 0."),
-        ("Range" = Option<String>, Header, description = "`bytes=FIRST-LAST`, counted from 0, instead of `start` and `end`."),
+        ("start" = Option<u64>, Query, description = "Start position, 0-based."),
+        ("end" = Option<u64>, Query, description = "End position, 0-based and exclusive."),
+        ("Range" = Option<String>, Header, description = "`bytes=FIRST-LAST`, 0-based, instead of `start` and `end`."),
     ),
     responses(
-        (status = 206, description = "The letters of `Range`.", body = String, content_type = "text/vnd.ga4gh.refget.v2.0.0+plain"),
-        (status = 200, description = "The letters, in upper case.", body = String, content_type = "text/vnd.ga4gh.refget.v2.0.0+plain"),
+        (status = 206, description = "The bases of `Range`.", body = String, content_type = "text/vnd.ga4gh.refget.v2.0.0+plain"),
+        (status = 200, description = "The bases, in upper case.", body = String, content_type = "text/vnd.ga4gh.refget.v2.0.0+plain"),
         OfSequences,
     ),
 )]
@@ -107,7 +107,7 @@ fn accept(headers: &HeaderMap, kind: &str, form: &str) -> Result<(), Problem> {
     let wishes = format::wishes(headers)?;
     match wishes.is_empty() || wishes.iter().any(fits) {
         true => Ok(()),
-        false => Err(Problem::not_acceptable(format!("the answer is {kind}/{form}"))),
+        false => Err(Problem::not_acceptable(format!("the response is {kind}/{form}"))),
     }
 }
 
@@ -115,14 +115,14 @@ fn accept(headers: &HeaderMap, kind: &str, form: &str) -> Result<(), Problem> {
 fn of_parameters(parameters: &BTreeMap<String, String>, length: u64) -> Result<Range<u64>, Problem> {
     let number = |name: &str| {
         let number = parameters.get(name).map(|text| text.parse::<u64>()).transpose();
-        number.map_err(|_| Problem::bad_request(format!("`{name}` is a whole number")))
+        number.map_err(|_| Problem::bad_request(format!("`{name}` must be a non-negative integer")))
     };
     let (start, end) = (number("start")?.unwrap_or(0), number("end")?.unwrap_or(length));
     if start >= length || end > length {
         return Err(beyond(start, end, length));
     }
     if end < start {
-        let detail = "`start` lies behind `end`, and sequences are not read as circles";
+        let detail = "`start` is greater than `end`; circular sequences are not supported";
         return Err(Problem::new(StatusCode::NOT_IMPLEMENTED, "not_implemented", detail));
     }
     Ok(start..end)
@@ -134,7 +134,8 @@ fn of_header(range: &HeaderValue, length: u64) -> Result<Range<u64>, Problem> {
         let (first, last) = range.to_str().ok()?.strip_prefix("bytes=")?.split_once('-')?;
         Some((first.parse::<u64>().ok()?, if last.is_empty() { length } else { last.parse().ok()? }))
     };
-    let (first, last) = numbers().ok_or_else(|| Problem::bad_request("`Range` is as in bytes=10-19"))?;
+    let (first, last) =
+        numbers().ok_or_else(|| Problem::bad_request("`Range` must have the form bytes=10-19"))?;
     match first < length && first <= last {
         true => Ok(first..last.min(length - 1) + 1),
         false => Err(beyond(first, last, length)),
@@ -142,7 +143,7 @@ fn of_header(range: &HeaderValue, length: u64) -> Result<Range<u64>, Problem> {
 }
 
 fn beyond(start: u64, end: u64, length: u64) -> Problem {
-    let detail = format!("the sequence has {length} letters, and none from {start} to {end}");
+    let detail = format!("the sequence has {length} bases, and none from {start} to {end}");
     Problem::new(StatusCode::RANGE_NOT_SATISFIABLE, "range_not_satisfiable", detail)
 }
 

@@ -16,8 +16,7 @@ use super::problem::Problem;
 /// Refuses a partial body (`Content-Range`): it would be taken for the whole.
 pub(super) async fn refuse_part(request: Request, next: Next) -> Response {
     if request.headers().contains_key(header::CONTENT_RANGE) {
-        return Problem::bad_request("the body is a part (Content-Range); only a whole one is taken")
-            .into_response();
+        return Problem::bad_request("partial bodies (Content-Range) are not supported").into_response();
     }
     next.run(request).await
 }
@@ -33,27 +32,28 @@ pub(super) fn json<T: DeserializeOwned>(headers: &HeaderMap, body: &[u8]) -> Res
         // `curl --data` sends the last of these types by default.
         None | Some("application/json" | "application/x-www-form-urlencoded") => {}
         Some(other) => {
-            return Err(Problem::unsupported(format!("the body is application/json, not {other}")));
+            return Err(Problem::unsupported(format!("the body must be application/json, not {other}")));
         }
     }
     let body = decoded(text::decode(body))?;
     // The parser would also accept a list with the fields in their order.
     if !body.trim_start().starts_with('{') {
-        return Err(Problem::bad_request("the body is not an object in JSON"));
+        return Err(Problem::bad_request("the body is not a JSON object"));
     }
     serde_json::from_str(&body)
-        .map_err(|error| Problem::bad_request(format!("the body is not a request in JSON: {error}")))
+        .map_err(|error| Problem::bad_request(format!("the body is not a valid JSON request: {error}")))
 }
 
 /// Returns the text of a body, unless its encoding is unknown.
 pub(super) fn decoded<T>(text: Result<T, TextError>) -> Result<T, Problem> {
-    text.map_err(|error| Problem::bad_request(format!("the body is no text: {error}")))
+    text.map_err(|error| Problem::bad_request(format!("the body is not valid text: {error}")))
 }
 
 /// Returns the media type of a body, without its parameters.
 pub(super) fn media_type(headers: &HeaderMap) -> Result<Option<String>, Problem> {
     let Some(said) = only(headers, &header::CONTENT_TYPE)? else { return Ok(None) };
-    let text = std::str::from_utf8(said).map_err(|_| Problem::bad_request("the Content-Type is no text"))?;
+    let text =
+        std::str::from_utf8(said).map_err(|_| Problem::bad_request("the Content-Type is not valid text"))?;
     Ok(Some(text.split(';').next().unwrap_or_default().trim().to_ascii_lowercase()))
 }
 
@@ -62,6 +62,6 @@ pub(super) fn only<'h>(headers: &'h HeaderMap, name: &HeaderName) -> Result<Opti
     let mut values = headers.get_all(name).iter();
     match (values.next(), values.next()) {
         (value, None) => Ok(value.map(HeaderValue::as_bytes)),
-        (_, Some(_)) => Err(Problem::bad_request(format!("the header {name} stands there twice"))),
+        (_, Some(_)) => Err(Problem::bad_request(format!("the header {name} is given twice"))),
     }
 }

@@ -106,7 +106,9 @@ impl Results {
     /// Returns the same for an id as a client writes it.
     pub(super) fn named(&self, id: &str, principal: &Principal) -> Result<(QueryId, Later), Problem> {
         let found = id.parse().ok().and_then(|id| Some((id, self.find(id, principal)?)));
-        found.ok_or_else(|| Problem::not_found(format!("no result of a query `{id}` waits here")))
+        found.ok_or_else(|| {
+            Problem::not_found(format!("no result of a query `{id}` is available on this node"))
+        })
     }
 
     /// Deletes a result, or stops its query; returns false if there is none.

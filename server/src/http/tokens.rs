@@ -59,7 +59,7 @@ impl Shown {
     }
 }
 
-/// A new token with its secret, which no other answer shows.
+/// A new token with its secret, which no other response shows.
 #[derive(Serialize, ToSchema)]
 #[schema(as = TokenMade)]
 pub(super) struct Made<'a> {
@@ -82,7 +82,7 @@ pub(super) async fn list(
     Ok(Json(accounts.iter().map(|account| Shown::of(&app, account)).collect()))
 }
 
-/// Creates a token; only this answer shows its secret.
+/// Creates a token; only this response shows its secret.
 #[utoipa::path(
     post, path = "/v1/tokens", tag = "tokens",
     request_body = Wanted,
@@ -95,7 +95,7 @@ pub(super) async fn create(
 ) -> Result<Response, Problem> {
     Problem::unless_allowed(&principal, Role::Admin)?;
     let wanted: Wanted = serde_json::from_str(&decoded(text::decode(&body))?).map_err(|error| {
-        Problem::bad_request(format!("the body is not a token that is wanted: {error}"))
+        Problem::bad_request(format!("the body is not a valid token request: {error}"))
             .with_hint(r#"{"name": "pipeline", "role": "reader", "expires_in_s": 86400}"#)
     })?;
     let role = wanted

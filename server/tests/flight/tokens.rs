@@ -10,7 +10,7 @@ async fn a_handshake_gives_the_token_back_that_was_the_password() {
     let served = Served::start_with(Options { authentication: true, ..Options::default() });
     let mut nobody = served.client().await;
     let refused = nobody.execute("SELECT 1".to_owned(), None).await.unwrap_err();
-    assert!(refused.to_string().contains("Send a token"), "{refused}");
+    assert!(refused.to_string().contains("send a token"), "{refused}");
     let refused = nobody.handshake("somebody", "no token").await.unwrap_err();
     assert!(refused.to_string().contains("not known"), "{refused}");
     let (_, token) = served.node.accounts().create("r", Role::Reader, None).await.unwrap();

@@ -10,7 +10,7 @@ use indicatif::HumanBytes;
 /// Formats the state of a cluster: its nodes, and the work under way.
 pub(super) fn status(status: &Status) -> String {
     let mut text = format!(
-        "cluster {:016x}: {} ranges, {} copies of each wanted; {} with too few, {} unavailable\n\n",
+        "cluster {:016x}: {} ranges, {} replicas of each wanted; {} with too few, {} unavailable\n\n",
         status.cluster.0,
         status.ranges.len(),
         status.replicas,
@@ -33,12 +33,12 @@ pub(super) fn status(status: &Status) -> String {
     text.push_str(&table(&rows));
     if status.under_replicated > 0 && status.operators.is_empty() && status.nodes.iter().any(is_rather_full) {
         text.push_str(
-            "\na node whose disk is fuller than placement.disk_used_percent_max (80 unless it was set when the \
-             cluster was founded) gets no copies\n",
+            "\na node whose disk is fuller than placement.disk_used_percent_max (80 unless it was set when \
+             the cluster was created) gets no replicas\n",
         );
     }
     if !status.operators.is_empty() {
-        text.push_str("\nunder way:\n");
+        text.push_str("\nin progress:\n");
     }
     for operator in &status.operators {
         // Writing into a string does not fail.
@@ -91,7 +91,7 @@ pub(super) fn checks(checked: &[(RangeId, Vec<ReplicaChecksum>)]) -> String {
             [
                 range.to_string(),
                 replica.node.to_string(),
-                replica.checksum.map_or_else(|| "no answer".to_owned(), |sum| format!("{sum:016x}")),
+                replica.checksum.map_or_else(|| "no response".to_owned(), |sum| format!("{sum:016x}")),
                 verdict.to_owned(),
             ]
         }));

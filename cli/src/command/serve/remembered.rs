@@ -60,7 +60,7 @@ pub(crate) async fn remember(node: &ClusterNode, folder: &Path) {
         tokio::time::sleep(LOOK_EVERY).await;
     }
     if let Err(error) = write(&note, &format!("node {} of cluster {:016x}\n", node.id(), node.cluster())) {
-        tracing::warn!(%error, note = %note.display(), "it is not noted that this folder is a node");
+        tracing::warn!(%error, note = %note.display(), "cannot record that this directory is a node");
     }
 }
 

@@ -67,8 +67,8 @@ pub enum SettingsError {
     },
     /// Other machines could reach an address that lacks encryption or authentication.
     #[error(
-        "`{address}` is not a loopback address, and {why}; to listen there all the same, in a network that \
-         you trust, say it twice, with --insecure (insecure: true, GENOMDB_INSECURE=true)"
+        "`{address}` is not a loopback address, and {why}; to listen there anyway, in a network that you \
+         trust, confirm with --insecure (insecure: true, GENOMDB_INSECURE=true)"
     )]
     Unprotected {
         /// The address as given.
@@ -77,7 +77,7 @@ pub enum SettingsError {
         why: &'static str,
     },
     /// A certificate is of no use without its key, and a key without its certificate.
-    #[error("{given} needs {missing} besides")]
+    #[error("{given} also needs {missing}")]
     HalfTls {
         /// The file that was given.
         given: &'static str,
@@ -97,7 +97,7 @@ pub enum SettingsError {
         address: String,
     },
     /// A setting of the placement is out of bounds.
-    #[error("`{field}` is out of its bounds: {bounds}")]
+    #[error("`{field}` is out of bounds: {bounds}")]
     Bounds {
         /// The setting, with its value.
         field: String,
@@ -183,7 +183,9 @@ fn read(path: &Path) -> Result<File, SettingsError> {
     let unreadable = |source| SettingsError::Unreadable { path: path.to_owned(), source };
     let length = std::fs::metadata(path).map_err(unreadable)?.len();
     if length > FILE_BYTES_MAX {
-        return Err(unreadable(std::io::Error::other(format!("{length} bytes are no settings"))));
+        return Err(unreadable(std::io::Error::other(format!(
+            "a configuration file of {length} bytes is too large"
+        ))));
     }
     let bytes = std::fs::read(path).map_err(unreadable)?;
     let text = decode_commented(&bytes, hash_comments).map_err(|error| unreadable(error.into()))?;
@@ -266,7 +268,7 @@ fn first(resolved: &[SocketAddr], address: &str) -> Result<SocketAddr, SettingsE
 fn check_placement(node: &NodeConfig) -> Result<(), SettingsError> {
     let replicas = node.placement.replicas;
     if !matches!(replicas, 1 | 3 | 5 | 7 | 9) {
-        let bounds = "1, 3, 5, 7 or 9 copies; an even number survives no more failures than one fewer";
+        let bounds = "1, 3, 5, 7 or 9 replicas; an even number survives no more failures than one fewer";
         return Err(SettingsError::Bounds { field: format!("replicas: {replicas}"), bounds });
     }
     node.placement.check().map_err(|error| SettingsError::Bounds {

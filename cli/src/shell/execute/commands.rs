@@ -90,7 +90,7 @@ impl Shell<'_> {
     }
 
     fn tell_connection(&mut self) -> Result<(), Stop> {
-        let mut text = format!("Statements are answered by {}.", self.place);
+        let mut text = format!("Statements are executed by {}.", self.place);
         if let Some(client) = self.connection.client() {
             match self.runtime.block_on(client.ready()) {
                 Ok(()) => text.push_str(" It is ready."),

@@ -44,7 +44,7 @@ impl Shell<'_> {
             return self.run_own(&format!("COPY {table} FROM '{}'", file.replace('\'', "''")));
         };
         let (dataset, table) =
-            table_name(table).ok_or_else(|| Failure::new(format_args!("`{table}` is no name of a table")))?;
+            table_name(table).ok_or_else(|| Failure::new(format_args!("invalid table name: `{table}`")))?;
         let name = Path::new(file).file_name().map(|name| name.to_string_lossy().into_owned());
         let load = Load { dataset, name, ..Load::into_table(table) };
         let loaded = self.runtime.block_on(async {

@@ -28,7 +28,7 @@ pub(in crate::shell) enum Copy {
     },
 }
 
-const USAGE: &str = "it is \\copy {TABLE | (QUERY)} to FILE [FORMAT], or \\copy TABLE from FILE";
+const USAGE: &str = "usage: \\copy {TABLE | (QUERY)} to FILE [FORMAT], or \\copy TABLE from FILE";
 
 /// Parses the arguments of `\copy`.
 pub(super) fn parse(text: &str) -> Result<Copy, String> {

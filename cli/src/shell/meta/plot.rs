@@ -24,7 +24,7 @@ pub(in crate::shell) enum Shape {
     Track,
 }
 
-const USAGE: &str = "it is \\plot [histogram | bars | track] [COLUMN …] [FILE.svg | FILE.png]";
+const USAGE: &str = "usage: \\plot [histogram | bars | track] [COLUMN …] [FILE.svg | FILE.png]";
 
 /// Reads the words that follow `\plot`.
 pub(super) fn parse(words: Vec<String>) -> Result<PlotRequest, String> {

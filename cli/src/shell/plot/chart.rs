@@ -141,7 +141,7 @@ impl Columns<'_> {
 fn histogram(result: &Columns<'_>, columns: &[String]) -> Result<Chart, String> {
     let column = match columns.first() {
         Some(name) => result.find(name)?,
-        None => result.numeric().next().ok_or("the result has no column of numbers")?.to_owned(),
+        None => result.numeric().next().ok_or("the result has no numeric column")?.to_owned(),
     };
     let all = result.numbers(&column)?;
     let numbers: Vec<f64> = all.iter().flatten().copied().collect();
@@ -194,10 +194,13 @@ fn bars(result: &Columns<'_>, columns: &[String]) -> Result<Chart, String> {
     let (label, number) = match columns {
         [label, number, ..] => (result.find(label)?, result.find(number)?),
         _ => {
-            let number = result.numeric().last().ok_or("the result has no column of numbers")?.to_owned();
+            let number = result.numeric().last().ok_or("the result has no numeric column")?.to_owned();
             let mut labels =
                 result.schema.fields().iter().map(|field| field.name()).filter(|name| **name != number);
-            (labels.next().ok_or("the result has no column of labels beside its numbers")?.clone(), number)
+            (
+                labels.next().ok_or("the result has no label column besides its numeric column")?.clone(),
+                number,
+            )
         }
     };
     let labels = result.texts(&label)?;
@@ -400,6 +403,6 @@ mod tests {
         let places = [("start", numbers(&[3, 5])), ("end", numbers(&[4, 9]))];
         check(&[places.as_slice(), &[("chrom", texts(&["1", "1"]))]].concat(), "depth along start");
         check(&[places.as_slice(), &[("chrom", texts(&["1", "2"]))]].concat(), "start: 2 rows");
-        assert!(chart(&[("chrom", texts(&["1"]))], None, &[]).unwrap_err().contains("no column of numbers"));
+        assert!(chart(&[("chrom", texts(&["1"]))], None, &[]).unwrap_err().contains("no numeric column"));
     }
 }

@@ -35,7 +35,7 @@ pub(super) fn write(chart: &Chart, file: &Path) -> Result<(), String> {
     let bytes = match extension.to_ascii_lowercase().as_str() {
         "svg" => svg(chart)?.into_bytes(),
         "png" => png(chart)?,
-        _ => return Err("a picture is a file of .svg or .png".to_owned()),
+        _ => return Err("an image file must have the extension .svg or .png".to_owned()),
     };
     std::fs::write(file, bytes).map_err(|error| format!("cannot write {}: {error}", file.display()))
 }

@@ -34,7 +34,8 @@ pub(super) fn way() -> (Chunks, mpsc::Receiver<Vec<u8>>) {
 impl Write for Chunks {
     fn write(&mut self, new: &[u8]) -> io::Result<usize> {
         let sent = self.0.blocking_send(new.to_vec());
-        sent.map(|()| new.len()).map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "the client is gone"))
+        sent.map(|()| new.len())
+            .map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "the client disconnected"))
     }
 
     fn flush(&mut self) -> io::Result<()> {

@@ -58,7 +58,7 @@ pub(super) fn of_alignments(
         match known.insert((kind, id), line) {
             Some(before) if before == line => continue,
             Some(_) => {
-                return Err(format!("the files of the table have different lines {kind} with the ID `{id}`"));
+                return Err(format!("the files of the table have different {kind} lines with the ID `{id}`"));
             }
             None => {}
         }

@@ -40,7 +40,10 @@ pub(super) fn parts(path: &Path, column: &str, values: Vec<Option<String>>) -> R
         let path =
             named(path, if column == "source" { divided(Path::new(shown)).0 } else { shown.to_owned() });
         if !names.insert(path.clone()) {
-            return Err(QueryError::invalid(format!("two values would have the file {}", path.display())));
+            return Err(QueryError::invalid(format!(
+                "two values would be written to the same file {}",
+                path.display()
+            )));
         }
         Ok(Part { path, value, samples: None })
     };

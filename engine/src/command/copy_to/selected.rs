@@ -80,8 +80,9 @@ impl Form {
         };
         only.map(|only| (form, Some(only))).ok_or_else(|| {
             let name = kind.name();
-            let message =
-                format!("a file of {name} has the header of one table of them; the query reads {count}");
+            let message = format!(
+                "a file of {name} needs the header of exactly one such table; the query reads {count}"
+            );
             QueryError::invalid(message)
         })
     }
@@ -93,8 +94,10 @@ impl Form {
         }
         let (Self::Lines(TableKind::Features), Some(kind)) = (self, target.kind) else { return Ok(self) };
         if target.ending == "wig" {
-            return Err(QueryError::invalid("a line of wiggle has its place only within its whole file")
-                .with_hint("SELECT chrom, start, end, score gives the rows of a .bedgraph"));
+            return Err(QueryError::invalid(
+                "a wiggle line has a position only in the context of its whole file",
+            )
+            .with_hint("SELECT chrom, start, end, score gives the rows of a .bedgraph"));
         }
         match origins.files.iter().try_for_each(|file| kind.takes(&file.summary)) {
             Ok(()) => Ok(self),
@@ -397,7 +400,7 @@ fn pieces(rows: SendableRecordBatchStream, route: Arc<Route>, header: Option<Arc
                 };
                 divided.map(piece).collect::<Result<Vec<_>, QueryError>>()
             });
-            ended(work).await.unwrap_or_else(|| Err(QueryError::invalid("the node is closing")))
+            ended(work).await.unwrap_or_else(|| Err(QueryError::invalid("the node is shutting down")))
         }
     });
     made.buffered(threads + 1).boxed()

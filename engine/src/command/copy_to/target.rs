@@ -124,7 +124,9 @@ impl FileKind {
             return Ok(());
         }
         let (SourceSummary { name, format, .. }, formats) = (source, self.formats.join(" or "));
-        Err(QueryError::invalid(format!("'{name}' came as {format}, and is not written as {formats}")))
+        Err(QueryError::invalid(format!(
+            "'{name}' was loaded from {format}, and cannot be written as {formats}"
+        )))
     }
 
     /// Returns the kind of files with an ending; `None` for one with rows of any columns.

@@ -52,17 +52,17 @@ pub(super) struct Values {
 
 /// Reads the values of many keys.
 ///
-/// The keys are read 16 at a time. Of these, the values in one range are of the same moment.
+/// The keys are read 16 at a time. Of these, the values in one range come from the same snapshot.
 #[utoipa::path(
     post, path = "/v1/kv/batch", tag = "keys and values",
     params(
-        ("freshness" = Option<String>, Query, description = "Freshness of the answer: `linearizable` (default), `nearby` or `stale`."),
-        ("stale_ms" = Option<u64>, Query, description = "Greatest age of the answer, in milliseconds."),
+        ("freshness" = Option<String>, Query, description = "Freshness of the response: `linearizable` (default), `nearby` or `stale`."),
+        ("stale_ms" = Option<u64>, Query, description = "Maximum age of the response, in milliseconds."),
     ),
     request_body = Wanted,
     responses(
         (status = 200, description = "The values.", body = Values,
-            headers(("X-GenomDB-Freshness" = String, description = "The guaranteed freshness of the answer."))),
+            headers(("X-GenomDB-Freshness" = String, description = "The guaranteed freshness of the response."))),
         Reading,
         (status = 413, description = "The body is too large.", body = crate::http::problem::Details, content_type = "application/problem+json"),
         (status = 415, description = "The body is not JSON.", body = crate::http::problem::Details, content_type = "application/problem+json"),

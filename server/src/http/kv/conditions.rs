@@ -25,13 +25,14 @@ impl Tags {
     fn of(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Self>, Problem> {
         let mut tags = Vec::new();
         for value in headers.get_all(name) {
-            let text = value.to_str().map_err(|_| Problem::bad_request(format!("{name} is no text")))?;
+            let text =
+                value.to_str().map_err(|_| Problem::bad_request(format!("{name} is not valid text")))?;
             tags.extend(text.split(',').map(|tag| tag.trim().to_owned()));
         }
         match tags.iter().any(|tag| tag == "*") {
             _ if tags.is_empty() => Ok(None),
             true if tags.len() == 1 => Ok(Some(Self::Any)),
-            true => Err(Problem::bad_request(format!("{name} is `*` or tags"))),
+            true => Err(Problem::bad_request(format!("{name} must be `*` or a list of ETags"))),
             false => Ok(Some(Self::These(tags))),
         }
     }
@@ -75,8 +76,8 @@ pub(super) async fn of_change(call: &Call, headers: &HeaderMap) -> Result<Vec<Co
             })
         }
         (None, Some(Tags::These(_))) => {
-            Err(Problem::bad_request("If-None-Match of a change is `*`: only if there is nothing"))
+            Err(Problem::bad_request("If-None-Match on a write must be `*`: write only if the key is absent"))
         }
-        (Some(_), Some(_)) => Err(Problem::bad_request("either If-Match or If-None-Match")),
+        (Some(_), Some(_)) => Err(Problem::bad_request("use either If-Match or If-None-Match")),
     }
 }

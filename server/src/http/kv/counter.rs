@@ -23,14 +23,14 @@ pub(super) struct Counter {
 
 /// Adds a number to a counter.
 ///
-/// The body is a whole number of 64 bits, in decimal digits. A key without a value counts as 0; a value that
-/// is no decimal number is refused (409). The time to live of the value does not change.
+/// The body is a 64-bit integer, in decimal digits. A key without a value counts as 0; a value that is not a
+/// decimal number is refused (409). The time to live of the value does not change.
 #[utoipa::path(
     post, path = "/v1/kv/{key}/add", tag = "keys and values",
     params(
         ("key" = String, Path, description = "The key: any bytes, percent-encoded; `-` if `key_base64` has the key."),
         ("key_base64" = Option<String>, Query, description = "The key in Base64."),
-        ("Idempotency-Key" = Option<String>, Header, description = "Name of the request, known for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
     ),
     request_body(content((i64 = "application/json"), (String = "text/plain")), description = "The number to add; it may be negative."),
     responses((status = 200, description = "The new value.", body = Counter), Changing),
@@ -49,7 +49,7 @@ pub(super) async fn add(
     call.parameters.finish()?;
     let text = genomdb_formats::text::decode(&body).ok();
     let change: i64 = text.and_then(|text| text.trim().parse().ok()).ok_or_else(|| {
-        Problem::bad_request("the body is what is added, a whole number of 64 bits").with_hint("curl -d 5 …")
+        Problem::bad_request("the body must be the increment, a 64-bit integer").with_hint("curl -d 5 …")
     })?;
     let request = request(&principal, (&method, &uri), &headers, &body)?;
     let mut batch = WriteBatch::new();

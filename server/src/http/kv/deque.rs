@@ -68,7 +68,7 @@ pub(super) struct Length {
 pub(super) struct Elements {
     /// Number of all elements in the deque.
     length: u64,
-    /// Number of the first element in `elements`, from 0.
+    /// Index of the first element in `elements`, from 0.
     from: u64,
     /// The requested elements, from front to back.
     elements: Vec<JsonBytes>,
@@ -78,8 +78,8 @@ fn side(parameters: &mut Parameters) -> Result<End, Problem> {
     match parameters.text("side")?.as_deref() {
         Some("front") => Ok(End::Front),
         Some("back") => Ok(End::Back),
-        Some(_) => Err(Problem::bad_request("`side` is front or back")),
-        None => Err(Problem::bad_request("which side? front or back").with_hint("?side=back")),
+        Some(_) => Err(Problem::bad_request("`side` must be front or back")),
+        None => Err(Problem::bad_request("`side` is required: front or back").with_hint("?side=back")),
     }
 }
 
@@ -90,7 +90,7 @@ fn side(parameters: &mut Parameters) -> Result<End, Problem> {
         ("key" = String, Path, description = "The key: any bytes, percent-encoded; `-` if `key_base64` has the key."),
         ("key_base64" = Option<String>, Query, description = "The key in Base64."),
         ("side" = inline(Side), Query, description = "The end of the deque."),
-        ("Idempotency-Key" = Option<String>, Header, description = "Name of the request, known for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
     ),
     request_body(content = Vec<u8>, content_type = "application/octet-stream", description = "The element."),
     responses((status = 200, description = "The new length of the deque.", body = Length), Changing),
@@ -126,7 +126,7 @@ pub(super) async fn push(
         ("key" = String, Path, description = "The key: any bytes, percent-encoded; `-` if `key_base64` has the key."),
         ("key_base64" = Option<String>, Query, description = "The key in Base64."),
         ("side" = inline(Side), Query, description = "The end of the deque."),
-        ("Idempotency-Key" = Option<String>, Header, description = "Name of the request, known for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
     ),
     responses(
         (status = 200, description = "The element.", body = Vec<u8>, content_type = "application/octet-stream"),
@@ -163,14 +163,14 @@ pub(super) async fn pop(
     params(
         ("key" = String, Path, description = "The key: any bytes, percent-encoded; `-` if `key_base64` has the key."),
         ("key_base64" = Option<String>, Query, description = "The key in Base64."),
-        ("from" = Option<u64>, Query, description = "The number of the first element to show, from 0."),
-        ("limit" = Option<u32>, Query, description = "Largest number of elements to show; by default 100.", maximum = 10_000),
-        ("freshness" = Option<String>, Query, description = "Freshness of the answer: `linearizable` (default), `nearby` or `stale`."),
-        ("stale_ms" = Option<u64>, Query, description = "Greatest age of the answer, in milliseconds."),
+        ("from" = Option<u64>, Query, description = "The 0-based index of the first element to return."),
+        ("limit" = Option<u32>, Query, description = "Maximum number of elements to show; by default 100.", maximum = 10_000),
+        ("freshness" = Option<String>, Query, description = "Freshness of the response: `linearizable` (default), `nearby` or `stale`."),
+        ("stale_ms" = Option<u64>, Query, description = "Maximum age of the response, in milliseconds."),
     ),
     responses(
         (status = 200, description = "The deque; one that does not exist has no elements.", body = Elements,
-            headers(("X-GenomDB-Freshness" = String, description = "The guaranteed freshness of the answer."))),
+            headers(("X-GenomDB-Freshness" = String, description = "The guaranteed freshness of the response."))),
         Reading,
     ),
 )]

@@ -17,11 +17,13 @@ pub(super) fn choose(parameters: &mut Parameters) -> Result<Freshness, Problem> 
         (None | Some("stale"), Some(bound)) => Ok(Freshness::Stale(Duration::from_millis(bound))),
         (None | Some("linearizable"), None) => Ok(Freshness::Linearizable),
         (Some("nearby"), None) => Ok(Freshness::LinearizableNearby),
-        (Some("stale"), None) => Err(Problem::bad_request("`stale_ms` says how old it may be")),
-        (Some("linearizable" | "nearby"), Some(_)) => {
-            Err(Problem::bad_request("what may be old, as `stale_ms` says, is `freshness=stale`"))
+        (Some("stale"), None) => {
+            Err(Problem::bad_request("`stale_ms` is required: it sets the maximum staleness"))
         }
-        (Some(_), _) => Err(Problem::bad_request("`freshness` is linearizable, nearby or stale")),
+        (Some("linearizable" | "nearby"), Some(_)) => {
+            Err(Problem::bad_request("`stale_ms` requires `freshness=stale`"))
+        }
+        (Some(_), _) => Err(Problem::bad_request("`freshness` must be linearizable, nearby or stale")),
     }
 }
 

@@ -44,26 +44,26 @@ pub(super) struct Page {
 
 /// Lists keys with their values, in order.
 ///
-/// A page ends after `limit` entries, or when its entries reach 4 MiB. The pages of one scan may be of
-/// different moments. Deques are not listed.
+/// A page ends after `limit` entries, or when its entries reach 4 MiB. The pages of one scan may come from
+/// different snapshots. Deques are not listed.
 #[utoipa::path(
     get, path = "/v1/kv", tag = "keys and values",
     params(
-        ("prefix" = Option<String>, Query, description = "The beginning of the keys."),
+        ("prefix" = Option<String>, Query, description = "The key prefix."),
         ("prefix_base64" = Option<String>, Query, description = "`prefix` in Base64."),
         ("from" = Option<String>, Query, description = "The first key; it need not exist."),
         ("from_base64" = Option<String>, Query, description = "`from` in Base64."),
         ("to" = Option<String>, Query, description = "The end of the keys; this key is not included."),
         ("to_base64" = Option<String>, Query, description = "`to` in Base64."),
-        ("limit" = Option<u32>, Query, description = "Largest number of entries in a page; by default 1,000.", minimum = 1, maximum = 10_000),
-        ("continue" = Option<String>, Query, description = "The `continue` of the page before."),
+        ("limit" = Option<u32>, Query, description = "Maximum number of entries in a page; by default 1,000.", minimum = 1, maximum = 10_000),
+        ("continue" = Option<String>, Query, description = "The `continue` of the previous page."),
         ("keys_only" = Option<bool>, Query, description = "Leaves out the values."),
-        ("freshness" = Option<String>, Query, description = "Freshness of the answer: `linearizable` (default), `nearby` or `stale`."),
-        ("stale_ms" = Option<u64>, Query, description = "Greatest age of the answer, in milliseconds."),
+        ("freshness" = Option<String>, Query, description = "Freshness of the response: `linearizable` (default), `nearby` or `stale`."),
+        ("stale_ms" = Option<u64>, Query, description = "Maximum age of the response, in milliseconds."),
     ),
     responses(
         (status = 200, description = "A page of keys and values.", body = Page,
-            headers(("X-GenomDB-Freshness" = String, description = "The guaranteed freshness of the answer."))),
+            headers(("X-GenomDB-Freshness" = String, description = "The guaranteed freshness of the response."))),
         Reading,
     ),
 )]
@@ -76,7 +76,7 @@ pub(super) async fn scan(State(app): State<App>, uri: Uri) -> Result<Response, P
     let entries: usize = parameters.number("limit")?.unwrap_or(ENTRIES_DEFAULT);
     parameters.finish()?;
     if entries == 0 {
-        return Err(Problem::bad_request("`limit` is 1 or more"));
+        return Err(Problem::bad_request("`limit` must be at least 1"));
     }
     let limit = ScanLimit { entries: entries.min(ENTRIES_MAX), bytes: PAGE_BYTES_MAX };
     let kv = KeyValues::new(app.node.storage().with_freshness(freshness));

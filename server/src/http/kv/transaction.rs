@@ -17,7 +17,7 @@ use crate::http::{App, openapi::Changing, parameters::Parameters, problem::Probl
 /// The most conditions and writes of a transaction.
 const STEPS_MAX: usize = 10_000;
 
-/// A transaction: the writes take effect, all at one moment, if all conditions hold then.
+/// A transaction: the writes take effect atomically if all conditions hold then.
 #[derive(Debug, Deserialize, ToSchema)]
 #[schema(as = Transaction)]
 #[serde(deny_unknown_fields)]
@@ -72,18 +72,18 @@ pub(super) enum Write {
 /// The outcome of a transaction.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Outcome {
-    /// Always true; a transaction that is not committed is answered with an error.
+    /// Always true; a transaction that is not committed returns an error.
     committed: bool,
 }
 
 /// Changes many keys, all or none.
 ///
-/// The keys may lie anywhere in the cluster. If a condition does not hold, nothing is written and the answer
-/// is 412. A request that is repeated with the same `Idempotency-Key` takes effect once, and gets the first
-/// answer.
+/// The keys may be stored anywhere in the cluster. If a condition does not hold, nothing is written and the
+/// response is 412. A request that is repeated with the same `Idempotency-Key` takes effect once, and gets
+/// the first response.
 #[utoipa::path(
     post, path = "/v1/kv/transaction", tag = "keys and values",
-    params(("Idempotency-Key" = Option<String>, Header, description = "Name of the request, known for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255)),
+    params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255)),
     request_body = Wanted,
     responses((status = 200, description = "All changes were made.", body = Outcome), Changing),
 )]
@@ -109,7 +109,7 @@ pub(super) async fn transact(
     match done.map_err(|error| Problem::of_kv(&error))? {
         None => Ok(Json(Outcome { committed: true })),
         Some(condition) => {
-            let detail = format!("condition {condition}, counted from 0, does not hold; nothing is written");
+            let detail = format!("condition {condition} (0-based) does not hold; nothing is written");
             Err(Problem::precondition_failed(detail))
         }
     }

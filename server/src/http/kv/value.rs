@@ -30,20 +30,21 @@ pub(super) struct Expiry {
 
 /// Reads the value of a key.
 ///
-/// The answer is the bytes as they were stored. The value of a counter is a decimal number.
+/// The response is the bytes as they were stored. The value of a counter is a decimal number.
 #[utoipa::path(
     get, path = "/v1/kv/{key}", tag = "keys and values",
     params(
         ("key" = String, Path, description = "The key: any bytes, percent-encoded; `-` if `key_base64` has the key."),
         ("key_base64" = Option<String>, Query, description = "The key in Base64."),
-        ("freshness" = Option<String>, Query, description = "Freshness of the answer. `linearizable` (default): read from the leader. `nearby`: as fresh, read from a nearby replica. `stale`: up to `stale_ms` old."),
-        ("stale_ms" = Option<u64>, Query, description = "Greatest age of the answer, in milliseconds."),
-        ("If-None-Match" = Option<String>, Header, description = "The tag of a known value; the answer is 304 if the value still has it."),
+        ("freshness" = Option<String>, Query, description = "Freshness of the response. `linearizable` (default): read from the leader. `nearby`: as fresh, \
+             read from a nearby replica. `stale`: up to `stale_ms` old."),
+        ("stale_ms" = Option<u64>, Query, description = "Maximum age of the response, in milliseconds."),
+        ("If-None-Match" = Option<String>, Header, description = "The ETag of a known value; the response is 304 if the value still has it."),
     ),
     responses(
         (status = 200, description = "The value.", body = Vec<u8>, content_type = "application/octet-stream",
-            headers(("ETag" = String, description = "A digest of the value."), ("X-GenomDB-Freshness" = String, description = "The guaranteed freshness of the answer."))),
-        (status = 304, description = "The value has the tag.", headers(("ETag" = String))),
+            headers(("ETag" = String, description = "A digest of the value."), ("X-GenomDB-Freshness" = String, description = "The guaranteed freshness of the response."))),
+        (status = 304, description = "The value has the ETag.", headers(("ETag" = String))),
         Reading,
         (status = 404, description = "The key has no value.", body = crate::http::problem::Details, content_type = "application/problem+json"),
     ),
@@ -68,8 +69,8 @@ pub(super) async fn get(State(app): State<App>, uri: Uri, headers: HeaderMap) ->
 /// Stores a value under a key.
 ///
 /// The body is the value. With `If-None-Match: *`, it is stored only if the key has no value; with
-/// `If-Match`, only over a value with that tag. A request that is repeated with the same
-/// `Idempotency-Key` takes effect once.
+/// `If-Match`, only over a value with that ETag. A request that is repeated with the same `Idempotency-Key`
+/// takes effect once.
 #[utoipa::path(
     put, path = "/v1/kv/{key}", tag = "keys and values",
     params(
@@ -77,9 +78,9 @@ pub(super) async fn get(State(app): State<App>, uri: Uri, headers: HeaderMap) ->
         ("key_base64" = Option<String>, Query, description = "The key in Base64."),
         ("ttl_ms" = Option<u64>, Query, description = "Time until the value expires, in milliseconds.", minimum = 1),
         ("expires_at" = Option<u64>, Query, description = "Time when the value expires, in milliseconds since 1970."),
-        ("If-Match" = Option<String>, Header, description = "Tags, one of which the present value must have; or `*`: the key must have a value."),
+        ("If-Match" = Option<String>, Header, description = "ETags, one of which the present value must have; or `*`: the key must have a value."),
         ("If-None-Match" = Option<String>, Header, description = "`*`: the key must have no value."),
-        ("Idempotency-Key" = Option<String>, Header, description = "Name of the request, known for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
     ),
     request_body(content = Vec<u8>, content_type = "application/octet-stream", description = "The value."),
     responses((status = 204, description = "The value was stored.", headers(("ETag" = String))), Changing),
@@ -116,8 +117,8 @@ pub(super) async fn put(
     params(
         ("key" = String, Path, description = "The key: any bytes, percent-encoded; `-` if `key_base64` has the key."),
         ("key_base64" = Option<String>, Query, description = "The key in Base64."),
-        ("If-Match" = Option<String>, Header, description = "Tags, one of which the present value must have; or `*`: the key must have a value."),
-        ("Idempotency-Key" = Option<String>, Header, description = "Name of the request, known for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
+        ("If-Match" = Option<String>, Header, description = "ETags, one of which the present value must have; or `*`: the key must have a value."),
+        ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255),
     ),
     responses((status = 204, description = "The key has no value and no deque."), Changing),
 )]
@@ -175,7 +176,7 @@ async fn change(
         Outcome::Committed => Ok(()),
         Outcome::ConditionFailed { .. } => Err(Problem::precondition_failed(match wants_nothing {
             true => "the key has a value",
-            false => "the key has no value with this tag",
+            false => "the key has no value with this ETag",
         })),
     }
 }

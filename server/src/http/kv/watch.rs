@@ -83,13 +83,13 @@ enum Form {
 
 /// Streams the changes of keys as they happen.
 ///
-/// The watch ends when the client leaves, or after `timeout_ms`. A new watch begins with a position; another
-/// one follows the changes of each moment, or comes every ten seconds. Changes within a range of keys come in
-/// order; of a key that changes quickly, only the last state may be sent.
+/// The watch ends when the client disconnects, or after `timeout_ms`. A new watch begins with a position;
+/// another one follows the changes of each moment, or comes every ten seconds. Changes within a range of keys
+/// come in order; of a key that changes quickly, only the last state may be sent.
 #[utoipa::path(
     get, path = "/v1/kv/watch", tag = "keys and values",
     params(
-        ("prefix" = Option<String>, Query, description = "The beginning of the keys."),
+        ("prefix" = Option<String>, Query, description = "The key prefix."),
         ("prefix_base64" = Option<String>, Query, description = "`prefix` in Base64."),
         ("from" = Option<String>, Query, description = "The first key; it need not exist."),
         ("from_base64" = Option<String>, Query, description = "`from` in Base64."),
@@ -122,11 +122,13 @@ pub(super) async fn watch(State(app): State<App>, uri: Uri, headers: HeaderMap) 
     }
     let form = form(&headers)?;
     let permit = std::sync::Arc::clone(&app.watches).try_acquire_owned();
-    let permit = permit.map_err(|_| Problem::unavailable("as many watch as can be served"))?;
+    let permit = permit.map_err(|_| Problem::unavailable("too many concurrent watches"))?;
     let kv = KeyValues::new(app.node.storage().clone());
     let failed = |error: KvError| Problem::of_kv(&error);
     let (changes, positions) = match token {
-        Some(_) if has_keys => return Err(Problem::bad_request("a position says which keys are watched")),
+        Some(_) if has_keys => {
+            return Err(Problem::bad_request("a position already determines which keys are watched"));
+        }
         // A position that is too old must be refused before the answer begins.
         Some(token) => {
             let positions = position::from_bytes(&token).map_err(failed)?;
@@ -149,7 +151,7 @@ fn form(headers: &HeaderMap) -> Result<Form, Problem> {
         return Ok(Form::Lines);
     }
     for wish in wishes {
-        let text = wish.to_str().map_err(|_| Problem::bad_request("the Accept header is no text"))?;
+        let text = wish.to_str().map_err(|_| Problem::bad_request("the Accept header is not valid text"))?;
         for media_type in text.split(',').map(|part| part.split(';').next().unwrap_or_default().trim()) {
             match media_type {
                 EVENTS => return Ok(Form::Events),
@@ -158,7 +160,7 @@ fn form(headers: &HeaderMap) -> Result<Form, Problem> {
             }
         }
     }
-    Err(Problem::not_acceptable(format!("an answer can be {LINES} or {EVENTS}")))
+    Err(Problem::not_acceptable(format!("the response can be {LINES} or {EVENTS}")))
 }
 
 /// The state of a watch.

@@ -13,7 +13,7 @@ pub(super) fn problem(error: &LoadError) -> Problem {
     let problem = without_hint(error);
     match error.is_of_bad_record() {
         true => problem
-            .with_hint("with `on_bad_record=skip` what cannot be read is set aside, and the rest loads"),
+            .with_hint("with `on_bad_record=skip` unreadable records are rejected, and the rest is loaded"),
         false => problem,
     }
 }

@@ -13,8 +13,9 @@ pub(super) async fn find(app: &App, path: &str) -> Result<PathBuf, Problem> {
     let folders = app.node.load_folders().to_vec();
     let named = PathBuf::from(path);
     let found = tokio::task::spawn_blocking(move || file_within(&folders, &named)).await;
-    found.map_err(|_| Problem::internal("the path could not be looked at"))?.ok_or_else(|| {
-        let detail = format!("`{}` is no file in a folder that loads are allowed from", path.escape_debug());
+    found.map_err(|_| Problem::internal("the path could not be accessed"))?.ok_or_else(|| {
+        let detail =
+            format!("`{}` is not a file in a directory that loads are allowed from", path.escape_debug());
         Problem::forbidden(detail).with_hint("genomdb serve --allow-load-from DIR")
     })
 }

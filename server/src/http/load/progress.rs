@@ -26,7 +26,7 @@ impl Observer for Latest {
     }
 }
 
-/// A line of the answer: the progress of the load, or its end.
+/// A line of the response: the progress of the load, or its end.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Told {

@@ -58,7 +58,7 @@ impl Read for Upload {
                 Some(Piece::Data(data)) => self.piece = data,
                 Some(Piece::End) => self.ended = true,
                 Some(Piece::Broken(reason)) => return Err(broken_off(&reason)),
-                None => return Err(broken_off("whoever sent it is gone")),
+                None => return Err(broken_off("the client disconnected")),
             }
         }
         let length = self.piece.len().min(buffer.len());
@@ -71,7 +71,7 @@ impl Read for Upload {
 }
 
 fn broken_off(reason: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::UnexpectedEof, format!("the upload broke off: {reason}"))
+    io::Error::new(io::ErrorKind::UnexpectedEof, format!("the upload was interrupted: {reason}"))
 }
 
 #[cfg(test)]
@@ -97,7 +97,7 @@ mod tests {
         let (whole, end) = read(vec![Ok("ab"), Ok(""), Ok("c")]);
         assert_eq!((whole.as_str(), end.unwrap()), ("abc", 3));
         let (_, broken) = read(vec![Ok("ab"), Err(io::Error::other("gone"))]);
-        assert!(broken.unwrap_err().to_string().contains("broke off"));
+        assert!(broken.unwrap_err().to_string().contains("was interrupted"));
     }
 
     #[test]

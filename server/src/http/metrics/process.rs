@@ -26,24 +26,24 @@ pub(super) fn register(registry: &mut Registry) {
     let Some(usage) = read(&stat, &status, &system) else { return };
     let began: Gauge<f64, AtomicU64> = Gauge::default();
     began.set(usage.began);
-    registry.register_with_unit("process_start_time", "When it began, since 1970", Unit::Seconds, began);
+    registry.register_with_unit(
+        "process_start_time",
+        "Process start time since the Unix epoch",
+        Unit::Seconds,
+        began,
+    );
     let cpu: Counter<f64, AtomicU64> = Counter::default();
     cpu.inc_by(usage.cpu_seconds);
-    registry.register_with_unit(
-        "process_cpu",
-        "Time of all processors, of the user and the system",
-        Unit::Seconds,
-        cpu,
-    );
+    registry.register_with_unit("process_cpu", "User and system CPU time", Unit::Seconds, cpu);
     let (memory, threads): (Gauge, Gauge) = (Gauge::default(), Gauge::default());
     memory.set(usage.resident_bytes);
-    registry.register_with_unit("process_resident_memory", "Memory that is resident", Unit::Bytes, memory);
+    registry.register_with_unit("process_resident_memory", "Resident memory", Unit::Bytes, memory);
     threads.set(usage.threads);
     registry.register("process_threads", "Threads", threads);
     if let Ok(files) = fs::read_dir("/proc/self/fd") {
         let open: Gauge = Gauge::default();
         open.set(i64::try_from(files.count()).unwrap_or(i64::MAX));
-        registry.register("process_open_fds", "Files and connections that are open", open);
+        registry.register("process_open_fds", "Open file descriptors", open);
     }
 }
 

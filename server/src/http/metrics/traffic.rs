@@ -59,16 +59,16 @@ impl Traffic {
         registry.register("genomdb_http_requests", "Requests over HTTP", all.requests.clone());
         registry.register_with_unit(
             "genomdb_http_request_duration",
-            "Time from a request to the beginning of its answer",
+            "Time from a request to the beginning of its response",
             Unit::Seconds,
             all.request_seconds.clone(),
         );
         registry.register_with_unit(
             "genomdb_http_response",
-            "Bytes of answers' bodies",
+            "Bytes of response bodies",
             Unit::Bytes,
             all.response_bytes.clone(),
         );
-        registry.register("genomdb_http_connections", "Connections that are open", all.connections.clone());
+        registry.register("genomdb_http_connections", "Open connections", all.connections.clone());
     }
 }

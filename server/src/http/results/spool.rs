@@ -157,7 +157,7 @@ impl Write for Counted {
         let count = bytes.len() as u64;
         let offset = self.0.bytes.fetch_add(count, Ordering::Relaxed);
         if self.0.held.fetch_add(count, Ordering::Relaxed) + count > BYTES_MAX {
-            return Err(io::Error::other(format!("results that wait take more than {BYTES_MAX} bytes")));
+            return Err(io::Error::other(format!("unfetched results take more than {BYTES_MAX} bytes")));
         }
         self.0.file.write_all_at(bytes, offset).map(|()| bytes.len())
     }

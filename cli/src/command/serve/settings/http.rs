@@ -95,7 +95,7 @@ pub(super) fn settings(
     let missing = match (authentication, &tls) {
         (false, _) => Some("with --auth off whoever reaches it can read and delete everything"),
         (true, None) => Some(
-            "without TLS (--tls-cert, --tls-key) whoever is on the way there can read everything, tokens too",
+            "without TLS (--tls-cert, --tls-key) anyone on the network path can read everything, tokens too",
         ),
         (true, Some(_)) => None,
     };
