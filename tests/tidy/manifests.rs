@@ -18,6 +18,8 @@ const fn rule(layer: u8, name: &'static str, may_use: &'static [&'static str]) -
 /// The dependency table of the architecture: a crate uses only lower layers, and of those only the crates
 /// named here.
 const CRATES: &[Rule] = &[
+    rule(0, "test-support", &[]),
+    rule(0, "workspace-hack", &[]),
     rule(1, "genome", &[]),
     rule(1, "grammar", &[]),
     rule(1, "storage", &[]),
@@ -49,7 +51,7 @@ const ALL: &[&str] = &[
 ];
 
 /// Dependencies by the start of their names, each with the only crates that know it. `tests`, `examples` and
-/// `fuzz` may use any: they are oracles.
+/// `fuzz` may use any: they are oracles. So may `workspace-hack`, which only unifies their features.
 const OWNED: &[(&str, &[&str])] = &[
     ("pest", &["grammar"]),
     // `formats` uses it in tests, `xtask` to write BAM.
@@ -121,7 +123,7 @@ pub(crate) fn edges(tree: &Tree) -> Vec<String> {
 pub(crate) fn owned_dependencies(tree: &Tree) -> Vec<String> {
     let mut violations = Vec::new();
     for (folder, manifest) in members(tree) {
-        if ["tests", "examples", "fuzz"].contains(&folder) {
+        if ["tests", "examples", "fuzz", "workspace-hack"].contains(&folder) {
             continue;
         }
         for section_name in ["dependencies", "build-dependencies", "dev-dependencies"] {
