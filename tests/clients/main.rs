@@ -3,7 +3,11 @@
 //! The clients run where `GENOMDB_PYTHON` names an interpreter with the packages of `requirements.txt`, as in
 //! `.ci/run`; elsewhere the tests say that they were skipped.
 
-#![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a test may panic and says what it skips")]
+#![expect(
+    clippy::unwrap_used,
+    clippy::print_stdout,
+    reason = "a test may panic and prints the output of its clients"
+)]
 
 mod released;
 
@@ -13,6 +17,8 @@ use std::{
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
 };
+
+use genomdb_test_support::{Missing, skip};
 
 const GENOMDB: &str = env!("CARGO_BIN_EXE_genomdb");
 
@@ -102,9 +108,8 @@ fn run(script: &str) {
 /// Runs a script with the address of a server; if it fails, the test shows its output.
 fn run_against(script: &str, start: impl FnOnce() -> (Served, Option<String>)) {
     let Some(python) = std::env::var_os("GENOMDB_PYTHON") else {
-        println!(
-            "skipped: {script} needs GENOMDB_PYTHON, an interpreter with tests/clients/requirements.txt"
-        );
+        let needed = "GENOMDB_PYTHON, an interpreter with tests/clients/requirements.txt";
+        skip(Missing::Oracle, &format!("{script} needs {needed}"));
         return;
     };
     let (served, token) = start();

@@ -14,10 +14,11 @@ use genomdb_loader::{
     CancelToken, Config, Export, LoadError, LoadReport, LoadRequest, load, read_catalog, write_source,
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage};
+use genomdb_test_support::has_program;
 
 use crate::{
     corpus::{Case, alignments, exceptions, root},
-    exported_alignments::{ExportedBams, has_samtools},
+    exported_alignments::ExportedBams,
     exports::printed,
     references::References,
 };
@@ -78,7 +79,7 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
     let storage = Storage::open(folder.path().join("data"), genomdb_storage::Config::default()).unwrap();
     let refused = exceptions("refused");
     let (mut wrong, mut compared) = (Vec::new(), 0);
-    let (cases, has_samtools) = (alignments(&root), has_samtools());
+    let (cases, has_samtools) = (alignments(&root), has_program("samtools"));
     let mut exported = ExportedBams::new(folder.path());
     let printed_otherwise = exceptions("printed otherwise");
     let accepted: Vec<&Case> = cases.iter().filter(|case| case.records.is_some()).collect();

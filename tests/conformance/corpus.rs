@@ -8,6 +8,7 @@ use std::{
 };
 
 use flate2::read::MultiGzDecoder;
+use genomdb_test_support::corpus_root;
 
 /// A file of the corpus.
 pub(crate) struct Case {
@@ -26,13 +27,7 @@ impl Case {
 
 /// Returns the folder of the corpus, and says so if there is none.
 pub(crate) fn root() -> Option<PathBuf> {
-    let beside = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data");
-    let root = std::env::var_os("GENOMDB_CORPUS").map_or(beside, PathBuf::from);
-    if root.join("ORACLE.tsv").is_file() {
-        return Some(root);
-    }
-    eprintln!("skipped: no corpus at {}", root.display());
-    None
+    corpus_root()
 }
 
 /// Returns every SAM, BAM and CRAM.

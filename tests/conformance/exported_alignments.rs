@@ -14,7 +14,7 @@ use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use crate::{
     alignments::same_text,
-    exports::{export, printed, run},
+    exports::{export, printed},
 };
 
 /// Files whose regions are asked for, and regions of each.
@@ -184,13 +184,4 @@ impl Exported {
         same_text(&found(index)?, &found(&theirs)?)
             .map_err(|reason| format!("{}: {}: {reason}", self.source, regions.join(" ")))
     }
-}
-
-/// Tells whether samtools is installed, and says so if it is not.
-pub(crate) fn has_samtools() -> bool {
-    let is_there = run(Command::new("samtools").arg("--version")).is_some();
-    if !is_there {
-        eprintln!("skipped: no samtools");
-    }
-    is_there
 }

@@ -10,11 +10,12 @@ use std::{
 
 use genomdb_loader::{Export, SourceForm, read_catalog};
 use genomdb_storage::Storage;
+use genomdb_test_support::{Missing, skip};
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use crate::{
     alignments::same_text,
-    exports::{export, printed, run},
+    exports::{export, printed},
 };
 
 /// Sources with more calls take too long without optimisation.
@@ -62,7 +63,7 @@ impl ExportedVariants {
         let entry = catalog.table("main", table).unwrap();
         let (samples, all) = (&entry.sources[0].samples, entry.records() as usize);
         if all * samples.len() > CALLS_MAX {
-            eprintln!("skipped: {} has too many calls", source.display());
+            skip(Missing::Resource, &format!("{} has too many calls to export", source.display()));
             return Ok(());
         }
         let write = |form, ending| {
@@ -179,7 +180,12 @@ impl Exported {
         });
         let regions = regions.collect::<Vec<_>>().join(",");
         let stats = |path: &Path| printed(Command::new("bcftools").arg("stats").arg(path));
-        let has_stats = stats(&self.source).is_ok();
+        let has_stats = match stats(&self.source) {
+            Ok(_) => true,
+            // bcftools refuses sources whose AC or AN is invalid.
+            Err(reason) if reason.contains("bcf_calc_ac") => false,
+            Err(reason) => return Err(reason),
+        };
         for file in [Some(&self.vcf), self.bcf.as_ref()].into_iter().flatten() {
             file.regions(&regions).map_err(|reason| format!("{regions}: {reason}"))?;
             if has_stats {
@@ -208,13 +214,4 @@ impl Written {
         };
         same_text(&found(index)?, &found(&theirs)?)
     }
-}
-
-/// Tells whether bcftools is installed, and says so if it is not.
-pub(crate) fn has_bcftools() -> bool {
-    let is_there = run(Command::new("bcftools").arg("--version")).is_some();
-    if !is_there {
-        eprintln!("skipped: no bcftools");
-    }
-    is_there
 }

@@ -5,7 +5,7 @@ use std::{
     fs::{self, File},
     io::Write as _,
     path::{Path, PathBuf},
-    process::{Command, Output},
+    process::Command,
 };
 
 use genomdb_formats::BgzfWriter;
@@ -37,16 +37,11 @@ pub(crate) fn export(
     Ok(is_there.then_some(beside))
 }
 
-/// Runs a tool; `None` if it is not installed.
-pub(crate) fn run(command: &mut Command) -> Option<Output> {
-    // Without a path, samtools asks a server for what it misses.
-    let nowhere = std::env::temp_dir().join("no-references");
-    command.env("REF_PATH", &nowhere).env("REF_CACHE", &nowhere).output().ok()
-}
-
 /// Returns what an installed tool prints.
 pub(crate) fn printed(command: &mut Command) -> Result<Vec<u8>, String> {
-    let output = run(command).unwrap();
+    // Without a path, samtools asks a server for what it misses.
+    let nowhere = std::env::temp_dir().join("no-references");
+    let output = command.env("REF_PATH", &nowhere).env("REF_CACHE", &nowhere).output().unwrap();
     match output.status.success() {
         true => Ok(output.stdout),
         false => Err(format!("{command:?} fails: {}", String::from_utf8_lossy(&output.stderr).trim())),

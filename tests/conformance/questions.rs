@@ -8,10 +8,14 @@ use futures::TryStreamExt as _;
 use genomdb_engine::{
     Answer, CancelToken, Config, LoadRequest, Node, Observer, Principal, Session, Silent, Statement,
 };
+use genomdb_test_support::has_program;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use tokio::runtime::Runtime;
 
-use crate::corpus::{root, variants};
+use crate::{
+    corpus::{root, variants},
+    exports::printed,
+};
 
 pub(crate) const MANY_SAMPLES: &str = "real/1kg-phaseIII-v5a.20130502.genotypes.chr22-16-16.5mb.vcf.gz";
 const QUESTIONS: usize = 60;
@@ -76,16 +80,16 @@ impl Asked {
     }
 }
 
-/// Returns the lines that `bcftools` prints, divided by tabs; `None` if it fails.
-pub(crate) fn bcftools(arguments: &[&str], path: &Path) -> Option<Vec<Vec<String>>> {
-    lines(Command::new("bcftools").args(arguments).arg(path))
+/// Returns the lines that `bcftools` prints, split at tabs; panics if it fails.
+#[track_caller]
+pub(crate) fn bcftools(arguments: &[&str], path: &Path) -> Vec<Vec<String>> {
+    lines(Command::new("bcftools").args(arguments).arg(path)).unwrap()
 }
 
-/// Returns the lines that a command prints, divided by tabs; `None` if it fails.
-fn lines(command: &mut Command) -> Option<Vec<Vec<String>>> {
-    let output = command.output().ok()?;
-    let text = String::from_utf8(output.stdout).ok().filter(|_| output.status.success())?;
-    Some(text.lines().map(|line| line.split('\t').map(str::to_owned).collect()).collect())
+/// Returns the lines that a command prints, split at tabs, or its error message.
+fn lines(command: &mut Command) -> Result<Vec<Vec<String>>, String> {
+    let text = String::from_utf8(printed(command)?).unwrap();
+    Ok(text.lines().map(|line| line.split('\t').map(str::to_owned).collect()).collect())
 }
 
 /// Tells whether two texts are the same: numbers may be written in several ways, and bcftools rounds them.
@@ -112,10 +116,10 @@ pub(crate) fn compare(ours: &[Vec<String>], theirs: &[Vec<String>], question: &s
 fn the_answers_are_those_of_bcftools() {
     let Some(root) = root() else { return };
     let path = root.join(MANY_SAMPLES);
-    let Some(samples) = bcftools(&["query", "-l"], &path) else {
-        eprintln!("skipped: no bcftools");
+    if !has_program("bcftools") {
         return;
-    };
+    }
+    let samples = bcftools(&["query", "-l"], &path);
     let asked = Asked::new();
     assert!(asked.load(&path, "v"));
     let seed = rand::random();
@@ -181,6 +185,9 @@ fn count(genotypes: &[String]) -> [u64; 3] {
 
 #[test]
 fn alleles_are_counted_as_they_are_called() {
+    if !has_program("bcftools") {
+        return;
+    }
     let Some(root) = root() else { return };
     let asked = Asked::new();
     let seed = rand::random();
@@ -189,7 +196,12 @@ fn alleles_are_counted_as_they_are_called() {
     cases.retain(|case| case.records.is_some());
     for (number, case) in cases.choose_multiple(&mut StdRng::seed_from_u64(seed), FILES).enumerate() {
         let (path, table) = (root.join(&case.path), format!("t{number}"));
-        let Some(genotypes) = bcftools(&["query", "-f", "[%GT\\t]\\n"], &path) else { continue };
+        let genotypes = match lines(Command::new("bcftools").args(["query", "-f", "[%GT\\t]\\n"]).arg(&path))
+        {
+            // A file without genotypes has no alleles to count.
+            Err(reason) if reason.contains("no such tag defined in the VCF header: FORMAT/GT") => continue,
+            genotypes => genotypes.unwrap(),
+        };
         let has_genotypes = || {
             let columns = asked.rows(&format!("DESCRIBE {table}"));
             columns.iter().any(|row| row[0] == "genotypes['…'].GT" && row[1] == "Utf8")
@@ -210,4 +222,5 @@ fn alleles_are_counted_as_they_are_called() {
         compared += 1;
     }
     eprintln!("{compared} files compared");
+    assert!(compared > 0, "no file was compared");
 }

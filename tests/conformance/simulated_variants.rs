@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeSet, fmt::Write as _, fs, path::Path};
 
+use genomdb_test_support::has_program;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use crate::{
@@ -152,6 +153,9 @@ fn columns() -> String {
 
 #[test]
 fn records_are_split_and_normalised_as_by_bcftools() {
+    if !has_program("bcftools") {
+        return;
+    }
     let mut simulated = Simulated::new();
     let asked = Asked::new();
     simulated.load(&asked, "v");
@@ -164,11 +168,8 @@ fn records_are_split_and_normalised_as_by_bcftools() {
     ] {
         let written = simulated.path("out.vcf");
         let arguments: Vec<&str> = ["norm", "-o", &written].into_iter().chain(options).collect();
-        if bcftools(&arguments, Path::new(&vcf)).is_none() {
-            eprintln!("skipped: no bcftools");
-            return;
-        }
-        let mut theirs = bcftools(&["query", "-f", FORMAT], Path::new(&written)).unwrap();
+        bcftools(&arguments, Path::new(&vcf));
+        let mut theirs = bcftools(&["query", "-f", FORMAT], Path::new(&written));
         let query = format!("SELECT {} FROM {table}", columns());
         let mut ours = asked.rows(&query);
         theirs.sort();
@@ -198,6 +199,9 @@ fn condition(chance: &mut StdRng) -> (String, String) {
 
 #[test]
 fn conditions_on_samples_are_those_of_bcftools() {
+    if !has_program("bcftools") {
+        return;
+    }
     let mut simulated = Simulated::new();
     let asked = Asked::new();
     simulated.load(&asked, "v");
@@ -205,10 +209,7 @@ fn conditions_on_samples_are_those_of_bcftools() {
     for _ in 0..40 {
         let (theirs, ours) = condition(&mut simulated.chance);
         let format = format!("%POS\t%ID\t%N_PASS({theirs})\n");
-        let Some(mut expected) = bcftools(&["query", "-f", &format], Path::new(&vcf)) else {
-            eprintln!("skipped: no bcftools");
-            return;
-        };
+        let mut expected = bcftools(&["query", "-f", &format], Path::new(&vcf));
         expected.sort();
         let check = |query: &str, keep: &dyn Fn(usize) -> bool| {
             let mut found = asked.rows(query);
@@ -233,7 +234,10 @@ fn many_samples_are_asked_in_parts() {
     let path = root.join(MANY_SAMPLES);
     let format = "%POS\t%N_PASS(GT=\"het\")\n";
     let arguments = ["query", "-r", "22:16050000-16200000", "-f", format];
-    let Some(expected) = bcftools(&arguments, &path) else { return };
+    if !has_program("bcftools") {
+        return;
+    }
+    let expected = bcftools(&arguments, &path);
     let asked = Asked::new();
     assert!(asked.load(&path, "v"));
     let region = "interval INTERSECTS '22:16050000-16200000'";
@@ -241,7 +245,7 @@ fn many_samples_are_asked_in_parts() {
     compare(&found, &expected, "heterozygous samples");
     let some = ["HG00096", "HG00097", "NA20811"];
     let arguments = ["query", "-r", "22:16050000-16200000", "-s", &some.join(","), "-f", format];
-    let expected = bcftools(&arguments, &path).unwrap();
+    let expected = bcftools(&arguments, &path);
     let of_some = format!("v SAMPLES ('{}')", some.join("', '"));
     let found = asked.rows(&format!("SELECT pos, count_samples(is_het(GT)) FROM {of_some} WHERE {region}"));
     compare(&found, &expected, "heterozygous ones of three samples");

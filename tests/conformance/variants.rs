@@ -6,10 +6,12 @@ use std::{collections::HashMap, path::Path, process::Command};
 use genomdb_formats::{Source, Tolerance};
 use genomdb_loader::{CancelToken, LoadError, LoadReport, LoadRequest, load};
 use genomdb_storage::Storage;
+use genomdb_test_support::has_program;
 
 use crate::{
     corpus::{exceptions, plain, root, variants},
-    exported_variants::{ExportedVariants, has_bcftools},
+    exported_variants::ExportedVariants,
+    exports::printed,
     round_trip::text,
 };
 
@@ -25,15 +27,15 @@ pub(crate) fn load_file(
 }
 
 /// Returns the text that a file must give again: what bcftools prints of a BCF, the lines of a VCF.
-fn expected(path: &Path) -> Option<Vec<u8>> {
+fn expected(path: &Path, has_bcftools: bool) -> Option<Vec<u8>> {
     let first = std::fs::read(path).unwrap();
     if first.starts_with(b"##") {
         return std::str::from_utf8(&first).is_ok().then(|| plain(&first));
     }
-    let output = Command::new("bcftools").args(["view", "--no-version"]).arg(path).output().ok()?;
     let is_vcf = path.to_string_lossy().contains(".vcf");
     // bcftools writes the values of a packed VCF anew.
-    (output.status.success() && !is_vcf).then_some(output.stdout)
+    (has_bcftools && !is_vcf)
+        .then(|| printed(Command::new("bcftools").args(["view", "--no-version"]).arg(path)).unwrap())
 }
 
 #[test]
@@ -43,7 +45,7 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
     let storage = Storage::open(folder.path().join("data"), genomdb_storage::Config::default()).unwrap();
     let (refused, otherwise) = (exceptions("refused"), exceptions("printed otherwise"));
     let (mut wrong, mut compared) = (Vec::new(), 0);
-    let (cases, has_bcftools) = (variants(&root), has_bcftools());
+    let (cases, has_bcftools) = (variants(&root), has_program("bcftools"));
     let (mut exported, unexported) =
         (ExportedVariants::new(folder.path()), exceptions("not exported as BCF"));
     let accepted: Vec<_> = cases.iter().filter(|case| case.records.is_some()).collect();
@@ -63,7 +65,8 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
                     let reason = exported.add(&storage, &table, &path, has_bcf).err();
                     wrong.extend(reason.map(|reason| format!("{}: {reason}", case.path)));
                 }
-                let expected = expected(&path).filter(|_| !otherwise.contains_key(case.path.as_str()));
+                let expected =
+                    expected(&path, has_bcftools).filter(|_| !otherwise.contains_key(case.path.as_str()));
                 let Some(expected) = expected else { continue };
                 compared += 1;
                 if let Err(reason) = super::alignments::same_text(&text(&storage, &table), &expected) {

@@ -7,6 +7,7 @@ use std::{
 };
 
 use genomdb_loader::collect_leftovers;
+use genomdb_test_support::{Missing, skip};
 
 use crate::fixture::{dump, key_count, load_from, load_text, open, sam, sources};
 
@@ -23,7 +24,7 @@ impl SmallDisk {
         let options = format!("size={mebibytes}m");
         let mounted = run(Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs"]).arg(&path));
         if !mounted {
-            eprintln!("skipped: this system does not let us mount a small disk");
+            skip(Missing::Resource, "mounting a small disk is not permitted");
         }
         mounted.then_some(Self { path, _folder: folder })
     }

@@ -14,6 +14,7 @@ use std::{
 };
 
 use super::{About, Lab, SEED, example};
+use genomdb_test_support::{Missing, skip};
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
 /// The variable that tells the second process where the server listens.
@@ -32,8 +33,10 @@ struct Server {
 impl Server {
     /// Starts moto on a port that the system chooses; `None` if the interpreter does not have it.
     fn start(python: &str) -> Option<Self> {
-        let has_moto = Command::new(python).args(["-c", "import moto.server"]).output().unwrap();
-        if !has_moto.status.success() {
+        let find = "import importlib.util; print(importlib.util.find_spec('moto') is not None)";
+        let has_moto = Command::new(python).args(["-c", find]).output().unwrap();
+        assert!(has_moto.status.success(), "{}", String::from_utf8_lossy(&has_moto.stderr));
+        if has_moto.stdout.starts_with(b"False") {
             return None;
         }
         let mut command = Command::new(python);
@@ -70,7 +73,7 @@ fn files_of_a_store() {
     }
     let python = env::var("GENOMDB_PYTHON").ok();
     let Some(server) = python.as_deref().and_then(Server::start) else {
-        println!("skipped: an S3 server needs GENOMDB_PYTHON, an interpreter with moto");
+        skip(Missing::Oracle, "an S3 server needs GENOMDB_PYTHON, an interpreter with moto");
         return;
     };
     let mut again = Command::new(env::current_exe().unwrap());

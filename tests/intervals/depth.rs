@@ -2,15 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use genomdb_test_support::corpus_path;
+
 use crate::{asked::Asked, lines};
 
 /// Alignments of this repository, and of the corpus where it is present.
 pub(crate) fn files() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let corpus =
-        std::env::var_os("GENOMDB_CORPUS").map_or_else(|| root.join("../shared/data"), PathBuf::from);
-    let more = ["real/dm3_x.bam", "real/10X_RNA_chr1_3073253_4526737.bam"].map(|file| corpus.join(file));
-    let more = more.into_iter().filter(|file| file.try_exists().unwrap_or(false));
+    let more = ["real/dm3_x.bam", "real/10X_RNA_chr1_3073253_4526737.bam"];
+    let more = more.into_iter().filter_map(corpus_path);
     std::iter::once(root.join("examples/data/NA12878.chr11_chr20.bam")).chain(more).collect()
 }
 

@@ -4,7 +4,7 @@
 //! Without these tools the tests say that they were skipped.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
-#![expect(clippy::print_stdout, reason = "seeds, and what was skipped, are said")]
+#![expect(clippy::print_stdout, reason = "seeds are printed")]
 
 mod asked;
 mod bedtools;
@@ -16,11 +16,11 @@ mod mosdepth;
 
 use std::process::Command;
 
+use genomdb_test_support::has_program;
+
 /// Runs a tool in a shell, and returns the fields of its lines, sorted; `None` if it is not installed.
 fn lines(tool: &str, command: &str) -> Option<Vec<Vec<String>>> {
-    // A program whose library is missing is as good as none.
-    if !Command::new(tool).arg("--version").output().is_ok_and(|output| output.status.success()) {
-        println!("skipped: no {tool}");
+    if !has_program(tool) {
         return None;
     }
     let output = Command::new("bash").args(["-o", "pipefail", "-c", command]).output().unwrap();

@@ -10,6 +10,8 @@ use std::{
     process::{Child, ChildStdin, ChildStdout, Command, Stdio},
 };
 
+use genomdb_test_support::{Missing, has_program, skip};
+
 use super::{folder::Folder, page::Block, repository, shown::shows};
 
 /// The line behind the output of each block; the exit code of its last command follows.
@@ -18,7 +20,8 @@ const DONE: &str = "--- done:";
 /// The commands of a page.
 pub(crate) struct Commands<'f> {
     folder: &'f Folder,
-    shell: Option<Result<Shell, String>>,
+    /// Started by the first block; `Some(None)` if the commands are skipped.
+    shell: Option<Option<Shell>>,
 }
 
 impl<'f> Commands<'f> {
@@ -30,16 +33,14 @@ impl<'f> Commands<'f> {
     /// run further.
     pub(crate) fn run(&mut self, block: &Block) -> Vec<String> {
         let shell = self.shell.get_or_insert_with(|| {
-            self.folder.prepare()?;
-            Shell::start(self.folder.path())
-        });
-        let (code, printed) = match shell {
-            Ok(shell) => shell.run(&block.text),
-            Err(missing) => {
-                println!("skipped: the commands of line {}: {missing}", block.line);
-                return Vec::new();
+            if !["bash", "samtools", "unshare", "ip"].into_iter().all(has_program) {
+                return None;
             }
-        };
+            self.folder.prepare();
+            Shell::start(self.folder.path()).inspect_err(|reason| skip(Missing::Resource, reason)).ok()
+        });
+        let Some(shell) = shell else { return Vec::new() };
+        let (code, printed) = shell.run(&block.text);
         let wrong = match (code.as_deref(), &block.shown) {
             (Some("0"), Some(shown)) if !shows(shown, &printed) => format!("shown is\n{shown}\nit prints"),
             (Some("0"), _) => return Vec::new(),

@@ -39,14 +39,10 @@ impl Folder {
         self.path().join("genomdb-data")
     }
 
-    /// Creates the files that commands name; if that is impossible, says which are missing.
-    pub(crate) fn prepare(&self) -> Result<(), String> {
+    /// Creates the files that commands name.
+    pub(crate) fn prepare(&self) {
         let script = repository().join("tests/manual/prepare.sh");
-        let output = Command::new("bash").arg(script).current_dir(self.path()).output();
-        let output = output.map_err(|error| format!("bash does not run: {error}"))?;
-        if output.status.success() {
-            return Ok(());
-        }
-        Err(String::from_utf8_lossy(&output.stderr).trim().to_owned())
+        let output = Command::new("bash").arg(script).current_dir(self.path()).output().unwrap();
+        assert!(output.status.success(), "prepare.sh: {}", String::from_utf8_lossy(&output.stderr));
     }
 }

@@ -15,7 +15,6 @@
 //!   browser.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
-#![expect(clippy::print_stdout, reason = "what was skipped is said")]
 
 mod commands;
 mod folder;

@@ -4,17 +4,17 @@
 
 use std::{path::Path, process::Command};
 
+use genomdb_test_support::{Missing, has_program, skip};
+
 #[test]
 fn the_page_works_in_a_browser() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../page");
     let browser = std::env::var("GENOMDB_BROWSER").unwrap_or_else(|_| "chromium".to_owned());
-    let is_missing = |program: &str| Command::new(program).arg("--version").output().is_err();
-    let lacks_packages = !page.join("node_modules/@playwright").is_dir();
-    if lacks_packages
-        || option_env!("GENOMDB_PAGE") == Some("off")
-        || ["npm", "samtools", &browser].into_iter().any(is_missing)
-    {
-        println!("skipped: the tests of the page need `npm ci` in page/, samtools, and {browser}");
+    if !page.join("node_modules/@playwright").is_dir() || option_env!("GENOMDB_PAGE") == Some("off") {
+        skip(Missing::Oracle, "the web UI tests need `npm ci` in page/, and a build with the web UI");
+        return;
+    }
+    if !["npm", "samtools", browser.as_str()].into_iter().all(has_program) {
         return;
     }
     let mut tests = Command::new("npm");

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, process::Command};
 
+use genomdb_test_support::has_program;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use super::{SEED, files, loaded, rows, samtools, spans};
@@ -35,8 +36,7 @@ fn count(column: &str) -> BTreeMap<char, usize> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bases_and_blocks_are_those_of_other_tools() {
-    if ["samtools", "bedtools"].iter().any(|tool| Command::new(tool).arg("--version").output().is_err()) {
-        println!("skipped: samtools or bedtools is not installed");
+    if !has_program("samtools") || !has_program("bedtools") {
         return;
     }
     println!("seed {SEED}");
@@ -67,6 +67,7 @@ async fn bases_and_blocks_are_those_of_other_tools() {
             std::fs::write(&bed, format!("{contig}\t{}\t{}\n", position - 1, position + 9)).unwrap();
             let arguments = ["intersect", "-split", "-c", "-a", bed.to_str().unwrap(), "-b", &bam];
             let output = Command::new("bedtools").args(arguments).output().unwrap();
+            assert!(output.status.success(), "bedtools: {}", String::from_utf8_lossy(&output.stderr));
             let expected = String::from_utf8(output.stdout).unwrap();
             let expected = expected.trim().rsplit('\t').next().unwrap().to_owned();
             let text = format!(

@@ -4,7 +4,7 @@
 //! beside the repository) where that is present. Without samtools it says that it was skipped.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
-#![expect(clippy::print_stdout, reason = "what was skipped is said")]
+#![expect(clippy::print_stdout, reason = "seeds and counts are printed")]
 
 mod bases;
 mod overlaps;
@@ -20,6 +20,7 @@ use futures::TryStreamExt;
 use genomdb_engine::{
     Answer, CancelToken, Config, LoadRequest, Node, Observer, Principal, Silent, Statement,
 };
+use genomdb_test_support::{corpus_path, has_program};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
 const SEED: u64 = 20_261_120;
@@ -38,12 +39,8 @@ fn root() -> PathBuf {
 }
 
 fn files() -> Vec<PathBuf> {
-    let corpus =
-        std::env::var_os("GENOMDB_CORPUS").map_or_else(|| root().join("../shared/data"), PathBuf::from);
     let mut files = vec![root().join("examples/data/NA12878.chr11_chr20.bam")];
-    files.extend(
-        CORPUS.iter().map(|file| corpus.join(file)).filter(|file| file.try_exists().unwrap_or(false)),
-    );
+    files.extend(CORPUS.into_iter().filter_map(corpus_path));
     println!("{} files; the corpus has {}", files.len(), CORPUS.len());
     files
 }
@@ -120,8 +117,7 @@ fn region(random: &mut StdRng, spans: &[(String, u64, u64)]) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn regions_are_those_of_samtools() {
-    if Command::new("samtools").arg("--version").output().is_err() {
-        println!("skipped: samtools is not installed");
+    if !has_program("samtools") {
         return;
     }
     println!("seed {SEED}");

@@ -3,6 +3,7 @@
 use std::{fmt::Write as _, path::Path, process::Command, sync::Arc};
 
 use genomdb_engine::{CancelToken, Config, LoadRequest, Node, Observer, Silent};
+use genomdb_test_support::has_program;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
 /// Writes intervals of which some touch, some are the same, and some have no bases.
@@ -24,8 +25,7 @@ fn write(random: &mut StdRng, path: &Path, count: usize) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn joins_are_those_of_bedtools() {
-    if Command::new("bedtools").arg("--version").output().is_err() {
-        println!("skipped: bedtools is not installed");
+    if !has_program("bedtools") {
         return;
     }
     for seed in 0..4 {
@@ -61,6 +61,7 @@ async fn joins_are_those_of_bedtools() {
             let mut command = Command::new("bedtools");
             let output =
                 command.arg("intersect").args(options).arg("-a").arg(a).arg("-b").arg(b).output().unwrap();
+            assert!(output.status.success(), "bedtools: {}", String::from_utf8_lossy(&output.stderr));
             let lines = String::from_utf8(output.stdout).unwrap();
             let essence = |line: &str| {
                 let all: Vec<_> = line.split('\t').collect();

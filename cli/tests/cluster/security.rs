@@ -9,6 +9,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use genomdb_test_support::has_program;
+
 use crate::process::{Cluster, Node, PATIENCE, command, genomdb, parts, succeed};
 
 /// Asks a node something over plain HTTP, and returns status and body.
@@ -93,14 +95,12 @@ fn no_token_is_in_a_log() {
         curl.args(["--silent", "--http2-prior-knowledge", "--header", &secret, "--data", body, url]).output()
     };
     let mut secrets = vec![token.to_owned(), wrong];
-    match curl(&url, "SELECT 2 AS two") {
-        Ok(output) => {
-            assert!(parts(output).1.contains("\"two\":2"));
-            let (_, answer, _) = parts(curl(&url.replace("query", "tokens"), made).unwrap());
-            let answer: serde_json::Value = serde_json::from_str(&answer).unwrap();
-            secrets.push(answer["token"].as_str().unwrap().to_owned());
-        }
-        Err(_) => eprintln!("skipped in part: there is no curl"),
+    if has_program("curl") {
+        let output = curl(&url, "SELECT 2 AS two").unwrap();
+        assert!(parts(output).1.contains("\"two\":2"));
+        let (_, answer, _) = parts(curl(&url.replace("query", "tokens"), made).unwrap());
+        let answer: serde_json::Value = serde_json::from_str(&answer).unwrap();
+        secrets.push(answer["token"].as_str().unwrap().to_owned());
     }
     assert_eq!(node.stop(), 0);
     let logged = String::from_utf8_lossy(&std::fs::read(&log).unwrap()).into_owned();
@@ -135,11 +135,10 @@ fn a_node_encrypts_and_reads_its_certificate_again() {
         let arguments = ["--silent", "--cacert", trusted, "--resolve", &resolve, &url];
         Command::new("curl").args(arguments).output().map(|output| output.stdout == b"ok\n")
     };
-    let Ok(first) = healthy(cert) else {
-        eprintln!("skipped: there is no curl");
+    if !has_program("curl") {
         return;
-    };
-    assert!(first);
+    }
+    assert!(healthy(cert).unwrap());
     let old = folder.path().join("old.pem");
     std::fs::copy(cert, &old).unwrap();
     let (new_cert, new_key) = pair(folder.path(), "new");

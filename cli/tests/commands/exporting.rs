@@ -3,6 +3,8 @@
 
 use std::{fmt::Write as _, path::Path, process::Command};
 
+use genomdb_test_support::has_program;
+
 use super::{genomdb, gql, loaded};
 
 /// Runs a tool on files of a folder; returns its lines.
@@ -10,15 +12,6 @@ fn tool(name: &str, folder: &Path, arguments: &[&str]) -> Vec<String> {
     let output = Command::new(name).args(arguments).current_dir(folder).output().unwrap();
     assert!(output.status.success(), "{name} {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
-}
-
-/// Tells whether a tool is here, and says when it is not.
-fn has(name: &str) -> bool {
-    let is_here = Command::new(name).arg("--version").output().is_ok();
-    if !is_here {
-        eprintln!("skipped in part: {name} is not installed");
-    }
-    is_here
 }
 
 #[test]
@@ -38,7 +31,7 @@ fn alignments_come_out_with_their_index() {
     let two = format!("{query}; {query}");
     let (code, _, err) = genomdb(folder.path(), &["query", "--output", &path("two.bam"), &two]);
     assert!(code == 2 && err.contains("the rows of one query"), "{err}");
-    if !has("samtools") {
+    if !has_program("samtools") {
         return;
     }
     std::fs::copy(path("all.bam"), path("other.bam")).unwrap();
@@ -88,7 +81,7 @@ fn variants_and_features_come_out_with_their_index() {
     run(&["export", "features", &path("plain.bed.gz"), "--no-index"]);
     let has_index = |name: &str| std::fs::exists(path(&format!("{name}.tbi"))).unwrap();
     assert_eq!(["all.vcf.gz", "all.bed.gz", "plain.bed.gz"].map(has_index), [true, true, false]);
-    if !has("bcftools") || !has("tabix") {
+    if !has_program("bcftools") || !has_program("tabix") {
         return;
     }
     for name in ["all.vcf.gz", "some.vcf.gz", "all.bed.gz"] {
@@ -210,7 +203,7 @@ fn sequences_come_out_with_their_index() {
     let unknown = format!("SELECT sequence('{}', 'three')", path("a.fa"));
     let (_, _, err) = genomdb(folder.path(), &["query", &unknown]);
     assert!(err.contains("three"), "{err}");
-    if has("samtools") {
+    if has_program("samtools") {
         assert_eq!(
             tool("samtools", folder.path(), &["faidx", "c.fa.gz", "one:7-9", "two"]),
             [">one:7-9", "GTA", ">two", "AC"]
@@ -242,7 +235,7 @@ fn reads_come_out_as_cram() {
     let explained =
         format!("EXPLAIN SELECT count(*) FROM '{}' WHERE interval INTERSECTS '{region}'", path("all.cram"));
     assert!(genomdb(folder.path(), &["query", &explained]).1.contains("index all.cram.crai"));
-    if !has("samtools") {
+    if !has_program("samtools") {
         return;
     }
     said(folder.path(), &["export", "reads", &path("all.bam")]);

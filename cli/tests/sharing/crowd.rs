@@ -6,6 +6,8 @@ use std::{
     thread::JoinHandle,
 };
 
+use genomdb_test_support::{Missing, skip};
+
 use crate::{
     folder::{Folder, RECORDS, sam_text},
     onlookers::{as_a_reader, is_root},
@@ -79,6 +81,8 @@ fn all_are_answered_and_nothing_is_lost() {
             let question = format!("SELECT count(*) + {round} AS n FROM reads");
             let (code, out, err) = as_a_reader(&folder, &["query", "-F", "tsv", &question]);
             assert_eq!((code, out), (0, format!("n\n{}\n", RECORDS + round)), "{err}");
+        } else {
+            skip(Missing::Resource, "switching users needs root");
         }
     }
     loads.into_iter().for_each(|load| load.end(&killed));

@@ -10,6 +10,8 @@ use std::{
     process::{Command, Stdio},
 };
 
+use genomdb_test_support::{Missing, skip};
+
 use crate::folder::{BAM, Folder, PROGRAM, RECORDS, Said, said};
 
 /// A user who owns nothing.
@@ -107,6 +109,7 @@ fn a_folder_of_somebody_else_is_read_and_left_as_it_is() {
 fn a_reader_sees_what_a_crash_left_in_the_log() {
     if !is_root() {
         // Without root, the folder would belong to this user, who may write.
+        skip(Missing::Resource, "switching users needs root");
         return;
     }
     let folder = Folder::loaded();
@@ -126,6 +129,7 @@ fn a_reader_sees_what_a_crash_left_in_the_log() {
 #[test]
 fn a_question_of_the_superuser_leaves_nothing_behind() {
     if !is_root() {
+        skip(Missing::Resource, "switching users needs root");
         return;
     }
     let folder = Folder::absent();

@@ -1,6 +1,7 @@
 //! Every SAM and BAM of the shared corpus, against what htslib and samtools say of it.
 
 use genomdb_formats::{FormatError, Source};
+use genomdb_test_support::has_program;
 
 use crate::{Case, corpus, corpus_root, read, read_strictly, samtools_view};
 
@@ -30,7 +31,7 @@ fn is_listed(list: &[(&str, &str)], path: &str) -> bool {
 fn what_htslib_accepts_is_read_as_samtools_prints_it() {
     let Some((root, cases)) = corpus() else { return };
     let mut wrong = Vec::new();
-    let mut compared = 0;
+    let has_samtools = has_program("samtools");
     for case in cases.iter().filter(|case| case.accepted) {
         let path = root.join(&case.path);
         match read(Source::Path(path.clone())) {
@@ -44,17 +45,14 @@ fn what_htslib_accepts_is_read_as_samtools_prints_it() {
             }
             Ok((_, text)) => {
                 let is_other = is_listed(&PRINTED_OTHERWISE, &case.path);
-                if let Some(expected) = samtools_view(&path).filter(|_| !is_other) {
-                    compared += 1;
+                if has_samtools && !is_other {
+                    let expected = samtools_view(&path);
                     if let Some(difference) = first_difference(&text, &expected) {
                         wrong.push(format!("{}: {difference}", case.path));
                     }
                 }
             }
         }
-    }
-    if compared == 0 {
-        eprintln!("skipped the comparison of texts: no samtools on this machine");
     }
     assert!(wrong.is_empty(), "{} files are wrong:\n{}", wrong.len(), wrong.join("\n"));
 }

@@ -5,6 +5,7 @@ use std::process::Command;
 use expect_test::expect;
 use genomdb_formats::{OpenOptions, open};
 use genomdb_genome::alignment::Records;
+use genomdb_test_support::has_program;
 
 use crate::{bytes, read, read_strictly, set_aside};
 
@@ -17,12 +18,12 @@ fn cram() -> Option<Vec<u8>> {
     let folder = tempfile::tempdir().unwrap();
     let (from, to) = (folder.path().join("x.sam"), folder.path().join("x.cram"));
     std::fs::write(&from, sam).unwrap();
+    if !has_program("samtools") {
+        return None;
+    }
     let mut command = Command::new("samtools");
     command.args(["view", "--no-PG", "-O", "cram,no_ref,seqs_per_slice=100", "-o"]).arg(&to).arg(&from);
-    let Ok(output) = command.env("REF_PATH", folder.path()).output() else {
-        eprintln!("skipped: no samtools on this machine");
-        return None;
-    };
+    let output = command.env("REF_PATH", folder.path()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Some(std::fs::read(to).unwrap())
 }

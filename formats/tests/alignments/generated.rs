@@ -5,6 +5,7 @@ use std::{io::Write, process::Command};
 use flate2::{Compression, write::GzEncoder};
 use genomdb_formats::{Format, FormatError, OpenOptions, Source, open};
 use genomdb_genome::alignment::Records;
+use genomdb_test_support::has_program;
 
 use crate::{Random, bam, bytes, corpus::first_difference, read, read_strictly, samtools_view};
 
@@ -99,10 +100,10 @@ fn samtools_prints_generated_text_as_we_do() {
         std::fs::write(&path, text(seed, 4000, line_end)).unwrap();
         let (count, ours) = read(Source::Path(path.clone())).unwrap();
         assert_eq!(count, 4000);
-        let Some(theirs) = samtools_view(&path) else {
-            eprintln!("skipped: no samtools on this machine");
+        if !has_program("samtools") {
             return;
-        };
+        }
+        let theirs = samtools_view(&path);
         let difference = first_difference(&ours, &theirs);
         assert!(difference.is_none(), "seed {seed}: {}", difference.unwrap());
 

@@ -22,22 +22,13 @@ use std::{
 
 use genomdb_formats::{FormatError, OpenOptions, Source, Tolerance, open_with, sam};
 use genomdb_genome::alignment::Records;
+use genomdb_test_support::corpus_root;
 
 /// A file of the corpus and what htslib says of it.
 struct Case {
     path: String,
     accepted: bool,
     records: Option<usize>,
-}
-
-fn corpus_root() -> Option<PathBuf> {
-    let beside = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data");
-    let root = std::env::var_os("GENOMDB_CORPUS").map_or(beside, PathBuf::from);
-    let found = root.join("ORACLE.tsv").is_file();
-    if !found {
-        eprintln!("skipped: no corpus at {}", root.display());
-    }
-    found.then_some(root)
 }
 
 fn corpus() -> Option<(PathBuf, Vec<Case>)> {
@@ -80,11 +71,11 @@ fn read_with(source: Source, tolerance: Tolerance) -> Result<(usize, Vec<u8>), F
     Ok((count, writer.into_inner()))
 }
 
-fn samtools_view(path: &Path) -> Option<Vec<u8>> {
-    let output = Command::new("samtools").args(["view", "-h", "--no-PG"]).arg(path).output().ok()?;
+fn samtools_view(path: &Path) -> Vec<u8> {
+    let output = Command::new("samtools").args(["view", "-h", "--no-PG"]).arg(path).output().unwrap();
     let message = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "samtools failed on {}: {message}", path.display());
-    Some(output.stdout)
+    output.stdout
 }
 
 /// Gives bytes to a reader as if they were a file.

@@ -3,6 +3,7 @@
 use expect_test::{Expect, expect};
 use genomdb_formats::{OpenOptions, open};
 use genomdb_genome::alignment::Records;
+use genomdb_test_support::has_program;
 
 use crate::{bam, bytes, corpus::first_difference, read, read_strictly, samtools_view};
 
@@ -21,7 +22,8 @@ fn check(sam: &str, expected: Expect) {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("x.sam");
     std::fs::write(&path, &sam).unwrap();
-    if let Some(theirs) = samtools_view(&path) {
+    if has_program("samtools") {
+        let theirs = samtools_view(&path);
         let (_, ours) = read(bytes(sam)).unwrap();
         assert_eq!(first_difference(&ours, &theirs), None, "{slips:?}");
     }

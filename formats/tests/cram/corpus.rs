@@ -8,8 +8,9 @@ use std::{
 };
 
 use genomdb_formats::{OpenOptions, Source, open};
+use genomdb_test_support::has_program;
 
-use crate::{corpus_folder, read, references::References};
+use crate::{corpus_root, read, references::References};
 
 /// The corpus lacks the reference: htslib can count such records, but not print them either.
 const NO_REFERENCE: &str = "it is compressed against a reference";
@@ -32,7 +33,7 @@ const REFUSED: [(&str, &str); 8] = [
 
 #[test]
 fn every_cram_reads_as_samtools_prints_it() {
-    let Some(root) = corpus_folder() else { return };
+    let Some(root) = corpus_root() else { return };
     let references = References::of(&root);
     let folder = tempfile::tempdir().unwrap();
     let oracle = fs::read_to_string(root.join("ORACLE.tsv")).unwrap();
@@ -96,6 +97,10 @@ fn compare(path: &Path, reference: Option<PathBuf>, count: Option<usize>, name: 
 
 /// Returns what samtools prints, where it is installed.
 fn samtools_view(path: &Path, reference: Option<&Path>) -> Option<Result<Vec<u8>, String>> {
+    static HAS_SAMTOOLS: std::sync::OnceLock<bool> = std::sync::OnceLock::new();
+    if !*HAS_SAMTOOLS.get_or_init(|| has_program("samtools")) {
+        return None;
+    }
     let mut command = Command::new("samtools");
     command.args(["view", "-h", "--no-PG"]);
     // Without a path, samtools asks a server for what it misses.
@@ -104,7 +109,7 @@ fn samtools_view(path: &Path, reference: Option<&Path>) -> Option<Result<Vec<u8>
     if let Some(reference) = reference {
         command.arg("-T").arg(reference);
     }
-    let output = command.arg(path).output().ok()?;
+    let output = command.arg(path).output().unwrap();
     let message = String::from_utf8_lossy(&output.stderr).into_owned();
     Some(if output.status.success() { Ok(output.stdout) } else { Err(format!("samtools: {message}")) })
 }

@@ -12,21 +12,9 @@ mod references;
 mod rewritten;
 mod written;
 
-use std::path::{Path, PathBuf};
-
 use genomdb_formats::{FormatError, OpenOptions, Source, open, sam};
 use genomdb_genome::alignment::Records;
-
-/// Returns the folder of the corpus.
-fn corpus_folder() -> Option<PathBuf> {
-    let beside = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data");
-    let root = std::env::var_os("GENOMDB_CORPUS").map_or(beside, PathBuf::from);
-    if root.join("ORACLE.tsv").is_file() {
-        return Some(root);
-    }
-    eprintln!("skipped: no corpus at {}", root.display());
-    None
-}
+use genomdb_test_support::corpus_root;
 
 /// Reads a whole file and returns its number of records and its SAM text.
 fn read(source: Source, options: &OpenOptions) -> Result<(usize, Vec<u8>), FormatError> {

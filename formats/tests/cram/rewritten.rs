@@ -6,7 +6,7 @@ use genomdb_formats::{CramOptions, CramVersion, OpenOptions, Source, open};
 use genomdb_genome::alignment::Records;
 
 use crate::{
-    corpus_folder, read,
+    corpus_root, read,
     references::References,
     written::{kept, samtools, write},
 };
@@ -16,7 +16,7 @@ const TOO_LONG: &str = "POS is too large for CRAM";
 
 #[test]
 fn every_sam_and_bam_comes_back_from_a_cram() {
-    let Some(root) = corpus_folder() else { return };
+    let Some(root) = corpus_root() else { return };
     let references = References::of(&root);
     let folder = tempfile::tempdir().unwrap();
     let oracle = fs::read_to_string(root.join("ORACLE.tsv")).unwrap();

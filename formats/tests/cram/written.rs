@@ -18,6 +18,7 @@ use genomdb_genome::{
     ContigId,
     alignment::{Cigar, Record, Records},
 };
+use genomdb_test_support::has_program;
 use md5::{Digest, Md5};
 
 use crate::read;
@@ -277,11 +278,11 @@ fn assert_same(found: &[u8], expected: &[u8], what: &str) {
 
 /// Runs samtools on a file; returns its output.
 pub(crate) fn samtools(arguments: &[&str], path: &Path) -> Option<Vec<u8>> {
-    let output = Command::new("samtools").args(arguments).arg(path).env("REF_PATH", "/none").output();
-    let Ok(output) = output else {
-        eprintln!("skipped: no samtools on this machine");
+    if !has_program("samtools") {
         return None;
-    };
+    }
+    let output =
+        Command::new("samtools").args(arguments).arg(path).env("REF_PATH", "/none").output().unwrap();
     let message = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "samtools {arguments:?} {}: {message}", path.display());
     Some(output.stdout)

@@ -1,7 +1,7 @@
 //! DataFusion's published tests, run by DataFusion as they are, and through GQL.
 //!
 //! The `.slt` files come with the crate `datafusion-sqllogictest`, which Cargo's registry has once something asks for
-//! it; where it is missing, the test says so and passes. One session runs each file: DataFusion runs every statement,
+//! it; where it is missing, the test is skipped. One session runs each file: DataFusion runs every statement,
 //! and GQL answers each query again, on the same tables. What DataFusion answers, GQL must answer alike, but for the
 //! queries of `reasons.tsv`. `docs/sql-coverage.md` has the numbers; `UPDATE_EXPECT=1` writes it anew.
 //!
@@ -32,20 +32,25 @@ use std::{
 
 use datafusion::common::runtime::SpawnedTask;
 use futures::StreamExt;
+use genomdb_test_support::{Missing, skip};
 
 use run::{Outcome, run};
 
 const FILES: &str = "datafusion-sqllogictest-55.2.0";
+/// The fewest equal results of a full run, which has over 11,000: a share alone also holds for no queries.
+const SAME_MIN: usize = 10_000;
 
 /// Returns the folder of sources that Cargo fetched, and the files by their names; says so if it has none.
 fn published_files() -> Option<(PathBuf, BTreeMap<String, PathBuf>)> {
     let home = std::env::var_os("CARGO_HOME")
         .map(PathBuf::from)
-        .or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".cargo")))?;
+        .or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".cargo")))
+        .unwrap_or_default();
     let registries = fs::read_dir(home.join("registry/src")).into_iter().flatten();
     let mut crates = registries.filter_map(|entry| Some(entry.ok()?.path()));
     let Some(crates) = crates.find(|path| path.join(FILES).is_dir()) else {
-        println!("skipped: Cargo has no {FILES} (`cargo info datafusion-sqllogictest@55.2.0` fetches it)");
+        let hint = "`cargo info datafusion-sqllogictest@55.2.0` fetches it";
+        skip(Missing::Oracle, &format!("Cargo has no {FILES} ({hint})"));
         return None;
     };
     let folder = crates.join(FILES).join("test_files");
@@ -110,6 +115,8 @@ fn gql_answers_what_datafusion_answers() {
     assert!(wrong == 0, "{wrong} queries have another answer, without a reason");
     let count = |count: fn(&Outcome) -> usize| outcomes.values().map(count).sum::<usize>();
     let (same, different) = (count(|outcome| outcome.same), count(|outcome| outcome.different.len()));
+    let same_min = if only.is_empty() { SAME_MIN } else { 1 };
+    assert!(same >= same_min, "only {same} queries have the same result, expected at least {same_min}");
     assert!(different * 100 <= same + different, "GQL answers less than 99 % as DataFusion does");
     // The page is not compared: a few answers depend on which stream is the first, and are counted or not.
     if only.is_empty() && std::env::var_os("UPDATE_EXPECT").is_some() {

@@ -11,6 +11,7 @@ use genomdb_server::{
     Config,
     http::{Limits, Options},
 };
+use genomdb_test_support::has_program;
 
 use crate::{Served, client::send, numbers};
 
@@ -166,14 +167,14 @@ fn stopping_does_not_wait_for_those_who_ask_nothing() {
 #[test]
 fn http_2_is_spoken_at_the_same_port() {
     let served = served(Limits::default());
+    if !has_program("curl") {
+        return;
+    }
     let curl = Command::new("curl")
         .args(["--http2-prior-knowledge", "--silent", "--show-error", "--data", &numbers(5)])
         .args(["--write-out", "%{http_version}", "--output", "/dev/null"])
         .arg(format!("http://{}/v1/query?format=csv", served.address()))
-        .output();
-    let Ok(curl) = curl else {
-        eprintln!("skipped: there is no curl");
-        return;
-    };
+        .output()
+        .unwrap();
     assert_eq!(String::from_utf8_lossy(&curl.stdout), "2", "{curl:?}");
 }

@@ -2,16 +2,18 @@
 
 use std::process::Command;
 
+use genomdb_test_support::has_program;
+
 use super::{Served, client::call};
 
 const READS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/NA12878.chr11_chr20.bam");
 
 /// Runs samtools; `None` without it.
 fn samtools(args: &[&str]) -> Option<String> {
-    let Ok(output) = Command::new("samtools").args(args).output() else {
-        eprintln!("skipped: no samtools");
+    if !has_program("samtools") {
         return None;
-    };
+    }
+    let output = Command::new("samtools").args(args).output().unwrap();
     assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
     Some(String::from_utf8(output.stdout).unwrap())
 }

@@ -13,6 +13,7 @@ use genomdb_server::{
     Config,
     http::{Options, Tls},
 };
+use genomdb_test_support::has_program;
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 use tokio_rustls::rustls::{
     self, ClientConfig, ClientConnection, RootCertStore, StreamOwned, SupportedProtocolVersion,
@@ -85,17 +86,17 @@ fn both_versions_of_tls_and_of_http() {
     let mut stream = connect(served.address(), &pair, &rustls::version::TLS13, "h2");
     stream.conn.complete_io(&mut stream.sock).unwrap();
     assert_eq!(stream.conn.alpn_protocol(), Some(&b"h2"[..]));
+    if !has_program("curl") {
+        return;
+    }
     let curl = Command::new("curl")
         .args(["--silent", "--show-error", "--data", &numbers(5), "--cacert"])
         .arg(&pair.cert)
         .args(["--resolve", &format!("localhost:{}:127.0.0.1", served.address().port())])
         .args(["--write-out", "%{http_code} over %{http_version}", "--output", "/dev/null"])
         .arg(format!("https://localhost:{}/v1/query?format=csv", served.address().port()))
-        .output();
-    let Ok(curl) = curl else {
-        eprintln!("skipped: there is no curl");
-        return;
-    };
+        .output()
+        .unwrap();
     assert_eq!(String::from_utf8_lossy(&curl.stdout), "200 over 2", "{curl:?}");
 }
 

@@ -9,6 +9,8 @@ use std::{
     sync::atomic::{AtomicU32, Ordering},
 };
 
+use genomdb_test_support::{Missing, has_program, skip};
+
 const PORT: u16 = 7400;
 
 /// Bridge and namespaces of one test.
@@ -38,6 +40,9 @@ impl Net {
     /// Builds the network; where the system does not permit that, prints the reason and returns `None`.
     pub(crate) fn new(nodes: u64) -> Option<Self> {
         static NETS: AtomicU32 = AtomicU32::new(0);
+        if !has_program("ip") {
+            return None;
+        }
         let (own, number) = (std::process::id(), NETS.fetch_add(1, Ordering::Relaxed));
         let net = Self {
             prefix: format!("g{:x}x{number}", own & 0xf_ffff),
@@ -47,7 +52,7 @@ impl Net {
         match net.build() {
             Ok(()) => Some(net),
             Err(reason) => {
-                println!("SKIPPED what needs network namespaces: {reason}");
+                skip(Missing::Resource, &format!("network namespaces are not available: {reason}"));
                 None
             }
         }

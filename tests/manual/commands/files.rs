@@ -1,11 +1,8 @@
 //! The files that the pages name.
 
-use std::{
-    fmt::Write as _,
-    fs,
-    path::Path,
-    process::{Command, Stdio},
-};
+use std::{fmt::Write as _, fs, path::Path, process::Command};
+
+use genomdb_test_support::has_program;
 
 use super::repository;
 
@@ -39,19 +36,22 @@ pub(crate) fn write(folder: &Path) {
     fs::write(grch38.join("genes.gtf"), gene).unwrap();
     fs::write(grch38.join("calls.vcf.gz"), VARIANTS).unwrap();
     fs::write(grch38.join("samples.csv"), "sample,sex,age\nNA12878,female,41\nNA12891,male,\n").unwrap();
+    let has_samtools = has_program("samtools");
     for (name, sample, format) in
         [("NA12878.bam", "NA12878", "-b"), ("tumour.cram", "tumour", "-C"), ("other.bam", "other", "-b")]
     {
         fs::write(grch38.join("text.sam"), sam(sample)).unwrap();
+        if !has_samtools {
+            // The format is detected from the content, so any name will do.
+            fs::copy(grch38.join("text.sam"), grch38.join(name)).unwrap();
+            continue;
+        }
         let converted = Command::new("samtools")
             .args(["view", "--no-PG", format, "-T", "GRCh38.fa", "-o", name, "text.sam"])
             .current_dir(&grch38)
-            .stderr(Stdio::null())
-            .status();
-        // Formats are told by content, so any name will do.
-        if !converted.is_ok_and(|status| status.success()) {
-            fs::copy(grch38.join("text.sam"), grch38.join(name)).unwrap();
-        }
+            .output()
+            .unwrap();
+        assert!(converted.status.success(), "{name}: {}", String::from_utf8_lossy(&converted.stderr));
     }
 }
 

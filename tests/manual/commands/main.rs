@@ -8,12 +8,7 @@
 //! A block that cannot run here has a comment above it, which readers do not see:
 //! `<!-- not run: why -->`.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    clippy::print_stdout,
-    reason = "a test may panic and says what it skips"
-)]
+#![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
 
 mod files;
 mod page;
@@ -23,6 +18,8 @@ mod session;
 mod settings;
 
 use std::path::{Path, PathBuf};
+
+use genomdb_test_support::{Missing, has_program, skip};
 
 use page::Page;
 use session::Session;
@@ -40,14 +37,14 @@ fn check(page: &str, first: &str) {
 /// Runs the commands of a page, and then `then`, which checks the state that the page has left.
 #[track_caller]
 fn check_then(page: &str, first: &str, then: impl FnOnce(&mut Session)) {
-    for tool in ["bash", "curl", "openssl"] {
-        if std::process::Command::new(tool).arg("--version").output().is_err() {
-            println!("skipped: the commands of {page} need {tool}");
-            return;
-        }
+    if !["bash", "curl", "openssl"].into_iter().all(has_program) {
+        return;
     }
     let commands = Page::read(page).commands();
     assert!(!commands.is_empty(), "{page} has no commands");
+    if commands.iter().any(|command| command.contains("samtools")) && !has_program("samtools") {
+        return;
+    }
     let mut session = Session::start();
     if !first.is_empty() {
         session.run(first);
@@ -70,6 +67,9 @@ fn install() {
 
 #[test]
 fn exporting() {
+    if !has_program("samtools") {
+        return;
+    }
     check_then("docs/exporting.md", "cp -r grch38/. .", |session| {
         let compared = "gzip -dc again.sam.gz | cmp - <(samtools view -h --no-PG NA12878.bam) && echo same";
         assert_eq!(session.run(compared).printed, "same\n");
@@ -112,7 +112,7 @@ fn flight() {
     let page = "docs/flight.md";
     check_then(page, "", |session| {
         let Some(python) = std::env::var_os("GENOMDB_PYTHON") else {
-            println!("skipped: the Python of {page} needs GENOMDB_PYTHON, as the tests of clients do");
+            skip(Missing::Oracle, &format!("the Python of {page} needs GENOMDB_PYTHON"));
             return;
         };
         for block in Page::read(page).blocks("python") {

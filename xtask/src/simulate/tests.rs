@@ -2,6 +2,8 @@
 
 use std::{fs, process::Command};
 
+use genomdb_test_support::has_program;
+
 use super::*;
 
 fn make(out: &Path, reads: u64, unsorted: bool, threads: usize) {
@@ -11,7 +13,10 @@ fn make(out: &Path, reads: u64, unsorted: bool, threads: usize) {
 
 /// Returns the output of a samtools command, or `None` where samtools is not installed.
 fn samtools(args: &[&str]) -> Option<String> {
-    let output = Command::new("samtools").args(args).output().ok()?;
+    if !has_program("samtools") {
+        return None;
+    }
+    let output = Command::new("samtools").args(args).output().unwrap();
     assert!(output.status.success(), "samtools {args:?}: {}", String::from_utf8_lossy(&output.stderr));
     Some(String::from_utf8(output.stdout).unwrap())
 }
@@ -34,7 +39,6 @@ fn samtools_finds_nothing_wrong() {
     make(&bam, 20_000, false, 2);
     let path = bam.to_str().unwrap();
     let Some(_) = samtools(&["quickcheck", "-v", path]) else {
-        println!("skipped: samtools is not installed");
         return;
     };
     samtools(&["index", path]).unwrap();
@@ -60,7 +64,6 @@ fn nm_and_md_are_what_samtools_computes() {
     let (path, fasta) = (bam.to_str().unwrap(), bam.with_extension("fa"));
     let own = samtools(&["view", "-F", "4", path]);
     let Some(own) = own else {
-        println!("skipped: samtools is not installed");
         return;
     };
     let again = samtools(&["calmd", path, fasta.to_str().unwrap()]).unwrap();
@@ -96,8 +99,7 @@ fn sorting_the_shuffled_file_gives_the_sorted_one() {
         lines.sort();
         Some(lines)
     };
-    match (lines(&sorted), lines(&shuffled)) {
-        (Some(sorted), Some(shuffled)) => assert_eq!(sorted, shuffled),
-        _ => println!("skipped: samtools is not installed"),
+    if let (Some(sorted), Some(shuffled)) = (lines(&sorted), lines(&shuffled)) {
+        assert_eq!(sorted, shuffled);
     }
 }

@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use genomdb_test_support::corpus_path;
 use proptest::prelude::*;
 
 use super::{
@@ -15,14 +16,7 @@ use crate::cram::budget::Budget;
 
 /// Returns the folder of the vectors, if the corpus is there.
 fn vectors() -> Option<PathBuf> {
-    let beside = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data");
-    let root = std::env::var_os("GENOMDB_CORPUS").map_or(beside, PathBuf::from);
-    let folder = root.join("hts-specs/test/cram/codecs");
-    if folder.is_dir() {
-        return Some(folder);
-    }
-    eprintln!("skipped: no codec vectors at {}", folder.display());
-    None
+    corpus_path("hts-specs/test/cram/codecs")
 }
 
 /// The folder and the method of each codec.
