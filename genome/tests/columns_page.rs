@@ -11,12 +11,12 @@ What the columns of each kind of table hold. `DESCRIBE reads` shows them for one
 
 ## Alignments
 
-A table that files were loaded into, a row for each record. Positions are on the contig, which is counted in bases.
+A table that SAM, BAM or CRAM files were loaded into, a row for each record. Positions are on the contig, which is counted in bases.
 
 ";
 
 const AFTER_ALIGNMENTS: &str = "
-A record that covers no base, as an unmapped one beside its mate, counts as one base long.
+A record that covers no base, such as an unmapped read placed at its mate, counts as one base long.
 
 ### Tags
 
@@ -32,7 +32,7 @@ A tag is a field of `tags`: `tags.NM`, or `tags['NM']`. Its type follows from th
 
 Tools do not agree on every tag: `XS` is a score for bwa and a strand for STAR. A table with files of both has a *view* of
 `XS` for each type, and a record shows its value in one of them. `tags.XS` is the view of the type that the table met
-first, so that a new file changes nothing for the old ones; of types that came with one file, numbers go before text. The
+first, so that a new file changes nothing for the old ones; of types that came with one file, numbers go before strings. The
 others are named by their types, and the first may be as well:
 
 ```sql
@@ -41,8 +41,8 @@ SELECT tags['XS:A'], count(*) FROM reads GROUP BY 1;           -- reads of each 
 SELECT avg(tags['XS:i']) FROM reads;                           -- scores, whatever came first
 ```
 
-In a comparison the view answers that can: `tags.XS >= 40` asks the numbers, `tags.XS = '+'` and `tags.XS LIKE '+%'` the
-texts, `tags.XS = $1` whichever fits the value. `SELECT *` shows each value under the name of its view. A record that has
+A comparison uses the view of matching type: `tags.XS >= 40` reads the numbers, `tags.XS = '+'` and `tags.XS LIKE '+%'` the
+strings, `tags.XS = $1` whichever fits the value. `SELECT *` shows each value under the name of its view. A record that has
 a tag twice shows the first.
 
 `--format sam` writes the tags of a record in their order and with their exact types, as the file had them. Other programs
@@ -57,7 +57,7 @@ A table that VCF or BCF files were loaded into, a row for each variant of each f
 const AFTER_VARIANTS: &str = "
 The header of a file gives each field of INFO and FORMAT its type: a list unless `Number` is 1. `info.AF[1]` is the value
 of the first alternative allele. A flag is true or false; any other field that a variant does not have is NULL. In a list,
-a value that is missing (`.`) is NULL, too. Texts stand as in the file.
+a value that is missing (`.`) is NULL, too. Strings appear as in the file.
 
 ```sql
 SELECT pos, ref, alt, info.AF[1] FROM variants WHERE interval INTERSECTS 'chr20:1-2000000' AND filter = 'PASS';
@@ -90,15 +90,15 @@ format, as `thickStart` in BED, `peak` in narrowPeak or `chrom2` in BEDPE; a col
 
 ## References
 
-A table that `CREATE REFERENCE` made, a row for each piece of up to 32,768 letters. `sequence('grch38', 'chr1:5-8')` returns
-the letters of any region.
+A table that `CREATE REFERENCE` made, a row for each piece of up to 32,768 bases. `sequence('grch38', 'chr1:5-8')` returns
+the bases of any region.
 
 ";
 
 const AFTER_SEQUENCES: &str = "
 ## Rows
 
-A table that `CREATE TABLE`, a sheet or a client made has the columns that it was given, with the names and types that
+A plain table, made by `CREATE TABLE`, a tabular file or a client, has the columns that it was given, with the names and types that
 `DESCRIBE` shows.
 ";
 
