@@ -22,6 +22,7 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry},
 };
 use genomdb_loader::{LoadError, Place, Stopped};
+use genomdb_planner::{Warning, WarningCode, Warnings};
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
@@ -218,11 +219,26 @@ impl FileTable for InPlace {
     }
 
     fn read(&self, fields: &std::collections::BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {
-        let parts = self.0.read(fields, regions).map(|part| {
+        self.read_with_warnings(fields, regions, Warnings::default())
+    }
+
+    fn read_with_warnings(
+        &self,
+        fields: &std::collections::BTreeSet<Field>,
+        regions: Option<&RegionSet>,
+        warnings: Warnings,
+    ) -> FileParts {
+        let (sender, messages) = std::sync::mpsc::channel();
+        let warn = Arc::new(move |message| drop(sender.send(message)));
+        let mut parts = self.0.read_with_warnings(fields, regions, warn).map(|part| {
             let (source, part) = part.map_err(external)?;
             Ok((source, Box::new(move || part().map_err(external)) as genomdb_executor::FilePart))
         });
-        Box::new(parts)
+        Box::new(std::iter::from_fn(move || {
+            let part = parts.next();
+            let report = |message| warnings.report(Warning::new(WarningCode::FileFormat, message));
+            messages.try_iter().try_for_each(report).err().map(Err).or(part)
+        }))
     }
 }
 

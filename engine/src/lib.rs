@@ -49,7 +49,7 @@ pub use genomdb_executor::Config as ExecutorConfig;
 /// Words, spans and carets, for programs that show a text to its writer.
 pub use genomdb_grammar as grammar;
 pub use genomdb_loader::{CancelToken, LoadError, LoadReport, Phase as LoadPhase, Progress};
-pub use genomdb_planner::Parameters;
+pub use genomdb_planner::{Parameters, Warning, WarningCode};
 pub use ingest::{IngestMode, IngestRequest};
 pub use json_value::sql_value;
 pub use load::{LoadRequest, Observer, Silent};

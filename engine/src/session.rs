@@ -141,7 +141,9 @@ impl Session {
 
     /// Returns the same executor for a query, which can be stopped while it is planned.
     pub(crate) fn executor_for(&self, query: &Registration) -> Executor {
-        self.executor().with_files(Arc::new(self.files.until(query)))
+        self.executor()
+            .with_files(Arc::new(self.files.until(query)))
+            .with_warnings(query.usage().warnings().clone())
     }
 
     /// Returns the options of the session's queries, by its settings.

@@ -13,6 +13,7 @@ use datafusion::{
 use genomdb_genome::{
     alignment::tag::TagKey,
     feature,
+    schema::variant::field_id,
     schema::{
         CONTIG_NUMBER, LINE, RECORD,
         alignment::{TagField, tag_fields},
@@ -259,7 +260,7 @@ fn of_features(name: &str) -> Origin {
 
 /// Returns the names under which fields of INFO or FORMAT are stored.
 fn stored_names(section: Section, fields: &Fields) -> Vec<u64> {
-    fields.iter().map(|field| NamedColumn::of(section, field.name()).name).collect()
+    fields.iter().map(|field| NamedColumn::of(section, field_id(field.name())).name).collect()
 }
 
 fn of_variants(name: &str, fields: impl Fn(Section) -> Fields) -> Origin {

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use datafusion::{
-    common::{Result, exec_datafusion_err, runtime::SpawnedTask},
+    common::{Result, exec_datafusion_err, runtime::SpawnedTask, tree_node::TreeNodeRecursion},
     datasource::source_as_provider,
     logical_expr::{LogicalPlan, TableSource},
 };
 use genomdb_layout::catalog::{SourceEntry, SourceSummary, TableEntry};
-use genomdb_planner::{ContigNames, know_contigs, needs_contigs};
+use genomdb_planner::{ContigNames, Warnings, check_contig_equality, know_contigs_and_warn, needs_contigs};
 use genomdb_storage::Storage;
 
 use crate::{index_cache::read, table::StoredTable};
@@ -38,14 +38,24 @@ pub(crate) fn headers(table: &TableEntry, storage: &Storage) -> Result<Vec<Vec<u
     table.sources.iter().map(header).collect()
 }
 
-/// Lets functions of regions know the contigs of the tables that an optimised plan reads.
-pub(crate) async fn with_contigs(plan: LogicalPlan) -> Result<LogicalPlan> {
-    if !needs_contigs(&plan)? {
-        return Ok(plan);
+/// Lets functions of regions know the contigs of the tables that an optimised plan reads, and checks its comparisons
+/// of contig names.
+pub(crate) async fn with_contigs(plan: LogicalPlan, warnings: Warnings) -> Result<LogicalPlan> {
+    let found = plan.apply_with_subqueries(|node| {
+        Ok(if matches!(node, LogicalPlan::Join(_)) {
+            TreeNodeRecursion::Stop
+        } else {
+            TreeNodeRecursion::Continue
+        })
+    })?;
+    if found != TreeNodeRecursion::Stop && !needs_contigs(&plan)? {
+        return check_contig_equality(plan, &of_source, &warnings);
     }
     // The first query with another name of a contig reads headers.
-    let known = SpawnedTask::spawn_blocking(move || know_contigs(plan, &of_source)).await;
-    known.map_err(|error| exec_datafusion_err!("{error}"))?
+    let known = SpawnedTask::spawn_blocking(move || {
+        check_contig_equality(know_contigs_and_warn(plan, &of_source, &warnings)?, &of_source, &warnings)
+    });
+    known.await.map_err(|error| exec_datafusion_err!("{error}"))?
 }
 
 /// Returns the contigs of a table of the store, or of files.

@@ -12,7 +12,9 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry, TableKind},
     index::IndexPage,
 };
-use genomdb_planner::{BlockGet, ContigNames, FilteredTable, GetCounts, Pruning, pruning};
+use genomdb_planner::{
+    BlockGet, ColumnMetadata, ContigNames, FilteredTable, GetCounts, Pruning, TableMetadata, pruning,
+};
 use genomdb_storage::Storage;
 
 use crate::{
@@ -40,6 +42,7 @@ pub(crate) struct Dataset {
     /// The contigs by every name that region text may give them.
     pub(crate) contigs: Arc<ContigNames>,
     samples: OnceLock<Samples>,
+    metadata: OnceLock<TableMetadata>,
     pub(crate) lines: LinesOf,
     /// The files, if the rows are not stored but read where they lie.
     pub(crate) files: Option<Arc<dyn FileTable>>,
@@ -65,6 +68,7 @@ impl Dataset {
                 None => contig_names(&entry, reference, &storage),
             }),
             samples: OnceLock::new(),
+            metadata: OnceLock::new(),
             lines,
             files,
             entry,
@@ -170,6 +174,11 @@ impl Dataset {
     /// Returns the samples, which are collected for the first query that asks for them.
     pub(crate) fn samples(&self) -> &Samples {
         self.samples.get_or_init(|| Samples::of(&self.entry))
+    }
+
+    /// Returns the genomic metadata of the columns.
+    pub(crate) fn metadata(&self) -> &TableMetadata {
+        self.metadata.get_or_init(|| ColumnMetadata::of_table(&self.contigs, &self.columns.schema))
     }
 
     pub(crate) fn source(&self, index: usize) -> Option<&SourceSummary> {

@@ -22,7 +22,10 @@ use datafusion::{
     },
 };
 use genomdb_layout::catalog::Catalog;
-use genomdb_planner::{ColumnDefinition, ContigNumberRule, Query, explain_call, know_contigs};
+use genomdb_planner::{
+    Bound, ColumnDefinition, ContigNumberRule, Query, TableMetadata, Warnings, explain_call, know_contigs,
+    stored_metadata,
+};
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
@@ -56,6 +59,8 @@ pub struct Executor {
     system: Arc<Vec<SystemTable>>,
     files: Arc<dyn Files>,
     lines: LinesOf,
+    /// The warnings of the statement for which [`Executor::plan`] plans, if anybody reads them.
+    warnings: Option<Warnings>,
     /// The newest catalog version that a query named, with the data read of its tables.
     latest: Arc<Mutex<Option<Latest>>>,
 }
@@ -72,6 +77,8 @@ pub struct Prepared {
     plan: LogicalPlan,
     schema: SchemaRef,
     catalog: Arc<Catalog>,
+    metadata: TableMetadata,
+    warnings: Warnings,
 }
 
 /// A query with its physical plan, ready to start.
@@ -172,7 +179,18 @@ impl Executor {
         let memory = Arc::new(NodeMemory::new(config.memory_bytes_max));
         let state = Arc::new(session::state(&config, &memory)?);
         let (system, files, latest) = (Arc::default(), Arc::new(NoFiles), Arc::default());
-        Ok(Self { storage, config, cache, state, memory, system, files, lines: no_lines, latest })
+        Ok(Self {
+            storage,
+            config,
+            cache,
+            state,
+            memory,
+            system,
+            files,
+            lines: no_lines,
+            warnings: None,
+            latest,
+        })
     }
 
     /// The same executor with a setting changed: `genomdb.pushdown`, `datafusion.execution.batch_size`, …
@@ -197,6 +215,12 @@ impl Executor {
     #[must_use]
     pub fn with_files(&self, files: Arc<dyn Files>) -> Self {
         Self { files, ..self.clone() }
+    }
+
+    /// The same executor for a statement that collects the warnings of its plans.
+    #[must_use]
+    pub fn with_warnings(self, warnings: Warnings) -> Self {
+        Self { warnings: Some(warnings), ..self }
     }
 
     /// The same executor for queries whose rows become files of variants or features again.
@@ -235,6 +259,14 @@ impl Executor {
     ///
     /// If the query cannot be lowered or planned: an unknown name, a wrong type, …
     pub fn plan(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<LogicalPlan> {
+        let bound = self.bind(catalog, query, text)?;
+        if let Some(warnings) = &self.warnings {
+            warnings.adopt(&bound.warnings, &self.query_options().warnings)?;
+        }
+        Ok(bound.plan)
+    }
+
+    fn bind(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {
         let snapshot = self.snapshot(catalog);
         let options = self.state.config_options();
         let (pushdown, has_raw_tags) = (session::pushdown(options), session::has_raw_tags(options));
@@ -242,7 +274,7 @@ impl Executor {
         let tables =
             SnapshotTables { snapshot: &snapshot, system: &self.system, pushdown, has_raw_tags, files };
         off_the_reactor(|| {
-            let plan = || genomdb_planner::plan(query, text, &self.state, &tables);
+            let plan = || genomdb_planner::bind(query, text, &self.state, &tables);
             let first = plan();
             let is_of_tags = |error: &DataFusionError| {
                 let said = error.to_string();
@@ -254,7 +286,7 @@ impl Executor {
                 return first;
             }
             // Which tags the alignments of a file have is known when those that the query reads were looked at.
-            let optimized = first.as_ref().ok().and_then(|first| self.state.optimize(first).ok());
+            let optimized = first.as_ref().ok().and_then(|first| self.state.optimize(&first.plan).ok());
             let optimized = optimized.map(|plan| know_contigs(plan, &of_source)).transpose()?;
             if files.survey(optimized.as_ref(), has_raw_tags)? { plan() } else { first }
         })
@@ -284,7 +316,8 @@ impl Executor {
     ///
     /// As [`Executor::plan`].
     pub fn prepare(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Prepared> {
-        self.optimize(catalog, self.plan(catalog, query, text)?)
+        let Bound { plan, metadata, warnings, .. } = self.bind(catalog, query, text)?;
+        Ok(Prepared { metadata, warnings, ..self.optimize(catalog, plan)? })
     }
 
     /// Plans EXPLAIN of a query; running it yields the explanation.
@@ -322,7 +355,13 @@ impl Executor {
         state.mark_start_execution();
         let plan =
             off_the_reactor(|| state.optimize(&plan)).map_err(|error| explain_call(error, &self.state))?;
-        Ok(Prepared { schema: Arc::clone(plan.schema().inner()), plan, catalog: Arc::clone(catalog) })
+        Ok(Prepared {
+            schema: Arc::clone(plan.schema().inner()),
+            plan,
+            catalog: Arc::clone(catalog),
+            metadata: TableMetadata::default(),
+            warnings: Warnings::default(),
+        })
     }
 
     /// Starts a query at once.
@@ -351,15 +390,17 @@ impl Executor {
             None => prepared.plan.clone(),
         };
         let options = self.query_options();
+        usage.warnings().adopt(&prepared.warnings, &options.warnings)?;
         let memory = Arc::new(QueryMemory::new(options.max_memory, Arc::clone(&self.memory)));
         let runtime = session::runtime(Arc::clone(&memory), &self.config.spill_folder)?;
         usage.begin(Arc::clone(&runtime.memory_pool), options.max_bytes_scanned.0);
         let mut state = self.state.as_ref().clone();
         let settings = state.config_mut().options_mut();
         settings.extensions.insert(RunOptions(Arc::clone(&usage)));
+        settings.extensions.insert(usage.warnings().clone());
         session::fit_memory(settings, options.max_memory)?;
         state.mark_start_execution();
-        let plan = with_contigs(plan).await?;
+        let plan = with_contigs(plan, usage.warnings().clone()).await?;
         // The plan is optimised already; `SessionState::create_physical_plan` would do it again.
         let planning = state.query_planner().create_physical_plan(&plan, &state);
         let plan = awaited_off_the_reactor(planning).await?;
@@ -410,6 +451,20 @@ impl Prepared {
         &self.schema
     }
 
+    /// Returns the schema metadata with which a table of the result keeps its contigs, samples and field definitions.
+    ///
+    /// # Errors
+    ///
+    /// If a header cannot be read.
+    pub fn stored_metadata(&self) -> Result<arrow::datatypes::Metadata> {
+        off_the_reactor(|| stored_metadata(&self.metadata))
+    }
+
+    /// Returns the warnings that planning found; a run may find more.
+    pub const fn warnings(&self) -> &Warnings {
+        &self.warnings
+    }
+
     /// The catalog version for which the query was planned.
     pub fn catalog(&self) -> &Arc<Catalog> {
         &self.catalog
@@ -426,7 +481,7 @@ impl Prepared {
         let options = ConfigOptions::default();
         let plan = ContigNumberRule.analyze(plan, &options)?;
         let plan = folded(TypeCoercion::new().analyze(plan, &options)?)?;
-        Ok(Self { schema: Arc::clone(plan.schema().inner()), plan, catalog: Arc::clone(&self.catalog) })
+        Ok(Self { schema: Arc::clone(plan.schema().inner()), plan, ..self.clone() })
     }
 
     /// The parameters, `$1` or `$name`, with their types where these are known; `$2` before `$10`, names in

@@ -20,6 +20,7 @@ use genomdb_layout::{
     block::{BlockReader, Field, PartRows, RowRanges},
     catalog::{SourceSummary, TableEntry},
 };
+use genomdb_planner::Warnings;
 use parking_lot::Mutex;
 
 use crate::table::StoredTable;
@@ -81,6 +82,16 @@ pub trait FileTable: fmt::Debug + Send + Sync {
 
     /// Reads the rows that may lie in `regions`, or all. Those with places have the `fields` only.
     fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts;
+
+    /// Reads as [`FileTable::read`] does, and reports where the files depart from their specification.
+    fn read_with_warnings(
+        &self,
+        fields: &BTreeSet<Field>,
+        regions: Option<&RegionSet>,
+        _: Warnings,
+    ) -> FileParts {
+        self.read(fields, regions)
+    }
 }
 
 /// A function that returns rows of a block, which are variants or features, as the lines of their file.

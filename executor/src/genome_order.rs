@@ -33,8 +33,13 @@ use crate::{
 pub struct GenomeOrderRule;
 
 impl PhysicalOptimizerRule for GenomeOrderRule {
-    fn optimize(&self, plan: Arc<dyn ExecutionPlan>, _: &ConfigOptions) -> Result<Arc<dyn ExecutionPlan>> {
-        in_genome_order(ordered(&plan)?.unwrap_or(plan), ordered)
+    fn optimize(
+        &self,
+        plan: Arc<dyn ExecutionPlan>,
+        config: &ConfigOptions,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let plan = ordered(&plan)?.unwrap_or(plan);
+        if crate::session::pushdown(config) { in_genome_order(plan, ordered) } else { Ok(plan) }
     }
 
     fn name(&self) -> &str {

@@ -7,6 +7,8 @@ use datafusion::{
     config::ConfigOptions,
 };
 
+use genomdb_planner::WarningLevels;
+
 extensions_options! {
     /// The limits and the priority of one query: `SET query.max_memory = '512MiB'` and the like. 0 is no
     /// limit.
@@ -23,6 +25,8 @@ extensions_options! {
         pub max_result_bytes: ByteCount, default = ByteCount(0)
         /// Priority of a query in the queue: low, normal or high.
         pub priority: Priority, default = Priority::Normal
+        /// Level of query warnings: on, off or error, with exceptions by code, such as 'error,contig_alias=off'.
+        pub warnings: WarningLevels, default = WarningLevels::default()
     }
 }
 

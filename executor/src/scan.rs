@@ -63,6 +63,8 @@ pub struct TableScanExec {
     counts: GetCounts,
     /// Conditions on a row, over the table's schema; all of them hold for every row that is shown.
     filters: Vec<Arc<dyn PhysicalExpr>>,
+    /// The number of leading filters that cannot fail. Each of the others sees only rows that passed those before it.
+    safe_filters: usize,
     /// The columns of the output, as expressions over the table's schema.
     output: Vec<ProjectionExpr>,
     limit: Option<usize>,
@@ -80,7 +82,7 @@ impl TableScanExec {
     pub(crate) fn try_new(
         dataset: Arc<Dataset>,
         (pruning, blocks, counts): (Pruning, Vec<BlockGet>, GetCounts),
-        filters: Vec<Arc<dyn PhysicalExpr>>,
+        (filters, safe_filters): (Vec<Arc<dyn PhysicalExpr>>, usize),
         projection: Option<&[usize]>,
         (limit, target_partitions): (Option<usize>, usize),
     ) -> Result<Self> {
@@ -97,6 +99,7 @@ impl TableScanExec {
             blocks: Arc::new(blocks),
             counts,
             filters,
+            safe_filters,
             limit,
             ordered: false,
             target_partitions,
@@ -245,7 +248,8 @@ impl TableScanExec {
     fn read_plan(&self) -> Result<ReadPlan> {
         let mut cheap = Vec::new();
         let mut dear = Vec::new();
-        for filter in &self.filters {
+        let (safe, guarded) = self.filters.split_at(self.safe_filters);
+        for filter in safe {
             let columns = ReadColumns::of([filter], &self.dataset.columns)?.columns;
             let is_cheap =
                 |column: &usize| self.dataset.columns.origin(*column).is_some_and(Origin::is_cheap);
@@ -253,6 +257,7 @@ impl TableScanExec {
             if is_cheap { &mut cheap } else { &mut dear }.push(Arc::clone(filter));
         }
         let stages = [cheap, dear].into_iter().filter(|filters| !filters.is_empty());
+        let stages = stages.chain(guarded.iter().map(|filter| vec![Arc::clone(filter)]));
         let output: Vec<_> = self.output.iter().map(|output| Arc::clone(&output.expr)).collect();
         let block_bytes = self.block_bytes()?;
         let selective = self.pruning.regions.is_some() || self.filters.is_empty();
@@ -385,7 +390,7 @@ impl ExecutionPlan for TableScanExec {
 
     fn with_fetch(&self, limit: Option<usize>) -> Option<Arc<dyn ExecutionPlan>> {
         let mut scan = self.fresh();
-        scan.limit = limit;
+        scan.limit = limit.map(|limit| self.limit.map_or(limit, |own| own.min(limit)));
         Some(Arc::new(scan))
     }
 

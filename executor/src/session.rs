@@ -6,6 +6,7 @@ use std::{
 };
 
 use datafusion::{
+    common::tree_node::Transformed,
     common::{
         Result,
         config::{ConfigExtension, ConfigNonZeroUsize, ConfigOptions, ExtensionOptions},
@@ -16,19 +17,19 @@ use datafusion::{
         disk_manager::DiskManagerBuilder,
         runtime_env::{RuntimeEnv, RuntimeEnvBuilder},
     },
-    optimizer::{Analyzer, AnalyzerRule},
+    logical_expr::LogicalPlan,
+    optimizer::{Analyzer, AnalyzerRule, ApplyOrder, Optimizer, OptimizerConfig, OptimizerRule},
     physical_optimizer::optimizer::PhysicalOptimizer,
     prelude::SessionConfig,
 };
 use genomdb_planner::{
-    ContigNumberRule, ExistenceRule, LateralUnnestRule, OverlapCountRule, SameTextRule, SampleRule,
-    TagViewPlanner, functions, table_functions::TableFunctionPlanner,
+    ArithmeticRule, ContigNumberRule, DecorrelateRule, ExistenceRule, FilterPushdownRule, GuardRule,
+    LateralUnnestRule, OverlapCountRule, SameTextRule, SampleRule, TagViewPlanner, functions,
 };
 
 use crate::{
     ByteCount, QueryOptions,
     bounded_functions::BoundedFunctionsRule,
-    contig_names::of_source,
     genome_order::GenomeOrderRule,
     interval_join::IntervalJoinRule,
     interval_operator::IntervalPlanner,
@@ -130,10 +131,9 @@ pub(crate) fn state(config: &Config, node: &Arc<NodeMemory>) -> Result<SessionSt
         .with_default_features()
         .with_config(options)
         .with_query_planner(Arc::new(IntervalPlanner))
-        .with_relation_planners(vec![Arc::new(TableFunctionPlanner::new(of_source))])
         .with_runtime_env(runtime(pool, &config.spill_folder)?)
         .with_analyzer_rules(analyzer_rules())
-        .with_optimizer_rule(Arc::new(SameTextRule))
+        .with_optimizer_rules(optimizer_rules())
         .with_physical_optimizer_rules(rules())
         .build();
     for function in functions::scalar_functions() {
@@ -191,16 +191,60 @@ pub(crate) fn fit_memory(settings: &mut ConfigOptions, memory: ByteCount) -> Res
 
 fn analyzer_rules() -> Vec<Arc<dyn AnalyzerRule + Send + Sync>> {
     // These rules run before the engine decides in which type two columns are compared.
-    let first: [Arc<dyn AnalyzerRule + Send + Sync>; 4] = [
+    let first: [Arc<dyn AnalyzerRule + Send + Sync>; 5] = [
         Arc::new(LateralUnnestRule),
-        Arc::new(OverlapCountRule),
         Arc::new(ExistenceRule),
+        Arc::new(Optional(OverlapCountRule)),
+        Arc::new(DecorrelateRule),
         Arc::new(ContigNumberRule),
     ];
     // These rules run last: only then is `||` known to join text.
-    let last: [Arc<dyn AnalyzerRule + Send + Sync>; 2] =
-        [Arc::new(BoundedFunctionsRule), Arc::new(SampleRule)];
+    let last: [Arc<dyn AnalyzerRule + Send + Sync>; 3] =
+        [Arc::new(ArithmeticRule), Arc::new(BoundedFunctionsRule), Arc::new(SampleRule)];
     first.into_iter().chain(Analyzer::new().rules).chain(last).collect()
+}
+
+fn optimizer_rules() -> Vec<Arc<dyn OptimizerRule + Send + Sync>> {
+    let pushdown = Arc::new(FilterPushdownRule::default());
+    let mut rules: Vec<Arc<dyn OptimizerRule + Send + Sync>> = Vec::new();
+    for rule in Optimizer::new().rules {
+        if rule.name() == pushdown.name() {
+            // Guards come before common subexpressions are moved out of their filters.
+            rules.extend([Arc::clone(&pushdown) as _, Arc::new(GuardRule) as _]);
+        } else {
+            rules.push(rule);
+        }
+    }
+    rules.push(Arc::new(Optional(SameTextRule)));
+    rules
+}
+
+/// A rule that only saves time, which `genomdb.pushdown = false` turns off.
+#[derive(Debug)]
+struct Optional<R>(R);
+
+impl<R: AnalyzerRule> AnalyzerRule for Optional<R> {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+
+    fn analyze(&self, plan: LogicalPlan, config: &ConfigOptions) -> Result<LogicalPlan> {
+        if pushdown(config) { self.0.analyze(plan, config) } else { Ok(plan) }
+    }
+}
+
+impl<R: OptimizerRule> OptimizerRule for Optional<R> {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+
+    fn apply_order(&self) -> Option<ApplyOrder> {
+        self.0.apply_order()
+    }
+
+    fn rewrite(&self, plan: LogicalPlan, config: &dyn OptimizerConfig) -> Result<Transformed<LogicalPlan>> {
+        if pushdown(&config.options()) { self.0.rewrite(plan, config) } else { Ok(Transformed::no(plan)) }
+    }
 }
 
 fn rules() -> Vec<Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule + Send + Sync>> {

@@ -11,7 +11,7 @@ use genomdb_layout::{
     catalog::{Catalog, TableEntry, TableKind},
     key::TableId,
 };
-use genomdb_planner::{FILES, HeaderTable, References, TableName, Tables};
+use genomdb_planner::{FILES, HeaderTable, References, TableMetadata, TableName, Tables};
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
@@ -19,7 +19,7 @@ use crate::{
     SYSTEM_DATASET, SystemTable,
     cache::Cache,
     columns::View,
-    contig_names::{headers, of_source},
+    contig_names::headers,
     dataset::Dataset,
     files::{LinesOf, OpenedFile, QueryFiles},
     header_table::header_table,
@@ -132,12 +132,11 @@ impl Tables for SnapshotTables<'_> {
         Ok(Some(provider_as_source(Arc::new(header_table(header, &entry, &headers)?))))
     }
 
-    fn samples(&self, table: &Arc<dyn TableSource>) -> Option<Vec<String>> {
-        source_as_provider(table).ok()?.downcast_ref::<StoredTable>()?.samples()
-    }
-
-    fn headers(&self, table: &Arc<dyn TableSource>) -> Result<Vec<Vec<u8>>> {
-        of_source(table).map_or_else(|| Ok(Vec::new()), |contigs| contigs.headers())
+    fn metadata(&self, table: &Arc<dyn TableSource>) -> Result<TableMetadata> {
+        Ok(source_as_provider(table)?
+            .downcast_ref::<StoredTable>()
+            .map(StoredTable::metadata)
+            .unwrap_or_default())
     }
 
     fn view(&self, name: &TableName) -> Option<String> {

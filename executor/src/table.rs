@@ -11,7 +11,7 @@ use datafusion::{
     logical_expr::{Expr, TableProviderFilterPushDown, TableType},
     physical_plan::ExecutionPlan,
 };
-use genomdb_planner::{ContigNames, Pruning};
+use genomdb_planner::{ContigNames, Pruning, TableMetadata, can_fail};
 
 use crate::{
     dataset::Dataset,
@@ -36,10 +36,8 @@ impl StoredTable {
         self.dataset.files.as_ref().map(|_| (self.dataset.entry.name.as_str(), self))
     }
 
-    /// Returns the names of the samples.
-    pub(crate) fn samples(&self) -> Option<Vec<String>> {
-        let names = self.dataset.samples().names().as_string_opt::<i32>()?;
-        Some(names.iter().flatten().map(str::to_owned).collect())
+    pub(crate) fn metadata(&self) -> TableMetadata {
+        Arc::clone(self.dataset.metadata())
     }
 
     /// Reads from filters what need not be read.
@@ -47,9 +45,10 @@ impl StoredTable {
         if self.pushdown { self.dataset.pruning(filters) } else { Ok(Pruning::default()) }
     }
 
-    /// The contigs by every name that region text may give them, if the rows have places.
+    /// The contigs by every name that region text may give them, if the table has a list of them.
     pub(crate) fn contigs(&self) -> Option<Arc<ContigNames>> {
-        self.dataset.has_places().then(|| Arc::clone(&self.dataset.contigs))
+        let chrom = self.dataset.columns.schema.index_of("chrom").ok()?;
+        self.dataset.metadata().get(chrom)?.as_ref()?.contigs().cloned()
     }
 }
 
@@ -93,7 +92,9 @@ impl TableProvider for StoredTable {
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
         let pruning = self.pruning(filters)?;
-        let filters = filters.iter().map(|filter| {
+        // The other filters guard those that can fail.
+        let (guarded, safe): (Vec<_>, Vec<_>) = filters.iter().partition(|filter| can_fail(filter, &schema));
+        let filters = safe.iter().chain(&guarded).map(|&filter| {
             self.dataset.columns.reading_less(state.create_physical_expr(filter.clone(), &schema)?)
         });
         let filters = filters.collect::<Result<Vec<_>>>()?;
@@ -102,7 +103,7 @@ impl TableProvider for StoredTable {
         let selected = SpawnedTask::spawn_blocking(move || dataset.select(&selecting)).await;
         let (mut blocks, mut counts) = selected.map_err(|error| exec_datafusion_err!("{error}"))??;
         if self.dataset.has_calls() {
-            retain_samples(&self.dataset, &filters, &mut blocks)?;
+            retain_samples(&self.dataset, filters.get(..safe.len()).unwrap_or_default(), &mut blocks)?;
         }
         if self.pushdown {
             retain_zones(&self.dataset.columns.schema, &filters, &mut blocks)?;
@@ -114,7 +115,7 @@ impl TableProvider for StoredTable {
         let scan = TableScanExec::try_new(
             dataset,
             (pruning, blocks, counts),
-            filters,
+            (filters, safe.len()),
             projection,
             (limit, partitions),
         )?;

@@ -16,6 +16,7 @@ use datafusion::{
     },
     execution::{TaskContext, memory_pool::MemoryPool},
 };
+use genomdb_planner::Warnings;
 
 /// The resources that a query has used so far; they can be read while the query runs, or after it.
 ///
@@ -31,6 +32,7 @@ pub struct Usage {
     /// The most bytes that the query may read; 0 is no limit.
     bytes_max: AtomicU64,
     has_ended: AtomicBool,
+    warnings: Warnings,
     pool: OnceLock<Arc<dyn MemoryPool>>,
 }
 
@@ -61,6 +63,11 @@ impl Used {
 }
 
 impl Usage {
+    /// Returns the warnings of the query.
+    pub const fn warnings(&self) -> &Warnings {
+        &self.warnings
+    }
+
     /// The numbers as they are now.
     pub fn now(&self) -> Used {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);

@@ -85,6 +85,18 @@ impl Contigs {
         self.ids.get(name).copied()
     }
 
+    /// Returns the contig that an unlisted name is an alias of, if exactly one has the same [`alias_key`].
+    pub fn alias(&self, name: &str) -> Option<&Contig> {
+        if self.id(name).is_some() {
+            return None;
+        }
+        let key = [alias_key(name)];
+        let keys = if key == [MITOCHONDRION[0]] { MITOCHONDRION.as_slice() } else { &key };
+        let spellings = keys.iter().flat_map(|key| PREFIXES.map(|prefix| [prefix, key].concat()));
+        let mut found = spellings.filter_map(|spelling| self.id(&spelling));
+        self.get(found.next().filter(|_| found.next().is_none())?)
+    }
+
     /// Returns a contig by its number.
     pub fn get(&self, id: ContigId) -> Option<&Contig> {
         self.list.get(usize::try_from(id.0).ok()?)
@@ -115,4 +127,24 @@ impl Contigs {
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &Contig> {
         self.list.iter()
     }
+}
+
+const PREFIXES: [&str; 4] = ["chr", "Chr", "CHR", ""];
+
+/// The names of the mitochondrial genome at UCSC, Ensembl, SGD, TAIR, WormBase and FlyBase, without a prefix.
+const MITOCHONDRION: [&str; 7] = ["MT", "M", "Mito", "mt", "Mt", "MtDNA", "mitochondrion_genome"];
+
+/// Returns the part of a contig's name that its usual aliases share.
+///
+/// # Examples
+///
+/// ```
+/// use genomdb_genome::alias_key;
+///
+/// assert_eq!(["chr1", "1", "chr2L", "chrM", "Mito", "chr"].map(alias_key), ["1", "1", "2L", "MT", "MT", "chr"]);
+/// ```
+pub fn alias_key(name: &str) -> &str {
+    let bare = PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix).filter(|rest| !rest.is_empty()));
+    let bare = bare.unwrap_or(name);
+    if MITOCHONDRION.contains(&bare) { MITOCHONDRION[0] } else { bare }
 }

@@ -23,7 +23,7 @@ pub mod schema;
 pub mod variant;
 
 pub use arena::{Arena, Head};
-pub use contigs::{Contig, ContigId, Contigs, ContigsError};
+pub use contigs::{Contig, ContigId, Contigs, ContigsError, alias_key};
 pub use header_line::header_lines;
 pub use interval::{Interval, InvertedInterval};
 pub use line::{Line, LineHead, Lines};

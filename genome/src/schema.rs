@@ -5,6 +5,7 @@ pub mod feature;
 pub mod sequence;
 mod tag_view;
 pub mod variant;
+mod variant_fields;
 
 use std::sync::Arc;
 

@@ -10,7 +10,7 @@ use arrow_schema::{DataType, Field};
 
 pub use change::{AlleleKind, Change, left_align};
 pub use genotype::Genotype;
-pub use number::{Number, numbers};
+pub use number::{Number, declared_numbers, numbers};
 
 /// The column of a VCF in which a field stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -34,6 +34,9 @@ use genomdb_genome::{
 
 use crate::key::{SourceId, TableId};
 
+/// The prefix of the keys under which the schema of a plain table stores the genomic metadata of its columns.
+pub const COLUMN_METADATA_PREFIX: &str = "genomdb.column.";
+
 /// Everything that exists, at one version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Catalog {
@@ -220,7 +223,11 @@ impl TableEntry {
             TableKind::Features => feature::schema(),
             TableKind::Variants => variant::schema(&self.schema, false),
             TableKind::Sequences => return SchemaRef::new(sequence::schema()),
-            TableKind::Rows => return SchemaRef::clone(&self.schema),
+            TableKind::Rows => {
+                let mut schema = Schema::clone(&self.schema);
+                schema.metadata.retain(|key, _| !key.starts_with(COLUMN_METADATA_PREFIX));
+                return SchemaRef::new(schema);
+            }
         };
         SchemaRef::new(match is_raw {
             true => schema::with_places(&schema, self.kind != TableKind::Alignments),
@@ -242,6 +249,24 @@ impl TableEntry {
     /// Adds the fields of a file of variants.
     pub fn merge_fields<'a>(&mut self, fields: impl IntoIterator<Item = &'a VariantField>) {
         self.schema = SchemaRef::new(variant::merged(&self.schema, fields));
+    }
+
+    /// Adds the fields of a source of variants, so that [`TableEntry::remove_source`] can restore their types.
+    pub fn merge_fields_of(&mut self, source: SourceId, fields: &[VariantField]) {
+        if self.sources.is_empty() {
+            self.schema = SchemaRef::new(Schema::empty());
+        }
+        self.schema = SchemaRef::new(variant::with_source(&self.schema, source.0, fields));
+    }
+
+    /// Removes a source; returns whether the table had it.
+    pub fn remove_source(&mut self, source: SourceId) -> bool {
+        let before = self.sources.len();
+        self.sources.retain(|known| known.id != source);
+        if self.kind == TableKind::Variants {
+            self.schema = SchemaRef::new(variant::without_source(&self.schema, source.0));
+        }
+        self.sources.len() < before
     }
 
     /// Adds the tags that a load saw: types that are new to the table come behind those that it knows.

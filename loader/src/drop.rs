@@ -79,9 +79,7 @@ pub fn drop_source(
         // The source is found by number: another one may have got the name meanwhile.
         let known = catalog.table_mut(dataset, table).filter(|known| known.id == table_id);
         let known = known.ok_or_else(|| unknown_table(dataset, table))?;
-        let before = known.sources.len();
-        known.sources.retain(|known| known.id != source_id);
-        if known.sources.len() == before { Err(unknown_source(known, source)) } else { Ok(()) }
+        if known.remove_source(source_id) { Ok(()) } else { Err(unknown_source(known, source)) }
     });
     let find = |catalog: &Catalog| source_numbered(catalog, table_id, source_id).is_none().then_some(());
     let (catalog, ()) = settled(storage, changed, find)?;

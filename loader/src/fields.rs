@@ -56,7 +56,7 @@ pub(crate) fn slips(header: &Header, seen: &FieldsSeen) -> Vec<Slip> {
 }
 
 /// Names the form of values.
-const fn name(shape: Shape) -> &'static str {
+pub(crate) const fn name(shape: Shape) -> &'static str {
     match (shape.kind, shape.is_list) {
         (ValueKind::Flag, _) => "a flag",
         (ValueKind::Integer, false) => "an integer",

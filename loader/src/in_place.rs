@@ -29,6 +29,9 @@ pub use place::{DistantFile, Fetch, Place};
 /// Tells whether the query for which files are read was stopped.
 pub type Stopped = Arc<dyn Fn() -> bool + Send + Sync>;
 
+/// Receives the warnings of a file that a query reads; the same one may come several times.
+pub type OnWarning = Arc<dyn Fn(String) + Send + Sync>;
+
 /// Files of one kind as a table.
 #[derive(Debug)]
 pub struct FileTable {
@@ -123,9 +126,19 @@ impl FileTable {
     /// Reads the records that may lie in `regions`, or all, in the order of the files; blocks of them have the columns
     /// that `fields` need.
     pub fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {
+        self.read_with_warnings(fields, regions, Arc::new(drop))
+    }
+
+    /// Reads as [`FileTable::read`] does, and reports what a load of the same records would warn of.
+    pub fn read_with_warnings(
+        &self,
+        fields: &BTreeSet<Field>,
+        regions: Option<&RegionSet>,
+        warn: OnWarning,
+    ) -> FileParts {
         let (files, fields, regions) = (self.files.clone(), fields.clone(), regions.cloned());
         let parts = (0..).zip(files).flat_map(move |(source, file)| {
-            let parts = parts::of(&file, &fields, regions.as_ref());
+            let parts = parts::of(&file, &fields, regions.as_ref(), Arc::clone(&warn));
             let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
             parts.map(move |part| Ok((source, part?)))
         });

@@ -18,6 +18,7 @@ mod checksum;
 mod collect;
 mod columns;
 mod config;
+mod conflicts;
 mod contigs;
 mod cut;
 mod drop;

@@ -15,6 +15,7 @@ use crate::{
     batch::Pool,
     catalog::read_catalog,
     collect::Written,
+    conflicts,
     contigs::{as_named, own_names},
     fields,
     ingest::Unpublished,
@@ -227,8 +228,16 @@ impl<'a, K: Kind> Job<'a, K> {
     /// Writes everything and makes it visible.
     fn run(&mut self, reader: Reader<K>, started: Instant) -> Result<LoadReport, LoadError> {
         let (written, mut content, sorted_here) = self.write(reader)?;
+        let catalog = crate::catalog::read_catalog(&self.target.storage)?;
+        content.slips.extend(conflicts::contig_lengths(&catalog, &self.wish.dataset, &self.header.contigs));
         if K::TABLE == TableKind::Variants {
             content.slips.extend(fields::slips(&self.header, &written.fields_seen));
+            if let Some(table) = catalog.table(&self.wish.dataset, &self.wish.table)
+                && !table.sources.is_empty()
+            {
+                let found = fields::fields(&self.header, &written.fields_seen);
+                content.slips.extend(conflicts::field_types(table, &found));
+            }
         }
         self.reporter.report(content.progress(Phase::Publishing, content.records));
         self.cancel.check()?;

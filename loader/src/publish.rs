@@ -145,7 +145,10 @@ impl Finished<'_> {
         table.contigs = contigs.contigs;
         table.merge_tags(self.seen());
         if self.to.kind == TableKind::Variants {
-            table.merge_fields(&fields::fields(self.header, &self.written.fields_seen));
+            table.merge_fields_of(
+                self.reservation.source,
+                &fields::fields(self.header, &self.written.fields_seen),
+            );
         }
         table.sources.push(self.summary(&name));
         Ok(name)

@@ -76,7 +76,7 @@ impl Rows {
     }
 
     /// Returns the breaches of the format; those of sequences are known when all have been read.
-    fn slips(&self) -> &[Slip] {
+    pub(crate) fn slips(&self) -> &[Slip] {
         match self {
             Self::Sheet(reader) => reader.sheet().slips(),
             Self::Sequences(reader) => reader.slips(),

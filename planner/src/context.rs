@@ -14,24 +14,30 @@ use datafusion::{
     },
     optimizer::simplify_expressions::ExprSimplifier,
     sql::{
-        planner::{ParserOptions, SqlToRel, object_name_to_table_reference},
+        planner::{ParserOptions, SqlToRel},
         sqlparser::ast as sql,
     },
 };
-use genomdb_genome::variant::numbers;
+
 use genomdb_grammar::{
     ast::{ColumnDefinition, Query, Statement},
     suggest,
 };
 
 use crate::{
-    CATALOG, DEFAULT_DATASET, FILES, HeaderTable, PlanError, References, TableName,
+    CATALOG, ColumnMetadata, DEFAULT_DATASET, FILES, HeaderTable, PlanError, References, TableMetadata,
+    TableName, Warnings,
+    bind::{self, Binder, Findings},
+    column_metadata::Definitions,
     data_types::{DataTypes, keep_digits},
-    explain_call, functions, left_aligned,
-    lower::{KnownTables, LowerError, Naming, NumberedField, ScopeColumn, lower_columns, lower_to_plan},
+    explain_call,
+    field_numbers::FieldNumbers,
+    functions, left_aligned,
+    lower::{KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan},
     modifiers,
     operators::Operators,
     pattern, pick_samples, result_names, split_fields,
+    table_functions::BoundTableFunctions,
     table_sample::Sampling,
     tag_views,
 };
@@ -79,6 +85,19 @@ pub trait Tables {
         Ok(Vec::new())
     }
 
+    /// Returns the metadata of the columns of a table. By default it follows from its samples and headers.
+    ///
+    /// # Errors
+    ///
+    /// If the store fails.
+    fn metadata(&self, table: &Arc<dyn TableSource>) -> Result<TableMetadata> {
+        let (samples, headers) = (self.samples(table).map(|names| [names].into()), self.headers(table)?);
+        let numbers = |section| {
+            Definitions::Known(FieldNumbers::from_headers(headers.iter().map(|header| ("", header)), section))
+        };
+        Ok(ColumnMetadata::by_name(&table.schema(), None, samples, numbers))
+    }
+
     /// Names every table and view.
     fn names(&self) -> Vec<TableName>;
 
@@ -94,16 +113,49 @@ pub trait Tables {
 ///
 /// If a name is unknown, or the query makes no sense.
 pub fn plan(query: &Query, text: &str, state: &SessionState, tables: &dyn Tables) -> Result<LogicalPlan> {
+    Ok(bind(query, text, state, tables)?.plan)
+}
+
+/// A planned query.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Bound {
+    /// The plan, not yet optimized.
+    pub plan: LogicalPlan,
+    /// The metadata of the result's columns.
+    pub metadata: TableMetadata,
+    /// The warnings, and the watches for those that depend on the data.
+    pub warnings: Warnings,
+}
+
+/// Plans a query as [`plan`] does, and also returns its warnings and the metadata of its result.
+///
+/// # Errors
+///
+/// As [`plan`].
+pub fn bind(query: &Query, text: &str, state: &SessionState, tables: &dyn Tables) -> Result<Bound> {
+    let (mut first, mut findings) = (None, Findings::default());
     // A query that fails with the plain names of columns may use the engine's names.
-    let mut first = None;
     for naming in Naming::ALL {
-        let planned = Context::new(state, tables, naming).plan(query, text, false);
+        // Findings only grow, and are limited by the names in the query.
+        let (binder, planned) = loop {
+            let context = Context::new(state, tables, naming, findings.clone());
+            let planned = context.plan(query, text, false);
+            match context.binder.new_findings(&planned)? {
+                Some(more) => findings = more,
+                None => break (context.binder, planned),
+            }
+        };
         match planned {
+            Ok(plan) => {
+                let metadata = binder.metadata_of_result(plan.schema());
+                return Ok(Bound { plan: binder.finish(plan)?, metadata, warnings: binder.warnings.clone() });
+            }
             Err(error) if is_of_names(&error) => first.get_or_insert(error),
-            planned => return planned,
+            Err(error) => return Err(error),
         };
     }
-    first.map_or_else(|| plan_err!("cannot assign column names"), Err)
+    first.map_or_else(|| plan_err!("no way to name columns"), Err)
 }
 
 /// Whether other names of columns may help.
@@ -129,7 +181,7 @@ pub fn columns(
     tables: &dyn Tables,
 ) -> Result<Schema> {
     let columns = lower_columns(columns, text).map_err(external)?;
-    Context::new(state, tables, Naming::Fields).sql_to_rel().build_schema(columns)
+    Context::new(state, tables, Naming::Fields, Findings::default()).sql_to_rel().build_schema(columns)
 }
 
 struct Context<'a> {
@@ -138,17 +190,20 @@ struct Context<'a> {
     /// The number of views around the query.
     depth: usize,
     naming: Naming,
+    binder: Arc<Binder>,
     operators: Arc<[Arc<dyn ExprPlanner>]>,
     relations: Arc<[Arc<dyn RelationPlanner>]>,
 }
 
 impl<'a> Context<'a> {
-    fn new(state: &'a SessionState, tables: &'a dyn Tables, naming: Naming) -> Self {
-        let own: Arc<dyn ExprPlanner> = Arc::new(Operators);
-        let operators = std::iter::once(own).chain(state.expr_planners().iter().cloned()).collect();
-        let own: Arc<dyn RelationPlanner> = Arc::new(Sampling);
-        let relations = std::iter::once(own).chain(state.relation_planners().iter().cloned()).collect();
-        Self { state, tables, depth: 0, naming, operators, relations }
+    fn new(state: &'a SessionState, tables: &'a dyn Tables, naming: Naming, findings: Findings) -> Self {
+        let binder = Arc::new(Binder::new(findings));
+        let own: [Arc<dyn ExprPlanner>; 2] = [binder.clone(), Arc::new(Operators)];
+        let operators = own.into_iter().chain(state.expr_planners().iter().cloned()).collect();
+        let own: [Arc<dyn RelationPlanner>; 2] =
+            [Arc::new(Sampling), Arc::new(BoundTableFunctions::new(Arc::clone(&binder)))];
+        let relations = own.into_iter().chain(state.relation_planners().iter().cloned()).collect();
+        Self { state, tables, depth: 0, naming, binder, operators, relations }
     }
 }
 
@@ -196,15 +251,18 @@ impl Context<'_> {
 
     /// Returns a function that only a lowered query calls.
     fn inner_function(&self, name: &str) -> Option<Arc<ScalarUDF>> {
-        pattern::function(name)
+        bind::function(name)
+            .or_else(|| pattern::function(name))
             .or_else(|| pick_samples::function(name))
             .or_else(|| split_fields::function(name))
             .or_else(|| left_aligned::function(name, || self.tables.references()))
     }
 
-    /// Returns the table that a lowered query names.
-    fn source(&self, name: &sql::ObjectName) -> Result<Arc<dyn TableSource>> {
-        self.get_table_source(object_name_to_table_reference(name.clone(), true)?)
+    /// Returns a table whose fields lead to their metadata.
+    fn annotated(&self, name: &TableName, table: Arc<dyn TableSource>) -> Result<Arc<dyn TableSource>> {
+        self.binder.note_columns(table.schema().fields().iter().map(|field| field.name()));
+        let metadata = self.tables.metadata(&table)?;
+        Ok(self.binder.annotate(&name.written(), table, &metadata))
     }
 
     fn view(&self, text: &str) -> Result<Arc<dyn TableSource>> {
@@ -215,8 +273,15 @@ impl Context<'_> {
             return plan_err!("a view must be a query");
         };
         let (operators, relations) = (Arc::clone(&self.operators), Arc::clone(&self.relations));
-        let inner = Context { depth: self.depth + 1, operators, relations, ..*self };
+        let inner = Context {
+            depth: self.depth + 1,
+            binder: Arc::clone(&self.binder),
+            operators,
+            relations,
+            ..*self
+        };
         let plan = inner.plan(&query, text, true)?;
+        self.binder.note_columns(plan.schema().fields().iter().map(|field| field.name()));
         Ok(provider_as_source(Arc::new(ViewTable::new(plan, Some(text.to_owned())))))
     }
 }
@@ -224,17 +289,15 @@ impl Context<'_> {
 impl KnownTables for Context<'_> {
     fn columns(&self, query: sql::Query) -> Result<Vec<ScopeColumn>> {
         let statement = sql::Statement::Query(Box::new(query));
-        Ok(ScopeColumn::of(self.sql_to_rel().sql_statement_to_plan(statement)?.schema()))
+        Ok(ScopeColumn::of(self.sql_to_rel().sql_statement_to_plan(statement)?.schema(), &self.binder))
     }
 
-    fn samples(&self, table: &sql::ObjectName) -> Option<Vec<String>> {
-        self.tables.samples(&self.source(table).ok()?)
+    fn binder(&self) -> &Binder {
+        &self.binder
     }
 
-    fn numbers(&self, table: &sql::ObjectName) -> Result<Vec<NumberedField>> {
-        let headers = self.tables.headers(&self.source(table)?)?;
-        let fields = headers.iter().flat_map(|header| numbers(header));
-        Ok(fields.map(|(section, name, number)| (section, name.to_owned(), number)).collect())
+    fn is_view(&self) -> bool {
+        self.depth > 0
     }
 }
 
@@ -258,13 +321,13 @@ impl ContextProvider for Context<'_> {
                 _ => TableReference::partial(wanted.dataset, wanted.name),
             });
         }
-        if name.schema() == Some(FILES) {
-            return self.tables.file(name.table());
-        }
         let wanted = TableName::new(name.schema(), name.table());
+        if name.schema() == Some(FILES) {
+            return self.annotated(&wanted, self.tables.file(name.table())?);
+        }
         if name.catalog().is_none_or(|catalog| catalog == CATALOG) {
             if let Some(table) = self.tables.table(&wanted) {
-                return Ok(table);
+                return self.annotated(&wanted, table);
             }
             if let Some(text) = self.tables.view(&wanted) {
                 return self.view(&text);
@@ -293,7 +356,7 @@ impl ContextProvider for Context<'_> {
     }
 
     fn create_cte_work_table(&self, name: &str, schema: SchemaRef) -> Result<Arc<dyn TableSource>> {
-        Ok(provider_as_source(Arc::new(CteWorkTable::new(name, schema))))
+        Ok(provider_as_source(Arc::new(CteWorkTable::new(name, Binder::plain(&schema)))))
     }
 
     fn get_function_meta(&self, name: &str) -> Option<Arc<ScalarUDF>> {

@@ -10,7 +10,7 @@ use datafusion::common::{Result, plan_err};
 use genomdb_genome::{Contig, ContigId, ParseRegionError, Region, other_names};
 use genomdb_layout::catalog::TableEntry;
 
-use crate::{PlanError, pruning::suggest_contig};
+use crate::{PlanError, Warnings, contig_match::Aliases, pruning::suggest_contig};
 
 /// Returns the header of each source of a table; it may block.
 pub type ReadHeaders = Box<dyn Fn() -> Result<Vec<Vec<u8>>> + Send + Sync>;
@@ -22,6 +22,8 @@ pub type ReadHeaders = Box<dyn Fn() -> Result<Vec<Vec<u8>>> + Send + Sync>;
 pub struct ContigNames {
     table: Arc<TableEntry>,
     read_headers: ReadHeaders,
+    /// Whether the contigs are those that a plain table took over from the query that created it.
+    is_copy: bool,
     others: OnceLock<HashMap<String, Vec<ContigId>>>,
 }
 
@@ -34,7 +36,59 @@ impl fmt::Debug for ContigNames {
 impl ContigNames {
     /// The contigs of a table of alignments.
     pub fn new(table: Arc<TableEntry>, read_headers: ReadHeaders) -> Self {
-        Self { table, read_headers, others: OnceLock::new() }
+        Self { table, read_headers, is_copy: false, others: OnceLock::new() }
+    }
+
+    pub(crate) fn of_copy(table: TableEntry) -> Self {
+        Self { is_copy: true, ..Self::new(Arc::new(table), Box::new(|| Ok(Vec::new()))) }
+    }
+
+    pub(crate) const fn is_copy(&self) -> bool {
+        self.is_copy
+    }
+
+    pub(crate) fn table(&self) -> &TableEntry {
+        &self.table
+    }
+
+    /// Finds a contig by its name, by an alternative name in a header, or by an unambiguous alias. May block.
+    pub(crate) fn find(&self, name: &str) -> Result<Option<&Contig>> {
+        let contigs = &self.table.contigs;
+        if let Some(id) = contigs.id(name) {
+            return Ok(contigs.get(id));
+        }
+        Ok(match self.others()?.get(name).map(Vec::as_slice) {
+            Some([only]) => contigs.get(*only),
+            Some(_) => None,
+            None => contigs.alias(name),
+        })
+    }
+
+    /// Pairs the contigs that this table and another both have, under whatever names. May block.
+    pub(crate) fn common_contigs<'a>(&'a self, other: &'a Self) -> Result<Vec<(&'a Contig, &'a Contig)>> {
+        let (mut common, mut unmatched) = (Vec::new(), Vec::new());
+        for contig in other.listed_contigs() {
+            match self.table.contigs.id(&contig.name).and_then(|id| self.table.contigs.get(id)) {
+                Some(own) => common.push((own, contig)),
+                None => unmatched.push(contig),
+            }
+        }
+        if unmatched.is_empty() || common.len() == self.table.contigs.len() {
+            return Ok(common);
+        }
+        // A table that lists two spellings has two contigs.
+        let is_free = |own: &&Contig| other.listed(&own.name).is_none();
+        let mut reverse = HashMap::new();
+        for own in self.listed_contigs().filter(is_free) {
+            if other.others()?.contains_key(&*own.name) {
+                reverse.extend(other.find(&own.name)?.map(|contig| (&contig.name, own)));
+            }
+        }
+        for contig in unmatched {
+            let own = self.find(&contig.name)?.filter(is_free).or_else(|| reverse.get(&contig.name).copied());
+            common.extend(own.map(|own| (own, contig)));
+        }
+        Ok(common)
     }
 
     /// Returns the headers of the table's files, and that of its reference; blocks on the store.
@@ -54,6 +108,11 @@ impl ContigNames {
     ///
     /// If the text is no region, can be read in two ways, or names a contig that the table does not have.
     pub fn region(&self, text: &str) -> Result<Region> {
+        self.region_with_warnings(text, &Warnings::default())
+    }
+
+    /// Reads region text as [`ContigNames::region`] does, and reports an alias that no header declares.
+    pub(crate) fn region_with_warnings(&self, text: &str, warnings: &Warnings) -> Result<Region> {
         match Region::read(text, |name| self.listed(name)) {
             Err(ParseRegionError::UnknownContig(_)) => {}
             found => return found.map_err(|source| wrong_region(text, source)),
@@ -75,7 +134,12 @@ impl ContigNames {
                         "`{contig}` is an alias of both `{first}` and `{second}`: use one of these names"
                     );
                 }
-                Err(self.unknown_contig(contig, text).into())
+                let Some(listed) = self.table.contigs.alias(&contig) else {
+                    return Err(self.unknown_contig(contig, text).into());
+                };
+                warnings.report(Aliases::Match.warning(&contig, &listed.name))?;
+                Region::read(text, |name| (name == contig).then_some(&*listed.name))
+                    .map_err(|source| wrong_region(text, source))
             }
             found => found.map_err(|source| wrong_region(text, source)),
         }
@@ -89,13 +153,8 @@ impl ContigNames {
     ///
     /// If the table has no contig of that name, or several.
     pub fn id(&self, name: &str) -> Result<ContigId> {
-        if let Some(id) = self.table.contigs.id(name) {
-            return Ok(id);
-        }
-        match self.others()?.get(name).map(Vec::as_slice) {
-            Some([id]) => Ok(*id),
-            _ => Err(self.unknown_contig(name.to_owned(), name).into()),
-        }
+        let id = self.find(name)?.and_then(|contig| self.table.contigs.id(&contig.name));
+        id.ok_or_else(|| self.unknown_contig(name.to_owned(), name).into())
     }
 
     /// Returns the contigs as the table lists them.
@@ -105,7 +164,8 @@ impl ContigNames {
 
     /// Returns the place of a contig in the order of the header, from 0.
     pub(crate) fn place(&self, name: &str) -> Option<i64> {
-        self.table.contigs.id(name).map(|id| i64::from(id.0))
+        let contigs = &self.table.contigs;
+        contigs.id(name).or_else(|| contigs.id(&contigs.alias(name)?.name)).map(|id| i64::from(id.0))
     }
 
     /// Reads the other names of the contigs, so that [`ContigNames::region`] blocks no more.

@@ -14,10 +14,11 @@ use datafusion::{
         expr::{Case, InList, InSubquery},
         expr_rewriter::NamePreserver,
         expr_schema::cast_subquery,
-        utils::merge_schema,
     },
     optimizer::AnalyzerRule,
 };
+
+use crate::expressions::input_schema;
 
 /// Compares contigs and other names of alignments with whole numbers as text, in tests for equality.
 ///
@@ -36,12 +37,7 @@ impl AnalyzerRule for ContigNumberRule {
 }
 
 fn rewrite(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
-    let schema = match &plan {
-        LogicalPlan::TableScan(scan) => {
-            DFSchema::try_from_qualified_schema(scan.table_name.clone(), &scan.source.schema())?
-        }
-        _ => merge_schema(&plan.inputs()),
-    };
+    let schema = input_schema(&plan)?;
     let names = NamePreserver::new(&plan);
     let rewritten = plan.map_expressions(|expr| {
         let name = names.save(&expr);

@@ -38,7 +38,10 @@ use datafusion::{
     physical_expr::{PhysicalExpr, create_physical_expr},
 };
 
-use crate::functions::{SampleFunction, calls_of};
+use crate::{
+    functions::{SampleFunction, calls_of},
+    guard::{can_fail, guard_condition},
+};
 
 /// The function that counts the samples whose calls pass one condition.
 ///
@@ -52,6 +55,7 @@ pub struct CountSamples {
     columns: SchemaRef,
     fields: usize,
     reads_names: bool,
+    can_fail: bool,
     condition: Arc<dyn PhysicalExpr>,
 }
 
@@ -59,6 +63,10 @@ impl CountSamples {
     /// Returns the fields of a call that the condition reads.
     pub fn fields(&self) -> &[FieldRef] {
         self.columns.fields().get(..self.fields).unwrap_or_default()
+    }
+
+    pub(crate) const fn can_fail(&self) -> bool {
+        self.can_fail
     }
 
     /// Whether the condition reads the names of the samples.
@@ -113,7 +121,9 @@ impl ScalarUDFImpl for CountSamples {
     /// A scan counts without the genotypes, so that the calls belong there.
     fn placement(&self, args: &[ExpressionPlacement]) -> ExpressionPlacement {
         match args {
-            [ExpressionPlacement::Column, ..] => ExpressionPlacement::MoveTowardsLeafNodes,
+            [ExpressionPlacement::Column, ..] if self.signature.volatility != Volatility::Volatile => {
+                ExpressionPlacement::MoveTowardsLeafNodes
+            }
             _ => ExpressionPlacement::KeepInPlace,
         }
     }
@@ -150,7 +160,7 @@ impl ScalarUDFImpl for CountSamples {
             start += length;
             of_variant.count_set_bits() as i64
         });
-        Ok(ColumnarValue::Array(Arc::new(counts.collect::<Int64Array>())))
+        Ok(ColumnarValue::Array(Arc::new(Int64Array::new(counts.collect(), genotypes.nulls().cloned()))))
     }
 }
 
@@ -294,7 +304,9 @@ impl Columns {
         let all = fields.chain(outer).chain(names).collect();
         let schema = DFSchema::new_with_metadata(all, HashMap::new())?;
         let (properties, context) = (ExecutionProps::new(), PhysicalPlanningContext::default());
-        let condition = create_physical_expr(condition, &schema, &properties, &context)?;
+        let can_fail = can_fail(condition, &schema);
+        let condition = guard_condition(condition.clone(), &schema)?;
+        let condition = create_physical_expr(&condition, &schema, &properties, &context)?;
         let volatility = if is_volatile { Volatility::Volatile } else { Volatility::Immutable };
         Ok(ScalarUDF::new_from_impl(CountSamples {
             name: format!("count_samples[{condition}]"),
@@ -302,6 +314,7 @@ impl Columns {
             columns: Arc::new(Schema::clone(schema.as_arrow())),
             fields: self.fields.len(),
             reads_names: self.reads_names,
+            can_fail,
             condition,
         }))
     }

@@ -15,7 +15,7 @@ use datafusion::{
     optimizer::AnalyzerRule,
 };
 
-/// Answers EXISTS and IN in groups, windows and orders.
+/// Computes EXISTS, IN and correlated subqueries in groups, windows and orders.
 #[derive(Debug, Default)]
 pub struct ExistenceRule;
 
@@ -66,5 +66,8 @@ fn asks(expr: &Expr) -> bool {
 }
 
 const fn is_question(expr: &Expr) -> bool {
-    matches!(expr, Expr::Exists(_) | Expr::InSubquery(_))
+    match expr {
+        Expr::ScalarSubquery(subquery) => !subquery.outer_ref_columns.is_empty(),
+        _ => matches!(expr, Expr::Exists(_) | Expr::InSubquery(_)),
+    }
 }

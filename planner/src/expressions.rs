@@ -1,13 +1,17 @@
-//! The walk over the expressions of lowered SQL.
-//!
-//! Each kind of visitor makes the compiler write out the walk over the whole syntax tree once more: thousands
-//! of functions. So there is a single kind of visitor, which all callers share.
+//! Walking and taking apart expressions, as several rules do.
 
-use std::ops::ControlFlow;
+use std::{ops::ControlFlow, sync::Arc};
 
-use datafusion::sql::sqlparser::ast as sql;
+use datafusion::{
+    common::{DFSchema, DFSchemaRef, Result},
+    logical_expr::{Expr, LogicalPlan, Operator, Subquery, utils::merge_schema},
+    sql::sqlparser::ast as sql,
+};
 
 /// Shows every expression of a place to `look`, the inner ones first, until `look` fails.
+///
+/// Each kind of visitor makes the compiler write out the walk over the whole syntax tree once more: thousands
+/// of functions. So there is a single kind of visitor, which all callers share.
 pub(crate) fn each_expression<E>(
     place: &mut impl sql::VisitMut,
     mut look: impl FnMut(&mut sql::Expr) -> Result<(), E>,
@@ -22,4 +26,50 @@ pub(crate) fn each_expression<E>(
     };
     let _end = sql::visit_expressions_mut(place, look);
     failed.map_or(Ok(()), Err)
+}
+
+/// Returns the columns that the expressions of a node refer to.
+pub(crate) fn input_schema(node: &LogicalPlan) -> Result<DFSchemaRef> {
+    Ok(match (node, &node.inputs()[..]) {
+        (LogicalPlan::TableScan(scan), _) if !scan.filters.is_empty() => {
+            Arc::new(DFSchema::try_from_qualified_schema(scan.table_name.clone(), &scan.source.schema())?)
+        }
+        (_, [input]) => Arc::clone(input.schema()),
+        (_, inputs) => Arc::new(merge_schema(inputs)),
+    })
+}
+
+pub(crate) const fn is_ordering(operator: Operator) -> bool {
+    matches!(operator, Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq)
+}
+
+pub(crate) fn string_literal(expr: &Expr) -> Option<&str> {
+    expr.as_literal()?.try_as_str()?
+}
+
+/// Reads `x = 'a'`, `x <> 'a'` or `x IN ('a', 'b')`: returns `x` and the strings.
+pub(crate) fn compared_strings(expr: &Expr) -> Option<(&Expr, Vec<&str>)> {
+    match expr {
+        Expr::BinaryExpr(test) if matches!(test.op, Operator::Eq | Operator::NotEq) => {
+            let mut orders = [(&test.left, &test.right), (&test.right, &test.left)].into_iter();
+            orders.find_map(|(operand, string)| Some((&**operand, vec![string_literal(string)?])))
+        }
+        Expr::InList(test) => Some((&test.expr, test.list.iter().filter_map(string_literal).collect())),
+        _ => None,
+    }
+}
+
+pub(crate) const fn subquery_of(expr: &Expr) -> Option<&Subquery> {
+    match expr {
+        Expr::ScalarSubquery(subquery) => Some(subquery),
+        Expr::Exists(test) => Some(&test.subquery),
+        Expr::InSubquery(test) => Some(&test.subquery),
+        Expr::SetComparison(test) => Some(&test.subquery),
+        _ => None,
+    }
+}
+
+/// Returns the column name of a function that the planner adds: that of its argument, so that results keep theirs.
+pub(crate) fn name_of_first(arguments: &[Expr]) -> String {
+    arguments.first().map(|first| first.schema_name().to_string()).unwrap_or_default()
 }

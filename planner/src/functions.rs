@@ -1,6 +1,7 @@
 //! The query functions of GQL: one list, which the session registers and `SHOW FUNCTIONS` prints.
 
 mod aligned_base;
+mod attributes;
 mod base_mods;
 mod blocks;
 mod call;
@@ -136,6 +137,10 @@ pub enum Parameter {
     OneAlt,
     /// A condition on the calls of a variant.
     Condition,
+    /// The column `attributes` of a table of features.
+    Attributes,
+    /// The name of an attribute or a contig.
+    Name,
 }
 
 impl Parameter {
@@ -148,7 +153,7 @@ impl Parameter {
             Self::Position => "position",
             Self::Region => "region",
             Self::Cigar => "cigar",
-            Self::Letters => "letters",
+            Self::Letters => "operations",
             Self::Seq => "seq",
             Self::Qual => "qual",
             Self::Bases => "bases",
@@ -166,6 +171,8 @@ impl Parameter {
             Self::Ref => "ref",
             Self::Alt | Self::OneAlt => "alt",
             Self::Condition => "condition",
+            Self::Attributes => "attributes",
+            Self::Name => "name",
         }
     }
 
@@ -179,11 +186,11 @@ impl Parameter {
             | Self::Start
             | Self::End
             | Self::Pos => "BIGINT",
-            Self::Genotypes => "MAP",
+            Self::Genotypes | Self::Attributes => "MAP",
             Self::Read => "TABLE",
             Self::Tags(_) => "STRUCT",
             Self::Probability => "DOUBLE",
-            Self::Flags | Self::Modification => "TEXT or BIGINT",
+            Self::Flags | Self::Modification | Self::Name => "TEXT or BIGINT",
             Self::Alt => "TEXT or ARRAY",
             Self::Condition => "BOOLEAN",
             Self::Chrom
@@ -234,7 +241,8 @@ impl Parameter {
             // The lowering put the columns of the read in its place.
             Self::Read => None,
             Self::Tags(_) => matches!(given, DataType::Struct(_)).then(|| given.clone()),
-            Self::Modification => (text || integer).then_some(DataType::Utf8),
+            Self::Attributes => crate::attribute::is_string_map(given).then(|| given.clone()),
+            Self::Modification | Self::Name => (text || integer).then_some(DataType::Utf8),
             Self::Probability => (given.is_numeric() || given.is_null()).then_some(DataType::Float64),
             // One allele is a list of one.
             Self::Alt => {
@@ -283,6 +291,7 @@ fn scalar() -> impl Iterator<Item = &'static Function> {
         flag::FUNCTIONS,
         cigar::FUNCTIONS,
         aligned_base::FUNCTIONS,
+        &attributes::FUNCTIONS,
         &blocks::FUNCTIONS,
         &soft_clips::FUNCTIONS,
         &base_mods::FUNCTIONS,

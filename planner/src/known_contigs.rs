@@ -16,7 +16,7 @@ use datafusion::{
 };
 
 use crate::{
-    ContigNames,
+    ContigNames, Warnings,
     functions::{self, Call, Knowledge, parse_region},
     origin::table_of_contigs,
     table_functions::contigs_of,
@@ -52,6 +52,19 @@ pub fn needs_contigs(plan: &LogicalPlan) -> Result<bool> {
 ///
 /// If a text is no region, can be read in two ways, or names a contig that its table does not have.
 pub fn know_contigs(plan: LogicalPlan, contigs: &TableContigs<'_>) -> Result<LogicalPlan> {
+    know_contigs_and_warn(plan, contigs, &Warnings::default())
+}
+
+/// Does the same as [`know_contigs`], and reports regions that name a contig by an alias.
+///
+/// # Errors
+///
+/// As [`know_contigs`], or if the warning has the level `error`.
+pub fn know_contigs_and_warn(
+    plan: LogicalPlan,
+    contigs: &TableContigs<'_>,
+    warnings: &Warnings,
+) -> Result<LogicalPlan> {
     let contigs = &|source: &Arc<dyn TableSource>| contigs_of(source, contigs);
     let only = only_table(&plan, contigs)?;
     let known = plan.transform_up_with_subqueries(|node| {
@@ -62,7 +75,7 @@ pub fn know_contigs(plan: LogicalPlan, contigs: &TableContigs<'_>) -> Result<Log
         let names = NamePreserver::new(&node);
         node.map_expressions(|expr| {
             let name = names.save(&expr);
-            let rewritten = expr.transform_up(|expr| with_table(expr, &tables))?;
+            let rewritten = expr.transform_up(|expr| with_table(expr, &tables, warnings))?;
             Ok(rewritten.update_data(|expr| name.restore(expr)))
         })
     })?;
@@ -81,6 +94,7 @@ fn only_table(plan: &LogicalPlan, contigs: &TableContigs<'_>) -> Result<Option<A
     plan.apply_with_subqueries(|node| {
         if let LogicalPlan::TableScan(scan) = node
             && let Some(names) = contigs(&scan.source)
+            && !names.is_copy()
             && !tables.iter().any(|known| Arc::ptr_eq(known, &names))
         {
             tables.push(names);
@@ -104,12 +118,14 @@ fn tables_of_calls(
             let own = table_of_contigs(chrom, node).and_then(|scan| contigs(&scan.source));
             let names = match call.knowledge() {
                 // `genes.chrom` in a join with reads: the order is that of the reads.
-                Knowledge::Order => match own.as_ref().or(only) {
+                Knowledge::Order => match own.as_ref().filter(|own| !own.is_copy()).or(only).or(own.as_ref())
+                {
                     Some(names) => Some(Arc::clone(names)),
                     None => return plan_err!("{}", functions::NO_ORDER),
                 },
                 Knowledge::OrderIfAny => own.or_else(|| only.cloned()),
-                _ => own,
+                // Rows on other contigs may have been added to a copy.
+                _ => own.filter(|own| !own.is_copy()),
             };
             if let Some(names) = names
                 && !known.iter().any(|(kind, other, _)| *kind == call.knowledge() && other == chrom)
@@ -122,7 +138,7 @@ fn tables_of_calls(
     Ok(known)
 }
 
-fn with_table(expr: Expr, tables: &Known) -> Result<Transformed<Expr>> {
+fn with_table(expr: Expr, tables: &Known, warnings: &Warnings) -> Result<Transformed<Expr>> {
     let Some((function, call)) = call(&expr) else { return Ok(Transformed::no(expr)) };
     let names = tables
         .iter()
@@ -134,7 +150,7 @@ fn with_table(expr: Expr, tables: &Known) -> Result<Transformed<Expr>> {
         match argument {
             Expr::Literal(ScalarValue::Utf8(text), _) => {
                 if let Some(written) = text {
-                    let region = names.region(written)?;
+                    let region = names.region_with_warnings(written, warnings)?;
                     // Text that means the same without a table stays as it was written.
                     if parse_region(written).ok().as_ref() != Some(&region) {
                         *text = Some(region.to_string());

@@ -59,6 +59,7 @@ mod column_name;
 mod data_type;
 mod error;
 mod expression;
+mod marker;
 mod names;
 mod operator;
 mod pipe;
@@ -76,11 +77,15 @@ mod table_argument;
 mod table_function;
 mod table_sample;
 mod unnest;
+mod using;
 mod value;
 mod variant;
 mod window;
 
-use std::cell::Cell;
+use std::{
+    cell::{Cell, RefCell},
+    collections::HashSet,
+};
 
 use datafusion::sql::sqlparser::ast as sql;
 use datafusion::sql::sqlparser::tokenizer::{Location, Span as SqlSpan};
@@ -91,7 +96,7 @@ pub(crate) use column_name::{ColumnName, Naming};
 pub use error::{LowerError, Unplanned};
 use names::Names;
 use scope::Scope;
-pub(crate) use scope::{KnownTables, NumberedField, ScopeColumn};
+pub(crate) use scope::{KnownTables, ScopeColumn};
 
 type Result<T> = std::result::Result<T, LowerError>;
 
@@ -156,6 +161,10 @@ struct Lower<'t> {
     names_windows: Cell<bool>,
     /// Whether a condition on the samples of a variant is being lowered.
     is_in_condition: Cell<bool>,
+    /// Whether the argument of an aggregate of numbers is being lowered.
+    is_aggregated: Cell<bool>,
+    /// The names and aliases of the tables so far, also of those in subqueries of expressions.
+    tables: RefCell<HashSet<String>>,
 }
 
 impl<'t> Lower<'t> {
@@ -168,6 +177,8 @@ impl<'t> Lower<'t> {
             is_in_symmetric: Cell::new(false),
             names_windows: Cell::new(false),
             is_in_condition: Cell::new(false),
+            is_aggregated: Cell::new(false),
+            tables: RefCell::default(),
         }
     }
 }

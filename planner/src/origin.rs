@@ -24,7 +24,7 @@ fn is_contig(column: &str) -> bool {
 }
 
 /// The column that an expression shows as it is, or as another type of text.
-fn shown_column(expr: &Expr) -> Option<&datafusion::common::Column> {
+pub(crate) fn shown_column(expr: &Expr) -> Option<&datafusion::common::Column> {
     match expr {
         Expr::Column(column) => Some(column),
         Expr::Alias(alias) => shown_column(&alias.expr),

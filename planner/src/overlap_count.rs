@@ -15,13 +15,18 @@ use datafusion::{
         tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
     logical_expr::{
-        ColumnarValue, Expr, LogicalPlan, Operator, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
-        Subquery, Volatility,
+        ColumnarValue, Expr, ExprSchemable, LogicalPlan, Operator, ScalarFunctionArgs, ScalarUDF,
+        ScalarUDFImpl, Signature, Subquery, Volatility,
         expr::{Exists, ScalarFunction},
         expr_rewriter::NamePreserver,
+        utils::split_conjunction,
     },
     optimizer::AnalyzerRule,
 };
+
+use genomdb_genome::schema::dictionary;
+
+use crate::expressions::subquery_of;
 
 /// The name of the function that marks an answer of which the number is wanted.
 pub const OVERLAP_COUNT: &str = "overlap_count";
@@ -80,9 +85,8 @@ fn counted(expr: &Expr) -> Option<Subquery> {
     let Expr::AggregateFunction(count) = named(count) else { return None };
     let is_of_rows = matches!(count.params.args.as_slice(), [Expr::Literal(value, _)] if !value.is_null());
     let is_plain = count.func.name() == "count" && !count.params.distinct && count.params.filter.is_none();
-    let compares =
-        aggregate.input.exists(|node| Ok(node.expressions().iter().any(compares))).unwrap_or(false);
-    (is_of_rows && is_plain && compares)
+
+    (is_of_rows && is_plain && is_plain_overlap(&aggregate.input))
         .then(|| Subquery { subquery: Arc::clone(&aggregate.input), ..subquery.clone() })
 }
 
@@ -91,17 +95,50 @@ fn named(expr: &Expr) -> &Expr {
     if let Expr::Alias(alias) = expr { named(&alias.expr) } else { expr }
 }
 
-/// Whether a condition has a `<` or the like with a column of the table around the subquery.
-fn compares(expr: &Expr) -> bool {
-    let compares = |expr: &Expr| match expr {
-        Expr::BinaryExpr(binary) => {
-            matches!(binary.op, Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq)
-                && expr.contains_outer()
-        }
-        Expr::Between(_) => expr.contains_outer(),
-        _ => false,
+/// Whether rows are those of one table that overlap the outer row, so that the plan is sure to be an interval join.
+///
+/// Below EXISTS, DataFusion drops what cannot change whether there is a row: DISTINCT, LIMIT, and duplicates of a
+/// join. `DecorrelateRule` counts such rows.
+fn is_plain_overlap(rows: &LogicalPlan) -> bool {
+    let LogicalPlan::Filter(filter) = rows else { return false };
+    let is_other = |node: &LogicalPlan| {
+        let is_plain = matches!(
+            node,
+            LogicalPlan::TableScan(_)
+                | LogicalPlan::SubqueryAlias(_)
+                | LogicalPlan::Projection(_)
+                | LogicalPlan::Filter(_)
+        );
+        Ok(!is_plain || node.contains_outer_reference())
     };
-    expr.exists(|expr| Ok(compares(expr))).unwrap_or(false)
+    let is_inner = |expr: &Expr| expr.any_column_refs() && !expr.contains_outer();
+    let is_outer = |expr: &Expr| !expr.any_column_refs() && expr.contains_outer();
+    let (mut has_key, mut has_below, mut has_above) = (false, false, false);
+    for term in split_conjunction(&filter.predicate) {
+        let (test, op) = match term {
+            _ if term.is_volatile()
+                || term.exists(|expr| Ok(subquery_of(expr).is_some())).unwrap_or(true) =>
+            {
+                return false;
+            }
+            _ if is_inner(term) => continue,
+            Expr::BinaryExpr(test) if is_inner(&test.left) && is_outer(&test.right) => (test, Some(test.op)),
+            Expr::BinaryExpr(test) if is_outer(&test.left) && is_inner(&test.right) => (test, test.op.swap()),
+            _ => return false,
+        };
+        let types = [&test.left, &test.right]
+            .map(|side| side.get_type(filter.input.schema()).unwrap_or(DataType::Null));
+        let are_positions = types.iter().all(DataType::is_signed_integer);
+        match op {
+            Some(Operator::Eq) if types.iter().all(|known| known.is_string() || *known == dictionary()) => {
+                has_key = true
+            }
+            Some(Operator::Lt | Operator::LtEq) if are_positions => has_below = true,
+            Some(Operator::Gt | Operator::GtEq) if are_positions => has_above = true,
+            _ => return false,
+        }
+    }
+    has_key && has_below && has_above && !filter.input.exists(is_other).unwrap_or(true)
 }
 
 /// The function around an answer of which the number is wanted; the interval join puts the number in its place.

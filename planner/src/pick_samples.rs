@@ -8,11 +8,13 @@ use arrow::{
     array::{Array, AsArray, BooleanArray, MapArray, StructArray},
     buffer::OffsetBuffer,
     compute::{cast, filter},
-    datatypes::DataType,
+    datatypes::{DataType, Field, FieldRef},
 };
 use datafusion::{
     common::{Result, exec_err, plan_err},
-    logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility},
+    logical_expr::{
+        ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
+    },
 };
 
 /// The function's name; no user sees it.
@@ -44,6 +46,14 @@ impl ScalarUDFImpl for PickSamples {
             [genotypes @ DataType::Map(..), ..] => Ok(genotypes.clone()),
             _ => plan_err!("SAMPLES must follow a table of variants"),
         }
+    }
+
+    fn return_field_from_args(&self, args: ReturnFieldArgs<'_>) -> Result<FieldRef> {
+        let Some(genotypes) = args.arg_fields.first() else { return plan_err!("no genotypes") };
+        let field = Field::new(PICK_SAMPLES, self.return_type(&[genotypes.data_type().clone()])?, true);
+        let names: Vec<&str> =
+            args.scalar_arguments.iter().filter_map(|name| name.as_ref()?.try_as_str()?).collect();
+        Ok(Arc::new(field.with_metadata(crate::bind::with_picked_samples(genotypes, &names))))
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {

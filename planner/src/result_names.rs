@@ -34,7 +34,7 @@ pub(crate) fn rename(plan: LogicalPlan, names: &[ColumnName], unique: bool) -> R
 /// Returns the new name of each column; `None` if the names cannot be matched with the columns. Columns of
 /// stars keep their names.
 fn in_place(old: &[&str], names: &[ColumnName]) -> Option<Vec<String>> {
-    let mut new: Vec<String> = old.iter().map(|&name| name.to_owned()).collect();
+    let mut new: Vec<String> = old.iter().map(|&name| crate::bind::without_twin_marks(name)).collect();
     let is_star = |name: &ColumnName| *name == ColumnName::OfTables;
     if names.is_empty() || names.len() > old.len() && !names.iter().any(is_star) {
         return None;
@@ -48,7 +48,10 @@ fn in_place(old: &[&str], names: &[ColumnName]) -> Option<Vec<String>> {
     let starts = [(0, before), (old.len().checked_sub(behind.len())?, behind)];
     for (start, names) in starts {
         for (slot, name) in new.iter_mut().skip(start).zip(names) {
-            if let ColumnName::Named(name) = name {
+            // A column that was found in another case keeps its own.
+            if let ColumnName::Named(name) = name
+                && slot.to_lowercase() != *name
+            {
                 slot.clone_from(name);
             }
         }

@@ -1,6 +1,6 @@
 //! The fields of a variant that stay with one of its alleles: what `split_multiallelic(t)` makes of INFO and FORMAT.
 
-use std::{collections::HashMap, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{
     array::{
@@ -8,20 +8,22 @@ use arrow::{
     },
     buffer::OffsetBuffer,
     compute::{cast, take},
-    datatypes::{DataType, Int64Type},
+    datatypes::{DataType, FieldRef, Int64Type},
 };
 use datafusion::{
     common::{Result, exec_err, plan_err},
-    logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility},
+    logical_expr::{
+        ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
+    },
 };
-use genomdb_genome::variant::{Number, Section};
+use genomdb_genome::schema::variant::field_id;
 
-use crate::lower::NumberedField;
+use crate::{Warning, WarningCode, Warnings, field_numbers::FieldNumbers, functions::calls_of};
 
 /// The function's name; no user sees it.
 pub(crate) const SPLIT_FIELDS: &str = "split_fields";
 
-/// The function `split_fields(fields, allele, alleles, numbers)`: `fields` are a struct, or genotypes by sample.
+/// The function `split_fields(fields, allele, alleles, numbers[, source])`: `fields` are a struct, or genotypes by sample.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct SplitFields {
     signature: Signature,
@@ -29,21 +31,16 @@ struct SplitFields {
 
 /// Returns the function, if `name` is its name.
 pub(crate) fn function(name: &str) -> Option<Arc<ScalarUDF>> {
-    let signature = || Signature::any(4, Volatility::Immutable);
+    let signature = || Signature::variadic_any(Volatility::Immutable);
     (name == SPLIT_FIELDS).then(|| Arc::new(ScalarUDF::new_from_impl(SplitFields { signature: signature() })))
-}
-
-/// Writes the numbers of a section's fields as the function reads them: `AC=A,AD=R`.
-pub(crate) fn written_numbers(fields: &[NumberedField], wanted: Section) -> String {
-    let fields = fields.iter().filter(|(section, ..)| *section == wanted);
-    let fields = fields.map(|(_, name, number)| format!("{name}={}", number.letter()));
-    fields.collect::<Vec<_>>().join(",")
 }
 
 /// The allele that stays of each row, and the number of those that are not the one of the reference.
 struct Alleles {
     kept: Int64Array,
     count: Int64Array,
+    /// The source of each row, where sources define a field differently.
+    sources: Option<StringArray>,
 }
 
 impl Alleles {
@@ -57,7 +54,9 @@ impl Alleles {
         let taken = |numbers: &Int64Array| {
             Ok::<_, arrow::error::ArrowError>(take(numbers, rows, None)?.as_primitive::<Int64Type>().clone())
         };
-        Ok(Self { kept: taken(&self.kept)?, count: taken(&self.count)? })
+        let sources = self.sources.as_ref().map(|sources| take(sources, rows, None)).transpose()?;
+        let sources = sources.map(|sources| sources.as_string().clone());
+        Ok(Self { kept: taken(&self.kept)?, count: taken(&self.count)?, sources })
     }
 
     /// Whether no row has an allele to leave out.
@@ -82,15 +81,26 @@ impl ScalarUDFImpl for SplitFields {
         }
     }
 
+    fn return_field_from_args(&self, args: ReturnFieldArgs<'_>) -> Result<FieldRef> {
+        match args.arg_fields {
+            [fields, ..] => Ok(Arc::new(fields.as_ref().clone().with_nullable(true))),
+            [] => plan_err!("`{SPLIT_FIELDS}` takes fields"),
+        }
+    }
+
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let [fields, kept, count, numbers] = args.args.as_slice() else {
+        let [fields, kept, count, numbers, source @ ..] = args.args.as_slice() else {
             return exec_err!("`{SPLIT_FIELDS}` takes four arguments");
         };
         let integers = |values: &ColumnarValue| {
             let values = cast(&values.to_array(args.number_rows)?, &DataType::Int64)?;
             Ok::<_, datafusion::common::DataFusionError>(values.as_primitive::<Int64Type>().clone())
         };
-        let alleles = Alleles { kept: integers(kept)?, count: integers(count)? };
+        let sources = match source {
+            [source] => Some(cast(&source.to_array(args.number_rows)?, &DataType::Utf8)?.as_string().clone()),
+            _ => None,
+        };
+        let alleles = Alleles { kept: integers(kept)?, count: integers(count)?, sources };
         let fields = fields.to_array(args.number_rows)?;
         if alleles.are_single() {
             return Ok(ColumnarValue::Array(fields));
@@ -98,29 +108,28 @@ impl ScalarUDFImpl for SplitFields {
         let ColumnarValue::Scalar(numbers) = numbers else {
             return exec_err!("field Numbers must be a string");
         };
-        let numbers: HashMap<&str, Number> = numbers
-            .try_as_str()
-            .flatten()
-            .into_iter()
-            .flat_map(|numbers| numbers.split(','))
-            .filter_map(|field| {
-                let (name, letter) = field.rsplit_once('=')?;
-                Some((name, Number::of(letter.chars().next()?)?))
-            })
-            .collect();
-        let split: ArrayRef = match fields.as_map_opt() {
-            Some(genotypes) => Arc::new(split_genotypes(genotypes, &alleles, &numbers)?),
-            None => Arc::new(split_struct(fields.as_struct(), &alleles, &numbers)?),
+        let numbers = Numbers {
+            fields: FieldNumbers::parse(numbers.try_as_str().flatten().unwrap_or_default()),
+            warnings: Warnings::from_options(&args.config_options),
+        };
+        let split: ArrayRef = match fields.data_type() {
+            genotypes if calls_of(genotypes).is_some() => {
+                Arc::new(split_genotypes(fields.as_map(), &alleles, &numbers)?)
+            }
+            DataType::Struct(_) => Arc::new(split_struct(fields.as_struct(), &alleles, &numbers)?),
+            _ => fields,
         };
         Ok(ColumnarValue::Array(split))
     }
 }
 
-fn split_genotypes(
-    genotypes: &MapArray,
-    alleles: &Alleles,
-    numbers: &HashMap<&str, Number>,
-) -> Result<MapArray> {
+/// The definitions of the fields, and the warnings for values that do not fit them.
+struct Numbers {
+    fields: FieldNumbers,
+    warnings: Warnings,
+}
+
+fn split_genotypes(genotypes: &MapArray, alleles: &Alleles, numbers: &Numbers) -> Result<MapArray> {
     let DataType::Map(entry, _) = genotypes.data_type() else { return exec_err!("genotypes must be a map") };
     let lengths: Vec<usize> = (0..genotypes.len()).map(|row| genotypes.value_length(row) as usize).collect();
     let first = genotypes.offsets().first() as usize;
@@ -134,16 +143,11 @@ fn split_genotypes(
     Ok(MapArray::try_new(Arc::clone(entry), offsets, entries, genotypes.nulls().cloned(), false)?)
 }
 
-fn split_struct(
-    fields: &StructArray,
-    alleles: &Alleles,
-    numbers: &HashMap<&str, Number>,
-) -> Result<StructArray> {
+fn split_struct(fields: &StructArray, alleles: &Alleles, numbers: &Numbers) -> Result<StructArray> {
     let arrays = fields.fields().iter().zip(fields.columns()).map(|(field, values)| {
-        let number = numbers.get(field.name().as_str());
-        let split: ArrayRef = match (values.as_list_opt::<i32>(), values.as_string_opt::<i32>(), number) {
-            (Some(lists), _, Some(number)) => Arc::new(split_lists(lists, alleles, *number)?),
-            (_, Some(texts), _) if field.name() == "GT" => Arc::new(split_calls(texts, alleles)),
+        let split: ArrayRef = match (values.as_list_opt::<i32>(), values.as_string_opt::<i32>()) {
+            (Some(lists), _) => Arc::new(split_lists(lists, alleles, field_id(field.name()), numbers)?),
+            (_, Some(texts)) if field.name() == "GT" => Arc::new(split_calls(texts, alleles)),
             _ => Arc::clone(values),
         };
         Ok(split)
@@ -157,28 +161,50 @@ fn split_struct(
     )?)
 }
 
-/// Keeps the values of one allele; a list whose length does not fit its record stays as it is.
-fn split_lists(lists: &ListArray, alleles: &Alleles, number: Number) -> Result<ListArray> {
+/// Keeps the values of one allele. A list whose length does not fit its record becomes NULL, as with
+/// `bcftools norm --force`.
+fn split_lists(lists: &ListArray, alleles: &Alleles, name: &str, numbers: &Numbers) -> Result<ListArray> {
     let DataType::List(item) = lists.data_type() else { return exec_err!("the field is not a list") };
-    let (mut kept, mut lengths) = (Vec::new(), Vec::with_capacity(lists.len()));
-    for row in 0..lists.len() {
-        let (start, length) =
-            (lists.value_offsets().get(row).copied().unwrap_or_default(), lists.value_length(row));
-        let length = if lists.is_valid(row) { length as usize } else { 0 };
-        let places = alleles.row(row).and_then(|(allele, alleles)| number.places(allele, alleles, length));
-        let before = kept.len();
-        match places {
-            Some(places) => kept.extend(places.into_iter().map(|place| start as u32 + place as u32)),
-            None => kept.extend((start as u32..).take(length)),
+    let is_split = |row: usize| lists.is_valid(row) && alleles.row(row).is_some_and(|(_, count)| count > 1);
+    let Some(number) = numbers.fields.get(name) else {
+        if (0..lists.len()).any(|row| is_split(row) && lists.value_length(row) > 1) {
+            let warning = Warning::new(
+                WarningCode::FieldLength,
+                format!("field `{name}` has no definition, so each allele keeps all of its values"),
+            );
+            numbers.warnings.report(warning.with_hint("define its Number in the VCF header"))?;
         }
+        return Ok(lists.clone());
+    };
+    let (mut kept, mut lengths, mut is_valid, mut has_misfit) = (Vec::new(), Vec::new(), Vec::new(), false);
+    for (row, start) in lists.value_offsets().iter().take(lists.len()).enumerate() {
+        let (start, before) = (*start as usize, kept.len());
+        let length = if lists.is_valid(row) { lists.value_length(row) as usize } else { 0 };
+        let number = number.in_source(alleles.sources.as_ref().map(|sources| sources.value(row)));
+        // A lone `.` stands for any number of missing values.
+        let is_missing = length == 1 && lists.values().is_null(start);
+        let indexes = match number.zip(alleles.row(row)).filter(|_| is_split(row) && !is_missing) {
+            Some((number, (allele, count))) => number.places(allele, count, length),
+            None => Some((0..length).collect()),
+        };
+        has_misfit |= indexes.is_none();
+        is_valid.push(lists.is_valid(row) && indexes.is_some());
+        kept.extend(indexes.into_iter().flatten().map(|index| (start + index) as u32));
         lengths.push(kept.len() - before);
+    }
+    if has_misfit {
+        let message = format!(
+            "field `{name}` has the wrong number of values in some records, and is NULL after their split"
+        );
+        let hint = "the Number in the VCF header must fit the alleles of each record";
+        numbers.warnings.report(Warning::new(WarningCode::FieldLength, message).with_hint(hint))?;
     }
     let values = take(lists.values(), &UInt32Array::from(kept), None)?;
     Ok(ListArray::try_new(
         Arc::clone(item),
         OffsetBuffer::from_lengths(lengths),
         values,
-        lists.nulls().cloned(),
+        Some(is_valid.into()),
     )?)
 }
 

@@ -20,6 +20,7 @@ pub use node::IntervalNode;
 pub use operation::{
     CoverMode, DepthOptions, NearestOptions, NearestTies, Operation, PILEUP_COLUMNS, PLACE_COLUMNS, Stretches,
 };
+pub(crate) use relation::BoundTableFunctions;
 pub use relation::TableFunctionPlanner;
 
 /// One table function: its name, parameters and purpose, with an example.

@@ -124,7 +124,10 @@ impl Views {
         };
         let name = name.try_as_str()??;
         let DataType::Struct(fields) = tags.get_type(schema).ok()? else { return None };
-        let is_sibling = |field: &str| field.strip_prefix(name).is_some_and(|rest| rest.starts_with(':'));
+        let is_sibling = |field: &str| {
+            field.strip_prefix(name).is_some_and(|rest| rest.starts_with(':'))
+                && genomdb_genome::schema::variant::field_id(field) == field
+        };
         if !fields.iter().any(|field| is_sibling(field.name())) {
             return None;
         }

@@ -7,7 +7,7 @@ use std::{
 
 use arrow::{
     array::RecordBatch,
-    datatypes::{Schema, SchemaRef},
+    datatypes::{Metadata, Schema, SchemaRef},
 };
 use datafusion::{
     execution::SendableRecordBatchStream,
@@ -137,7 +137,7 @@ async fn create_from(
     let prepared = context.prepare(&pin, query)?;
     // The query keeps its place until its rows are written.
     let started = context.start(&prepared, None, pin).await?;
-    let count = context.ingest(request, nullable(started.rows)).await?;
+    let count = context.ingest(request, nullable(started.rows, prepared.stored_metadata()?)).await?;
     drop(started.permit);
     Ok(Answer::wrote(done, count))
 }
@@ -187,13 +187,14 @@ async fn new_rows(node: &Node, create: &Create) -> Result<Option<(Pin, IngestReq
 
 /// Lets every column hold NULL, as later rows may need it. Columns with the same name get numbers, so that
 /// queries can name each.
-fn nullable(rows: SendableRecordBatchStream) -> SendableRecordBatchStream {
+fn nullable(rows: SendableRecordBatchStream, mut metadata: Metadata) -> SendableRecordBatchStream {
     let schema = rows.schema();
     let mut names: Vec<String> = schema.fields().iter().map(|field| field.name().clone()).collect();
     distinguish(&mut names);
     let fields = schema.fields().iter().zip(names);
     let fields = fields.map(|(field, name)| field.as_ref().clone().with_nullable(true).with_name(name));
-    let schema = Schema::new_with_metadata(fields.collect::<Vec<_>>(), schema.metadata().clone());
+    metadata.extend(schema.metadata().clone());
+    let schema = Schema::new_with_metadata(fields.collect::<Vec<_>>(), metadata);
     let schema: SchemaRef = schema.into();
     let renamed = Arc::clone(&schema);
     let rows =

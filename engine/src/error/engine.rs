@@ -51,6 +51,9 @@ pub(super) fn explain(error: &DataFusionError, text: &str) -> Option<QueryErrorK
             _ => None,
         },
         DataFusionError::External(source) => {
+            if let Some(warning) = source.downcast_ref::<crate::Warning>() {
+                return invalid(warning.to_string(), warning.span, warning.hint.clone());
+            }
             if let Some(error) = source.downcast_ref::<LowerError>() {
                 return invalid(error.to_string(), Some(error.span()), None);
             }

@@ -13,7 +13,7 @@ use datafusion::error::DataFusionError;
 use genomdb_executor::{Priority, Usage, Used};
 use tokio::sync::watch;
 
-use crate::{Busy, Principal, QueryError, QueryErrorKind, milliseconds, random};
+use crate::{Busy, Principal, QueryError, QueryErrorKind, Warning, milliseconds, random};
 
 /// The id of a query: 16 hexadecimal digits, random, so that those of several nodes differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -245,6 +245,11 @@ impl RunningQuery {
     /// Returns what the query has read, and the memory that it holds.
     pub fn used(&self) -> Used {
         self.usage.now()
+    }
+
+    /// Returns the warnings so far; some are found only while the rows are read.
+    pub fn warnings(&self) -> Vec<Warning> {
+        self.usage.warnings().to_vec()
     }
 
     /// Returns the priority of the query.

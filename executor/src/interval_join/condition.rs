@@ -180,7 +180,8 @@ fn compare(expr: &Arc<dyn PhysicalExpr>, filter: &JoinFilter) -> Result<Option<C
     let (Some(small_side), Some(large_side)) = (side(small, filter), side(large, filter)) else {
         return Ok(None);
     };
-    if small_side == large_side {
+    // The join computes a bound once for each row, not for each pair.
+    if small_side == large_side || expr.exists(|node| Ok(node.is_volatile_node()))? {
         return Ok(None);
     }
     let (small, large) = (of_side(small, filter)?, of_side(large, filter)?);

@@ -279,9 +279,11 @@ mod tests {
         };
         let (a, b) = (file("a.bed", &places), file("b.bed", &intervals));
         let options = ["closest", "-D", "ref", "-k", "3", "-a"];
-        let Ok(output) = Command::new("bedtools").args(options).arg(a).arg("-b").arg(b).output() else {
-            return eprintln!("skipped: bedtools is not installed");
-        };
+        if !genomdb_test_support::has_program("bedtools") {
+            return;
+        }
+        let output = Command::new("bedtools").args(options).arg(a).arg("-b").arg(b).output().unwrap();
+        assert!(output.status.success());
         let index = NearestIntervals::new(&intervals);
         let ours = places.iter().zip(0..).flat_map(|(place, number)| {
             let found = found(&index, *place, Wanted { count: 3, ..NEAREST });

@@ -11,7 +11,7 @@ use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
 use genomdb_planner::table_functions::{DepthOptions, PLACE_COLUMNS};
 
 use super::{
-    depth_counter::{DepthCounter, Depths},
+    depth_counter::{DepthCounter, Depths, aligned},
     places::Places,
     runs::Run,
     sweep::{Finished, Sweep},
@@ -258,6 +258,21 @@ impl Depths for Targets {
         }
         let targets = (self.present.as_slice(), self.sums.as_mut_slice());
         self.near_row.overlapping(targets, (start, end), &mut |_, sums| sums.rows += 1);
+    }
+
+    #[inline]
+    fn read(&mut self, start: i64, end: i64, cigar: &str) -> Result<()> {
+        if !cigar.bytes().any(|operation| operation == b'N') {
+            self.row(start, end);
+            return Ok(());
+        }
+        let mut exons = Vec::new();
+        aligned(cigar, start, true, &mut |from, to| exons.push((from, to)))?;
+        let targets = (self.present.as_slice(), self.sums.as_mut_slice());
+        self.near_row.overlapping(targets, (start, end), &mut |target, sums| {
+            sums.rows += i64::from(exons.iter().any(|&(from, to)| from < target.end && target.start < to));
+        });
+        Ok(())
     }
 
     #[inline]

@@ -22,6 +22,12 @@ pub(super) trait Depths {
     /// A row covers the stretch from `start` to `end`, gaps included. The runs over it come later.
     fn row(&mut self, start: i64, end: i64);
 
+    /// A read covers an interval, except for the introns in its CIGAR.
+    fn read(&mut self, start: i64, end: i64, _cigar: &str) -> Result<()> {
+        self.row(start, end);
+        Ok(())
+    }
+
     /// A stretch has a depth; it does not reach into the next one.
     fn run(&mut self, run: Run);
 }
@@ -75,15 +81,17 @@ impl DepthCounter {
             for row in range {
                 let (start, end) = places.interval(row);
                 self.runs.make_room(start, &mut |run| depths.run(run));
-                depths.row(start, end);
                 let Some(cigars) = &cigars else {
+                    depths.row(start, end);
                     self.runs.add(start, end);
                     continue;
                 };
                 if cigars.is_null(row) {
+                    depths.row(start, end);
                     continue;
                 }
                 let (cigar, deletions) = (cigars.value(row), self.options.deletions);
+                depths.read(start, end, cigar)?;
                 if quals.is_none() && mates.is_none() {
                     aligned(cigar, start, deletions, &mut |from, to| self.runs.add(from, to))?;
                     continue;
@@ -119,7 +127,12 @@ impl DepthCounter {
 }
 
 /// Calls `block` with each stretch of the reference that a read covers without a gap.
-fn aligned(cigar: &str, start: i64, deletions: bool, block: &mut impl FnMut(i64, i64)) -> Result<()> {
+pub(super) fn aligned(
+    cigar: &str,
+    start: i64,
+    deletions: bool,
+    block: &mut impl FnMut(i64, i64),
+) -> Result<()> {
     // Most reads are aligned as a whole.
     if let Some(length) = cigar.strip_suffix('M').and_then(|length| length.parse::<u32>().ok()) {
         block(start, start + i64::from(length));

@@ -42,8 +42,12 @@ pub(crate) fn in_genome_order(
 
 /// Returns the input of a sort by the places of a scan's rows; `None` where the sort is needed.
 fn unsorted(plan: &Arc<dyn ExecutionPlan>) -> Option<Arc<dyn ExecutionPlan>> {
+    // A sort with a limit chooses the rows.
+    if plan.fetch().is_some() {
+        return None;
+    }
     let plan = plan.downcast_ref::<SortPreservingMergeExec>().map_or(plan, SortPreservingMergeExec::input);
-    let input = plan.downcast_ref::<SortExec>()?.input();
+    let input = plan.downcast_ref::<SortExec>().filter(|sort| sort.fetch().is_none())?.input();
     let order: Arc<dyn PhysicalExpr> = Arc::new(Column::new(PLACE_COLUMNS[0], 0));
     let start: Arc<dyn PhysicalExpr> = Arc::new(Column::new(PLACE_COLUMNS[2], 2));
     has_places(input, order, start).then(|| Arc::clone(input))

@@ -16,6 +16,7 @@ use datafusion::{
 use futures::{Stream, StreamExt, TryStreamExt};
 use genomdb_genome::RegionSet;
 use genomdb_layout::block::Field;
+use genomdb_planner::Warnings;
 
 use super::{
     TableScanExec,
@@ -52,7 +53,10 @@ pub(super) fn execute(
         MemoryConsumer::new(format!("scan of {}", scan.dataset.entry.name)).register(context.memory_pool());
     let memory = Arc::new(memory);
     let depth = if scan.limit.is_some() { 1 } else { scan.target_partitions + 1 };
-    let parts = futures::stream::once(begin(scan.clone(), Arc::clone(files))).map_ok(parts).try_flatten();
+    let parts =
+        futures::stream::once(begin(scan.clone(), Arc::clone(files), Usage::of(context).warnings().clone()))
+            .map_ok(parts)
+            .try_flatten();
     let units = parts.map(move |part| {
         let (plan, metrics, memory) = (Arc::clone(&plan), metrics.clone(), memory.new_empty());
         async move {
@@ -72,7 +76,7 @@ pub(super) fn execute(
 }
 
 /// Begins to read. This happens at the first poll, when a join above has set its regions.
-async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>) -> Result<Work> {
+async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>, warnings: Warnings) -> Result<Work> {
     let regions = scan.dynamic.as_ref().and_then(|regions| regions.regions(&scan.dataset.entry.contigs));
     let mut fields = scan.read_columns()?.fields;
     if regions.is_some() {
@@ -85,7 +89,9 @@ async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>) -> Result<Work> {
         Some(regions) => scan.pruning.narrowed(regions.clone()).regions,
         None => scan.pruning.regions.clone(),
     };
-    let parts = SpawnedTask::spawn_blocking(move || files.read(&fields, wanted.as_ref())).await;
+    let parts =
+        SpawnedTask::spawn_blocking(move || files.read_with_warnings(&fields, wanted.as_ref(), warnings))
+            .await;
     let parts = parts.map_err(|error| exec_datafusion_err!("{error}"))?;
     Ok(Work { parts, regions: regions.map(Arc::new) })
 }

@@ -15,7 +15,7 @@ use datafusion::{
         expressions::{Column, Literal},
     },
 };
-use genomdb_genome::variant::Section;
+use genomdb_genome::{schema::variant::field_id, variant::Section};
 use genomdb_layout::block::{BlockReader, Column as StoredColumn, NamedColumn, RowRanges, SampleParts};
 
 use super::{decode::ColumnError, samples::genotypes_of};
@@ -194,7 +194,10 @@ pub(super) fn parts_of_samples(names: &[String], samples: &Wanted) -> Vec<(usize
 
 /// Returns the stored column with a field of the calls of some samples.
 pub(super) fn column(field: &Field, part: usize) -> StoredColumn {
-    StoredColumn::Named(NamedColumn { part: part as u16, ..NamedColumn::of(Section::Format, field.name()) })
+    StoredColumn::Named(NamedColumn {
+        part: part as u16,
+        ..NamedColumn::of(Section::Format, field_id(field.name()))
+    })
 }
 
 /// Returns the rows of a stored column with the calls of samples: `width` calls of each record lie in it.

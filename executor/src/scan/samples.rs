@@ -15,7 +15,7 @@ use datafusion::{
         expressions::{Column, Literal},
     },
 };
-use genomdb_genome::variant::Section;
+use genomdb_genome::{schema::variant::field_id, variant::Section};
 use genomdb_layout::block::{BlockReader, Field, NamedColumn, RowRanges, SampleParts};
 use genomdb_planner::{CountSamples, PickSamples};
 
@@ -53,7 +53,7 @@ impl<'e> Counting<'e> {
 
     /// Returns the stored fields that the condition reads.
     pub(super) fn stored_fields(&self) -> impl Iterator<Item = Field> + use<'e> {
-        self.fields().map(|name| Field::Named(NamedColumn::of(Section::Format, name).name, None))
+        self.fields().map(|name| Field::Named(NamedColumn::of(Section::Format, field_id(name)).name, None))
     }
 }
 

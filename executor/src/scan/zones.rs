@@ -7,13 +7,16 @@ use arrow::{
     datatypes::SchemaRef,
 };
 use datafusion::{
+    common::tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     common::{Column, Result, ScalarValue, pruning::PruningStatistics},
+    logical_expr::Operator,
     physical_expr::conjunction,
+    physical_expr::{ScalarFunctionExpr, expressions::BinaryExpr},
     physical_optimizer::pruning::PruningPredicateBuilder,
     physical_plan::PhysicalExpr,
 };
 use genomdb_layout::{index::IndexPage, rows::ColumnZones};
-use genomdb_planner::BlockGet;
+use genomdb_planner::{BlockGet, NanToNull};
 
 /// Keeps the blocks that may hold a row which passes all filters (PLAN-1: the rows are still tested).
 pub(crate) fn retain_zones(
@@ -26,7 +29,7 @@ pub(crate) fn retain_zones(
     }
     let predicate = PruningPredicateBuilder::new()
         .with_file_schema(Arc::clone(schema))
-        .try_build(conjunction(filters.iter().cloned()))?;
+        .try_build(comparing_nan(conjunction(filters.iter().cloned()))?)?;
     if predicate.always_true() {
         return Ok(());
     }
@@ -92,4 +95,25 @@ impl PruningStatistics for PageZones<'_> {
     fn contained(&self, _: &Column, _: &HashSet<ScalarValue>) -> Option<BooleanArray> {
         None
     }
+}
+
+/// Lets NaN take part in comparisons, so that they are of plain columns. No block is lost by that: a comparison with
+/// NULL holds for no row.
+fn comparing_nan(filter: Arc<dyn PhysicalExpr>) -> Result<Arc<dyn PhysicalExpr>> {
+    let plain = filter.transform_down(|node| {
+        let call =
+            node.downcast_ref::<ScalarFunctionExpr>().filter(|call| call.fun().inner().is::<NanToNull>());
+        if let Some([value]) = call.map(ScalarFunctionExpr::args) {
+            return Ok(Transformed::yes(Arc::clone(value)));
+        }
+        let is_monotone = node.downcast_ref::<BinaryExpr>().is_some_and(|binary| {
+            !matches!(binary.op(), Operator::IsDistinctFrom | Operator::IsNotDistinctFrom)
+        });
+        Ok(Transformed::new(
+            node,
+            false,
+            if is_monotone { TreeNodeRecursion::Continue } else { TreeNodeRecursion::Jump },
+        ))
+    })?;
+    Ok(plain.data)
 }

@@ -1,5 +1,6 @@
 //! Files with reference sequences: a FASTA, plain or BGZF, or the bases of one sequence and nothing else.
 
+use genomdb_genome::alias_key;
 use std::{
     collections::HashMap,
     fmt,
@@ -160,8 +161,12 @@ impl FastaFile {
 
     /// Returns the name of a sequence, if the file has one of this name.
     pub fn named(&self, name: &str) -> Option<&str> {
-        let (name, _) = self.0.by_name.get_key_value(name.as_bytes())?;
-        std::str::from_utf8(name).ok()
+        if let Some((name, _)) = self.0.by_name.get_key_value(name.as_bytes()) {
+            return std::str::from_utf8(name).ok();
+        }
+        let names = self.0.by_name.keys().filter_map(|known| std::str::from_utf8(known).ok());
+        let mut aliases = names.filter(|known| alias_key(known) == alias_key(name));
+        aliases.next().filter(|_| aliases.next().is_none())
     }
 
     /// Returns the letters of a sequence in a stretch, as far as it goes.
@@ -170,7 +175,8 @@ impl FastaFile {
     ///
     /// If there is no such sequence, the file cannot be read, or its index does not fit.
     pub fn letters(&self, name: &str, bases: Range<u64>) -> Result<String, String> {
-        let sequence = self.0.by_name(name).ok_or_else(|| format!("there is no sequence `{name}`"))?;
+        let sequence = self.named(name).and_then(|name| self.0.by_name(name));
+        let sequence = sequence.ok_or_else(|| format!("there is no sequence `{name}`"))?;
         sequence.letters(bases).map(|letters| String::from_utf8_lossy(&letters).into_owned())
     }
 }

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use arrow_schema::{DataType, Field, FieldRef, Fields, Schema};
 
+pub use super::variant_fields::{field_id, fields, merged, with_source, without_source};
 use super::{Column, column, dictionary, text};
-use crate::variant::{Section, Shape, VariantField};
+use crate::variant::Section;
 
 /// Every column, in the order of `SELECT *`.
 pub const COLUMNS: &[Column] = &[
@@ -104,43 +105,6 @@ fn entries(key: DataType, value: DataType) -> FieldRef {
     Arc::new(Field::new(Field::MAP_ENTRIES_FIELD_DEFAULT_NAME, DataType::Struct(entry.into()), false))
 }
 
-/// Returns the fields of INFO or FORMAT that a table knows; `known` is the schema that [`merged`] made.
-pub fn fields(known: &Schema, section: Section) -> Fields {
-    match known.field_with_name(name(section)).map(Field::data_type) {
-        Ok(DataType::Struct(fields)) => fields.clone(),
-        _ => Fields::empty(),
-    }
-}
-
-/// The name of the struct that holds the fields of a section.
-const fn name(section: Section) -> &'static str {
-    match section {
-        Section::Info => "info",
-        Section::Format => "format",
-    }
-}
-
-/// Adds fields to those that a table knows: new ones come last, and a known one gets a type that holds both.
-pub fn merged<'a>(known: &Schema, new: impl IntoIterator<Item = &'a VariantField>) -> Schema {
-    let mut sections = [Section::Info, Section::Format].map(|section| {
-        let fields = fields(known, section);
-        let shapes = fields.iter().map(|field| (field.name().clone(), Shape::of(field.data_type())));
-        (section, shapes.collect::<Vec<_>>())
-    });
-    for VariantField { section, id, shape } in new {
-        let Some((_, list)) = sections.iter_mut().find(|(known, _)| known == section) else { continue };
-        match list.iter_mut().find(|(known, _)| known == id) {
-            Some((_, known)) => *known = known.or(*shape),
-            None => list.push((id.clone(), *shape)),
-        }
-    }
-    let fields = sections.map(|(section, list)| {
-        let fields = list.into_iter().map(|(id, shape)| Field::new(id, shape.data_type(), true));
-        Field::new(name(section), DataType::Struct(fields.collect()), false)
-    });
-    Schema::new(fields.to_vec())
-}
-
 /// Returns the schema of a table that knows these fields; `has_calls` for the view of its calls.
 pub fn schema(known: &Schema, has_calls: bool) -> Schema {
     let columns = if has_calls { CALL_COLUMNS } else { COLUMNS };
@@ -160,6 +124,7 @@ pub fn schema(known: &Schema, has_calls: bool) -> Schema {
 mod tests {
     use super::*;
     use crate::variant::ValueKind::{Float, Integer, Text};
+    use crate::variant::{Shape, VariantField};
 
     #[test]
     fn fields_join_those_that_are_known() {

@@ -75,6 +75,11 @@ impl Number {
 /// assert!(numbers(header).eq([(Section::Info, "AC", Number::Alternatives)]));
 /// ```
 pub fn numbers(header: &[u8]) -> impl Iterator<Item = (Section, &str, Number)> {
+    declared_numbers(header).filter_map(|(section, id, number)| Some((section, id, number?)))
+}
+
+/// Iterates over all fields in a header of VCF; `None` is a number that does not depend on the alleles.
+pub fn declared_numbers(header: &[u8]) -> impl Iterator<Item = (Section, &str, Option<Number>)> {
     let lines = header.split(|&byte| byte == b'\n').filter_map(|line| str::from_utf8(line).ok());
     lines.filter_map(|line| {
         let of = |prefix| line.strip_prefix(prefix);
@@ -84,9 +89,7 @@ pub fn numbers(header: &[u8]) -> impl Iterator<Item = (Section, &str, Number)> {
         let fields = fields.split("Description=").next()?;
         let field = |key: &str| fields.split(',').find_map(|field| field.trim().strip_prefix(key));
         let mut number = field("Number=")?.chars();
-        match (number.next(), number.next()) {
-            (Some(letter), None) => Some((section, field("ID=")?, Number::of(letter)?)),
-            _ => None,
-        }
+        let letter = number.next().filter(|_| number.next().is_none());
+        Some((section, field("ID=")?, letter.and_then(Number::of)))
     })
 }

@@ -87,11 +87,14 @@ impl Stored {
         }
     }
 
-    /// Returns the value of a row that has one at most.
+    /// Returns the value of a row that has exactly one.
     fn only(&self, row: usize) -> Option<Value<'_>> {
         match self {
             Self::Texts(texts) => Some(texts.get(row)).filter(|text| !text.is_empty()).map(Value::Text),
-            Self::Decimals(numbers) => numbers.get(row).first().copied().map(Value::Number),
+            Self::Decimals(numbers) => match numbers.get(row) {
+                [only] => Some(Value::Number(*only)),
+                _ => None,
+            },
         }
     }
 

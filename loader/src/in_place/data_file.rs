@@ -9,8 +9,8 @@ use std::{
 
 use arrow_schema::SchemaRef;
 use genomdb_formats::{
-    AlignmentCodec, FeatureCodec, FeatureReader, Format, FormatError, Header, LongFields, Reader, Source,
-    Survey, VariantCodec, VariantReader, feature_header, format_of, variant_contigs,
+    AlignmentCodec, FeatureCodec, FeatureReader, Format, FormatError, Header, LongFields, Reader, Slip,
+    Source, Survey, VariantCodec, VariantReader, feature_header, format_of, variant_contigs,
 };
 use genomdb_genome::{Contig, ContigId, Contigs, RegionSet, feature::FeatureFormat};
 use genomdb_layout::{
@@ -30,7 +30,7 @@ use super::{
     place::{Beside, Place},
 };
 use crate::{
-    Config, LoadError, contigs::reconcile, input::Input, kind::Kind, load::Wish, publish::samples,
+    Config, LoadError, contigs::reconcile, fields, input::Input, kind::Kind, load::Wish, publish::samples,
     sheet::Rows,
 };
 
@@ -50,6 +50,8 @@ pub(super) struct DataFile {
     pub(super) header: Header,
     /// For each contig of the header, its number in the table.
     pub(super) ids: Vec<ContigId>,
+    /// The differences between the fields that the header defines and those of the records.
+    pub(super) field_warnings: Vec<Slip>,
     beside: Beside,
     /// The index, once a query needed it.
     index: OnceLock<Option<Index>>,
@@ -196,6 +198,7 @@ impl DataFile {
             format,
             header: Header::default(),
             ids: Vec::new(),
+            field_warnings: Vec::new(),
             index: OnceLock::new(),
             kept: Mutex::default(),
             wish: Wish::to_read(storage, config),
@@ -207,7 +210,9 @@ impl DataFile {
             TableKind::Variants => {
                 file.header = VariantCodec::header(&file)?;
                 if file.header.fields.is_empty() || file.bytes() < SURVEYED_BYTES_MAX {
-                    file.header.fields = parts::fields(&file, stopped)?;
+                    let seen = parts::fields(&file, stopped)?;
+                    file.field_warnings = fields::slips(&file.header, &seen);
+                    file.header.fields = fields::fields(&file.header, &seen);
                 }
             }
             TableKind::Features => file.header = FeatureCodec::header(&file)?,

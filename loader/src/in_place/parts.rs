@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use genomdb_formats::{AlignmentCodec, FeatureCodec, Header, VariantCodec};
+use genomdb_formats::{AlignmentCodec, FeatureCodec, Header, Slip, VariantCodec};
 use genomdb_genome::{
     Arena, ContigId, RegionSet,
     alignment::tag::{TagKey, TagType, tags as tags_of},
@@ -15,7 +15,7 @@ use genomdb_layout::{
 use parking_lot::Mutex;
 
 use super::{
-    Stopped,
+    OnWarning, Stopped,
     data_file::{DataFile, InPlace},
 };
 use crate::{
@@ -41,19 +41,40 @@ pub(super) fn of(
     file: &Arc<DataFile>,
     fields: &BTreeSet<Field>,
     regions: Option<&RegionSet>,
+    warn: OnWarning,
 ) -> Result<Parts, LoadError> {
+    let warn = Warner { file: file.name(), is_whole: regions.is_none(), warn };
+    warn.report(&file.field_warnings);
     match file.kind() {
-        TableKind::Alignments => of_records::<AlignmentCodec>(file, fields, regions),
-        TableKind::Variants => of_records::<VariantCodec>(file, fields, regions),
-        TableKind::Features => of_records::<FeatureCodec>(file, fields, regions),
-        TableKind::Sequences | TableKind::Rows => of_rows(file),
+        TableKind::Alignments => of_records::<AlignmentCodec>(file, fields, regions, warn),
+        TableKind::Variants => of_records::<VariantCodec>(file, fields, regions, warn),
+        TableKind::Features => of_records::<FeatureCodec>(file, fields, regions, warn),
+        TableKind::Sequences | TableKind::Rows => of_rows(file, warn),
     }
 }
 
-fn of_rows(file: &DataFile) -> Result<Parts, LoadError> {
+/// Words the warnings of one file.
+struct Warner {
+    file: String,
+    /// Whether the file is read from its start, so that the numbers of records and lines are right.
+    is_whole: bool,
+    warn: OnWarning,
+}
+
+impl Warner {
+    fn report(&self, slips: &[Slip]) {
+        for Slip { first, reason, .. } in slips {
+            let location = if self.is_whole { format!("{first}: ") } else { String::new() };
+            (self.warn)(format!("{}: {location}{reason}", self.file));
+        }
+    }
+}
+
+fn of_rows(file: &DataFile, warn: Warner) -> Result<Parts, LoadError> {
     let mut rows = Some(file.rows()?);
     Ok(Box::new(std::iter::from_fn(move || {
         let batch = rows.as_mut()?.next_batch().transpose();
+        warn.report(rows.as_ref()?.slips());
         if !matches!(batch, Some(Ok(_))) {
             rows = None;
         }
@@ -66,6 +87,7 @@ fn of_records<K>(
     file: &Arc<DataFile>,
     fields: &BTreeSet<Field>,
     regions: Option<&RegionSet>,
+    warn: Warner,
 ) -> Result<Parts, LoadError>
 where
     K: InPlace + Send + 'static,
@@ -87,6 +109,7 @@ where
     Ok(Box::new(std::iter::from_fn(move || {
         let mut records = maker.pool.take();
         let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.wish.config.batch_bytes);
+        warn.report(reader.as_ref()?.slips());
         match is_more {
             Ok(true) => {}
             Ok(false) => {
@@ -186,7 +209,7 @@ pub(super) fn tags(
 }
 
 /// Returns the fields of the variants of a file, in the form that their values need.
-pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<Vec<VariantField>, LoadError> {
+pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<FieldsSeen, LoadError> {
     let mut reader = VariantCodec::reader(file, file.source(None)?)?;
     let form = form(file, Selection::default());
     let (mut encoder, mut seen) = (VariantBlockBuilder::new(variant::TEXTS, form.samples), FieldsSeen::new());
@@ -199,7 +222,7 @@ pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<Vec<VariantFi
             fields::add(&mut seen, block.fields_seen);
         }
     }
-    Ok(fields::fields(&file.header, &seen))
+    Ok(seen)
 }
 
 /// Finds a field of variants that the header defines wrongly, or that it does not define although a query asks for all

@@ -1,6 +1,7 @@
 //! A function of GQL as DataFusion calls it.
 
 use std::{
+    cell::Cell,
     hash::{Hash, Hasher},
     sync::Arc,
 };
@@ -24,7 +25,7 @@ use datafusion::{
 use genomdb_genome::Region;
 
 use super::{Function, Parameter, counts_alleles, forms_with_types, parse_region};
-use crate::{ContigNames, References, type_name};
+use crate::{ContigNames, References, Warnings, contig_match::Aliases, type_name};
 
 /// Facts that a function needs of the table whose rows it looks at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +48,8 @@ pub(super) struct Arguments<'a> {
     pub(super) contigs: Option<&'a ContigNames>,
     /// The references of the query's tables, for a function that reads them.
     pub(super) references: Option<&'a dyn References>,
+    warnings: Warnings,
+    has_warned: Cell<bool>,
 }
 
 impl Arguments<'_> {
@@ -86,10 +89,24 @@ impl Arguments<'_> {
         })
     }
 
+    /// Returns the form in which contig names are compared. A known table has resolved the aliases in regions.
+    pub(super) fn contig_key<'n>(&self, name: &'n str) -> &'n str {
+        if self.contigs.is_some() { name } else { genomdb_genome::alias_key(name) }
+    }
+
+    /// Whether a row is on the contig of a region; a match by alias is reported.
+    pub(super) fn is_same_contig(&self, of_row: &str, of_region: &str) -> Result<bool> {
+        let is_alias = of_row != of_region && self.contig_key(of_row) == self.contig_key(of_region);
+        if is_alias && !self.has_warned.replace(true) {
+            self.warnings.report(Aliases::Match.warning(of_region, of_row))?;
+        }
+        Ok(is_alias || of_row == of_region)
+    }
+
     /// Reads region text, with the contigs of the table if they are known.
     pub(super) fn region(&self, text: &str) -> Result<Region> {
         match self.contigs {
-            Some(contigs) => contigs.region(text),
+            Some(contigs) => contigs.region_with_warnings(text, &self.warnings),
             None => parse_region(text),
         }
     }
@@ -256,7 +273,14 @@ impl ScalarUDFImpl for Call {
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let (contigs, references) = (self.contigs.as_deref(), self.references.as_deref());
-        let arguments = Arguments { values: &args.args, rows: args.number_rows, contigs, references };
+        let arguments = Arguments {
+            values: &args.args,
+            rows: args.number_rows,
+            contigs,
+            references,
+            has_warned: Cell::new(false),
+            warnings: Warnings::from_options(&args.config_options),
+        };
         Ok(ColumnarValue::Array((self.function.evaluate)(&arguments)?))
     }
 }

@@ -15,18 +15,35 @@ use super::{Arguments, Function, Parameter};
 pub(crate) const NO_ORDER: &str =
     "`contig_order(chrom)` needs the `chrom` of a table of alignments, whose header defines the order";
 
-pub(super) const FUNCTIONS: &[Function] = &[Function {
-    name: "contig_order",
-    aliases: &[],
-    forms: &[&[Parameter::Contig]],
-    variadic: false,
-    returns: DataType::Int64,
-    purpose: "Returns the 0-based index of a contig in its table's header; sort by it to get chr2 before \
+pub(super) const FUNCTIONS: &[Function] = &[
+    Function {
+        name: "contig_order",
+        aliases: &[],
+        forms: &[&[Parameter::Contig]],
+        variadic: false,
+        returns: DataType::Int64,
+        purpose: "Returns the 0-based index of a contig in its table's header; sort by it to get chr2 before \
               chr10. If `chrom` comes from a plain table, the order is that of the only table of alignments \
               in the query.",
-    example: ("contig_order(chrom)", "0"),
-    evaluate: contig_order,
-}];
+        example: ("contig_order(chrom)", "0"),
+        evaluate: contig_order,
+    },
+    Function {
+        name: "contig_key",
+        aliases: &[],
+        forms: &[&[Parameter::Name]],
+        variadic: false,
+        returns: DataType::Utf8,
+        purpose: "Returns a contig's name without `chr`, and `MT` for the mitochondrion; join by it where tables spell contigs differently.",
+        example: ("contig_key('chr2L')", "2L"),
+        evaluate: |arguments| {
+            let names = arguments.text(0)?;
+            Ok(Arc::new(
+                names.iter().map(|name| name.map(genomdb_genome::alias_key)).collect::<StringArray>(),
+            ))
+        },
+    },
+];
 
 /// The name of the function that table functions sort by.
 pub const PLACE_OF_CONTIG: &str = "contig_place";

@@ -201,15 +201,19 @@ impl Rows {
     }
 
     /// Tells whether a row shares a base with a region.
-    fn touches(&self, row: usize, region: &Region) -> bool {
-        let contig = self.contig(row);
-        match region {
-            Region::Unplaced => contig.is_none(),
-            Region::Placed { contig: wanted, interval } => {
+    fn touches(&self, row: usize, region: &Region, arguments: &Arguments<'_>) -> Result<bool> {
+        Ok(match region {
+            Region::Unplaced => self.contig(row).is_none(),
+            Region::Placed { contig, interval } => {
                 let (start, end) = bounds(*interval);
-                contig == Some(wanted) && self.interval(row).is_some_and(|(s, e)| s < end && start < e)
+                self.is_on(row, contig, arguments)?
+                    && self.interval(row).is_some_and(|(s, e)| s < end && start < e)
             }
-        }
+        })
+    }
+
+    fn is_on(&self, row: usize, contig: &str, arguments: &Arguments<'_>) -> Result<bool> {
+        self.contig(row).map_or(Ok(false), |own| arguments.is_same_contig(own, contig))
     }
 
     fn interval(&self, row: usize) -> Option<(i64, i64)> {
@@ -243,7 +247,7 @@ pub(super) fn touching(
                 for (row, (text, found)) in texts.iter().zip(&mut found).enumerate() {
                     let Some(text) = text else { continue };
                     let region = last.read(text, arguments)?;
-                    *found |= rows.touches(row, region)
+                    *found |= rows.touches(row, region, arguments)?
                         && match region {
                             Region::Placed { interval, .. } => confirm(row, bounds(*interval))?,
                             Region::Unplaced => true,
@@ -252,7 +256,7 @@ pub(super) fn touching(
             }
         }
     }
-    mark(&rows, &constant, &mut found, confirm)?;
+    mark(arguments, &rows, &constant, &mut found, confirm)?;
     Ok(Arc::new(BooleanArray::from(found)))
 }
 
@@ -276,7 +280,7 @@ fn compare(
         found.push(match last.read(text, arguments)? {
             Region::Unplaced => rows.contig(row).is_none(),
             Region::Placed { contig, interval } => match rows.interval(row) {
-                Some(mine) if rows.contig(row) == Some(contig) => holds(row, mine, bounds(*interval))?,
+                Some(mine) if rows.is_on(row, contig, arguments)? => holds(row, mine, bounds(*interval))?,
                 _ => false,
             },
         });
@@ -286,6 +290,7 @@ fn compare(
 
 /// Marks the rows that share a base with one of the regions; each row takes one binary search.
 fn mark(
+    arguments: &Arguments<'_>,
     rows: &Rows,
     regions: &[Region],
     found: &mut [bool],
@@ -296,12 +301,25 @@ fn mark(
         Region::Placed { contig, interval } => Some((contig.as_str(), *interval)),
         Region::Unplaced => None,
     });
-    let mut by_contig: HashMap<&str, Vec<(ContigId, Interval)>> = HashMap::new();
-    placed.for_each(|(contig, interval)| by_contig.entry(contig).or_default().push((ContigId(0), interval)));
-    let by_contig: HashMap<&str, RegionSet> =
-        by_contig.into_iter().map(|(contig, list)| (contig, list.into_iter().collect())).collect();
-    let by_code: Vec<Option<&[Interval]>> =
-        rows.names.iter().map(|name| by_contig.get(name?).map(|set| set.intervals(ContigId(0)))).collect();
+    let mut by_key: HashMap<&str, (&str, Vec<(ContigId, Interval)>)> = HashMap::new();
+    for (contig, interval) in placed {
+        by_key
+            .entry(arguments.contig_key(contig))
+            .or_insert((contig, Vec::new()))
+            .1
+            .push((ContigId(0), interval));
+    }
+    let by_key: HashMap<&str, (&str, RegionSet)> =
+        by_key.into_iter().map(|(key, (contig, list))| (key, (contig, list.into_iter().collect()))).collect();
+    let by_code = rows.names.iter().map(|name| {
+        match name.and_then(|name| Some((name, by_key.get(arguments.contig_key(name))?))) {
+            Some((name, (contig, set))) => {
+                Ok(arguments.is_same_contig(name, contig)?.then(|| set.intervals(ContigId(0))))
+            }
+            None => Ok(None),
+        }
+    });
+    let by_code: Vec<Option<&[Interval]>> = by_code.collect::<Result<_>>()?;
     for (row, (code, found)) in rows.codes.iter().zip(found).enumerate() {
         let Some(code) = *code else {
             *found |= unplaced;
@@ -361,12 +379,14 @@ fn pairs<T>(
                 continue;
             };
             let region = last.read(text, arguments)?;
-            values.push(row(index).and_then(|(chrom, mine)| match region {
-                Region::Placed { contig, interval } if contig == chrom => {
+            values.push(match (row(index), region) {
+                (Some((chrom, mine)), Region::Placed { contig, interval })
+                    if arguments.is_same_contig(chrom, contig)? =>
+                {
                     value(mine, Some(bounds(*interval)))
                 }
-                _ => value(mine, None),
-            }));
+                (row, _) => row.and_then(|(_, mine)| value(mine, None)),
+            });
         }
     } else {
         let (others, other_starts, other_ends) =

@@ -128,7 +128,7 @@ impl HigherOrderUDFImpl for SampleFunction {
     }
 
     fn return_field_from_args(&self, _: HigherOrderReturnFieldArgs<'_>) -> Result<FieldRef> {
-        Ok(Arc::new(Field::new(self.function.name, self.function.returns.clone(), false)))
+        Ok(Arc::new(Field::new(self.function.name, self.function.returns.clone(), true)))
     }
 
     fn invoke_with_args(&self, _: HigherOrderFunctionArgs) -> Result<ColumnarValue> {

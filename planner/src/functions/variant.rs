@@ -128,7 +128,12 @@ fn all(arguments: &Arguments<'_>, test: fn(&str, &str) -> bool) -> Result<ArrayR
     let alleles = Alleles::of(arguments, 0)?;
     let tested = alleles.rows().map(|row| {
         let (reference, alleles) = row?;
-        Some(alleles.into_iter().all(|allele| test(reference, allele)))
+        // `<NON_REF>`, `<*>` and `*` stand for no change at this site.
+        let is_change = |allele: &&str| {
+            !matches!(AlleleKind::of(reference, allele), AlleleKind::Reference | AlleleKind::Overlapping)
+        };
+        let mut changes = alleles.into_iter().filter(is_change).peekable();
+        Some(changes.peek().is_some() && changes.all(|allele| test(reference, allele)))
     });
     Ok(Arc::new(tested.collect::<BooleanArray>()))
 }

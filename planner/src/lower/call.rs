@@ -6,9 +6,12 @@ use genomdb_grammar::ast::{
     Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident, NullTreatment, OrderBy,
 };
 
-use super::expression::trim_side;
 use super::{Lower, LowerError, Result};
-use crate::functions::{self, Parameter};
+use super::{expression::trim_side, marker::aggregates_numbers};
+use crate::{
+    bind::Site,
+    functions::{self, Parameter},
+};
 
 /// Functions that take an interval as three arguments, so that `f(t.interval)` can be written.
 const INTERVAL_FUNCTIONS: &[&str] = &[
@@ -83,6 +86,14 @@ impl Lower<'_> {
     fn call_arguments(&self, call: &FunctionCall) -> Result<Vec<sql::FunctionArg>> {
         if let Some(arguments) = self.sample_arguments(call)? {
             return Ok(arguments);
+        }
+        if let [Argument { name: None, value: ArgumentValue::Expr(number), .. }] = call.arguments.as_slice()
+            && aggregates_numbers(call)
+        {
+            let outside = self.is_aggregated.replace(true);
+            let number = self.mark(Site::Aggregated, self.expr(number)?, number.at.0);
+            self.is_aggregated.set(outside);
+            return Ok(vec![sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(number))]);
         }
         let read = read_of(call).into_iter().flat_map(|(table, columns)| {
             let columns = columns.iter().map(|column| column.name());

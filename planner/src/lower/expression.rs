@@ -8,13 +8,14 @@ use genomdb_grammar::ast::{
 
 use super::{Lower, LowerError, Result};
 use super::{operator::unary_operator, value::keeps_case};
+use crate::bind::Site;
 
 impl Lower<'_> {
     pub(super) fn expr(&self, expr: &Expr) -> Result<sql::Expr> {
-        super::with_stack(|| self.expr_kind(expr))
+        super::with_stack(|| Ok(self.marked(expr, self.expr_kind(expr)?)))
     }
 
-    fn expr_kind(&self, expr: &Expr) -> Result<sql::Expr> {
+    pub(super) fn expr_kind(&self, expr: &Expr) -> Result<sql::Expr> {
         let span = expr.at.0;
         match &expr.kind {
             ExprKind::Column(parts) => match self.implied(parts) {
@@ -100,7 +101,12 @@ impl Lower<'_> {
         if let (UnaryOperator::Not, ExprKind::Exists(query)) = (operator, &operand.kind) {
             return Ok(sql::Expr::Exists { subquery: Box::new(self.query(query)?), negated: true });
         }
-        let expr = self.boxed(operand)?;
+        let mut expr = self.boxed(operand)?;
+        if operator == UnaryOperator::Minus
+            && !matches!(operand.kind, ExprKind::Literal(_) | ExprKind::Interval { .. })
+        {
+            *expr = self.mark(Site::Negated, *expr, operand.at.0);
+        }
         if operator == UnaryOperator::BitwiseNot {
             // The planner has no `~x`; `x # -1` flips every bit as well.
             let one = sql::Value::Number("1".to_owned(), false);
@@ -121,6 +127,10 @@ impl Lower<'_> {
             // `a.b[1]` is a path from `a`, not from `a.b`.
             ExprKind::Column(parts) if let Some(field) = self.field_of_call(parts, base.at.0) => {
                 (field, Vec::new())
+            }
+            ExprKind::Column(parts) if self.scope.is_some() => {
+                let (column, fields) = self.column_and_fields(parts, base.at.0);
+                (self.in_any_case(column, base.at.0), fields)
             }
             ExprKind::Column(parts) => {
                 let mut idents = self.column_idents(parts).into_iter();

@@ -5,9 +5,13 @@ use genomdb_grammar::Span;
 use genomdb_grammar::ast::{BinaryOperator, Expr, UnaryOperator};
 
 use super::{Lower, LowerError, Result};
+use crate::bind::Site;
 
 /// Chains of AND and OR up to this long keep the shape that SQL gives them, to the left.
 const LEFT_DEEP_MAX: usize = 64;
+
+/// The most operators of one chain that are checked for warnings: markers nest, and the planner recurses into them.
+const MARKED_MAX: usize = 32;
 
 impl Lower<'_> {
     pub(super) fn chain(
@@ -24,9 +28,21 @@ impl Lower<'_> {
             return Ok(balanced(operands, &binary_operator(*operator, span)?));
         }
         let mut left = self.expr(first)?;
-        for (operator, operand) in rest {
-            let op = binary_operator(*operator, span)?;
+        for (index, (operator, operand)) in rest.iter().enumerate() {
+            let (op, so_far) = (binary_operator(*operator, span)?, first.at.0.to(operand.at.0));
+            let site = match op {
+                sql::BinaryOperator::Divide => Some(Site::Division),
+                sql::BinaryOperator::BitwiseXor => Some(Site::Caret),
+                sql::BinaryOperator::Eq | sql::BinaryOperator::NotEq => {
+                    [first, operand].into_iter().for_each(|side| self.watch_contig_equality(side, so_far));
+                    Some(Site::Comparison)
+                }
+                _ => None,
+            };
             left = sql::Expr::BinaryOp { left: Box::new(left), op, right: self.boxed(operand)? };
+            if let Some(site) = site.filter(|_| index < MARKED_MAX) {
+                left = self.mark(site, left, so_far);
+            }
         }
         Ok(left)
     }

@@ -44,7 +44,7 @@ impl Lower<'_> {
                 full_table_exprs: self.aggregated(items, span)?,
                 group_by_expr: self.aggregated(groups, span)?,
             },
-            Pipe::Join(join) => To::Join(self.join(join)?),
+            Pipe::Join(join) => To::Join(self.join(join, None)?),
         })
     }
 

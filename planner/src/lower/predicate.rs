@@ -77,7 +77,11 @@ impl Lower<'_> {
     }
 
     fn is(&self, operand: &Expr, negated: bool, test: TruthTest) -> Result<sql::Expr> {
-        let operand = self.boxed(operand)?;
+        // The test for an attribute uses none of its values.
+        let base = if let ExprKind::Access(base, _) = &operand.kind { base } else { operand };
+        let is_attribute =
+            matches!(&base.kind, ExprKind::Column(parts) if parts.iter().any(|part| part.is("attributes")));
+        let operand = if is_attribute { Box::new(self.expr_kind(operand)?) } else { self.boxed(operand)? };
         Ok(match (test, negated) {
             (TruthTest::Null, false) => sql::Expr::IsNull(operand),
             (TruthTest::Null, true) => sql::Expr::IsNotNull(operand),

@@ -8,10 +8,8 @@
 //! | `normalize` | `SELECT …, r.ref, r.alt FROM (SELECT *, left_aligned('r', chrom, start, "end", ref, alt) AS r FROM t)` |
 //! | `split_multiallelic` | `SELECT …, alt[n:n], split_fields(info, n, …) FROM (SELECT *, unnest(generate_series(1, cardinality(alt))) AS n FROM t)` |
 
-use std::ops::ControlFlow;
-
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_genome::variant::Section;
+
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{Argument, ArgumentValue, TableFactor, TableKind};
 
@@ -20,8 +18,7 @@ use super::{
     select::empty_select, table_argument::table_of,
 };
 use crate::{
-    left_aligned::LEFT_ALIGNED,
-    split_fields::{SPLIT_FIELDS, written_numbers},
+    WarningCode, field_numbers::FieldNumbers, left_aligned::LEFT_ALIGNED, split_fields::SPLIT_FIELDS,
 };
 
 /// The column that the inner query adds: the record anew, or the number of the allele.
@@ -100,17 +97,7 @@ impl Lower<'_> {
     }
 
     fn split(&self, table: sql::TableFactor, scope: &Scope<'_>, span: Span) -> Result<sql::Select> {
-        let mut numbers = Vec::new();
-        let found = sql::visit_relations(&table, |name| match scope.numbers_of(name) {
-            Ok(found) => {
-                numbers.extend(found);
-                ControlFlow::Continue(())
-            }
-            Err(error) => ControlFlow::Break(error),
-        });
-        if let ControlFlow::Break(error) = found {
-            return Err(LowerError::Unplanned { error: error.into(), span });
-        }
+        self.watch(WarningCode::FieldLength, span);
         let one = || sql::Expr::Value(sql::Value::Number("1".to_owned(), false).into());
         let count = || sql::Expr::Cast {
             kind: sql::CastKind::Cast,
@@ -129,24 +116,27 @@ impl Lower<'_> {
         let mut select = empty_select();
         select.from = vec![sql::TableWithJoins { relation: inner, joins: Vec::new() }];
         let place = || self.column_named(ADDED, span);
-        select.projection = columns
-            .iter()
-            .map(|column| {
-                let value = self.column_named(&column.name, span);
-                let fields = |section| {
-                    let numbers =
-                        sql::Expr::Value(self.text_value(&written_numbers(&numbers, section), span));
-                    self.call(SPLIT_FIELDS, vec![value.clone(), place(), count(), numbers], span)
-                };
-                let expr = match column.name.as_str() {
-                    "alt" => self.call("array_slice", vec![value, place(), place()], span),
-                    "info" => fields(Section::Info),
-                    "genotypes" | "format" => fields(Section::Format),
-                    _ => value,
-                };
-                sql::SelectItem::ExprWithAlias { expr, alias: self.made(&column.name, span) }
-            })
-            .collect();
+        let has_source = columns.iter().any(|column| column.name == "source");
+        for column in &columns {
+            let value = self.column_named(&column.name, span);
+            let numbers = numbers(column, scope)
+                .map_err(|error| LowerError::Unplanned { error: error.into(), span })?;
+            let expr = match numbers {
+                Some(numbers) => {
+                    let text = sql::Expr::Value(self.text_value(&numbers.to_string(), span));
+                    let mut arguments = vec![value, place(), count(), text];
+                    arguments.extend(
+                        (has_source && numbers.depend_on_source()).then(|| self.column_named("source", span)),
+                    );
+                    self.call(SPLIT_FIELDS, arguments, span)
+                }
+                None if column.name == "alt" => self.call("array_slice", vec![value, place(), place()], span),
+                None => value,
+            };
+            select
+                .projection
+                .push(sql::SelectItem::ExprWithAlias { expr, alias: self.made(&column.name, span) });
+        }
         Ok(select)
     }
 
@@ -194,4 +184,21 @@ fn is_reference(argument: &Argument) -> bool {
 fn derived(select: sql::Select, alias: Option<sql::TableAlias>) -> sql::TableFactor {
     let subquery = Box::new(plain_query(sql::SetExpr::Select(Box::new(select))));
     sql::TableFactor::Derived { lateral: false, subquery, alias, sample: None }
+}
+
+/// Returns the numbers of the fields of a column that holds INFO or FORMAT; `None` for any other column.
+fn numbers(column: &ScopeColumn, scope: &Scope<'_>) -> datafusion::common::Result<Option<FieldNumbers>> {
+    let origins = match &column.metadata {
+        Some(metadata) if metadata.definitions.is_some() => vec![metadata.clone()],
+        // A UNION of several tables has the metadata of none of them.
+        _ if ["info", "format", "genotypes"].contains(&column.name.as_str()) => {
+            scope.binder().metadata_by_name(&column.name)
+        }
+        _ => return Ok(None),
+    };
+    let mut text = String::new();
+    for definitions in origins.iter().filter_map(|metadata| metadata.definitions.as_ref()) {
+        text += &definitions.numbers()?.to_string();
+    }
+    Ok(Some(FieldNumbers::parse(&text).with_reserved()))
 }

@@ -7,6 +7,7 @@ use genomdb_grammar::ast::{
 };
 
 use super::{Lower, LowerError, Result, call::read_of};
+use crate::bind::Site;
 
 /// The pseudo-column of the bases that a read covers without its introns; also the function that lists them.
 const BLOCKS: &str = "aligned_blocks";
@@ -142,6 +143,7 @@ impl Lower<'_> {
             }
         };
         let same = compare(left("chrom"), sql::BinaryOperator::Eq, right("chrom"));
+        let same = self.mark(Site::SameContig, same, predicate.span);
         let and = sql::BinaryOperator::And;
         let spans = binary(binary(same, and.clone(), lower), and.clone(), upper);
         if !predicate.place.is_blocks {

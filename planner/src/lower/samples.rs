@@ -4,6 +4,8 @@
 //! A condition becomes a lambda of the sample's name and its call. A name with a capital letter, or in quotes, is
 //! then a field of the call; all others mean what they mean around the condition.
 
+use std::collections::BTreeSet;
+
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::ast::{
     Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident, TableFactor, TableKind,
@@ -14,7 +16,7 @@ use super::{
     Lower, LowerError, Result, column_name::all_columns, query::plain_query, scope::Scope,
     select::empty_select,
 };
-use crate::{functions::takes_condition, pick_samples::PICK_SAMPLES};
+use crate::{ColumnMetadata, functions::takes_condition, pick_samples::PICK_SAMPLES};
 
 /// The parameters of the lambda.
 const SAMPLE: &str = "sample";
@@ -57,12 +59,16 @@ impl Lower<'_> {
         let outside = self.is_in_condition.replace(true);
         let body = self.boxed(condition);
         self.is_in_condition.set(outside);
+        Ok(self.lambda_of_calls(body?, span))
+    }
+
+    fn lambda_of_calls(&self, body: Box<sql::Expr>, span: Span) -> sql::Expr {
         let parameter = |name| sql::LambdaFunctionParameter { name: self.made(name, span), data_type: None };
-        Ok(sql::Expr::Lambda(sql::LambdaFunction {
+        sql::Expr::Lambda(sql::LambdaFunction {
             params: sql::OneOrManyWithParens::Many([SAMPLE, CALL].map(parameter).into()),
-            body: body?,
+            body,
             syntax: sql::LambdaSyntax::Arrow,
-        }))
+        })
     }
 
     /// Returns the field of a call that a name means within a condition on samples.
@@ -79,14 +85,7 @@ impl Lower<'_> {
     pub(super) fn of_samples(&self, factor: &TableFactor, scope: &Scope<'_>) -> Result<sql::TableFactor> {
         let span = factor.at.0;
         let table = self.factor(&TableFactor { samples: Vec::new(), alias: None, ..factor.clone() })?;
-        if let sql::TableFactor::Table { name, .. } = &table
-            && let Some(known) = scope.samples_of(name)
-            && let Some(sample) = factor.samples.iter().find(|sample| !known.contains(&sample.value))
-        {
-            let suggestion = suggest(&sample.value, known.iter().map(String::as_str)).map(str::to_owned);
-            let (name, span) = (sample.value.clone(), sample.at.0);
-            return Err(LowerError::UnknownSample { name, suggestion, span });
-        }
+
         let named = match (&table, &factor.kind) {
             (sql::TableFactor::Table { alias: Some(alias), .. }, _) => Some(alias.clone()),
             (_, TableKind::Table(name, _)) => name.last().map(|last| sql::TableAlias {
@@ -104,6 +103,9 @@ impl Lower<'_> {
         let mut select = empty_select();
         select.from = vec![sql::TableWithJoins { relation: table, joins: Vec::new() }];
         let columns = self.columns_of(scope, all_columns(&select.from), span)?;
+        let of_samples = columns.iter().find(|column| column.name == SAMPLE || column.name == "genotypes");
+        let metadata = of_samples.and_then(|column| column.metadata.clone()).unwrap_or_default();
+        check_names(factor, &metadata, scope)?;
         for column in &columns {
             let name = self.made(&column.name, span);
             let expr = sql::Expr::Identifier(name.clone());
@@ -121,6 +123,12 @@ impl Lower<'_> {
             select.selection = Some(sql::Expr::InList { expr, list: samples().collect(), negated: false });
         } else if !columns.iter().any(|column| column.name == "genotypes") {
             return Err(LowerError::unsupported("SAMPLES after a table without samples", span));
+        } else if !has_only_their_records(factor, &metadata) {
+            let genotypes = std::iter::once(sql::Expr::Identifier(self.made("genotypes", span)));
+            let picked = self.call(PICK_SAMPLES, genotypes.chain(samples()).collect(), span);
+            let any =
+                self.lambda_of_calls(Box::new(sql::Expr::Value(sql::Value::Boolean(true).into())), span);
+            select.selection = Some(self.call("any_sample", vec![picked, any], span));
         }
         let alias = factor.alias.as_ref().map(|alias| self.alias(alias)).transpose()?;
         Ok(sql::TableFactor::Derived {
@@ -130,4 +138,26 @@ impl Lower<'_> {
             sample: None,
         })
     }
+}
+
+/// Refuses a name in SAMPLES that the table does not have. A copied table may have more samples than it knows.
+fn check_names(factor: &TableFactor, metadata: &ColumnMetadata, scope: &Scope<'_>) -> Result<()> {
+    let Some(known) = metadata.sample_names() else { return Ok(()) };
+    let Some(sample) = factor.samples.iter().find(|sample| !known.contains(sample.value.as_str())) else {
+        return Ok(());
+    };
+    let (name, span) = (sample.value.clone(), sample.at.0);
+    if metadata.is_complete {
+        let suggestion = suggest(&name, known.iter().copied()).map(str::to_owned);
+        return Err(LowerError::UnknownSample { name, suggestion, span });
+    }
+    let checked = scope.binder().check_samples(metadata, &[&name], scope.in_statement(span));
+    checked.map(drop).map_err(|error| LowerError::Unplanned { error: error.into(), span })
+}
+
+/// Whether every source is known to have one of the samples in SAMPLES.
+fn has_only_their_records(factor: &TableFactor, metadata: &ColumnMetadata) -> bool {
+    let wanted: BTreeSet<&String> = factor.samples.iter().map(|sample| &sample.value).collect();
+    let has_one = |names: &Vec<String>| names.iter().any(|name| wanted.contains(name));
+    metadata.is_complete && metadata.samples.as_ref().is_some_and(|sources| sources.iter().all(has_one))
 }

@@ -6,26 +6,27 @@ use datafusion::{
     common::{DFSchema, DataFusionError, TableReference},
     sql::sqlparser::ast as sql,
 };
-use genomdb_genome::variant::{Number, Section};
-use genomdb_grammar::{Span, ast::Select};
+
+use genomdb_grammar::{
+    Span,
+    ast::{Ident, Select},
+};
 
 use super::{Lower, LowerError, Naming, Result, query::plain_query};
+use crate::{ColumnMetadata, bind::Binder};
 
 type EngineResult<T> = std::result::Result<T, DataFusionError>;
-
-/// A field whose number of values depends on the alleles of its record.
-pub(crate) type NumberedField = (Section, String, Number);
 
 /// The tables that a query may name, for rewrites that need to know them.
 pub(crate) trait KnownTables {
     /// Returns the columns of a query.
     fn columns(&self, query: sql::Query) -> EngineResult<Vec<ScopeColumn>>;
 
-    /// Returns the samples of a table, if it has any.
-    fn samples(&self, table: &sql::ObjectName) -> Option<Vec<String>>;
+    /// Returns the binder of the query.
+    fn binder(&self) -> &Binder;
 
-    /// Returns the fields of a table of variants whose number of values depends on the alleles.
-    fn numbers(&self, table: &sql::ObjectName) -> EngineResult<Vec<NumberedField>>;
+    /// Whether the text is that of a view, and not of the statement.
+    fn is_view(&self) -> bool;
 }
 
 /// A column of a table, or of another query.
@@ -35,15 +36,29 @@ pub(crate) struct ScopeColumn {
     pub(crate) name: String,
     /// Its table, if that has a name.
     pub(crate) table: Option<TableReference>,
+    pub(crate) metadata: Option<ColumnMetadata>,
 }
 
 impl ScopeColumn {
     /// The columns of a plan.
-    pub(crate) fn of(schema: &DFSchema) -> Vec<Self> {
+    pub(crate) fn of(schema: &DFSchema, binder: &Binder) -> Vec<Self> {
         schema
             .iter()
-            .map(|(table, field)| Self { name: field.name().clone(), table: table.cloned() })
+            .map(|(table, field)| Self {
+                name: field.name().clone(),
+                table: table.cloned(),
+                metadata: binder.metadata_of_field(field),
+            })
             .collect()
+    }
+
+    /// Finds a column by its name. Without quotes the name may have another case, if only one column does.
+    pub(super) fn find<'c>(columns: &'c [Self], name: &Ident) -> Option<&'c Self> {
+        let folded = name.folded();
+        let mut others =
+            columns.iter().filter(|column| name.quote.is_none() && column.name.to_lowercase() == folded);
+        let exact = columns.iter().find(|column| column.name == folded);
+        exact.or_else(|| others.next().filter(|first| others.all(|other| other.name == first.name)))
     }
 }
 
@@ -62,21 +77,13 @@ impl<'t> Scope<'t> {
         Self { tables, naming, first, withs: RefCell::default() }
     }
 
-    /// Returns the samples of a table, if they are known.
-    pub(super) fn samples_of(&self, table: &sql::ObjectName) -> Option<Vec<String>> {
-        if self.is_in_with(table) { None } else { self.tables.samples(table) }
+    pub(super) fn binder(&self) -> &Binder {
+        self.tables.binder()
     }
 
-    /// Returns the fields of a table whose number of values depends on the alleles.
-    pub(super) fn numbers_of(&self, table: &sql::ObjectName) -> EngineResult<Vec<NumberedField>> {
-        if self.is_in_with(table) { Ok(Vec::new()) } else { self.tables.numbers(table) }
-    }
-
-    /// Whether a name is that of a query in a WITH clause.
-    fn is_in_with(&self, table: &sql::ObjectName) -> bool {
-        let [sql::ObjectNamePart::Identifier(name)] = table.0.as_slice() else { return false };
-        let is_query = |cte: &sql::Cte| cte.alias.name.value == name.value;
-        self.withs.borrow().iter().any(|with| with.cte_tables.iter().any(is_query))
+    /// Returns a span if it is one of the statement's text.
+    pub(super) fn in_statement(&self, span: Span) -> Option<Span> {
+        (!self.tables.is_view()).then_some(span)
     }
 }
 

@@ -217,9 +217,4 @@ impl Lower<'_> {
             _ => Ok(vec![self.expr(expr)?]),
         }
     }
-
-    /// Lowers the names of tables, for `USING`.
-    pub(super) fn using(&self, names: &[Name]) -> Vec<sql::ObjectName> {
-        names.iter().map(|name| self.object_name(name)).collect()
-    }
 }

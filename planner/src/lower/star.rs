@@ -26,7 +26,7 @@ impl Lower<'_> {
             ),
         }];
         let columns = self.columns_of(scope, sql::SetExpr::Select(Box::new(select)), span)?;
-        all_known(options, &columns)?;
+        let options = &resolved(options, &columns)?;
         let names = StringArray::from_iter_values(columns.iter().map(|column| column.name.as_str()));
         let like = match &options.ilike {
             Some(pattern) => ilike(&names, &StringArray::new_scalar(pattern.as_str())).ok(),
@@ -73,14 +73,18 @@ fn is_left_out(options: &StarOptions, column: &ScopeColumn) -> bool {
     excluded.chain(options.except.iter().flatten()).any(|name| is(name, column))
 }
 
-/// Refuses an option that names no column of the star.
-fn all_known(options: &StarOptions, columns: &[ScopeColumn]) -> Result<()> {
-    let excluded = options.exclude.iter().flat_map(|(names, _)| names).chain(options.except.iter().flatten());
-    let replaced = options.replace.iter().flatten().map(|(_, name, _)| name);
-    let renamed = options.rename.iter().flat_map(|(names, _)| names).map(|(name, _)| name);
-    match excluded.chain(replaced).chain(renamed).find(|name| !columns.iter().any(|column| is(name, column)))
-    {
-        Some(name) => Err(LowerError::NotInStar { name: name.folded(), span: name.at.0 }),
-        None => Ok(()),
+/// Returns the options with the exact names of the star's columns; an unknown name is an error.
+fn resolved(options: &StarOptions, columns: &[ScopeColumn]) -> Result<StarOptions> {
+    let mut options = options.clone();
+    let excluded =
+        options.exclude.iter_mut().flat_map(|(names, _)| names).chain(options.except.iter_mut().flatten());
+    let replaced = options.replace.iter_mut().flatten().map(|(_, name, _)| name);
+    let renamed = options.rename.iter_mut().flat_map(|(names, _)| names).map(|(name, _)| name);
+    for name in excluded.chain(replaced).chain(renamed) {
+        let Some(column) = ScopeColumn::find(columns, name) else {
+            return Err(LowerError::NotInStar { name: name.folded(), span: name.at.0 });
+        };
+        (name.value, name.quote) = (column.name.clone(), Some('"'));
     }
+    Ok(options)
 }

@@ -17,7 +17,7 @@ impl Lower<'_> {
         let mut lowered =
             sql::TableWithJoins { relation: self.sampled_factor(&table.table)?, joins: Vec::new() };
         for join in &table.joins {
-            lowered.joins.push(self.join(join)?);
+            lowered.joins.push(self.join(join, Some(&lowered))?);
             if is_nearest(&join.table) {
                 // The function is planned together with the tables before it.
                 let table_with_joins = Box::new(lowered);
@@ -28,12 +28,15 @@ impl Lower<'_> {
         Ok(lowered)
     }
 
-    pub(super) fn join(&self, join: &Join) -> Result<sql::Join> {
+    pub(super) fn join(&self, join: &Join, left: Option<&sql::TableWithJoins>) -> Result<sql::Join> {
         use sql::JoinOperator as Op;
+        let mut relation = self.sampled_factor(&join.table)?;
         let constraint = match &join.constraint {
             JoinConstraint::None => sql::JoinConstraint::None,
             JoinConstraint::On(expr) => sql::JoinConstraint::On(self.expr(expr)?),
-            JoinConstraint::Using(names) => sql::JoinConstraint::Using(self.using(names)),
+            JoinConstraint::Using(names) => {
+                sql::JoinConstraint::Using(self.using(names, left, &mut relation)?)
+            }
             JoinConstraint::Natural => sql::JoinConstraint::Natural,
         };
         let operator = match join.kind {
@@ -53,15 +56,14 @@ impl Lower<'_> {
             JoinKind::Semi => Op::LeftSemi,
             JoinKind::Anti => Op::LeftAnti,
         };
-        Ok(sql::Join {
-            relation: self.sampled_factor(&join.table)?,
-            global: false,
-            join_operator: operator(constraint),
-        })
+        Ok(sql::Join { relation, global: false, join_operator: operator(constraint) })
     }
 
     /// A table with its alias, and whatever stands between them, but without its sample.
     pub(super) fn factor(&self, factor: &TableFactor) -> Result<sql::TableFactor> {
+        let own = if let TableKind::Table(name, _) = &factor.kind { name.last() } else { None };
+        let name = factor.alias.as_ref().map(|alias| &alias.name).or(own);
+        self.tables.borrow_mut().extend(name.map(|name| name.folded()));
         if let (false, Some(scope)) = (factor.samples.is_empty(), &self.scope) {
             return self.of_samples(factor, scope);
         }

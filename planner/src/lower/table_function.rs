@@ -6,7 +6,10 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, Name, TableKind};
 
 use super::{Lower, LowerError, Result, query::plain_query, select::all_of, table_argument::table_of};
-use crate::table_functions::{ParameterKind, TableFunction, find};
+use crate::{
+    WarningCode,
+    table_functions::{ParameterKind, TableFunction, find},
+};
 
 impl Lower<'_> {
     /// Returns the table function of that name.
@@ -25,6 +28,9 @@ impl Lower<'_> {
         lateral: bool,
         alias: Option<sql::TableAlias>,
     ) -> Result<sql::TableFactor> {
+        for code in [WarningCode::ContigAlias, WarningCode::ContigLengths] {
+            self.watch(code, name.at.0);
+        }
         let args = arguments.iter().enumerate().map(|(place, argument)| {
             let parameter = match &argument.name {
                 Some((name, _)) => function.parameters.iter().find(|parameter| name.is(parameter.name)),

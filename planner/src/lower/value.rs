@@ -56,12 +56,12 @@ impl Lower<'_> {
         if let Some(table) = self.pseudo_interval(parts) {
             return Ok(self.call("region", self.interval_columns(table, span), span));
         }
-        let mut idents = self.column_idents(parts);
-        if idents.len() > 1 {
-            return Ok(sql::Expr::CompoundIdentifier(idents));
-        }
-        let Some(ident) = idents.pop() else {
-            return Err(super::LowerError::unsupported("an empty name", span));
+        let ident = match self.column_and_fields(parts, span) {
+            (root, access_chain) if !access_chain.is_empty() => {
+                return Ok(sql::Expr::CompoundFieldAccess { root: Box::new(root), access_chain });
+            }
+            (sql::Expr::Identifier(ident), _) => ident,
+            (column, _) => return Ok(column),
         };
         let called = ident.quote_style.is_none()
             && CALLS_WITHOUT_PARENTHESES.iter().any(|name| name.eq_ignore_ascii_case(&ident.value));
@@ -80,15 +80,35 @@ impl Lower<'_> {
         Ok(sql::Expr::Identifier(ident))
     }
 
+    /// Divides `v.info.DP` into a column and subscripts: the planner has no dotted fields of outer columns.
+    pub(super) fn column_and_fields(&self, parts: &[Ident], span: Span) -> (sql::Expr, Vec<sql::AccessExpr>) {
+        let mut idents = self.column_idents(parts);
+        let is_table = |part: &Ident| self.tables.borrow().contains(&part.folded());
+        let column = self.column_with_fields(parts).filter(|_| self.scope.is_some());
+        let column = column.filter(|&column| !parts.iter().skip(column).rev().skip(1).any(is_table));
+        let fields = idents.split_off(column.map_or(idents.len(), |column| column + 1));
+        let subscripts = fields.iter().map(|field| {
+            let index = sql::Expr::Value(self.text_value(&field.value, span));
+            sql::AccessExpr::Subscript(sql::Subscript::Index { index })
+        });
+        let column = <[_; 1]>::try_from(idents)
+            .map_or_else(sql::Expr::CompoundIdentifier, |[only]| sql::Expr::Identifier(only));
+        (column, subscripts.collect())
+    }
+
+    /// Returns the index of the part of a name that is `tags`, `info` or the like.
+    fn column_with_fields(&self, parts: &[Ident]) -> Option<usize> {
+        // `t.info.AF`; deeper down `info` is some field of another column.
+        parts.iter().take(2).position(|part| {
+            let is_known = FIELD_COLUMNS.iter().any(|name| part.is(name));
+            part.quote.is_none() && is_known && !self.names.has_table(&part.folded())
+        })
+    }
+
     /// The parts of a column's name: `stop` is `end`, and fields of tags keep their case.
     pub(super) fn column_idents(&self, parts: &[Ident]) -> Vec<sql::Ident> {
         let mut idents: Vec<sql::Ident> = parts.iter().map(|part| self.ident(part)).collect();
-        let fields = parts.iter().enumerate().position(|(at, part)| {
-            let known = FIELD_COLUMNS.iter().any(|name| part.is(name));
-            // `t.info.AF`; deeper down `info` is some field of another column.
-            part.quote.is_none() && known && at <= 1 && !self.names.has_table(&part.folded())
-        });
-        if let Some(at) = fields {
+        if let Some(at) = self.column_with_fields(parts) {
             idents.iter_mut().skip(at + 1).filter(|ident| ident.quote_style.is_none()).for_each(|ident| {
                 ident.quote_style = Some('"');
             });

@@ -9,6 +9,7 @@ use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, ExprKind, FunctionCall
 
 use super::region::{binary, nested};
 use super::{Lower, LowerError, Result};
+use crate::bind::Site;
 
 /// The columns that say how a record changes the sequence.
 const COLUMNS: [&str; 4] = ["start", "end", "ref", "alt"];
@@ -28,7 +29,11 @@ impl Lower<'_> {
             |first, second| binary(column(first, "start"), sql::BinaryOperator::LtEq, column(second, "end"));
         let columns = [left, right].into_iter().flat_map(|table| COLUMNS.map(|name| column(table, name)));
         let conditions = [
-            binary(column(left, "chrom"), sql::BinaryOperator::Eq, column(right, "chrom")),
+            self.mark(
+                Site::SameContig,
+                binary(column(left, "chrom"), sql::BinaryOperator::Eq, column(right, "chrom")),
+                span,
+            ),
             touches(left, right),
             touches(right, left),
             self.call("matches", columns.collect(), span),

@@ -9,7 +9,9 @@ use arrow::{
 };
 use datafusion::{
     common::{DFSchema, DataFusionError, Result, ScalarValue, plan_datafusion_err, plan_err},
-    logical_expr::{Expr, LogicalPlan, planner::RelationPlannerContext, simplify::SimplifyContext},
+    logical_expr::{
+        Expr, LogicalPlan, LogicalPlanBuilder, planner::RelationPlannerContext, simplify::SimplifyContext,
+    },
     optimizer::simplify_expressions::ExprSimplifier,
     sql::sqlparser::ast as sql,
 };
@@ -17,10 +19,18 @@ use genomdb_genome::Region;
 use genomdb_grammar::suggest;
 
 use super::{
-    ParameterKind, Stretches, TableFunction, TableParameter, contigs_of, places::needed, relation::ContigsOf,
+    ParameterKind, Stretches, TableFunction, TableParameter,
+    contigs::ContigTable,
+    contigs_of,
+    places::{interval, needed},
+    relation::BoundTableFunctions,
     usage,
 };
-use crate::{ContigNames, origin::table_of_expression};
+use crate::{
+    ColumnMetadata, ContigNames,
+    contig_match::{Aliases, compare_contigs},
+    origin::table_of_expression,
+};
 
 /// The error of a call that has no tables before it.
 pub(super) const NOT_LATERAL: &str =
@@ -31,7 +41,7 @@ pub(super) struct Arguments {
     function: &'static TableFunction,
     tables: Vec<(&'static str, LogicalPlan)>,
     values: Vec<(&'static str, ScalarValue)>,
-    contigs_of: ContigsOf,
+    planner: BoundTableFunctions,
     /// The tables before a lateral call.
     pub(super) before: Option<Before>,
 }
@@ -52,10 +62,10 @@ impl Arguments {
         function: &'static TableFunction,
         arguments: Vec<sql::FunctionArg>,
         context: &mut dyn RelationPlannerContext,
-        contigs_of: ContigsOf,
+        planner: BoundTableFunctions,
         before: Option<Before>,
     ) -> Result<Self> {
-        let mut read = Self { function, tables: Vec::new(), values: Vec::new(), contigs_of, before };
+        let mut read = Self { function, tables: Vec::new(), values: Vec::new(), planner, before };
         for (place, argument) in arguments.into_iter().enumerate() {
             let (parameter, value) = read.parameter(place, argument, context)?;
             if read.gives(parameter.name) {
@@ -215,11 +225,57 @@ impl Arguments {
         }
     }
 
+    /// Returns the metadata of a column of a plan.
+    pub(super) fn metadata(&self, column: &Expr, plan: &LogicalPlan) -> Option<ColumnMetadata> {
+        self.planner.binder.as_ref()?.metadata(column, plan.schema())
+    }
+
+    /// Returns the plan that lists contigs.
+    pub(super) fn contig_table(&self, contigs: Arc<ContigNames>) -> Result<LogicalPlan> {
+        let name = format!("contigs({}.{})", contigs.table().dataset, contigs.table().name);
+        let mut source = ContigTable::source(Arc::clone(&contigs))?;
+        if let Some(binder) = &self.planner.binder {
+            source = binder.annotate(&name, source, &[Some(ColumnMetadata::of_contigs(contigs))]);
+        }
+        LogicalPlanBuilder::scan("contigs", source, None)?.build()
+    }
+
+    /// Returns the intervals of two tables, with contig names that are equal where they are aliases.
+    pub(super) fn matched_intervals(
+        &self,
+        (first, [chrom, start, end]): (&LogicalPlan, [Expr; 3]),
+        second: &LogicalPlan,
+    ) -> Result<[[Expr; 3]; 2]> {
+        let [other, other_start, other_end] = interval(second, self.function.name)?;
+        let [chrom, other] = match &self.planner.binder {
+            Some(binder) => {
+                let sides = [
+                    binder.contig_column(chrom, first.schema()),
+                    binder.contig_column(other, second.schema()),
+                ];
+                compare_contigs(sides, Aliases::Match, &binder.warnings, None)?
+            }
+            None => [chrom, other],
+        };
+        Ok([[chrom, start, end], [other, other_start, other_end]])
+    }
+
     /// Returns the contigs of the table whose rows a plan has.
     pub(super) fn contigs(&self, plan: &LogicalPlan) -> Result<Arc<ContigNames>> {
         let chrom = needed(plan, self.function.name, "chrom")?;
-        let scan = table_of_expression(&chrom, plan);
-        let found = scan.and_then(|scan| contigs_of(&scan.source, &self.contigs_of));
+        // An aggregate such as `min(chrom)` has no metadata, but its table has.
+        let of_table = || {
+            let source = &table_of_expression(&chrom, plan)?.source;
+            let annotated = || {
+                self.planner
+                    .binder
+                    .as_ref()?
+                    .metadata_of_field(source.schema().field_with_name("chrom").ok()?)?
+                    .contigs
+            };
+            annotated().or_else(|| contigs_of(source, &self.planner.contigs_of))
+        };
+        let found = self.metadata(&chrom, plan).and_then(|metadata| metadata.contigs).or_else(of_table);
         match found {
             Some(contigs) => Ok(contigs),
             None => plan_err!(

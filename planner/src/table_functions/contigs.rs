@@ -11,7 +11,7 @@ use datafusion::{
     catalog::{Session, TableProvider},
     common::Result,
     datasource::{MemTable, provider_as_source, source_as_provider},
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, TableSource, TableType},
+    logical_expr::{Expr, TableSource, TableType},
     physical_plan::ExecutionPlan,
 };
 
@@ -30,8 +30,8 @@ impl fmt::Debug for ContigTable {
 }
 
 impl ContigTable {
-    /// Returns the plan that reads contigs.
-    pub(super) fn plan(contigs: Arc<ContigNames>) -> Result<LogicalPlan> {
+    /// Returns the table of these contigs.
+    pub(super) fn source(contigs: Arc<ContigNames>) -> Result<Arc<dyn TableSource>> {
         let all = || contigs.listed_contigs();
         let lengths = || all().map(|contig| contig.length.and_then(|length| i64::try_from(length).ok()));
         let names: DictionaryArray<Int32Type> = all().map(|contig| &*contig.name).collect();
@@ -46,8 +46,7 @@ impl ContigTable {
             columns.into_iter().map(|(name, column)| (name, column, true)),
         )?;
         let rows = MemTable::try_new(batch.schema(), vec![vec![batch]])?;
-        let source = provider_as_source(Arc::new(Self { rows, contigs }));
-        LogicalPlanBuilder::scan("contigs", source, None)?.build()
+        Ok(provider_as_source(Arc::new(Self { rows, contigs })))
     }
 }
 

@@ -1,16 +1,16 @@
 //! The list of all table functions.
 
 use datafusion::{
+    arrow::datatypes::DataType,
     common::{Result, plan_err},
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, lit, when},
+    functions::string::expr_fn::concat_ws,
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
 
 use super::{
     Arguments, CoverMode, DepthOptions, IntervalNode, Operation, ParameterKind, Stretches, TableFunction,
-    TableParameter,
-    contigs::ContigTable,
-    nearest,
-    places::{column, interval, needed, placed, strand},
+    TableParameter, nearest,
+    places::{column, interval, needed, placed, placed_at, strand},
 };
 use crate::functions::call;
 
@@ -64,7 +64,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         example: "contigs(reads)",
         plan: |arguments| {
             let table = arguments.table("table")?;
-            ContigTable::plan(arguments.contigs(&table)?)
+            arguments.contig_table(arguments.contigs(&table)?)
         },
     },
     TableFunction {
@@ -218,16 +218,16 @@ fn one_table(
 
 fn subtract(arguments: &Arguments, table: LogicalPlan, other: LogicalPlan) -> Result<LogicalPlan> {
     let by_strand = arguments.text("strand") == Some("same");
-    let place = |plan: LogicalPlan, shown| {
+    let [own, others] =
+        arguments.matched_intervals((&table, interval(&table, arguments.function())?), &other)?;
+    let input = |plan: LogicalPlan, interval, shown| {
         let strand = by_strand.then(|| strand(&plan, arguments.function())).transpose()?;
-        placed(
-            plan,
-            arguments.function(),
-            strand.map(|strand| ("strand", strand)).into_iter().collect(),
-            shown,
-        )
+        placed_at(plan, interval, strand.map(|strand| ("strand", strand)).into_iter().collect(), shown)
     };
-    IntervalNode::plan(Operation::Subtract { by_strand }, vec![place(table, true)?, place(other, false)?])
+    IntervalNode::plan(
+        Operation::Subtract { by_strand },
+        vec![input(table, own, true)?, input(other, others, false)?],
+    )
 }
 
 fn complement(arguments: &mut Arguments) -> Result<LogicalPlan> {
@@ -240,7 +240,7 @@ fn complement(arguments: &mut Arguments) -> Result<LogicalPlan> {
             contig.name
         );
     }
-    let whole = LogicalPlanBuilder::from(ContigTable::plan(contigs)?);
+    let whole = LogicalPlanBuilder::from(arguments.contig_table(contigs)?);
     let whole = whole.project(["chrom", "start", "end"].map(datafusion::logical_expr::col))?.build()?;
     subtract(arguments, whole, table)
 }
@@ -258,7 +258,11 @@ fn cover(arguments: &mut Arguments) -> Result<LogicalPlan> {
 }
 
 /// Returns the rows of a table whose depth is counted, with the columns that counting needs.
-fn covering(arguments: &Arguments, table: LogicalPlan) -> Result<(LogicalPlan, DepthOptions)> {
+fn covering(
+    arguments: &Arguments,
+    table: LogicalPlan,
+    interval: [Expr; 3],
+) -> Result<(LogicalPlan, DepthOptions)> {
     let function = arguments.function();
     let (flag, cigar) = (column(&table, "flag"), column(&table, "cigar"));
     let mates_once = arguments.text("mates") == Some("once");
@@ -290,7 +294,7 @@ fn covering(arguments: &Arguments, table: LogicalPlan) -> Result<(LogicalPlan, D
         let has_mate = call("is_paired", vec![flag.clone()])?
             .and(datafusion::logical_expr::not(call("is_mate_unmapped", vec![flag])?))
             .and(of("mate_chrom")?.eq(of("chrom")?));
-        others.push(("qname", of("qname")?));
+        others.push(("qname", template_name(arguments, &table)?));
         others.push(("mate_start", when(has_mate, of("mate_start")?).end()?));
     }
     let options = DepthOptions {
@@ -304,7 +308,24 @@ fn covering(arguments: &Arguments, table: LogicalPlan) -> Result<(LogicalPlan, D
         Some(condition) => LogicalPlanBuilder::from(table).filter(condition)?.build()?,
         None => table,
     };
-    Ok((placed(rows, function, others, false)?, options))
+    Ok((placed_at(rows, interval, others, false)?, options))
+}
+
+/// Returns a name that only mates share: reads of other files or samples may have the same `qname`.
+fn template_name(arguments: &Arguments, table: &LogicalPlan) -> Result<Expr> {
+    let of = |name| needed(table, arguments.function(), name);
+    let metadata = arguments.metadata(&of("chrom")?, table).filter(|metadata| metadata.is_complete);
+    let contigs = metadata.and_then(|metadata| metadata.contigs);
+    let sources = contigs.as_ref().map(|contigs| &contigs.table().sources);
+    let source = column(table, "source").filter(|_| sources.is_none_or(|sources| sources.len() > 1));
+    let is_merged = sources.is_none_or(|sources| sources.iter().any(|source| source.samples.len() > 1));
+    let owners: Vec<Expr> = source.into_iter().chain(column(table, "sample").filter(|_| is_merged)).collect();
+    let name = of("qname")?;
+    if owners.is_empty() {
+        return Ok(name);
+    }
+    let parts = owners.into_iter().chain([name.clone()]).map(|part| cast(part, DataType::Utf8));
+    when(name.is_not_null(), concat_ws(lit("\t"), parts.collect())).end()
 }
 
 fn depth(arguments: &mut Arguments) -> Result<LogicalPlan> {
@@ -312,7 +333,8 @@ fn depth(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let zeros = arguments.is("zeros");
     let whole = (zeros && !arguments.gives("region")).then(|| arguments.whole_genome(&table)).transpose()?;
     let (table, region) = in_region(arguments, table)?;
-    let (rows, options) = covering(arguments, table)?;
+    let interval = interval(&table, arguments.function())?;
+    let (rows, options) = covering(arguments, table, interval)?;
     let within = region.or(whole);
     let options = DepthOptions { within, zeros, ..options };
     let depth = IntervalNode::plan(Operation::Depth(options), vec![rows])?;
@@ -367,7 +389,9 @@ fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
 
 fn coverage(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let (intervals, table) = (arguments.table("intervals")?, arguments.table("table")?);
-    let (rows, depth) = covering(arguments, table)?;
+    let [own, targets] =
+        arguments.matched_intervals((&table, interval(&table, arguments.function())?), &intervals)?;
+    let (rows, depth) = covering(arguments, table, own)?;
     let operation = Operation::Coverage { depth, thresholds: arguments.numbers("thresholds")? };
-    IntervalNode::plan(operation, vec![rows, placed(intervals, arguments.function(), Vec::new(), true)?])
+    IntervalNode::plan(operation, vec![rows, placed_at(intervals, targets, Vec::new(), true)?])
 }

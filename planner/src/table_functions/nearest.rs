@@ -9,7 +9,7 @@ use super::{
     Arguments, IntervalNode, NEAREST, NearestOptions, NearestTies, Operation, ParameterKind, TableFunction,
     arguments::NOT_LATERAL,
     list::{parameter, table},
-    places::{interval, placed, placed_at, strand},
+    places::{interval, placed_at, strand},
 };
 
 pub(super) const FUNCTION: TableFunction = TableFunction {
@@ -71,9 +71,11 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         None => interval(&before.plan, NEAREST)?,
     };
     let strands_before = strands(&before.plan, 0)?;
-    let rows = placed_at(before.plan, place, strands_before, true)?;
+
     let table = LogicalPlanBuilder::from(table).alias(before.name)?.build()?;
+    let [own, others] = arguments.matched_intervals((&before.plan, place), &table)?;
+    let rows = placed_at(before.plan, own, strands_before, true)?;
     let strands_of_table = strands(&table, 1)?;
-    let neighbours = placed(table, NEAREST, strands_of_table, true)?;
+    let neighbours = placed_at(table, others, strands_of_table, true)?;
     IntervalNode::plan(Operation::Nearest(options), vec![rows, neighbours])
 }

@@ -9,6 +9,9 @@ use datafusion::{
 
 use super::Operation;
 
+/// The index of the contig's name in the rows of an input.
+const CHROM: usize = 1;
+
 /// The work of a table function on the rows of its tables. Each table's rows begin with the columns that the operation
 /// reads ([`Operation::own_columns`]).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -32,11 +35,21 @@ impl IntervalNode {
             _ => None,
         };
         let shown = inputs.iter().enumerate().filter(|(input, _)| operation.shows(*input));
-        let shown = shown.flat_map(|(input, plan)| plan.schema().iter().skip(operation.own_columns(input)));
-        let shown =
-            shown.map(|(table, field)| (table.filter(|_| name.is_some()).cloned(), Arc::clone(field)));
-        let mut fields: Vec<_> = shown.collect();
-        for field in operation.computed() {
+        let mut fields = Vec::new();
+        for (input, plan) in shown {
+            let is_optional =
+                input == 1 && matches!(&operation, Operation::Nearest(options) if options.outer);
+            fields.extend(plan.schema().iter().skip(operation.own_columns(input)).map(|(table, field)| {
+                let field = field.as_ref().clone().with_nullable(is_optional || field.is_nullable());
+                (table.filter(|_| name.is_some()).cloned(), Arc::new(field))
+            }));
+        }
+        for mut field in operation.computed() {
+            if field.name() == "chrom"
+                && let Some(chrom) = inputs.first().and_then(|input| input.schema().fields().get(CHROM))
+            {
+                Arc::make_mut(&mut field).set_metadata(chrom.metadata().clone());
+            }
             if fields.iter().any(|(table, known)| *table == name && known.name() == field.name()) {
                 let name = field.name();
                 return plan_err!(
@@ -66,8 +79,6 @@ impl IntervalNode {
 
     /// Returns the input, and its column, of which a column of the result is; `None` for a computed one.
     pub(crate) fn origin(&self, column: usize) -> Option<(&LogicalPlan, usize)> {
-        /// The place of the contig's name in the rows of an input.
-        const CHROM: usize = 1;
         let shows_any = (0..self.inputs.len()).any(|input| self.operation.shows(input));
         let has_places = self.operation != Operation::Flagstat;
         match self.shown(column) {

@@ -14,7 +14,7 @@ use datafusion::{
 };
 
 use super::{Arguments, NEAREST, TableFunction, arguments::Before, find};
-use crate::ContigNames;
+use crate::{ContigNames, bind::Binder};
 
 /// Returns the contigs of a table; `None` if it has none of its own.
 pub(super) type ContigsOf = fn(&Arc<dyn TableSource>) -> Option<Arc<ContigNames>>;
@@ -44,12 +44,36 @@ impl RelationPlanner for TableFunctionPlanner {
         relation: TableFactor,
         context: &mut dyn RelationPlannerContext,
     ) -> Result<RelationPlanning> {
+        BoundTableFunctions { binder: None, contigs_of: self.contigs_of }.plan_relation(relation, context)
+    }
+}
+
+/// Plans the table functions of one query.
+#[derive(Clone, Debug)]
+pub(crate) struct BoundTableFunctions {
+    /// The binder, which knows the metadata of columns; `None` in a session that plans SQL without it.
+    pub(super) binder: Option<Arc<Binder>>,
+    pub(super) contigs_of: ContigsOf,
+}
+
+impl BoundTableFunctions {
+    pub(crate) fn new(binder: Arc<Binder>) -> Self {
+        Self { binder: Some(binder), contigs_of: |_| None }
+    }
+}
+
+impl RelationPlanner for BoundTableFunctions {
+    fn plan_relation(
+        &self,
+        relation: TableFactor,
+        context: &mut dyn RelationPlannerContext,
+    ) -> Result<RelationPlanning> {
         let relation = match relation {
             TableFactor::NestedJoin { table_with_joins, alias: None } => {
                 match beside(*table_with_joins, context)? {
                     Ok((function, arguments, before)) => {
                         let mut arguments =
-                            Arguments::read(function, arguments, context, self.contigs_of, Some(before))?;
+                            Arguments::read(function, arguments, context, self.clone(), Some(before))?;
                         let plan = (function.plan)(&mut arguments)?;
                         return Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, None))));
                     }
@@ -67,7 +91,7 @@ impl RelationPlanner for TableFunctionPlanner {
         };
         match (function, relation) {
             (Some(function), TableFactor::Function { args, alias, .. }) => {
-                let mut arguments = Arguments::read(function, args, context, self.contigs_of, None)?;
+                let mut arguments = Arguments::read(function, args, context, self.clone(), None)?;
                 let plan = (function.plan)(&mut arguments)?;
                 Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, alias))))
             }

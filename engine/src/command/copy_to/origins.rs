@@ -3,7 +3,11 @@
 use std::collections::BTreeSet;
 
 use genomdb_formats::UsedNames;
-use genomdb_genome::{ContigId, Contigs, schema::variant::fields, variant::Section};
+use genomdb_genome::{
+    ContigId, Contigs,
+    schema::variant::{field_id, fields},
+    variant::Section,
+};
 use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind};
 use genomdb_loader::{LoadError, used_names};
@@ -99,8 +103,9 @@ impl Origins {
             let is_sorted = |file: &Origin| kind != TableKind::Alignments || is_by_place(&file.header);
             // Several files come one after the other.
             let is_sorted = files.len() == 1 && files.iter().all(is_sorted);
-            let names =
-                |section| fields(&entry.schema, section).iter().map(|field| field.name().clone()).collect();
+            let names = |section| {
+                fields(&entry.schema, section).iter().map(|field| field_id(field.name()).to_owned()).collect()
+            };
             let used = match kind {
                 TableKind::Variants => UsedNames {
                     info: names(Section::Info),

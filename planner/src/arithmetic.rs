@@ -1,0 +1,94 @@
+//! Arithmetic without silent failures: integer overflow is an error, and NaN passes no comparison of order.
+//!
+//! DataFusion wraps on overflow, and orders NaN before or after all numbers by its sign bit.
+
+mod checked;
+mod nan;
+mod sum;
+
+use arrow::datatypes::DataType;
+pub(crate) use checked::Checked;
+use datafusion::{
+    common::{
+        DFSchema, Result,
+        config::ConfigOptions,
+        tree_node::{Transformed, TreeNode},
+    },
+    logical_expr::{BinaryExpr, Expr, ExprSchemable, LogicalPlan, Operator, WindowFunctionDefinition},
+    optimizer::AnalyzerRule,
+};
+pub use nan::NanToNull;
+
+use crate::expressions::{input_schema, is_ordering};
+
+/// Replaces integer operators and `sum` by checked ones, and guards comparisons against NaN.
+///
+/// The rule runs after type coercion. Its functions print as what they replace, so columns keep their names.
+#[derive(Debug, Default)]
+pub struct ArithmeticRule;
+
+impl AnalyzerRule for ArithmeticRule {
+    fn name(&self) -> &str {
+        "arithmetic"
+    }
+
+    fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
+        let checked = plan.transform_up_with_subqueries(|node| {
+            let schema = input_schema(&node)?;
+            node.map_expressions(|expr| expr.transform_down(|expr| Ok(rewrite(expr, &schema))))
+        })?;
+        Ok(checked.data)
+    }
+}
+
+fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
+    let is_changed = match &mut expr {
+        Expr::BinaryExpr(BinaryExpr { left, op, right }) if is_ordering(*op) => {
+            nan::guard([left, right], schema)
+        }
+        Expr::Between(test) => nan::guard([&mut test.expr, &mut test.low, &mut test.high], schema),
+        Expr::BinaryExpr(_) => return chain(expr, schema),
+        Expr::Negative(operand) if is_integer(operand, schema) => {
+            return Transformed::yes(Checked::call(Vec::new(), vec![std::mem::take(operand)]));
+        }
+        Expr::AggregateFunction(call) => sum::check(&mut call.func, &call.params.args, schema),
+        Expr::WindowFunction(call) if !call.params.distinct => match &mut call.fun {
+            WindowFunctionDefinition::AggregateUDF(function) => {
+                sum::check(function, &call.params.args, schema)
+            }
+            WindowFunctionDefinition::WindowUDF(_) => false,
+        },
+        _ => false,
+    };
+    Transformed::new_transformed(expr, is_changed)
+}
+
+fn is_integer(expr: &Expr, schema: &DFSchema) -> bool {
+    expr.get_type(schema).as_ref().is_ok_and(DataType::is_integer)
+}
+
+/// Makes one call of a chain such as `a * b + c - d`: DataFusion needs cubic time for deeply nested calls.
+fn chain(expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
+    let (mut first, mut steps) = (&expr, Vec::new());
+    while let Expr::BinaryExpr(step) = first
+        && matches!(step.op, Operator::Plus | Operator::Minus | Operator::Multiply)
+        && is_integer(&step.right, schema)
+        && !widens_empty_interval(step)
+    {
+        steps.push(step);
+        first = &step.left;
+    }
+    if steps.is_empty() || !is_integer(first, schema) {
+        return Transformed::no(expr);
+    }
+    let operands = std::iter::once(first).chain(steps.iter().rev().map(|step| &*step.right));
+    let operators = steps.iter().rev().map(|step| step.op).collect();
+    Transformed::yes(Checked::call(operators, operands.cloned().collect()))
+}
+
+/// Whether a step is `end + CAST(start = end AS BIGINT)` of INTERSECTS, which the interval join computes itself.
+fn widens_empty_interval(step: &BinaryExpr) -> bool {
+    let Expr::Cast(cast) = step.right.as_ref() else { return false };
+    let Expr::BinaryExpr(test) = cast.expr.as_ref() else { return false };
+    test.op == Operator::Eq && [&test.left, &test.right].contains(&&step.left)
+}

@@ -1,0 +1,198 @@
+//! Binding: the decisions and warnings that need the types and the metadata of columns.
+//!
+//! The lowering knows spans but no types, and DataFusion's planner knows types but few spans. So the lowering wraps
+//! an expression in a *marker*, a call that names a [`Site`]. DataFusion plans the expression and hands it to the
+//! [`Binder`], which returns it checked or rewritten. No marker remains in the plan.
+
+mod annotation;
+mod calls;
+mod column_case;
+mod fields;
+mod numbers;
+mod twins;
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::{Arc, LazyLock},
+};
+
+pub(crate) use annotation::{is_annotated, with_picked_samples};
+use arrow::datatypes::DataType;
+use datafusion::{
+    common::{Column, DFSchema, Result, ScalarValue, plan_err},
+    logical_expr::{
+        BinaryExpr, Expr, ScalarUDF, Volatility, create_udf,
+        planner::{
+            ExprPlanner, PlannerResult, RawAggregateExpr, RawBinaryExpr, RawFieldAccessExpr, RawScalarExpr,
+            RawWindowExpr,
+        },
+    },
+};
+use genomdb_grammar::Span;
+use parking_lot::Mutex;
+pub(crate) use twins::without_twin_marks;
+
+use crate::{
+    ColumnMetadata, Warnings, attribute,
+    contig_match::{ContigColumn, match_contigs},
+};
+
+/// The name of markers: `__bind(site, expression, …)`.
+pub(crate) const MARKER: &str = "__bind";
+
+/// The role of a marked expression in its query.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Site {
+    /// `a / b`.
+    Division,
+    /// `a ^ b`.
+    Caret,
+    /// The operand of a minus sign.
+    Negated,
+    /// The argument of an aggregate of numbers.
+    Aggregated,
+    /// `=`, `<>`, IN or BETWEEN.
+    Comparison,
+    /// A field, a sample or an attribute, whose value is used.
+    Access,
+    /// A call of a function; `is_aggregated` within an aggregate of numbers.
+    Call { is_aggregated: bool },
+    /// `a.chrom = b.chrom` of a genomic predicate.
+    SameContig,
+    /// An unquoted column name, followed by its spellings in other case.
+    Column,
+}
+
+/// Facts that one attempt to plan a query learns too late to use, and passes to the next.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Findings {
+    /// Column names with capital letters that the query writes without quotes.
+    spellings: BTreeSet<String>,
+    /// Annotations of columns that a UNION mixes with other values.
+    mixed: BTreeSet<String>,
+}
+
+/// Binds the expressions of one attempt to plan a query.
+#[derive(Debug, Default)]
+pub(crate) struct Binder {
+    pub(crate) warnings: Warnings,
+    known: Findings,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    sites: Vec<(Site, Option<Span>)>,
+    /// The metadata of the tables' columns by annotation, in the order of the tables.
+    columns: Vec<(String, ColumnMetadata)>,
+    /// The names of columns that have capital letters, and the unquoted names of the query.
+    capitalized: BTreeSet<String>,
+    unquoted: BTreeSet<String>,
+    /// Integer divisions by a constant, which are sound unless the quotient is used as a fraction.
+    quotients: Vec<(Expr, Option<Span>)>,
+    /// The span of the last use of each attribute.
+    attributes: HashMap<String, Option<Span>>,
+    /// The first sample that the query reads of each column of genotypes.
+    samples: HashMap<Column, String>,
+    /// Aggregates and window functions by their printed names.
+    calls: HashMap<String, Vec<Expr>>,
+}
+
+impl Binder {
+    pub(crate) fn new(known: Findings) -> Self {
+        Self { known, ..Self::default() }
+    }
+
+    /// Registers a site, and returns the number by which its marker names it.
+    pub(crate) fn site(&self, site: Site, span: Option<Span>) -> usize {
+        let sites = &mut self.state.lock().sites;
+        sites.push((site, span));
+        sites.len() - 1
+    }
+
+    /// Returns an expression that names contigs, with its metadata.
+    pub(crate) fn contig_column(&self, expr: Expr, schema: &DFSchema) -> ContigColumn {
+        ContigColumn::new(self.metadata(&expr, schema), expr)
+    }
+
+    fn bind(&self, arguments: Vec<Expr>, schema: &DFSchema) -> Result<Expr> {
+        let mut arguments = arguments.into_iter();
+        let site = match arguments.next() {
+            Some(Expr::Literal(ScalarValue::Int64(Some(site)), _)) => usize::try_from(site).ok(),
+            _ => None,
+        };
+        let site = site.and_then(|site| self.state.lock().sites.get(site).copied());
+        let Some(((site, span), mut expr)) = site.zip(arguments.next()) else {
+            return plan_err!("unknown function `{MARKER}`");
+        };
+        match site {
+            Site::Division => self.check_division(&expr, schema, span)?,
+            Site::Caret => self.check_caret(&expr, schema, span)?,
+            Site::Negated => expr = numbers::negatable(expr, schema),
+            Site::Aggregated => attribute::make_number(&mut expr, schema),
+            Site::Comparison => {
+                numbers::compare_attribute(&mut expr, schema);
+                self.check_compared_samples(&expr, schema, span)?;
+            }
+            Site::Access => self.check_access(&expr, schema, span)?,
+            Site::Call { is_aggregated } => self.bind_call(&mut expr, schema, span, is_aggregated)?,
+            Site::SameContig => {
+                if let Expr::BinaryExpr(BinaryExpr { left, right, .. }) = &mut expr {
+                    self.same_contig([left, right], schema, span)?;
+                }
+            }
+            Site::Column => expr = column_case::resolve(expr, arguments.collect(), schema),
+        }
+        Ok(expr)
+    }
+
+    /// Rewrites two expressions so that they are equal where they name the same contig.
+    fn same_contig(
+        &self,
+        [left, right]: [&mut Expr; 2],
+        schema: &DFSchema,
+        span: Option<Span>,
+    ) -> Result<()> {
+        let sides = [&*left, &*right].map(|side| self.contig_column(side.clone(), schema));
+        [*left, *right] = match_contigs(sides, &self.warnings, span)?;
+        Ok(())
+    }
+}
+
+/// Returns the function of markers, if `name` is its name.
+pub(crate) fn function(name: &str) -> Option<Arc<ScalarUDF>> {
+    static FUNCTION: LazyLock<Arc<ScalarUDF>> = LazyLock::new(|| {
+        let never_runs = Arc::new(|_: &[_]| plan_err!("unknown function `{MARKER}`"));
+        Arc::new(create_udf(MARKER, Vec::new(), DataType::Null, Volatility::Immutable, never_runs))
+    });
+    (name == MARKER).then(|| Arc::clone(&FUNCTION))
+}
+
+impl ExprPlanner for Binder {
+    fn plan_scalar(&self, call: RawScalarExpr, schema: &DFSchema) -> Result<PlannerResult<RawScalarExpr>> {
+        Ok(match call.func.name() {
+            MARKER => PlannerResult::Planned(self.bind(call.args, schema)?),
+            _ => PlannerResult::Original(calls::overload(call, schema)),
+        })
+    }
+
+    fn plan_binary_op(&self, expr: RawBinaryExpr, schema: &DFSchema) -> Result<PlannerResult<RawBinaryExpr>> {
+        self.bind_operands(expr, schema).map(PlannerResult::Original)
+    }
+
+    fn plan_field_access(
+        &self,
+        access: RawFieldAccessExpr,
+        schema: &DFSchema,
+    ) -> Result<PlannerResult<RawFieldAccessExpr>> {
+        Ok(attribute::plan_access(access, schema))
+    }
+
+    fn plan_aggregate(&self, call: RawAggregateExpr) -> Result<PlannerResult<RawAggregateExpr>> {
+        Ok(PlannerResult::Original(self.distinguish_aggregate(call)))
+    }
+
+    fn plan_window(&self, call: RawWindowExpr) -> Result<PlannerResult<RawWindowExpr>> {
+        Ok(PlannerResult::Original(self.distinguish_window(call)))
+    }
+}

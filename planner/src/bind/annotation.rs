@@ -1,0 +1,194 @@
+//! Annotations: the entries in the metadata of Arrow fields that lead to a column's [`ColumnMetadata`].
+//!
+//! They are removed when the query is bound, so that neither the optimizer nor a client sees them.
+
+use std::{any::Any, borrow::Cow, collections::BTreeSet, sync::Arc};
+
+use arrow::datatypes::{Field, FieldRef, Metadata, Schema, SchemaRef};
+use datafusion::{
+    common::{
+        Constraints, DFSchema, DFSchemaRef, Result,
+        tree_node::{Transformed, TreeNode, TreeNodeRecursion},
+    },
+    logical_expr::{Expr, ExprSchemable, LogicalPlan, MaterializedCtePlan, TableSource, expr::Placeholder},
+};
+
+use super::{Binder, Findings};
+use crate::{ColumnMetadata, TableMetadata, attribute};
+
+/// The key of an annotation. Its value names a column of a table; each further line lists the samples of a SAMPLES.
+const KEY: &str = "genomdb.annotation";
+
+/// A table whose fields have annotations.
+struct Annotated {
+    original: Arc<dyn TableSource>,
+    schema: SchemaRef,
+}
+
+impl TableSource for Annotated {
+    fn schema(&self) -> SchemaRef {
+        Arc::clone(&self.schema)
+    }
+
+    fn constraints(&self) -> Option<&Constraints> {
+        self.original.constraints()
+    }
+
+    fn get_logical_plan(&self) -> Option<Cow<'_, LogicalPlan>> {
+        self.original.get_logical_plan()
+    }
+}
+
+/// Returns a table without its annotations.
+fn original_source(source: &Arc<dyn TableSource>) -> &Arc<dyn TableSource> {
+    let any: &dyn Any = source.as_ref();
+    any.downcast_ref::<Annotated>().map_or(source, |annotated| &annotated.original)
+}
+
+pub(crate) fn is_annotated(field: &Field) -> bool {
+    field.metadata().contains_key(KEY) || field.metadata().contains_key(attribute::KEY)
+}
+
+/// Returns the field metadata of genotypes of which only some samples are kept.
+pub(crate) fn with_picked_samples(genotypes: &Field, samples: &[&str]) -> Metadata {
+    let annotation = genotypes.metadata().get(KEY);
+    annotation.map(|column| (KEY, format!("{column}\n{}", samples.join("\t")))).into_iter().collect()
+}
+
+impl Binder {
+    /// Returns a table with annotated fields; `name` identifies it within the query.
+    pub(crate) fn annotate(
+        &self,
+        name: &str,
+        original: Arc<dyn TableSource>,
+        metadata: &[Option<ColumnMetadata>],
+    ) -> Arc<dyn TableSource> {
+        let schema = original.schema();
+        let columns = &mut self.state.lock().columns;
+        let fields = schema.fields().iter().enumerate().map(|(index, field)| {
+            let of_attributes = || attribute::is_string_map(field.data_type()).then(ColumnMetadata::default);
+            let Some(column) = metadata.get(index).cloned().flatten().or_else(of_attributes) else {
+                return Arc::clone(field);
+            };
+            let annotation = format!("{name:?}.{:?}", field.name());
+            if !columns.iter().any(|(known, _)| *known == annotation) {
+                columns.push((annotation.clone(), column));
+            }
+            Arc::new(Field::clone(field).with_metadata(field.metadata().clone().with(KEY, annotation)))
+        });
+        let schema = Schema::new_with_metadata(fields.collect::<Vec<_>>(), schema.metadata().clone());
+        Arc::new(Annotated { original, schema: Arc::new(schema) })
+    }
+
+    /// Returns the metadata of the column that an expression shows.
+    pub(crate) fn metadata(&self, expr: &Expr, schema: &DFSchema) -> Option<ColumnMetadata> {
+        self.metadata_of_field(&expr.to_field(schema).ok()?.1)
+    }
+
+    pub(crate) fn metadata_of_field(&self, field: &Field) -> Option<ColumnMetadata> {
+        let annotation = field.metadata().get(KEY)?;
+        let mut lines = annotation.split('\n');
+        let name = lines.next()?;
+        let (_, column) = self.state.lock().columns.iter().find(|(known, _)| known == name)?.clone();
+        if self.known.mixed.contains(annotation) {
+            return Some(ColumnMetadata { samples: None, is_complete: false, ..column });
+        }
+        Some(lines.fold(column, |column, samples| column.with_samples(&samples.split('\t').collect())))
+    }
+
+    /// Returns the metadata of all columns of that name in the tables that the query has named so far.
+    pub(crate) fn metadata_by_name(&self, name: &str) -> Vec<ColumnMetadata> {
+        let (state, suffix) = (self.state.lock(), format!(".{name:?}"));
+        state
+            .columns
+            .iter()
+            .filter(|(known, _)| known.ends_with(&suffix))
+            .map(|(_, column)| column.clone())
+            .collect()
+    }
+
+    /// Returns the metadata of each column of a result.
+    pub(crate) fn metadata_of_result(&self, schema: &DFSchema) -> TableMetadata {
+        schema.fields().iter().map(|field| self.metadata_of_field(field)).collect()
+    }
+
+    /// Returns the findings for another attempt, if this one has learnt something that it should have known.
+    pub(crate) fn new_findings(&self, outcome: &Result<LogicalPlan>) -> Result<Option<Findings>> {
+        let mut findings = self.known.clone();
+        if let Ok(plan) = outcome {
+            findings.mixed.extend(mixed_annotations(plan)?);
+        }
+        findings.spellings.extend(self.wanted_spellings(outcome.as_ref().err()));
+        Ok((findings != self.known).then_some(findings))
+    }
+
+    /// Removes the annotations from the leaves of a plan; type coercion derives all other schemas from these.
+    pub(crate) fn finish(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
+        self.watch_ordered_attributes(&plan)?;
+        let plain = plan.transform_up_with_subqueries(|mut node| {
+            match &mut node {
+                LogicalPlan::TableScan(scan) => {
+                    scan.source = Arc::clone(original_source(&scan.source));
+                    scan.projected_schema = plain_schema(&scan.projected_schema)?;
+                }
+                LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)) => {
+                    scan.schema = plain_schema(&scan.schema)?;
+                }
+                _ => return node.map_expressions(|expr| expr.transform_up(|expr| Ok(plain_expr(expr)))),
+            }
+            Ok(Transformed::yes(node))
+        })?;
+        Ok(plain.data)
+    }
+
+    /// Returns a schema without annotations.
+    pub(crate) fn plain(schema: &Schema) -> SchemaRef {
+        let fields: Vec<_> = schema.fields().iter().map(plain_field).collect();
+        Arc::new(Schema::new_with_metadata(fields, schema.metadata().clone()))
+    }
+}
+
+/// Returns the annotations that a UNION passes on although some of its inputs lack them.
+fn mixed_annotations(plan: &LogicalPlan) -> Result<BTreeSet<String>> {
+    let mut mixed = BTreeSet::new();
+    plan.apply_with_subqueries(|node| {
+        if let LogicalPlan::Union(_) | LogicalPlan::RecursiveQuery(_) = node {
+            for input in node.inputs() {
+                for (output, input) in node.schema().fields().iter().zip(input.schema().fields()) {
+                    let annotation = output.metadata().get(KEY);
+                    mixed.extend(annotation.filter(|_| annotation != input.metadata().get(KEY)).cloned());
+                }
+            }
+        }
+        Ok(TreeNodeRecursion::Continue)
+    })?;
+    Ok(mixed)
+}
+
+fn plain_field(field: &FieldRef) -> FieldRef {
+    if !is_annotated(field) {
+        return Arc::clone(field);
+    }
+    let mut metadata = field.metadata().clone();
+    metadata.remove(KEY);
+    metadata.remove(attribute::KEY);
+    Arc::new(Field::clone(field).with_metadata(metadata))
+}
+
+fn plain_schema(schema: &DFSchemaRef) -> Result<DFSchemaRef> {
+    let tables = schema.iter().map(|(table, _)| table.cloned()).collect();
+    let plain = DFSchema::from_field_specific_qualified_schema(tables, &Binder::plain(schema.as_arrow()))?;
+    Ok(Arc::new(plain.with_functional_dependencies(schema.functional_dependencies().clone())?))
+}
+
+fn plain_expr(mut expr: Expr) -> Transformed<Expr> {
+    match &mut expr {
+        Expr::OuterReferenceColumn(field, _) | Expr::Placeholder(Placeholder { field: Some(field), .. })
+            if is_annotated(field) =>
+        {
+            *field = plain_field(field);
+            Transformed::yes(expr)
+        }
+        _ => Transformed::no(expr),
+    }
+}

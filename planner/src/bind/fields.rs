@@ -1,0 +1,191 @@
+//! Warnings about the samples, VCF fields and attributes that a query names.
+
+use std::collections::BTreeSet;
+
+use arrow::datatypes::DataType;
+use datafusion::{
+    common::{
+        DFSchema, Result,
+        tree_node::{TreeNode, TreeNodeRecursion},
+    },
+    logical_expr::{Distinct, Expr, LogicalPlan, SortExpr, utils::merge_schema},
+};
+use genomdb_genome::schema::variant::field_id;
+use genomdb_grammar::{Span, suggest};
+
+use super::{Binder, numbers::value_type};
+use crate::{
+    ColumnMetadata, Warning, WarningCode, attribute,
+    expressions::{compared_strings, is_ordering, string_literal},
+};
+
+const CALLS_HINT: &str =
+    "query the table's _calls with GROUP BY chrom, pos, ref, alt, or load one merged VCF";
+
+impl Binder {
+    /// Checks each step of a path such as `genotypes['kid'].AD[2]`.
+    pub(super) fn check_access(&self, mut expr: &Expr, schema: &DFSchema, span: Option<Span>) -> Result<()> {
+        while let Expr::ScalarFunction(call) = expr
+            && let [base, key, ..] = call.args.as_slice()
+        {
+            expr = base;
+            let Some(key) = string_literal(key).filter(|_| call.name() == "get_field") else { continue };
+            match value_type(base, schema) {
+                known if attribute::is_string_map(&known) => {
+                    self.warnings.watch(WarningCode::RepeatedAttribute, key, span);
+                    self.state.lock().attributes.insert(key.to_owned(), span);
+                }
+                DataType::Map(..) => self.check_genotype(base, key, schema, span)?,
+                DataType::Struct(fields) => {
+                    let mut names = fields.iter().map(|field| field.name());
+                    if let Some(view) = names.rfind(|name| *name != key && field_id(name) == key) {
+                        let message = format!(
+                            "sources differ in the type of `{key}`; it has that of the first, and other values may be NULL"
+                        );
+                        let hint = format!("the field ['{view}'] has those values");
+                        let warning = Warning::new(WarningCode::FieldTypes, message).with_hint(hint);
+                        self.warnings.report(warning.at(span))?;
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn check_genotype(
+        &self,
+        genotypes: &Expr,
+        sample: &str,
+        schema: &DFSchema,
+        span: Option<Span>,
+    ) -> Result<()> {
+        let Some(metadata) = self.metadata(genotypes, schema) else { return Ok(()) };
+        let is_known = self.check_samples(&metadata, &[sample], span)?;
+        let (true, Some(sources), Some(column)) = (is_known, &metadata.samples, genotypes.try_as_col())
+        else {
+            return Ok(());
+        };
+        let first =
+            self.state.lock().samples.entry(column.clone()).or_insert_with(|| sample.to_owned()).clone();
+        let mut with_first = sources.iter().filter(|names| names.contains(&first)).peekable();
+        if with_first.peek().is_none() || with_first.any(|names| names.iter().any(|name| name == sample)) {
+            return Ok(());
+        }
+        let message = format!("samples `{first}` and `{sample}` are in different files, so no row has both");
+        self.warnings
+            .report(Warning::new(WarningCode::SeparateSources, message).with_hint(CALLS_HINT).at(span))
+    }
+
+    /// Warns of names that are not among the samples of a column; returns whether all are.
+    pub(crate) fn check_samples(
+        &self,
+        metadata: &ColumnMetadata,
+        names: &[&str],
+        span: Option<Span>,
+    ) -> Result<bool> {
+        let Some(sources) = metadata.samples.as_ref().filter(|sources| !sources.is_empty()) else {
+            return Ok(true);
+        };
+        let known = || sources.iter().flatten().map(String::as_str);
+        let mut unknown: BTreeSet<&str> = names.iter().copied().collect();
+        for name in known() {
+            unknown.remove(name);
+        }
+        let Some(name) = unknown.first() else { return Ok(true) };
+        let hint = match suggest(name, known()) {
+            Some(near) => format!("did you mean `{near}`?"),
+            None => "SHOW SAMPLES FROM table lists the samples".to_owned(),
+        };
+        let more =
+            if unknown.len() > 1 { format!(", and {} more", unknown.len() - 1) } else { String::new() };
+        let warning = Warning::new(WarningCode::UnknownSample, format!("unknown sample `{name}`{more}"));
+        self.warnings.report(warning.with_hint(hint).at(span)).map(|()| false)
+    }
+
+    /// Checks `sample = 'x'` and `sample IN ('x', 'y')`.
+    pub(super) fn check_compared_samples(
+        &self,
+        expr: &Expr,
+        schema: &DFSchema,
+        span: Option<Span>,
+    ) -> Result<()> {
+        if let Some((column @ Expr::Column(_), names)) = compared_strings(expr)
+            && let Some(metadata) = self.metadata(column, schema)
+        {
+            self.check_samples(&metadata, &names, span)?;
+        }
+        Ok(())
+    }
+
+    /// Warns that a function of all samples sees those of one source in each row.
+    pub(super) fn check_cohort(
+        &self,
+        function: &str,
+        metadata: &ColumnMetadata,
+        span: Option<Span>,
+    ) -> Result<()> {
+        let Some(sources) = metadata.samples.as_ref().filter(|sources| sources.len() > 1) else {
+            return Ok(());
+        };
+        let all = metadata.sample_names().map_or(0, |names| names.len());
+        if sources.iter().all(|names| names.is_empty() || names.len() == all) {
+            return Ok(());
+        }
+        let message = format!(
+            "the table's {all} samples are in different files, each with its own rows; `{function}` sees one file at a time"
+        );
+        self.warnings
+            .report(Warning::new(WarningCode::SeparateSources, message).with_hint(CALLS_HINT).at(span))
+    }
+
+    /// Watches the attributes that a plan puts in order as strings.
+    pub(super) fn watch_ordered_attributes(&self, plan: &LogicalPlan) -> Result<()> {
+        let attributes = &self.state.lock().attributes;
+        if attributes.is_empty() {
+            return Ok(());
+        }
+        plan.apply_with_subqueries(|node| {
+            let schema = merge_schema(&node.inputs());
+            let watch = |expr: &Expr| {
+                if let Some(name) = attribute::name(expr, &schema) {
+                    self.warnings.watch(
+                        WarningCode::StringOrder,
+                        &name,
+                        attributes.get(&name).copied().flatten(),
+                    );
+                }
+            };
+            match node {
+                LogicalPlan::Sort(sort) => sort.expr.iter().for_each(|key| watch(&key.expr)),
+                LogicalPlan::Distinct(Distinct::On(on)) => {
+                    on.sort_expr.iter().flatten().for_each(|key| watch(&key.expr));
+                }
+                _ => {}
+            }
+            node.apply_expressions(|expr| {
+                expr.apply(|expr| {
+                    ordered_operands(expr).into_iter().for_each(watch);
+                    Ok(TreeNodeRecursion::Continue)
+                })
+            })
+        })?;
+        Ok(())
+    }
+}
+
+/// Returns the operands whose order decides the value of an expression.
+fn ordered_operands(expr: &Expr) -> Vec<&Expr> {
+    fn of_call<'e>(function: &str, arguments: &'e [Expr], keys: &'e [SortExpr]) -> Vec<&'e Expr> {
+        let orders = matches!(function, "min" | "max" | "least" | "greatest");
+        arguments.iter().filter(|_| orders).chain(keys.iter().map(|key| &key.expr)).collect()
+    }
+    match expr {
+        Expr::BinaryExpr(binary) if is_ordering(binary.op) => vec![&binary.left, &binary.right],
+        Expr::Between(between) => vec![&between.expr],
+        Expr::ScalarFunction(call) => of_call(call.name(), &call.args, &[]),
+        Expr::AggregateFunction(call) => of_call(call.func.name(), &call.params.args, &call.params.order_by),
+        Expr::WindowFunction(call) => of_call(call.fun.name(), &call.params.args, &call.params.order_by),
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,168 @@
+//! The operands of arithmetic and comparisons: narrow integers widen, and attributes beside numbers are numbers.
+
+use arrow::datatypes::DataType;
+use datafusion::{
+    common::{DFSchema, Result, tree_node::TreeNode},
+    logical_expr::{BinaryExpr, Expr, ExprSchemable, cast, planner::RawBinaryExpr},
+    sql::sqlparser::ast::BinaryOperator as Op,
+};
+use genomdb_grammar::Span;
+
+use super::Binder;
+use crate::{PlanError, Warning, WarningCode, attribute};
+
+/// Returns the type of an expression's values; NULL for an invalid expression, which DataFusion reports later.
+pub(super) fn value_type(expr: &Expr, schema: &DFSchema) -> DataType {
+    match expr.get_type(schema) {
+        Ok(DataType::Dictionary(_, values)) => *values,
+        known => known.unwrap_or(DataType::Null),
+    }
+}
+
+fn is_narrow(data_type: &DataType) -> bool {
+    data_type.is_integer() && !matches!(data_type, DataType::Int64 | DataType::UInt64)
+}
+
+fn widen(expr: &mut Expr) {
+    *expr = cast(std::mem::take(expr), DataType::Int64);
+}
+
+/// Returns the operand of a minus sign in a type that holds the result.
+pub(super) fn negatable(mut expr: Expr, schema: &DFSchema) -> Expr {
+    attribute::make_number(&mut expr, schema);
+    let data_type = value_type(&expr, schema);
+    if data_type.is_integer() && data_type != DataType::Int64 {
+        widen(&mut expr);
+    }
+    expr
+}
+
+/// Reads an attribute as a number where IN or BETWEEN compares it with numbers.
+pub(super) fn compare_attribute(expr: &mut Expr, schema: &DFSchema) {
+    let operands: Vec<&mut Expr> = match expr {
+        Expr::InList(test) => std::iter::once(&mut *test.expr).chain(&mut test.list).collect(),
+        Expr::Between(test) => vec![&mut test.expr, &mut test.low, &mut test.high],
+        _ => return,
+    };
+    if operands.iter().any(|operand| value_type(operand, schema).is_numeric()) {
+        operands.into_iter().for_each(|operand| attribute::make_float(operand, schema));
+    }
+}
+
+/// Casts the operands of an integer operation to BIGINT, unless DataFusion computes it in a type as wide.
+fn widen_operands(RawBinaryExpr { op, left, right }: &mut RawBinaryExpr, schema: &DFSchema) {
+    // A difference of unsigned numbers may be negative.
+    let is_small = |known: &DataType| is_narrow(known) || *op == Op::Minus && *known == DataType::UInt64;
+    // The left operand may be a long chain, whose type is costly to find.
+    let right_type = value_type(right, schema);
+    if !is_small(&right_type) && !right_type.is_null() {
+        return;
+    }
+    let types = [value_type(left, schema), right_type];
+    let is_decimal = types.contains(&DataType::UInt64) && types.iter().any(DataType::is_signed_integer);
+    // A parameter has the type NULL until it takes that of the other operand.
+    if !is_decimal && types.iter().all(|known| is_small(known) || known.is_null()) {
+        let operands = [left, right].into_iter().zip(&types);
+        operands.filter(|(_, known)| is_small(known)).for_each(|(operand, _)| widen(operand));
+    }
+}
+
+impl Binder {
+    pub(super) fn bind_operands(&self, mut expr: RawBinaryExpr, schema: &DFSchema) -> Result<RawBinaryExpr> {
+        let RawBinaryExpr { op, left, right } = &mut expr;
+        match op {
+            Op::Plus
+            | Op::Minus
+            | Op::Multiply
+            | Op::Modulo
+            | Op::DuckIntegerDivide
+            | Op::MyIntegerDivide => {
+                [left, right].into_iter().for_each(|operand| attribute::make_number(operand, schema));
+            }
+            Op::Divide => {
+                [left, right].into_iter().for_each(|operand| attribute::make_float(operand, schema))
+            }
+            Op::Eq | Op::NotEq | Op::Lt | Op::LtEq | Op::Gt | Op::GtEq | Op::Spaceship => {
+                let compare = |operand: &mut Expr, other: &Expr| {
+                    if attribute::name(operand, schema).is_some() && value_type(other, schema).is_numeric() {
+                        attribute::make_float(operand, schema);
+                    }
+                };
+                compare(left, right);
+                compare(right, left);
+            }
+            Op::PGBitwiseShiftLeft => {}
+            _ => return Ok(expr),
+        }
+        if matches!(expr.op, Op::Plus | Op::Minus | Op::Multiply | Op::PGBitwiseShiftLeft) {
+            widen_operands(&mut expr, schema);
+        }
+        for (operand, other) in [(&expr.left, &expr.right), (&expr.right, &expr.left)] {
+            if let Some(warning) = self.truncated_quotient(operand)
+                && value_type(other, schema).is_floating()
+            {
+                self.warnings.report(warning)?;
+            }
+        }
+        Ok(expr)
+    }
+
+    /// Warns of a ratio of two integers. A constant divisor makes bins, as in `pos / 1000`.
+    pub(super) fn check_division(&self, expr: &Expr, schema: &DFSchema, span: Option<Span>) -> Result<()> {
+        let Expr::BinaryExpr(BinaryExpr { left, right, .. }) = expr else { return Ok(()) };
+        if ![right, left].iter().all(|operand| value_type(operand, schema).is_integer()) {
+            return Ok(());
+        }
+        // Unsigned by signed 64-bit integers divide as decimals.
+        if !value_type(expr, schema).is_integer() {
+            return Ok(());
+        }
+        let is_constant = |expr: &Expr| {
+            matches!(
+                expr,
+                Expr::Literal(..)
+                    | Expr::Placeholder(_)
+                    | Expr::BinaryExpr(_)
+                    | Expr::Cast(_)
+                    | Expr::Negative(_)
+            )
+        };
+        if right.exists(|expr| Ok(!is_constant(expr)))? {
+            return self.warnings.report(integer_division(span));
+        }
+        self.state.lock().quotients.push((expr.clone(), span));
+        Ok(())
+    }
+
+    /// Returns the warning for using an expression as a fraction, if it is an integer divided by a constant.
+    pub(super) fn truncated_quotient(&self, expr: &Expr) -> Option<Warning> {
+        let expr = if let Expr::Negative(inner) = expr { inner } else { expr };
+        let state = self.state.lock();
+        // An operator is bound right after its operands.
+        let mut recent = state.quotients.iter().rev().take(8);
+        recent.find(|(quotient, _)| quotient == expr).map(|(_, span)| integer_division(*span))
+    }
+
+    pub(super) fn check_caret(&self, expr: &Expr, schema: &DFSchema, span: Option<Span>) -> Result<()> {
+        const MESSAGE: &str = "`^` is bitwise XOR, not a power";
+        const HINT: &str = "write power(a, b) for a power, or a # b for XOR";
+        let Expr::BinaryExpr(BinaryExpr { left, right, .. }) = expr else { return Ok(()) };
+        let is_flag = |operand: &Expr| operand.column_refs().iter().any(|column| column.name == "flag");
+        match span {
+            Some(at) if [left, right].iter().any(|operand| value_type(operand, schema).is_floating()) => {
+                Err(PlanError::Mistake { message: MESSAGE.to_owned(), at, hint: Some(HINT.to_owned()) }
+                    .into())
+            }
+            _ if is_flag(expr) => Ok(()),
+            _ => {
+                self.warnings.report(Warning::new(WarningCode::XorOperator, MESSAGE).with_hint(HINT).at(span))
+            }
+        }
+    }
+}
+
+fn integer_division(span: Option<Span>) -> Warning {
+    Warning::new(WarningCode::IntegerDivision, "integer division drops the fraction: 3 / 4 is 0")
+        .with_hint("write a * 1.0 / b for the ratio, or a // b for the integer quotient")
+        .at(span)
+}

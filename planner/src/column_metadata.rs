@@ -1,0 +1,112 @@
+//! The genomic meaning of a column beyond its type: contigs, samples, and definitions of VCF fields.
+//!
+//! While a query is bound, the Arrow field of such a column carries a key to its [`ColumnMetadata`]
+//! (`bind/annotation.rs`). The metadata therefore follows the column through views, CTEs, joins and aliases.
+//! `CREATE TABLE … AS` stores it with the new table's schema (`stored.rs`).
+
+mod stored;
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use arrow::datatypes::Schema;
+use datafusion::common::Result;
+use genomdb_genome::variant::Section;
+use genomdb_layout::catalog::TableKind;
+pub use stored::stored_metadata;
+
+use crate::{ContigNames, field_numbers::FieldNumbers};
+
+/// The metadata of each column of a table or a result.
+pub type TableMetadata = Arc<[Option<ColumnMetadata>]>;
+
+/// The genomic meaning of one column.
+#[derive(Clone, Debug, Default)]
+pub struct ColumnMetadata {
+    /// The contigs that the column names, with the kind of their table.
+    pub(crate) contigs: Option<Arc<ContigNames>>,
+    /// The samples of each source, for `sample` and `genotypes`.
+    pub(crate) samples: Option<Arc<[Vec<String>]>>,
+    /// The definitions of the fields of `info`, `format` and `genotypes`.
+    pub(crate) definitions: Option<Definitions>,
+    /// Whether no row has other contigs or samples than these. A copied table or a UNION may have others.
+    pub(crate) is_complete: bool,
+}
+
+/// The definitions of VCF fields. Few queries need them, so headers are read on demand.
+#[derive(Clone, Debug)]
+pub(crate) enum Definitions {
+    InHeaders(Arc<ContigNames>, Section),
+    Known(FieldNumbers),
+}
+
+impl Definitions {
+    /// Returns the `Number` of each field; may block on the store.
+    pub(crate) fn numbers(&self) -> Result<FieldNumbers> {
+        Ok(match self {
+            Self::InHeaders(table, section) => {
+                let sources = table.table().sources.iter().map(|source| source.name.as_str());
+                FieldNumbers::from_headers(sources.zip(&table.headers()?), *section)
+            }
+            Self::Known(numbers) => numbers.clone(),
+        })
+    }
+}
+
+impl ColumnMetadata {
+    /// Returns the metadata of the columns `schema` of the table that has these contigs.
+    pub fn of_table(contigs: &Arc<ContigNames>, schema: &Schema) -> TableMetadata {
+        let table = contigs.table();
+        if table.kind == TableKind::Rows {
+            return stored::parse(table);
+        }
+        let samples = table.sources.iter().map(|source| source.samples.clone()).collect();
+        let definitions = |section| Definitions::InHeaders(Arc::clone(contigs), section);
+        Self::by_name(schema, Some(contigs), Some(samples), definitions)
+    }
+
+    /// Assigns metadata to the standard columns of alignments, variants and features.
+    pub(crate) fn by_name(
+        schema: &Schema,
+        contigs: Option<&Arc<ContigNames>>,
+        samples: Option<Arc<[Vec<String>]>>,
+        definitions: impl Fn(Section) -> Definitions,
+    ) -> TableMetadata {
+        let columns = schema.fields().iter().map(|field| {
+            let (contigs, samples, section) = match field.name().as_str() {
+                "chrom" | "mate_chrom" => (contigs.cloned(), None, None),
+                "sample" => (None, samples.clone(), None),
+                "genotypes" => (None, samples.clone(), Some(Section::Format)),
+                "format" => (None, None, Some(Section::Format)),
+                "info" => (None, None, Some(Section::Info)),
+                _ => return None,
+            };
+            Some(Self { contigs, samples, definitions: section.map(&definitions), is_complete: true })
+        });
+        columns.collect()
+    }
+
+    /// Returns the metadata of a column that names these contigs.
+    pub(crate) fn of_contigs(contigs: Arc<ContigNames>) -> Self {
+        Self { is_complete: !contigs.is_copy(), contigs: Some(contigs), ..Self::default() }
+    }
+
+    /// Returns the contigs that the column names.
+    pub const fn contigs(&self) -> Option<&Arc<ContigNames>> {
+        self.contigs.as_ref()
+    }
+
+    /// Returns the names of the samples, each once.
+    pub(crate) fn sample_names(&self) -> Option<BTreeSet<&str>> {
+        Some(self.samples.as_ref()?.iter().flatten().map(String::as_str).collect())
+    }
+
+    /// Returns the metadata of the same column with only some samples.
+    pub(crate) fn with_samples(self, wanted: &BTreeSet<&str>) -> Self {
+        let kept = |names: &Vec<String>| -> Vec<String> {
+            names.iter().filter(|name| wanted.contains(name.as_str())).cloned().collect()
+        };
+        let samples =
+            self.samples.map(|sources| sources.iter().map(kept).filter(|names| !names.is_empty()).collect());
+        Self { samples, ..self }
+    }
+}

@@ -1,0 +1,262 @@
+//! Correlated subqueries that DataFusion cannot turn into joins, such as an average over overlapping intervals.
+//!
+//! The subquery is computed once for the *domain*: the distinct values of the outer columns that it uses
+//! (`domain.rs`). Its rows then belong to the outer rows by equality. See Neumann and Kemper, "Unnesting Arbitrary
+//! Queries" (2015).
+
+mod domain;
+
+use std::sync::Arc;
+
+use arrow::{
+    array::AsArray,
+    datatypes::{DataType, Int64Type},
+};
+use datafusion::{
+    common::{
+        Result,
+        alias::AliasGenerator,
+        config::ConfigOptions,
+        exec_err,
+        tree_node::{Transformed, TreeNode, TreeNodeRecursion},
+    },
+    functions_aggregate::expr_fn::{count, first_value},
+    logical_expr::{
+        ColumnarValue, Distinct, Expr, FetchType, Join, JoinType, LogicalPlan, LogicalPlanBuilder,
+        MaterializedCte, MaterializedCteId, MaterializedCtePlan, MaterializedCteScan, Operator, Subquery,
+        Volatility, create_udf,
+        expr::{Exists, InSubquery, SetComparison},
+        expr_rewriter::NamePreserver,
+        ident, lit,
+        utils::split_conjunction,
+        when,
+    },
+    optimizer::AnalyzerRule,
+};
+use domain::{Domain, columns, is_correlated};
+
+use crate::expressions::subquery_of;
+
+/// Rewrites the correlated subqueries and lateral joins that DataFusion has no plan for.
+#[derive(Debug, Default)]
+pub struct DecorrelateRule;
+
+impl AnalyzerRule for DecorrelateRule {
+    fn name(&self) -> &str {
+        "decorrelate"
+    }
+
+    fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
+        let names = AliasGenerator::new();
+        let rewritten = plan.transform_down_with_subqueries(|node| {
+            let outer = match &node {
+                LogicalPlan::Projection(projection) if has_hard_subquery(&node)? => &projection.input,
+                LogicalPlan::Filter(filter) if has_hard_subquery(&node)? => &filter.input,
+                LogicalPlan::Join(join) if is_hard_lateral(join)? => &join.left,
+                _ => return Ok(Transformed::no(node)),
+            };
+            let rewritten = read_twice(outer, |outer| match &node {
+                LogicalPlan::Join(join) => lateral(join, outer, &names),
+                _ => subqueries(&node, outer, &names),
+            });
+            rewritten.map(Transformed::yes)
+        })?;
+        Ok(rewritten.data)
+    }
+}
+
+fn has_hard_subquery(node: &LogicalPlan) -> Result<bool> {
+    let found = node.apply_expressions(|expr| {
+        let is_hard = expr.exists(|expr| is_hard(expr, node))?;
+        Ok(if is_hard { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
+    })?;
+    Ok(found == TreeNodeRecursion::Stop)
+}
+
+/// Whether an expression of a node is a subquery for this rule.
+fn is_hard(expr: &Expr, node: &LogicalPlan) -> Result<bool> {
+    let (Some(Subquery { subquery, .. }), [outer]) = (subquery_of(expr), &node.inputs()[..]) else {
+        return Ok(false);
+    };
+    if !refers_to(subquery, outer) {
+        return Ok(false);
+    }
+    Ok(match expr {
+        Expr::ScalarSubquery(_) if subquery.schema().fields().len() != 1 => false,
+        Expr::ScalarSubquery(_) => !is_one_aggregate(subquery) || !is_simple(subquery)?,
+        Expr::Exists(_) => !is_simple(rows_of_exists(subquery))?,
+        _ => !is_simple(subquery)?,
+    })
+}
+
+fn is_hard_lateral(join: &Join) -> Result<bool> {
+    let is_lateral = matches!(join.join_type, JoinType::Inner | JoinType::Left)
+        && join.right.exists(|node| Ok(matches!(node, LogicalPlan::Subquery(_))))?
+        && refers_to(&join.right, &join.left);
+    Ok(is_lateral && !is_simple(&join.right)?)
+}
+
+/// Whether a subquery is correlated, and with `outer` alone.
+fn refers_to(subquery: &LogicalPlan, outer: &LogicalPlan) -> bool {
+    let is_known = |expr: &Expr| matches!(expr, Expr::OuterReferenceColumn(_, column) if outer.schema().has_column(column));
+    let references = subquery.all_out_ref_exprs();
+    !references.is_empty() && references.iter().all(is_known)
+}
+
+fn is_one_aggregate(plan: &LogicalPlan) -> bool {
+    match plan {
+        LogicalPlan::Projection(projection) => is_one_aggregate(&projection.input),
+        LogicalPlan::Aggregate(aggregate) => aggregate.group_expr.is_empty(),
+        _ => false,
+    }
+}
+
+/// Skips a `LIMIT` that does not decide whether a subquery has rows.
+fn rows_of_exists(plan: &LogicalPlan) -> &LogicalPlan {
+    match plan {
+        LogicalPlan::Limit(limit)
+            if limit.skip.is_none()
+                && matches!(limit.get_fetch_type(), Ok(FetchType::Literal(Some(1..)))) =>
+        {
+            &limit.input
+        }
+        _ => plan,
+    }
+}
+
+/// Whether DataFusion can pull the correlated conditions of a subquery up into a join.
+fn is_simple(subquery: &LogicalPlan) -> Result<bool> {
+    let is_key = |term: &Expr| match term {
+        Expr::BinaryExpr(test) if test.op == Operator::Eq => match (&*test.left, &*test.right) {
+            (Expr::Column(_), Expr::OuterReferenceColumn(..)) => true,
+            (Expr::OuterReferenceColumn(..), Expr::Column(_)) => true,
+            _ => !term.contains_outer(),
+        },
+        _ => !term.contains_outer(),
+    };
+    let has_other_terms = |node: &LogicalPlan| match node {
+        LogicalPlan::Filter(filter) => Ok(!split_conjunction(&filter.predicate).into_iter().all(is_key)),
+        _ => Ok(false),
+    };
+    let is_obstacle = subquery.exists(|node| {
+        Ok(match node {
+            LogicalPlan::Filter(_) | LogicalPlan::SubqueryAlias(_) | LogicalPlan::Subquery(_) => false,
+            _ if node.contains_outer_reference() => true,
+            LogicalPlan::Projection(_) => false,
+            LogicalPlan::Join(join) if join.join_type == JoinType::Inner => false,
+            LogicalPlan::Aggregate(_) | LogicalPlan::Distinct(Distinct::All(_)) => {
+                node.exists(has_other_terms)?
+            }
+            _ => is_correlated(node),
+        })
+    })?;
+    Ok(!is_obstacle)
+}
+
+/// Builds a plan that reads `rows` more than once. Rows that may differ between two runs are materialized.
+fn read_twice(
+    rows: &Arc<LogicalPlan>,
+    build: impl FnOnce(&LogicalPlan) -> Result<LogicalPlan>,
+) -> Result<LogicalPlan> {
+    let found = rows.apply_with_subqueries(|node| {
+        // The order of rows decides a limit, a window, and the last digits of a sum of floats.
+        let may_differ = matches!(
+            node,
+            LogicalPlan::Limit(_)
+                | LogicalPlan::Window(_)
+                | LogicalPlan::Aggregate(_)
+                | LogicalPlan::Distinct(Distinct::On(_))
+                | LogicalPlan::Extension(_)
+        ) || node.expressions().iter().any(Expr::is_volatile);
+        Ok(if may_differ { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
+    })?;
+    if found != TreeNodeRecursion::Stop || is_correlated(rows) {
+        return build(rows);
+    }
+    let (id, name) = (MaterializedCteId::next(), "outer_rows".to_owned());
+    let scan = MaterializedCteScan::new(id, name.clone(), Arc::clone(rows.schema()));
+    let reader = build(&LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)))?;
+    let whole = MaterializedCte::try_new(id, name, Arc::clone(rows), Arc::new(reader))?;
+    Ok(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(whole)))
+}
+
+fn lateral(join: &Join, outer: &LogicalPlan, names: &AliasGenerator) -> Result<LogicalPlan> {
+    let domain = Domain::new(outer, &join.right, names)?;
+    let keys = join.on.iter().map(|(left, right)| left.clone().eq(right.clone()));
+    let on = domain.join_conditions().chain(keys).chain(join.filter.clone());
+    let joined =
+        LogicalPlanBuilder::from(outer.clone()).join_on(domain.push(&join.right)?, join.join_type, on)?;
+    joined.project(join.schema.columns().into_iter().map(Expr::Column))?.build()
+}
+
+/// Rewrites the subqueries of a projection or a filter whose input is `outer`.
+fn subqueries(node: &LogicalPlan, outer: &LogicalPlan, names: &AliasGenerator) -> Result<LogicalPlan> {
+    let (mut input, mut exprs) = (outer.clone(), Vec::new());
+    for expr in node.expressions() {
+        let name = NamePreserver::new(node).save(&expr);
+        let rewritten = expr.transform_up(|mut expr| {
+            if !is_hard(&expr, node)? {
+                return Ok(Transformed::no(expr));
+            }
+            match &mut expr {
+                Expr::ScalarSubquery(Subquery { subquery, .. }) => {
+                    let domain = Domain::new(outer, subquery, names)?;
+                    let (values, value) = scalar(subquery, &domain, names)?;
+                    let rows = LogicalPlanBuilder::from(std::mem::take(&mut input));
+                    input = rows.join_on(values, JoinType::Left, domain.join_conditions())?.build()?;
+                    expr = value;
+                }
+                Expr::Exists(Exists { subquery, .. })
+                | Expr::InSubquery(InSubquery { subquery, .. })
+                | Expr::SetComparison(SetComparison { subquery, .. }) => {
+                    let rows = &subquery.subquery;
+                    subquery.subquery =
+                        Arc::new(Domain::new(outer, rows, names)?.correlated_by_equality(rows)?);
+                }
+                _ => {}
+            }
+            Ok(Transformed::yes(expr))
+        })?;
+        exprs.push(name.restore(rewritten.data));
+    }
+    let rewritten = node.with_new_exprs(exprs, vec![input])?;
+    match node {
+        LogicalPlan::Filter(_) => LogicalPlanBuilder::from(rewritten).project(columns(node))?.build(),
+        _ => Ok(rewritten),
+    }
+}
+
+/// Returns at most one row for each member of the domain, and the subquery's value as an expression over that row.
+fn scalar(
+    subquery: &LogicalPlan,
+    domain: &Domain<'_>,
+    names: &AliasGenerator,
+) -> Result<(LogicalPlan, Expr)> {
+    let (name, row_count) = (names.next("__value"), names.next("__rows"));
+    let rows = LogicalPlanBuilder::from(domain.push(subquery)?);
+    let values = columns(subquery).map(|value| value.alias(&name));
+    let rows = rows.project(values.chain(domain.keys()))?;
+    if subquery.max_rows().is_some_and(|rows| rows <= 1) {
+        return Ok((rows.build()?, ident(name)));
+    }
+    let aggregates = [first_value(ident(&name), Vec::new()).alias(&name), count(lit(1)).alias(&row_count)];
+    let check = create_udf(
+        "is_one_row",
+        vec![DataType::Int64],
+        DataType::Boolean,
+        Volatility::Immutable,
+        Arc::new(is_one_row),
+    );
+    let value = when(check.call(vec![ident(row_count)]), ident(name)).end()?;
+    Ok((rows.aggregate(domain.keys(), aggregates)?.build()?, value))
+}
+
+fn is_one_row(counts: &[ColumnarValue]) -> Result<ColumnarValue> {
+    let counts = ColumnarValue::values_to_arrays(counts)?;
+    if counts.iter().flat_map(|counts| counts.as_primitive::<Int64Type>()).any(|count| count > Some(1)) {
+        return exec_err!(
+            "a subquery used as a value returned more than one row; use an aggregate or LIMIT 1"
+        );
+    }
+    Ok(ColumnarValue::Scalar(true.into()))
+}

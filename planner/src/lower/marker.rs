@@ -1,0 +1,94 @@
+//! Marks the expressions that the binder checks or rewrites (`bind.rs`).
+
+use datafusion::sql::sqlparser::ast as sql;
+use genomdb_grammar::{
+    Span,
+    ast::{Expr, ExprKind, FunctionCall},
+};
+
+use super::Lower;
+use crate::{
+    WarningCode,
+    bind::{MARKER, Site},
+    contig_equality::is_contig_column,
+};
+
+/// Aggregates that take only numbers.
+const OF_NUMBERS: [&str; 9] =
+    ["sum", "avg", "mean", "median", "stddev", "stddev_pop", "stddev_samp", "var_pop", "var_samp"];
+
+pub(super) fn aggregates_numbers(call: &FunctionCall) -> bool {
+    matches!(call.name.parts.as_slice(), [name] if OF_NUMBERS.iter().any(|known| name.is(known)))
+}
+
+impl Lower<'_> {
+    /// Wraps an expression in a marker, if the query is lowered to be planned.
+    pub(super) fn mark(&self, site: Site, expr: sql::Expr, span: Span) -> sql::Expr {
+        self.mark_with(site, expr, Vec::new(), span)
+    }
+
+    fn mark_with(&self, site: Site, expr: sql::Expr, others: Vec<sql::Expr>, span: Span) -> sql::Expr {
+        let Some(scope) = &self.scope else { return expr };
+        let site = scope.binder().site(site, scope.in_statement(span));
+        let site = sql::Expr::Value(sql::Value::Number(site.to_string(), false).into());
+        self.call(MARKER, [site, expr].into_iter().chain(others).collect(), span)
+    }
+
+    /// Marks a lowered expression by its kind.
+    pub(super) fn marked(&self, expr: &Expr, lowered: sql::Expr) -> sql::Expr {
+        let span = expr.at.0;
+        let site = match (&expr.kind, &lowered) {
+            (ExprKind::Column(_), sql::Expr::Identifier(_) | sql::Expr::CompoundIdentifier(_)) => {
+                return self.in_any_case(lowered, span);
+            }
+            (ExprKind::Column(_) | ExprKind::Access(..), _) => Site::Access,
+            (ExprKind::Function(_), _) => Site::Call { is_aggregated: self.is_aggregated.get() },
+            (ExprKind::InList { operand, .. } | ExprKind::InQuery { operand, .. }, _) => {
+                self.watch_contig_equality(operand, span);
+                Site::Comparison
+            }
+            (ExprKind::Between { .. }, _) => Site::Comparison,
+            (ExprKind::Region { .. }, _) => {
+                self.watch(WarningCode::ContigAlias, span);
+                return lowered;
+            }
+            _ => return lowered,
+        };
+        self.mark(site, lowered, span)
+    }
+
+    /// Lets an unquoted column name stand for its spellings with capital letters, too.
+    pub(super) fn in_any_case(&self, column: sql::Expr, span: Span) -> sql::Expr {
+        let parts = match &column {
+            sql::Expr::Identifier(name) => std::slice::from_ref(name),
+            sql::Expr::CompoundIdentifier(parts) => parts,
+            _ => &[],
+        };
+        let (Some(scope), Some((name, table))) = (&self.scope, parts.split_last()) else { return column };
+        if name.quote_style.is_some() {
+            return column;
+        }
+        let spellings = scope.binder().spellings(&name.value).into_iter().map(|spelling| match table {
+            [] => sql::Expr::Identifier(self.made(spelling, span)),
+            _ => sql::Expr::CompoundIdentifier([table, &[self.made(spelling, span)]].concat()),
+        });
+        let spellings: Vec<_> = spellings.collect();
+        if spellings.is_empty() { column } else { self.mark_with(Site::Column, column, spellings, span) }
+    }
+
+    /// Gives the span to the warnings of a code that are found later, and have none of their own.
+    pub(super) fn watch(&self, code: WarningCode, span: Span) {
+        if let Some(scope) = &self.scope {
+            scope.binder().warnings.watch(code, "", scope.in_statement(span));
+        }
+    }
+
+    pub(super) fn watch_contig_equality(&self, operand: &Expr, span: Span) {
+        if let ExprKind::Column(parts) = &operand.kind
+            && parts.last().is_some_and(|name| is_contig_column(&name.value))
+        {
+            self.watch(WarningCode::ContigNames, span);
+            self.watch(WarningCode::ContigLengths, span);
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! `JOIN … USING (sample)` where a table spells the column with capital letters.
+
+use datafusion::sql::sqlparser::ast as sql;
+use genomdb_grammar::ast::Name;
+
+use super::{Lower, Result, ScopeColumn, column_name::all_columns, query::plain_query, select::empty_select};
+use crate::{WarningCode, contig_equality::is_contig_column};
+
+impl Lower<'_> {
+    /// Lowers the names of USING. The planner needs one spelling on both sides, so the right table takes the left's.
+    pub(super) fn using(
+        &self,
+        names: &[Name],
+        left: Option<&sql::TableWithJoins>,
+        right: &mut sql::TableFactor,
+    ) -> Result<Vec<sql::ObjectName>> {
+        let mut lowered = Vec::with_capacity(names.len());
+        for name in names {
+            let span = name.at.0;
+            if name.last().is_some_and(|name| is_contig_column(&name.value)) {
+                self.watch(WarningCode::ContigNames, span);
+                self.watch(WarningCode::ContigLengths, span);
+            }
+            lowered.push(
+                match left.map(|left| self.common_spelling(name, left, right)).transpose()?.flatten() {
+                    Some(spelling) => sql::ObjectName::from(vec![self.made(&spelling, span)]),
+                    None => self.object_name(name),
+                },
+            );
+        }
+        Ok(lowered)
+    }
+
+    fn common_spelling(
+        &self,
+        name: &Name,
+        left: &sql::TableWithJoins,
+        right: &mut sql::TableFactor,
+    ) -> Result<Option<String>> {
+        let (Some(scope), [key], span) = (&self.scope, name.parts.as_slice(), name.at.0) else {
+            return Ok(None);
+        };
+        if key.quote.is_some() || scope.binder().spellings(&key.value).is_empty() {
+            return Ok(None);
+        }
+        let mut select = empty_select();
+        select.from = vec![sql::TableWithJoins { relation: right.clone(), joins: Vec::new() }];
+        let of_left = self.columns_of(scope, all_columns(std::slice::from_ref(left)), span)?;
+        let of_right = self.columns_of(scope, all_columns(&select.from), span)?;
+        let Some((wanted, found)) = ScopeColumn::find(&of_left, key).zip(ScopeColumn::find(&of_right, key))
+        else {
+            return Ok(None);
+        };
+        if wanted.name != found.name {
+            let items = of_right.iter().map(|column| sql::SelectItem::ExprWithAlias {
+                expr: sql::Expr::Identifier(self.made(&column.name, span)),
+                alias: self.made(if column.name == found.name { &wanted.name } else { &column.name }, span),
+            });
+            select.projection = items.collect();
+            let subquery = Box::new(plain_query(sql::SetExpr::Select(Box::new(select))));
+            let alias = found.table.as_ref().map(|table| self.alias_of(table.table(), span));
+            *right = sql::TableFactor::Derived { lateral: false, subquery, alias, sample: None };
+        }
+        Ok(Some(wanted.name.clone()))
+    }
+}
