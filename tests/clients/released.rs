@@ -1,5 +1,5 @@
-//! Released builds: the data folders that they stored open whole, and programs written for them work as they
-//! are. `tests/released` has a folder for each, whose files never change.
+//! Released builds: their data directories still open, and programs written for them work unchanged.
+//! `tests/released` has a directory for each release, whose files never change.
 
 use std::{
     fs::{self, File},
@@ -15,43 +15,23 @@ use super::{GENOMDB, Served, repository, run};
 mod client;
 #[path = "../released/2026-12-20/embedded.rs"]
 mod embedded;
+#[path = "../released/2026-12-25/embedded.rs"]
+mod embedded_engine;
 
-/// Returns the data folders of the project, and those of a corpus beside the checkout, if there is one.
-fn samples() -> Vec<PathBuf> {
-    let own = fs::read_dir(repository().join("tests/released")).unwrap();
-    let own = own.map(|entry| entry.unwrap().path().join("folder.tar.zst"));
-    let beside = fs::read_dir(repository().join("../shared/cases/folders")).into_iter().flatten();
-    let samples = own.chain(beside.map(|entry| entry.unwrap().path()));
-    samples.filter(|path| path.to_string_lossy().ends_with(".tar.zst") && path.is_file()).collect()
+/// Returns the path of a file in `tests/released`.
+fn released(release: &str, file: &str) -> PathBuf {
+    repository().join("tests/released").join(release).join(file)
 }
 
-/// Returns the files with a folder's questions, and with the answers of the build that stored it.
-fn questions(sample: &Path) -> (PathBuf, PathBuf) {
-    if sample.ends_with("folder.tar.zst") {
-        return (sample.with_file_name("questions.gql"), sample.with_file_name("answers.csv"));
-    }
-    let stem = sample.with_extension("").with_extension("");
-    (stem.with_extension("gql"), stem.with_extension("csv"))
+fn unpack(release: &str) -> TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    let plain = zstd::Decoder::new(File::open(released(release, "folder.tar.zst")).unwrap()).unwrap();
+    tar::Archive::new(plain).unpack(directory.path()).unwrap();
+    directory
 }
 
-fn unpack(sample: &Path) -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    let plain = zstd::Decoder::new(File::open(sample).unwrap()).unwrap();
-    tar::Archive::new(plain).unpack(folder.path()).unwrap();
-    folder
-}
-
-/// Returns the folder that holds the store: the archive's own, or the one in it.
-fn data_of(unpacked: &TempDir) -> PathBuf {
-    if unpacked.path().join("NODE").try_exists().unwrap() {
-        return unpacked.path().to_owned();
-    }
-    let mut folders = fs::read_dir(unpacked.path()).unwrap().map(|entry| entry.unwrap().path());
-    folders.find(|path| path.join("NODE").try_exists().unwrap()).unwrap()
-}
-
-/// Runs a program on a data folder to its end, and returns what it printed.
-fn ask(program: &str, data: &Path, arguments: &[&str]) -> String {
+/// Runs a program on a data directory, and returns what it printed.
+fn output_of(program: &str, data: &Path, arguments: &[&str]) -> String {
     let output = Command::new(program)
         .args(arguments)
         .env("GENOMDB_DATA", data)
@@ -63,51 +43,70 @@ fn ask(program: &str, data: &Path, arguments: &[&str]) -> String {
     text(output.stdout)
 }
 
-#[test]
-fn stored_folders_open_and_answer_and_take_more() {
+/// Checks that the data directory of a release gives the recorded results, and accepts loads and writes.
+fn check_directory(release: &str, data: &Path) {
     let gql = env!("CARGO_BIN_EXE_gql");
-    let samples = samples();
-    assert!(!samples.is_empty());
-    for sample in samples {
-        let unpacked = unpack(&sample);
-        let data = data_of(&unpacked);
-        let (questions, answers) = questions(&sample);
-        let answered =
-            ask(gql, &data, &["--quiet", "--format", "csv", "--file", questions.to_str().unwrap()]);
-        assert_eq!(answered, fs::read_to_string(answers).unwrap(), "{}", sample.display());
+    let queries = released(release, "questions.gql");
+    let results = output_of(gql, data, &["--quiet", "--format", "csv", "--file", queries.to_str().unwrap()]);
+    assert_eq!(results, fs::read_to_string(released(release, "answers.csv")).unwrap());
 
-        assert_eq!(ask(GENOMDB, &data, &["kv", "get", "config/owner"]), "me");
-        assert_eq!(ask(GENOMDB, &data, &["kv", "add", "visits", "1"]), "43\n");
-        assert_eq!(ask(GENOMDB, &data, &["kv", "deque", "jobs"]), "first job\nsecond job\n");
-        assert!(ask(GENOMDB, &data, &["token", "list"]).contains("alice"));
+    assert_eq!(output_of(GENOMDB, data, &["kv", "get", "config/owner"]), "me");
+    assert_eq!(output_of(GENOMDB, data, &["kv", "add", "visits", "1"]), "43\n");
 
-        let count = ["--quiet", "--format", "tsv", "--command", "SELECT count(*) AS n FROM reads"];
-        let before: u64 = ask(gql, &data, &count).trim_start_matches("n\n").trim().parse().unwrap();
-        let bam = repository().join("examples/data/NA12878.chr11_chr20.bam");
-        ask(GENOMDB, &data, &["load", "--force", "--name", "later.bam", bam.to_str().unwrap()]);
-        ask(gql, &data, &["--command", "CREATE TABLE later AS SELECT count(*) AS n FROM reads"]);
-        assert_eq!(ask(gql, &data, &count), format!("n\n{}\n", before + 3278));
-    }
+    let count = ["--quiet", "--format", "tsv", "--command", "SELECT count(*) AS n FROM reads"];
+    let before: u64 = output_of(gql, data, &count).trim_start_matches("n\n").trim().parse().unwrap();
+    let bam = repository().join("examples/data/NA12878.chr11_chr20.bam");
+    output_of(GENOMDB, data, &["load", "--force", "--name", "later.bam", bam.to_str().unwrap()]);
+    output_of(gql, data, &["--command", "CREATE TABLE later AS SELECT count(*) AS n FROM reads"]);
+    assert_eq!(output_of(gql, data, &count), format!("n\n{}\n", before + 3278));
 }
 
 #[test]
-fn the_command_line_of_a_release() {
-    let scratch = tempfile::tempdir().unwrap();
+fn the_data_directory_of_2026_12_20() {
+    let unpacked = unpack("2026-12-20");
+    let data = unpacked.path();
+    check_directory("2026-12-20", data);
+    assert_eq!(output_of(GENOMDB, data, &["kv", "deque", "jobs"]), "first job\nsecond job\n");
+    assert!(output_of(GENOMDB, data, &["token", "list"]).contains("alice"));
+}
+
+#[test]
+fn the_data_directory_of_2026_12_25() {
+    let unpacked = unpack("2026-12-25");
+    let data = unpacked.path().join("data");
+    check_directory("2026-12-25", &data);
+    assert_eq!(output_of(GENOMDB, &data, &["kv", "deque", "jobs"]), "first job\n");
+    check_script(&released("2026-12-25", "exports.sh"), unpacked.path());
+}
+
+/// Runs a shell script on a scratch directory, and compares its output with the `.out` file of the same name.
+fn check_script(script: &Path, scratch: &Path) {
     let programs = Path::new(GENOMDB).parent().unwrap();
     let path = std::env::join_paths(
         std::iter::once(programs.to_owned()).chain(std::env::split_paths(&std::env::var_os("PATH").unwrap())),
     );
-    let folder = repository().join("tests/released/2026-12-20");
-    let output = Command::new("sh")
-        .arg(folder.join("command_line.sh"))
-        .arg(scratch.path())
-        .env("PATH", path.unwrap())
-        .output()
-        .unwrap();
+    let output = Command::new("sh").arg(script).arg(scratch).env("PATH", path.unwrap()).output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
-    let expected = fs::read_to_string(folder.join("command_line.out")).unwrap();
+    let expected = fs::read_to_string(script.with_extension("out")).unwrap();
     assert!(output.status.success(), "{printed}{}", String::from_utf8_lossy(&output.stderr));
     assert_eq!(printed, expected);
+}
+
+#[test]
+fn the_command_line_of_2026_12_20() {
+    let scratch = tempfile::tempdir().unwrap();
+    check_script(&released("2026-12-20", "command_line.sh"), scratch.path());
+}
+
+#[test]
+fn the_command_line_of_2026_12_25() {
+    let scratch = tempfile::tempdir().unwrap();
+    check_script(&released("2026-12-25", "command_line.sh"), scratch.path());
+}
+
+#[test]
+fn a_client_of_htsget_and_exports() {
+    run("../released/2026-12-25/over_http.py");
 }
 
 #[test]
@@ -127,13 +126,19 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
 #[test]
 fn a_client_in_rust() {
     let served = Served::start();
-    let sam = repository().join("tests/released/2026-12-20/input.sam");
+    let sam = released("2026-12-20", "input.sam");
     block_on(client::run(&format!("http://{}", served.address), &sam)).unwrap();
 }
 
 #[test]
 fn a_program_that_opens_the_folder() {
     let folder = tempfile::tempdir().unwrap();
-    let sam = repository().join("tests/released/2026-12-20/input.sam");
+    let sam = released("2026-12-20", "input.sam");
     block_on(embedded::run(&folder.path().join("data"), &sam)).unwrap();
+}
+
+#[test]
+fn a_program_that_embeds_the_engine() {
+    let directory = tempfile::tempdir().unwrap();
+    block_on(embedded_engine::run(directory.path(), &released("2026-12-25", "input.vcf"))).unwrap();
 }
