@@ -6,6 +6,7 @@ mod failure;
 mod place;
 mod remote;
 mod running;
+mod warnings;
 
 use std::{process::ExitCode, sync::Arc, time::Duration};
 

@@ -262,7 +262,14 @@ impl Printer {
     /// # Errors
     ///
     /// If the statement fails or is interrupted, or its result cannot be written.
-    pub async fn print(&mut self, mut running: Running) -> Result<(), RunError> {
+    pub async fn print(&mut self, running: Running) -> Result<(), RunError> {
+        let warnings = running.warnings();
+        let printed = self.print_result(running).await;
+        warnings.print();
+        printed
+    }
+
+    async fn print_result(&mut self, mut running: Running) -> Result<(), RunError> {
         let mut line = ProgressLine::new(&running, self.style.quiet);
         let mut interrupts = signal(SignalKind::interrupt())?;
         let event = next(&mut running, &mut line, &mut interrupts, 0).await;

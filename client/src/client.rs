@@ -12,9 +12,9 @@ use hyper::{
 use serde::Deserialize;
 
 use crate::{
-    Config, Error, Load, Loaded, Problem, Progress, QueryId, Request, Rows,
+    Config, Error, Load, Loaded, Problem, Progress, QueryId, Request, Rows, Warning,
     connection::{Body, Connections, Lease},
-    load,
+    load, warning,
 };
 
 /// The media type of results.
@@ -76,6 +76,15 @@ impl Client {
     ///
     /// If the server cannot be reached or refuses, or the query fails before its first row.
     pub async fn query(&self, request: &Request) -> Result<Answer, Error> {
+        Ok(self.query_with_warnings(request).await?.0)
+    }
+
+    /// Runs one statement, and also returns its warnings so far: all, if it has no rows.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::query`].
+    pub async fn query_with_warnings(&self, request: &Request) -> Result<(Answer, Vec<Warning>), Error> {
         // A request is made of strings, numbers and maps of strings, which can always be written.
         let body = serde_json::to_vec(request).map_err(|_| Error::Request("the statement"))?;
         let mut http = self.request(Method::POST, "/v1/query", body)?;
@@ -89,15 +98,17 @@ impl Client {
         }
         let (response, lease) = self.connections.send(http).await?;
         let id = response.headers().get(QUERY_ID).and_then(|id| id.to_str().ok()?.parse().ok());
+        let warnings = warning::from_headers(response.headers()).unwrap_or_default();
         if response.status().is_success() && media_type(&response) == ARROW {
-            return Ok(Answer::Rows(Box::new(Rows::begin(id, response.into_body(), lease).await?)));
+            let rows = Rows::begin(id, response.into_body(), lease, warnings.clone()).await?;
+            return Ok((Answer::Rows(Box::new(rows)), warnings));
         }
         #[derive(Deserialize)]
         struct Done {
             message: String,
         }
         let done: Done = json(response, lease).await?;
-        Ok(Answer::Done(done.message))
+        Ok((Answer::Done(done.message), warnings))
     }
 
     /// Sends a file of alignments into a table: all of it becomes visible at once, or nothing.

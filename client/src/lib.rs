@@ -34,6 +34,7 @@ mod query_id;
 mod request;
 mod rows;
 mod trust;
+mod warning;
 
 pub use client::{Answer, Client};
 pub use config::{Config, Token};
@@ -43,3 +44,4 @@ pub use progress::Progress;
 pub use query_id::QueryId;
 pub use request::Request;
 pub use rows::{Rows, Totals};
+pub use warning::Warning;

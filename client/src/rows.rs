@@ -14,7 +14,7 @@ use hyper::{
     body::{Body as _, Incoming},
 };
 
-use crate::{Error, QueryId, connection::Lease};
+use crate::{Error, QueryId, Warning, connection::Lease, warning};
 
 /// The rows of a result, as batches. Dropping them ends the query.
 pub struct Rows {
@@ -36,7 +36,12 @@ pub struct Totals {
 
 impl Rows {
     /// Reads up to the schema.
-    pub(crate) async fn begin(id: Option<QueryId>, body: Incoming, lease: Lease) -> Result<Self, Error> {
+    pub(crate) async fn begin(
+        id: Option<QueryId>,
+        body: Incoming,
+        lease: Lease,
+        warnings: Vec<Warning>,
+    ) -> Result<Self, Error> {
         let mut source = Source {
             body,
             lease: Some(lease),
@@ -44,6 +49,7 @@ impl Rows {
             bytes: Buffer::from(Vec::<u8>::new()),
             rows: 0,
             totals: Totals::default(),
+            warnings,
             is_over: false,
         };
         let first = poll_fn(|context| source.poll_batch(context)).await.transpose()?;
@@ -59,6 +65,11 @@ impl Rows {
     /// Returns the schema.
     pub const fn schema(&self) -> &SchemaRef {
         &self.schema
+    }
+
+    /// Returns the warnings; those that depend on the data may come only after the last row.
+    pub fn warnings(&self) -> &[Warning] {
+        &self.source.warnings
     }
 
     /// Returns the server's totals; they are empty before the last row was read.
@@ -98,6 +109,7 @@ struct Source {
     bytes: Buffer,
     rows: u64,
     totals: Totals,
+    warnings: Vec<Warning>,
     is_over: bool,
 }
 
@@ -137,7 +149,12 @@ impl Source {
                 Some(Err(error)) => return Poll::Ready(Err(Error::Broken(error))),
                 Some(Ok(frame)) => match frame.into_data() {
                     Ok(data) => self.bytes = Buffer::from(data),
-                    Err(frame) => self.totals = frame.trailers_ref().map(totals).unwrap_or_default(),
+                    Err(frame) => {
+                        self.totals = frame.trailers_ref().map(totals).unwrap_or_default();
+                        if let Some(all) = frame.trailers_ref().and_then(warning::from_headers) {
+                            self.warnings = all;
+                        }
+                    }
                 },
             }
         }

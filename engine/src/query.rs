@@ -6,7 +6,7 @@ use arrow::datatypes::{DataType, SchemaRef};
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream, scalar::ScalarValue};
 use genomdb_executor::ExplainRequest;
 use genomdb_grammar::ast::{self, CopyTarget, OptionValue};
-use genomdb_planner::Parameters;
+use genomdb_planner::{Parameters, Warning, Warnings};
 
 use crate::{
     Answer, Context, Node, Outcome, QueryError, Registration, Session, Statement, command, context::Started,
@@ -135,6 +135,14 @@ impl Prepared {
     /// Returns the columns of the result.
     pub fn schema(&self) -> &SchemaRef {
         self.plan.schema()
+    }
+
+    /// Returns the warnings that planning found, at the levels of a session; a run may find more.
+    pub fn warnings(&self, session: &Session) -> Vec<Warning> {
+        let warnings = Warnings::default();
+        // A warning that is an error is reported when the query runs.
+        let _error = warnings.adopt(self.plan.warnings(), &session.query_options().warnings);
+        warnings.to_vec()
     }
 
     /// Returns the columns of the result with the values of parameters, which may decide their types.

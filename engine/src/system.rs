@@ -1,4 +1,4 @@
-//! The tables of the dataset `system`: running queries, ended queries, and settings.
+//! The tables of the dataset `system`: running queries, ended queries, their warnings, and settings.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use arrow::{
 use genomdb_executor::{SystemTable, Used};
 
 use crate::{
-    Principal, RunningQuery, milliseconds,
+    Principal, RunningQuery, Warning, milliseconds,
     queries::{Queries, is_of},
 };
 
@@ -70,6 +70,7 @@ pub(crate) fn tables(queries: &Queries, principal: &Principal) -> Vec<SystemTabl
     vec![
         of_queries("queries", QUERIES, principal.clone(), move || running.list()),
         of_queries("query_log", QUERY_LOG, principal.clone(), move || ended.log()),
+        warnings(queries.clone(), principal.clone()),
         SystemTable::new("settings", settings, move |options| {
             let all = genomdb_executor::settings(options);
             let names = StringArray::from_iter_values(all.iter().map(|(name, ..)| name));
@@ -79,6 +80,32 @@ pub(crate) fn tables(queries: &Queries, principal: &Principal) -> Vec<SystemTabl
             Ok(RecordBatch::try_new(Arc::clone(&columns), arrays)?)
         }),
     ]
+}
+
+/// Returns the table of the warnings of the queries in the log, for clients that cannot read trailers.
+fn warnings(queries: Queries, principal: Principal) -> SystemTable {
+    type Value = fn(&RunningQuery, &Warning) -> Option<String>;
+    const COLUMNS: [(&str, Value); 6] = [
+        ("id", |query, _| Some(query.id.to_string())),
+        ("code", |_, warning| Some(warning.code.name().to_owned())),
+        ("message", |_, warning| Some(warning.message.clone())),
+        ("hint", |_, warning| warning.hint.clone()),
+        ("cause", |query, warning| Some(warning.span?.text(&query.text).to_owned())),
+        ("text", |query, _| Some(query.text.to_string())),
+    ];
+    let schema =
+        Arc::new(Schema::new(COLUMNS.map(|(name, _)| Field::new(name, DataType::Utf8, true)).to_vec()));
+    SystemTable::new("warnings", Arc::clone(&schema), move |_| {
+        let log = queries.log();
+        let own = log.iter().filter(|query| is_of(query, &principal));
+        let rows: Vec<_> =
+            own.flat_map(|query| query.warnings().into_iter().map(move |warning| (query, warning))).collect();
+        let arrays = COLUMNS.map(|(_, value)| {
+            Arc::new(rows.iter().map(|(query, warning)| value(query, warning)).collect::<StringArray>())
+                as ArrayRef
+        });
+        Ok(RecordBatch::try_new(Arc::clone(&schema), arrays.into())?)
+    })
 }
 
 fn of_queries(

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::{array::AsArray, datatypes::SchemaRef};
+use arrow::datatypes::SchemaRef;
 use async_trait::async_trait;
 use datafusion::{
     catalog::{Session, TableProvider},

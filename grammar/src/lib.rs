@@ -25,7 +25,7 @@ pub use error::{ParseError, ParseErrorKind};
 pub use keyword::{KEYWORDS, is_reserved};
 pub use limits::Limits;
 pub use scan::{is_complete, split_statements};
-pub use span::{At, LineColumn, LineIndex, Span, line_column, render_caret};
+pub use span::{At, LineColumn, LineIndex, Span, line_column, render_caret, render_labelled};
 pub use suggest::suggest;
 pub use token::{Token, TokenKind, tokens};
 

@@ -115,8 +115,13 @@ const CONTEXT_CHARACTERS: usize = 100;
 ///   |        ^^^^ did you mean `mapq`?
 /// ```
 pub fn render_caret(text: &str, span: Span, message: &str, hint: Option<&str>) -> String {
+    render_labelled("error", text, span, message, hint)
+}
+
+/// Renders a message as [`render_caret`] does, after another label than `error`.
+pub fn render_labelled(label: &str, text: &str, span: Span, message: &str, hint: Option<&str>) -> String {
     let LineColumn { line, column } = line_column(text, span.range().start);
-    let mut out = format!("error: {message}\n --> line {line}, column {column}\n");
+    let mut out = format!("{label}: {message}\n --> line {line}, column {column}\n");
     let Some(source) = text.split('\n').nth(line as usize - 1) else { return out };
     let source = source.trim_end_matches('\r');
     let skip = (column as usize - 1).saturating_sub(CONTEXT_CHARACTERS * 2 / 3);

@@ -373,7 +373,7 @@ fn a_table_comes_back() {
     assert!(values.keys().is_sorted());
     assert_eq!(read_rows(&values), rows());
     assert_eq!(read_features(&values), features());
-    variants::check(&values);
+    variants::check(&values, version);
     sequences::check(&values);
     let all = Interval::ALL;
     let regions = RegionSet::from_iter([(ContigId(1), all)]);

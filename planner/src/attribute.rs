@@ -19,8 +19,8 @@ use datafusion::{
 
 use crate::{
     Warning, WarningCode, Warnings,
-    bind::is_annotated,
-    expressions::{name_of_first, string_literal},
+    bind::{is_annotated, name_of_conversion},
+    expressions::string_literal,
 };
 
 /// The key of the annotation that names the attribute whose value a column holds.
@@ -238,7 +238,7 @@ impl ScalarUDFImpl for AsNumber {
     }
 
     fn schema_name(&self, args: &[Expr]) -> Result<String> {
-        Ok(name_of_first(args))
+        Ok(name_of_conversion(args))
     }
 
     fn signature(&self) -> &Signature {

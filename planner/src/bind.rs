@@ -30,7 +30,7 @@ use datafusion::{
 };
 use genomdb_grammar::Span;
 use parking_lot::Mutex;
-pub(crate) use twins::without_twin_marks;
+pub(crate) use twins::{name_of_conversion, without_marks};
 
 use crate::{
     ColumnMetadata, Warnings, attribute,

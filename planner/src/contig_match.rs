@@ -24,7 +24,7 @@ use genomdb_genome::{alias_key, schema::dictionary};
 use genomdb_grammar::Span;
 use parking_lot::Mutex;
 
-use crate::{ColumnMetadata, ContigNames, Warning, WarningCode, Warnings, expressions::name_of_first};
+use crate::{ColumnMetadata, ContigNames, Warning, WarningCode, Warnings, bind::name_of_conversion};
 
 /// The most names that are remembered of columns without a list of contigs, to word a warning.
 const SEEN_MAX: usize = 1 << 14;
@@ -235,7 +235,8 @@ impl ScalarUDFImpl for Rename {
     }
 
     fn schema_name(&self, args: &[Expr]) -> Result<String> {
-        Ok(name_of_first(args))
+        let name = name_of_conversion(args);
+        Ok(if self.aliases == Aliases::Match { name } else { format!("{}({name})", self.name()) })
     }
 
     fn signature(&self) -> &Signature {

@@ -16,7 +16,9 @@ use crate::lower::ColumnName;
 /// one. Columns of two tables may be alike, unless `unique` says that a query will name them.
 pub(crate) fn rename(plan: LogicalPlan, names: &[ColumnName], unique: bool) -> Result<LogicalPlan> {
     let old: Vec<&str> = plan.schema().fields().iter().map(|field| field.name().as_str()).collect();
-    let Some(mut new) = in_place(&old, names) else { return Ok(plan) };
+    let plain: Vec<String> = old.iter().map(|name| crate::bind::without_marks(name)).collect();
+    let renamed = in_place(&plain, names);
+    let Some(mut new) = renamed.or_else(|| (plain != old).then_some(plain)) else { return Ok(plan) };
     let is_old: Vec<bool> = old.iter().zip(&new).map(|(old, new)| old == new).collect();
     let are_old = |places: [usize; 2]| places.iter().all(|place| is_old.get(*place) == Some(&true));
     number(&mut new, |places| !unique && are_old(places));
@@ -33,8 +35,8 @@ pub(crate) fn rename(plan: LogicalPlan, names: &[ColumnName], unique: bool) -> R
 
 /// Returns the new name of each column; `None` if the names cannot be matched with the columns. Columns of
 /// stars keep their names.
-fn in_place(old: &[&str], names: &[ColumnName]) -> Option<Vec<String>> {
-    let mut new: Vec<String> = old.iter().map(|&name| crate::bind::without_twin_marks(name)).collect();
+fn in_place(old: &[String], names: &[ColumnName]) -> Option<Vec<String>> {
+    let mut new = old.to_vec();
     let is_star = |name: &ColumnName| *name == ColumnName::OfTables;
     if names.is_empty() || names.len() > old.len() && !names.iter().any(is_star) {
         return None;

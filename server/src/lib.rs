@@ -10,6 +10,7 @@ pub mod http;
 mod pieces;
 mod reader;
 mod slices;
+mod warnings;
 
 // Programs that embed a node and serve it need one name.
 pub use genomdb_engine::*;

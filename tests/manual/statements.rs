@@ -77,6 +77,8 @@ impl<'f> Statements<'f> {
 fn open(folder: &Folder, runtime: &Runtime) -> (Node, Session) {
     let node = Node::open(&folder.data(), &Config::default()).unwrap();
     let session = node.session(Principal::local());
+    // No query of the manual has a warning, unless its page shows that.
+    session.set("query.warnings", "error").unwrap();
     let reads = Statement::parse("DESCRIBE reads").unwrap();
     if runtime.block_on(answer(&node, &session, &reads)).is_err() {
         let path = Some(folder.path().join("NA12878.bam"));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use futures::StreamExt as _;
-use genomdb_engine::{Answer, Node, Observer, Session, sql_value};
+use genomdb_engine::{Answer, Context, Node, Observer, Parameters, Session, sql_value};
 
 use super::{
     Event, Failure, Question,
@@ -56,9 +56,18 @@ async fn answer(node: &Node, session: &Session, question: &Question, events: &Ev
     let setting = setting.filter(|_| statement.setting_change().is_none());
     let own = setting.map(|(name, value)| session.with_setting(name, value)).transpose().map_err(fail)?;
     let session = own.as_ref().unwrap_or(session);
-    let answer = node.query_with(session, statement, (values, *timeout), &bar).await.map_err(fail)?;
-    // The bar is erased before the answer takes its place.
-    drop(bar);
+    let mut registration = node.queries().begin(Arc::clone(statement.script()), session.principal());
+    if let Some(timeout) = timeout {
+        registration.set_timeout(*timeout);
+    }
+    let query = Arc::clone(registration.query());
+    let note_warnings = || events.warnings.set_local(&query.warnings(), statement);
+    let values = Parameters::of_one_run(&values).map_err(|error| fail(statement.error(error)))?;
+    // The context owns the bar, which is thus erased before the result is printed.
+    let context =
+        Context::new(node, session, statement, registration).with_parameters(values).with_observer(bar);
+    let answer = context.answer().await.map_err(fail)?;
+    note_warnings();
     match answer {
         Answer::Done(message) => {
             events.send(Event::Done(message)).await;
@@ -68,10 +77,12 @@ async fn answer(node: &Node, session: &Session, question: &Question, events: &Ev
             // The first batch is computed before the columns are sent: an early error then comes before any
             // output.
             let mut next = rows.next().await.map(read).transpose()?;
+            note_warnings();
             let mut wanted = events.send(Event::Columns(rows.schema())).await;
             while wanted && let Some(batch) = next {
                 wanted = events.send(Event::Batch(batch)).await;
                 next = rows.next().await.map(read).transpose()?;
+                note_warnings();
             }
         }
     }

@@ -71,7 +71,9 @@ async fn answer(
     if let Some(timeout) = question.timeout {
         request = request.with_timeout(timeout);
     }
-    match client.query(&request).await.map_err(fail)? {
+    let (answer, warnings) = client.query_with_warnings(&request).await.map_err(fail)?;
+    events.warnings.set_remote(&warnings, &question.statement);
+    match answer {
         Answer::Done(message) => {
             events.send(Event::Done(message)).await;
         }
@@ -80,6 +82,7 @@ async fn answer(
             while wanted && let Some(batch) = rows.try_next().await.map_err(fail)? {
                 wanted = events.send(Event::Batch(batch)).await;
             }
+            events.warnings.set_remote(rows.warnings(), &question.statement);
         }
     }
     Ok(())

@@ -13,7 +13,7 @@ use tokio::{
     task::JoinSet,
 };
 
-use super::Failure;
+use super::{Failure, warnings::Warnings};
 
 /// The most batches that wait for a slow terminal.
 const BATCHES_MAX: usize = 4;
@@ -63,6 +63,7 @@ pub struct Running {
     /// Whether a load draws a bar of its own.
     has_bar: bool,
     began: Instant,
+    warnings: Warnings,
 }
 
 /// The node or server of a query, with the key that finds it among those that run.
@@ -74,12 +75,15 @@ pub(super) enum Whose {
 
 /// The sender of a statement's events.
 #[derive(Clone, Debug)]
-pub(super) struct Events(mpsc::Sender<Event>);
+pub(super) struct Events {
+    sender: mpsc::Sender<Event>,
+    pub(super) warnings: Warnings,
+}
 
 impl Events {
     /// Sends an event; returns false if the receiver is gone.
     pub(super) async fn send(&self, event: Event) -> bool {
-        self.0.send(event).await.is_ok()
+        self.sender.send(event).await.is_ok()
     }
 }
 
@@ -90,7 +94,8 @@ impl Running {
         F: Future<Output = Result<(), Failure>> + Send + 'static,
     {
         let (sender, events) = mpsc::channel(BATCHES_MAX);
-        let sender = Events(sender);
+        let warnings = Warnings::default();
+        let sender = Events { sender, warnings: warnings.clone() };
         let answer = work(sender.clone());
         let mut work = JoinSet::new();
         work.spawn(async move {
@@ -100,7 +105,7 @@ impl Running {
             };
             let _nobody_listens = sender.send(last).await;
         });
-        Self { events, _work: work, whose, writes, has_bar: false, began: Instant::now() }
+        Self { events, _work: work, whose, writes, has_bar: false, began: Instant::now(), warnings }
     }
 
     /// Sets whether a load draws a bar of its own.
@@ -117,6 +122,11 @@ impl Running {
     pub async fn next(&mut self) -> Event {
         let lost = || Event::Failed(Failure::new("the query ended in an unexpected way"));
         self.events.recv().await.unwrap_or_else(lost)
+    }
+
+    /// Returns the warnings, which are complete with the last event.
+    pub(crate) fn warnings(&self) -> Warnings {
+        self.warnings.clone()
     }
 
     /// Returns the time at which the statement began.

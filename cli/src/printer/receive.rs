@@ -40,6 +40,7 @@ pub(super) async fn receive(mut running: Running, path: &Path, quiet: bool) -> R
         }
     }
     line.end();
+    running.warnings().print();
     file.finish()?;
     Ok(records)
 }

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod cluster_load;
 mod deploy;
 mod lifecycle;
 mod loads;

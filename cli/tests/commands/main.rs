@@ -4,6 +4,7 @@
 
 mod exporting;
 mod kinds;
+mod remote;
 
 use std::{
     io::Write,

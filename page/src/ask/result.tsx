@@ -52,6 +52,15 @@ export function Result({ answer, params }: { answer: Answer; params: URLSearchPa
           </>
         )}
       </div>
+      {answer.warnings.map(({ code, message, hint, cause }) => (
+        <p key={message + cause} class="notice warn" role="note">
+          <strong>Warning:</strong> {message} [{code}]{"\n"}
+          <span class="hint">
+            {cause && <code>{cause}: </code>}
+            {hint}
+          </span>
+        </p>
+      ))}
       {columns &&
         (isPlot ? (
           <Plot answer={answer} columns={columns} params={params} />

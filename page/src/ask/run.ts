@@ -21,6 +21,16 @@ export interface Progress {
   rows_read: number;
   bytes_read: number;
   memory_bytes: number;
+  warnings?: Warning[];
+}
+
+/** A warning about a statement; the offsets of its cause count bytes. */
+export interface Warning {
+  code: string;
+  message: string;
+  hint: string | null;
+  offset: number | null;
+  end: number | null;
 }
 
 /** The answer to a statement, as far as it is there. */
@@ -33,6 +43,8 @@ export interface Answer {
   columns?: Column[];
   rows: number;
   message?: string;
+  /** The warnings of the script so far, each with the text that causes it. */
+  warnings: (Warning & { cause: string })[];
 }
 
 export function check(query: string): Promise<Checked> {
@@ -86,14 +98,19 @@ export class Run {
       body: { query: statement },
       headers: { Prefer: "respond-async" },
     });
-    this.answer = { progress, statement, isQuery, isComplete: false, rows: 0 };
+    const earlier = this.answer?.warnings ?? [];
+    this.answer = { progress, statement, isQuery, isComplete: false, rows: 0, warnings: earlier };
     if (this.isStopped) await this.stop();
     for (let pause = 5; !this.answer.isComplete; pause = Math.min(pause * 1.5, POLL_MS_MAX)) {
       await new Promise((resolve) => setTimeout(resolve, pause));
       const state = await stateOf(progress.id);
       // A busy node forgets the figures of a query sooner than its result.
       const latest = await json<Progress>(`v1/queries/${progress.id}`).catch(() => progress);
-      this.answer = { ...this.answer, ...state, progress: latest };
+      const own = (latest.warnings ?? []).map((warning) => ({
+        ...warning,
+        cause: statement.slice(indexAt(statement, warning.offset ?? 0), indexAt(statement, warning.end ?? 0)),
+      }));
+      this.answer = { ...this.answer, ...state, progress: latest, warnings: [...earlier, ...own] };
       this.onAnswer(this.answer);
     }
   }

@@ -20,6 +20,7 @@ use super::{
     statement::{self, Described},
     wire_schema,
 };
+use crate::warnings;
 
 /// The request in a descriptor or a ticket.
 pub(super) enum Asked {
@@ -86,6 +87,7 @@ pub(super) async fn execute(
     caller: &Caller,
     descriptor: FlightDescriptor,
 ) -> Result<FlightInfo, Status> {
+    let mut found = None;
     let (schema, ticket) = match Asked::of(&descriptor)? {
         Asked::Statement(mut handle) => {
             statement::reserve(&mut handle);
@@ -93,6 +95,11 @@ pub(super) async fn execute(
             let schema = match statement::returns_rows(&statement) {
                 true => {
                     let described = self::describe(flight, caller, (&statement, &handle)).await?;
+                    let planned = described
+                        .prepared
+                        .as_ref()
+                        .map(|planned| planned.warnings(&flight.sessions.find(caller)));
+                    found = warnings::to_json(&planned.unwrap_or_default(), &handle.text);
                     if let Some(planned) = described.prepared.filter(|_| flight.begun.has_room()) {
                         let run = statement::begin(flight, caller, (statement, &handle), Some(planned))?;
                         flight.begun.begin((handle.query, caller), &flight.queries, run);
@@ -102,7 +109,9 @@ pub(super) async fn execute(
                 false => {
                     handle.is_done = true;
                     let run = statement::begin(flight, caller, (statement, &handle), None)?;
-                    flight.run(run).await?.schema
+                    let run = flight.run(run).await?;
+                    found = warnings::to_json(&run.query.warnings(), &handle.text);
+                    run.schema
                 }
             };
             let ticket = TicketStatementQuery { statement_handle: handle.to_bytes()? };
@@ -118,6 +127,7 @@ pub(super) async fn execute(
         schema: wire_schema::to_bytes(&schema)?,
         flight_descriptor: Some(descriptor),
         endpoint: vec![endpoint],
+        app_metadata: found.unwrap_or_default().into(),
         ..FlightInfo::new()
     })
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::{datatypes::SchemaRef, error::ArrowError};
 use arrow_flight::{FlightData, Ticket};
 use futures::{StreamExt as _, stream};
-use genomdb_engine::QueryId;
+use genomdb_engine::{QueryId, RunningQuery};
 use tonic::{Response, Status};
 
 use super::{
@@ -17,7 +17,7 @@ use super::{
     statement::Rows,
     wire_schema,
 };
-use crate::{reader::Reader, slices::slices};
+use crate::{reader::Reader, slices::slices, warnings};
 
 /// The longest message, unless a single row is longer: clients refuse long ones.
 const MESSAGE_BYTES: usize = 2 << 20;
@@ -34,7 +34,7 @@ pub(super) async fn get(
             let (node, session) = (Arc::clone(&flight.node), flight.sessions.find(caller));
             let batch = flight.run(async move { metadata::rows(&node, &session, command).await }).await?;
             let (schema, rows) = (batch.schema(), stream::iter([Ok(batch)]).boxed());
-            return Ok(answer(caller, send(flight, schema, rows)));
+            return Ok(answer(caller, send(flight, schema, rows, None)));
         }
     };
     let run = match flight.begun.take(handle.query, caller) {
@@ -43,13 +43,13 @@ pub(super) async fn get(
             let statement = statement::parse(&handle.text, caller)?;
             if handle.is_done && !statement::returns_rows(&statement) {
                 let schema = Arc::new(arrow::datatypes::Schema::empty());
-                return Ok(answer(caller, send(flight, schema, stream::empty().boxed())));
+                return Ok(answer(caller, send(flight, schema, stream::empty().boxed(), None)));
             }
             flight.run(statement::begin(flight, caller, (statement, &handle), None)?).await?
         }
     };
-    let id = run.id;
-    let mut response = answer(caller, send(flight, run.schema, run.rows));
+    let id = run.query.id;
+    let mut response = answer(caller, send(flight, run.schema, run.rows, Some(run.query)));
     if let Ok(id) = id.to_string().parse() {
         response.metadata_mut().insert(QueryId::HEADER, id);
     }
@@ -64,11 +64,12 @@ fn answer(caller: &Caller, body: Body) -> Response<Stream<FlightData>> {
 }
 
 /// Sends rows; the query runs as fast as they are read, and ends when the reader leaves.
-fn send(flight: &Flight, schema: SchemaRef, rows: Rows) -> Body {
+fn send(flight: &Flight, schema: SchemaRef, rows: Rows, query: Option<Arc<RunningQuery>>) -> Body {
     let (sender, body) = Body::new();
     let reader = Reader { sender, patience: flight.write_timeout };
     flight.queries.spawn(async move {
-        let end = write(&schema, rows, &reader).await.err().unwrap_or_else(|| Status::ok(""));
+        let mut end = write(&schema, rows, &reader).await.err().unwrap_or_else(|| Status::ok(""));
+        query.iter().for_each(|query| warnings::add(end.metadata_mut().as_mut(), query));
         let _gone = reader.sender.send(Part::End(end)).await;
     });
     body

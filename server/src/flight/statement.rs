@@ -9,8 +9,8 @@ use arrow::{
 use datafusion::common::ParamValues;
 use futures::{StreamExt as _, TryStreamExt as _, stream, stream::BoxStream};
 use genomdb_engine::{
-    Answer, Context, Node, Observer, Outcome, Parameters, Prepared, QueryId, Registration, Session, Silent,
-    Statement,
+    Answer, Context, Node, Observer, Outcome, Parameters, Prepared, QueryId, Registration, RunningQuery,
+    Session, Silent, Statement,
     query::{ParameterTypes, parameters_of_insert},
 };
 use genomdb_grammar::ast;
@@ -98,7 +98,7 @@ pub(super) async fn describe(
 
 /// A statement that was begun.
 pub(super) struct Run {
-    pub(super) id: QueryId,
+    pub(super) query: Arc<RunningQuery>,
     pub(super) schema: SchemaRef,
     pub(super) rows: Rows,
     /// The number of rows that the statement added to tables.
@@ -106,8 +106,8 @@ pub(super) struct Run {
 }
 
 impl Run {
-    fn of(id: QueryId, schema: SchemaRef, rows: Rows) -> Self {
-        Self { id, schema, rows, changed: 0 }
+    fn of(query: Arc<RunningQuery>, schema: SchemaRef, rows: Rows) -> Self {
+        Self { query, schema, rows, changed: 0 }
     }
 }
 
@@ -134,7 +134,7 @@ pub(super) async fn run(
     registration: Registration,
 ) -> Result<Run, Status> {
     let failed = |error| status::of_statement(&error, statement);
-    let id = registration.id();
+    let listed = Arc::clone(registration.query());
     if let ast::Statement::Query(_) = statement.ast() {
         let prepared = match planned {
             Some(prepared) => prepared,
@@ -154,20 +154,20 @@ pub(super) async fn run(
         })?;
         let query = Arc::new(Query { node: Arc::clone(node), session: Arc::clone(session), prepared });
         let rows = query.rows(Arc::clone(&schema), statement.clone(), runs, registration).await?;
-        return Ok(Run::of(id, schema, rows));
+        return Ok(Run::of(listed, schema, rows));
     }
-    let query = Arc::clone(registration.query());
+
     let context = Context::new(node, session, statement, registration);
     match context.with_parameters(parameters.clone()).answer().await.map_err(failed)? {
         Answer::Rows(rows) => {
             let schema = wire_schema::of_any_run(&rows.schema());
             let statement = statement.clone();
             let rows = rows.map_err(move |error| status::of_statement(&statement.error(error), &statement));
-            Ok(Run::of(id, schema, rows.boxed()))
+            Ok(Run::of(listed, schema, rows.boxed()))
         }
         Answer::Done(_) => {
-            let changed = i64::try_from(query.written()).unwrap_or(i64::MAX);
-            Ok(Run { changed, ..Run::of(id, Arc::new(Schema::empty()), stream::empty().boxed()) })
+            let changed = i64::try_from(listed.written()).unwrap_or(i64::MAX);
+            Ok(Run { changed, ..Run::of(listed, Arc::new(Schema::empty()), stream::empty().boxed()) })
         }
     }
 }

@@ -33,6 +33,7 @@ use super::{
     query::{QUERY_ID, Request},
     results::{Later, Results},
 };
+use crate::warnings;
 
 /// The time that a query has after its timeout to end by itself. Then the client gets its answer, such as
 /// while a long text is still planned. Statements that write are always waited for: they may be done by then.
@@ -113,7 +114,7 @@ impl Asked {
 
     /// Answers when the first rows are there.
     pub(super) async fn now(self, app: &App) -> Result<Response, Problem> {
-        let Self { id, statement, format, timeout, began, work, .. } = self;
+        let Self { id, query, statement, format, timeout, began, work } = self;
         let work = OwnedTask::spawn(&app.queries, work);
         let patience = timeout.filter(|_| !statement.writes()).and_then(|timeout| timeout.checked_add(GRACE));
         let begun = match patience {
@@ -127,14 +128,16 @@ impl Asked {
             true => Problem::unavailable("the server is stopping").of_query(id),
             false => Problem::internal("the query failed in an unexpected way").of_query(id),
         };
-        match begun.map_err(lost)?? {
-            Begun::Done(message) => Ok(done(id, &message)),
+        let mut response = match begun.map_err(lost)?? {
+            Begun::Done(message) => done(id, &message),
             Begun::Rows(first, rest) => {
-                let rows = Rows { id, statement, format, first, rest, began };
-                let deadline = timeout.and_then(|timeout| began.checked_add(timeout));
-                respond(app, rows, deadline)
+                let rows =
+                    Rows { id, query: Some(Arc::clone(&query)), statement, format, first, rest, began };
+                respond(app, rows, timeout.and_then(|timeout| began.checked_add(timeout)))?
             }
-        }
+        };
+        warnings::add(response.headers_mut(), &query);
+        Ok(response)
     }
 
     /// Answers with the result if it is complete within `wait`, or else with the address of the query.
@@ -155,6 +158,7 @@ impl Asked {
         let applied = HeaderValue::from_static("respond-async");
         if is_over && let Some(result) = app.results.find(id, principal) {
             let mut response = fetch(app, id, result, format, None)?;
+            warnings::add(response.headers_mut(), &query);
             response.headers_mut().insert("preference-applied", applied);
             return Ok(response);
         }
@@ -266,7 +270,8 @@ pub(super) fn fetch(
         Later::Done(message) => return Ok(done(id, &message)),
     };
     let (began, rest) = (Instant::now(), stored.rows(window));
-    let rows = Rows { id, statement: stored.statement.clone(), format, first: None, rest, began };
+    let rows =
+        Rows { id, query: None, statement: stored.statement.clone(), format, first: None, rest, began };
     let mut response = respond(app, rows, None)?;
     response.headers_mut().insert(count_header, stored.count().into());
     Ok(response)
@@ -285,7 +290,7 @@ fn respond(app: &App, rows: Rows, deadline: Option<Instant>) -> Result<Response,
         None => format::media_type(format),
     };
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
-    if let Ok(names) = HeaderValue::from_str(&format!("{ROWS}, {ELAPSED}")) {
+    if let Ok(names) = HeaderValue::from_str(&format!("{ROWS}, {ELAPSED}, {}", warnings::HEADER)) {
         headers.insert(header::TRAILER, names);
     }
     Ok(response)

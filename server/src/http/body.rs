@@ -14,7 +14,7 @@ use axum::{
 use datafusion::{common::runtime::SpawnedTask, execution::SendableRecordBatchStream};
 use futures::{Stream, StreamExt as _, stream};
 use genomdb_engine::{
-    QueryError, QueryId, Statement, milliseconds,
+    QueryError, QueryId, RunningQuery, Statement, milliseconds,
     output::{self, Format, OutputError, ResultWriter},
 };
 use http_body::Frame;
@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use serde_json::json;
 use tokio::{runtime::Handle, sync::mpsc};
 
-use crate::{pieces::Pieces, reader::Reader, slices::slices};
+use crate::{pieces::Pieces, reader::Reader, slices::slices, warnings};
 
 /// The number of bytes that are gathered before they are sent.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -61,6 +61,8 @@ pub(super) enum Broken {
 /// The rows of a query that has begun.
 pub(super) struct Rows {
     pub(super) id: QueryId,
+    /// The query, if it still runs and may find more warnings.
+    pub(super) query: Option<Arc<RunningQuery>>,
     pub(super) statement: Statement,
     pub(super) format: Format,
     /// The first rows, which came before anything was sent.
@@ -122,6 +124,7 @@ impl Rows {
             let mut trailers = HeaderMap::new();
             trailers.insert(ROWS, HeaderValue::from(rows));
             trailers.insert(ELAPSED, HeaderValue::from(elapsed));
+            self.query.iter().for_each(|query| warnings::add(&mut trailers, query));
             let _gone = reader.give(Ok(Chunk::Totals(trailers))).await;
         }
         Ok(())

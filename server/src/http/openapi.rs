@@ -169,7 +169,9 @@ impl IntoResponses for Answered {
         }
         let id =
             HeaderBuilder::new().schema(Some(string())).description(Some("The id of the query.")).build();
-        let rows = rows.header("X-GenomDB-Query-Id", id).build();
+        let about = "A JSON array of the warnings up to the first rows, if there are any; the trailer of this name has all.";
+        let warnings = HeaderBuilder::new().schema(Some(string())).description(Some(about)).build();
+        let rows = rows.header("X-GenomDB-Query-Id", id).header("X-GenomDB-Warnings", warnings).build();
         let mut all = Asking::responses();
         all.insert("200".to_owned(), RefOr::T(rows));
         all

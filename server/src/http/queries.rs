@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{App, asked, format, openapi::Answered, problem::Problem};
+use crate::warnings::{self, QueryWarning};
 
 /// A running or ended query.
 #[derive(Debug, Serialize, ToSchema)]
@@ -40,6 +41,9 @@ pub(super) struct Listed {
     /// Blocks skipped with the index.
     blocks_pruned: u64,
     memory_bytes: u64,
+    /// The warnings so far.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<QueryWarning>,
 }
 
 impl From<&RunningQuery> for Listed {
@@ -62,6 +66,7 @@ impl From<&RunningQuery> for Listed {
             blocks_read: used.blocks_read,
             blocks_pruned: used.blocks_pruned(),
             memory_bytes: used.memory,
+            warnings: warnings::describe(&query.warnings(), &query.text),
         }
     }
 }
@@ -126,7 +131,11 @@ pub(super) async fn result(
     let format = format::choose(options.format.as_deref(), &headers)?;
     let (id, result) = app.results.named(&id, &principal)?;
     let end = options.offset.saturating_add(options.limit.unwrap_or(u64::MAX));
-    asked::fetch(&app, id, result, format, Some(options.offset..end))
+    let mut response = asked::fetch(&app, id, result, format, Some(options.offset..end))?;
+    if let Some(query) = app.node.queries().find(id, &principal) {
+        warnings::add(response.headers_mut(), &query);
+    }
+    Ok(response)
 }
 
 /// The parameters of a request for a result.

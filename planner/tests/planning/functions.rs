@@ -1,6 +1,6 @@
 //! Checks the page `docs/functions.md` against the lists in the code, and the values of its examples.
 //!
-//! `UPDATE_EXPECT=1 cargo test -p genomdb-planner --test functions` writes the page anew.
+//! `UPDATE_EXPECT=1 cargo test -p genomdb-planner --test planning` writes the page anew.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -233,7 +233,7 @@ async fn the_page_is_what_the_code_says() {
             row(&mut page, &[&code(&usage), &does, &code(&example), &code(&gives)]);
         }
     }
-    expect_file!["../../docs/functions.md"].assert_eq(&page);
+    expect_file!["../../../docs/functions.md"].assert_eq(&page);
 }
 
 /// A function's name, its documentation, and whether the same call always has the same value.

@@ -1,0 +1,6 @@
+//! Lowering, and the functions of GQL. One executable holds these tests, as each one links DataFusion.
+
+mod functions;
+mod lowering;
+mod reads;
+mod wrong_calls;
