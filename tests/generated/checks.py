@@ -1,0 +1,147 @@
+"""The checks: each obtains the result of a query in a second way, and compares."""
+
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+
+from dataset import FORMS, table_as
+from dialect import table_names, to_gql, to_oracle
+from expressions import predicate
+from oracle import Oracle
+from results import QueryError, Rows, difference
+from scope import Choices, Query
+from server import Server, Settings
+
+
+class Mismatch(Exception):
+    """Two results that must be equal differ."""
+
+
+class NotApplicable(Exception):
+    """The check has no second way to run this query."""
+
+
+@dataclass
+class Trial:
+    """One generated query, and the record of its execution."""
+
+    rng: Choices
+    query: Query
+    server: Server
+    oracle: Oracle
+    directory: Path
+    check: str = "base"
+    rows: Rows = field(default_factory=list)
+    statements: list[str] = field(default_factory=list)
+
+    def execute(self, template: str, settings: Settings | None = None) -> Rows:
+        sql = to_gql(template)
+        prefix = "".join(f"SET {name} = {str(value).lower()}; " for name, value in (settings or {}).items())
+        self.statements.append(prefix + sql)
+        return self.server.query(sql, settings)
+
+
+def run(trial: Trial, without: list[str]) -> bool:
+    """Runs the query and one random check; returns whether any applied. Raises `Mismatch` or `QueryError`."""
+    # A weighted shuffle of all checks: leaving one out does not change the choice among the others.
+    order = sorted(CHECKS, key=lambda name: trial.rng.expovariate(CHECKS[name][0]))
+    if trial.query.may_fail:
+        return "duckdb" not in without and _fails_alike(trial)
+    trial.rows = trial.execute(trial.query.sql)
+    for name in order:
+        if name in without:
+            continue
+        trial.check = name
+        try:
+            CHECKS[name][1](trial)
+        except NotApplicable:
+            continue
+        return True
+    return False
+
+
+def _expect(actual: Rows, expected: Rows, ordered: bool = False) -> None:
+    if description := difference(actual, expected, ordered):
+        raise Mismatch(description)
+
+
+def _duckdb(trial: Trial) -> None:
+    sql = to_oracle(trial.query.sql)
+    if sql is None:
+        raise NotApplicable
+    _expect(trial.rows, trial.oracle.query(sql), trial.query.ordered)
+
+
+def _fails_alike(trial: Trial) -> bool:
+    def outcome(execute: Callable[[str], Rows], sql: str) -> Rows:
+        try:
+            return execute(sql)
+        except QueryError as error:
+            if cause := error.arithmetic_cause():
+                return [("error", cause)]
+            raise
+
+    actual = outcome(trial.execute, trial.query.sql)
+    sql = to_oracle(trial.query.sql)
+    if sql is None:
+        return False
+    trial.check = "duckdb"
+    _expect(actual, outcome(trial.oracle.query, sql))
+    return True
+
+
+def _form(form: str, trial: Trial) -> None:
+    """Replaces all tables, or one of them, by an equivalent form."""
+    template = trial.query.sql
+    names = table_names(template)
+    if names and trial.rng.percent(30):
+        names = [trial.rng.choice(names)]
+    sql = to_gql(template, lambda name: table_as(form, name, trial.directory) if name in names else name)
+    if sql == to_gql(template):
+        raise NotApplicable
+    if form == "cte":
+        sql = "WITH " + ", ".join(f"{name}_cte AS (SELECT * FROM {name})" for name in names) + " " + sql
+    _expect(trial.execute(sql), trial.rows, trial.query.ordered)
+
+
+def _settings(settings: Settings, trial: Trial) -> None:
+    _expect(trial.execute(trial.query.sql, settings), trial.rows, trial.query.ordered)
+
+
+def _partitions(trial: Trial) -> None:
+    partitions, rows = trial.rng.choice([(1, 8192), (1, 1), (1, 3), (7, 8192), (7, 2), (7, 5)])
+    _settings(
+        {"datafusion.execution.target_partitions": partitions, "datafusion.execution.batch_size": rows}, trial
+    )
+
+
+def _ternary(trial: Trial) -> None:
+    """`WHERE p`, `WHERE NOT p` and `WHERE p IS NULL` together give all rows."""
+    query = _row_wise(trial)
+    condition = predicate(trial.rng, query.scope)
+    parts = [condition, f"(NOT {condition})", f"({condition} IS NULL)"]
+    _expect([row for part in parts for row in trial.execute(query.where(part).sql)], trial.rows)
+
+
+def _volatile(trial: Trial) -> None:
+    """A random filter selects rows, and changes none."""
+    rows = trial.execute(_row_wise(trial).where("random() < 0.5").sql)
+    if surplus := Counter(rows) - Counter(trial.rows):
+        raise Mismatch(f"not in the unfiltered result: {list(surplus)[:3]}")
+
+
+def _row_wise(trial: Trial) -> Query:
+    return trial.query if trial.query.row_wise else trial.query.wrapped(trial.rng)
+
+
+CHECKS: dict[str, tuple[int, Callable[[Trial], None]]] = {
+    "duckdb": (12, _duckdb),
+    **{form: (2, partial(_form, form)) for form in FORMS},
+    "rules": (4, partial(_settings, {"query.optional_rules": False})),
+    "pushdown": (1, partial(_settings, {"genomdb.pushdown": False})),
+    "partitions": (3, _partitions),
+    "ternary": (3, _ternary),
+    "volatile": (1, _volatile),
+}

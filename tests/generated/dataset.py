@@ -1,0 +1,72 @@
+"""Fills GenomDB and the oracle with the same random rows, and names the equivalent forms of a table."""
+
+from pathlib import Path
+from random import Random
+
+from dialect import to_gql
+from file_formats import VCF
+from oracle import Oracle
+from records import SEQUENCE, UCSC, Row, split_alleles
+from server import Server
+from tables import TABLES, Table
+
+FILE_FORMS = ("file", "indexed")
+FORMS = ("view", "cte", "subquery", "copy", *FILE_FORMS)
+
+
+def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> None:
+    for form in FILE_FORMS:
+        (directory / form).mkdir()
+    for table in TABLES.values():
+        sources = [table.rows(rng, table.contigs, source) for source in range(table.sources)]
+        rows = (
+            _load(table, sources, directory, server) if table.file_format else _insert(table, sources, server)
+        )
+        if table.file_format is VCF:
+            rows = [row | {"oracle_split": split_alleles(row)} for row in rows]
+        oracle.create(table, rows)
+    for name in [*TABLES, "variants_calls"]:
+        server.execute(f"CREATE VIEW {name}_view AS SELECT * FROM {name}")
+        server.execute(f"CREATE TABLE {name}_copy AS SELECT * FROM {name}")
+    fasta = directory / "genome.fa"
+    fasta.write_text("".join(f">{name}\n{SEQUENCE}\n" for name in UCSC))
+    server.load(fasta, table="genome", as_reference="true")
+
+
+def table_as(form: str, name: str, directory: Path) -> str:
+    """Returns a table in one of `FORMS`. A table without files is its own file form."""
+    if form == "subquery":
+        return f"(SELECT * FROM {name})"
+    if form not in FILE_FORMS:
+        return f"{name}_{form}"
+    stem, calls, _ = name.partition("_calls")
+    table = TABLES[stem]
+    if table.file_format is None:
+        return name
+    source = "*" if table.sources > 1 else "0"
+    return f"'{directory}/{form}/{stem}{source}.{table.file_format.extension}{calls}'"
+
+
+def _load(table: Table, sources: list[list[Row]], directory: Path, server: Server) -> list[Row]:
+    assert table.file_format
+    loaded = []
+    for index, rows in enumerate(sources):
+        name = f"{table.name}{index}.{table.file_format.extension}"
+        content = table.file_format.encode(rows, table.contigs)
+        for form in FILE_FORMS:
+            (directory / form / name).write_bytes(content)
+        table.file_format.index(directory / "indexed" / name)
+        server.load(directory / "file" / name, table=table.name)
+        loaded += [row | {"source": name} for row in rows]
+    return loaded
+
+
+def _insert(table: Table, sources: list[list[Row]], server: Server) -> list[Row]:
+    server.execute(f"CREATE TABLE {table.name} ({to_gql(table.schema)})")
+    columns = [definition.split()[0].strip('"') for definition in table.schema.split(",")]
+    for rows in sources:
+        values = [
+            ", ".join("NULL" if row[name] is None else repr(row[name]) for name in columns) for row in rows
+        ]
+        server.execute(f"INSERT INTO {table.name} VALUES ({'), ('.join(values)})")
+    return [row for rows in sources for row in rows]

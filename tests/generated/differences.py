@@ -1,0 +1,51 @@
+"""The deliberate differences between GQL and DuckDB. No other module compensates for one."""
+
+from dialect import either
+
+ORACLE_SETTINGS = [
+    # `/` on integers truncates, as in PostgreSQL; DuckDB returns a DOUBLE.
+    "SET integer_division = true",
+    # NULL sorts as the largest value, as in PostgreSQL; DuckDB sorts it last in both directions.
+    "SET default_null_order = 'nulls_last_on_asc_first_on_desc'",
+]
+
+
+def integer_type(name: str) -> str:
+    """Integer arithmetic is done in BIGINT; DuckDB keeps the operands' type, and overflows earlier."""
+    return either(name, "BIGINT")
+
+
+def float_literal(value: float) -> str:
+    """`0.5` is a DOUBLE; in DuckDB it is a DECIMAL."""
+    return either(str(value), f"({value})::DOUBLE")
+
+
+def float_division(dividend: str, divisor: str) -> str:
+    """`0.0 / 0` is NULL; in DuckDB it is NaN, which is greater than every number."""
+    # Under `integer_division` the operator rejects a divisor of 0.0; the function does not.
+    return either(f"({dividend} / {divisor})", f"""nullif("/"({dividend}, {divisor}), 'NaN'::DOUBLE)""")
+
+
+def guarded(divisor: str) -> str:
+    """AND and OR guard a division in their right operand; DuckDB may reorder the operands."""
+    return either(divisor, f"nullif({divisor}, 0)")
+
+
+def xor(left: str, right: str) -> str:
+    """`^` is bitwise XOR; in DuckDB it is a power."""
+    return either(f"({left} ^ {right})", f"xor({left}, {right})")
+
+
+def regex_match(text: str, pattern: str) -> str:
+    """`~` matches anywhere in the string, as in PostgreSQL; DuckDB matches the whole string."""
+    return either(f"({text} ~ {pattern})", f"regexp_matches({text}, {pattern})")
+
+
+def float_to_integer(value: str) -> str:
+    """A cast from a float to an integer truncates; DuckDB rounds."""
+    return f"CAST({either(value, f'trunc({value})')} AS BIGINT)"
+
+
+def numeric_attribute(attribute: str) -> str:
+    """An attribute is a number where the other operand is one; DuckDB needs a cast."""
+    return attribute + either("", "::DOUBLE")

@@ -1,0 +1,110 @@
+"""The generators by name, each with its share of the queries."""
+
+from collections.abc import Callable
+from dataclasses import replace
+
+import joins
+import selects
+import subqueries
+import table_functions
+import variants
+from expressions import expand, expression, item
+from interval_predicates import overlap_predicate
+from relations import table
+from scope import Choices, Item, Query, Relation, Scope
+from tables import NUMBERS, READS, VARIANTS
+
+Generator = Callable[[Choices], Query]
+
+
+def _over_table(shape: Callable[[Choices, Scope], Query]) -> Generator:
+    return lambda rng: shape(rng, selects.filtered(rng, table(rng).scope(rng)))
+
+
+def _from_scope(scope: Callable[[Choices], Scope]) -> Generator:
+    return lambda rng: selects.select(rng, scope(rng))
+
+
+def _from_relation(relation: Callable[[Choices], Relation]) -> Generator:
+    return lambda rng: selects.select(rng, relation(rng).scope(rng))
+
+
+def _arithmetic(rng: Choices) -> Query:
+    """Evaluates one operator for every row of a table, so that no plan can avoid its error."""
+    source = rng.choice([READS, VARIANTS, NUMBERS])
+    scope = Relation(source.name, source.terms).scope(rng)
+    operand = rng.choice(["{int}", "{int}", "9223372036854775800"])
+    value = expand(rng, scope, f"{operand} {rng.choice('+-*/%')} {{int}}")
+    return Query([Item(value, "int")], scope, may_fail=True)
+
+
+def _set_operation(rng: Choices) -> Query:
+    first, second = (selects.filtered(rng, table(rng).scope(rng)) for _ in range(2))
+    left = Query([item(rng, first) for _ in range(rng.randint(1, 2))], first)
+    right = Query([Item(expression(rng, second, each.type), each.type) for each in left.items], second)
+    operator = rng.choice(["UNION", "INTERSECT", "EXCEPT"]) + rng.choice(["", " ALL"])
+    return replace(left, suffix=f" {operator} {right.sql}")
+
+
+def _overlap_count(rng: Choices) -> Query:
+    """Counts the overlaps of each group, which the optimizer does without listing them."""
+    left, right = (table_functions.intervals(rng).scope(rng) for _ in range(2))
+    condition = overlap_predicate(rng, left, right)
+    scope = left.joined(
+        right, f"{left.sql} {rng.choice(['INNER', 'LEFT', 'FULL'])} JOIN {right.sql} ON {condition}"
+    )
+    count = expand(rng, right, rng.choice(["count(*)", "count({int})", "count({text})"]))
+    return Query([item(rng, left), Item(count, "int")], selects.filtered(rng, scope), suffix=" GROUP BY 1")
+
+
+def _nested(rng: Choices) -> Query:
+    """Selects from the query of any other generator, sometimes joined with a table."""
+    name = rng.choice([name for name in WEIGHTED_NAMES if name not in ("nested", "arithmetic")])
+    scope = generate(rng, name).relation().scope(rng)
+    if rng.percent(25):
+        other = table(rng).scope(rng)
+        scope = joins.join(rng, scope, other, joins.key_predicate(rng, scope, other))
+    return selects.select(rng, scope)
+
+
+GENERATORS: dict[str, tuple[int, Generator]] = {
+    "projection": (12, _over_table(selects.projection)),
+    "aggregate": (6, _over_table(selects.grouping)),
+    "window": (3, _over_table(selects.window)),
+    "top": (3, _over_table(selects.top)),
+    "arithmetic": (2, _arithmetic),
+    "set_operation": (3, _set_operation),
+    "nested": (6, _nested),
+    "key_join": (4, _from_scope(joins.key_join)),
+    "interval_join": (8, _from_scope(joins.interval_join)),
+    "overlap_count": (2, _overlap_count),
+    "variant_join": (1, _from_scope(joins.variant_join)),
+    "block_join": (1, _from_scope(joins.block_join)),
+    "unnest": (3, _from_scope(joins.unnest)),
+    "nearest": (3, _from_scope(joins.nearest)),
+    "subquery": (2, subqueries.uncorrelated),
+    "key_subquery": (3, subqueries.by_key),
+    "overlap_subquery": (6, subqueries.by_overlap),
+    "depth": (4, _from_relation(table_functions.depth)),
+    "coverage": (3, _from_relation(table_functions.coverage)),
+    "merge": (1, _from_relation(table_functions.merge)),
+    "cluster": (1, _from_relation(table_functions.cluster)),
+    "cover": (1, _from_relation(table_functions.cover)),
+    "disjoin": (1, _from_relation(table_functions.disjoin)),
+    "subtract": (1, _from_relation(table_functions.subtract)),
+    "complement": (1, _from_relation(table_functions.complement)),
+    "tile": (1, _from_relation(table_functions.tile)),
+    "pileup": (1, _from_relation(table_functions.pileup)),
+    "flagstat": (1, _from_relation(table_functions.flagstat)),
+    "header": (1, _from_relation(table_functions.header)),
+    "split_multiallelic": (4, _from_relation(variants.split_multiallelic)),
+    "normalize": (1, _from_relation(variants.normalize)),
+    "samples": (2, _from_relation(variants.samples)),
+    "calls": (3, _from_relation(variants.calls)),
+    "sample_condition": (5, variants.sample_condition),
+}
+WEIGHTED_NAMES = [name for name, (weight, _) in GENERATORS.items() for _ in range(weight)]
+
+
+def generate(rng: Choices, name: str) -> Query:
+    return GENERATORS[name][1](rng)

@@ -1,0 +1,68 @@
+"""Variants by allele and by sample: `split_multiallelic`, `normalize`, SAMPLES, calls, sample conditions."""
+
+from dataclasses import replace
+
+from dialect import either, gql_only
+from expressions import item, predicate
+from relations import sometimes_filtered, table
+from scope import Choices, Item, Query, Relation, Scope
+from selects import select
+from tables import COHORT, SITE, VARIANTS, call_terms, merged
+
+
+def variant_records(rng: Choices) -> Relation:
+    if rng.percent(10 * rng.depth):
+        return sometimes_filtered(rng, rng.choice([split_multiallelic, samples])(rng))
+    return table(rng, [VARIANTS])
+
+
+def split_multiallelic(rng: Choices) -> Relation:
+    source = rng.choice([samples, normalize])(rng) if rng.percent(5 * rng.depth) else None
+    if source:
+        return replace(source, sql=gql_only(f"split_multiallelic({source.sql})"))
+    source = table(rng, [VARIANTS])
+    definition = f"(SELECT allele.* FROM (SELECT unnest(oracle_split) AS allele FROM {source.sql}))"
+    return replace(source, sql=either(f"split_multiallelic({source.sql})", definition))
+
+
+def normalize(rng: Choices) -> Relation:
+    source = variant_records(rng)
+    return replace(source, sql=gql_only(f"normalize({source.sql}, reference => 'genome')"))
+
+
+def samples(rng: Choices) -> Relation:
+    names = rng.sample("ABC", rng.randint(1, 2))
+    kept = f"map_from_entries([s FOR s IN map_entries(genotypes) IF s.key IN {names}])"
+    sql = either(
+        f"(SELECT * FROM @variants SAMPLES ({', '.join(map(repr, names))}))",
+        f"""(SELECT * REPLACE ({kept} AS genotypes) FROM variants
+        WHERE list_has_any(map_keys(genotypes), {names}))""",
+    )
+    return Relation(sql, merged(SITE, COHORT, call_terms(f"$.genotypes['{names[0]}'].")), VARIANTS.contigs)
+
+
+def calls(rng: Choices) -> Relation:
+    definition = """(SELECT *, unnest(map_keys(genotypes)) AS sample, unnest(map_values(genotypes)) AS format
+        FROM variants)"""
+    terms = merged(SITE, call_terms("$.format."), {"text": ["$.sample"] * 4})
+    return sometimes_filtered(rng, Relation(either("@variants_calls", definition), terms, VARIANTS.contigs))
+
+
+def sample_condition(rng: Choices) -> Query:
+    scope = variant_records(rng).scope(rng)
+    alias = scope.alias
+    site = {"int": [f"{alias}.info.DP"], "float": [f"{alias}.qual"], "text": [either("sample", "s.key")]}
+    condition = predicate(rng, Scope("", merged(call_terms(either("", "s.value.")), site)))
+    count = f"len([1 FOR s IN map_entries({alias}.genotypes) IF {condition}])"
+    value = rng.choice(
+        [
+            Item(
+                either(f"ANY SAMPLE {rng.choice(['', f'OF {alias} '])}({condition})", f"{count} > 0"), "bool"
+            ),
+            Item(either(f"ALL SAMPLES ({condition})", f"{count} = cardinality({alias}.genotypes)"), "bool"),
+            Item(either(f"count_samples({condition})", count), "int"),
+        ]
+    )
+    if rng.percent(50):
+        return Query([item(rng, scope), value], scope, row_wise=True)
+    return select(rng, scope.where(value.sql if value.type == "bool" else f"{value.sql} = 1"))
