@@ -32,6 +32,7 @@ use datafusion::{
     },
     optimizer::AnalyzerRule,
 };
+use genomdb_planner::rewrite_expressions;
 
 use self::{
     joined_text::JoinedText,
@@ -59,7 +60,7 @@ pub(crate) struct BoundedFunctionsRule;
 impl AnalyzerRule for BoundedFunctionsRule {
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
         let plan = plan.transform_up_with_subqueries(|node| {
-            node.map_expressions(|expr| expr.transform_up(|expr| Ok(bounded(expr))))
+            rewrite_expressions(node, &|expr| expr.transform_up(|expr| Ok(bounded(expr))))
         })?;
         Ok(plan.data)
     }

@@ -258,6 +258,10 @@ impl ExecutionPlan for IntervalJoinExec {
         &self,
         projection: &ProjectionExec,
     ) -> Result<Option<Arc<dyn ExecutionPlan>>> {
+        // Sorts above may rely on the projection's knowledge that two columns are equal.
+        if !projection.properties().eq_properties.eq_group().is_empty() {
+            return Ok(None);
+        }
         let output = projection.expr().iter().map(|expr| {
             let column = expr.expr.downcast_ref::<expressions::Column>()?;
             self.output.get(column.index()).copied()

@@ -104,7 +104,7 @@ impl TableScanExec {
             ordered: false,
             target_partitions,
             dynamic: None,
-            properties: Arc::new(properties(schema, 1)),
+            properties: Arc::new(properties(EquivalenceProperties::new(schema), 1)),
             metrics: ExecutionPlanMetricsSet::new(),
         };
         scan.set_partitions();
@@ -158,7 +158,7 @@ impl TableScanExec {
     fn set_partitions(&mut self) {
         let worthwhile = self.blocks().len() / PARTITION_BLOCKS_MIN;
         let partitions = if self.ordered { 1 } else { worthwhile.clamp(1, self.target_partitions.max(1)) };
-        self.properties = Arc::new(properties(self.schema(), partitions));
+        self.properties = Arc::new(properties(self.properties.eq_properties.clone(), partitions));
     }
 
     /// Counts the values, and their bytes, that reading columns of blocks takes.
@@ -275,9 +275,9 @@ impl TableScanExec {
     }
 }
 
-fn properties(schema: SchemaRef, partitions: usize) -> PlanProperties {
+fn properties(equivalences: EquivalenceProperties, partitions: usize) -> PlanProperties {
     PlanProperties::new(
-        EquivalenceProperties::new(schema),
+        equivalences,
         Partitioning::UnknownPartitioning(partitions),
         EmissionType::Incremental,
         Boundedness::Bounded,
@@ -413,7 +413,8 @@ impl ExecutionPlan for TableScanExec {
         }
         let mut scan = self.fresh();
         scan.output = output;
-        scan.properties = Arc::new(properties(projection.schema(), 1));
+        // Sorts above may have been dropped because columns are constant or equal.
+        scan.properties = Arc::clone(projection.properties());
         scan.set_partitions();
         Ok(Some(Arc::new(scan)))
     }

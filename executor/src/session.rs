@@ -24,7 +24,8 @@ use datafusion::{
 };
 use genomdb_planner::{
     ArithmeticRule, ContigNumberRule, DecorrelateRule, ExistenceRule, FilterPushdownRule, GuardRule,
-    LateralUnnestRule, OverlapCountRule, SameTextRule, SampleRule, TagViewPlanner, functions,
+    LateralUnnestRule, LeafPushdownRule, OverlapCountRule, SameTextRule, SampleRule, TagViewPlanner,
+    functions,
 };
 
 use crate::{
@@ -211,11 +212,14 @@ fn optimizer_rules() -> Vec<Arc<dyn OptimizerRule + Send + Sync>> {
         if rule.name() == pushdown.name() {
             // Guards come before common subexpressions are moved out of their filters.
             rules.extend([Arc::clone(&pushdown) as _, Arc::new(GuardRule) as _]);
+        } else if LeafPushdownRule::NAMES.contains(&rule.name()) {
+            rules.push(Arc::new(LeafPushdownRule(rule)));
         } else {
             rules.push(rule);
         }
     }
     rules.push(Arc::new(Optional(SameTextRule)));
+
     rules
 }
 

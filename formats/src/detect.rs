@@ -110,11 +110,12 @@ pub(crate) fn detect(input: &mut Input) -> Result<(Compression, Format), FormatE
     if first.is_empty() {
         return Err(unknown("the file is empty".into()));
     }
-    if !first.starts_with(b"\x1f\x8b") {
+    let compression = compression_of(&first);
+    if matches!(compression, Compression::None) {
         let format = known(&first).ok_or_else(|| unknown(describe(&first)))?;
         return Ok((Compression::None, format));
     }
-    let compression = if bgzf::is_bgzf(&first) { Compression::Bgzf } else { Compression::Gzip };
+
     let mut inflated = Vec::new();
     // The peeked bytes break off somewhere: an error after some bytes is no fault of the file.
     let mut inflating = MultiGzDecoder::new(first.as_slice()).take(MARK_BYTES);
@@ -131,6 +132,19 @@ pub(crate) fn detect(input: &mut Input) -> Result<(Compression, Format), FormatE
         (None, Err(error)) if inflated.is_empty() => Err(unknown(format!("damaged gzip ({error})"))),
         (None, _) if inflated.is_empty() => Err(unknown("the file is empty (within gzip)".into())),
         (None, _) => Err(unknown(format!("{} (within gzip)", describe(&inflated)))),
+    }
+}
+
+/// Returns the compression of a source whose format is known.
+pub(crate) fn compression(input: &mut Input) -> Result<Compression, FormatError> {
+    Ok(compression_of(&input.peek(PEEKED_BYTES)?))
+}
+
+fn compression_of(first: &[u8]) -> Compression {
+    match first.starts_with(b"\x1f\x8b") {
+        true if bgzf::is_bgzf(first) => Compression::Bgzf,
+        true => Compression::Gzip,
+        false => Compression::None,
     }
 }
 

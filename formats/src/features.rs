@@ -14,7 +14,7 @@ use genomdb_genome::{Contig, ContigId, Contigs, Line, LineHead, Lines, feature::
 use crate::{
     Format, FormatError, Header, OpenOptions, Place, Source, Tolerance,
     byte_stream::ByteStream,
-    detect::detect,
+    detect::{compression, detect},
     reader::{Codec, Progress, Reader},
     set_aside::{Findings, readable},
     source::Input,
@@ -58,15 +58,14 @@ pub struct FeatureCodec {
 }
 
 /// Opens the text of a source of features.
-fn open(source: Source, threads: usize) -> Result<(FeatureFormat, ByteStream, Progress), FormatError> {
+fn open(source: Source, threads: usize) -> Result<(FeatureFormat, ByteStream), FormatError> {
     let mut input = Input::open(source)?;
     let (compression, format) = detect(&mut input)?;
     let Format::Features(format) = format else {
         let (file, found) = (input.name.clone(), format!("found {format}, not features"));
         return Err(FormatError::UnknownFormat { file, found });
     };
-    let progress = Progress::of(&input);
-    Ok((format, ByteStream::new(input, compression, threads)?, progress))
+    Ok((format, ByteStream::new(input, compression, threads)?))
 }
 
 /// Tells whether a line holds no feature.
@@ -93,7 +92,7 @@ impl Survey {
     ///
     /// If it cannot be read, or is damaged; mistakes in its lines are for [`FeatureReader`] to find.
     pub fn of(source: Source, options: &OpenOptions) -> Result<Self, FormatError> {
-        let (format, mut bytes, _) = open(source, options.threads)?;
+        let (format, mut bytes) = open(source, options.threads)?;
         let (mut contigs, mut lengths) = (Contigs::default(), HashMap::new());
         let (mut text, mut waiting, mut last) = (Vec::new(), Vec::new(), None);
         while let Some(line) = bytes.line(LINE_BYTES_MAX)? {
@@ -145,7 +144,7 @@ impl Survey {
 ///
 /// If it cannot be read.
 pub fn feature_header(source: Source) -> Result<Vec<u8>, FormatError> {
-    let (_, mut bytes, _) = open(source, 1)?;
+    let (_, mut bytes) = open(source, 1)?;
     let mut text = Vec::new();
     while let Some(line) = bytes.line(LINE_BYTES_MAX)? {
         if !is_comment(line) || begins_sequences(line) {
@@ -191,7 +190,10 @@ impl FeatureReader {
         survey: Survey,
     ) -> Result<Self, FormatError> {
         let Survey { format, header } = survey;
-        let (_, bytes, progress) = open(source, options.threads)?;
+        // The source may be a region of an indexed file, whose few lines or none do not show the format.
+        let mut input = Input::open(source)?;
+        let (compression, progress) = (compression(&mut input)?, Progress::of(&input));
+        let bytes = ByteStream::new(input, compression, options.threads)?;
         let file = Arc::clone(bytes.file());
         let codec = FeatureCodec {
             format,

@@ -373,7 +373,7 @@ fn a_table_comes_back() {
     assert!(values.keys().is_sorted());
     assert_eq!(read_rows(&values), rows());
     assert_eq!(read_features(&values), features());
-    variants::check(&values, version);
+    variants::check(&values, FORMAT_VERSION);
     sequences::check(&values);
     let all = Interval::ALL;
     let regions = RegionSet::from_iter([(ContigId(1), all)]);
@@ -403,7 +403,7 @@ fn every_version_stays_readable() {
             assert_eq!(read_features(&values), features(), "version {version}");
         }
         if version >= 6 {
-            variants::check(&values);
+            variants::check(&values, version);
         }
         if version >= 7 {
             sequences::check(&values);

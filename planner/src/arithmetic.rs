@@ -19,7 +19,7 @@ use datafusion::{
 };
 pub use nan::NanToNull;
 
-use crate::expressions::{input_schema, is_ordering};
+use crate::expressions::{input_schema, is_ordering, rewrite_expressions};
 
 /// Replaces integer operators and `sum` by checked ones, and guards comparisons against NaN.
 ///
@@ -35,7 +35,7 @@ impl AnalyzerRule for ArithmeticRule {
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
         let checked = plan.transform_up_with_subqueries(|node| {
             let schema = input_schema(&node)?;
-            node.map_expressions(|expr| expr.transform_down(|expr| Ok(rewrite(expr, &schema))))
+            rewrite_expressions(node, &|expr| expr.transform_down(|expr| Ok(rewrite(expr, &schema))))
         })?;
         Ok(checked.data)
     }

@@ -3,8 +3,10 @@
 use std::{ops::ControlFlow, sync::Arc};
 
 use datafusion::{
-    common::{DFSchema, DFSchemaRef, Result},
-    logical_expr::{Expr, LogicalPlan, Operator, Subquery, utils::merge_schema},
+    common::{DFSchema, DFSchemaRef, Result, tree_node::Transformed},
+    logical_expr::{
+        Expr, LogicalPlan, Operator, Subquery, expr_rewriter::NamePreserver, utils::merge_schema,
+    },
     sql::sqlparser::ast as sql,
 };
 
@@ -72,4 +74,24 @@ pub(crate) const fn subquery_of(expr: &Expr) -> Option<&Subquery> {
 /// Returns the column name of a function that the planner adds: that of its argument, so that results keep theirs.
 pub(crate) fn name_of_first(arguments: &[Expr]) -> String {
     arguments.first().map(|first| first.schema_name().to_string()).unwrap_or_default()
+}
+
+/// Replaces parts of a node's expressions by ones that print alike.
+///
+/// Windows and aggregates print their ORDER BY and FILTER in another way, so they get their names back.
+///
+/// # Errors
+///
+/// If `rewrite` fails.
+pub fn rewrite_expressions(
+    node: LogicalPlan,
+    rewrite: &dyn Fn(Expr) -> Result<Transformed<Expr>>,
+) -> Result<Transformed<LogicalPlan>> {
+    node.map_expressions(|expr| {
+        if !matches!(expr, Expr::AggregateFunction(_) | Expr::WindowFunction(_)) {
+            return rewrite(expr);
+        }
+        let name = NamePreserver::new_for_projection().save(&expr);
+        Ok(rewrite(expr)?.update_data(|expr| name.restore(expr)))
+    })
 }

@@ -97,7 +97,7 @@ mod tests {
     fn names_find_their_columns() {
         let named = |name: &str| ColumnName::Named(name.to_owned());
         let star = || ColumnName::OfTables;
-        let old = ["a", "b", "c", "d"];
+        let old = ["a", "b", "c", "d"].map(String::from);
         assert_eq!(in_place(&old, &[named("x"), star(), named("y")]).unwrap(), ["x", "b", "c", "y"]);
         assert_eq!(in_place(&old, &[star(), named("?"), star(), named("y")]).unwrap(), ["a", "b", "c", "y"]);
         assert_eq!(in_place(&old, &[named("x")]), None);

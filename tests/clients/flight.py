@@ -1,5 +1,6 @@
 """Flight alone, without its SQL: tables are flights, and a text is a command."""
 
+import json
 import os
 import unittest
 
@@ -44,6 +45,14 @@ class Flight(unittest.TestCase):
         shown = flight.FlightDescriptor.for_command("SHOW genomdb.pushdown")
         self.assertEqual(self.get(shown, options)["value"].to_pylist(), ["false"])
         self.assertEqual(self.get(shown)["value"].to_pylist(), ["true"])
+
+    def test_warnings_are_in_the_metadata_and_in_a_table(self):
+        command = flight.FlightDescriptor.for_command("SELECT 10 ^ 3 AS n")
+        [warning] = json.loads(self.client.get_flight_info(command).app_metadata)
+        self.assertEqual((warning["code"], warning["column"]), ("xor_operator", 8))
+        self.assertEqual(self.get(command).to_pydict(), {"n": [9]})
+        logged = self.get(flight.FlightDescriptor.for_command("SELECT cause FROM system.warnings"))
+        self.assertEqual(logged.to_pydict(), {"cause": ["10 ^ 3"]})
 
     def test_errors_have_a_kind(self):
         with self.assertRaisesRegex(Exception, "line 1, column 8"):

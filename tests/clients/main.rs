@@ -12,13 +12,13 @@
 mod released;
 
 use std::{
-    ffi::OsStr,
+    ffi::{OsStr, OsString},
     io::{BufRead as _, BufReader, Read as _},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
 };
 
-use genomdb_test_support::{Missing, skip};
+use genomdb_test_support::{Missing, has_program, skip};
 
 const GENOMDB: &str = env!("CARGO_BIN_EXE_genomdb");
 
@@ -100,6 +100,16 @@ fn loaded() -> tempfile::TempDir {
     folder
 }
 
+/// Returns the interpreter for a script, or reports that the script is skipped.
+fn python(script: &str) -> Option<OsString> {
+let python = std::env::var_os("GENOMDB_PYTHON");
+if python.is_none() {
+let needed = "GENOMDB_PYTHON, an interpreter with tests/clients/requirements.txt";
+skip(Missing::Oracle, &format!("{script} needs {needed}"));
+}
+python
+}
+
 /// Runs a script against a server.
 fn run(script: &str) {
     run_against(script, || (Served::start(), None));
@@ -107,11 +117,7 @@ fn run(script: &str) {
 
 /// Runs a script with the address of a server; if it fails, the test shows its output.
 fn run_against(script: &str, start: impl FnOnce() -> (Served, Option<String>)) {
-    let Some(python) = std::env::var_os("GENOMDB_PYTHON") else {
-        let needed = "GENOMDB_PYTHON, an interpreter with tests/clients/requirements.txt";
-        skip(Missing::Oracle, &format!("{script} needs {needed}"));
-        return;
-    };
+    let Some(python) = python(script) else { return };
     let (served, token) = start();
     let output = Command::new(python)
         .arg(repository().join("tests/clients").join(script))
@@ -145,4 +151,14 @@ fn adbc() {
 #[test]
 fn pyarrow_flight() {
     run("flight.py");
+}
+
+#[test]
+fn generated_queries() {
+let script = "tests/generated/main.py";
+let Some(python) = python(script) else { return };
+if !has_program("samtools") || !has_program("tabix") { return; }
+let output = Command::new(python).arg("-B").arg(repository().join(script)).args(["--genomdb", GENOMDB, "--seed", "1", "--queries", "500"]).output().unwrap();
+println!("{}", String::from_utf8_lossy(&output.stdout));
+assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }

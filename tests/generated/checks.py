@@ -117,6 +117,12 @@ def _partitions(trial: Trial) -> None:
     )
 
 
+def _options(trial: Trial) -> None:
+    """No option of the optimizer that SET accepts changes a result."""
+    name, value = trial.rng.choice(list(OPTIMIZER_OPTIONS.items()))
+    _settings({f"datafusion.optimizer.{name}": value}, trial)
+
+
 def _ternary(trial: Trial) -> None:
     """`WHERE p`, `WHERE NOT p` and `WHERE p IS NULL` together give all rows."""
     query = _row_wise(trial)
@@ -136,12 +142,29 @@ def _row_wise(trial: Trial) -> Query:
     return trial.query if trial.query.row_wise else trial.query.wrapped(trial.rng)
 
 
+OPTIMIZER_OPTIONS: Settings = {
+    "enable_dynamic_filter_pushdown": False,
+    "enable_leaf_expression_pushdown": False,
+    "enable_piecewise_merge_join": True,
+    "enable_unions_to_filter": True,
+    "enable_window_topn": True,
+    "filter_null_join_keys": True,
+    "hash_join_single_partition_threshold": 0,
+    "join_reordering": False,
+    "max_passes": 1,
+    "prefer_existing_sort": False,
+    "prefer_existing_union": True,
+    "prefer_hash_join": False,
+    "repartition_sorts": False,
+    "top_down_join_key_reordering": False,
+}
+
 CHECKS: dict[str, tuple[int, Callable[[Trial], None]]] = {
     "duckdb": (12, _duckdb),
     **{form: (2, partial(_form, form)) for form in FORMS},
-    "rules": (4, partial(_settings, {"query.optional_rules": False})),
-    "pushdown": (1, partial(_settings, {"genomdb.pushdown": False})),
+    "rules": (4, partial(_settings, {"genomdb.pushdown": False})),
     "partitions": (3, _partitions),
+    "options": (3, _options),
     "ternary": (3, _ternary),
     "volatile": (1, _volatile),
 }

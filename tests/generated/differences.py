@@ -21,9 +21,11 @@ def float_literal(value: float) -> str:
 
 
 def float_division(dividend: str, divisor: str) -> str:
-    """`0.0 / 0` is NULL; in DuckDB it is NaN, which is greater than every number."""
+    """NaN passes no comparison, so this is NULL for `0.0 / 0`; in DuckDB it is greater than every number."""
+    ratio = f"({dividend} / {divisor})"
+    ordered = f"(CASE WHEN {ratio} < 0.2 OR {ratio} >= 0.2 THEN {ratio} END)"
     # Under `integer_division` the operator rejects a divisor of 0.0; the function does not.
-    return either(f"({dividend} / {divisor})", f"""nullif("/"({dividend}, {divisor}), 'NaN'::DOUBLE)""")
+    return either(ordered, f"""nullif("/"({dividend}, {divisor}), 'NaN'::DOUBLE)""")
 
 
 def guarded(divisor: str) -> str:

@@ -39,7 +39,7 @@ _ROW_WINDOWS = [
     "ntile(3) OVER ({window})",
     "lag({key}) OVER ({window})",
     "lead({key}, 2) OVER ({window})",
-    "first_value({key} IGNORE NULLS) OVER ({window})",
+    "first_value(({key}) IGNORE NULLS) OVER ({window})",
     "sum({key}) OVER ({window} ROWS BETWEEN 2 PRECEDING AND 1 FOLLOWING)",
 ]
 

@@ -1,8 +1,9 @@
 //! The language as users see it: each `.slt` file beside this one runs in a data folder of its own, whose table
 //! `reads` has the 3,278 reads of the example.
 //!
-//! A row is written as `--format table` prints it, with one blank between values. `UPDATE_EXPECT=1` writes the answers
-//! anew. The form of the files is that of <https://sqlite.org/sqllogictest>.
+//! A row is written as `--format table` prints it, with one blank between values. Each warning follows as a row
+//! with its code and cause. `UPDATE_EXPECT=1` rewrites the results.
+//! The form of the files is that of <https://sqlite.org/sqllogictest>.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -15,7 +16,7 @@ use std::{
 
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, CancelToken, Config, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent,
+    Answer, CancelToken, Config, Context, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent,
     Statement,
     output::{Format, writer},
 };
@@ -46,7 +47,9 @@ impl AsyncDB for Connection {
             Refusal(format!("{error}{hint}"))
         };
         let statement = Statement::parse(text).map_err(refusal)?;
-        let rows = match self.node.query(&self.session, &statement, &observer()).await.map_err(refusal)? {
+        let registration = self.node.queries().begin(Arc::clone(statement.script()), self.session.principal());
+let query = Arc::clone(registration.query());
+let rows = match Context::new(&self.node, &self.session, &statement, registration).answer().await.map_err(refusal)? {
             Answer::Done(_) => return Ok(DBOutput::StatementComplete(0)),
             Answer::Rows(rows) => rows,
         };
@@ -59,7 +62,12 @@ impl AsyncDB for Connection {
         let printed = String::from_utf8(printed).unwrap();
         let lines: Vec<_> = printed.lines().skip_while(|line| !line.starts_with('─')).skip(1).collect();
         let rows = lines.split_last().map(|(_, rows)| rows).unwrap_or_default();
-        let rows = rows.iter().map(|row| vec![default_normalizer(&(*row).to_owned())]).collect();
+        let warnings = query.warnings().into_iter().map(|warning| {
+let cause = warning.span.map(|span| format!(": {}", span.text(text))).unwrap_or_default();
+format!("warning {}{cause}", warning.code.name())
+});
+let rows = rows.iter().map(|row| (*row).to_owned()).chain(warnings);
+let rows = rows.map(|row| vec![default_normalizer(&row)]).collect();
         Ok(DBOutput::Rows { types, rows })
     }
 

@@ -6,6 +6,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod features;
 mod invariants;
 mod manifests;
 mod prose;

@@ -14,10 +14,13 @@ use datafusion::{
 };
 
 use super::{Binder, Findings};
-use crate::{ColumnMetadata, TableMetadata, attribute};
+use crate::{ColumnMetadata, TableMetadata, attribute, expressions::input_schema};
 
 /// The key of an annotation. Its value names a column of a table; each further line lists the samples of a SAMPLES.
 const KEY: &str = "genomdb.annotation";
+
+/// Functions that return one of their arguments, with the field metadata of the first.
+const CHOICES: [&str; 5] = ["coalesce", "nvl", "nvl2", "greatest", "least"];
 
 /// A table whose fields have annotations.
 struct Annotated {
@@ -134,6 +137,8 @@ impl Binder {
                 LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)) => {
                     scan.schema = plain_schema(&scan.schema)?;
                 }
+                LogicalPlan::Union(union) => union.schema = plain_schema(&union.schema)?,
+                LogicalPlan::RecursiveQuery(query) => query.schema = plain_schema(&query.schema)?,
                 _ => return node.map_expressions(|expr| expr.transform_up(|expr| Ok(plain_expr(expr)))),
             }
             Ok(Transformed::yes(node))
@@ -148,7 +153,7 @@ impl Binder {
     }
 }
 
-/// Returns the annotations that a UNION passes on although some of its inputs lack them.
+/// Returns the annotations that a UNION or a function such as `coalesce` passes on to other values.
 fn mixed_annotations(plan: &LogicalPlan) -> Result<BTreeSet<String>> {
     let mut mixed = BTreeSet::new();
     plan.apply_with_subqueries(|node| {
@@ -160,7 +165,19 @@ fn mixed_annotations(plan: &LogicalPlan) -> Result<BTreeSet<String>> {
                 }
             }
         }
-        Ok(TreeNodeRecursion::Continue)
+        let schema = input_schema(node)?;
+        node.apply_expressions(|expr| {
+            expr.apply(|expr| {
+                if let Expr::ScalarFunction(call) = expr
+                    && CHOICES.contains(&call.name())
+                {
+                    mixed.extend(
+                        expr.to_field(&schema).ok().and_then(|(_, field)| field.metadata().get(KEY).cloned()),
+                    );
+                }
+                Ok(TreeNodeRecursion::Continue)
+            })
+        })
     })?;
     Ok(mixed)
 }

@@ -204,10 +204,11 @@ impl<'a> Domain<'a> {
             LogicalPlan::Sort(sort) => sort.expr.as_slice(),
             _ => &[],
         };
-        let order =
+        let order: Vec<_> =
             order.iter().map(|key| Ok(key.with_expr(self.bind(&key.expr)?))).collect::<Result<_>>()?;
         let name = self.names.next("__row");
-        let number = row_number().partition_by(self.keys().collect()).order_by(order).build()?.alias(&name);
+        let number = row_number().partition_by(self.keys().collect());
+        let number = if order.is_empty() { number } else { number.order_by(order) }.build()?.alias(&name);
         let skipped = limit.skip.as_ref().map_or(Ok(lit(0_i64)), |skip| self.bind(skip))?;
         let rank = cast(ident(name), arrow::datatypes::DataType::Int64) - coalesce(vec![skipped, lit(0_i64)]);
         let mut is_kept = rank.clone().gt(lit(0_i64));

@@ -54,13 +54,13 @@ pub(crate) fn page(outcomes: &BTreeMap<String, Outcome>) -> String {
     }
     let mut text = format!(
         "# SQL coverage\n\n\
-        GenomDB plans and runs queries with DataFusion, whose tests are published as `.slt` files. This page counts the \
-        queries of these files that DataFusion answers, and those of them to which GQL gives the same answer: {same} of \
+        GenomDB plans and runs queries with DataFusion 56. The tests of DataFusion 55.2 are published as `.slt` files. This page counts the \
+        queries of these files that DataFusion runs, and those for which GQL gives the same result: {same} of \
         {answered}, or {:.1} %. `UPDATE_EXPECT=1 cargo test -p genomdb-planner --test published` writes it.\n",
         // Rounded down.
         (same * 1000 / answered) as f64 / 10.0
     );
-    text += "\n## Other answers\n\n| queries | reason |\n|---|---|\n";
+    text += "\n## Different results\n\n| queries | reason |\n|---|---|\n";
     for (reason, count) in others {
         writeln!(text, "| {count} | {reason} |").unwrap();
     }
@@ -69,7 +69,7 @@ pub(crate) fn page(outcomes: &BTreeMap<String, Outcome>) -> String {
         writeln!(text, "| {file} | {reason} |").unwrap();
     }
     text += "\nOf the others, queries are left out that need Parquet, or data that is not published.\n\n\
-        | file | queries | same answer |\n|---|---|---|\n";
+        | file | queries | same result |\n|---|---|---|\n";
     text += &files;
     writeln!(text, "| {plain_files} others | {plain_queries} | {plain_queries} |").unwrap();
     text

@@ -18,6 +18,7 @@ mod refget;
 mod sam;
 mod tls;
 mod tokens;
+mod warnings;
 mod windows;
 
 use std::{
