@@ -17,7 +17,6 @@ mod zones;
 
 use std::{fmt, sync::Arc};
 
-use arrow::datatypes::SchemaRef;
 use datafusion::{
     common::{
         Result, Statistics, internal_err,

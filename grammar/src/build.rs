@@ -96,7 +96,9 @@ struct Build<'t> {
 impl Build<'_> {
     fn span(&self, node: &Node<'_>) -> Span {
         let span = node.as_span();
-        Span::new(self.base + span.start(), self.base + span.end())
+        // A rule that ends in an optional part also matches the whitespace before it.
+        let start = self.base + span.start();
+        Span::new(start, start + span.as_str().trim_ascii_end().len())
     }
 
     fn at(&self, node: &Node<'_>) -> At {

@@ -49,7 +49,9 @@ test("a warning is shown above the rows, with its cause", async ({ page, node })
   await logIn(page, node);
   await run(page, "SELECT 'é', count(chrom) / count(*) FROM reads");
   await expect(cells(page, 0)).toHaveText(["é", "0"]);
-  await expect(page.getByRole("note")).toContainText(/integer_division\]\s+count\(chrom\) \/ count\(\*\): write/);
+  await expect(page.getByRole("note")).toContainText(
+    /integer_division\]\s+count\(chrom\) \/ count\(\*\): write/,
+  );
   await page.screenshot({ path: "test-results/views/warning.png" });
   await run(page, "SELECT max(pos) / 1000 FROM reads");
   await expect(page.getByRole("note")).toHaveCount(0);

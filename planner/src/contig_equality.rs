@@ -15,6 +15,7 @@ use crate::{
     ColumnMetadata, TableContigs, Warnings,
     contig_match::{Aliases, ContigColumn, compare_contigs},
     expressions::compared_strings,
+    leaf_pushdown::qualify_keys,
     origin::{shown_column, table_of_contigs, table_of_expression},
     table_functions::contigs_of,
 };
@@ -39,6 +40,7 @@ pub fn check_contig_equality(
     let checked = plan.transform_up_with_subqueries(|mut node| {
         node.apply_expressions(|expr| check_literals(expr, &node, contigs, warnings))?;
         let LogicalPlan::Join(join) = &mut node else { return Ok(Transformed::no(node)) };
+        qualify_keys(join)?;
         for (left, right) in &mut join.on {
             let Some(columns) = shown_column(left).zip(shown_column(right)) else { continue };
             let tables = [(&*left, &join.left), (&*right, &join.right)]

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use datafusion::{
     common::{
-        Result,
+        Column, DFSchema, Result,
         tree_node::{Transformed, TreeNodeRecursion},
     },
-    logical_expr::{Expr, LogicalPlan, expr_rewriter::normalize_col},
+    logical_expr::{Expr, Join, LogicalPlan, Projection, expr_rewriter::normalize_col},
     optimizer::{OptimizerConfig, OptimizerRule},
 };
 
@@ -35,14 +35,14 @@ impl OptimizerRule for LeafPushdownRule {
         if search == TreeNodeRecursion::Stop {
             return Ok(Transformed::no(plan));
         }
-        let pushed = match self.0.apply_order() {
-            Some(_) => plan.transform_down_with_subqueries(|node| self.0.rewrite(node, config))?,
-            None => self.0.rewrite(plan, config)?,
-        };
-        match pushed.transformed {
-            true => pushed.map_data(|plan| Ok(plan.transform_up_with_subqueries(qualify_join_keys)?.data)),
-            false => Ok(pushed),
+        if self.0.apply_order().is_none() {
+            return self.0.rewrite(plan, config);
         }
+        plan.transform_down_with_subqueries(|node| {
+            let schema = Arc::clone(node.schema());
+            let pushed = self.0.rewrite(node, config)?;
+            if pushed.transformed { pushed.map_data(|node| in_order_of(&schema, node)) } else { Ok(pushed) }
+        })
     }
 }
 
@@ -53,13 +53,22 @@ fn changes_only_qualifier(expr: &Expr) -> bool {
     alias.relation.is_some() && alias.name == column.name && alias.relation != column.relation
 }
 
-/// The rules leave unqualified columns in join keys, but a computed key is later found by its qualified text.
-fn qualify_join_keys(mut plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
-    let LogicalPlan::Join(join) = &mut plan else { return Ok(Transformed::no(plan)) };
-    for (key, input) in join.on.iter_mut().flat_map(|(a, b)| [(a, &join.left), (b, &join.right)]) {
-        if key.try_as_col().is_none() {
-            *key = normalize_col(std::mem::take(key), input)?;
-        }
+/// Restores the order of the columns, which the rules may change although the nodes above count on it.
+fn in_order_of(schema: &DFSchema, plan: LogicalPlan) -> Result<LogicalPlan> {
+    let is_same =
+        |(old, new): (&Column, &Column)| old == new || (old.relation.is_none() && old.name == new.name);
+    let (old, new) = (schema.columns(), plan.schema().columns());
+    if old.len() == new.len() && old.iter().zip(&new).all(is_same) {
+        return Ok(plan);
     }
-    Ok(Transformed::yes(plan))
+    Projection::try_new(old.into_iter().map(Expr::Column).collect(), Arc::new(plan))
+        .map(LogicalPlan::Projection)
+}
+
+/// Qualifies the columns that the rules leave in join keys: a computed key is later found by its qualified text.
+pub(crate) fn qualify_keys(join: &mut Join) -> Result<()> {
+    for (key, input) in join.on.iter_mut().flat_map(|(a, b)| [(a, &join.left), (b, &join.right)]) {
+        *key = normalize_col(std::mem::take(key), input)?;
+    }
+    Ok(())
 }

@@ -102,12 +102,12 @@ fn loaded() -> tempfile::TempDir {
 
 /// Returns the interpreter for a script, or reports that the script is skipped.
 fn python(script: &str) -> Option<OsString> {
-let python = std::env::var_os("GENOMDB_PYTHON");
-if python.is_none() {
-let needed = "GENOMDB_PYTHON, an interpreter with tests/clients/requirements.txt";
-skip(Missing::Oracle, &format!("{script} needs {needed}"));
-}
-python
+    let python = std::env::var_os("GENOMDB_PYTHON");
+    if python.is_none() {
+        let needed = "GENOMDB_PYTHON, an interpreter with tests/clients/requirements.txt";
+        skip(Missing::Oracle, &format!("{script} needs {needed}"));
+    }
+    python
 }
 
 /// Runs a script against a server.
@@ -155,10 +155,17 @@ fn pyarrow_flight() {
 
 #[test]
 fn generated_queries() {
-let script = "tests/generated/main.py";
-let Some(python) = python(script) else { return };
-if !has_program("samtools") || !has_program("tabix") { return; }
-let output = Command::new(python).arg("-B").arg(repository().join(script)).args(["--genomdb", GENOMDB, "--seed", "1", "--queries", "500"]).output().unwrap();
-println!("{}", String::from_utf8_lossy(&output.stdout));
-assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let script = "tests/generated/main.py";
+    let Some(python) = python(script) else { return };
+    if !has_program("samtools") || !has_program("tabix") {
+        return;
+    }
+    let output = Command::new(python)
+        .arg("-B")
+        .arg(repository().join(script))
+        .args(["--genomdb", GENOMDB, "--seed", "1", "--queries", "500"])
+        .output()
+        .unwrap();
+    println!("{}", String::from_utf8_lossy(&output.stdout));
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }

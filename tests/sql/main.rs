@@ -16,8 +16,8 @@ use std::{
 
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, CancelToken, Config, Context, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent,
-    Statement,
+    Answer, CancelToken, Config, Context, LoadRequest, Node, Observer, Principal, QueryError, Session,
+    Silent, Statement,
     output::{Format, writer},
 };
 use sqllogictest::{
@@ -47,9 +47,14 @@ impl AsyncDB for Connection {
             Refusal(format!("{error}{hint}"))
         };
         let statement = Statement::parse(text).map_err(refusal)?;
-        let registration = self.node.queries().begin(Arc::clone(statement.script()), self.session.principal());
-let query = Arc::clone(registration.query());
-let rows = match Context::new(&self.node, &self.session, &statement, registration).answer().await.map_err(refusal)? {
+        let registration =
+            self.node.queries().begin(Arc::clone(statement.script()), self.session.principal());
+        let query = Arc::clone(registration.query());
+        let rows = match Context::new(&self.node, &self.session, &statement, registration)
+            .answer()
+            .await
+            .map_err(refusal)?
+        {
             Answer::Done(_) => return Ok(DBOutput::StatementComplete(0)),
             Answer::Rows(rows) => rows,
         };
@@ -63,11 +68,11 @@ let rows = match Context::new(&self.node, &self.session, &statement, registratio
         let lines: Vec<_> = printed.lines().skip_while(|line| !line.starts_with('─')).skip(1).collect();
         let rows = lines.split_last().map(|(_, rows)| rows).unwrap_or_default();
         let warnings = query.warnings().into_iter().map(|warning| {
-let cause = warning.span.map(|span| format!(": {}", span.text(text))).unwrap_or_default();
-format!("warning {}{cause}", warning.code.name())
-});
-let rows = rows.iter().map(|row| (*row).to_owned()).chain(warnings);
-let rows = rows.map(|row| vec![default_normalizer(&row)]).collect();
+            let cause = warning.span.map(|span| format!(": {}", span.text(text))).unwrap_or_default();
+            format!("warning {}{cause}", warning.code.name())
+        });
+        let rows = rows.iter().map(|row| (*row).to_owned()).chain(warnings);
+        let rows = rows.map(|row| vec![default_normalizer(&row)]).collect();
         Ok(DBOutput::Rows { types, rows })
     }
 

@@ -20,7 +20,8 @@ fn datafusion_is_compiled_once() {
     let workspace = packages(&["--workspace"]);
     for package in ["planner", "executor", "engine", "server", "cli", "tests"] {
         let own = packages(&["--package", &format!("genomdb-{package}")]);
-        let different: Vec<_> = own.difference(&workspace).filter(|line| below.contains(&name(line))).collect();
+        let different: Vec<_> =
+            own.difference(&workspace).filter(|line| below.contains(&name(line))).collect();
         assert!(different.is_empty(), "{package} lacks features; add them to workspace-hack: {different:#?}");
     }
 }

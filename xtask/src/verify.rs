@@ -56,12 +56,12 @@ fn cargo(root: &Path, args: &[&str]) -> Result<(), TaskError> {
 /// Runs the examples: the program, and the quickstart as the README has a newcomer run it, whose output is
 /// compared byte for byte. The build is that of the tests, which then need no other.
 fn examples(root: &Path) -> Result<(), TaskError> {
-    cargo(root, &["build",  "--bin", "gql", "--bin", "load_and_query"])?;
-    cargo(root, &["run",  "--quiet", "--bin", "load_and_query"])?;
+    cargo(root, &["build", "--bin", "gql", "--bin", "load_and_query"])?;
+    cargo(root, &["run", "--quiet", "--bin", "load_and_query"])?;
     say("-- examples/quickstart.gql")?;
     let folder = tempfile::tempdir().map_err(TaskError::file("a temporary folder"))?;
     let output = crate::cargo()
-        .args(["run",  "--quiet", "--bin", "gql", "--", "--format", "table", "--data"])
+        .args(["run", "--quiet", "--bin", "gql", "--", "--format", "table", "--data"])
         .arg(folder.path().join("data"))
         .args(["--file", "examples/quickstart.gql"])
         .current_dir(root)

@@ -71,11 +71,11 @@ fn a_server_answers_as_a_folder_does() {
         ],
         &["-c", "SELECT $q", "--param", "r=30"],
         &["-c", "SELECT 1/0", "--format", "csv"],
-&["-c", "SELECT 1 AS a;\n SELECT 'é', 10 ^ 3"],
+        &["-c", "SELECT 1 AS a;\n SELECT 'é', 10 ^ 3"],
     ];
     let embedded: Vec<_> = cases.iter().map(|case| gql(&[&["--data", data], *case].concat())).collect();
     assert!(embedded.last().is_some_and(|(code, _, err)| *code == 0 && err.contains("xor_operator")));
-let (server, address) = serve(folder.path());
+    let (server, address) = serve(folder.path());
     for (case, embedded) in cases.iter().zip(embedded) {
         let remote = gql(&[&["--host", &address], *case].concat());
         assert_eq!(remote, embedded, "{case:?}");

@@ -239,6 +239,7 @@ impl ScalarUDFImpl for Call {
         let is_plain = |arg: &ExpressionPlacement| {
             matches!(arg, ExpressionPlacement::Column | ExpressionPlacement::Literal)
         };
+        // Only a function that is NULL for NULL may move below an outer join.
         if counts_alleles(self.function.name) && args.iter().all(is_plain) {
             ExpressionPlacement::MoveTowardsLeafNodes
         } else {

@@ -56,7 +56,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         purpose: "Counts the alleles that are called in all samples, `ref` included (AN of VCF).",
         example: ("allele_number(MAP {'a': {GT: '0|1'}, 'b': {GT: './1'}})", "3"),
         evaluate: |arguments| {
-            let counts = counts(arguments)?.into_iter().map(|(_, all)| all);
+            let counts = counts(arguments)?.into_iter().map(|(wanted, all)| wanted.map(|_| all));
             Ok(Arc::new(counts.collect::<Int64Array>()))
         },
     },

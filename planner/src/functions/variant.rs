@@ -34,14 +34,14 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::test(
         FORMS,
         "is_snv",
-        "Whether every allele is a single-base substitution.",
+        "Whether every allele is a single-base substitution; `<NON_REF>`, `<*>` and `*` are ignored.",
         ("is_snv('A', 'G')", "true"),
         |arguments| all(arguments, |reference, allele| AlleleKind::of(reference, allele) == AlleleKind::Snv),
     ),
     Function::test(
         FORMS,
         "is_indel",
-        "Whether every allele is an insertion or a deletion.",
+        "Whether every allele is an insertion or a deletion; `<NON_REF>`, `<*>` and `*` are ignored.",
         ("is_indel('A', ['AT', 'ATT'])", "true"),
         |arguments| {
             all(arguments, |reference, allele| {
@@ -52,7 +52,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::test(
         FORMS,
         "is_transition",
-        "Whether every allele is a transition: between A and G, or between C and T.",
+        "Whether every allele is a transition: between A and G, or between C and T. `<NON_REF>`, `<*>` and `*` are ignored.",
         ("is_transition('A', 'G')", "true"),
         |arguments| all(arguments, is_transition),
     ),
