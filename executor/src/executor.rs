@@ -9,17 +9,9 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TreeNode},
     },
-    execution::{SendableRecordBatchStream, SessionState, TaskContext},
+    execution::{SessionState, TaskContext},
     logical_expr::{ExplainFormat, ExplainOption, Expr, LogicalPlan, LogicalPlanBuilder},
     optimizer::{AnalyzerRule, analyzer::type_coercion::TypeCoercion},
-    physical_plan::{
-        ExecutionPlan,
-        analyze::AnalyzeExec,
-        execute_stream,
-        joins::{CrossJoinExec, NestedLoopJoinExec},
-        memory::LazyMemoryExec,
-        recursive_query::RecursiveQueryExec,
-    },
 };
 use genomdb_layout::catalog::Catalog;
 use genomdb_planner::{
@@ -30,11 +22,10 @@ use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
 use crate::{
-    Config, QueryOptions, SystemTable, TableScanExec, Usage,
+    Config, Planned, QueryOptions, Running, SystemTable, Usage,
     cache::Cache,
     column_cache::ColumnCache,
     contig_names::{of_source, with_contigs},
-    explain,
     files::{FileTable, Files, LinesOf, NoFiles, QueryFiles, no_lines},
     index_cache::IndexCache,
     memory::{NodeMemory, QueryMemory},
@@ -79,79 +70,6 @@ pub struct Prepared {
     catalog: Arc<Catalog>,
     metadata: TableMetadata,
     warnings: Warnings,
-}
-
-/// A query with its physical plan, ready to start.
-#[derive(Clone, Debug)]
-pub struct Planned {
-    plan: Arc<dyn ExecutionPlan>,
-    context: Arc<TaskContext>,
-    memory: Arc<QueryMemory>,
-}
-
-impl Planned {
-    /// Tells whether the rows come as their table has them: nothing joins, groups or sorts them.
-    pub fn keeps_order(&self) -> bool {
-        let mut plan = &self.plan;
-        loop {
-            if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
-                return scan.is_ordered();
-            }
-            match plan.children().as_slice() {
-                [only] => plan = only,
-                _ => return false,
-            }
-        }
-    }
-
-    /// Estimates the work of the query by the bytes of stored values that it reads, where each row counts as at
-    /// least 16 bytes: a column may take less than one byte a row, and a join works on its rows all the same.
-    /// `None` if the bytes say nothing: the query joins all rows of one side with all of another, repeats itself,
-    /// or makes rows of its own, as `generate_series` does.
-    pub fn bytes(&self) -> Option<u64> {
-        bytes(&self.plan)
-    }
-
-    /// Starts the query.
-    ///
-    /// # Errors
-    ///
-    /// If the plan cannot begin.
-    pub fn start(self) -> Result<Running> {
-        let stream = execute_stream(Arc::clone(&self.plan), self.context)?;
-        let analysis = self.plan.downcast_ref::<AnalyzeExec>();
-        let stream = match analysis.filter(|analysis| *analysis.format() == ExplainFormat::Indent) {
-            Some(_) => explain::with_memory(stream, self.memory),
-            None => stream,
-        };
-        Ok(Running { stream, plan: self.plan })
-    }
-}
-
-fn bytes(plan: &Arc<dyn ExecutionPlan>) -> Option<u64> {
-    /// The least bytes of a row that is read.
-    const ROW_BYTES_MIN: u64 = 16;
-    let multiplies = plan.is::<NestedLoopJoinExec>() || plan.is::<CrossJoinExec>();
-    if multiplies || plan.is::<RecursiveQueryExec>() || plan.is::<LazyMemoryExec>() {
-        return None;
-    }
-    let own = match plan.downcast_ref::<TableScanExec>() {
-        Some(scan) => match scan.bytes().ok()? {
-            // No column is read, and the index knows the number of rows.
-            0 => 0,
-            bytes => bytes.max(scan.rows().saturating_mul(ROW_BYTES_MIN)),
-        },
-        None => 0,
-    };
-    plan.children().into_iter().try_fold(own, |sum, child| Some(sum.saturating_add(bytes(child)?)))
-}
-
-/// A running query: its batches and its plan.
-pub struct Running {
-    /// The batches; dropping the stream stops the query.
-    pub stream: SendableRecordBatchStream,
-    /// The plan, whose metrics grow while the stream is read.
-    pub plan: Arc<dyn ExecutionPlan>,
 }
 
 /// The options of EXPLAIN.
@@ -495,11 +413,5 @@ impl Prepared {
         let number = |name: &str| name.trim_start_matches('$').parse::<u32>().unwrap_or(u32::MAX);
         parameters.sort_by(|(a, _), (b, _)| number(a).cmp(&number(b)).then_with(|| a.cmp(b)));
         Ok(parameters)
-    }
-}
-
-impl fmt::Debug for Running {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Running").field("plan", &self.plan.name()).finish_non_exhaustive()
     }
 }

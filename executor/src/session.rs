@@ -23,9 +23,9 @@ use datafusion::{
     prelude::SessionConfig,
 };
 use genomdb_planner::{
-    ArithmeticRule, ContigNumberRule, DecorrelateRule, ExistenceRule, FilterPushdownRule, GuardRule,
-    LateralUnnestRule, LeafPushdownRule, OverlapCountRule, SameTextRule, SampleRule, TagViewPlanner,
-    functions,
+    ArithmeticRule, ContigNumberRule, DecorrelateRule, DistinctTuplesRule, ExistenceRule, FilterPushdownRule,
+    GuardRule, LateralUnnestRule, LeafPushdownRule, OverlapCountRule, SameTextRule, SampleRule,
+    TagViewPlanner, functions,
 };
 
 use crate::{
@@ -200,8 +200,12 @@ fn analyzer_rules() -> Vec<Arc<dyn AnalyzerRule + Send + Sync>> {
         Arc::new(ContigNumberRule),
     ];
     // These rules run last: only then is `||` known to join text.
-    let last: [Arc<dyn AnalyzerRule + Send + Sync>; 3] =
-        [Arc::new(ArithmeticRule), Arc::new(BoundedFunctionsRule), Arc::new(SampleRule)];
+    let last: [Arc<dyn AnalyzerRule + Send + Sync>; 4] = [
+        Arc::new(ArithmeticRule),
+        Arc::new(DistinctTuplesRule),
+        Arc::new(BoundedFunctionsRule),
+        Arc::new(SampleRule),
+    ];
     first.into_iter().chain(Analyzer::new().rules).chain(last).collect()
 }
 
@@ -219,7 +223,6 @@ fn optimizer_rules() -> Vec<Arc<dyn OptimizerRule + Send + Sync>> {
         }
     }
     rules.push(Arc::new(Optional(SameTextRule)));
-
     rules
 }
 

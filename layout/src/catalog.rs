@@ -264,7 +264,8 @@ impl TableEntry {
         let before = self.sources.len();
         self.sources.retain(|known| known.id != source);
         if self.kind == TableKind::Variants {
-            self.schema = SchemaRef::new(variant::without_source(&self.schema, source.0));
+            let remaining: Vec<u32> = self.sources.iter().map(|known| known.id.0).collect();
+            self.schema = SchemaRef::new(variant::without_source(&self.schema, source.0, &remaining));
         }
         self.sources.len() < before
     }

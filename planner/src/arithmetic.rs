@@ -6,6 +6,8 @@ mod checked;
 mod nan;
 mod sum;
 
+use std::sync::Arc;
+
 use arrow::datatypes::DataType;
 pub(crate) use checked::Checked;
 use datafusion::{
@@ -14,7 +16,9 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TreeNode},
     },
-    logical_expr::{BinaryExpr, Expr, ExprSchemable, LogicalPlan, Operator, WindowFunctionDefinition},
+    logical_expr::{
+        AggregateUDF, BinaryExpr, Expr, ExprSchemable, LogicalPlan, Operator, WindowFunctionDefinition,
+    },
     optimizer::AnalyzerRule,
 };
 pub use nan::NanToNull;
@@ -51,16 +55,25 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
         Expr::Negative(operand) if is_integer(operand, schema) => {
             return Transformed::yes(Checked::call(Vec::new(), vec![std::mem::take(operand)]));
         }
-        Expr::AggregateFunction(call) => sum::check(&mut call.func, &call.params.args, schema),
+        Expr::AggregateFunction(call) => aggregate(&mut call.func, &mut call.params.args, schema),
         Expr::WindowFunction(call) if !call.params.distinct => match &mut call.fun {
             WindowFunctionDefinition::AggregateUDF(function) => {
-                sum::check(function, &call.params.args, schema)
+                aggregate(function, &mut call.params.args, schema)
             }
             WindowFunctionDefinition::WindowUDF(_) => false,
         },
         _ => false,
     };
     Transformed::new_transformed(expr, is_changed)
+}
+
+fn aggregate(function: &mut Arc<AggregateUDF>, arguments: &mut [Expr], schema: &DFSchema) -> bool {
+    const ORDERING: [&str; 6] =
+        ["min", "max", "median", "approx_median", "percentile_cont", "approx_percentile_cont"];
+    match arguments {
+        [values, ..] if ORDERING.contains(&function.name()) => nan::guard([values], schema),
+        _ => sum::check(function, arguments, schema),
+    }
 }
 
 fn is_integer(expr: &Expr, schema: &DFSchema) -> bool {

@@ -194,7 +194,7 @@ impl ScalarUDFImpl for FirstValue {
         {
             let message =
                 format!("attribute `{name}` holds numbers but is ordered as a string: '9' is after '10'");
-            let hint = format!("write attributes['{name}']::DOUBLE");
+            let hint = format!("write TRY_CAST(attributes['{name}'] AS DOUBLE)");
             warnings.report(Warning::new(WarningCode::StringOrder, message).with_hint(hint).at(span))?;
         }
         Ok(ColumnarValue::Array(Arc::new(firsts)))

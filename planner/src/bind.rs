@@ -9,6 +9,7 @@ mod calls;
 mod column_case;
 mod fields;
 mod numbers;
+mod string_agg;
 mod twins;
 
 use std::{
@@ -49,8 +50,10 @@ pub(crate) enum Site {
     Caret,
     /// The operand of a minus sign.
     Negated,
-    /// The argument of an aggregate of numbers.
-    Aggregated,
+    /// The argument of `sum`, `median` or FLOOR.
+    Number,
+    /// The argument of `avg`, a variance or CEIL, whose fraction matters.
+    Fraction,
     /// `=`, `<>`, IN or BETWEEN.
     Comparison,
     /// A field, a sample or an attribute, whose value is used.
@@ -59,8 +62,8 @@ pub(crate) enum Site {
     Call { is_aggregated: bool },
     /// `a.chrom = b.chrom` of a genomic predicate.
     SameContig,
-    /// An unquoted column name, followed by its spellings in other case.
-    Column,
+    /// An unquoted column name, followed by its spellings in other case; `written` is the one of the query.
+    Column { written: Option<usize> },
 }
 
 /// Facts that one attempt to plan a query learns too late to use, and passes to the next.
@@ -129,7 +132,11 @@ impl Binder {
             Site::Division => self.check_division(&expr, schema, span)?,
             Site::Caret => self.check_caret(&expr, schema, span)?,
             Site::Negated => expr = numbers::negatable(expr, schema),
-            Site::Aggregated => attribute::make_number(&mut expr, schema),
+            Site::Number => attribute::make_number(&mut expr, schema),
+            Site::Fraction => {
+                attribute::make_number(&mut expr, schema);
+                self.truncated_quotient(&expr).map_or(Ok(()), |warning| self.warnings.report(warning))?;
+            }
             Site::Comparison => {
                 numbers::compare_attribute(&mut expr, schema);
                 self.check_compared_samples(&expr, schema, span)?;
@@ -141,7 +148,11 @@ impl Binder {
                     self.same_contig([left, right], schema, span)?;
                 }
             }
-            Site::Column => expr = column_case::resolve(expr, arguments.collect(), schema),
+            Site::Column { written } => {
+                let others: Vec<Expr> = arguments.collect();
+                self.check_case(&expr, written.and_then(|index| others.get(index)), schema, span)?;
+                expr = column_case::resolve(expr, others, schema);
+            }
         }
         Ok(expr)
     }
@@ -189,7 +200,7 @@ impl ExprPlanner for Binder {
     }
 
     fn plan_aggregate(&self, call: RawAggregateExpr) -> Result<PlannerResult<RawAggregateExpr>> {
-        Ok(PlannerResult::Original(self.distinguish_aggregate(call)))
+        Ok(PlannerResult::Original(self.distinguish_aggregate(string_agg::overload(call))))
     }
 
     fn plan_window(&self, call: RawWindowExpr) -> Result<PlannerResult<RawWindowExpr>> {

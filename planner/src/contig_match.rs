@@ -235,8 +235,11 @@ impl ScalarUDFImpl for Rename {
     }
 
     fn schema_name(&self, args: &[Expr]) -> Result<String> {
-        let name = name_of_conversion(args);
-        Ok(if self.aliases == Aliases::Match { name } else { format!("{}({name})", self.name()) })
+        Ok(match (self.aliases, args) {
+            // One join may have a column as a key with and without a cast, which a schema name omits.
+            (Aliases::Differ, [names]) => format!("{}({names})", self.name()),
+            _ => name_of_conversion(args),
+        })
     }
 
     fn signature(&self) -> &Signature {

@@ -247,12 +247,7 @@ mod tests {
                 "External error: unknown contig `chrX` in region `chrX:1-5` of table `reads`; did you mean `chr1`?"
             ],
         );
-        check(
-            "MT",
-            expect![
-                "External error: unknown contig `MT` in region `MT` of table `reads`; did you mean `chrM`?"
-            ],
-        );
+        check("MT", expect!["chrM"]);
         check("none", expect!["External error: unknown contig `none` in region `none` of table `reads`"]);
         check(
             "shared:1-5",

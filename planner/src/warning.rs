@@ -49,6 +49,10 @@ pub enum WarningCode {
     FieldLength,
     /// A file that is queried directly departs from its specification.
     FileFormat,
+    /// A list is indexed with 0.
+    ZeroIndex,
+    /// Two columns differ only in the case of their names.
+    ColumnCase,
 }
 
 impl WarningCode {
@@ -67,6 +71,8 @@ impl WarningCode {
         (Self::FieldTypes, "field_types"),
         (Self::FieldLength, "field_length"),
         (Self::FileFormat, "file_format"),
+        (Self::ZeroIndex, "zero_index"),
+        (Self::ColumnCase, "column_case"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.

@@ -22,6 +22,7 @@ _WINDOW_AGGREGATES = {
 _AGGREGATES = _WINDOW_AGGREGATES | {
     "count(DISTINCT {text})": "int",
     "count(DISTINCT {int})": "int",
+    "count(DISTINCT ({text}, {int}))": "int",
     "sum(DISTINCT {int})": "int",
     "bool_or({bool})": "bool",
     "bool_and({bool})": "bool",

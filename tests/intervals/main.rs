@@ -4,7 +4,6 @@
 //! Without these tools the tests say that they were skipped.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
-#![expect(clippy::print_stdout, reason = "seeds are printed")]
 
 mod asked;
 mod bedtools;

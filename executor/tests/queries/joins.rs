@@ -211,6 +211,11 @@ async fn a_query_counts_the_overlaps_of_several_tables() {
     );
     assert_eq!(store.rows(&text, true).await.unwrap(), store.same(&counts, true).await);
     let text = format!("SELECT (SELECT count(*) FROM reads r WHERE r.start < t.start) FROM {t}");
-    let refused = store.rows(&text, true).await.unwrap_err().to_string();
-    assert!(refused.contains("a subquery can count"), "{refused}");
+    let joined =
+        format!("SELECT count(r.start) FROM {t} LEFT JOIN reads r ON r.start < t.start GROUP BY t.name");
+    let [mut found, mut expected] =
+        [store.rows(&text, true).await.unwrap(), store.rows(&joined, true).await.unwrap()];
+    found.sort();
+    expected.sort();
+    assert_eq!(found, expected);
 }

@@ -79,7 +79,7 @@ async fn a_prepared_query_takes_its_region_later() {
 #[tokio::test]
 async fn an_unknown_contig_is_an_error() {
     let store = Store::random(5, 1, 50, 10);
-    for (region, guess) in [("1:5-10", "chr1"), ("chr3", "chr1"), ("Chr2:1-5", "chr2")] {
+    for (region, guess) in [("chr3", "chr1"), ("chrr2:1-5", "chr2")] {
         let text = format!("SELECT qname FROM reads WHERE interval INTERSECTS '{region}'");
         let error = store.rows(&text, true).await.unwrap_err().to_string();
         assert!(error.contains("unknown contig") && error.contains(guess), "{error}");

@@ -101,12 +101,21 @@ pub fn with_source<'a>(
                 fields.push(Field::new(id, shape.data_type(), true));
                 continue;
             };
-            let first = Shape::of(field.data_type());
-            if first.or(*shape) != first {
-                field.metadata_mut().insert(source.to_string(), shape_name(first.or(*shape)));
-            }
+            note(field, source, *shape);
         }
     })
+}
+
+/// Notes the type that a source needs, if the field's own does not serve it.
+fn note(field: &mut Field, source: u32, shape: Shape) {
+    let first = Shape::of(field.data_type());
+    // Strings hold numbers, but compare differently.
+    let is_numeric =
+        first.kind == ValueKind::Text && matches!(shape.kind, ValueKind::Integer | ValueKind::Float);
+    let needed = if is_numeric { shape } else { first.or(shape) };
+    if needed != first {
+        field.metadata_mut().insert(source.to_string(), shape_name(needed));
+    }
 }
 
 /// Adds fields as [`with_source`] does, of a source that is never dropped.
@@ -117,8 +126,24 @@ pub fn merged<'a>(known: &Schema, new: impl IntoIterator<Item = &'a VariantField
     with_source(known, u32::MAX - differing as u32, new)
 }
 
-/// Forgets the types that only a dropped source needed.
-pub fn without_source(known: &Schema, source: u32) -> Schema {
-    let source = source.to_string();
-    changed(known, |_, fields| fields.iter_mut().for_each(|field| drop(field.metadata_mut().remove(&source))))
+/// Forgets the types that only a dropped source needed; `remaining` are the other sources, in the order of their loads.
+pub fn without_source(known: &Schema, source: u32, remaining: &[u32]) -> Schema {
+    changed(known, |_, fields| {
+        for field in fields {
+            field.metadata_mut().remove(&source.to_string());
+            let shape_of = |source: &u32| {
+                let name = field.metadata().get(&source.to_string())?;
+                SHAPES
+                    .iter()
+                    .find(|(known, ..)| known == name)
+                    .map(|&(_, kind, is_list)| Shape { kind, is_list })
+            };
+            // If no remaining source has the type of the field, the first of them decides anew.
+            let shapes: Vec<Shape> =
+                remaining.iter().map(shape_of).collect::<Option<_>>().unwrap_or_default();
+            let Some(&first) = shapes.first() else { continue };
+            *field = Field::new(field.name(), first.data_type(), true);
+            remaining.iter().zip(shapes).for_each(|(source, shape)| note(field, *source, shape));
+        }
+    })
 }

@@ -1,4 +1,4 @@
-//! NaN is neither less nor greater than a number: `<`, `<=`, `>`, `>=` and BETWEEN read it as NULL.
+//! NaN is neither less nor greater than a number: comparisons of order, `min`, `max` and quantiles read it as NULL.
 
 use arrow::{
     array::{AsArray, BooleanArray},

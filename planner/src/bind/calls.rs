@@ -44,6 +44,11 @@ pub(super) fn overload(mut call: RawScalarExpr, schema: &DFSchema) -> RawScalarE
             call.func = Arc::new(ScalarUDF::from(ElementCount(Signature::any(1, Volatility::Immutable))));
         }
         "map_extract" if attribute::is_string_map(&first()) => call.func = attribute::map_extract(),
+        "coalesce" | "nvl" | "nullif" | "least" | "greatest"
+            if call.args.iter().any(|argument| value_type(argument, schema).is_numeric()) =>
+        {
+            call.args.iter_mut().for_each(|argument| attribute::make_number(argument, schema));
+        }
         name if name == "abs" || OF_FRACTIONS.contains(&name) => {
             call.args.iter_mut().for_each(|argument| attribute::make_float(argument, schema));
         }
@@ -84,7 +89,12 @@ impl Binder {
                         if let Some((Expr::LambdaVariable(variable), names)) = compared_strings(expr)
                             && condition.params.first() == Some(&variable.name)
                         {
-                            self.check_samples(&metadata, &names, span)?;
+                            match names.as_slice() {
+                                [only] if name == "any_sample" => {
+                                    self.check_genotype(genotypes, only, schema, span)?
+                                }
+                                _ => _ = self.check_samples(&metadata, &names, span)?,
+                            }
                         }
                         Ok(TreeNodeRecursion::Continue)
                     })?;

@@ -1,11 +1,14 @@
 //! An unquoted name finds a column of other case, as `sample` finds `Sample` of a CSV file, if that is unambiguous.
 
 use datafusion::{
-    common::{DFSchema, DataFusionError, SchemaError},
+    common::{DFSchema, DataFusionError, Result, SchemaError},
     logical_expr::Expr,
 };
 
+use genomdb_grammar::Span;
+
 use super::Binder;
+use crate::{Warning, WarningCode};
 
 impl Binder {
     /// Notes the names of columns that the query can see.
@@ -21,6 +24,26 @@ impl Binder {
         let known = known.map(String::as_str).collect();
         self.state.lock().unquoted.insert(name);
         known
+    }
+
+    /// Warns that a name means the column in lower case, although another is spelled as the query writes it.
+    pub(super) fn check_case(
+        &self,
+        folded: &Expr,
+        written: Option<&Expr>,
+        schema: &DFSchema,
+        span: Option<Span>,
+    ) -> Result<()> {
+        match (folded, written) {
+            (Expr::Column(folded), Some(Expr::Column(written)))
+                if schema.has_column(folded) && schema.has_column(written) =>
+            {
+                let message = format!("`{}` without quotes means the column `{}`", written.name, folded.name);
+                let hint = format!("write \"{}\" in quotes, or qualify it with its table", written.name);
+                self.warnings.report(Warning::new(WarningCode::ColumnCase, message).with_hint(hint).at(span))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns the column names with capital letters that an unquoted name of the query may mean.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{
-        DFSchema, Result,
+        DFSchema, Result, ScalarValue,
         tree_node::{TreeNode, TreeNodeRecursion},
     },
     logical_expr::{Distinct, Expr, LogicalPlan, SortExpr, utils::merge_schema},
@@ -29,6 +29,12 @@ impl Binder {
             && let [base, key, ..] = call.args.as_slice()
         {
             expr = base;
+            if call.name() == "array_element" && matches!(key, Expr::Literal(ScalarValue::Int64(Some(0)), _))
+            {
+                let warning =
+                    Warning::new(WarningCode::ZeroIndex, "lists start at 1, so element 0 is always NULL");
+                self.warnings.report(warning.with_hint("write [1] for the first element").at(span))?;
+            }
             let Some(key) = string_literal(key).filter(|_| call.name() == "get_field") else { continue };
             match value_type(base, schema) {
                 known if attribute::is_string_map(&known) => {
@@ -53,7 +59,8 @@ impl Binder {
         Ok(())
     }
 
-    fn check_genotype(
+    /// Checks a sample that the query reads of a column of genotypes.
+    pub(super) fn check_genotype(
         &self,
         genotypes: &Expr,
         sample: &str,

@@ -2,7 +2,7 @@
 
 use arrow::datatypes::DataType;
 use datafusion::{
-    common::{DFSchema, Result, tree_node::TreeNode},
+    common::{DFSchema, Result, ScalarValue, tree_node::TreeNode},
     logical_expr::{BinaryExpr, Expr, ExprSchemable, cast, planner::RawBinaryExpr},
     sql::sqlparser::ast::BinaryOperator as Op,
 };
@@ -127,7 +127,13 @@ impl Binder {
                     | Expr::Negative(_)
             )
         };
-        if right.exists(|expr| Ok(!is_constant(expr)))? {
+        let integer = |expr: &Expr| match expr {
+            Expr::Literal(ScalarValue::Int64(value), _) => *value,
+            _ => None,
+        };
+        let is_proper_fraction =
+            integer(left).zip(integer(right)).is_some_and(|(left, right)| 0 < left && left < right);
+        if is_proper_fraction || right.exists(|expr| Ok(!is_constant(expr)))? {
             return self.warnings.report(integer_division(span));
         }
         self.state.lock().quotients.push((expr.clone(), span));

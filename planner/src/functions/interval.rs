@@ -301,7 +301,7 @@ fn mark(
         Region::Placed { contig, interval } => Some((contig.as_str(), *interval)),
         Region::Unplaced => None,
     });
-    let mut by_key: HashMap<&str, (&str, Vec<(ContigId, Interval)>)> = HashMap::new();
+    let mut by_key: HashMap<&str, (&str, Vec<_>)> = HashMap::new();
     for (contig, interval) in placed {
         by_key
             .entry(arguments.contig_key(contig))

@@ -7,7 +7,7 @@ use genomdb_grammar::ast::{
 };
 
 use super::{Lower, LowerError, Result};
-use super::{expression::trim_side, marker::aggregates_numbers};
+use super::{expression::trim_side, marker::aggregated_number};
 use crate::{
     bind::Site,
     functions::{self, Parameter},
@@ -88,10 +88,10 @@ impl Lower<'_> {
             return Ok(arguments);
         }
         if let [Argument { name: None, value: ArgumentValue::Expr(number), .. }] = call.arguments.as_slice()
-            && aggregates_numbers(call)
+            && let Some(site) = aggregated_number(call)
         {
             let outside = self.is_aggregated.replace(true);
-            let number = self.mark(Site::Aggregated, self.expr(number)?, number.at.0);
+            let number = self.mark(site, self.expr(number)?, number.at.0);
             self.is_aggregated.set(outside);
             return Ok(vec![sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(number))]);
         }
@@ -213,7 +213,8 @@ impl Lower<'_> {
         scale: Option<&str>,
         span: Span,
     ) -> Result<sql::Expr> {
-        let expr = self.boxed(operand)?;
+        let site = if up { Site::Fraction } else { Site::Number };
+        let expr = Box::new(self.mark(site, self.expr(operand)?, operand.at.0));
         let field = match (field, scale) {
             (Some(field), _) => sql::CeilFloorKind::DateTimeField(date_field(
                 &field.value.to_uppercase(),

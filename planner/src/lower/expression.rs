@@ -34,7 +34,7 @@ impl Lower<'_> {
             ExprKind::Exists(query) => {
                 Ok(sql::Expr::Exists { subquery: Box::new(self.query(query)?), negated: false })
             }
-            ExprKind::Row(items) => Ok(sql::Expr::Tuple(self.exprs(items)?)),
+            ExprKind::Row(items) => self.row(items),
             ExprKind::Function(call) => match self.variants_match(call, span)? {
                 Some(condition) => Ok(condition),
                 None => self.function(call),
@@ -72,6 +72,19 @@ impl Lower<'_> {
             | ExprKind::Rounding { .. } => self.special(expr),
             _ => self.predicate(expr),
         }
+    }
+
+    /// The planner takes a tuple only if it begins with a name or a literal; it is a struct all the same.
+    fn row(&self, items: &[Expr]) -> Result<sql::Expr> {
+        use sql::Expr::{CompoundIdentifier, Identifier, Struct, Tuple, Value};
+        let values = self.exprs(items)?;
+        let is_tuple =
+            matches!(values.first(), None | Some(Identifier(_) | CompoundIdentifier(_) | Value(_)));
+        Ok(if is_tuple || self.scope.is_none() {
+            Tuple(values)
+        } else {
+            Struct { values, fields: Vec::new() }
+        })
     }
 
     /// A literal; the planner takes `0x1F` for bytes and knows no `U&''`.

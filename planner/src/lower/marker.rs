@@ -13,12 +13,16 @@ use crate::{
     contig_equality::is_contig_column,
 };
 
-/// Aggregates that take only numbers.
-const OF_NUMBERS: [&str; 9] =
-    ["sum", "avg", "mean", "median", "stddev", "stddev_pop", "stddev_samp", "var_pop", "var_samp"];
-
-pub(super) fn aggregates_numbers(call: &FunctionCall) -> bool {
-    matches!(call.name.parts.as_slice(), [name] if OF_NUMBERS.iter().any(|known| name.is(known)))
+/// Returns the site of the argument of an aggregate that takes only numbers.
+pub(super) fn aggregated_number(call: &FunctionCall) -> Option<Site> {
+    let [name] = call.name.parts.as_slice() else { return None };
+    match name.value.to_lowercase().as_str() {
+        "sum" | "median" => Some(Site::Number),
+        "avg" | "mean" | "stddev" | "stddev_pop" | "stddev_samp" | "var_pop" | "var_samp" => {
+            Some(Site::Fraction)
+        }
+        _ => None,
+    }
 }
 
 impl Lower<'_> {
@@ -68,12 +72,14 @@ impl Lower<'_> {
         if name.quote_style.is_some() {
             return column;
         }
-        let spellings = scope.binder().spellings(&name.value).into_iter().map(|spelling| match table {
+        let spellings = scope.binder().spellings(&name.value);
+        let site = Site::Column { written: spellings.iter().position(|spelling| *spelling == name.value) };
+        let spellings = spellings.into_iter().map(|spelling| match table {
             [] => sql::Expr::Identifier(self.made(spelling, span)),
             _ => sql::Expr::CompoundIdentifier([table, &[self.made(spelling, span)]].concat()),
         });
         let spellings: Vec<_> = spellings.collect();
-        if spellings.is_empty() { column } else { self.mark_with(Site::Column, column, spellings, span) }
+        if spellings.is_empty() { column } else { self.mark_with(site, column, spellings, span) }
     }
 
     /// Gives the span to the warnings of a code that are found later, and have none of their own.

@@ -23,6 +23,9 @@ impl Lower<'_> {
         if operator.by_name && !is_union {
             return Err(LowerError::unsupported("BY NAME after anything but UNION", span));
         }
+        if operator.by_name {
+            self.check_names_match([left.clone(), right.clone()], span)?;
+        }
         match &self.scope {
             Some(scope) if operator.all == Some(true) && !is_union => {
                 self.of_equal_rows(scope, left, operator.kind, right, span)

@@ -1,11 +1,13 @@
 //! The tables and joins of FROM.
 
+use std::slice;
+
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::ast::{
     Join, JoinConstraint, JoinKind, Name, TableAlias, TableFactor, TableKind, TableWithJoins,
 };
 
-use super::{Lower, LowerError, Result};
+use super::{Lower, LowerError, Result, column_name::all_columns};
 use crate::{
     header_table::{HeaderTable, table_of},
     table_functions::NEAREST,
@@ -37,7 +39,16 @@ impl Lower<'_> {
             JoinConstraint::Using(names) => {
                 sql::JoinConstraint::Using(self.using(names, left, &mut relation)?)
             }
-            JoinConstraint::Natural => sql::JoinConstraint::Natural,
+            JoinConstraint::Natural => {
+                if let Some(left) = left {
+                    let right = sql::TableWithJoins { relation: relation.clone(), joins: Vec::new() };
+                    self.check_names_match(
+                        [left, &right].map(|side| all_columns(slice::from_ref(side))),
+                        join.table.at.0,
+                    )?;
+                }
+                sql::JoinConstraint::Natural
+            }
         };
         let operator = match join.kind {
             JoinKind::Plain => Op::Join,

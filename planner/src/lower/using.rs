@@ -1,10 +1,11 @@
-//! `JOIN … USING (sample)` where a table spells the column with capital letters.
+//! Columns that are matched by name, where a table spells one with capital letters.
 
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::ast::Name;
+use genomdb_grammar::{Span, ast::Name};
 
+use super::LowerError;
 use super::{Lower, Result, ScopeColumn, column_name::all_columns, query::plain_query, select::empty_select};
-use crate::{WarningCode, contig_equality::is_contig_column};
+use crate::{Warning, WarningCode, contig_equality::is_contig_column};
 
 impl Lower<'_> {
     /// Lowers the names of USING. The planner needs one spelling on both sides, so the right table takes the left's.
@@ -29,6 +30,27 @@ impl Lower<'_> {
             );
         }
         Ok(lowered)
+    }
+
+    /// Warns of columns that NATURAL JOIN or UNION BY NAME does not match, because their names differ in case.
+    pub(super) fn check_names_match(&self, [left, right]: [sql::SetExpr; 2], span: Span) -> Result<()> {
+        let Some(scope) = &self.scope else { return Ok(()) };
+        // A side that cannot be planned alone is lateral, or fails later.
+        let [Ok(left), Ok(right)] = [left, right].map(|side| self.columns_of(scope, side, span)) else {
+            return Ok(());
+        };
+        let mut unmatched = left.iter().filter(|own| right.iter().all(|other| other.name != own.name));
+        let Some((own, other)) = unmatched.find_map(|own| {
+            Some((own, right.iter().find(|other| other.name.eq_ignore_ascii_case(&own.name))?))
+        }) else {
+            return Ok(());
+        };
+        let message =
+            format!("the columns `{}` and `{}` differ in case, and are not matched", own.name, other.name);
+        let warning =
+            Warning::new(WarningCode::ColumnCase, message).with_hint("rename one, or join with USING");
+        let reported = scope.binder().warnings.report(warning.at(scope.in_statement(span)));
+        reported.map_err(|error| LowerError::Unplanned { error: error.into(), span })
     }
 
     fn common_spelling(

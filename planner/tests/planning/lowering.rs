@@ -86,12 +86,12 @@ fn region_predicates() {
     check(
         "SELECT 1 FROM a WHERE mapq INTERSECTS 'chr1'",
         expect![[r#"
-        error: INTERSECTS needs an interval on its left side, such as `interval` or `t.interval`
-         --> line 1, column 23
-          |
-        1 | SELECT 1 FROM a WHERE mapq INTERSECTS 'chr1'
-          |                       ^^^^^
-    "#]],
+            error: INTERSECTS needs an interval on its left side, such as `interval` or `t.interval`
+             --> line 1, column 23
+              |
+            1 | SELECT 1 FROM a WHERE mapq INTERSECTS 'chr1'
+              |                       ^^^^
+        "#]],
     );
 }
 
@@ -346,12 +346,12 @@ fn aligned_blocks() {
     check(
         "SELECT 1 AS aligned_blocks FROM reads WHERE aligned_blocks INTERSECTS 'chr1'",
         expect![[r#"
-        error: INTERSECTS needs an interval on its left side, such as `interval` or `t.interval`
-         --> line 1, column 45
-          |
-        1 | SELECT 1 AS aligned_blocks FROM reads WHERE aligned_blocks INTERSECTS 'chr1'
-          |                                             ^^^^^^^^^^^^^^^
-    "#]],
+            error: INTERSECTS needs an interval on its left side, such as `interval` or `t.interval`
+             --> line 1, column 45
+              |
+            1 | SELECT 1 AS aligned_blocks FROM reads WHERE aligned_blocks INTERSECTS 'chr1'
+              |                                             ^^^^^^^^^^^^^^
+        "#]],
     );
     check(
         "SELECT 1 FROM reads WHERE aligned_blocks WITHIN 'chr1'",
@@ -360,7 +360,7 @@ fn aligned_blocks() {
              --> line 1, column 27
               |
             1 | SELECT 1 FROM reads WHERE aligned_blocks WITHIN 'chr1'
-              |                           ^^^^^^^^^^^^^^^
+              |                           ^^^^^^^^^^^^^^
         "#]],
     );
     check(

@@ -114,7 +114,11 @@ fn gql_answers_what_datafusion_answers() {
     }
     assert!(wrong == 0, "{wrong} queries have another answer, without a reason");
     let count = |count: fn(&Outcome) -> usize| outcomes.values().map(count).sum::<usize>();
-    let (same, different) = (count(|outcome| outcome.same), count(|outcome| outcome.different.len()));
+    // A plan is not a result: each cast that GQL adds changes one.
+    let results = |outcome: &Outcome| {
+        outcome.different.iter().filter(|(_, sql, _)| !sql.to_uppercase().starts_with("EXPLAIN")).count()
+    };
+    let (same, different) = (count(|outcome| outcome.same), count(results));
     let same_min = if only.is_empty() { SAME_MIN } else { 1 };
     assert!(same >= same_min, "only {same} queries have the same result, expected at least {same_min}");
     assert!(different * 100 <= same + different, "GQL answers less than 99 % as DataFusion does");
