@@ -66,7 +66,7 @@ impl<W: Write> AlignmentWriter<W> {
             AlignmentForm::Bam => Output::Bam(BamWriter::new(output, header, (&contigs, listed), has_index)?),
             AlignmentForm::Cram(options) => {
                 let options = CramOptions { has_index, ..options };
-                Output::Cram(Box::new(CramWriter::new(output, header, (&contigs, listed), &options)?))
+                Output::Cram(Box::new(CramWriter::begin(output, header, (&contigs, listed), &options, true)?))
             }
             AlignmentForm::Sam => {
                 let mut writer = sam::Writer::new(output);

@@ -6,10 +6,10 @@ use std::{
     sync::Arc,
 };
 
-use arrow_array::{RecordBatch, RecordBatchOptions, new_null_array};
+use arrow_array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array};
 use arrow_cast::{CastOptions, cast_with_options};
 use arrow_ipc::reader::{FileReader, StreamReader};
-use arrow_schema::{ArrowError, SchemaRef};
+use arrow_schema::{ArrowError, DataType, Field, Schema, SchemaRef};
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 
 use crate::{Format, FormatError, OpenOptions, Source, json};
@@ -30,6 +30,8 @@ pub struct BatchReader {
     format: Format,
     /// The columns of the batches that leave.
     schema: SchemaRef,
+    /// The same, with wider types where they cannot hold the values of the file.
+    widened: SchemaRef,
     /// For each of these columns, its place in the file; `None` if the file lacks it.
     places: Vec<Option<usize>>,
     batches: Batches,
@@ -74,7 +76,7 @@ impl BatchReader {
         (found, batches): (SchemaRef, Batches),
         table: Option<SchemaRef>,
     ) -> Result<Self, FormatError> {
-        let (schema, places) = match table {
+        let (schema, places): (_, Vec<Option<usize>>) = match table {
             None => (Arc::clone(&found), (0..found.fields().len()).map(Some).collect()),
             Some(table) => {
                 let unknown =
@@ -88,12 +90,21 @@ impl BatchReader {
                 (table, places)
             }
         };
-        Ok(Self { file: name, format, schema, places, batches })
+        let widened = widened(
+            &schema,
+            places.iter().map(|index| Some(found.fields().get((*index)?)?.data_type().clone())),
+        );
+        Ok(Self { file: name, format, schema, widened, places, batches })
     }
 
     /// Returns the columns of the batches.
     pub fn schema(&self) -> &SchemaRef {
         &self.schema
+    }
+
+    /// Returns the columns of the table, with wider types where its own cannot hold the values of this file.
+    pub fn widened_schema(&self) -> &SchemaRef {
+        &self.widened
     }
 
     /// Returns the next rows; `None` at the end.
@@ -109,12 +120,11 @@ impl BatchReader {
 
     /// Gives rows the columns and types of the table.
     fn fitted(&self, batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
-        let options = CastOptions { safe: false, ..CastOptions::default() };
         let columns = self.schema.fields().iter().zip(&self.places).map(|(field, place)| {
             match place.and_then(|place| batch.columns().get(place)) {
                 None => Ok(new_null_array(field.data_type(), batch.num_rows())),
                 Some(column) if column.data_type() == field.data_type() => Ok(Arc::clone(column)),
-                Some(column) => cast_with_options(column, field.data_type(), &options)
+                Some(column) => cast_exactly(column, field.data_type())
                     .map_err(|error| ArrowError::CastError(format!("{}: {error}", field.name()))),
             }
         });
@@ -125,6 +135,39 @@ impl BatchReader {
             &options,
         )
     }
+}
+
+/// Returns a schema whose numeric columns also hold the values of these types.
+pub(crate) fn widened(schema: &Schema, types: impl Iterator<Item = Option<DataType>>) -> SchemaRef {
+    let widen = |(field, other): (&Arc<Field>, Option<DataType>)| {
+        let (own, other) = (field.data_type(), other.filter(|other| other != field.data_type())?);
+        let wider = match own {
+            DataType::Null => other,
+            _ if own.is_integer() && other.is_integer() && *own != DataType::UInt64 => DataType::Int64,
+            _ if (own.is_integer() || own.is_floating()) && other.is_floating() => DataType::Float64,
+            _ => return None,
+        };
+        Some(Arc::new(Field::clone(field).with_data_type(wider)))
+    };
+    let fields = schema.fields().iter().zip(types).map(|pair| (pair.0, widen(pair)));
+    let fields: Vec<_> = fields.map(|(field, wider)| wider.unwrap_or_else(|| Arc::clone(field))).collect();
+    Arc::new(Schema::new_with_metadata(fields, schema.metadata().clone()))
+}
+
+/// Casts values, and fails where an integer would lose the fraction of one.
+fn cast_exactly(values: &ArrayRef, to: &DataType) -> Result<ArrayRef, ArrowError> {
+    let options = CastOptions { safe: false, ..CastOptions::default() };
+    let cast = cast_with_options(values, to, &options)?;
+    let has = |within: &DataType, test: fn(&DataType) -> bool| {
+        let holder = Schema::new(vec![Field::new("", within.clone(), true)]);
+        holder.flattened_fields().iter().any(|field| test(field.data_type()))
+    };
+    let may_cut = has(values.data_type(), |from| from.is_numeric() && !from.is_integer())
+        && has(to, |to| to.is_integer() || *to == DataType::Boolean);
+    if may_cut && cast_with_options(&cast, values.data_type(), &options)? != Arc::clone(values) {
+        return Err(ArrowError::CastError(format!("it has fractions, and the column of the table is {to}")));
+    }
+    Ok(cast)
 }
 
 fn open(mut file: File, format: Format) -> Result<(SchemaRef, Batches), ArrowError> {

@@ -34,6 +34,7 @@ pub(crate) enum Compression {
     None,
     Gzip,
     Bgzf,
+    Zstd,
 }
 
 enum Chunks {
@@ -71,6 +72,12 @@ impl ByteStream {
             Compression::Gzip => {
                 let buffered = std::io::BufReader::with_capacity(Self::STREAM_CHUNK_BYTES, input);
                 Chunks::Stream(Box::new(MultiGzDecoder::new(buffered)))
+            }
+            Compression::Zstd => {
+                let decoder = zstd::Decoder::new(input);
+                Chunks::Stream(Box::new(
+                    decoder.map_err(|source| FormatError::Io { file: file.clone(), source })?,
+                ))
             }
             Compression::Bgzf => Chunks::Bgzf(bgzf::Reader::new(input, threads)?),
         };
@@ -198,7 +205,10 @@ impl ByteStream {
             self.joined.extend_from_slice(part);
             self.at += part.len() + usize::from(found.is_some());
             if self.joined.len() > length_max {
-                let reason = format!("a line is longer than {length_max} bytes");
+                let reason = match length_max >> 20 {
+                    0 => format!("a line is longer than {length_max} bytes"),
+                    mebibytes => format!("a line is longer than {mebibytes} MiB, the limit of this format"),
+                };
                 let (file, place) = (self.file.clone(), "text");
                 return Err(FormatError::Container { file, place, offset: None, reason });
             }
@@ -309,6 +319,7 @@ mod tests {
     fn lines(bytes: &[u8], compression: Compression) -> Result<Vec<String>, String> {
         let bytes = match compression {
             Compression::None => bytes.to_vec(),
+            Compression::Zstd => zstd::encode_all(bytes, 0).unwrap(),
             Compression::Gzip => {
                 let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
                 packed.write_all(bytes).unwrap();

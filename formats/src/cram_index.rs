@@ -61,6 +61,20 @@ impl CramIndex {
         self.containers.first().map(|first| 0..*first)
     }
 
+    /// Returns the offset of the last container with records.
+    pub fn last_container(&self) -> Option<u64> {
+        self.containers.last().copied()
+    }
+
+    /// Whether `bytes`, the first of the `remaining` ones of a file, begin its last container with records.
+    pub fn is_last_container(bytes: &[u8], remaining: u64) -> bool {
+        /// A container's header lists its slices, of which writers make few.
+        const HEADER_BYTES_MAX: u64 = 256;
+        let length = bytes.first_chunk().map(|length| u64::from(u32::from_le_bytes(*length)));
+        let header = length.and_then(|length| remaining.checked_sub(length + FILE_END.len() as u64));
+        header.is_some_and(|header| header <= HEADER_BYTES_MAX)
+    }
+
     /// Returns the bytes of the containers with records of a region.
     pub fn containers(&self, contig: usize, start: u64, end: u64) -> impl Iterator<Item = Range<u64>> {
         self.those(move |slice| slice.contig == Some(contig) && slice.start < end && start < slice.end)

@@ -1,4 +1,4 @@
-//! Detects the format of a file by its first bytes; its name does not matter.
+//! Detects the format of a file from its first bytes. Its extension decides only where these leave a doubt.
 
 use std::{fmt, io::Read};
 
@@ -73,18 +73,19 @@ const LOOKED_AT_BYTES: u64 = 1 << 20;
 /// Inflated bytes that are enough for a file that begins with the mark of its format.
 const MARK_BYTES: u64 = 64;
 
+const ZSTD_MARK: &[u8] = b"\x28\xb5\x2f\xfd";
+
 /// The first bytes of other files, with the names of their formats.
-const OTHERS: [(&[u8], &str); 17] = [
+const OTHERS: [(&[u8], &str); 16] = [
     (b"BAI\x01", "a BAI index"),
     (b"CSI\x01", "a CSI index"),
     (b"TBI\x01", "a tabix index"),
     (b"BCF\x04", "BCF of version 1"),
-    (b"##", "text with `##` lines"),
     (b"PK\x03\x04", "a ZIP archive"),
     (b"\xd0\xcf\x11\xe0", "an old or encrypted workbook; save it as XLSX or CSV"),
     (b"BZh", "bzip2"),
     (b"\xfd7zXZ\0", "xz"),
-    (b"\x28\xb5\x2f\xfd", "zstd"),
+    (ZSTD_MARK, "zstd within other compression"),
     (b"\x89HDF", "HDF5"),
     (b".sff", "SFF"),
     (b"%PDF", "PDF"),
@@ -107,9 +108,8 @@ pub fn format_of(source: Source) -> Result<Format, FormatError> {
 pub(crate) fn detect(input: &mut Input) -> Result<(Compression, Format), FormatError> {
     let first = input.peek(PEEKED_BYTES)?;
     let unknown = |found: String| FormatError::UnknownFormat { file: input.name.clone(), found };
-    if first.is_empty() {
-        return Err(unknown("the file is empty".into()));
-    }
+    let extension = extension(&input.name);
+    let known = |first: &[u8]| known(first, &extension);
     let compression = compression_of(&first);
     if matches!(compression, Compression::None) {
         let format = known(&first).ok_or_else(|| unknown(describe(&first)))?;
@@ -118,20 +118,26 @@ pub(crate) fn detect(input: &mut Input) -> Result<(Compression, Format), FormatE
 
     let mut inflated = Vec::new();
     // The peeked bytes break off somewhere: an error after some bytes is no fault of the file.
-    let mut inflating = MultiGzDecoder::new(first.as_slice()).take(MARK_BYTES);
+    let (decoder, name): (Box<dyn Read>, _) = match compression {
+        Compression::Zstd => (
+            Box::new(zstd::Decoder::new(first.as_slice()).map_err(|error| unknown(error.to_string()))?),
+            "zstd",
+        ),
+        _ => (Box::new(MultiGzDecoder::new(first.as_slice())), "gzip"),
+    };
+    let mut inflating = decoder.take(MARK_BYTES);
     let mut result = inflating.read_to_end(&mut inflated);
     if result.is_ok() && marked(&text::unmarked(&inflated)).is_none() {
         inflating.set_limit(LOOKED_AT_BYTES);
         result = inflating.read_to_end(&mut inflated);
     }
     match (known(&inflated), result) {
+        (_, Err(error)) if inflated.is_empty() => Err(unknown(format!("damaged {name} ({error})"))),
         (Some(format @ (Format::Cram | Format::Xlsx | Format::Parquet | Format::Arrow)), _) => {
-            Err(unknown(format!("{format} within gzip; gunzip it first")))
+            Err(unknown(format!("{format} within {name}; decompress it first")))
         }
         (Some(format), _) => Ok((compression, format)),
-        (None, Err(error)) if inflated.is_empty() => Err(unknown(format!("damaged gzip ({error})"))),
-        (None, _) if inflated.is_empty() => Err(unknown("the file is empty (within gzip)".into())),
-        (None, _) => Err(unknown(format!("{} (within gzip)", describe(&inflated)))),
+        (None, _) => Err(unknown(format!("{} (within {name})", describe(&inflated)))),
     }
 }
 
@@ -144,6 +150,7 @@ fn compression_of(first: &[u8]) -> Compression {
     match first.starts_with(b"\x1f\x8b") {
         true if bgzf::is_bgzf(first) => Compression::Bgzf,
         true => Compression::Gzip,
+        false if first.starts_with(ZSTD_MARK) => Compression::Zstd,
         false => Compression::None,
     }
 }
@@ -162,7 +169,19 @@ fn marked(first: &[u8]) -> Option<Format> {
     marks.into_iter().find(|(mark, _)| first.starts_with(mark)).map(|(_, format)| format)
 }
 
-fn known(first: &[u8]) -> Option<Format> {
+/// Returns the extension of a file name in lower case, without that of its compression.
+pub(crate) fn extension(name: &str) -> String {
+    let name = name.to_lowercase();
+    let name = [".gz", ".bgz", ".zst"].iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(&name);
+    name.rsplit_once('.').map_or("", |(_, extension)| extension).to_owned()
+}
+
+/// Whether the extension of a file name is that of a format of features.
+pub fn is_named_as_features(name: &str) -> bool {
+    features::format_of_name(&extension(name)).is_some()
+}
+
+fn known(first: &[u8], extension: &str) -> Option<Format> {
     let first = &*text::unmarked(first);
     if let Some(format) = marked(first) {
         return Some(format);
@@ -187,13 +206,22 @@ fn known(first: &[u8]) -> Option<Format> {
     if is_fastq(first) {
         return Some(Format::Fastq);
     }
-    let features = features::format_of(first).map(Format::Features);
-    features.or_else(|| Dialect::of(first).filter(|_| !is_other(first)).map(Dialect::format))
+    let named = features::format_of_name(extension);
+    let one_column =
+        || Dialect::of_one_column(first).filter(|_| matches!(extension, "csv" | "tsv" | "txt" | "list"));
+    let table = || Dialect::of(first).or_else(one_column).filter(|_| !is_other(first)).map(Dialect::format);
+    features::format_of(first, named).map(Format::Features).or_else(table)
 }
 
 /// Tells whether a text is of a format that is known by its first bytes.
 fn is_other(first: &[u8]) -> bool {
-    first.starts_with(b"@") || OTHERS.iter().any(|(magic, _)| first.starts_with(magic))
+    // A VCF without its first line, or a damaged GFF3, must not pass as a tabular file.
+    let definitions =
+        [&b"##INFO=<"[..], b"##FORMAT=<", b"##contig=<", b"##FILTER=<", b"##fileformat", b"##gff-version"];
+    first.starts_with(b"@")
+        || first.starts_with(b"##")
+            && definitions.iter().any(|line| memchr::memmem::find(first, line).is_some())
+        || OTHERS.iter().any(|(magic, _)| first.starts_with(magic))
 }
 
 /// Tells whether a line begins with `@HD`, `@SQ`, `@RG`, `@PG` or `@CO`, and a tab, as no read of a FASTQ
@@ -223,6 +251,9 @@ fn is_sam_record_start(line: &[u8], cut_off: bool) -> bool {
 }
 
 fn describe(first: &[u8]) -> String {
+    if first.is_empty() {
+        return "the file is empty".to_owned();
+    }
     if let Err(error @ (TextError::Unmarked | TextError::Utf32)) = text::decode(first) {
         return format!("found text, but {error}");
     }

@@ -14,18 +14,18 @@ use genomdb_genome::{Contig, ContigId, Contigs, Line, LineHead, Lines, feature::
 use crate::{
     Format, FormatError, Header, OpenOptions, Place, Source, Tolerance,
     byte_stream::ByteStream,
-    detect::{compression, detect},
+    detect::{compression, detect, extension},
     reader::{Codec, Progress, Reader},
     set_aside::{Findings, readable},
     source::Input,
 };
 
-pub(crate) use detect::format_of;
+pub(crate) use detect::{format_of, format_of_name};
 pub use line::{put_line, texts};
 use wiggle::Steps;
 
 /// The longest line; a line is held in memory as a whole.
-const LINE_BYTES_MAX: usize = 1 << 30;
+const LINE_BYTES_MAX: usize = 256 << 20;
 /// The most bytes behind the last feature that are kept: a GFF3 may end with its sequences.
 const TRAILER_BYTES_MAX: usize = 256 << 20;
 
@@ -204,7 +204,12 @@ impl FeatureReader {
             text: Vec::new(),
             steps: Steps::default(),
         };
-        Ok(Self::new((Format::Features(format), header), codec, progress, Findings::new(tolerance)))
+        let mut findings = Findings::new(tolerance);
+        if extension(&codec.file) == "cov" {
+            let reason = "Bismark's coverage files are 1-based, and this is read as a 0-based BED: subtract 1 from `start`";
+            findings.slips.note("coordinates", || reason.to_owned());
+        }
+        Ok(Self::new((Format::Features(format), header), codec, progress, findings))
     }
 }
 

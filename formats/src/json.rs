@@ -3,6 +3,7 @@
 //! All of a file is read before the types of its columns are known. Texts stay texts, whatever they look like.
 
 use std::{
+    cell::Cell,
     io::{self, BufReader, Read},
     sync::Arc,
 };
@@ -156,8 +157,26 @@ impl<'de> Visitor<'de> for Values {
     }
 }
 
+/// The longest row; it is held in memory several times.
+const ROW_BYTES_MAX: usize = 64 << 20;
+
 /// The inflated text of a file, as a reader.
 struct Text(ByteStream);
+
+/// A reader that fails when a row grows too long; `bytes` counts from the end of the last row.
+struct Limited<'a> {
+    text: Text,
+    bytes: &'a Cell<usize>,
+}
+
+impl Read for Limited<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.bytes.get() > ROW_BYTES_MAX {
+            return Err(io::Error::other(format!("a row is limited to {} MiB", ROW_BYTES_MAX >> 20)));
+        }
+        self.text.read(buffer).inspect(|read| self.bytes.update(|bytes| bytes + read))
+    }
+}
 
 impl Read for Text {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
@@ -179,8 +198,10 @@ fn damaged(file: &Arc<str>, error: impl ToString) -> FormatError {
 pub(crate) fn columns(source: Source, options: &OpenOptions) -> Result<(Arc<str>, SchemaRef), FormatError> {
     let text = open(source, options)?;
     let file = Arc::clone(text.get_ref().0.file());
-    let mut rows = Object::default();
+    let (mut rows, bytes) = (Object::default(), Cell::new(0));
+    let text = BufReader::with_capacity(1 << 16, Limited { text: text.into_inner(), bytes: &bytes });
     for (number, row) in (1_u64..).zip(serde_json::Deserializer::from_reader(text).into_iter::<Object>()) {
+        bytes.set(0);
         for (place, (name, kind)) in row.map_err(|error| damaged(&file, error))?.0.into_iter().enumerate() {
             rows.add(place, name, kind)
                 .map_err(|reason| damaged(&file, format!("row {number}: {reason}")))?;
@@ -212,6 +233,14 @@ mod tests {
 
     fn source(text: &str) -> Source {
         Source::Reader { name: "x".into(), reader: Box::new(Cursor::new(text.as_bytes().to_vec())) }
+    }
+
+    #[test]
+    fn an_endless_row_is_refused() {
+        let reader = Box::new(b"{\"a\": \"".chain(io::repeat(b'x')));
+        let error =
+            columns(Source::Reader { name: "x".into(), reader }, &OpenOptions::default()).unwrap_err();
+        assert!(error.to_string().starts_with("x: JSON: a row is limited to 64 MiB"), "{error}");
     }
 
     /// Reads a file; returns its columns and its rows, written as JSON again.

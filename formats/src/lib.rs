@@ -49,7 +49,7 @@ pub use beside::Beside;
 pub use bgzf::{BgzfWriter, BlockStarts, Stretches};
 pub use cram::{CramOptions, CramVersion, CramWriter};
 pub use cram_index::{CramIndex, CramParts};
-pub use detect::{Format, format_of};
+pub use detect::{Format, format_of, is_named_as_features};
 pub use error::{Fault, FormatError};
 pub use features::{
     FeatureCodec, FeatureReader, Survey, feature_header, put_line as put_feature, texts as feature_texts,

@@ -45,6 +45,8 @@ pub(crate) struct References {
     given: Option<Fasta>,
     /// The references of the program.
     known: Option<Arc<dyn KnownSequences>>,
+    /// Whether files that the header names are opened, unless the program decides.
+    follows_header: bool,
     search: SearchPath,
     /// In the order of the header.
     contigs: Vec<Wanted>,
@@ -90,7 +92,7 @@ impl References {
         let cache = Arc::new(Cache::default());
         let given = given.map(|path| Fasta::open(path, &cache)).transpose();
         let given = given.map_err(|reason| format!("reference {reason}"))?;
-        let mut locations = location::locations(&header.text, follows_header);
+        let mut locations = location::locations(&header.text);
         let wanted = |contig: &Contig| Wanted {
             md5: contig.md5.as_deref().and_then(parse_md5),
             location: locations.remove(contig.name.as_bytes()),
@@ -98,7 +100,7 @@ impl References {
             found: Mutex::default(),
         };
         let contigs = header.contigs.iter().map(wanted).collect();
-        Ok(Self { given, known: None, search, contigs, named: Mutex::default(), cache })
+        Ok(Self { given, known: None, follows_header, search, contigs, named: Mutex::default(), cache })
     }
 
     /// Looks among the references of the program, too.
@@ -148,6 +150,11 @@ impl References {
         match &wanted.location {
             None => missed.push("the header names no file (UR)".to_owned()),
             Some(Location::Elsewhere(reason)) => missed.push(reason.clone()),
+            Some(Location::File(path)) if !self.may_open(path) => missed.push(
+                "the file that the header names (UR) is opened only where the CRAM is given by its path, and on a \
+                 server only in a directory that queries may read"
+                    .into(),
+            ),
             // The path is a guess of the file's writer: without an MD5, nothing proves the sequence there.
             Some(Location::File(_)) if matches!(proof, Proof::Whole) && wanted.md5.is_none() => {
                 missed.push(
@@ -199,6 +206,10 @@ impl References {
         }
         missed.push(self.search.describe());
         None
+    }
+
+    fn may_open(&self, path: &Path) -> bool {
+        self.known.as_ref().and_then(|known| known.may_open(path)).unwrap_or(self.follows_header)
     }
 
     fn open_named(&self, path: &Path) -> Result<Arc<Fasta>, String> {

@@ -136,6 +136,17 @@ impl RegionIndex {
         stretches.next().map_or(u64::MAX, |stretch| stretch.0)
     }
 
+    /// Whether the indexed records end in `bytes`: the first of the `remaining` bytes of a file, from the block at which
+    /// [`RegionIndex::placed`] ends. Only unplaced reads may follow, which have the contig -1.
+    pub fn ends_in(&self, bytes: &[u8], remaining: u64) -> bool {
+        let skipped = self.placed().map_or(0, |(_, last)| last & 0xffff);
+        let mut inflated = Vec::new();
+        let read = MultiGzDecoder::new(bytes).take(skipped + 8).read_to_end(&mut inflated);
+        let next = usize::try_from(skipped).ok().and_then(|skipped| inflated.get(skipped..));
+        remaining == 0 && skipped == 0
+            || read.is_ok() && matches!(next, Some([] | [_, _, _, _, 0xff, 0xff, 0xff, 0xff]))
+    }
+
     /// Returns the stretch from the first to the last record with a place; `None` without such records.
     pub fn placed(&self) -> Option<Stretch> {
         let all = || self.contigs.iter().flat_map(|places| places.bins.values().flatten());

@@ -5,12 +5,13 @@
 
 mod cell;
 mod dialect;
+mod lines;
 mod reader;
 mod rows;
 mod text;
 mod workbook;
 
-use std::sync::Arc;
+use std::{collections::HashSet, sync::Arc};
 
 use arrow_schema::{DataType, Field, Schema, SchemaRef};
 
@@ -20,7 +21,10 @@ use self::{
     cell::{Column, Meaning},
     rows::{Findings, Row, Rows},
 };
-use crate::{Fault, Format, FormatError, OnBadRecord, OpenOptions, Slip, Source, Tolerance, slip::Slips};
+use crate::{
+    Fault, Format, FormatError, OnBadRecord, OpenOptions, Slip, Source, Tolerance, batches::widened,
+    slip::Slips,
+};
 
 /// The wishes for a sheet.
 #[derive(Clone, Debug, Default)]
@@ -39,6 +43,8 @@ pub struct Sheet {
     has_names: bool,
     columns: Vec<SheetColumn>,
     schema: SchemaRef,
+    /// The schema, with wider types where the table's cannot hold the values.
+    widened: SchemaRef,
     slips: Slips,
     on_bad_record: OnBadRecord,
 }
@@ -79,15 +85,24 @@ impl Sheet {
         let is_empty = |(column, name): (&Column, &String)| column.is_empty() && name.is_empty();
         let used = columns.iter().zip(&first.cells).rposition(|column| !is_empty(column));
         columns.truncate(used.map_or(0, |last| last + 1));
+        let header = wish.header.or(rows.has_names.then_some(true));
         let Rows { format, mut findings, .. } = rows;
         findings.at(first.line);
-        let has_names = wish.header.or_else(|| match &wish.table {
+        let has_row_names = name_row_names(&mut first, &columns, header);
+        if has_row_names {
+            let reason =
+                || format!("the header has one name too few, as from R; the row names are `{}`", numbered(0));
+            findings.slips.note("row names", reason);
+        } else {
+            findings.check_length(&first)?;
+        }
+        let has_names = header.or(has_row_names.then_some(true)).or_else(|| match &wish.table {
             None => has_names(&first, &columns),
             Some(table) => Some(names_columns(&first, table) || has_names(&first, &columns) == Some(true)),
         });
         let has_names = has_names.ok_or_else(|| findings.wrong(ambiguous(&first)))?;
         let named = first.cells.iter().filter(|name| !name.is_empty()).count();
-        if has_names && named * 2 <= columns.len() && wish.header.is_none() {
+        if has_names && named * 2 <= columns.len() && header.is_none() {
             let reason =
                 format!("it names only {named} of {} columns; are the names further down?", columns.len());
             return Err(findings.wrong(reason));
@@ -102,12 +117,19 @@ impl Sheet {
             Some(table) => (columns_of(table, &found, names.as_ref(), &findings)?, Arc::clone(table)),
         };
         let on_bad_record = tolerance.on_bad_record;
-        Ok(Self { format, has_names, columns, schema, slips: findings.slips, on_bad_record })
+        let own_type = |column: &SheetColumn| Some(found.get(column.place?)?.data_type());
+        let widened = widened(&schema, columns.iter().map(own_type));
+        Ok(Self { format, has_names, columns, schema, widened, slips: findings.slips, on_bad_record })
     }
 
     /// Returns the columns of the record batches.
     pub fn schema(&self) -> &SchemaRef {
         &self.schema
+    }
+
+    /// Returns the columns of the table, with wider types where its own cannot hold the values of this file.
+    pub fn widened_schema(&self) -> &SchemaRef {
+        &self.widened
     }
 
     /// Returns the format of the file.
@@ -123,8 +145,27 @@ impl Sheet {
 
 /// Adds a row to what is known of the columns.
 fn add(row: &Row, columns: &mut [Column]) {
-    let cells = row.cells.iter().zip(columns).filter(|(cell, _)| !cell.is_empty());
+    let cells = row.cells.iter().zip(&mut *columns).filter(|(cell, _)| !cell.is_empty());
     cells.for_each(|(cell, column)| column.add(cell));
+    for index in &row.strings {
+        columns.get_mut(*index).into_iter().for_each(Column::make_text);
+    }
+}
+
+/// Moves a header that lacks one name to the last columns, as R and pandas read it; returns whether it is one.
+fn name_row_names(first: &mut Row, columns: &[Column], header: Option<bool>) -> bool {
+    if first.length + 1 != columns.len() {
+        return false;
+    }
+    let mut moved = first.clone();
+    moved.cells.insert(0, String::new());
+    let is_header = header.unwrap_or_else(|| {
+        has_names(&moved, columns) == Some(true) && has_names(first, columns) != Some(false)
+    });
+    if is_header {
+        *first = moved;
+    }
+    is_header
 }
 
 /// Tells whether each cell is the name of a column of a table.
@@ -168,6 +209,15 @@ fn meanings(
         let name =
             || names.and_then(|names| names.cells.get(place)).cloned().unwrap_or_else(|| numbered(place));
         let meaning = match column.meaning() {
+            Ok(Meaning::Text) => {
+                if let Some(value) = column.with_thousands() {
+                    let reason = || {
+                        format!("{}: `{value}` has thousands separators, so it is read as a string", name())
+                    };
+                    findings.slips.note("thousands", reason);
+                }
+                Meaning::Text
+            }
             Ok(meaning) => meaning,
             Err(meaning) => {
                 findings.slip("thousands", || {
@@ -181,6 +231,10 @@ fn meanings(
         };
         if let Some(missing) = column.missing.as_ref().filter(|_| meaning != Meaning::Text) {
             findings.slips.note("missing", || format!("{}: `{missing}` is read as NULL", name()));
+        }
+        if let Some(value) = column.out_of_range.as_ref().filter(|_| meaning != Meaning::Text) {
+            let reason = || format!("`{value}` is beyond the range of DOUBLE, and is read as 0 or infinity");
+            findings.slip("range", || Fault::new(name(), reason()))?;
         }
         meanings.push(meaning);
     }
@@ -197,14 +251,13 @@ fn own_columns(
     names: Option<&Row>,
     findings: &mut Findings,
 ) -> Result<(Vec<SheetColumn>, SchemaRef), FormatError> {
-    let mut fields: Vec<Field> = Vec::with_capacity(meanings.len());
+    let (mut fields, mut taken) = (Vec::with_capacity(meanings.len()), HashSet::new());
     for (place, meaning) in meanings.iter().enumerate() {
         let named = names.and_then(|names| names.cells.get(place)).filter(|name| !name.is_empty());
         let name = named.cloned().unwrap_or_else(|| numbered(place));
-        let is_free = |name: &str| !fields.iter().any(|field| field.name() == name);
         let mut free =
             std::iter::once(name.clone()).chain((2_u64..).map(|number| format!("{name}_{number}")));
-        let free = free.find(|name| is_free(name)).unwrap_or_default();
+        let free = free.find(|name| taken.insert(name.clone())).unwrap_or_default();
         if free != name {
             findings.slip("names", || {
                 Fault::new(name, format!("several columns have this name; one is `{free}` now"))
@@ -230,6 +283,7 @@ fn columns_of(
     for place in 0..meanings.len() {
         let name = names.and_then(|names| names.cells.get(place));
         let column = match name {
+            Some(name) if name.is_empty() => find(table, &numbered(place)),
             Some(name) => find(table, name),
             None => Some(place).filter(|place| *place < places.len()),
         };

@@ -5,6 +5,7 @@
 
 mod bcf;
 mod definitions;
+mod float;
 mod header;
 mod line;
 mod put_bcf;
@@ -32,7 +33,7 @@ use rules::Rules;
 pub use samples::put_samples;
 
 /// The longest line; a line is held in memory as a whole.
-const LINE_BYTES_MAX: usize = 1 << 30;
+const LINE_BYTES_MAX: usize = 256 << 20;
 
 /// A reader of variants.
 pub type VariantReader = Reader<VariantCodec>;
@@ -110,10 +111,11 @@ impl VariantReader {
             open(source, options, &mut findings.slips)?;
         let file = Arc::clone(bytes.file());
         if let Some(contigs) = contigs {
-            let new = contigs.len() - header.contigs.len();
-            let lacks = || format!("it lacks `##contig` for {new} contigs that variants name");
-            findings.slips.at(Place::Header(None));
-            findings.slips.note("##contig of variants", lacks);
+            if let new @ 1.. = contigs.len().saturating_sub(header.contigs.len()) {
+                let lacks = || format!("it lacks `##contig` for {new} contigs that variants name");
+                findings.slips.at(Place::Header(None));
+                findings.slips.note("##contig of variants", lacks);
+            }
             header.contigs = contigs;
         }
         let rules = match tolerance.strict {

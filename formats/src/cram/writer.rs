@@ -137,10 +137,21 @@ impl<W: Write> CramWriter<W> {
     ///
     /// If the output fails, the header lacks one of the contigs, or the reference cannot be read.
     pub fn new(
+        output: W,
+        text: &[u8],
+        contigs: (&Contigs, &[ContigId]),
+        options: &CramOptions,
+    ) -> io::Result<Self> {
+        Self::begin(output, text, contigs, options, false)
+    }
+
+    /// Writes the header; with `adds_digests`, its `@SQ` lines get the `M5` by which readers find the reference.
+    pub(crate) fn begin(
         mut output: W,
         text: &[u8],
         (contigs, ids): (&Contigs, &[ContigId]),
         options: &CramOptions,
+        adds_digests: bool,
     ) -> io::Result<Self> {
         let header = Header::parse(&"the header".into(), text.to_vec(), &mut Slips::new(false));
         let header = header.map_err(io::Error::other)?;
@@ -154,7 +165,10 @@ impl<W: Write> CramWriter<W> {
             read_groups: read_groups(&header),
             references: ContigReferences::open(&header, options).map_err(io::Error::other)?,
         };
-        let start = container::file_start(text, shared.version)?;
+        let completed = options.reference.as_ref().filter(|_| adds_digests);
+        let completed = completed.map(|fasta| shared.references.with_digests(&header, fasta));
+        let completed = completed.transpose().map_err(io::Error::other)?;
+        let start = container::file_start(completed.as_deref().unwrap_or(text), shared.version)?;
         output.write_all(&start)?;
         let choices = Arc::new(Choices::new(shared.version));
         let (shared, thread_count) = (Arc::new(shared), options.threads.clamp(1, 64));

@@ -1,4 +1,6 @@
-//! Tells a format of features by the first of them.
+//! Detects a format of features from the first lines of a file, and from its name where these leave a doubt.
+
+use std::collections::HashSet;
 
 use genomdb_genome::feature::FeatureFormat;
 
@@ -8,24 +10,50 @@ use super::{
     wiggle::is_declaration,
 };
 
-/// Returns the format of a text that begins with `first`; `None` if its first line is no feature.
-pub(crate) fn format_of(first: &[u8]) -> Option<FeatureFormat> {
-    let lines = first.split(|&byte| byte == b'\n' || byte == b'\r');
-    let (mut said, mut has_track) = (None, false);
-    for line in lines {
-        if is_comment(line) {
-            has_track |= line.starts_with(b"track") || line.starts_with(b"browser");
-            said = said.or_else(|| told(line));
-            continue;
-        }
-        if is_declaration(line) {
-            return Some(FeatureFormat::Wiggle);
-        }
-        let fields: Vec<&[u8]> = Fields::of(line).map(<[u8]>::trim_ascii).collect();
-        return gff(&fields, said).or_else(|| bed(&fields, said));
+/// The most records that are looked at.
+const RECORDS_MAX: usize = 1000;
+
+/// The columns of a record.
+type Record<'a> = Vec<&'a [u8]>;
+
+/// Returns the format that a file extension in lower case names.
+pub(crate) fn format_of_name(extension: &str) -> Option<FeatureFormat> {
+    Some(match extension {
+        "bed" => FeatureFormat::Bed,
+        "bedgraph" | "bdg" | "bg" => FeatureFormat::BedGraph,
+        "narrowpeak" => FeatureFormat::NarrowPeak,
+        "broadpeak" => FeatureFormat::BroadPeak,
+        "bedpe" => FeatureFormat::Bedpe,
+        "gff" | "gff3" => FeatureFormat::Gff3,
+        "gtf" => FeatureFormat::Gtf,
+        "wig" => FeatureFormat::Wiggle,
+        _ => return None,
+    })
+}
+
+/// Returns the format of a text that begins with `first`; `None` if it holds no features. `named` is the format of its
+/// file extension.
+pub(crate) fn format_of(first: &[u8], named: Option<FeatureFormat>) -> Option<FeatureFormat> {
+    let mut lines = first.split(|&byte| byte == b'\n' || byte == b'\r').peekable();
+    let (mut declared, mut has_track) = (None, false);
+    while let Some(line) = lines.next_if(|line| is_comment(line)) {
+        has_track |= line.starts_with(b"track") || line.starts_with(b"browser");
+        declared = declared.or_else(|| told(line));
     }
-    // A file may have no feature.
-    said.or(has_track.then_some(FeatureFormat::Bed))
+    match lines.peek() {
+        // A file may have no feature.
+        None => return declared.or(has_track.then_some(FeatureFormat::Bed)).or(named),
+        Some(line) if is_declaration(line) => return Some(FeatureFormat::Wiggle),
+        Some(_) => {}
+    }
+    let records = lines.filter(|line| !is_comment(line)).take(RECORDS_MAX);
+    let mut records: Vec<Record<'_>> =
+        records.map(|line| Fields::of(line).map(<[u8]>::trim_ascii).collect()).collect();
+    // The last line may be cut off.
+    if records.len() > 1 && !first.ends_with(b"\n") {
+        records.pop();
+    }
+    gff(&records, declared, named).or_else(|| bed(&records, declared, named))
 }
 
 /// Reads the format that a line before the first feature names.
@@ -38,40 +66,100 @@ fn told(line: &[u8]) -> Option<FeatureFormat> {
     FeatureFormat::of_name(kind.trim_matches(['"', '\'']))
 }
 
-fn gff(fields: &[&[u8]], said: Option<FeatureFormat>) -> Option<FeatureFormat> {
-    let &[_, _, _, start, end, _, strand, _, ref rest @ ..] = fields else { return None };
+fn gff(
+    records: &[Record<'_>],
+    declared: Option<FeatureFormat>,
+    named: Option<FeatureFormat>,
+) -> Option<FeatureFormat> {
+    use FeatureFormat::{Gff3, Gtf};
+    let &[_, _, _, start, end, _, strand, _, ..] = records.first()?.as_slice() else { return None };
     if !(is_whole(start) && is_whole(end) && matches!(strand, b"+" | b"-" | b"." | b"?")) {
         return None;
     }
-    let attributes = rest.first().copied().unwrap_or_default();
-    let has_equals =
-        attributes.iter().find(|byte| matches!(byte, b'=' | b' ')).is_none_or(|byte| *byte == b'=');
-    let is_gff3 = said == Some(FeatureFormat::Gff3) || has_equals;
-    Some(if is_gff3 { FeatureFormat::Gff3 } else { FeatureFormat::Gtf })
+    // Some programs write a bare name as the attributes of a gene.
+    let separator =
+        records.iter().find_map(|fields| fields.get(8)?.iter().find(|byte| matches!(byte, b'=' | b' ')));
+    let is_gtf =
+        declared != Some(Gff3) && separator.map_or(named == Some(Gtf), |separator| *separator == b' ');
+    Some(if is_gtf { Gtf } else { Gff3 })
 }
 
-fn bed(fields: &[&[u8]], said: Option<FeatureFormat>) -> Option<FeatureFormat> {
+fn bed(
+    records: &[Record<'_>],
+    declared: Option<FeatureFormat>,
+    named: Option<FeatureFormat>,
+) -> Option<FeatureFormat> {
     use FeatureFormat::{Bed, BedGraph, Bedpe, BroadPeak, NarrowPeak};
-    let &[_, start, end, ref rest @ ..] = fields else { return None };
-    let is_place = |field: &[u8]| {
-        is_whole(field.strip_prefix(b"-").unwrap_or(field))
-            || std::str::from_utf8(field).is_ok_and(|field| whole(field).is_some())
-    };
-    if !is_place(start) || !is_place(end) {
+    let &[_, start, end, ref rest @ ..] = records.first()?.as_slice() else { return None };
+    if position(start).and(position(end)).is_none() || named.or(declared).is_none() && is_matrix(records) {
         return None;
     }
-    let said = said.filter(|said| matches!(said, BedGraph | NarrowPeak | BroadPeak));
-    Some(said.unwrap_or(match *rest {
+    let declared = declared.filter(|declared| matches!(declared, BedGraph | NarrowPeak | BroadPeak));
+    Some(declared.unwrap_or_else(|| match *rest {
         [value] if is_number(value) => BedGraph,
-        [_, second_start, second_end, ..] if is_place(second_start) && is_place(second_end) => Bedpe,
-        [_, _, _, signal, p, q, peak] if [signal, p, q, peak].into_iter().all(is_number) => NarrowPeak,
+        [_, start, end, ..]
+            if position(start).and(position(end)).is_some()
+                && (named == Some(Bedpe) || are_pairs(records)) =>
+        {
+            Bedpe
+        }
+        [_, _, _, signal, p, q, peak]
+            if [signal, p, q, peak].into_iter().all(is_number) && has_strands(records) =>
+        {
+            NarrowPeak
+        }
         [_, _, _, signal, p, q]
-            if [signal, p, q].into_iter().all(is_number) && !(is_whole(signal) && is_whole(p)) =>
+            if [signal, p, q].into_iter().all(is_number)
+                && has_strands(records)
+                && (named == Some(BroadPeak) || !(is_whole(signal) && is_whole(p))) =>
         {
             BroadPeak
         }
         _ => Bed,
     }))
+}
+
+fn position(field: &[u8]) -> Option<i64> {
+    let text = std::str::from_utf8(field).ok()?;
+    text.parse().ok().filter(|_| !text.starts_with('+')).or_else(|| whole(text))
+}
+
+/// Whether the start in that column is greater than the end after it.
+fn is_reversed(fields: &Record<'_>, start: usize) -> bool {
+    let number = |index: usize| position(fields.get(index)?);
+    number(start).zip(number(start + 1)).is_some_and(|(start, end)| start > end)
+}
+
+/// Whether the records are counts by name: each has a name of its own and numbers, which are not all intervals.
+fn is_matrix(records: &[Record<'_>]) -> bool {
+    let mut names = HashSet::new();
+    records.len() > 1
+        && records.iter().any(|fields| is_reversed(fields, 1))
+        && records
+            .iter()
+            .all(|fields| names.insert(fields.first()) && fields.iter().skip(1).all(|field| is_number(field)))
+}
+
+/// Whether columns 4 to 6 are second intervals, and not a name with two counts.
+fn are_pairs(records: &[Record<'_>]) -> bool {
+    /// Returns `chr` for `chr12` and `chrX`, and nothing for `12` and `X`.
+    fn family(name: &[u8]) -> &[u8] {
+        let number =
+            name.iter().rev().take_while(|byte| byte.is_ascii_digit() || b"XYMTIV".contains(byte)).count();
+        name.get(..name.len() - number).unwrap_or_default()
+    }
+    let column = |index: usize| records.iter().filter_map(move |fields| fields.get(index).copied());
+    let families: HashSet<&[u8]> = column(0).map(family).collect();
+    let is_contig =
+        |name: &[u8]| name == b"." || families.contains(family(name)) || families.contains(&b"."[..]);
+    // A damaged BEDPE has few reversed intervals, and counts have many.
+    let reversed = records.iter().filter(|fields| is_reversed(fields, 4)).count();
+    2 * column(3).filter(|name| is_contig(name)).count() >= records.len() && 10 * reversed <= records.len()
+}
+
+/// Whether column 6 holds strands, and not counts.
+fn has_strands(records: &[Record<'_>]) -> bool {
+    !records.iter().all(|fields| fields.get(5).is_some_and(|strand| is_number(strand)))
 }
 
 fn is_whole(field: &[u8]) -> bool {
@@ -87,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_feature_tells() {
+    fn the_first_features_decide() {
         use FeatureFormat::{Bed, BedGraph, Bedpe, BroadPeak, Gff3, Gtf, NarrowPeak, Wiggle};
         for (text, expected) in [
             ("chr1\t1\t2", Some(Bed)),
@@ -108,11 +196,18 @@ mod tests {
             ("##gff-version 3\n", Some(Gff3)),
             ("track name=x\n", Some(Bed)),
             ("chr1\t8e02\t830", Some(Bed)),
+            ("chr1\t100\t200\tpeak1\t12\t30\t7\n", Some(Bed)),
+            ("1\t100\t200\t3\t12\t30\n1\t300\t400\t4\t5\t0\n", Some(Bed)),
+            ("chr1\t100\t200\tpeak1\t12\t30\t7\t1\t2\t3\n", Some(Bed)),
+            ("1\t1\t9\tX\t5\t7\n", Some(Bedpe)),
+            ("c\tx\tgene\t1\t9\t.\t+\t.\tg1\nc\tx\tCDS\t1\t9\t.\t+\t0\tgene_id \"g1\";\n", Some(Gtf)),
+            ("N_unmapped\t50\t50\t50\nG1\t30\t1\t29\n", None),
+            ("chr1\t5\t9\nchr1\t30\t1\n", Some(Bed)),
             ("chr1\t1", None),
             ("hello world 1 2", None),
             ("", None),
         ] {
-            assert_eq!(format_of(text.as_bytes()), expected, "{text}");
+            assert_eq!(format_of(text.as_bytes(), None), expected, "{text}");
         }
     }
 }

@@ -11,15 +11,15 @@ pub(super) enum Location {
     Elsewhere(String),
 }
 
-/// Finds `UR` of each contig by its name; `allowed` says whether files may be opened that a header names.
-pub(super) fn locations(header: &[u8], allowed: bool) -> HashMap<Vec<u8>, Location> {
+/// Finds `UR` of each contig by its name.
+pub(super) fn locations(header: &[u8]) -> HashMap<Vec<u8>, Location> {
     let mut locations = HashMap::new();
     for line in header.split(|&byte| byte == b'\n') {
         let Some(fields) = line.strip_prefix(b"@SQ\t") else { continue };
         let fields = || fields.split(|&byte| byte == b'\t').map(<[u8]>::trim_ascii_end);
         let value = |key: &[u8]| fields().find_map(|field| field.strip_prefix(key));
         if let (Some(name), Some(location)) = (value(b"SN:"), value(b"UR:")) {
-            let location = parse(&String::from_utf8_lossy(location), allowed);
+            let location = parse(&String::from_utf8_lossy(location));
             locations.entry(name.to_vec()).or_insert(location);
         }
     }
@@ -27,16 +27,12 @@ pub(super) fn locations(header: &[u8], allowed: bool) -> HashMap<Vec<u8>, Locati
 }
 
 /// Parses a path, or a URL of the scheme `file`.
-fn parse(text: &str, allowed: bool) -> Location {
+fn parse(text: &str) -> Location {
     let path = text.strip_prefix("file:").map(|path| path.strip_prefix("//localhost").unwrap_or(path));
     if path.is_none() && text.contains("://") {
         return Location::Elsewhere(format!(
             "`{text}` (UR of the header) is not fetched, because only local files are read"
         ));
-    }
-    if !allowed {
-        let reason = "the file that the header names (UR) is opened only where the CRAM is given by its path";
-        return Location::Elsewhere(reason.to_owned());
     }
     Location::File(path.map_or_else(|| text.to_owned(), unescape).into())
 }
@@ -64,7 +60,7 @@ mod tests {
             b"@HD\tVN:1.6\n@SQ\tSN:a\tLN:1\tUR:/x/a b.fa \r\n@SQ\tUR:file:///x/a%20b.fa\tSN:b\tLN:1\n\
             @SQ\tSN:c\tLN:1\n@SQ\tSN:d\tLN:1\tUR:ftp://h/r.fa\n@SQ\tSN:e\tLN:1\tUR:file:/x/100%.fa\n\
             @CO\t@SQ\tSN:c\tUR:/y";
-        let found = locations(header, true);
+        let found = locations(header);
         let file = |path: &str| Some(Location::File(path.into()));
         for (name, expected) in
             [("a", file("/x/a b.fa")), ("b", file("/x/a b.fa")), ("c", None), ("e", file("/x/100%.fa"))]
@@ -74,6 +70,5 @@ mod tests {
         assert!(
             matches!(&found[&b"d"[..]], Location::Elsewhere(reason) if reason.contains("`ftp://h/r.fa`"))
         );
-        assert!(matches!(&locations(header, false)[&b"a"[..]], Location::Elsewhere(_)));
     }
 }

@@ -62,7 +62,7 @@ impl Sequence {
     }
 
     /// Returns the MD5 of all bases.
-    pub(super) fn md5(&self) -> Result<[u8; 16], String> {
+    pub(crate) fn md5(&self) -> Result<[u8; 16], String> {
         self.md5.get_or_init(|| self.md5_of(0..self.length())).clone()
     }
 

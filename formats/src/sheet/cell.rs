@@ -61,7 +61,10 @@ fn can_mean(cell: &str, meaning: Meaning) -> bool {
 /// the number a fraction.
 fn is_number(cell: &str, mark: Option<char>) -> bool {
     let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let cell = cell.strip_prefix('-').unwrap_or(cell);
+    // `+5` may be a dialling code.
+    let has_fraction = mark.is_some_and(|mark| cell.contains(mark));
+    let cell =
+        cell.strip_prefix('-').or_else(|| cell.strip_prefix('+').filter(|_| has_fraction)).unwrap_or(cell);
     if mark.is_some() && matches!(cell, "Inf" | "inf") {
         return true;
     }
@@ -73,7 +76,8 @@ fn is_number(cell: &str, mark: Option<char>) -> bool {
         Some((whole, fraction)) => (whole, Some(fraction)),
         None => (number, None),
     };
-    let is_plain = digits(whole) && (whole == "0" || !whole.starts_with('0'));
+    let is_plain = digits(whole) && (whole == "0" || !whole.starts_with('0'))
+        || whole.is_empty() && has_fraction && mark == Some('.');
     let has_sign = |exponent: &str| exponent.starts_with(['+', '-']);
     is_plain
         && fraction.is_none_or(digits)
@@ -82,6 +86,31 @@ fn is_number(cell: &str, mark: Option<char>) -> bool {
         && exponent.is_none_or(|exponent| {
             digits(exponent.trim_start_matches(['+', '-'])) && (has_sign(exponent) || fraction.is_some())
         })
+}
+
+/// Whether a text is a number with separators of thousands, as `1,234,567.5` or `1.234,5`.
+fn has_thousands(cell: &str) -> bool {
+    let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+    [(',', '.'), ('.', ','), ('\'', '.'), (' ', ','), ('\u{a0}', ','), ('\u{202f}', ',')].into_iter().any(
+        |(separator, mark)| {
+            let cell = cell.strip_prefix('-').unwrap_or(cell);
+            let (whole, fraction) = cell.split_once(mark).unwrap_or((cell, ""));
+            let Some((first, groups)) = whole.split_once(separator) else { return false };
+            (1..=3).contains(&first.len())
+                && digits(first)
+                && digits(fraction)
+                && groups.split(separator).all(|group| group.len() == 3 && digits(group))
+        },
+    )
+}
+
+/// Whether a number is beyond the range of DOUBLE, and is read as 0 or as infinite.
+fn is_out_of_range(cell: &str) -> bool {
+    let Some((digits, _)) = cell.split_once(['e', 'E']) else { return false };
+    let number = cell.replacen(',', ".", 1).parse::<f64>();
+    number.is_ok_and(|number| {
+        number.is_infinite() || number == 0.0 && digits.contains(|digit| matches!(digit, '1'..='9'))
+    })
 }
 
 /// Tells whether a text is a day as `2024-03-31`.
@@ -113,6 +142,10 @@ pub(super) struct Column {
     has_fraction: bool,
     /// The first text that may stand for no value.
     pub(super) missing: Option<String>,
+    /// The first number that DOUBLE cannot hold.
+    pub(super) out_of_range: Option<String>,
+    /// Whether all values are numbers, if separators of thousands are allowed, and the first that has some.
+    thousands: (bool, Option<String>),
     /// The shapes of some texts.
     shapes: HashSet<String>,
 }
@@ -124,6 +157,8 @@ impl Default for Column {
             has_value: false,
             has_fraction: false,
             missing: None,
+            out_of_range: None,
+            thousands: (true, None),
             shapes: HashSet::new(),
         }
     }
@@ -149,11 +184,33 @@ impl Column {
         for (fits, meaning) in self.fits.iter_mut().zip(MEANINGS) {
             *fits = *fits && can_mean(cell, meaning);
         }
+        if self.out_of_range.is_none() && self.fits.contains(&true) && is_out_of_range(cell) {
+            self.out_of_range = Some(cell.to_owned());
+        }
+        if let (is_numeric @ true, first) = &mut self.thousands
+            && !cell.bytes().all(|byte| byte.is_ascii_digit())
+        {
+            if has_thousands(cell) {
+                first.get_or_insert_with(|| cell.to_owned());
+            } else {
+                *is_numeric = is_number(cell, Some('.')) || is_number(cell, Some(','));
+            }
+        }
         if let Some((whole, fraction)) = cell.split_once(',') {
             // `1,234` may be more than a thousand, or little more than one.
             self.has_fraction |=
                 fraction.len() != 3 || whole.trim_start_matches('-').len() > 3 || whole == "0";
         }
+    }
+
+    /// Makes it a column of strings, whatever they look like.
+    pub(super) fn make_text(&mut self) {
+        self.fits = [false; MEANINGS.len()];
+    }
+
+    /// Returns a value with separators of thousands, if all values are numbers.
+    pub(super) fn with_thousands(&self) -> Option<&str> {
+        self.thousands.1.as_deref().filter(|_| self.thousands.0)
     }
 
     /// Returns the meaning of all texts; `Err` if they may be numbers of thousands, or have a fraction.
@@ -222,6 +279,7 @@ mod tests {
             ("NA NA", Ok(Text)),
             ("", Ok(Text)),
             ("+5", Ok(Text)),
+            (".5 -.012 +0.2 3", Ok(Decimal)),
             ("5. 1", Ok(Text)),
         ] {
             let mut column = Column::default();

@@ -1,63 +1,117 @@
-//! The character that divides the cells of a sheet, which only its rows tell.
+//! The delimiter and the layout of a tabular text, which only its rows show.
 
 use std::collections::HashMap;
 
+use super::lines::with_tabs;
 use crate::Format;
 
-/// The characters that may divide cells. A semicolon goes before a comma: where it divides, commas begin fractions.
+/// The characters that may separate cells. A semicolon goes before a comma: where it separates, commas begin fractions.
 const DELIMITERS: [u8; 4] = [b'\t', b';', b',', b'|'];
 
-/// The form of a sheet.
+/// The sections of an Illumina sample sheet that list the samples; the first that it has is read.
+const SAMPLE_SECTIONS: [&[u8]; 3] = [b"[Data]", b"[BCLConvert_Data]", b"[Cloud_Data]"];
+
+/// The form of a tabular text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Dialect {
-    delimiter: u8,
+    pub(super) delimiter: u8,
+    /// Whether runs of spaces separate the cells; they become the delimiter.
+    pub(super) is_spaced: bool,
     /// The character that ends lines, before which a `\r` may stand.
-    line_end: u8,
+    pub(super) line_end: u8,
     /// The number of columns of most rows.
     pub(super) columns: usize,
+    /// The title of the only section that is read.
+    pub(super) section: Option<&'static [u8]>,
 }
 
 impl Dialect {
-    /// Tells the form by the first bytes of a text; `None` if no character divides most of its lines into as many
-    /// cells.
+    /// Detects the form from the first bytes of a text; `None` if its lines have no columns in common.
     pub(crate) fn of(first: &[u8]) -> Option<Self> {
-        /// Of ten rows, those that must have the same number of columns: titles and notes may stand above them.
-        const ALIKE_OF_TEN: usize = 6;
-        if first.contains(&0) {
-            return None;
-        }
+        /// Of a thousand rows, those that must have the same number of columns: titles and notes may precede them.
+        const SHARE_MIN: usize = 600;
         // `sep=;` is for spreadsheets.
         let (named, first) = match first.strip_prefix(b"sep=") {
             Some([delimiter, rest @ ..]) if DELIMITERS.contains(delimiter) => (Some(*delimiter), rest),
             _ => (None, first),
         };
-        let line_end = if first.contains(&b'\n') { b'\n' } else { b'\r' };
+        let (plain, lines) = Self::table_lines(first)?;
+        let text = lines.concat();
         let mut best: Option<(usize, Self)> = None;
         for delimiter in named.map_or(DELIMITERS.to_vec(), |named| vec![named]) {
-            let dialect = Self { delimiter, line_end, columns: 0 };
-            let counts = dialect.counts(first);
-            let rows: usize = counts.values().sum();
-            let many = counts.into_iter().filter(|(columns, _)| *columns > 1);
-            let most = many.max_by_key(|&(columns, alike)| (alike, columns));
-            let Some((columns, alike)) = most else { continue };
-            // The first delimiter wins unless a later one fits more rows.
-            let share = alike * 1000 / rows;
-            if alike * 10 >= rows * ALIKE_OF_TEN && best.is_none_or(|(known, _)| share > known) {
-                best = Some((share, Self { columns, ..dialect }));
+            // The first delimiter wins unless a later one fits more rows. A TSV may have quotes that enclose nothing.
+            for has_quotes in [true, false].into_iter().filter(|has_quotes| *has_quotes || delimiter == b'\t')
+            {
+                let found = Self { delimiter, ..plain }.fitted(&text, has_quotes);
+                best = found.filter(|(share, _)| *share > best.map_or(SHARE_MIN - 1, |best| best.0)).or(best);
             }
         }
-        best.map(|(_, dialect)| dialect)
+        // Any prose has spaces, so all rows must fit.
+        let spaced = || {
+            let (last, others) = lines.split_last()?;
+            let lines = if last.ends_with(&[plain.line_end]) || others.len() < 3 { &lines } else { others };
+            let text: Vec<u8> = lines.iter().flat_map(|line| with_tabs(line, plain.line_end)).collect();
+            Self { is_spaced: true, ..plain }
+                .fitted(&text, true)
+                .filter(|(share, _)| *share == 1000 && lines.len() > 1)
+        };
+        best.or_else(spaced).map(|(_, dialect)| dialect)
     }
 
-    /// Counts the rows of each number of cells. The last row may be cut off, and does not count unless it is alone.
-    fn counts(self, first: &[u8]) -> HashMap<usize, usize> {
-        let mut reader = self.reader(first);
-        let lengths: Vec<usize> = reader.byte_records().map_while(Result::ok).map(|row| row.len()).collect();
-        let is_whole = first.ends_with(&[self.line_end]);
-        let whole = if is_whole { lengths.len() } else { lengths.len().saturating_sub(1).max(1) };
-        let mut counts = HashMap::new();
-        lengths.into_iter().take(whole).for_each(|length| *counts.entry(length).or_default() += 1);
-        counts
+    /// Returns the form of a text with one value in each line, such as a list of genes.
+    pub(crate) fn of_one_column(first: &[u8]) -> Option<Self> {
+        let (plain, lines) = Self::table_lines(first)?;
+        let is_value = |line: &&[u8]| {
+            let line = line.trim_ascii();
+            line.starts_with(b"\"") && line.ends_with(b"\"")
+                || !line.iter().any(|byte| b"\t;, ".contains(byte))
+        };
+        lines.iter().skip(1).all(is_value).then_some(plain).filter(|_| lines.len() > 1)
+    }
+
+    /// Returns the form of one column, and the lines without leading comments and other sections; `None` for binary data.
+    fn table_lines(first: &[u8]) -> Option<(Self, Vec<&[u8]>)> {
+        if first.contains(&0) {
+            return None;
+        }
+        let line_end = if first.contains(&b'\n') { b'\n' } else { b'\r' };
+        let all = || first.split_inclusive(move |byte| *byte == line_end);
+        let has_sections = first.starts_with(b"[");
+        let section = SAMPLE_SECTIONS
+            .into_iter()
+            .find(|title| has_sections && all().any(|line| line.starts_with(title)));
+        let lines = match section {
+            Some(title) => {
+                let below = all().skip_while(|line| !line.starts_with(title)).skip(1);
+                below.take_while(|line| !line.starts_with(b"[")).collect()
+            }
+            None => all().skip_while(|line| line.starts_with(b"##")).collect(),
+        };
+        Some((Self { delimiter: b'\t', is_spaced: false, line_end, columns: 1, section }, lines))
+    }
+
+    /// Sets the number of columns that most rows have; also returns how many of a thousand rows have it.
+    fn fitted(self, text: &[u8], has_quotes: bool) -> Option<(usize, Self)> {
+        let mut reader = self.options().quoting(has_quotes).from_reader(text);
+        let mut lengths: Vec<usize> =
+            reader.byte_records().map_while(Result::ok).map(|row| row.len()).collect();
+        // The last row may be cut off, and does not count unless it is alone.
+        if !text.ends_with(&[self.line_end]) && lengths.len() > 1 {
+            lengths.pop();
+        }
+        // R writes no name for the column of row names.
+        if let [first @ (2..), second, ..] = lengths.as_mut_slice()
+            && *first + 1 == *second
+        {
+            *first += 1;
+        }
+        let mut counts: HashMap<usize, usize> = HashMap::new();
+        lengths
+            .iter()
+            .filter(|length| **length > 1)
+            .for_each(|length| *counts.entry(*length).or_default() += 1);
+        let (columns, alike) = counts.into_iter().max_by_key(|&(columns, alike)| (alike, columns))?;
+        Some((alike * 1000 / lengths.len(), Self { columns, ..self }))
     }
 
     /// Returns the format of a sheet of this form.
@@ -68,9 +122,14 @@ impl Dialect {
     /// Returns a reader of the rows of a text, whose lengths may differ. A `\r` before the end of a line is left in the
     /// last cell.
     pub(super) fn reader<R: std::io::Read>(self, text: R) -> csv::Reader<R> {
+        self.options().from_reader(text)
+    }
+
+    fn options(self) -> csv::ReaderBuilder {
         let mut options = csv::ReaderBuilder::new();
         options.delimiter(self.delimiter).terminator(csv::Terminator::Any(self.line_end));
-        options.has_headers(false).flexible(true).from_reader(text)
+        options.has_headers(false).flexible(true);
+        options
     }
 }
 
@@ -87,6 +146,7 @@ mod tests {
             ("Table S1\n\na,b,c\n1,2,3\n1,2,3\n4,5,6\n", Some((b',', 3))),
             ("sep=;\na;b\n1;2\n", Some((b';', 2))),
             ("a|b\n1|2", Some((b'|', 2))),
+            (" a   b\n 1   2\n", Some((b'\t', 2))),
             ("NA12878\nNA12891\n", None),
             ("One sentence, and\nanother.\nThe end.\n", None),
             ("a,b\n1,2\0\n", None),

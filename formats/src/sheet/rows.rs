@@ -15,6 +15,10 @@ pub(super) struct Row {
     pub(super) line: u64,
     /// The cells without blanks around them; one without a value is empty.
     pub(super) cells: Vec<String>,
+    /// The number of cells that it has in the file.
+    pub(super) length: usize,
+    /// The columns in which a workbook has text that would change as a number, such as `1.10`.
+    pub(super) strings: Vec<usize>,
 }
 
 /// Reads rows.
@@ -25,6 +29,8 @@ pub(super) struct Rows {
     columns: usize,
     pub(super) progress: Progress,
     pub(super) findings: Findings,
+    /// Whether the format says that the first row has names.
+    pub(super) has_names: bool,
     /// Whether the first row of the table has come.
     has_begun: bool,
     /// The rows that could not be read; `None` if such a row is an error.
@@ -56,6 +62,12 @@ impl Findings {
         self.slips.at(Place::Line(line));
     }
 
+    /// Warns of a row that lacks cells.
+    pub(super) fn check_length(&mut self, Row { length, cells, .. }: &Row) -> Result<(), FormatError> {
+        let reason = || format!("it has {length} of {} columns; the others are NULL", cells.len());
+        if *length < cells.len() { self.slip("short row", || Fault::new("row", reason())) } else { Ok(()) }
+    }
+
     /// Counts what is read all the same; an error to a strict reader.
     pub(super) fn slip(
         &mut self,
@@ -78,21 +90,21 @@ impl Rows {
         let (file, progress) = (input.name.clone(), Progress::of(&input));
         let mut findings = Findings { file, line: 1, slips: Slips::new(tolerance.strict) };
         let set_aside = (tolerance.on_bad_record == OnBadRecord::Skip).then(Vec::new);
-        let (source, columns) = match format {
+        let (source, columns, has_names) = match format {
             Format::Csv | Format::Tsv | Format::Features(_) => {
-                let (text, columns) = TextRows::open(input, compression, options)?;
-                (RowSource::Text(text), columns)
+                let (text, dialect) = TextRows::open(input, compression, options)?;
+                (RowSource::Text(text), dialect.columns, dialect.section.is_some())
             }
             Format::Xlsx => {
                 let (workbook, columns) = Workbook::open(input, &mut findings)?;
-                (RowSource::Workbook(workbook), columns)
+                (RowSource::Workbook(workbook), columns, false)
             }
             _ => {
                 let found = format!("found {format}, not a tabular file");
                 return Err(FormatError::UnknownFormat { file: findings.file, found });
             }
         };
-        Ok(Self { format, source, columns, progress, findings, has_begun: false, set_aside })
+        Ok(Self { format, source, columns, progress, findings, has_names, has_begun: false, set_aside })
     }
 
     /// Reads the next row that has a value; returns false at the end. One that cannot be read is set aside if it
@@ -126,8 +138,9 @@ impl Rows {
                 continue;
             }
             let length = row.cells.len();
+            row.length = length;
             let is_comment = row.cells.first().is_some_and(|first| first.starts_with('#'));
-            if !self.has_begun && (filled < 2 || (is_comment && length != columns)) {
+            if !self.has_begun && (filled < columns.min(2) || (is_comment && length != columns)) {
                 let title = || format!("`{}` precedes the columns, and is ignored", row.cells.concat());
                 findings.slips.note("title", title);
                 continue;
@@ -137,11 +150,11 @@ impl Rows {
                 let reason = format!("there are {columns} columns, and `{beyond}` follows them");
                 return Err(findings.wrong(reason));
             }
-            if length < columns {
-                let reason = format!("it has {length} of {columns} columns; the others are NULL");
-                findings.slip("short row", || Fault::new("row", reason))?;
-            }
             row.cells.resize(columns, String::new());
+            // A short first row may be a header above row names.
+            if self.has_begun {
+                findings.check_length(row)?;
+            }
             if !std::mem::replace(&mut self.has_begun, true)
                 && let Some(first) = row.cells.first_mut()
                 && let Some(name) = first.strip_prefix('#')

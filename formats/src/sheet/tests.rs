@@ -197,3 +197,89 @@ fn a_workbook_is_read_as_its_sheet_looks() {
     let cut = read(book.get(..book.len() / 2).unwrap(), &SheetOptions::default()).unwrap_err();
     assert!(cut.starts_with("x: workbook: "), "{cut}");
 }
+
+#[test]
+fn row_names_of_r_have_no_header() {
+    let expected = "column1:Utf8 fold:Float64 padj:Float64; G1,2.1,0.0001; G2,,";
+    for text in [
+        "fold\tpadj\nG1\t2.1\t1e-04\nG2\tNA\tNA\n",
+        "\"fold\" \"padj\"\n\"G1\" 2.1 1e-04\n\"G2\" NA NA\n",
+        "\"\",\"fold\",\"padj\"\n\"G1\",2.1,1e-04\n\"G2\",NA,NA\n",
+    ] {
+        assert_eq!(table(text), expected, "{text}");
+    }
+    assert_eq!(table("fold\tpadj\nG1\t2.1\t0.5\n"), "column1:Utf8 fold:Float64 padj:Float64; G1,2.1,0.5");
+    assert_eq!(table("a,b\n1,2,\n3,4,\n"), "a:Int64 b:Int64; 1,2; 3,4", "a delimiter ends each row");
+    assert_eq!(
+        table("x1,5\nx2,6,7\nx3,8,9\n"),
+        "column1:Utf8 column2:Int64 column3:Int64; x1,5,; x2,6,7; x3,8,9"
+    );
+}
+
+#[test]
+fn a_quote_never_swallows_rows() {
+    let rows = "n:Int64 note:Utf8";
+    assert_eq!(table("n\tnote\n1\t\"5 prime\n2\tb\n3\t3\"\n"), format!("{rows}; 1,\"5 prime; 2,b; 3,3\""));
+    assert_eq!(
+        table("n\tnote\n1\t\"a\" b\r\n2\t\"c \"\"d\"\"\"\r\n3\t\"e"),
+        format!("{rows}; 1,\"a\" b; 2,c \"d\"; 3,\"e")
+    );
+    for text in ["n\tnote\n1\t\"two\nlines\"\n2\tb\n", "n,note\n1,\"two\nlines\"\n2,b\n"] {
+        assert_eq!(table(text), format!("{rows}; 1,two; ,lines; 2,b"), "{text}");
+    }
+    for text in ["n,note\n1,a\n2,\"b\n3,c\n", "n,note\n1,a\n2,\"b\n3,\"c\n4,d\n"] {
+        let error = read(text.as_bytes(), &SheetOptions::default()).unwrap_err();
+        assert_eq!(error, "x: text: line 3: a quote is not closed");
+    }
+}
+
+#[test]
+fn layouts_of_other_programs() {
+    let expected = "id:Utf8 n:Int64; S1,5; S2,6";
+    for text in [
+        "  id    n \n  S1    5 \n  S2    6 \n",
+        "id n\nS1 5\nS2 6",
+        "## ENSEMBL, \"v110\n## more\n## and more\n## comments\n#id\tn\nS1\t5\nS2\t6\n",
+        "[Header],\nDate,2024-03-01\n,\n[Reads],\n151,\n[Data],\nid,n\nS1,5\nS2,6\n",
+        "[Header]\nRunName,r\n\n[BCLConvert_Data]\nid,n\nS1,5\nS2,6\n\n[Cloud_Data]\nid,a,b\nS1,x,y\n",
+    ] {
+        assert_eq!(table(text), expected, "{text}");
+    }
+    let compressed = zstd::encode_all(&b"id,n\nS1,5\nS2,6\n"[..], 0).unwrap();
+    assert_eq!(read(&compressed, &SheetOptions::default()).unwrap().0, expected);
+    assert!(read(&compressed[..compressed.len() - 3], &SheetOptions::default()).is_err());
+}
+
+#[test]
+fn numbers_that_do_not_fit_get_a_warning() {
+    let (table, warnings) = read(b"p\tn\n1e-400\t1,234,567\n.5\t12\n", &SheetOptions::default()).unwrap();
+    assert_eq!(table, "p:Float64 n:Utf8; 0.0,1,234,567; 0.5,12");
+    let expected = [
+        "line 1: p: `1e-400` is beyond the range of DOUBLE, and is read as 0 or infinity",
+        "line 1: n: `1,234,567` has thousands separators, so it is read as a string",
+    ];
+    assert_eq!(warnings, expected);
+}
+
+#[test]
+fn an_endless_row_is_refused() {
+    let reader = Box::new(std::io::Read::chain(&b"a,b\n1,2\n3,"[..], std::io::repeat(b'x')));
+    let source = Source::Reader { name: "x".into(), reader };
+    let error = Sheet::of(source, &OpenOptions::default(), Tolerance::default(), &SheetOptions::default());
+    assert_eq!(error.unwrap_err().to_string(), "x: text: line 3: a row is limited to 64 MiB");
+}
+
+#[test]
+fn text_cells_and_times_of_a_workbook_keep_their_values() {
+    let text = |cell: &str, text: &str| format!("<c r=\"{cell}\" t=\"inlineStr\"><is><t>{text}</t></is></c>");
+    let row = |number: u8, cells: [&str; 2], last: &str| {
+        let [a, b] = [("A", cells[0]), ("B", cells[1])]
+            .map(|(column, value)| text(&format!("{column}{number}"), value));
+        format!("<row r=\"{number}\">{a}{b}{last}</row>")
+    };
+    let time = "<c r=\"C2\" s=\"1\"><v>0.4375</v></c>";
+    let rows =
+        [row(1, ["version", "n"], &text("C1", "at")), row(2, ["1.10", "41"], time), row(3, ["1.1", "5"], "")];
+    let (table, _) = read(&workbook(&[("a", &rows.concat())]), &SheetOptions::default()).unwrap();
+    assert_eq!(table, "version:Utf8 n:Int64 at:Utf8; 1.10,41,10:30:00; 1.1,5,");
+}

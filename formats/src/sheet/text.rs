@@ -1,12 +1,13 @@
 //! The rows of a text whose cells a character divides.
 
 use std::{
-    io::{self, Cursor, Read},
+    io::{self, BufReader, Cursor, Read},
     sync::Arc,
 };
 
 use super::{
     Dialect,
+    lines::Lines,
     rows::{Findings, Row},
 };
 use crate::{
@@ -37,21 +38,23 @@ impl Read for Text {
 }
 
 impl TextRows {
-    /// Opens a text; returns the number of columns that most rows have, too.
+    /// Opens a text; also returns its form.
     pub(super) fn open(
         input: Input,
         compression: Compression,
         options: &OpenOptions,
-    ) -> Result<(Self, usize), FormatError> {
+    ) -> Result<(Self, Dialect), FormatError> {
         let mut stream = ByteStream::new(input, compression, options.threads)?;
         let first = stream.take(LOOKED_AT_BYTES)?.to_vec();
-        let Some(dialect) = Dialect::of(&first) else {
+        let Some(dialect) = Dialect::of(&first).or_else(|| Dialect::of_one_column(&first)) else {
             let (file, found) =
                 (stream.file().clone(), "found text whose lines have no columns in common".into());
             return Err(FormatError::UnknownFormat { file, found });
         };
-        let text: Box<dyn Read + Send> = Box::new(Cursor::new(first).chain(Text(stream)));
-        Ok((Self { reader: dialect.reader(text), record: csv::ByteRecord::new() }, dialect.columns))
+        let file = Arc::clone(stream.file());
+        let text = BufReader::with_capacity(1 << 16, Cursor::new(first).chain(Text(stream)));
+        let text: Box<dyn Read + Send> = Box::new(Lines::new(text, file, dialect));
+        Ok((Self { reader: dialect.reader(text), record: csv::ByteRecord::new() }, dialect))
     }
 
     /// Reads the next row; returns false at the end.

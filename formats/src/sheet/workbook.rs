@@ -89,9 +89,13 @@ fn rows_of(workbook: &mut Xlsx<Cursor<Vec<u8>>>, sheet: &str) -> Result<Vec<Row>
         }
         let line = u64::from(row) + 1;
         if rows.last().is_none_or(|last| last.line != line) {
-            rows.push(Row { line, cells: Vec::new() });
+            rows.push(Row { line, ..Row::default() });
         }
-        if let Some(Row { cells, .. }) = rows.last_mut() {
+        if let Some(Row { cells, strings, .. }) = rows.last_mut() {
+            let is_string = matches!(cell.get_value(), DataRef::String(_) | DataRef::SharedString(_));
+            if is_string && changes_as_number(&text) {
+                strings.push(column as usize);
+            }
             // A sheet has at most 16,384 columns.
             cells.resize(cells.len().max(column as usize + 1), String::new());
             if let Some(cell) = cells.get_mut(column as usize) {
@@ -100,6 +104,15 @@ fn rows_of(workbook: &mut Xlsx<Cursor<Vec<u8>>>, sheet: &str) -> Result<Vec<Row>
         }
     }
     Ok(rows)
+}
+
+/// Whether a text is a number that would be written otherwise, such as `1.10`.
+fn changes_as_number(text: &str) -> bool {
+    let written = text.parse::<i64>().map(|number| number.to_string()).ok();
+    let written = written.or_else(|| {
+        text.parse::<f64>().ok().filter(|number| number.is_finite()).map(|number| number.to_string())
+    });
+    written.is_some_and(|written| written != text)
 }
 
 /// Returns the text that a value has in a CSV; an error of a formula is no value.
@@ -113,6 +126,8 @@ fn text(value: &DataRef<'_>) -> String {
         DataRef::DateTime(time) if time.is_datetime() => {
             let (year, month, day, hour, minute, second, _) = time.to_ymd_hms_milli();
             match (hour, minute, second) {
+                // A time of day has no date.
+                _ if (0.0..1.0).contains(&time.as_f64()) => format!("{hour:02}:{minute:02}:{second:02}"),
                 (0, 0, 0) => format!("{year:04}-{month:02}-{day:02}"),
                 _ => format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}"),
             }

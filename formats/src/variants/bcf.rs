@@ -2,6 +2,7 @@
 
 use std::{collections::HashMap, io::Write as _, sync::Arc};
 
+use super::float::put_float;
 use super::header::HeaderReader;
 use crate::{FormatError, byte_stream::ByteStream, set_aside::readable, slip::Slips};
 
@@ -322,6 +323,11 @@ impl Records {
     }
 }
 
+/// Whether a header is of a version in which the first allele of a genotype has a phase.
+pub(super) fn has_first_phase(header: &[u8]) -> bool {
+    matches!(header.strip_prefix(b"##fileformat=VCFv4."), Some([b'4'..=b'9', ..]))
+}
+
 /// Takes `,IDX=5` out of a line of a header, which numbers the names for BCF alone.
 pub(super) fn without_number(line: &[u8]) -> (Vec<u8>, Option<usize>) {
     const KEY: &[u8] = b",IDX=";
@@ -387,13 +393,19 @@ fn put_numbers(kind: Kind, values: &[u8], out: &mut Vec<u8>) {
 
 /// Writes the alleles of a genotype: each number is the allele plus one, twice, and odd if it is phased.
 fn put_genotype(typed: Typed, values: &[u8], out: &mut Vec<u8>) {
+    let alleles =
+        values.chunks_exact(typed.kind.width().max(1)).map_while(|bytes| match number(typed.kind, bytes) {
+            Number::Integer(allele) => Some(allele),
+            Number::End => None,
+            _ => Some(0),
+        });
+    // An unphased first allele before phased ones is not marked: older writers never set its phase.
+    let mut phases = alleles.clone().map(|allele| allele & 1 == 1);
+    if phases.next() == Some(true) && !phases.all(|is_phased| is_phased) {
+        out.push(b'|');
+    }
     let start = out.len();
-    for bytes in values.chunks_exact(typed.kind.width().max(1)) {
-        let allele = match number(typed.kind, bytes) {
-            Number::Integer(allele) => allele,
-            Number::End => break,
-            _ => 0,
-        };
+    for allele in alleles {
         if out.len() > start {
             out.push(if allele & 1 == 1 { b'|' } else { b'/' });
         }
@@ -409,80 +421,9 @@ fn put_genotype(typed: Typed, values: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-/// Writes a number with six digits, as htslib does: halves are rounded away from zero.
-fn put_float(number: f32, out: &mut Vec<u8>) {
-    /// Digits behind the point that take part in the rounding.
-    const DECIMALS: usize = 10;
-    let number = f64::from(number);
-    if number.is_sign_negative() {
-        out.push(b'-');
-    }
-    let number = number.abs();
-    if number == 0.0 {
-        return out.push(b'0');
-    }
-    if !(0.0001..=999_999.0).contains(&number) {
-        return put_general(number, out);
-    }
-    let mut digits = format!("{}", (number * 1e10) as u64);
-    let unit = 10_u64.pow(digits.len().saturating_sub(6) as u32);
-    digits = format!("{}", (number * 1e10) as u64 + unit / 2);
-    let kept = digits.len().min(6);
-    let digits: String =
-        digits.char_indices().map(|(place, digit)| if place < kept { digit } else { '0' }).collect();
-    let digits = format!("{digits:0>width$}", width = DECIMALS + 1);
-    let (whole, decimals) = digits.split_at(digits.len() - DECIMALS);
-    out.extend_from_slice(whole.as_bytes());
-    let decimals = decimals.trim_end_matches('0');
-    if !decimals.is_empty() {
-        out.push(b'.');
-        out.extend_from_slice(decimals.as_bytes());
-    }
-}
-
-/// Writes a very small or large number as `%g` of C does.
-fn put_general(number: f64, out: &mut Vec<u8>) {
-    if !number.is_finite() {
-        return out.extend_from_slice(if number.is_nan() { b"nan" } else { b"inf" });
-    }
-    let text = format!("{number:.5e}");
-    let (digits, exponent) = text.split_once('e').unwrap_or((&text, "0"));
-    let digits = digits.trim_end_matches('0').trim_end_matches('.');
-    let exponent: i32 = exponent.parse().unwrap_or(0);
-    if (-4..6).contains(&exponent) {
-        let text = format!("{number:.*}", usize::try_from(5 - exponent).unwrap_or(0));
-        let text = if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.') } else { &text };
-        return out.extend_from_slice(text.as_bytes());
-    }
-    let sign = if exponent < 0 { '-' } else { '+' };
-    out.extend_from_slice(format!("{digits}e{sign}{:02}", exponent.abs()).as_bytes());
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn numbers_have_six_digits() {
-        for (number, expected) in [
-            (0.0, "0"),
-            (-0.5, "-0.5"),
-            (0.1, "0.1"),
-            (29.0, "29"),
-            (100_000.5, "100001"),
-            (0.000_199_681, "0.000199681"),
-            (1.996_81e-5, "1.99681e-05"),
-            (1e-4, "0.0001"),
-            (1_234_567.0, "1.23457e+06"),
-            (0.999_999_94, "1"),
-            (2_147.483_6, "2147.48"),
-            (f32::INFINITY, "inf"),
-        ] {
-            let mut out = Vec::new();
-            put_float(number, &mut out);
-            assert_eq!(String::from_utf8(out).unwrap(), expected);
-        }
-    }
 
     #[test]
     fn names_have_the_numbers_that_a_header_gives() {

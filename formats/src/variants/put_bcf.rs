@@ -2,13 +2,14 @@
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
+    fmt::{self, Display},
     io,
 };
 
 use genomdb_genome::variant::{Section, ValueKind};
 
 use super::{
-    bcf::{defined_name, without_number},
+    bcf::{defined_name, has_first_phase, without_number},
     header::HeaderReader,
 };
 use crate::slip::Slips;
@@ -16,8 +17,6 @@ use crate::slip::Slips;
 /// The bits that stand for a missing number with decimals, and for the end of a vector that is shorter than others.
 const NO_FLOAT: u32 = 0x7f80_0001;
 const END_OF_FLOATS: u32 = 0x7f80_0002;
-/// The byte that stands for a missing text of a call.
-const NO_TEXT: u8 = 7;
 /// The columns before the calls.
 const FIXED: usize = 9;
 
@@ -40,6 +39,8 @@ pub struct BcfEncoder {
     strings: HashMap<Vec<u8>, usize>,
     kinds: HashMap<(Section, Vec<u8>), ValueKind>,
     samples: usize,
+    /// Whether the first allele of a genotype has a phase.
+    has_first_phase: bool,
     shared: Vec<u8>,
     calls: Vec<u8>,
 }
@@ -52,7 +53,17 @@ enum Number {
     Integer(i32),
 }
 
-fn wrong(what: &str, text: &[u8], reason: &str) -> io::Error {
+/// An INFO or FORMAT field, in messages.
+#[derive(Clone, Copy)]
+struct Field<'a>(&'static str, &'a [u8]);
+
+impl Display for Field<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.0, String::from_utf8_lossy(self.1))
+    }
+}
+
+fn wrong(what: impl Display, text: &[u8], reason: &str) -> io::Error {
     let text = String::from_utf8_lossy(text);
     io::Error::new(io::ErrorKind::InvalidData, format!("{what}: `{text}` {reason}"))
 }
@@ -75,6 +86,7 @@ impl BcfEncoder {
             strings: HashMap::from([(b"PASS".to_vec(), 0)]),
             kinds: HashMap::new(),
             samples: 0,
+            has_first_phase: has_first_phase(text),
             shared: Vec::new(),
             calls: Vec::new(),
         };
@@ -152,6 +164,14 @@ impl BcfEncoder {
     ///
     /// If the header does not define a name of the line, or a value is not of the type that it says.
     pub fn put(&mut self, line: &[u8], length: i64, out: &mut Vec<u8>) -> io::Result<()> {
+        self.encode(line, length, out).map_err(|error| {
+            let site: Vec<_> =
+                line.split(|&byte| byte == b'\t').take(2).map(String::from_utf8_lossy).collect();
+            io::Error::new(error.kind(), format!("{}: {error}", site.join(":")))
+        })
+    }
+
+    fn encode(&mut self, line: &[u8], length: i64, out: &mut Vec<u8>) -> io::Result<()> {
         let columns: Vec<&[u8]> = line.split(|&byte| byte == b'\t').collect();
         let column = |place: usize| columns.get(place).copied().unwrap_or(b".");
         let contig = self.contigs.get(column(0)).copied();
@@ -198,9 +218,11 @@ impl BcfEncoder {
             let kind = self.kinds.get(&(Section::Info, id.to_vec())).copied().unwrap_or(ValueKind::Text);
             match (kind, value) {
                 (_, None) => shared.push(0),
-                (ValueKind::Integer, Some(value)) => put_numbers(&integers("INFO", value)?, shared),
+                (ValueKind::Integer, Some(value)) => {
+                    put_numbers(&integers(Field("INFO", id), value)?, shared)
+                }
                 (ValueKind::Float, Some(value)) => {
-                    let values = floats("INFO", value)?;
+                    let values = floats(Field("INFO", id), value)?;
                     put_type(5, values.len(), shared);
                     shared.extend(values.into_iter().flat_map(u32::to_le_bytes));
                 }
@@ -216,16 +238,23 @@ impl BcfEncoder {
                 .collect();
             let kind = self.kinds.get(&(Section::Format, id.to_vec())).copied().unwrap_or(ValueKind::Text);
             match kind {
-                _ if *id == b"GT" => put_calls_of_integers(&values, genotype, &mut self.calls)?,
-                ValueKind::Integer | ValueKind::Flag => {
-                    put_calls_of_integers(&values, |value| integers("FORMAT", value), &mut self.calls)?;
+                _ if *id == b"GT" => {
+                    let read = |call: &[u8]| genotype(call, self.has_first_phase);
+                    put_calls_of_integers(&values, read, &mut self.calls)?;
                 }
-                ValueKind::Float => put_calls_of_floats(&values, &mut self.calls)?,
+                ValueKind::Integer | ValueKind::Flag => {
+                    put_calls_of_integers(
+                        &values,
+                        |value| integers(Field("FORMAT", id), value),
+                        &mut self.calls,
+                    )?;
+                }
+                ValueKind::Float => put_calls_of_floats(Field("FORMAT", id), &values, &mut self.calls)?,
                 ValueKind::Text => {
                     let width = values.iter().flatten().map(|value| value.len()).max().unwrap_or(1).max(1);
                     put_type(7, width, &mut self.calls);
                     for value in values {
-                        let value = value.unwrap_or(&[NO_TEXT]);
+                        let value = value.unwrap_or(b".");
                         self.calls.extend_from_slice(value);
                         self.calls.resize(self.calls.len() + width - value.len(), 0);
                     }
@@ -249,13 +278,13 @@ fn split(text: &[u8], byte: u8) -> (&[u8], Option<&[u8]>) {
 }
 
 /// Reads a whole number that BCF can hold: the smallest ones of 32 bits have other meanings.
-fn integer(what: &str, text: &[u8]) -> io::Result<i32> {
+fn integer(what: impl Display, text: &[u8]) -> io::Result<i32> {
     let number = std::str::from_utf8(text.trim_ascii()).ok().and_then(|text| text.parse::<i32>().ok());
     let number = number.filter(|number| *number >= i32::MIN + 8);
     number.ok_or_else(|| wrong(what, text, "is not a 32-bit integer"))
 }
 
-fn integers(what: &str, text: &[u8]) -> io::Result<Vec<Number>> {
+fn integers(what: Field<'_>, text: &[u8]) -> io::Result<Vec<Number>> {
     let number = |text: &[u8]| match text {
         b"." | b"" => Ok(Number::Missing),
         text => integer(what, text).map(Number::Integer),
@@ -264,7 +293,7 @@ fn integers(what: &str, text: &[u8]) -> io::Result<Vec<Number>> {
 }
 
 /// Reads a number as its bits.
-fn float(what: &str, text: &[u8]) -> io::Result<u32> {
+fn float(what: impl Display, text: &[u8]) -> io::Result<u32> {
     if matches!(text, b"." | b"") {
         return Ok(NO_FLOAT);
     }
@@ -272,14 +301,18 @@ fn float(what: &str, text: &[u8]) -> io::Result<u32> {
     number.map(f32::to_bits).ok_or_else(|| wrong(what, text, "is not a valid number"))
 }
 
-fn floats(what: &str, text: &[u8]) -> io::Result<Vec<u32>> {
+fn floats(what: Field<'_>, text: &[u8]) -> io::Result<Vec<u32>> {
     text.split(|&byte| byte == b',').map(|text| float(what, text)).collect()
 }
 
 /// Reads the alleles of a genotype: each becomes twice its number plus one, and odd if it is phased.
-fn genotype(text: &[u8]) -> io::Result<Vec<Number>> {
+fn genotype(text: &[u8], has_first_phase: bool) -> io::Result<Vec<Number>> {
     let mut alleles = Vec::new();
-    let mut is_phased = false;
+    // VCF 4.4 § 1.6.2: without an indicator, the first allele is phased unless another one is not.
+    let (mut is_phased, text) = match text {
+        [indicator @ (b'|' | b'/'), rest @ ..] => (*indicator == b'|', rest),
+        _ => (has_first_phase && text != b"." && !text.contains(&b'/'), text),
+    };
     for allele in text.split_inclusive(|byte| matches!(byte, b'|' | b'/')) {
         let (allele, separator) = match allele {
             [allele @ .., separator @ (b'|' | b'/')] => (allele, Some(*separator)),
@@ -376,8 +409,8 @@ fn put_calls_of_integers(
     Ok(())
 }
 
-fn put_calls_of_floats(calls: &[Option<&[u8]>], out: &mut Vec<u8>) -> io::Result<()> {
-    let read = |call: &Option<&[u8]>| call.map_or_else(|| Ok(vec![NO_FLOAT]), |call| floats("FORMAT", call));
+fn put_calls_of_floats(field: Field<'_>, calls: &[Option<&[u8]>], out: &mut Vec<u8>) -> io::Result<()> {
+    let read = |call: &Option<&[u8]>| call.map_or_else(|| Ok(vec![NO_FLOAT]), |call| floats(field, call));
     let calls = calls.iter().map(read).collect::<io::Result<Vec<_>>>()?;
     let count = calls.iter().map(Vec::len).max().unwrap_or_default();
     put_type(5, count, out);
@@ -394,6 +427,23 @@ mod tests {
 
     use super::*;
     use crate::{OpenOptions, Source, Tolerance, VariantReader};
+
+    #[test]
+    fn phases_and_missing_strings_are_encoded_as_by_htslib() {
+        let header = "##fileformat=VCFv4.4\n##contig=<ID=1>\n##FORMAT=<ID=GT,Number=1,Type=String,Description=\"g\">\n\
+            ##FORMAT=<ID=FT,Number=1,Type=String,Description=\"t\">\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT\ta\tb\n";
+        let mut encoder =
+            BcfEncoder::new(header.as_bytes(), ["1"].into_iter(), &UsedNames::default()).unwrap();
+        let mut bytes = encoder.header().unwrap();
+        encoder.put(b"1\t5\t.\tA\tC\t.\t.\t.\tGT:FT\t0|1:q\t|0/1", 1, &mut bytes).unwrap();
+        assert!(bytes.ends_with(b"\x21\x03\x05\x03\x04\x11\x02\x17q."), "{bytes:x?}");
+        let source = Source::Reader { name: "x".into(), reader: Box::new(Cursor::new(bytes)) };
+        let mut reader =
+            VariantReader::open(source, &OpenOptions::default(), Tolerance::default(), None).unwrap();
+        let mut read = genomdb_genome::Lines::default();
+        reader.read_batch(&mut read, 1).unwrap();
+        assert!(read.get(0).text.ends_with(b"\t0|1:q\t|0/1:."));
+    }
 
     #[test]
     fn lines_come_back_from_a_bcf() {
@@ -422,7 +472,7 @@ mod tests {
         for (line, expected) in [
             ("3\t1\t.\tA\t.\t.\t.\t.", "CHROM: `3` has no line"),
             ("1\t1\t.\tA\t.\t.\tx\t.", "FILTER: `x` has no line"),
-            ("1\t1\t.\tA\t.\t.\t.\tDP=1.5", "`1.5` is not a 32-bit integer"),
+            ("1\t1\t.\tA\t.\t.\t.\tDP=1.5", "1:1: INFO/DP: `1.5` is not a 32-bit integer"),
             ("1\t1\t.\tA\t.\tx\t.\t.", "QUAL: `x` is not a valid number"),
         ] {
             let error = encoder.put(line.as_bytes(), 1, &mut Vec::new()).unwrap_err().to_string();

@@ -47,7 +47,10 @@ pub fn check_schema(schema: &Schema) -> Result<(), LayoutError> {
     }
     let last = schema.fields().last().map_or("", |field| field.name());
     if schema.fields().len() > COLUMNS_MAX {
-        return unusable(last, "there are too many columns");
+        return unusable(
+            last,
+            "a table is limited to 16,384 columns; store a wider matrix as one row per value",
+        );
     }
     put_metadata(&mut bytes, schema.metadata());
     if bytes.len() > SCHEMA_BYTES_MAX {

@@ -3,13 +3,14 @@
 use std::{
     io,
     ops::Range,
+    path::Path,
     sync::{Arc, OnceLock},
 };
 
 use super::{CramOptions, consensus::Consensus, other};
 use crate::{
     Header,
-    reference::{CHUNK_BASES, Proof, References, SearchPath, Sequence},
+    reference::{CHUNK_BASES, Proof, References, SearchPath, Sequence, hexadecimal},
 };
 
 /// The sequences of the contigs, each looked for once.
@@ -28,6 +29,31 @@ impl ContigReferences {
         let found = header.contigs.iter().map(|_| OnceLock::new()).collect();
         let lengths = header.contigs.iter().map(|contig| contig.length).collect();
         Ok(Self { references: references.with_known(options.known.clone()), lengths, found })
+    }
+
+    /// Returns the text of the header with `M5` for each contig that has a reference (CRAM 3 § 11).
+    ///
+    /// Fails if the FASTA has none of the contigs.
+    pub(super) fn with_digests(&self, header: &Header, fasta: &Path) -> Result<Vec<u8>, String> {
+        let mut text = Vec::with_capacity(header.text.len());
+        for line in header.text.split_inclusive(|byte| *byte == b'\n') {
+            let (content, end) = line.split_at(line.trim_ascii_end().len());
+            let name = content.strip_prefix(b"@SQ\t").and_then(|fields| {
+                std::str::from_utf8(fields).ok()?.split('\t').find_map(|field| field.strip_prefix("SN:"))
+            });
+            let id = name.and_then(|name| header.contigs.id(name));
+            let id = id.filter(|id| header.contigs.get(*id).is_some_and(|contig| contig.md5.is_none()));
+            text.extend_from_slice(content);
+            if let Some(sequence) = id.and_then(|id| self.find(i32::try_from(id.0).ok()?)) {
+                text.extend(format!("\tM5:{}", hexadecimal(&sequence.md5()?)).bytes());
+            }
+            text.extend_from_slice(end);
+        }
+        let mut contigs = (0..).take(self.found.len());
+        match self.found.is_empty() || contigs.any(|contig| self.find(contig).is_some()) {
+            true => Ok(text),
+            false => Err(format!("the reference {} has none of the contigs of the header", fasta.display())),
+        }
     }
 
     /// Returns the number of bases of a contig, behind which readers see no reference.

@@ -1,0 +1,77 @@
+//! The floats of a BCF as text.
+
+/// Writes a number with six digits, as htslib does: halves are rounded away from zero.
+pub(super) fn put_float(number: f32, out: &mut Vec<u8>) {
+    /// Digits behind the point that take part in the rounding.
+    const DECIMALS: usize = 10;
+    let number = f64::from(number);
+    if number.is_sign_negative() {
+        out.push(b'-');
+    }
+    let number = number.abs();
+    if number == 0.0 {
+        return out.push(b'0');
+    }
+    if !(0.0001..=999_999.0).contains(&number) {
+        return put_general(number, out);
+    }
+    let mut digits = format!("{}", (number * 1e10) as u64);
+    let unit = 10_u64.pow(digits.len().saturating_sub(6) as u32);
+    digits = format!("{}", (number * 1e10) as u64 + unit / 2);
+    let kept = digits.len().min(6);
+    let digits: String =
+        digits.char_indices().map(|(place, digit)| if place < kept { digit } else { '0' }).collect();
+    let digits = format!("{digits:0>width$}", width = DECIMALS + 1);
+    let (whole, decimals) = digits.split_at(digits.len() - DECIMALS);
+    out.extend_from_slice(whole.as_bytes());
+    let decimals = decimals.trim_end_matches('0');
+    if !decimals.is_empty() {
+        out.push(b'.');
+        out.extend_from_slice(decimals.as_bytes());
+    }
+}
+
+/// Writes a very small or large number as `%g` of C does.
+fn put_general(number: f64, out: &mut Vec<u8>) {
+    if !number.is_finite() {
+        return out.extend_from_slice(if number.is_nan() { b"nan" } else { b"inf" });
+    }
+    let text = format!("{number:.5e}");
+    let (digits, exponent) = text.split_once('e').unwrap_or((&text, "0"));
+    let digits = digits.trim_end_matches('0').trim_end_matches('.');
+    let exponent: i32 = exponent.parse().unwrap_or(0);
+    if (-4..6).contains(&exponent) {
+        let text = format!("{number:.*}", usize::try_from(5 - exponent).unwrap_or(0));
+        let text = if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.') } else { &text };
+        return out.extend_from_slice(text.as_bytes());
+    }
+    let sign = if exponent < 0 { '-' } else { '+' };
+    out.extend_from_slice(format!("{digits}e{sign}{:02}", exponent.abs()).as_bytes());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_have_six_digits() {
+        for (number, expected) in [
+            (0.0, "0"),
+            (-0.5, "-0.5"),
+            (0.1, "0.1"),
+            (29.0, "29"),
+            (100_000.5, "100001"),
+            (0.000_199_681, "0.000199681"),
+            (1.996_81e-5, "1.99681e-05"),
+            (1e-4, "0.0001"),
+            (1_234_567.0, "1.23457e+06"),
+            (0.999_999_94, "1"),
+            (2_147.483_6, "2147.48"),
+            (f32::INFINITY, "inf"),
+        ] {
+            let mut out = Vec::new();
+            put_float(number, &mut out);
+            assert_eq!(String::from_utf8(out).unwrap(), expected);
+        }
+    }
+}
