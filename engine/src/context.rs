@@ -65,12 +65,12 @@ impl<'a> Context<'a> {
     /// If the statement is wrong or fails before its first row; later failures come out of the stream, and
     /// [`Statement::error`] makes them point into the text.
     pub async fn answer(self) -> Result<Answer, QueryError> {
-        let (storage, text) = (self.node.storage(), &self.statement.text);
+        let (storage, statement) = (self.node.storage(), self.statement);
         if let Err(error) = absent::check(storage, &self.statement.ast) {
             self.registration.query().fail(&error);
             return Err(error);
         }
-        query::run(self).await.map_err(|error| absent::explain(storage, error.within(text)))
+        query::run(self).await.map_err(|error| absent::explain(storage, statement.error(error)))
     }
 
     /// Plans a query of the statement.

@@ -129,9 +129,9 @@ impl QueryError {
     }
 
     /// Sets the text that the places refer to, and finds the place of an error of the engine in it.
-    pub(crate) fn within(mut self, text: &Arc<str>) -> Self {
+    pub(crate) fn within(mut self, text: &Arc<str>, statement: Span) -> Self {
         if let QueryErrorKind::Engine(error) = &self.kind
-            && let Some(explained) = engine::explain(error, text)
+            && let Some(explained) = engine::explain(error, text, statement)
         {
             self.kind = explained;
         }

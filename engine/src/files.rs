@@ -1,8 +1,15 @@
-//! Files that queries read where they lie: who may read which, and those that are open.
+//! Files that statements name: who may read which, and those that are open.
 
+mod credentials;
+mod download;
+mod listing;
 mod objects;
+mod remote_url;
+mod request;
 mod store;
+mod transport;
 mod upload;
+mod web_client;
 
 use std::{
     collections::HashMap,
@@ -21,14 +28,16 @@ use genomdb_layout::{
     block::{BlockReader, Field, RowRanges},
     catalog::{SourceSummary, TableEntry},
 };
-use genomdb_loader::{LoadError, Place, Stopped};
+use genomdb_loader::{LoadError, PathCheck, Place, Stopped};
 use genomdb_planner::{Warning, WarningCode, Warnings};
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
 use crate::{Interruption, QueryError, Registration};
-pub(crate) use objects::is_address;
+use remote_url::RemoteUrl;
+pub(crate) use remote_url::{escaped, is_url, redacted};
 pub(crate) use upload::Upload;
+use web_client::AllowList;
 
 /// The most tables of files that stay open.
 const TABLES_MAX: usize = 64;
@@ -38,9 +47,8 @@ const TABLES_MAX: usize = 64;
 pub(crate) struct DataFiles {
     storage: Storage,
     config: genomdb_loader::Config,
-    /// The folders and addresses whose files may be read; `None` for all.
-    allowed: Option<Arc<[PathBuf]>>,
-    opened: Arc<Mutex<HashMap<Vec<Stamp>, Arc<genomdb_loader::FileTable>>>>,
+    allowed: AllowList,
+    opened: Arc<Mutex<HashMap<Key, Arc<genomdb_loader::FileTable>>>>,
     /// Why the query was stopped for which files are opened, if it was.
     interruption: Arc<dyn Fn() -> Option<Interruption> + Send + Sync>,
 }
@@ -51,8 +59,30 @@ impl fmt::Debug for DataFiles {
     }
 }
 
-/// A file as it was when it was opened: its place, its size and its last change.
-type Stamp = (String, u64, Option<SystemTime>);
+/// Identifies open files: their name in the query, the allow-list under which they were opened, and their versions.
+type Key = (String, AllowList, Vec<Stamp>);
+
+/// A file as it was when it was opened.
+#[derive(PartialEq, Eq, Hash)]
+struct Stamp {
+    location: String,
+    size: u64,
+    changed: Option<SystemTime>,
+    version: Option<String>,
+}
+
+impl Stamp {
+    /// Returns `None` if a change of the file could go unnoticed.
+    fn new(file: &Place) -> Option<Self> {
+        let (changed, version) = (file.changed(), file.version().map(str::to_owned));
+        (changed.is_some() || version.is_some()).then(|| Self {
+            location: file.address(),
+            size: file.size(),
+            changed,
+            version,
+        })
+    }
+}
 
 impl DataFiles {
     pub(crate) fn new(storage: Storage, config: genomdb_loader::Config) -> Self {
@@ -83,14 +113,17 @@ impl DataFiles {
 
     /// Returns the files that an address names, in the order of their names. Blocks.
     fn find(&self, address: &str) -> Result<Vec<Place>> {
-        let unreadable = |source| external(FormatError::Io { file: address.into(), source });
-        if is_address(address) {
-            let is_allowed = self.allowed.as_ref().is_none_or(|allowed| objects::is_below(allowed, address));
-            return if is_allowed {
-                objects::find(address).map_err(unreadable)
-            } else {
-                Err(denied(address))
-            };
+        let unreadable = |source| external(FormatError::Io { file: redacted(address).into(), source });
+        if is_url(address) {
+            let url = RemoteUrl::parse(address);
+            if self
+                .allowed
+                .as_ref()
+                .is_some_and(|allowed| !url.as_ref().is_ok_and(|url| url.is_below(allowed)))
+            {
+                return Err(external(denied(address)));
+            }
+            return url.and_then(|url| objects::find(url, &self.allowed)).map_err(unreadable);
         }
         let path = Path::new(address);
         let mut paths = vec![path.to_owned()];
@@ -98,29 +131,46 @@ impl DataFiles {
             let found = glob::glob(address).map_err(|error| unreadable(io::Error::other(error)))?;
             paths = found.filter_map(std::result::Result::ok).filter(|path| path.is_file()).collect();
         }
-        if let Some(folders) = &self.allowed {
-            // Whether a file exists outside of these folders is nobody's business.
-            let allowed = paths.iter().map(|path| file_within(folders, path)).collect::<Option<Vec<_>>>();
-            paths = allowed.filter(|paths| !paths.is_empty()).ok_or_else(|| denied(address))?;
-        }
-        Ok(paths.into_iter().map(Place::Here).collect())
+        // The error does not tell whether a file exists outside of the allowed directories.
+        let paths: Option<Vec<_>> =
+            paths.iter().map(|path| readable(&self.allowed, path).map(Place::Here)).collect();
+        paths
+            .filter(|paths| self.allowed.is_none() || !paths.is_empty())
+            .ok_or_else(|| external(denied(address)))
+    }
+
+    /// Checks the path of a local file that an option names.
+    pub(crate) fn check(&self, path: &str) -> std::result::Result<PathBuf, QueryError> {
+        readable(&self.allowed, Path::new(path)).ok_or_else(|| denied(path))
+    }
+
+    /// Returns the check for the paths that the headers of local files name.
+    pub(crate) fn path_check(&self) -> PathCheck {
+        let allowed = self.allowed.clone();
+        Arc::new(move |path| readable(&allowed, path).is_some())
     }
 
     /// Returns the bytes of a file that is loaded, wherever it lies. Blocks.
     pub(crate) fn source(&self, path: PathBuf) -> std::result::Result<Source, FormatError> {
-        let Some(address) = path.to_str().filter(|path| is_address(path)) else {
+        let Some(address) = path.to_str().filter(|path| is_url(path)) else {
             return Ok(Source::Path(path));
         };
-        let found = objects::find(address).and_then(|found| match <[Place; 1]>::try_from(found) {
+        let found = RemoteUrl::parse(address).and_then(|url| objects::find(url, &self.allowed));
+        let found = found.and_then(|found| match <[Place; 1]>::try_from(found) {
             Ok([file]) => Ok(file.source()),
             Err(found) => Err(io::Error::other(format!("{} files match; load one at a time", found.len()))),
         });
-        found.map_err(|source| FormatError::Io { file: address.into(), source })
+        found.map_err(|source| FormatError::Io { file: redacted(address).into(), source })
     }
 }
 
-fn denied(address: &str) -> DataFusionError {
-    external(QueryError::denied(format!("`{address}` is not a file in a directory that queries may read")))
+/// Returns the path under which a local file may be read. Every path that a statement or a header names passes here.
+fn readable(allowed: &AllowList, path: &Path) -> Option<PathBuf> {
+    allowed.as_ref().map_or_else(|| Some(path.to_owned()), |directories| file_within(directories, path))
+}
+
+fn denied(address: &str) -> QueryError {
+    QueryError::denied(format!("`{}` is not a file in a directory that queries may read", redacted(address)))
 }
 
 fn external(error: impl std::error::Error + Send + Sync + 'static) -> DataFusionError {
@@ -141,21 +191,24 @@ impl Files for DataFiles {
     fn open(&self, address: &str) -> Result<Arc<dyn FileTable>> {
         let places = self.find(address)?;
         if places.is_empty() {
-            return Err(external(LoadError::NoFile { name: address.to_owned() }));
+            return Err(external(LoadError::NoFile { name: redacted(address) }));
         }
-        let stamp = |place: &Place| (place.address(), place.size(), place.changed());
-        let stamps: Vec<Stamp> = places.iter().map(stamp).collect();
-        if let Some(table) = self.opened.lock().get(&stamps) {
-            return Ok(Arc::new(InPlace(Arc::clone(table), self.clone())));
+        let stamps: Option<Vec<Stamp>> = places.iter().map(Stamp::new).collect();
+        let key = stamps.map(|stamps| (address.to_owned(), self.allowed.clone(), stamps));
+        let known = key.as_ref().and_then(|key| self.opened.lock().get(key).cloned());
+        if let Some(table) = known.filter(|table| !table.has_new_index()) {
+            return Ok(Arc::new(InPlace(table, self.clone())));
         }
+        let check = self.path_check();
+        let (storage, config) = (&self.storage, &self.config);
         let table =
-            genomdb_loader::FileTable::open(address, places, &self.storage, &self.config, &self.stopped());
+            genomdb_loader::FileTable::open_within(address, places, storage, config, &self.stopped(), &check);
         let table = Arc::new(table.map_err(|error| self.failed(error))?);
         let mut opened = self.opened.lock();
         if opened.len() >= TABLES_MAX {
             opened.clear();
         }
-        opened.insert(stamps, Arc::clone(&table));
+        opened.extend(key.map(|key| (key, Arc::clone(&table))));
         Ok(Arc::new(InPlace(table, self.clone())))
     }
 
@@ -163,8 +216,8 @@ impl Files for DataFiles {
         let unreadable = |reason| external(QueryError::invalid(reason));
         let path = match self.find(address)?.as_slice() {
             [Place::Here(path)] => path.clone(),
-            [] => return Err(external(LoadError::NoFile { name: address.to_owned() })),
-            _ => return Err(unreadable(format!("`{address}` is not a local FASTA file"))),
+            [] => return Err(external(LoadError::NoFile { name: redacted(address) })),
+            _ => return Err(unreadable(format!("`{}` is not a local FASTA file", redacted(address)))),
         };
         FastaFile::open(&path).map(|file| Arc::new(Fasta(file)) as _).map_err(unreadable)
     }

@@ -3,9 +3,9 @@
 use std::{path::PathBuf, sync::Arc, time::Instant};
 
 use genomdb_formats::{Aliases, OnBadRecord, Source, Tolerance};
-use genomdb_loader::{CancelToken, LoadError, LoadReport, Progress};
+use genomdb_loader::{CancelToken, LoadError, LoadReport, PathCheck, Progress};
 
-use crate::{Node, blocking::ended, command::DEFAULT_DATASET};
+use crate::{Node, blocking::ended, command::DEFAULT_DATASET, files::redacted};
 
 /// The file to load, and its destination.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -74,14 +74,15 @@ pub async fn run(
             found.ok_or(LoadError::Cancelled)??
         }
     };
-    run_from(node, request, source, observer, cancel).await
+    run_from(node, request, (source, None), observer, cancel).await
 }
 
-/// Loads one file from any source of bytes, whatever path the request names.
+/// Loads one file from any source of bytes, whatever path the request names. `check` limits the files that its header
+/// may name.
 pub async fn run_from(
     node: &Node,
     request: &LoadRequest,
-    source: Source,
+    (source, check): (Source, Option<PathCheck>),
     observer: &Arc<dyn Observer>,
     cancel: &CancelToken,
 ) -> Result<LoadReport, LoadError> {
@@ -95,7 +96,7 @@ pub async fn run_from(
     let work = tokio::task::spawn_blocking(move || {
         let _running = running;
         let report = |progress| observer.loading(&label, &progress);
-        genomdb_loader::load(&storage, load, &report, &watched)
+        genomdb_loader::load_within(&storage, load, check, &report, &watched)
     });
     let result = ended(work).await.unwrap_or(Err(LoadError::Cancelled));
     stop_when_dropped.ended();
@@ -129,7 +130,10 @@ impl LoadRequest {
     /// Returns the name of the source in messages.
     fn label(&self) -> String {
         self.name.clone().unwrap_or_else(|| match &self.path {
-            Some(path) => path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned(),
+            Some(path) => {
+                let path = PathBuf::from(redacted(&path.to_string_lossy()));
+                path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned()
+            }
             None => "standard input".to_owned(),
         })
     }

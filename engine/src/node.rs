@@ -229,7 +229,7 @@ impl Node {
     /// If the statement is wrong or no query.
     pub async fn prepare(&self, session: &Session, statement: &Statement) -> Result<Prepared, QueryError> {
         let prepared = query::prepare(self, session, statement).await;
-        prepared.map_err(|error| absent::explain(&self.storage, error.within(&statement.text)))
+        prepared.map_err(|error| absent::explain(&self.storage, statement.error(error)))
     }
 
     /// Loads one file.
@@ -259,7 +259,24 @@ impl Node {
         observer: &Arc<dyn Observer>,
         cancel: &CancelToken,
     ) -> Result<LoadReport, LoadError> {
-        load::run_from(self, request, source, observer, cancel).await
+        load::run_from(self, request, (source, None), observer, cancel).await
+    }
+
+    /// Loads a file of this machine for a client of a server. Files that its header names must be in the
+    /// [allowed directories](Node::load_folders), too.
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::load`].
+    pub async fn load_for_client(
+        &self,
+        request: &LoadRequest,
+        path: PathBuf,
+        observer: &Arc<dyn Observer>,
+        cancel: &CancelToken,
+    ) -> Result<LoadReport, LoadError> {
+        let check = self.files().within(self.load_folders()).path_check();
+        load::run_from(self, request, (Source::Path(path), Some(check)), observer, cancel).await
     }
 
     /// Folders from which clients may have files loaded.

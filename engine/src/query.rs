@@ -114,7 +114,7 @@ pub async fn parameters_of_insert(
     insert: &ast::Insert,
 ) -> Result<ParameterTypes, QueryError> {
     let parameters = command::insert::parameters(node, session, statement, insert).await;
-    parameters.map_err(|error| error.within(&statement.text))
+    parameters.map_err(|error| statement.error(error))
 }
 
 /// Plans a query.
@@ -202,7 +202,7 @@ impl Prepared {
         match finish(begun.map(Begun::Rows), context.registration) {
             Ok(Answer::Rows(rows)) => Ok(rows),
             Ok(Answer::Done(message)) => Err(QueryError::invalid(message)),
-            Err(error) => Err(error.within(&self.statement.text)),
+            Err(error) => Err(self.statement.error(error)),
         }
     }
 

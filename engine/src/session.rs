@@ -134,6 +134,11 @@ impl Session {
         self.source_name.clone()
     }
 
+    /// Returns the files that the session may read.
+    pub(crate) const fn files(&self) -> &DataFiles {
+        &self.files
+    }
+
     /// Returns the executor with the settings of the session.
     pub(crate) fn executor(&self) -> Executor {
         self.executor.read().clone()

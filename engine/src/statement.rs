@@ -47,7 +47,9 @@ impl Statement {
         let text: Arc<str> = text.into();
         match grammar::parse(&text) {
             Ok(ast) => Ok(Self { text, ast }),
-            Err(error) => Err(QueryError::new(QueryErrorKind::Parse(error)).within(&text)),
+            Err(error) => {
+                Err(QueryError::new(QueryErrorKind::Parse(error)).within(&text, Span::new(0, text.len())))
+            }
         }
     }
 
@@ -60,7 +62,9 @@ impl Statement {
         let text: Arc<str> = text.into();
         match grammar::parse_script(&text) {
             Ok(list) => Ok(list.into_iter().map(|ast| Self { text: text.clone(), ast }).collect()),
-            Err(error) => Err(QueryError::new(QueryErrorKind::Parse(error)).within(&text)),
+            Err(error) => {
+                Err(QueryError::new(QueryErrorKind::Parse(error)).within(&text, Span::new(0, text.len())))
+            }
         }
     }
 
@@ -97,6 +101,7 @@ impl Statement {
         let ast::Statement::Copy(copy) = &self.ast else { return None };
         let ast::CopyTarget::To(file) = &copy.target else { return None };
         let mut options: Vec<String> = copy.options.iter().map(ToString::to_string).collect();
+        options.extend(copy.partition.iter().map(|column| format!("PARTITION_BY {column}")));
         let has_format = copy.options.iter().any(|option| option.name.folded() == ["format"]);
         if let (false, (Some(ending), is_compressed)) = (has_format, output::ending(Path::new(&file.value))) {
             options.push(format!("FORMAT '{ending}{}'", if is_compressed { ".gz" } else { "" }));
@@ -164,6 +169,6 @@ impl Statement {
 
     /// Turns an error of the statement's rows into an error of the statement.
     pub fn error(&self, error: impl Into<QueryError>) -> QueryError {
-        error.into().within(&self.text)
+        error.into().within(&self.text, self.span())
     }
 }

@@ -9,7 +9,7 @@ mod parts;
 mod place;
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, HashMap},
     sync::{Arc, OnceLock},
 };
 
@@ -21,7 +21,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
-use crate::{Config, LoadError};
+use crate::{Config, LoadError, PathCheck, load::Wish};
 use data_file::DataFile;
 pub use parts::{FilePart, FileParts};
 pub use place::{DistantFile, Fetch, Place};
@@ -56,23 +56,44 @@ impl FileTable {
         config: &Config,
         stopped: &Stopped,
     ) -> Result<Self, LoadError> {
+        Self::open_within(name, places, storage, config, stopped, &(Arc::new(|_: &_| true) as PathCheck))
+    }
+
+    /// Opens files as [`FileTable::open`] does; `check` decides which files the headers of local ones may name.
+    ///
+    /// # Errors
+    ///
+    /// As [`FileTable::open`].
+    pub fn open_within(
+        name: &str,
+        places: Vec<Place>,
+        storage: &Storage,
+        config: &Config,
+        stopped: &Stopped,
+        check: &PathCheck,
+    ) -> Result<Self, LoadError> {
         let (mut table, mut files) = (None::<TableEntry>, Vec::with_capacity(places.len()));
         for place in places {
             let schema = table.as_ref().filter(|table| table.kind == TableKind::Rows);
-            let mut file =
-                DataFile::open(place, (storage, config, stopped), schema.map(|table| table.schema.clone()))?;
+            let check = matches!(place, Place::Here(_)).then(|| Arc::clone(check));
+            let wish = Wish::to_read(storage, config, check);
+            let mut file = DataFile::open(place, wish, stopped, schema.map(|table| table.schema.clone()))?;
             let entry = table.get_or_insert_with(|| TableEntry::new(TableId(0), "", name, file.kind()));
             if entry.kind != file.kind() {
-                let first = files.first().map(|file: &Arc<DataFile>| file.name()).unwrap_or_default();
+                let first = files.first().map(DataFile::name).unwrap_or_default();
                 return Err(LoadError::SeveralKinds {
                     files: [first, file.name()],
                     kinds: [entry.kind, file.kind()],
                 });
             }
             file.join(entry)?;
-            files.push(Arc::new(file));
+            files.push(file);
         }
-        let entry = table.ok_or_else(|| LoadError::NoFile { name: name.to_owned() })?;
+        let mut entry = table.ok_or_else(|| LoadError::NoFile { name: name.to_owned() })?;
+        files.iter_mut().for_each(|file| file.adopt(&entry.schema));
+        let names = distinct_names(&files.iter().map(DataFile::name).collect::<Vec<_>>());
+        entry.sources.iter_mut().zip(names).for_each(|(source, name)| source.name = name);
+        let files = files.into_iter().map(Arc::new).collect();
         Ok(Self { entry: Arc::new(entry), surveyed: OnceLock::new(), files })
     }
 
@@ -82,6 +103,11 @@ impl FileTable {
             Some(entry) => (entry, true),
             None => (&self.entry, self.entry.kind != TableKind::Alignments),
         }
+    }
+
+    /// Whether a file has got an index since it was opened. Blocks.
+    pub fn has_new_index(&self) -> bool {
+        self.files.iter().any(|file| file.has_new_index())
     }
 
     /// Returns the headers as they stand in the files.
@@ -144,4 +170,21 @@ impl FileTable {
         });
         Box::new(parts)
     }
+}
+
+/// Returns the names of files as sources: each with as many directories as tell it from the others.
+fn distinct_names(paths: &[String]) -> Vec<String> {
+    fn last(path: &str, segments: usize) -> &str {
+        let slash = path.rmatch_indices('/').nth(segments - 1);
+        slash.and_then(|(offset, _)| path.get(offset + 1..)).unwrap_or(path)
+    }
+    let mut names: Vec<Option<&str>> = vec![None; paths.len()];
+    for segments in 1..=paths.iter().map(|path| path.matches('/').count() + 1).max().unwrap_or(0) {
+        let mut counts: HashMap<&str, usize> = HashMap::new();
+        paths.iter().for_each(|path| *counts.entry(last(path, segments)).or_default() += 1);
+        for (name, path) in names.iter_mut().zip(paths) {
+            *name = name.or_else(|| Some(last(path, segments)).filter(|name| counts.get(name) == Some(&1)));
+        }
+    }
+    names.into_iter().zip(paths).map(|(name, path)| name.unwrap_or(path).to_owned()).collect()
 }

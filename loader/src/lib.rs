@@ -61,9 +61,9 @@ pub use export::{Export, ExportError, SourceForm, Written, indexed, lines_of, us
 pub use in_place::{DistantFile, Fetch, FilePart, FileParts, FileTable, OnWarning, Place, Stopped};
 pub use ingest::{IngestMode, IngestReport, IngestRequest, RowsFile, ingest};
 pub use leftovers::collect_leftovers;
-pub use load::load;
+pub use load::{load, load_within};
 pub use progress::{Phase, Progress};
 pub use read::{SourceReader, read_source};
-pub use references::known_references;
+pub use references::{PathCheck, known_references};
 pub use request::{LoadReport, LoadRequest, SetAsideRows};
 pub use stored::count_blocks;

@@ -26,7 +26,7 @@ use crate::{
     pipeline::{Stop, write_blocks},
     progress::{Phase, Progress, Reporter},
     publish::{Finished, publish},
-    references::StoredReferences,
+    references::{PathCheck, StoredReferences},
     reserve::{Destination, Reservation, reserve},
     set_aside::{Incomplete, Origin},
     sheet,
@@ -54,6 +54,21 @@ pub fn load(
     on_progress: &(dyn Fn(Progress) + Sync),
     cancel: &CancelToken,
 ) -> Result<LoadReport, LoadError> {
+    load_within(storage, request, None, on_progress, cancel)
+}
+
+/// Loads a file as [`load`] does; `check` decides which files its header may name.
+///
+/// # Errors
+///
+/// As [`load`].
+pub fn load_within(
+    storage: &Storage,
+    request: LoadRequest,
+    check: Option<PathCheck>,
+    on_progress: &(dyn Fn(Progress) + Sync),
+    cancel: &CancelToken,
+) -> Result<LoadReport, LoadError> {
     let started = Instant::now();
     if let Err(error) = leftovers::collect_leftovers(storage) {
         // Leftovers do not hinder the load; even a full disk may have room for it.
@@ -74,7 +89,7 @@ pub fn load(
         name,
         force,
         sample,
-        references: Arc::new(StoredReferences(storage.clone())),
+        references: Arc::new(StoredReferences(storage.clone(), check)),
         assembly,
         header,
         finds_contigs,
@@ -88,7 +103,7 @@ pub fn load(
     }
     let format = format_of(input.source(false))?;
     match format {
-        Format::Features(_) if sheet::is_for_rows(storage, &wish)? => {
+        Format::Features(_) if sheet::is_for_rows(storage, &input, &wish)? => {
             sheet::load(storage, (input, wish), format, reporter, cancel, started)
         }
         Format::Features(_) => load_kind::<FeatureCodec>(storage, (input, wish), reporter, cancel, started),
@@ -154,7 +169,7 @@ pub(crate) struct Wish {
 
 impl Wish {
     /// Returns the options for reading a file that is not loaded.
-    pub(crate) fn to_read(storage: &Storage, config: &Config) -> Self {
+    pub(crate) fn to_read(storage: &Storage, config: &Config, check: Option<PathCheck>) -> Self {
         let config = config.clone().bounded();
         Self {
             dataset: String::new(),
@@ -162,7 +177,7 @@ impl Wish {
             name: None,
             force: false,
             sample: None,
-            references: Arc::new(StoredReferences(storage.clone())),
+            references: Arc::new(StoredReferences(storage.clone(), check)),
             assembly: None,
             header: None,
             finds_contigs: false,

@@ -1,7 +1,9 @@
 //! The references of a store, against which the reads of a CRAM may be packed.
 
 use std::{
+    fmt,
     ops::Range,
+    path::Path,
     sync::{Arc, OnceLock},
 };
 
@@ -18,14 +20,26 @@ use crate::{LoadError, catalog::read_catalog, stored::Stored};
 
 /// Returns the references of a store.
 pub fn known_references(storage: &Storage) -> Arc<dyn KnownSequences> {
-    Arc::new(StoredReferences(storage.clone()))
+    Arc::new(StoredReferences(storage.clone(), None))
 }
 
-/// The references of a store.
-#[derive(Debug)]
-pub(crate) struct StoredReferences(pub(crate) Storage);
+/// Decides whether a file that a header names may be opened.
+pub type PathCheck = Arc<dyn Fn(&Path) -> bool + Send + Sync>;
+
+/// The references of a store, and the check of those that a header names.
+pub(crate) struct StoredReferences(pub(crate) Storage, pub(crate) Option<PathCheck>);
+
+impl fmt::Debug for StoredReferences {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("StoredReferences").finish_non_exhaustive()
+    }
+}
 
 impl KnownSequences for StoredReferences {
+    fn may_open(&self, path: &Path) -> Option<bool> {
+        self.1.as_ref().map(|check| check(path))
+    }
+
     fn find(&self, md5: &str) -> Option<Arc<dyn KnownSequence>> {
         // A catalog that cannot be read is an error of the load soon enough.
         let catalog = read_catalog(&self.0).ok()?;

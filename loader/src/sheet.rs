@@ -7,7 +7,7 @@ use arrow_array::RecordBatch;
 use arrow_schema::SchemaRef;
 use genomdb_formats::{
     BatchReader, Format, FormatError, OnBadRecord, SequenceReader, SetAside, Sheet, SheetOptions,
-    SheetReader, Slip,
+    SheetReader, Slip, is_named_as_features,
 };
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
 use genomdb_storage::Storage;
@@ -23,10 +23,12 @@ use crate::{
     set_aside::{Incomplete, Log, Origin},
 };
 
-/// Tells whether a load goes into a table of rows that is there: it takes features, too, with its own columns.
-pub(crate) fn is_for_rows(storage: &Storage, wish: &Wish) -> Result<bool, LoadError> {
+/// Whether a file that looks like features is loaded as a tabular file: into an existing plain table, or with an option
+/// that only tabular files have.
+pub(crate) fn is_for_rows(storage: &Storage, input: &Input, wish: &Wish) -> Result<bool, LoadError> {
     let catalog = read_catalog(storage)?;
-    Ok(catalog.table(&wish.dataset, &wish.table).is_some_and(is_of_rows))
+    let is_requested = || wish.header.is_some() && !is_named_as_features(&input.name());
+    Ok(catalog.table(&wish.dataset, &wish.table).map_or_else(is_requested, is_of_rows))
 }
 
 fn is_of_rows(table: &TableEntry) -> bool {
@@ -72,6 +74,15 @@ impl Rows {
             Self::Sheet(reader) => reader.sheet().schema(),
             Self::Sequences(reader) => reader.schema(),
             Self::Batches(reader) => reader.schema(),
+        }
+    }
+
+    /// Returns the columns of the table, with wider types where its own cannot hold the values of this file.
+    pub(crate) fn widened_schema(&self) -> &SchemaRef {
+        match self {
+            Self::Sheet(reader) => reader.sheet().widened_schema(),
+            Self::Sequences(reader) => reader.schema(),
+            Self::Batches(reader) => reader.widened_schema(),
         }
     }
 
@@ -210,9 +221,9 @@ fn publish(
 
 /// Returns the name of the table for a file, in letters that need no quotes: `sample_sheet` for `Sample sheet.csv`.
 fn table_of(file: &str) -> String {
-    const ENDINGS: [&str; 21] = [
-        ".gz", ".bgz", ".csv", ".tsv", ".txt", ".tab", ".bed", ".xlsx", ".parquet", ".arrow", ".feather",
-        ".jsonl", ".ndjson", ".json", ".fa", ".fasta", ".fna", ".faa", ".ffn", ".fq", ".fastq",
+    const ENDINGS: [&str; 22] = [
+        ".gz", ".bgz", ".zst", ".csv", ".tsv", ".txt", ".tab", ".bed", ".xlsx", ".parquet", ".arrow",
+        ".feather", ".jsonl", ".ndjson", ".json", ".fa", ".fasta", ".fna", ".faa", ".ffn", ".fq", ".fastq",
     ];
     let mut name = file.to_lowercase();
     while let Some(rest) = ENDINGS.iter().find_map(|ending| name.strip_suffix(ending)) {

@@ -15,7 +15,7 @@ use genomdb_engine::Principal;
 use super::{Lab, example, object_store::ObjectStore};
 
 /// The variable with the statements of a process that a test starts, one in a line.
-const STATEMENTS: &str = "GENOMDB_TEST_STATEMENTS";
+pub(super) const STATEMENTS: &str = "GENOMDB_TEST_STATEMENTS";
 /// The longest time that a fault which stays may take. The processes wait a second for a silent store.
 const PATIENCE: Duration = Duration::from_secs(20);
 
@@ -66,7 +66,7 @@ fn answers(store: &ObjectStore, statements: &[String]) -> Vec<String> {
     answers
 }
 
-fn answers_of(mut child: Child) -> Vec<String> {
+pub(super) fn answers_of(mut child: Child) -> Vec<String> {
     let lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
     let answers = lines.filter_map(|line| line.strip_prefix("> ").map(str::to_owned)).collect();
     child.wait().unwrap();

@@ -4,10 +4,15 @@
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
 #![expect(clippy::print_stdout, reason = "a seed is said")]
 
-mod distant;
+mod allow_list;
 mod faults;
+mod mock_server;
 mod object_store;
+mod references;
+mod s3;
 mod stores;
+mod tabular;
+mod web;
 
 use std::{
     fmt::Write as _,
@@ -36,8 +41,14 @@ struct Lab {
 
 impl Lab {
     fn new() -> Self {
+        Self::allowing(|_| Vec::new())
+    }
+
+    /// `allowed` returns the directories and URLs that the clients of a server may read.
+    fn allowing(allowed: impl FnOnce(&Path) -> Vec<PathBuf>) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let node = Node::open(&folder.path().join("data"), &Config::default()).unwrap();
+        let config = Config { load_folders: allowed(folder.path()), ..Config::default() };
+        let node = Node::open(&folder.path().join("data"), &config).unwrap();
         let session = node.session(Principal::local());
         Self { folder, node, session }
     }

@@ -129,7 +129,7 @@ fn answer(
     match fault {
         Some("cut" | "stall") => {
             if method != "PUT" {
-                let _gone = stream.write_all(&whole[..whole.len() - length / 2]);
+                let _gone = stream.write_all(&whole[..whole.len() - length.div_ceil(2)]);
             }
             if fault == Some("stall") {
                 stalls.send(path.clone()).unwrap();
@@ -153,6 +153,8 @@ impl Contents {
         let readings = self.readings.entry(path.clone()).or_default();
         let may_fail = match (method.as_str(), range) {
             _ if fault == "denied" => return Some(fault),
+            // The request for the size of a file.
+            ("GET", Some((0, 0))) => false,
             ("GET", Some((0, _))) => {
                 *readings += 1;
                 false

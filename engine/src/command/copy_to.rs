@@ -27,6 +27,7 @@ use crate::{
     admission::Permit,
     blocking::ended,
     context::Started,
+    files::DataFiles,
     output::{self, FileFormat, Format, ResultFile},
 };
 use target::{FileKind, Target};
@@ -58,7 +59,7 @@ struct Options {
 }
 
 impl Options {
-    fn read(copy: &Copy) -> Result<Self, QueryError> {
+    fn read(copy: &Copy, files: &DataFiles) -> Result<Self, QueryError> {
         let partition = copy.partition.as_ref().map(|column| column.folded());
         let mut read = Self { has_program: true, partition, ..Self::default() };
         for option in &copy.options {
@@ -78,7 +79,7 @@ impl Options {
                 "index" => read.index = Some(is_on(option)?),
                 "program" => read.has_program = is_on(option)?,
                 "partition_by" => read.partition = Some(text()?),
-                "reference" => read.cram.reference = Some(text()?.into()),
+                "reference" => read.cram.reference = Some(files.check(&text()?)?),
                 "version" => {
                     read.cram.version = match text()?.as_str() {
                         "3" | "3.0" => CramVersion::V3_0,
@@ -193,7 +194,7 @@ impl<'a> Subject<'a> {
 
 /// Writes the file of the statement, or its files: whole, or not at all.
 pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy, file: &Text) -> Result<Answer, QueryError> {
-    let options = Options::read(copy)?;
+    let options = Options::read(copy, context.session.files())?;
     let written = async {
         let target = Target::of(Path::new(&file.value), options.format.as_deref())?;
         match Subject::of(context, copy, (&options, &target)).await? {
@@ -211,7 +212,7 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy, file: &Text) -> 
 /// Sends the bytes of the file that the statement describes to the client.
 pub(crate) async fn send(context: &mut Context<'_>, copy: &Copy) -> Result<Started, QueryError> {
     // Nothing stands beside such a file.
-    let options = Options { index: Some(false), ..Options::read(copy)? };
+    let options = Options { index: Some(false), ..Options::read(copy, context.session.files())? };
     if options.partition.is_some() {
         return Err(QueryError::at(copy.at.0, "a client takes one file, and PARTITION BY makes several"));
     }

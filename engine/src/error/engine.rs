@@ -31,7 +31,8 @@ pub(super) fn message(error: &DataFusionError) -> String {
 }
 
 /// Returns a clearer error, with a place and a hint if they are known; `None` if only the message is.
-pub(super) fn explain(error: &DataFusionError, text: &str) -> Option<QueryErrorKind> {
+pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> Option<QueryErrorKind> {
+    let own = (text, statement);
     let wrong =
         |message, span, hint, existence| Some(QueryErrorKind::Invalid { message, span, hint, existence });
     let invalid = |message, span, hint| wrong(message, span, hint, None);
@@ -40,12 +41,12 @@ pub(super) fn explain(error: &DataFusionError, text: &str) -> Option<QueryErrorK
         DataFusionError::SchemaError(schema_error, _) => match schema_error.as_ref() {
             SchemaError::FieldNotFound { field, valid_fields } => {
                 let message = format!("unknown column `{}`", field.flat_name());
-                let span = place.or_else(|| find_word(text, &field.name));
+                let span = place.or_else(|| find_word(own, &field.name));
                 invalid(message, span, column_hint(field, valid_fields))
             }
             SchemaError::AmbiguousReference { field } => {
                 let hint = Some("qualify it with its table, as in `reads.pos`".to_owned());
-                let span = place.or_else(|| find_word(text, &field.name));
+                let span = place.or_else(|| find_word(own, &field.name));
                 invalid(format!("column `{}` is ambiguous", field.name), span, hint)
             }
             _ => None,
@@ -62,13 +63,13 @@ pub(super) fn explain(error: &DataFusionError, text: &str) -> Option<QueryErrorK
                     let hint = suggestion.as_ref().map(|near| did_you_mean(near));
                     let hint = hint.or_else(|| Some("SHOW TABLES lists the tables".to_owned()));
                     let last = name.rsplit('.').next().unwrap_or(name);
-                    let span = place.or_else(|| find_word(text, last));
+                    let span = place.or_else(|| find_word(own, last));
                     wrong(format!("unknown table `{name}`"), span, hint, Some(Existence::Missing))
                 }
                 PlanError::UnknownContig { contig, region, table, suggestion } => {
                     let hint = suggestion.as_ref().map(|near| format!("did you mean `{near}`?"));
                     let hint = hint.or_else(|| Some(format!("SHOW CONTIGS FROM {table} lists them")));
-                    let span = find(text, region).or_else(|| find(text, contig));
+                    let span = find(own, region).or_else(|| find(own, contig));
                     // A region from a table or a parameter is not in the text of the query.
                     let of = if span.is_none() {
                         format!(", which the region `{region}` names")
@@ -80,10 +81,10 @@ pub(super) fn explain(error: &DataFusionError, text: &str) -> Option<QueryErrorK
                 PlanError::WrongArguments { function, given, usage } => {
                     let message = format!("`{function}` does not take {given}");
                     let hint = format!("it is called as {usage}");
-                    invalid(message, place.or_else(|| find_word(text, function)), Some(hint))
+                    invalid(message, place.or_else(|| find_word(own, function)), Some(hint))
                 }
                 PlanError::Mistake { message, at, hint } => invalid(message.clone(), Some(*at), hint.clone()),
-                PlanError::Region { region, source } => invalid(source.to_string(), find(text, region), None),
+                PlanError::Region { region, source } => invalid(source.to_string(), find(own, region), None),
                 _ => None,
             }
         }
@@ -91,7 +92,7 @@ pub(super) fn explain(error: &DataFusionError, text: &str) -> Option<QueryErrorK
             if let Some(name) = missing_field(said) =>
         {
             let hint = "DESCRIBE table lists the available fields, such as `tags.NM`";
-            invalid(format!("there is no field `{name}`"), find_word(text, name), Some(hint.to_owned()))
+            invalid(format!("there is no field `{name}`"), find_word(own, name), Some(hint.to_owned()))
         }
         DataFusionError::Plan(_) if place.is_some() => invalid(message(error), place, None),
         _ => None,
@@ -160,20 +161,21 @@ fn token_at(text: &str, location: Location) -> Option<Span> {
 }
 
 /// Finds a name in the text that is not a part of a longer one.
-fn find_word(text: &str, name: &str) -> Option<Span> {
-    let lower = text.to_lowercase();
+fn find_word((text, statement): (&str, Span), name: &str) -> Option<Span> {
+    let (lower, base) = (statement.text(text).to_ascii_lowercase(), statement.range().start);
     let is_part = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '_');
     let found = lower
-        .match_indices(&name.to_lowercase())
+        .match_indices(&name.to_ascii_lowercase())
         .map(|(start, found)| (start, start + found.len()))
         .find(|&(start, end)| {
             let before = lower.get(..start).and_then(|before| before.chars().next_back());
             let after = lower.get(end..).and_then(|after| after.chars().next());
             !is_part(before) && !is_part(after)
         });
-    found.map(|(start, end)| Span::new(start, end))
+    found.map(|(start, end)| Span::new(base + start, base + end))
 }
 
-fn find(text: &str, part: &str) -> Option<Span> {
-    text.find(part).map(|start| Span::new(start, start + part.len()))
+fn find((text, statement): (&str, Span), part: &str) -> Option<Span> {
+    let start = statement.range().start + statement.text(text).find(part)?;
+    Some(Span::new(start, start + part.len()))
 }

@@ -1,124 +1,164 @@
-//! Files of other machines: S3, Google Cloud Storage, Azure, and web servers.
+//! Remote files: objects of S3, Google Cloud Storage and Azure, and files of web servers.
 
-use std::{io, ops::Range, path::PathBuf, sync::Arc, time::SystemTime};
+use std::{io, ops::Range, sync::Arc, time::SystemTime};
 
-use futures::TryStreamExt as _;
+use bytes::Bytes;
 use genomdb_loader::{DistantFile, Fetch, Place};
-use object_store::{Error, ObjectMeta, ObjectStore, ObjectStoreExt as _, path::Path};
-use url::Url;
+use object_store::{Error, GetOptions, ObjectMeta, path::Path};
 
-use super::store::{self, Purpose, Request, explained};
+use super::{
+    download::Download,
+    listing,
+    remote_url::{RemoteUrl, Service},
+    request::Request,
+    store::{Purpose, Store, explained},
+    web_client::AllowList,
+};
 
-/// A file of a store.
+/// A remote file, in the version that was found when it was opened.
 #[derive(Clone, Debug)]
 struct Object {
-    store: Arc<dyn ObjectStore>,
-    path: Path,
-    address: String,
-    size: u64,
-    changed: SystemTime,
+    store: Store,
+    /// The URL in messages.
+    name: String,
+    content: Content,
 }
 
-/// Tells whether a name is an address of another machine.
-pub(crate) fn is_address(name: &str) -> bool {
-    let scheme = name.split_once("://").map(|(scheme, _)| scheme);
-    scheme.is_some_and(|scheme| scheme.bytes().all(|letter| letter.is_ascii_alphanumeric()))
+#[derive(Clone, Debug)]
+enum Content {
+    Ranges(ObjectMeta),
+    Download(Arc<Download>),
 }
 
-/// Tells whether an address lies below one of the `allowed` ones.
-pub(super) fn is_below(allowed: &[PathBuf], address: &str) -> bool {
-    let Ok(address) = Url::parse(address) else { return false };
-    allowed.iter().filter_map(|allowed| Url::parse(allowed.to_str()?).ok()).any(|allowed| {
-        let folder = format!("{}/", allowed.as_str().trim_end_matches('/'));
-        address.as_str().starts_with(&folder)
-    })
+/// Returns the files of a URL, in which `*` is a wildcard. Blocks.
+pub(super) fn find(url: RemoteUrl, allowed: &AllowList) -> io::Result<Vec<Place>> {
+    let mut store = Store::open(url, Purpose::Read, allowed)?;
+    if !store.url.path.as_ref().contains('*') {
+        return Ok(vec![Place::There(Arc::new(Object::open(store)?))]);
+    }
+    if store.url.service == Service::Web {
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidInput,
+            "a web server cannot list files, so `*` matches none",
+        ));
+    }
+    let found = listing::matches(&mut store)?;
+    let object =
+        |meta: ObjectMeta| Ok(Object::new(store.with_path(meta.location.clone())?, Content::Ranges(meta)));
+    found.into_iter().map(|meta| object(meta).map(|object| Place::There(Arc::new(object)))).collect()
 }
 
-/// Returns the files of an address, in which `*` stands for any letters of a name. Blocks.
-pub(super) fn find(address: &str) -> io::Result<Vec<Place>> {
-    let (store, path) = store::open(address, Purpose::Read)?;
-    let root = address.strip_suffix(path.as_ref()).map_or_else(|| address.to_owned(), str::to_owned);
-    let object = |meta: ObjectMeta| {
-        let address = format!("{root}{}", meta.location);
-        let (store, changed) = (Arc::clone(&store), meta.last_modified.into());
-        let object = Object { store, path: meta.location, address, size: meta.size, changed };
-        Place::There(Arc::new(object))
-    };
-    if !path.as_ref().contains('*') {
-        let meta = head(&store, &path)?.map_err(explained)?;
-        return Ok(vec![object(meta)]);
-    }
-    let pattern = glob::Pattern::new(path.as_ref()).map_err(io::Error::other)?;
-    let folder =
-        path.as_ref().split('*').next().and_then(|start| start.rsplit_once('/')).map(|(folder, _)| folder);
-    let folder = folder.map(Path::from);
-    let asked = Arc::clone(&store);
-    let listed = Request::begin(async move { asked.list(folder.as_ref()).try_collect::<Vec<_>>().await });
-    let listed = listed?.wait()?.map_err(explained)?;
-    let options = glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
-    let mut found: Vec<_> =
-        listed.into_iter().filter(|meta| pattern.matches_with(meta.location.as_ref(), options)).collect();
-    found.sort_by(|a, b| a.location.cmp(&b.location));
-    Ok(found.into_iter().map(object).collect())
-}
-
-/// Asks for the size of a file.
-fn head(store: &Arc<dyn ObjectStore>, path: &Path) -> io::Result<Result<ObjectMeta, Error>> {
-    let (store, path) = (Arc::clone(store), path.clone());
-    Request::begin(async move { store.head(&path).await })?.wait()
-}
-
-impl DistantFile for Object {
-    fn address(&self) -> &str {
-        &self.address
+impl Object {
+    fn new(store: Store, content: Content) -> Self {
+        Self { name: store.url.to_string(), store, content }
     }
 
-    fn size(&self) -> u64 {
-        self.size
-    }
-
-    fn changed(&self) -> Option<SystemTime> {
-        Some(self.changed)
-    }
-
-    fn fetch(&self, range: Range<u64>) -> Fetch {
-        let Self { store, path, .. } = self.clone();
-        let request = Request::begin(async move { store.get_range(&path, range).await });
-        Box::new(move || request?.wait()?.map_err(explained))
-    }
-
-    fn beside(&self, name: &str) -> io::Result<Option<Arc<dyn DistantFile>>> {
-        let folder = self.path.as_ref().rsplit_once('/').map_or("", |(folder, _)| folder);
-        let path = Path::parse(format!("{folder}/{name}")).map_err(io::Error::other)?;
-        match head(&self.store, &path)? {
-            Ok(meta) => {
-                let folder = self.address.rsplit_once('/').map_or("", |(folder, _)| folder);
-                let (address, changed) = (format!("{folder}/{name}"), meta.last_modified.into());
-                Ok(Some(Arc::new(Self { path, address, size: meta.size, changed, ..self.clone() })))
+    fn open(mut store: Store) -> io::Result<Self> {
+        // Many web servers refuse HEAD, and so does every presigned URL.
+        let options = match store.url.service {
+            Service::Web => GetOptions::new().with_range(Some(0..1)),
+            _ => GetOptions::new().with_head(true).with_version(store.url.version()),
+        };
+        let response = store.first_request(|store| {
+            let options = options.clone();
+            async move {
+                let response = store.client.get_opts(&store.path(), options).await?;
+                let meta = response.meta.clone();
+                // The connection is reused only when its response has been read.
+                if store.url.service == Service::Web {
+                    response.bytes().await?;
+                }
+                Ok(meta)
             }
-            // S3 answers "denied" for an absent object when the caller may not list its bucket.
-            Err(Error::NotFound { .. } | Error::PermissionDenied { .. }) => Ok(None),
-            Err(error) => Err(explained(error)),
+        });
+        let content = match (response?, store.web_client()) {
+            (Ok(meta), _) => Content::Ranges(meta),
+            (Err(Error::NotSupported { .. } | Error::Generic { .. }), Some(client)) => {
+                let download = Request::begin(Download::begin(client.clone(), store.url.url.clone()))?;
+                Content::Download(Arc::new(download.wait()??))
+            }
+            (Err(error), _) => return Err(explained(error)),
+        };
+        Ok(Self::new(store, content))
+    }
+
+    async fn read(self, range: Range<u64>) -> io::Result<Bytes> {
+        let opened = match &self.content {
+            Content::Ranges(meta) => meta,
+            Content::Download(download) => return download.read(range).await,
+        };
+        let options = GetOptions::new().with_range(Some(range)).with_version(self.store.url.version());
+        let response = self.store.client.get_opts(&self.store.path(), options).await.map_err(explained)?;
+        if !is_same_version(opened, &response.meta) {
+            return Err(io::Error::other("the file was replaced while it was read"));
+        }
+        response.bytes().await.map_err(explained)
+    }
+
+    const fn meta(&self) -> Option<&ObjectMeta> {
+        match &self.content {
+            Content::Ranges(meta) => Some(meta),
+            Content::Download(_) => None,
         }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// Returns the ETag without the marks that differ between a listing and a response.
+fn entity_tag(meta: &ObjectMeta) -> Option<&str> {
+    meta.e_tag.as_deref().map(|tag| tag.trim_start_matches("W/").trim_matches('"'))
+}
 
-    #[test]
-    fn an_allowed_address_is_a_folder() {
-        let allowed = [PathBuf::from("s3://bucket/runs"), "https://data.example".into(), "/data".into()];
-        for (address, is_allowed) in [
-            ("s3://bucket/runs/a.bam", true),
-            ("s3://bucket/runs2/a.bam", false),
-            ("s3://bucket/runs/../a.bam", false),
-            ("https://data.example/x/y.vcf.gz", true),
-            ("https://data.example.org/x", false),
-            ("http://data.example/x", false),
-        ] {
-            assert_eq!(is_below(&allowed, address), is_allowed, "{address}");
+/// Compares responses instead of sending `If-Match`, which some servers ignore and weak ETags never pass.
+fn is_same_version(first: &ObjectMeta, later: &ObjectMeta) -> bool {
+    first.size == later.size
+        && match entity_tag(first).zip(entity_tag(later)) {
+            Some((first, later)) => first == later,
+            None => first.last_modified.timestamp() == later.last_modified.timestamp(),
+        }
+}
+
+impl DistantFile for Object {
+    fn address(&self) -> &str {
+        &self.name
+    }
+
+    fn size(&self) -> u64 {
+        match &self.content {
+            Content::Ranges(meta) => meta.size,
+            Content::Download(download) => download.size,
+        }
+    }
+
+    fn changed(&self) -> Option<SystemTime> {
+        // `object_store` gives the epoch for a response without Last-Modified.
+        Some(self.meta()?.last_modified.into()).filter(|time| *time != SystemTime::UNIX_EPOCH)
+    }
+
+    fn version(&self) -> Option<&str> {
+        entity_tag(self.meta()?)
+    }
+
+    fn fetch(&self, range: Range<u64>) -> Fetch {
+        let request = Request::begin(self.clone().read(range));
+        Box::new(move || request?.wait()?)
+    }
+
+    fn beside(&self, name: &str) -> io::Result<Option<Arc<dyn DistantFile>>> {
+        // The index of an earlier version cannot be named.
+        if self.store.url.version().is_some() {
+            return Ok(None);
+        }
+        let directory = self.store.url.path.as_ref().rsplit_once('/').map_or("", |(directory, _)| directory);
+        let path = Path::parse(format!("{directory}/{name}")).map_err(io::Error::other)?;
+        match Self::open(self.store.with_path(path)?) {
+            Ok(object) => Ok(Some(Arc::new(object))),
+            // For an absent file, S3 responds 403 to a caller who may not list, and web servers with any 4xx.
+            Err(error) => match error.kind() {
+                io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied | io::ErrorKind::InvalidInput => {
+                    Ok(None)
+                }
+                _ => Err(error),
+            },
         }
     }
 }

@@ -1,5 +1,5 @@
-//! A file that is written into a store of another machine: in parts, which are sent while the next ones are made. The
-//! store shows the file when it is whole.
+//! A file that is written into an object store: in parts, which are sent while the next ones are made. The store shows
+//! the file when it is complete.
 
 use std::{
     collections::VecDeque,
@@ -10,18 +10,24 @@ use std::{
 };
 
 use genomdb_loader::CancelToken;
-use object_store::{
-    Error, MultipartUpload, ObjectStore, ObjectStoreExt as _, PutPayload, Result, path::Path,
-};
+use object_store::{Error, MultipartUpload, ObjectStoreExt as _, PutPayload, Result};
 use parking_lot::Mutex;
 use tracing::warn;
 
-use super::store::{self, Purpose, Request, explained};
+use super::{
+    remote_url::RemoteUrl,
+    request::Request,
+    store::{Purpose, Store, explained, s3_endpoint},
+};
 
 /// The bytes of a part.
 const PART_BYTES: usize = 8 << 20;
-/// The number of parts after which they become twice as large: a store takes 10,000 of them, which are 480 GiB.
+/// The number of parts after which they become twice as large, which makes 484 GiB in all.
 const PARTS_OF_A_SIZE: u32 = 2_000;
+/// The bytes of a part for Cloudflare R2, whose parts must have one size; 625 GiB in all.
+const EQUAL_PART_BYTES: usize = 64 << 20;
+/// The most parts that S3 takes.
+const PARTS_MAX: u32 = 10_000;
 /// The most parts that are sent at the same time.
 const PARTS_ON_THEIR_WAY_MAX: usize = 4;
 /// The largest file for a store that takes no parts, as a web server.
@@ -34,9 +40,8 @@ const ABORT_TIME_MAX: Duration = Duration::from_secs(15);
 pub(crate) struct Upload(Arc<Mutex<Parts>>);
 
 struct Parts {
-    store: Arc<dyn ObjectStore>,
-    path: Path,
-    address: String,
+    store: Store,
+    has_equal_parts: bool,
     state: State,
     cancel: CancelToken,
     /// The bytes of the next part.
@@ -59,14 +64,18 @@ enum State {
 impl Upload {
     /// Prepares to write the file of an address. The store hears of it with the first bytes.
     pub(crate) fn begin(address: &str) -> io::Result<Self> {
-        let (store, path) = store::open(address, Purpose::Write)?;
-        if path.as_ref().is_empty() {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the URL names no file"));
+        let url = RemoteUrl::parse(address)?;
+        let invalid = |message| Err(io::Error::new(io::ErrorKind::InvalidInput, message));
+        if url.path.as_ref().is_empty() {
+            return invalid("the URL names no file");
         }
+        if url.url.query().is_some() {
+            return invalid("a URL with a query cannot be written; write %3F for a `?` in the name");
+        }
+        let has_equal_parts = is_r2(address) || s3_endpoint().is_some_and(|endpoint| is_r2(&endpoint));
         let parts = Parts {
-            store,
-            path,
-            address: address.to_owned(),
+            store: Store::open(url, Purpose::Write, &None)?,
+            has_equal_parts,
             state: State::New,
             cancel: CancelToken::new(),
             next: Vec::new(),
@@ -124,10 +133,11 @@ impl Parts {
         self.begun()?;
         let next_bytes = match self.state {
             State::TakesWhole => WHOLE_BYTES_MAX,
-            _ => PART_BYTES << (self.sent_parts / PARTS_OF_A_SIZE),
+            _ => part_bytes(self.sent_parts, self.has_equal_parts)?,
         };
         if self.next.len() >= next_bytes {
             self.send()?;
+            return self.add(new);
         }
         let taken = new.len().min(next_bytes.saturating_sub(self.next.len()));
         self.next.extend_from_slice(new.get(..taken).unwrap_or_default());
@@ -141,9 +151,10 @@ impl Parts {
             State::Ended => return Err(io::Error::other("the object store did not accept all of its parts")),
             State::New => {}
         }
-        let (store, path) = (Arc::clone(&self.store), self.path.clone());
-        let begin = unless(self.cancel.clone(), async move { store.put_multipart(&path).await });
-        self.state = match Request::begin(begin)?.wait()? {
+        let begin = |store: Store| {
+            unless(self.cancel.clone(), async move { store.client.put_multipart(&store.path()).await })
+        };
+        self.state = match self.store.first_request(begin)? {
             Ok(upload) => State::TakesParts(upload),
             Err(Error::NotImplemented { .. }) => State::TakesWhole,
             Err(error) => {
@@ -198,12 +209,12 @@ impl Parts {
     fn complete(&mut self) -> io::Result<()> {
         self.begun()?;
         let State::TakesParts(mut upload) = mem::replace(&mut self.state, State::Ended) else {
-            let (store, path) = (Arc::clone(&self.store), self.path.clone());
+            let (store, path) = (Arc::clone(&self.store.client), self.store.path());
             let whole = PutPayload::from(mem::take(&mut self.next));
             let put = Request::begin(async move { store.put(&path, whole).await })?;
             return put.wait()?.map(drop).map_err(refused);
         };
-        let (store, path, size) = (Arc::clone(&self.store), self.path.clone(), self.sent_bytes);
+        let (store, path, size) = (Arc::clone(&self.store.client), self.store.path(), self.sent_bytes);
         let complete = Request::begin(async move {
             let completed = match upload.complete().await.map(drop) {
                 // When the answer of the store is lost, the request is repeated, and its parts are gone.
@@ -230,7 +241,7 @@ impl Parts {
         let State::TakesParts(mut upload) = mem::replace(&mut self.state, State::Ended) else { return };
         let abort = Request::begin(async move { upload.abort().await });
         if !matches!(abort.and_then(|abort| abort.wait_for(ABORT_TIME_MAX)), Ok(Ok(()))) {
-            warn!(address = self.address, "parts of an incomplete upload remain in the object store");
+            warn!(address = %self.store.url, "parts of an incomplete upload remain in the object store");
         }
     }
 }
@@ -239,6 +250,20 @@ impl Drop for Parts {
     fn drop(&mut self) {
         self.give_up();
     }
+}
+
+fn is_r2(url: &str) -> bool {
+    url.split('/').nth(2).is_some_and(|host| host.ends_with(".r2.cloudflarestorage.com"))
+}
+
+/// Returns the size of the part that follows `sent` others.
+fn part_bytes(sent: u32, has_equal_parts: bool) -> io::Result<usize> {
+    if sent >= PARTS_MAX {
+        let message =
+            format!("an object has at most {PARTS_MAX} parts; write several files with PARTITION BY");
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, message));
+    }
+    Ok(if has_equal_parts { EQUAL_PART_BYTES } else { PART_BYTES << (sent / PARTS_OF_A_SIZE) })
 }
 
 /// Does the work unless it is cancelled.
@@ -256,5 +281,20 @@ fn refused(error: Error) -> io::Error {
             io::Error::new(io::ErrorKind::NotFound, "there is no such bucket or directory")
         }
         error => explained(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parts_fit_their_store() {
+        let gibibytes =
+            |is_equal| (0..PARTS_MAX).map(|sent| part_bytes(sent, is_equal).unwrap()).sum::<usize>() >> 30;
+        assert_eq!([gibibytes(false), gibibytes(true)], [484, 625]);
+        assert_eq!(part_bytes(0, true).unwrap(), part_bytes(PARTS_MAX - 1, true).unwrap());
+        assert_eq!(part_bytes(PARTS_MAX, false).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+        assert!(is_r2("https://account.r2.cloudflarestorage.com/b/x") && !is_r2("s3://b/x"));
     }
 }

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::Format;
+use crate::files::redacted;
 
 /// The endings of names, and their formats; `.gz` may follow each.
 const ENDINGS: [(&str, Format); 21] = [
@@ -81,8 +82,8 @@ impl FileFormat {
     ///
     /// If no format was said and the ending stands for none, or if the format is not compressed by gzip.
     pub fn of(path: &Path, said: Option<Format>) -> Result<Self, FileNameError> {
-        let file = || path.display().to_string();
-        let (before, is_compressed) = ending(path);
+        let file = || redacted(&path.to_string_lossy());
+        let (before, is_compressed) = ending(Path::new(&file()));
         let named = |ending: &String| ENDINGS.into_iter().find(|(known, _)| known == ending);
         let format = match (said, before) {
             (Some(format), _) => Some(format),

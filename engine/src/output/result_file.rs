@@ -14,6 +14,7 @@ use genomdb_formats::{Beside, BgzfWriter, BlockStarts, FastaScan};
 use genomdb_loader::CancelToken;
 
 use super::{FileFormat, FileNameError, Format};
+use crate::files::redacted;
 use unfinished::{Naming, Unfinished};
 
 /// Bytes that are written at once.
@@ -295,11 +296,11 @@ impl Write for ResultFile {
 }
 
 fn named(name: &Path, error: &io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("{}: {error}", name.display()))
+    io::Error::new(error.kind(), format!("{}: {error}", redacted(&name.to_string_lossy())))
 }
 
 fn unwritable(name: &Path, source: io::Error) -> ResultFileError {
-    ResultFileError::Write { name: name.to_owned(), source }
+    ResultFileError::Write { name: redacted(&name.to_string_lossy()).into(), source }
 }
 
 #[cfg(test)]

@@ -19,7 +19,6 @@ use genomdb_layout::{
     key::SourceId,
     rows::check_schema,
 };
-use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
 use super::{
@@ -30,7 +29,7 @@ use super::{
     place::{Beside, Place},
 };
 use crate::{
-    Config, LoadError, contigs::reconcile, fields, input::Input, kind::Kind, load::Wish, publish::samples,
+    LoadError, contigs::reconcile, fields, input::Input, kind::Kind, load::Wish, publish::samples,
     sheet::Rows,
 };
 
@@ -185,12 +184,13 @@ impl DataFile {
     /// Opens a file; rows without places get the columns of `table` if there is one.
     pub(super) fn open(
         place: Place,
-        (storage, config, stopped): (&Storage, &Config, &Stopped),
+        wish: Wish,
+        stopped: &Stopped,
         table: Option<SchemaRef>,
     ) -> Result<Self, LoadError> {
         let place = remembered(place);
         let format = format_of(place.source())?;
-        let beside = place.index().map_err(|source| unreadable(&place, source))?;
+        let beside = place.index(format).map_err(|source| unreadable(&place, source))?;
         let mut file = Self {
             beside,
             place,
@@ -201,7 +201,7 @@ impl DataFile {
             field_warnings: Vec::new(),
             index: OnceLock::new(),
             kept: Mutex::default(),
-            wish: Wish::to_read(storage, config),
+            wish,
             schema: None,
             opened: Mutex::new(None),
         };
@@ -219,12 +219,17 @@ impl DataFile {
             TableKind::Sequences | TableKind::Rows => {
                 let rows = Rows::open(&file.input(), format, &file.wish, table)?;
                 check_schema(rows.schema())?;
-                file.schema = Some(rows.schema().clone());
+                file.schema = Some(rows.widened_schema().clone());
                 file.opened = Mutex::new(Some(rows));
             }
         }
         file.stopped = None;
         Ok(file)
+    }
+
+    pub(super) fn has_new_index(&self) -> bool {
+        !matches!(self.beside, Beside::Index(_))
+            && matches!(self.place.index(self.format), Ok(Beside::Index(_)))
     }
 
     fn bytes(&self) -> u64 {
@@ -275,9 +280,14 @@ impl DataFile {
         Ok(())
     }
 
+    /// Gives the rows of a tabular file the types of their table, which later files may have widened.
+    pub(super) fn adopt(&mut self, schema: &SchemaRef) {
+        self.schema = self.schema.as_ref().map(|_| schema.clone());
+    }
+
     /// Returns a reader of rows without places, from the first on.
     pub(super) fn rows(&self) -> Result<Rows, LoadError> {
-        match self.opened.lock().take() {
+        match self.opened.lock().take().filter(|rows| Some(rows.schema()) == self.schema.as_ref()) {
             Some(rows) => Ok(rows),
             None => Rows::open(&self.input(), self.format, &self.wish, self.schema.clone()),
         }

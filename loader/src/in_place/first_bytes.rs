@@ -42,6 +42,10 @@ impl DistantFile for Remembered {
         self.file.changed()
     }
 
+    fn version(&self) -> Option<&str> {
+        self.file.version()
+    }
+
     fn fetch(&self, range: Range<u64>) -> Fetch {
         if range != (0..FIRST_BYTES.min(self.size())) {
             return self.file.fetch(range);

@@ -1,6 +1,9 @@
 //! The index beside a file, and the parts of the file that it leads to.
 
-use std::{io::Read, ops::Range};
+use std::{
+    io::{self, Read, Seek as _, SeekFrom},
+    ops::Range,
+};
 
 use genomdb_formats::{
     CramIndex, CramParts, Format, IndexedFormat, RegionIndex, Stretch, Stretches, join_stretches,
@@ -12,6 +15,9 @@ use super::{
     place::{Bytewise, Place},
 };
 use crate::LoadError;
+
+/// The bytes that hold the last indexed block of a file, and the one after it.
+const TAIL_BYTES: u64 = 128 << 10;
 
 /// An index that was read.
 #[derive(Debug)]
@@ -46,11 +52,46 @@ impl Index {
             read.map(|_| bytes).map_err(|source| unreadable(place, source))
         };
         let (name, content) = (place.address(), bytes(place, u64::MAX)?);
-        Ok(match format {
+        let index = match format {
             Some(format) => RegionIndex::of(&name, content, format)?.map(Self::Blocks),
             // The mark that ends a file of an older version is another one.
             None if !bytes(file, 5)?.ends_with(&[3]) => None,
             None => Some(Self::Containers(CramIndex::of(&name, &content)?)),
+        };
+        let Some((index, last)) = index.and_then(|index| index.last_offset().map(|last| (index, last)))
+        else {
+            return Ok(None);
+        };
+        if place.age_beside(file).is_some() {
+            // The index may be that of an earlier file.
+            let fits = index.ends_where(file, last).map_err(|source| unreadable(file, source))?;
+            return Ok(fits.then_some(index));
+        }
+        if last > file.size() {
+            let message = format!("it is truncated: its index {} points after its end", place.name());
+            return Err(unreadable(file, io::Error::new(io::ErrorKind::UnexpectedEof, message)).into());
+        }
+        Ok(Some(index))
+    }
+
+    /// Returns the offset of the last block or container that the index knows; `None` if it knows no record.
+    fn last_offset(&self) -> Option<u64> {
+        match self {
+            Self::Blocks(index) => index.placed().map(|(_, last)| last >> 16),
+            Self::Containers(index) => index.last_container(),
+        }
+    }
+
+    /// Whether the records of a file end where the index says.
+    fn ends_where(&self, file: &Place, last: u64) -> io::Result<bool> {
+        let mut reader = file.open()?;
+        reader.seek(SeekFrom::Start(last))?;
+        let mut bytes = Vec::new();
+        reader.take(TAIL_BYTES).read_to_end(&mut bytes)?;
+        let remaining = file.size().saturating_sub(last);
+        Ok(match self {
+            Self::Blocks(index) => index.ends_in(&bytes, remaining),
+            Self::Containers(_) => CramIndex::is_last_container(&bytes, remaining),
         })
     }
 

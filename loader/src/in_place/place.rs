@@ -6,16 +6,16 @@ use std::{
     ops::Range,
     path::PathBuf,
     sync::Arc,
-    time::SystemTime,
+    time::{Duration, SystemTime},
 };
 
 use bytes::Bytes;
-use genomdb_formats::Source;
+use genomdb_formats::{Format, Source};
 
 use super::distant::DistantReader;
 
-/// The endings that an index adds to the name of its file.
-const INDEX_ENDINGS: [&str; 4] = ["bai", "tbi", "csi", "crai"];
+/// The time by which a remote index may be older than its file: the order of uploads decides their times.
+const UPLOAD_TIME_MAX: Duration = Duration::from_hours(24);
 
 /// A function that waits for the bytes of a request.
 pub type Fetch = Box<dyn FnOnce() -> io::Result<Bytes> + Send>;
@@ -28,6 +28,10 @@ pub trait DistantFile: fmt::Debug + Send + Sync {
     fn size(&self) -> u64;
     /// Returns the time of its last change, if it is known.
     fn changed(&self) -> Option<SystemTime>;
+    /// Returns its version, such as an ETag, if it is known.
+    fn version(&self) -> Option<&str> {
+        None
+    }
     /// Begins to read some of its bytes.
     fn fetch(&self, range: Range<u64>) -> Fetch;
     /// Returns the file with another name in the same folder; `None` if there is none.
@@ -94,6 +98,14 @@ impl Place {
         }
     }
 
+    /// Returns the version of a remote file, if it is known.
+    pub fn version(&self) -> Option<&str> {
+        match self {
+            Self::Here(_) => None,
+            Self::There(file) => file.version(),
+        }
+    }
+
     /// Returns the bytes of the file, from the first on.
     pub fn source(&self) -> Source {
         match self {
@@ -124,17 +136,34 @@ impl Place {
         })
     }
 
-    /// Looks for the index of the file: `x.bam.bai` or, on this machine, `x.bai`.
-    pub(super) fn index(&self) -> io::Result<Beside> {
-        let name = self.name();
-        let stem = name.rsplit_once('.').map(|(stem, _)| stem).filter(|_| matches!(self, Self::Here(_)));
-        let names = [Some(name.as_str()), stem].into_iter().flatten();
-        for name in names.flat_map(|name| INDEX_ENDINGS.map(|ending| format!("{name}.{ending}"))) {
-            let Some(index) = self.beside(&name)? else { continue };
-            let is_older =
-                index.changed().zip(self.changed()).is_some_and(|(written, changed)| written < changed);
-            return Ok(if is_older { Beside::Outdated(name) } else { Beside::Index(index) });
+    /// Returns the time by which this file is older than another, if it is.
+    pub(super) fn age_beside(&self, other: &Self) -> Option<Duration> {
+        other.changed()?.duration_since(self.changed()?).ok().filter(|age| !age.is_zero())
+    }
+
+    /// Looks for the index of a file of that format: `x.bam.bai`, or `x.bai`.
+    pub(super) fn index(&self, format: Format) -> io::Result<Beside> {
+        let extensions: &[&str] = match format {
+            Format::Bam => &["bai", "csi"],
+            Format::Cram => &["crai"],
+            Format::Bcf => &["csi"],
+            Format::Vcf | Format::Features(_) => &["tbi", "csi"],
+            _ => &[],
+        };
+        let age_max = if matches!(self, Self::Here(_)) { Duration::ZERO } else { UPLOAD_TIME_MAX };
+        let (name, mut found) = (self.name(), Beside::Nothing);
+        let stems = [Some(name.as_str()), name.rsplit_once('.').map(|(stem, _)| stem)].into_iter().flatten();
+        for name in
+            stems.flat_map(|stem| extensions.iter().map(move |extension| format!("{stem}.{extension}")))
+        {
+            match self.beside(&name)? {
+                Some(index) if index.age_beside(self).is_some_and(|age| age > age_max) => {
+                    found = Beside::Outdated(name);
+                }
+                Some(index) => return Ok(Beside::Index(index)),
+                None => {}
+            }
         }
-        Ok(Beside::Nothing)
+        Ok(found)
     }
 }

@@ -213,7 +213,7 @@ mod tests {
             "{merged}"
         );
         let other = "@RG|ID:1|SM:other\n";
-        assert!(merge(&[first, other], ALL).unwrap_err().contains("@RG with the ID `1`"));
+        assert!(merge(&[first, other], ALL).unwrap_err().contains("@RG lines with the ID `1`"));
     }
 
     #[test]

@@ -12,7 +12,11 @@ use arrow::{
 };
 
 use super::refused;
-use crate::{QueryError, output};
+use crate::{
+    QueryError,
+    files::{escaped, is_url},
+    output,
+};
 
 /// One of the files.
 #[derive(Clone, Debug, Default)]
@@ -54,6 +58,7 @@ pub(super) fn parts(path: &Path, column: &str, values: Vec<Option<String>>) -> R
 fn named(path: &Path, value: String) -> PathBuf {
     let (stem, ending) = divided(path);
     let value: String = value.chars().map(|c| if c == '/' || c.is_control() { '_' } else { c }).collect();
+    let value = if path.to_str().is_some_and(is_url) { escaped(&value) } else { value };
     path.with_file_name(format!("{stem}.{value}{ending}"))
 }
 
@@ -111,6 +116,7 @@ mod tests {
             ("x.bam", "lib/1", "x.lib_1.bam"),
             ("x.GZ", "1", "x.1.GZ"),
             ("out", "chr1", "out.chr1"),
+            ("s3://b/x.bam", "5%41?", "s3://b/x.5%2541%3F.bam"),
         ] {
             assert_eq!(named(Path::new(path), value.to_owned()), Path::new(expected));
         }

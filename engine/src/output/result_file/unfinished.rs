@@ -11,7 +11,7 @@ use genomdb_loader::CancelToken;
 use rustix::fs::{AtFlags, CWD};
 use tempfile::{NamedTempFile, TempPath};
 
-use crate::files::{Upload, is_address};
+use crate::files::{Upload, is_url};
 
 /// Permissions of a new file, before the umask takes from them.
 const MODE: u32 = 0o666;
@@ -39,7 +39,7 @@ pub(super) enum Naming {
 impl Unfinished {
     /// Begins a file of this machine, or of the store that the name leads to.
     pub(super) fn begin(name: &Path) -> io::Result<(Self, Naming)> {
-        if let Some(address) = name.to_str().filter(|name| is_address(name)) {
+        if let Some(address) = name.to_str().filter(|name| is_url(name)) {
             return Ok((Self::There(Upload::begin(address)?), Naming::ByStore));
         }
         let (path, permissions) = match fs::metadata(name) {

@@ -1,0 +1,87 @@
+//! The layer between `object_store` and its HTTP client, for what only the raw responses show.
+
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicUsize, Ordering},
+};
+
+use async_trait::async_trait;
+use object_store::{
+    ClientOptions,
+    client::{
+        HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
+        ReqwestConnector,
+    },
+};
+use reqwest::StatusCode;
+
+/// Failed connections in a row after which a host counts as absent. A busy host is retried for much longer.
+const CONNECT_FAILURES_MAX: usize = 10;
+
+/// Makes the clients of one store.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Connector {
+    /// The client for a web server; an object store gets the default one.
+    pub(super) web: Option<reqwest::Client>,
+    /// The region of the bucket, if S3 refused a request and named it.
+    pub(super) named_region: Arc<OnceLock<String>>,
+}
+
+impl HttpConnector for Connector {
+    fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
+        let client = match &self.web {
+            Some(client) => HttpClient::new(client.clone()),
+            None => ReqwestConnector::default().connect(options)?,
+        };
+        Ok(HttpClient::new(Transport { client, connector: self.clone(), failures: AtomicUsize::new(0) }))
+    }
+}
+
+#[derive(Debug)]
+struct Transport {
+    client: HttpClient,
+    connector: Connector,
+    failures: AtomicUsize,
+}
+
+#[async_trait]
+impl HttpService for Transport {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let is_listing = self.connector.web.is_none()
+            && request
+                .uri()
+                .query()
+                .is_some_and(|query| query.split('&').any(|pair| pair.starts_with("delimiter=")));
+        let response = self.client.execute(request).await.map_err(|error| {
+            let is_absent = error.kind() == HttpErrorKind::Connect
+                && self.failures.fetch_add(1, Ordering::Relaxed) >= CONNECT_FAILURES_MAX;
+            // An error of this kind is not retried.
+            if is_absent { HttpError::new(HttpErrorKind::Unknown, error) } else { error }
+        })?;
+        self.failures.store(0, Ordering::Relaxed);
+        if matches!(response.status(), StatusCode::MOVED_PERMANENTLY | StatusCode::BAD_REQUEST)
+            && let Some(region) =
+                response.headers().get("x-amz-bucket-region").and_then(|name| name.to_str().ok())
+        {
+            self.connector.named_region.get_or_init(|| region.to_owned());
+        }
+        if !is_listing {
+            return Ok(response);
+        }
+        let (head, body) = response.into_parts();
+        let listing = without_empty_directories(&String::from_utf8_lossy(&body.bytes().await?));
+        Ok(HttpResponse::from_parts(head, listing.into()))
+    }
+}
+
+/// Removes directories without a name, as in `runs//x`, from a listing: `object_store` fails the whole listing for one.
+fn without_empty_directories(listing: &str) -> String {
+    ["CommonPrefixes", "BlobPrefix"].iter().fold(listing.to_owned(), |listing, element| {
+        let (open, close) = (format!("<{element}>"), format!("</{element}>"));
+        let kept = listing.split_inclusive(&close).map(|part| match part.rsplit_once(&open) {
+            Some((before, directory)) if directory.contains("//<") || directory.contains(">/<") => before,
+            _ => part,
+        });
+        kept.collect()
+    })
+}
