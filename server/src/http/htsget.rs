@@ -77,6 +77,9 @@ struct Region {
     start: Option<u64>,
     /// End position, 0-based and exclusive.
     end: Option<u64>,
+    /// The specification allows `start = end` in a GET only.
+    #[serde(skip)]
+    may_be_empty: bool,
 }
 
 /// An error as the specification has it.
@@ -95,7 +98,10 @@ impl Refused {
 
 impl From<Problem> for Refused {
     fn from(problem: Problem) -> Self {
-        Self::input(problem.detail())
+        match problem.is_server_error() {
+            true => Self(StatusCode::SERVICE_UNAVAILABLE, "InternalError", problem.detail().to_owned()),
+            false => Self::input(problem.detail()),
+        }
     }
 }
 
@@ -229,7 +235,7 @@ impl Wish {
         };
         let (start, end) = (number(take("start"))?, number(take("end"))?);
         let regions = match take("referenceName") {
-            Some(reference_name) => Some(vec![Region { reference_name, start, end }]),
+            Some(reference_name) => Some(vec![Region { reference_name, start, end, may_be_empty: true }]),
             None if start.or(end).is_some() => {
                 return Err(Refused::input("`start` and `end` need a `referenceName`"));
             }
@@ -290,7 +296,8 @@ async fn ticket(
     let url = format!("{origin}/v1/query?q={}", utf8_percent_encode(&query, NON_ALPHANUMERIC));
     let file = match headers.get(header::AUTHORIZATION).and_then(|token| token.to_str().ok()) {
         Some(token) => json!({ "url": url, "headers": { "Authorization": token } }),
-        None => json!({ "url": url }),
+        // htsjdk 3 fails without `headers`.
+        None => json!({ "url": url, "headers": {} }),
     };
     Ok(answer(StatusCode::OK, &json!({ "format": format, "urls": [file] })))
 }
@@ -328,7 +335,7 @@ fn condition(table: Option<&TableEntry>, regions: &[Region]) -> Result<String, R
         return Err(Refused(StatusCode::PAYLOAD_TOO_LARGE, "PayloadTooLarge", message));
     }
     let (mut texts, mut unplaced) = (String::new(), false);
-    for Region { reference_name: contig, start, end } in regions {
+    for Region { reference_name: contig, start, end, may_be_empty } in regions {
         if contig == UNPLACED {
             if start.or(*end).is_some() {
                 return Err(Refused::input("unplaced reads have no `start` and `end`"));
@@ -340,6 +347,9 @@ fn condition(table: Option<&TableEntry>, regions: &[Region]) -> Result<String, R
             return Err(Refused::absent(format!("the table has no contig `{contig}`")));
         }
         let (start, end) = (start.unwrap_or(0), end.unwrap_or(POSITION_MAX));
+        if start == end && *may_be_empty {
+            continue;
+        }
         if start >= end {
             let message = format!("the region starts at {start} and ends at {end}");
             return Err(Refused(StatusCode::BAD_REQUEST, "InvalidRange", message));
@@ -351,5 +361,5 @@ fn condition(table: Option<&TableEntry>, regions: &[Region]) -> Result<String, R
     }
     let placed = (!texts.is_empty()).then(|| format!("interval INTERSECTS ANY ({texts})"));
     let conditions = placed.into_iter().chain(unplaced.then(|| "chrom IS NULL".to_owned()));
-    Ok(conditions.collect::<Vec<_>>().join(" OR "))
+    Ok(conditions.reduce(|all, next| format!("{all} OR {next}")).unwrap_or_else(|| "FALSE".to_owned()))
 }

@@ -320,7 +320,10 @@ impl Running {
                         };
                         tokio::join!(node.load_from(&request, source, &observer, &cancel), feed).0
                     }
-                    None => node.load(&request, &observer, &cancel).await,
+                    None => {
+                        let path = request.path.clone().unwrap_or_default();
+                        node.load_for_client(&request, path, &observer, &cancel).await
+                    }
                 }
             };
             let mut done = registration.write(&cancel, done).await.map(Loaded::Now);

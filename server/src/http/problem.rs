@@ -223,6 +223,10 @@ impl Problem {
         *self.0
     }
 
+    pub(super) fn is_server_error(&self) -> bool {
+        self.0.status >= 500
+    }
+
     pub(super) fn detail(&self) -> &str {
         &self.0.detail
     }

@@ -26,6 +26,7 @@ use serde_json::{Value, json};
 
 use super::{App, format, on_behalf::rows, openapi::OfSequences, own_address, problem::Problem};
 
+const JSON: &str = "application/vnd.ga4gh.refget.v2.0.0+json";
 const PLAIN: &str = "text/vnd.ga4gh.refget.v2.0.0+plain; charset=us-ascii";
 /// The pieces that wait for a slow reader.
 const PIECES_AHEAD: usize = 4;
@@ -118,7 +119,12 @@ fn of_parameters(parameters: &BTreeMap<String, String>, length: u64) -> Result<R
         number.map_err(|_| Problem::bad_request(format!("`{name}` must be a non-negative integer")))
     };
     let (start, end) = (number("start")?.unwrap_or(0), number("end")?.unwrap_or(length));
-    if start >= length || end > length {
+    if start > length {
+        return Err(Problem::bad_request(format!(
+            "`start` is greater than the length of the sequence, {length}"
+        )));
+    }
+    if start == length || end > length {
         return Err(beyond(start, end, length));
     }
     if end < start {
@@ -152,7 +158,10 @@ fn beyond(start: u64, end: u64, length: u64) -> Problem {
     get, path = "/refget/sequence/{id}/metadata", tag = "refget",
     params(("id" = String, Path, description = "The MD5 or the GA4GH digest of the sequence.")),
     responses(
-        (status = 200, description = "The digests, the length and the name of the sequence.", body = Value),
+        (status = 200, description = "The digests, the length and the name of the sequence.", content(
+            (Value = "application/vnd.ga4gh.refget.v2.0.0+json"),
+            (Value = "application/json"),
+        )),
         OfSequences,
     ),
 )]
@@ -161,11 +170,15 @@ pub(super) async fn metadata(
     Extension(principal): Extension<Principal>,
     Path(id): Path<String>,
     headers: HeaderMap,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Response, Problem> {
     accept(&headers, "application", "json")?;
     let Sequence { table, name, length, md5, ga4gh } = find(&app, &principal, &id).await?;
     let aliases = [json!({ "alias": name, "naming_authority": table.replace('"', "") })];
-    Ok(Json(json!({ "metadata": { "md5": md5, "ga4gh": ga4gh, "length": length, "aliases": aliases } })))
+    let body =
+        Json(json!({ "metadata": { "md5": md5, "ga4gh": ga4gh, "length": length, "aliases": aliases } }));
+    let wants_plain_json = format::wishes(&headers)?.first().is_some_and(|first| first == "application/json");
+    Ok(([(header::CONTENT_TYPE, if wants_plain_json { "application/json" } else { JSON })], body)
+        .into_response())
 }
 
 /// Describes the service (GA4GH service-info).

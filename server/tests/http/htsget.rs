@@ -66,7 +66,7 @@ fn tickets_follow_the_specification() {
         ("reads/reads?referenceName=c'1&start=x", 400, "InvalidInput"),
         ("reads/reads?class=body", 400, "InvalidInput"),
         ("reads/reads?tags=NM,MD&notags=MD", 400, "InvalidInput"),
-        ("reads/reads?referenceName=c'1&start=9&end=9", 400, "InvalidRange"),
+        ("reads/reads?referenceName=c'1&start=9&end=8", 400, "InvalidRange"),
     ] {
         let refused = ask("GET", path, "");
         assert_eq!(
@@ -81,6 +81,7 @@ fn tickets_follow_the_specification() {
     assert_eq!((ticket.status, media_type), (200, "application/vnd.ga4gh.htsget.v1.3.0+json; charset=utf-8"));
     let ticket = ticket.json();
     assert_eq!(ticket["htsget"]["format"], "BAM");
+    assert!(ticket["htsget"]["urls"][0]["headers"].is_object(), "{ticket}");
     let url = ticket["htsget"]["urls"][0]["url"].as_str().unwrap().to_owned();
     let path = &url[url.find("/v1/").unwrap()..];
     let file = call(served.address(), "GET", path, &[], "");
@@ -111,6 +112,7 @@ fn an_id_is_a_table_a_view_or_a_query() {
     for (id, expected) in [
         ("v4.3", Ok("5 50")),
         ("late?referenceName=1", Ok("50")),
+        ("late?referenceName=1&start=49&end=49", Ok("")),
         ("two?source=b.vcf&referenceName=1&end=20", Ok("7")),
         ("two?source=b.vcf&class=header", Ok("")),
         ("(FROM%20two%20WHERE%20pos=70)?referenceName=1", Ok("70")),

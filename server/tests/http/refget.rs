@@ -29,6 +29,7 @@ fn sequences_are_found_by_their_digests() {
     for (path, status) in [
         ("nothing".to_owned(), 404),
         (format!("{MD5}?start=4"), 416),
+        (format!("{MD5}?start=5"), 400),
         (format!("{MD5}?end=5"), 416),
         (format!("{MD5}?start=3&end=2"), 501),
         (format!("{MD5}?start=-1"), 400),
@@ -48,7 +49,9 @@ fn sequences_are_found_by_their_digests() {
         let reply = call(served.address(), "GET", &format!("/refget/sequence/{MD5}"), &[header], "");
         assert_eq!((reply.status, (status < 300).then(|| reply.text())), (status, letters), "{header}");
     }
-    let metadata = get(&format!("{MD5}/metadata")).json();
+    let metadata = get(&format!("{MD5}/metadata"));
+    assert_eq!(metadata.header("content-type"), Some("application/vnd.ga4gh.refget.v2.0.0+json"));
+    let metadata = metadata.json();
     let metadata = &metadata["metadata"];
     assert_eq!((&metadata["ga4gh"], &metadata["length"]), (&GA4GH.into(), &4.into()), "{metadata}");
     assert_eq!(get("service-info").json()["type"]["artifact"], "refget");
