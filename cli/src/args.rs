@@ -157,7 +157,7 @@ pub struct Gql {
     #[command(flatten)]
     pub asking: Asking,
     /// Stop a script at its first error; with `--bail=false`, the script continues and exits with the code of
-    /// its first error.
+    /// its first error. A script with a syntax error does not run at all.
     #[arg(
         long,
         value_name = "BOOL",
@@ -170,7 +170,7 @@ pub struct Gql {
     /// Print no colours; NO_COLOR in the environment does the same.
     #[arg(long)]
     pub no_color: bool,
-    /// Print only results and errors.
+    /// Print only results, warnings and errors.
     #[arg(long, short)]
     pub quiet: bool,
     /// Settings file to read instead of ~/.config/genomdb/gql.toml; `none` reads no file.

@@ -72,7 +72,7 @@ test("a gene is found by its name, with tracks of every kind", async ({ page, no
   await expect(tracks(page).getByRole("link")).toHaveText(["0 features", "1 variant"]);
   await expect(page.getByRole("alert")).toHaveCount(0);
   await jump(page, "demo2");
-  await expect(page.getByRole("alert")).toContainText("no name in a table of features");
+  await expect(page.getByRole("alert")).toContainText("or a name in a table of features");
   await jump(page, "chr99:1-100");
   await expect(page.getByRole("alert")).toContainText("has a contig chr99");
 });

@@ -22,7 +22,10 @@ fn features_are_asked_by_place_and_attribute() {
             "11,0,100,b,,-,\n20,6028000,6030000,a,0.0,+,\n20,6028000,6030000,,,+,gene\n20,6028100,6028200,,0.5,+,CDS\n",
         ),
         ("SELECT phase, feature_source, source FROM features WHERE type = 'CDS'", "2,x,genes.gff3\n"),
-        ("SELECT attributes['ID'], attributes['Alias'] FROM features WHERE type = 'gene'", "g1,one\n"),
+        (
+            "SELECT attributes['ID'], attribute_values(attributes, 'Alias')[2] FROM features WHERE type = 'gene'",
+            "g1,two\n",
+        ),
         ("SELECT count(*) FROM features WHERE interval INTERSECTS '20:6,028,150-6,028,160'", "3\n"),
         ("SELECT count(*) FROM features WHERE interval INTERSECTS '11:101-200'", "0\n"),
         (
@@ -67,7 +70,9 @@ fn variants_are_asked_by_field_and_by_sample() {
     let (code, out, err) = genomdb(folder.path(), &["load", &trio, &alone]);
     assert!(code == 0 && out.contains("trio.vcf: 2 records into `variants`"), "{out}{err}");
     let warning = "alone.vcf: header: INFO/DP is defined as an integer, and has a number";
-    assert_eq!(err, format!("warning: {warning}\n"));
+    let widened =
+        "alone.vcf: header: INFO/DP is a number, but an integer in the table; queries read it as a number";
+    assert_eq!(err, format!("warning: {warning}\nwarning: {widened}\n"));
     for (query, expected) in [
         (
             "SELECT pos, start, \"end\", id, ref, alt[2], qual, filter, info.AF[1], info.DB, info.DP FROM variants",

@@ -80,11 +80,11 @@ fn errors_point_and_the_code_says_which_kind() {
     let (code, out, err) = genomdb(folder.path(), &["query", "SELECT mapp FROM reads"]);
     assert_eq!((code, out.as_str()), (1, ""));
     assert!(err.contains("line 1, column 8") && err.contains("did you mean `mapq`?"), "{err}");
-    let (_, _, err) = genomdb(folder.path(), &["query", "SELECT tags['XX'] FROM reads"]);
-    assert!(err.contains("no field `XX`") && err.contains("line 1, column 14"), "{err}");
+    let (_, _, err) = genomdb(folder.path(), &["query", "SELECT 1 AS xx;\nSELECT tags['XX'] FROM reads"]);
+    assert!(err.contains("no field `XX`") && err.contains("line 2, column 14"), "{err}");
     let (code, _, err) =
-        genomdb(folder.path(), &["query", "SELECT 1 FROM reads WHERE interval INTERSECTS 'chr11'"]);
-    assert!(code == 1 && err.contains("has no contig `chr11`"), "{err}");
+        genomdb(folder.path(), &["query", "SELECT 1 FROM reads WHERE interval INTERSECTS 'chr99'"]);
+    assert!(code == 1 && err.contains("has no contig `chr99`"), "{err}");
     assert_eq!(genomdb(folder.path(), &["query"]).0, 2, "clap refuses a missing argument");
     assert_eq!(genomdb(folder.path(), &["query", "-F", "json", "SELECT 1; SELECT 2"]).0, 2);
     let file = folder.path().join("a file");

@@ -135,5 +135,8 @@ fn a_file_from_a_server_is_that_of_a_folder() {
     let (code, _, err) = run(env!("CARGO_BIN_EXE_genomdb"), &wrong);
     assert!(code == 1 && err.contains("mapp"), "{err}");
     assert!(!std::fs::exists(path("there", "wrong.bam")).unwrap());
+    let parts = format!("COPY reads TO '{}' PARTITION BY chrom", path("there", "parts.bam"));
+    let (code, _, err) = run(env!("CARGO_BIN_EXE_genomdb"), &["query", "--host", &address, &parts]);
+    assert!(code == 1 && err.contains("PARTITION BY makes several"), "{err}");
     server.stop();
 }
