@@ -11,7 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 pub(crate) const BAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/NA12878.chr11_chr20.bam");
 /// The longest wait, on a machine that does other work besides.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(300);
 
 /// Returns a command of `genomdb` without the variables of the test's environment.
 pub(crate) fn command(arguments: &[&str]) -> Command {

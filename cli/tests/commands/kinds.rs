@@ -107,7 +107,9 @@ fn variants_are_asked_by_field_and_by_sample() {
         for pushdown in ["true", "false"] {
             let script = format!("SET genomdb.pushdown = {pushdown}; {query};");
             let (code, out, err) = gql(folder.path(), &["--quiet", "--format", "csv"], &script);
-            assert_eq!((code, err.as_str()), (0, ""), "{query}");
+            // Allele counts are per file here, since the table holds two files with different samples.
+            let per_file = query.contains("allele_") && err.contains("separate_sources");
+            assert!(code == 0 && (err.is_empty() || per_file), "{query}: {err}");
             assert_eq!(out.split_once('\n').unwrap().1, expected, "{query} {pushdown}");
         }
     }
