@@ -3,6 +3,8 @@
 //! The check runs on the optimized plan: there USING, IN, EXISTS and INTERSECT are all keys of joins, and parameters
 //! have values.
 
+use std::collections::HashSet;
+
 use datafusion::{
     common::{
         Result,
@@ -41,6 +43,7 @@ pub fn check_contig_equality(
         node.apply_expressions(|expr| check_literals(expr, &node, contigs, warnings))?;
         let LogicalPlan::Join(join) = &mut node else { return Ok(Transformed::no(node)) };
         qualify_keys(join)?;
+        let mut checked = [HashSet::new(), HashSet::new()];
         for (left, right) in &mut join.on {
             let Some(columns) = shown_column(left).zip(shown_column(right)) else { continue };
             let tables = [(&*left, &join.left), (&*right, &join.right)]
@@ -52,7 +55,13 @@ pub fn check_contig_equality(
             let [of_left, of_right] = tables.map(|contigs| contigs.map(ColumnMetadata::of_contigs));
             let sides =
                 [ContigColumn::new(of_left, left.clone()), ContigColumn::new(of_right, right.clone())];
-            [*left, *right] = compare_contigs(sides, Aliases::Differ, warnings, None)?;
+            let keys = compare_contigs(sides, Aliases::Differ, warnings, None)?;
+            // The computed keys of an input need distinct names, so a key that occurs twice is checked once.
+            for ((old, new), checked) in [left, right].into_iter().zip(keys).zip(&mut checked) {
+                if checked.insert(new.schema_name().to_string()) {
+                    *old = new;
+                }
+            }
         }
         Ok(Transformed::yes(node))
     })?;

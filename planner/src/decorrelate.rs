@@ -22,9 +22,9 @@ use datafusion::{
     },
     functions_aggregate::expr_fn::{count, first_value},
     logical_expr::{
-        ColumnarValue, Distinct, Expr, FetchType, Join, JoinType, LogicalPlan, LogicalPlanBuilder,
-        MaterializedCte, MaterializedCteId, MaterializedCtePlan, MaterializedCteScan, Operator, Subquery,
-        Volatility, create_udf,
+        ColumnarValue, Distinct, Expr, ExprSchemable, FetchType, Join, JoinType, LogicalPlan,
+        LogicalPlanBuilder, MaterializedCte, MaterializedCteId, MaterializedCtePlan, MaterializedCteScan,
+        Operator, Subquery, Volatility, create_udf,
         expr::{Exists, InSubquery, SetComparison},
         expr_rewriter::NamePreserver,
         ident, lit,
@@ -85,7 +85,29 @@ fn is_hard(expr: &Expr, node: &LogicalPlan) -> Result<bool> {
         Expr::ScalarSubquery(_) if subquery.schema().fields().len() != 1 => false,
         Expr::ScalarSubquery(_) => !is_one_aggregate(subquery) || !is_simple(subquery)?,
         Expr::Exists(_) => !is_simple(rows_of_exists(subquery))?,
+        Expr::InSubquery(InSubquery { expr: value, .. })
+        | Expr::SetComparison(SetComparison { expr: value, .. }) => {
+            !is_simple(subquery)? || casts_its_key(subquery, value.get_type(outer.schema()).ok().as_ref())?
+        }
         _ => !is_simple(subquery)?,
+    })
+}
+
+/// Whether a column of a correlated condition is also the result of the subquery, and is cast to be compared with a
+/// value. The cast has the column's name, so DataFusion takes one for the other.
+fn casts_its_key(subquery: &LogicalPlan, value_type: Option<&DataType>) -> Result<bool> {
+    let LogicalPlan::Projection(projection) = subquery else { return Ok(false) };
+    let cast = match (projection.expr.as_slice(), projection.schema.fields().first()) {
+        ([result @ (Expr::Cast(_) | Expr::TryCast(_))], _) => result.column_refs(),
+        ([result @ Expr::Column(_)], Some(field)) if value_type != Some(field.data_type()) => {
+            result.column_refs()
+        }
+        _ => return Ok(false),
+    };
+    let is_key = |term: &&Expr| term.contains_outer() && !term.column_refs().is_disjoint(&cast);
+    subquery.exists(|node| match node {
+        LogicalPlan::Filter(filter) => Ok(split_conjunction(&filter.predicate).iter().any(is_key)),
+        _ => Ok(false),
     })
 }
 

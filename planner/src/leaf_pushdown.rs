@@ -5,9 +5,11 @@ use std::sync::Arc;
 use datafusion::{
     common::{
         Column, DFSchema, Result,
-        tree_node::{Transformed, TreeNodeRecursion},
+        tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
-    logical_expr::{Expr, Join, LogicalPlan, Projection, expr_rewriter::normalize_col},
+    logical_expr::{
+        Expr, ExpressionPlacement, Join, JoinType, LogicalPlan, Projection, expr_rewriter::normalize_col,
+    },
     optimizer::{OptimizerConfig, OptimizerRule},
 };
 
@@ -30,6 +32,10 @@ impl OptimizerRule for LeafPushdownRule {
             LogicalPlan::Projection(projection) if projection.expr.iter().any(changes_only_qualifier) => {
                 Ok(TreeNodeRecursion::Stop)
             }
+            // The mark takes its qualifier from the columns that the join reads, and an extracted field has none.
+            LogicalPlan::Join(Join { join_type: JoinType::LeftMark | JoinType::RightMark, .. }) => {
+                node.apply_expressions(|expr| expr.apply(stop_at_field))
+            }
             _ => Ok(TreeNodeRecursion::Continue),
         })?;
         if search == TreeNodeRecursion::Stop {
@@ -44,6 +50,11 @@ impl OptimizerRule for LeafPushdownRule {
             if pushed.transformed { pushed.map_data(|node| in_order_of(&schema, node)) } else { Ok(pushed) }
         })
     }
+}
+
+fn stop_at_field(expr: &Expr) -> Result<TreeNodeRecursion> {
+    let is_field = expr.placement() == ExpressionPlacement::MoveTowardsLeafNodes;
+    Ok(if is_field { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
 }
 
 /// Whether an expression is like `a.x AS b.x`, which the rules take for `a.x`.

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::DataType;
+use arrow::{array::AsArray, datatypes::DataType};
 use datafusion::{
     common::{
         Result,
@@ -44,7 +44,11 @@ impl AnalyzerRule for OverlapCountRule {
         "overlap_count"
     }
 
-    fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
+    fn analyze(&self, plan: LogicalPlan, config: &ConfigOptions) -> Result<LogicalPlan> {
+        // Only a hash join becomes an interval join that counts.
+        if !config.optimizer.prefer_hash_join {
+            return Ok(plan);
+        }
         Ok(plan.transform_up_with_subqueries(count)?.data)
     }
 }
@@ -167,7 +171,12 @@ impl ScalarUDFImpl for OverlapCount {
         Ok(DataType::Int64)
     }
 
-    fn invoke_with_args(&self, _: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        plan_err!("{}", OVERLAP_COUNT_REFUSED)
+    /// Runs only where no interval join is left, as when the optimizer finds the counted table empty.
+    fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
+        let marks = ColumnarValue::values_to_arrays(&args.args)?;
+        if marks.iter().any(|marks| marks.as_boolean().true_count() > 0) {
+            return plan_err!("{}", OVERLAP_COUNT_REFUSED);
+        }
+        Ok(ColumnarValue::Scalar(0_i64.into()))
     }
 }

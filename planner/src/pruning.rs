@@ -342,6 +342,8 @@ fn position(name: &str, op: Operator, value: i64) -> Reach {
         Operator::LtEq => (0, value.saturating_add(1)),
         _ => return Reach::Everything,
     };
+    // A row without bases is indexed at the base after its end.
+    let end = if name == "end" { end.saturating_add(1) } else { end };
     let clamp = |value: i64| u64::try_from(value).unwrap_or(0);
     match Interval::new(clamp(first), clamp(end)) {
         Ok(interval) if interval.start() < interval.end() => Reach::AnyContig(vec![interval]),

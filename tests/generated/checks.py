@@ -123,6 +123,11 @@ def _options(trial: Trial) -> None:
     _settings({f"datafusion.optimizer.{name}": value}, trial)
 
 
+def _limit(trial: Trial) -> None:
+    """A limit above the number of rows changes no result."""
+    _expect(trial.execute(f"SELECT * FROM ({trial.query.sql}) LIMIT {len(trial.rows) + 1}"), trial.rows)
+
+
 def _ternary(trial: Trial) -> None:
     """`WHERE p`, `WHERE NOT p` and `WHERE p IS NULL` together give all rows."""
     query = _row_wise(trial)
@@ -165,6 +170,7 @@ CHECKS: dict[str, tuple[int, Callable[[Trial], None]]] = {
     "rules": (4, partial(_settings, {"genomdb.pushdown": False})),
     "partitions": (3, _partitions),
     "options": (3, _options),
+    "limit": (2, _limit),
     "ternary": (3, _ternary),
     "volatile": (1, _volatile),
 }

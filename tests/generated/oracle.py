@@ -16,7 +16,9 @@ _MACROS = {
     "is_het(gt)": "NOT contains(gt, '.') AND gt[1] <> gt[3]",
     "is_hom_ref(gt)": "gt[1] = '0' AND gt[3] = '0'",
     "is_hom_alt(gt)": "gt[1] = gt[3] AND gt[1] NOT IN ('0', '.')",
-    "alleles(calls, pattern)": "list_sum([len(regexp_extract_all(c.GT, pattern)) FOR c IN map_values(calls)])",
+    "alleles(calls, pattern)": (
+        "list_sum([len(regexp_extract_all(c.GT, pattern)) FOR c IN map_values(calls)])::BIGINT"
+    ),
     "allele_count(calls)": "alleles(calls, '[1-9]')",
     "allele_number(calls)": "alleles(calls, '[0-9]')",
     "lengths(alt)": "[len(a) FOR a IN alt IF a NOT IN ('<NON_REF>', '<*>', '*')]",

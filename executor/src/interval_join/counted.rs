@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arrow::datatypes::{DataType, Field, Schema};
 use datafusion::{
     common::{
-        JoinSide, JoinType, Result, plan_err,
+        JoinSide, JoinType, Result,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
     physical_expr::{
@@ -22,7 +22,7 @@ use datafusion::{
         projection::{ProjectionExec, ProjectionExpr},
     },
 };
-use genomdb_planner::{OVERLAP_COUNT, OVERLAP_COUNT_REFUSED};
+use genomdb_planner::OVERLAP_COUNT;
 
 use super::{
     Column,
@@ -177,11 +177,9 @@ pub(super) fn numbered(projection: &ProjectionExec) -> Result<Option<Arc<dyn Exe
             let call = node.downcast_ref::<ScalarFunctionExpr>();
             let call = call.filter(|call| call.fun().name() == OVERLAP_COUNT);
             let Some([mark]) = call.map(ScalarFunctionExpr::args) else { return Ok(Transformed::no(node)) };
-            let index = column(mark).filter(|index| !known.contains(index));
-            if let Some(index) = index {
-                let Some(counting) = with_number(&input, index)? else {
-                    return plan_err!("{}", OVERLAP_COUNT_REFUSED);
-                };
+            let Some(index) = column(mark) else { return Ok(Transformed::no(node)) };
+            if !known.contains(&index) {
+                let Some(counting) = with_number(&input, index)? else { return Ok(Transformed::no(node)) };
                 input = counting;
                 known.push(index);
             }
@@ -204,6 +202,14 @@ fn with_number(plan: &Arc<dyn ExecutionPlan>, index: usize) -> Result<Option<Arc
         let shown = |input| ProjectionExec::try_new(projection.expr().to_vec(), input);
         return Ok(input.map(shown).transpose()?.map(|shown| Arc::new(shown) as _));
     }
+    let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
+    // An operator such as LIMIT passes the columns of its input on.
+    if let [input] = plan.children()[..]
+        && input.schema() == plan.schema()
+    {
+        let Some(numbered) = with_number(input, index)? else { return Ok(None) };
+        return Arc::clone(plan).replace_children(vec![numbered], options).map(Some);
+    }
     let Some(join) = plan.downcast_ref::<HashJoinExec>() else { return Ok(None) };
     let origins = rule::origins(join);
     let Some(origin) = origins.get(index) else { return Ok(None) };
@@ -212,7 +218,6 @@ fn with_number(plan: &Arc<dyn ExecutionPlan>, index: usize) -> Result<Option<Arc
     let input = if side == JoinSide::Left { &mut left } else { &mut right };
     let Some(numbered) = with_number(input, below)? else { return Ok(None) };
     *input = numbered;
-    let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
     Arc::clone(plan).replace_children(vec![left, right], options).map(Some)
 }
 

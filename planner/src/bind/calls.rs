@@ -13,10 +13,12 @@ use datafusion::{
         tree_node::{TreeNode, TreeNodeRecursion},
         utils::take_function_args,
     },
+    functions::math,
     logical_expr::{
         ColumnarValue, Expr, ExprSchemable, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
         Volatility,
         expr::{HigherOrderFunction, ScalarFunction},
+        expr_fn,
         planner::RawScalarExpr,
         type_coercion::functions::fields_with_udf,
     },
@@ -38,6 +40,7 @@ const OF_TWO_INTERVALS: [&str; 3] = ["overlap_bp", "overlap_fraction", "distance
 
 /// Chooses the function for the types of a call's arguments.
 pub(super) fn overload(mut call: RawScalarExpr, schema: &DFSchema) -> RawScalarExpr {
+    decode_numbers(&mut call, schema);
     let first = || call.args.first().map_or(DataType::Null, |first| value_type(first, schema));
     match call.func.name() {
         "character_length" if first().is_list() || matches!(first(), DataType::Map(..)) => {
@@ -55,6 +58,18 @@ pub(super) fn overload(mut call: RawScalarExpr, schema: &DFSchema) -> RawScalarE
         _ => {}
     }
     call
+}
+
+/// Decodes the dictionaries of numbers, such as `length(chrom)`, that a mathematical function cannot take.
+fn decode_numbers(call: &mut RawScalarExpr, schema: &DFSchema) {
+    for argument in &mut call.args {
+        if let Ok(DataType::Dictionary(_, values)) = argument.get_type(schema)
+            && values.is_numeric()
+            && math::functions().iter().any(|function| function.name() == call.func.name())
+        {
+            *argument = expr_fn::cast(std::mem::take(argument), *values);
+        }
+    }
 }
 
 impl Binder {
