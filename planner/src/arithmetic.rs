@@ -5,6 +5,7 @@
 mod checked;
 mod nan;
 mod sum;
+mod zero;
 
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use arrow::datatypes::DataType;
 pub(crate) use checked::Checked;
 use datafusion::{
     common::{
-        DFSchema, Result, ScalarValue,
+        DFSchema, Result,
         config::ConfigOptions,
         tree_node::{Transformed, TreeNode},
     },
@@ -55,7 +56,7 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
         Expr::Negative(operand) if is_integer(operand, schema) => {
             return Transformed::yes(Checked::call(Vec::new(), vec![std::mem::take(operand)]));
         }
-        Expr::ScalarFunction(call) if call.name() == "nullif" => unsign_zeros(&mut call.args, schema),
+        Expr::ScalarFunction(call) if call.name() == "nullif" => zero::unsign(&mut call.args, schema),
         Expr::AggregateFunction(call) => aggregate(&mut call.func, &mut call.params.args, schema),
         Expr::WindowFunction(call) if !call.params.distinct => match &mut call.fun {
             WindowFunctionDefinition::AggregateUDF(function) => {
@@ -75,21 +76,6 @@ fn aggregate(function: &mut Arc<AggregateUDF>, arguments: &mut [Expr], schema: &
         [values, ..] if ORDERING.contains(&function.name()) => nan::guard([values], schema),
         _ => sum::check(function, arguments, schema),
     }
-}
-
-/// Turns -0.0 into 0.0 by adding zero, for a function that compares floats by their bits.
-fn unsign_zeros(arguments: &mut [Expr], schema: &DFSchema) -> bool {
-    let mut is_changed = false;
-    for argument in arguments {
-        if let Ok(float) = argument.get_type(schema)
-            && float.is_floating()
-            && let Ok(zero) = ScalarValue::new_zero(&float)
-        {
-            *argument = std::mem::take(argument) + Expr::Literal(zero, None);
-            is_changed = true;
-        }
-    }
-    is_changed
 }
 
 fn is_integer(expr: &Expr, schema: &DFSchema) -> bool {
