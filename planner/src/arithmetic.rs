@@ -3,9 +3,8 @@
 //! DataFusion wraps on overflow, and orders NaN before or after all numbers by its sign bit.
 
 mod checked;
-mod nan;
+mod floats;
 mod sum;
-mod zero;
 
 use std::sync::Arc;
 
@@ -22,7 +21,7 @@ use datafusion::{
     },
     optimizer::AnalyzerRule,
 };
-pub use nan::NanToNull;
+pub use floats::FloatGuard;
 
 use crate::expressions::{input_schema, is_ordering, rewrite_expressions};
 
@@ -49,14 +48,18 @@ impl AnalyzerRule for ArithmeticRule {
 fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
     let is_changed = match &mut expr {
         Expr::BinaryExpr(BinaryExpr { left, op, right }) if is_ordering(*op) => {
-            nan::guard([left, right], schema)
+            FloatGuard::NanToNull.wrap([&mut **left, right], schema)
         }
-        Expr::Between(test) => nan::guard([&mut test.expr, &mut test.low, &mut test.high], schema),
+        Expr::Between(test) => {
+            FloatGuard::NanToNull.wrap([&mut *test.expr, &mut test.low, &mut test.high], schema)
+        }
         Expr::BinaryExpr(_) => return chain(expr, schema),
         Expr::Negative(operand) if is_integer(operand, schema) => {
             return Transformed::yes(Checked::call(Vec::new(), vec![std::mem::take(operand)]));
         }
-        Expr::ScalarFunction(call) if call.name() == "nullif" => zero::unsign(&mut call.args, schema),
+        Expr::ScalarFunction(call) if call.name() == "nullif" => {
+            FloatGuard::UnsignedZero.wrap(&mut call.args, schema)
+        }
         Expr::AggregateFunction(call) => aggregate(&mut call.func, &mut call.params.args, schema),
         Expr::WindowFunction(call) if !call.params.distinct => match &mut call.fun {
             WindowFunctionDefinition::AggregateUDF(function) => {
@@ -73,7 +76,7 @@ fn aggregate(function: &mut Arc<AggregateUDF>, arguments: &mut [Expr], schema: &
     const ORDERING: [&str; 6] =
         ["min", "max", "median", "approx_median", "percentile_cont", "approx_percentile_cont"];
     match arguments {
-        [values, ..] if ORDERING.contains(&function.name()) => nan::guard([values], schema),
+        [values, ..] if ORDERING.contains(&function.name()) => FloatGuard::NanToNull.wrap([values], schema),
         _ => sum::check(function, arguments, schema),
     }
 }

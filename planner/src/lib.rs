@@ -53,7 +53,7 @@ mod wrong_call;
 mod zone;
 
 pub use accepted_types::usage_of;
-pub use arithmetic::{ArithmeticRule, NanToNull};
+pub use arithmetic::{ArithmeticRule, FloatGuard};
 pub use column_metadata::{ColumnMetadata, TableMetadata, stored_metadata};
 pub use context::{Bound, Tables, bind, columns, plan};
 pub use contig_equality::check_contig_equality;

@@ -174,7 +174,7 @@ fn what_is_not_protected_is_refused_unless_it_is_told_twice() {
         (&[][..], &["`0.0.0.0:0` is not a loopback address", "without TLS", "--insecure"][..]),
         (&["--auth", "off"], &["`0.0.0.0:0` is not a loopback address", "--auth off", "--insecure"]),
         (&["--tls-cert", cert], &["a certificate (--tls-cert) also needs a private key (--tls-key)"]),
-        (&["--tls-key", key], &["a private key (--tls-key) needs a certificate (--tls-cert)"]),
+        (&["--tls-key", key], &["a private key (--tls-key) also needs a certificate (--tls-cert)"]),
         (&["--auth", "perhaps"], &["perhaps", "on", "off"]),
         (&tls, &["label `none`"]),
         (&["--insecure"], &["label `none`"]),

@@ -16,7 +16,7 @@ use datafusion::{
     physical_plan::PhysicalExpr,
 };
 use genomdb_layout::{index::IndexPage, rows::ColumnZones};
-use genomdb_planner::{BlockGet, NanToNull};
+use genomdb_planner::{BlockGet, FloatGuard};
 
 /// Keeps the blocks that may hold a row which passes all filters (PLAN-1: the rows are still tested).
 pub(crate) fn retain_zones(
@@ -101,8 +101,8 @@ impl PruningStatistics for PageZones<'_> {
 /// NULL holds for no row.
 fn comparing_nan(filter: Arc<dyn PhysicalExpr>) -> Result<Arc<dyn PhysicalExpr>> {
     let plain = filter.transform_down(|node| {
-        let call =
-            node.downcast_ref::<ScalarFunctionExpr>().filter(|call| call.fun().inner().is::<NanToNull>());
+        let call = node.downcast_ref::<ScalarFunctionExpr>();
+        let call = call.filter(|call| call.fun().inner().downcast_ref() == Some(&FloatGuard::NanToNull));
         if let Some([value]) = call.map(ScalarFunctionExpr::args) {
             return Ok(Transformed::yes(Arc::clone(value)));
         }

@@ -1,5 +1,10 @@
 //! SELECT and its clauses.
 
+use std::{
+    collections::{BTreeSet, HashSet},
+    convert::Infallible,
+};
+
 use datafusion::sql::sqlparser::ast as sql;
 use datafusion::sql::sqlparser::ast::helpers::attached_token::AttachedToken;
 use genomdb_grammar::Span;
@@ -8,6 +13,26 @@ use genomdb_grammar::ast::{
 };
 
 use super::{Lower, LowerError, Result};
+use crate::expressions::each_expression;
+
+/// Whether two keys may be the same: they have the same names, in any case and of any table.
+fn may_repeat(keys: &[Vec<sql::Expr>]) -> bool {
+    let mut seen = HashSet::new();
+    keys.iter().any(|key| {
+        let mut names = BTreeSet::new();
+        let Ok(()) = each_expression(&mut key.clone(), |expr| {
+            match expr {
+                sql::Expr::Identifier(name) => names.extend([name.value.to_lowercase()]),
+                sql::Expr::CompoundIdentifier(parts) => {
+                    names.extend(parts.last().map(|name| name.value.to_lowercase()));
+                }
+                _ => {}
+            }
+            Ok::<(), Infallible>(())
+        });
+        !seen.insert(names)
+    })
+}
 
 /// A SELECT of nothing.
 pub(super) fn empty_select() -> sql::Select {
@@ -184,7 +209,13 @@ impl Lower<'_> {
         match group_by {
             GroupBy::All => Ok(sql::GroupByExpr::All(Vec::new())),
             GroupBy::Items(items) => {
-                let items = items.iter().map(|item| self.grouping(item, span)).collect::<Result<_>>()?;
+                let mut items: Vec<_> =
+                    items.iter().map(|item| self.grouping(item, span)).collect::<Result<_>>()?;
+                // DataFusion merges repeated keys only where it multiplies sets; the empty set changes no product.
+                if matches!(&items[..], [sql::Expr::Rollup(keys) | sql::Expr::Cube(keys)] if may_repeat(keys))
+                {
+                    items.push(sql::Expr::GroupingSets(vec![Vec::new()]));
+                }
                 Ok(sql::GroupByExpr::Expressions(items, Vec::new()))
             }
         }
