@@ -16,6 +16,7 @@ mod index_cache;
 mod information_schema;
 mod interval_join;
 mod interval_operator;
+mod join_guards;
 mod large_limit;
 mod memory;
 mod planned;

@@ -24,8 +24,8 @@ use datafusion::{
 };
 use genomdb_planner::{
     ArithmeticRule, ContigNumberRule, DecorrelateRule, DistinctTuplesRule, ExistenceRule, FilterPushdownRule,
-    GuardRule, LateralUnnestRule, LeafPushdownRule, OverlapCountRule, SameTextRule, SampleRule,
-    TagViewPlanner, functions,
+    GuardRule, LateralUnnestRule, LeafPushdownRule, OverlapCountRule, RangeFrameRule, SameTextRule,
+    SampleRule, SingleDistinctRule, TagViewPlanner, functions,
 };
 
 use crate::{
@@ -34,6 +34,7 @@ use crate::{
     genome_order::GenomeOrderRule,
     interval_join::IntervalJoinRule,
     interval_operator::IntervalPlanner,
+    join_guards::GuardedProjectionPushdown,
     large_limit::LargeLimitRule,
     memory::{NodeMemory, QueryMemory},
     spill::SpillFolder,
@@ -192,12 +193,13 @@ pub(crate) fn fit_memory(settings: &mut ConfigOptions, memory: ByteCount) -> Res
 
 fn analyzer_rules() -> Vec<Arc<dyn AnalyzerRule + Send + Sync>> {
     // These rules run before the engine decides in which type two columns are compared.
-    let first: [Arc<dyn AnalyzerRule + Send + Sync>; 5] = [
+    let first: [Arc<dyn AnalyzerRule + Send + Sync>; 6] = [
         Arc::new(LateralUnnestRule),
         Arc::new(ExistenceRule),
         Arc::new(Optional(OverlapCountRule)),
         Arc::new(DecorrelateRule),
         Arc::new(ContigNumberRule),
+        Arc::new(RangeFrameRule),
     ];
     // These rules run last: only then is `||` known to join text.
     let last: [Arc<dyn AnalyzerRule + Send + Sync>; 4] = [
@@ -216,6 +218,8 @@ fn optimizer_rules() -> Vec<Arc<dyn OptimizerRule + Send + Sync>> {
         if rule.name() == pushdown.name() {
             // Guards come before common subexpressions are moved out of their filters.
             rules.extend([Arc::clone(&pushdown) as _, Arc::new(GuardRule) as _]);
+        } else if rule.name() == SingleDistinctRule::default().name() {
+            rules.push(Arc::new(SingleDistinctRule::default()));
         } else if LeafPushdownRule::NAMES.contains(&rule.name()) {
             rules.push(Arc::new(LeafPushdownRule(rule)));
         } else {
@@ -259,6 +263,9 @@ fn rules() -> Vec<Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule 
     // The interval join comes before streams are divided among the operators, so that it takes part in that.
     let place = rules.iter().position(|rule| rule.name() == "join_selection").map_or(0, |place| place + 1);
     rules.insert(place, Arc::new(IntervalJoinRule));
+    let guarded: Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule + Send + Sync> =
+        Arc::new(GuardedProjectionPushdown::default());
+    rules.iter_mut().filter(|rule| rule.name() == guarded.name()).for_each(|rule| *rule = guarded.clone());
     rules.push(Arc::new(GenomeOrderRule));
     rules.push(Arc::new(LargeLimitRule));
     rules.push(Arc::new(YieldingRule));

@@ -4,6 +4,7 @@
 
 mod checked;
 mod floats;
+mod range;
 mod sum;
 
 use std::sync::Arc;
@@ -22,6 +23,7 @@ use datafusion::{
     optimizer::AnalyzerRule,
 };
 pub use floats::FloatGuard;
+pub use range::RangeFrameRule;
 
 use crate::expressions::{input_schema, is_ordering, rewrite_expressions};
 

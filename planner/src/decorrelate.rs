@@ -14,7 +14,7 @@ use arrow::{
 };
 use datafusion::{
     common::{
-        Result,
+        Column, Result,
         alias::AliasGenerator,
         config::ConfigOptions,
         exec_err,
@@ -172,7 +172,29 @@ fn is_simple(subquery: &LogicalPlan) -> Result<bool> {
             _ => is_correlated(node),
         })
     })?;
-    Ok(!is_obstacle)
+    Ok(!is_obstacle && !confuses_columns(subquery)?)
+}
+
+/// Whether a column of a correlated condition has the name of another, as `a.start` and `b.start`. DataFusion pulls
+/// such columns up by their names alone, and takes one for the other.
+fn confuses_columns(subquery: &LogicalPlan) -> Result<bool> {
+    let (mut keys, mut others) = (Vec::new(), Vec::new());
+    subquery.apply(|node| {
+        match node {
+            LogicalPlan::Filter(filter) => {
+                let terms =
+                    split_conjunction(&filter.predicate).into_iter().filter(|term| term.contains_outer());
+                keys.extend(terms.flat_map(Expr::column_refs));
+            }
+            LogicalPlan::Projection(_) | LogicalPlan::Aggregate(_) if is_correlated(node) => {
+                others.extend(node.schema().columns());
+            }
+            _ => {}
+        }
+        Ok(TreeNodeRecursion::Continue)
+    })?;
+    let is_confused = |other: &Column| keys.iter().any(|key| key.name == other.name && *key != other);
+    Ok(others.iter().chain(keys.iter().copied()).any(is_confused))
 }
 
 /// Builds a plan that reads `rows` more than once. Rows that may differ between two runs are materialized.

@@ -2,16 +2,22 @@
 //!
 //! An extension node can only name columns whose filters must stay above it. DataFusion pushes every other filter
 //! into its inputs, such as `random() < 0.1`, which would thin out the reads of `depth` instead of its rows. It does
-//! the same to aggregates, windows and UNNEST.
+//! the same to aggregates, windows and UNNEST. And it copies a condition on a join key to the other input, where the
+//! condition may fail for a row that has no partner.
 
 use datafusion::{
-    common::{Result, tree_node::Transformed},
+    common::{
+        Result,
+        tree_node::{Transformed, TreeNode as _},
+    },
     logical_expr::{
         Expr, Filter, LogicalPlan,
         utils::{conjunction, split_conjunction},
     },
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule, push_down_filter::PushDownFilter},
 };
+
+use crate::{can_fail, functions::Call};
 
 /// DataFusion's filter pushdown, which stops at extension nodes and leaves volatile conditions where they are.
 #[derive(Debug, Default)]
@@ -36,15 +42,27 @@ impl OptimizerRule for FilterPushdownRule {
         if is_global || matches!(below, LogicalPlan::Extension(_)) {
             return Ok(Transformed::no(plan));
         }
-        if !terms.iter().any(|term| term.is_volatile()) {
+        let stays = |term: &Expr| term.is_volatile() || fails_on_keys(term, below);
+        if !terms.iter().any(|term| stays(term)) {
             return self.0.rewrite(plan, config);
         }
         // The lower filter is the next node that the rule visits.
-        let (volatile, stable): (Vec<_>, Vec<_>) = terms.into_iter().cloned().partition(Expr::is_volatile);
+        let (staying, moving): (Vec<_>, Vec<_>) = terms.into_iter().cloned().partition(stays);
         let mut split = below.clone();
-        for predicate in [stable, volatile].into_iter().filter_map(conjunction) {
+        for predicate in [moving, staying].into_iter().filter_map(conjunction) {
             split = LogicalPlan::Filter(Filter::try_new(predicate, split.into())?);
         }
         Ok(Transformed::yes(split))
     }
+}
+
+/// Whether a condition can fail, and reads nothing but keys of the join below it.
+fn fails_on_keys(term: &Expr, below: &LogicalPlan) -> bool {
+    let LogicalPlan::Join(join) = below else { return false };
+    let keys = || join.on.iter().flat_map(|(left, right)| [left, right]).filter_map(Expr::try_as_col);
+    // Functions of GQL parse their strings, such as CIGARs.
+    let parses =
+        |expr: &Expr| Ok(matches!(expr, Expr::ScalarFunction(call) if call.func.inner().is::<Call>()));
+    term.column_refs().into_iter().all(|column| keys().any(|key| key == column))
+        && (can_fail(term, &join.schema) || term.exists(parses).unwrap_or(true))
 }

@@ -26,7 +26,13 @@ impl ExprPlanner for Operators {
         Ok(PlannerResult::Planned(match op {
             // Division of whole numbers leaves the remainder out, toward zero.
             BinaryOperator::DuckIntegerDivide | BinaryOperator::MyIntegerDivide => {
-                if types(DataType::is_integer)? { left / right } else { trunc(vec![left / right]) }
+                let are_integers = types(DataType::is_integer)?;
+                match left / right {
+                    quotient if !are_integers => trunc(vec![quotient]),
+                    quotient if quotient.get_type(schema)?.is_integer() => quotient,
+                    // Unsigned by signed 64-bit integers divide as decimals.
+                    quotient => cast(quotient, DataType::Int64),
+                }
             }
             BinaryOperator::Xor if types(|is| matches!(is, DataType::Boolean | DataType::Null))? => {
                 left.not_eq(right)

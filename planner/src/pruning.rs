@@ -180,6 +180,10 @@ impl FilteredTable<'_> {
     /// The regions of `intersects(chrom, start, end, region, …)`, made larger by a margin on either side.
     fn read_regions(self, arguments: &[Expr], margin: u64) -> Result<Reach> {
         let Some((place, texts)) = arguments.split_at_checked(3) else { return Ok(Reach::Everything) };
+        // The regions of a contig that is no column of this table name the contigs of another.
+        if place.first().and_then(column).is_none() {
+            return Ok(Reach::Everything);
+        }
         let of_table = place.iter().map(column).eq([Some("chrom"), Some("start"), Some("end")]);
         let mut reaches = Vec::with_capacity(texts.len());
         for text in texts {

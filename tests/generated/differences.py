@@ -15,6 +15,11 @@ def integer_type(name: str) -> str:
     return either(name, "BIGINT")
 
 
+def rank(call: str) -> str:
+    """Ranks are unsigned, so `/` by a signed integer is a decimal division; in DuckDB they are BIGINT."""
+    return f"CAST({call} AS BIGINT)"
+
+
 def float_literal(value: float) -> str:
     """`0.5` is a DOUBLE; in DuckDB it is a DECIMAL."""
     return either(str(value), f"({value})::DOUBLE")

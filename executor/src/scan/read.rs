@@ -293,6 +293,8 @@ impl ReadPlan {
         let contig = block.get.contig;
         let row = |(start, end): (Option<i64>, Option<i64>)| {
             let (Some(contig), Some(start), Some(end)) = (contig, start, end) else { return Some(false) };
+            // A row without bases counts as the base after it, as in the index: none is before the first.
+            let end = end.max(start.saturating_add(1));
             let interval = Interval::new(u64::try_from(start).ok()?, u64::try_from(end).ok()?).ok()?;
             Some(regions.overlaps(contig, interval))
         };
