@@ -21,6 +21,8 @@ pub enum FeatureFormat {
     Gtf,
     /// Values along contigs, whose places a line before them gives.
     Wiggle,
+    /// Counts of modified bases: nine columns of BED, then those of ENCODE or modkit.
+    BedMethyl,
 }
 
 /// The number of texts of a feature.
@@ -56,7 +58,7 @@ impl FeatureTexts<'_> {
 }
 
 impl FeatureFormat {
-    const ALL: [(Self, &'static str); 8] = [
+    const ALL: [(Self, &'static str); 9] = [
         (Self::Bed, "BED"),
         (Self::BedGraph, "bedGraph"),
         (Self::NarrowPeak, "narrowPeak"),
@@ -65,11 +67,17 @@ impl FeatureFormat {
         (Self::Gff3, "GFF3"),
         (Self::Gtf, "GTF"),
         (Self::Wiggle, "wiggle"),
+        (Self::BedMethyl, "bedMethyl"),
     ];
 
     /// Returns the name that people use.
     pub fn name(self) -> &'static str {
         Self::ALL.iter().find(|(format, _)| *format == self).map_or("", |(_, name)| name)
+    }
+
+    /// Whether this is BED or a format whose lines begin as those of BED do.
+    pub const fn is_bed(self) -> bool {
+        !matches!(self, Self::Gff3 | Self::Gtf | Self::Wiggle)
     }
 
     /// Returns the format of a name.
@@ -84,6 +92,23 @@ impl FeatureFormat {
             Self::Bed => {
                 (&["thickStart", "thickEnd", "itemRgb", "blockCount", "blockSizes", "blockStarts"], 13)
             }
+            Self::BedMethyl => (
+                &[
+                    "thickStart",
+                    "thickEnd",
+                    "itemRgb",
+                    "coverage",
+                    "percent_modified",
+                    "modified",
+                    "canonical",
+                    "other_modified",
+                    "deleted",
+                    "failed",
+                    "different",
+                    "no_call",
+                ],
+                19,
+            ),
             Self::BedGraph => (&[], 5),
             Self::NarrowPeak => (&["signalValue", "pValue", "qValue", "peak"], 11),
             Self::BroadPeak => (&["signalValue", "pValue", "qValue"], 10),
@@ -117,7 +142,10 @@ impl FeatureFormat {
             _ if text.is_empty() => {}
             _ => {
                 let (names, next) = self.columns();
-                for (place, value) in text.split('\t').enumerate() {
+                // modkit separates its own columns by spaces.
+                let is_separator =
+                    |character| character == '\t' || (character == ' ' && self == Self::BedMethyl);
+                for (place, value) in text.split(is_separator).enumerate() {
                     match names.get(place) {
                         Some(name) => found(name, value),
                         None => found(&format!("column{}", next + place - names.len()), value),
@@ -214,6 +242,14 @@ mod tests {
         check(Gtf, r#"a "";b"#, &[("a", ""), ("b", "")]);
         check(Gtf, r#"a "open; b "c""#, &[("a", "open; b "), ("c\"", "")]);
         check(Bed, "", &[]);
+        let methyl = [
+            ("thickStart", "1"),
+            ("thickEnd", "2"),
+            ("itemRgb", "0"),
+            ("coverage", "4"),
+            ("percent_modified", "75.00"),
+        ];
+        check(FeatureFormat::BedMethyl, "1\t2\t0\t4 75.00", &methyl);
         check(
             Bed,
             "1\t2\t3\t4\t5\t6\t7",

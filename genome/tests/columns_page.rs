@@ -87,7 +87,7 @@ A table that BED, GFF3 or GTF files were loaded into, a row for each feature.
 const AFTER_FEATURES: &str = "
 `attributes['tag']` is the first value of that name, NULL if the feature has none; `attribute_values(attributes, 'tag')` lists all.
 Further columns have the names of their
-format, as `thickStart` in BED, `peak` in narrowPeak or `chrom2` in BEDPE; a column without a name is `column13`.
+format, as `thickStart` in BED, `peak` in narrowPeak, `percent_modified` in bedMethyl or `chrom2` in BEDPE; a column without a name is `column13`.
 
 ## References
 

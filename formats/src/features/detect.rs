@@ -23,6 +23,7 @@ pub(crate) fn format_of_name(extension: &str) -> Option<FeatureFormat> {
         "bedgraph" | "bdg" | "bg" => FeatureFormat::BedGraph,
         "narrowpeak" => FeatureFormat::NarrowPeak,
         "broadpeak" => FeatureFormat::BroadPeak,
+        "bedmethyl" => FeatureFormat::BedMethyl,
         "bedpe" => FeatureFormat::Bedpe,
         "gff" | "gff3" => FeatureFormat::Gff3,
         "gtf" => FeatureFormat::Gtf,
@@ -89,7 +90,7 @@ fn bed(
     declared: Option<FeatureFormat>,
     named: Option<FeatureFormat>,
 ) -> Option<FeatureFormat> {
-    use FeatureFormat::{Bed, BedGraph, Bedpe, BroadPeak, NarrowPeak};
+    use FeatureFormat::{Bed, BedGraph, BedMethyl, Bedpe, BroadPeak, NarrowPeak};
     let &[_, start, end, ref rest @ ..] = records.first()?.as_slice() else { return None };
     if position(start).and(position(end)).is_none() || named.or(declared).is_none() && is_matrix(records) {
         return None;
@@ -97,6 +98,9 @@ fn bed(
     let declared = declared.filter(|declared| matches!(declared, BedGraph | NarrowPeak | BroadPeak));
     Some(declared.unwrap_or_else(|| match *rest {
         [value] if is_number(value) => BedGraph,
+        [_, _, _, _, _, _, ref counts @ ..] if are_modifications(counts, named == Some(BedMethyl)) => {
+            BedMethyl
+        }
         [_, start, end, ..]
             if position(start).and(position(end)).is_some()
                 && (named == Some(Bedpe) || are_pairs(records)) =>
@@ -117,6 +121,18 @@ fn bed(
         }
         _ => Bed,
     }))
+}
+
+/// Whether the columns after the ninth are the nine counts of modkit, or in a file so named also the two of ENCODE.
+fn are_modifications(columns: &[&[u8]], is_named: bool) -> bool {
+    let counts: Vec<_> = columns.iter().flat_map(|column| column.split(|byte| *byte == b' ')).collect();
+    match counts[..] {
+        _ if !counts.iter().all(|count| is_number(count)) => false,
+        [_, _, ..] if is_named => true,
+        // The second is a percentage, where BED12 has the sizes of blocks.
+        [_, percent, _, _, _, _, _, _, _] => percent.contains(&b'.'),
+        _ => false,
+    }
 }
 
 fn position(field: &[u8]) -> Option<i64> {

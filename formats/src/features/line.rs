@@ -49,7 +49,7 @@ impl<'a> Iterator for Fields<'a> {
 }
 
 /// Returns the name of a line's contig.
-pub(super) fn contig(line: &[u8]) -> &[u8] {
+pub(crate) fn contig(line: &[u8]) -> &[u8] {
     Fields::of(line).next().unwrap_or_default()
 }
 
@@ -170,7 +170,10 @@ pub fn texts<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureTexts<'a> {
         FeatureFormat::Wiggle => {
             FeatureTexts { score: word(fields.len().saturating_sub(1)), ..FeatureTexts::default() }
         }
-        FeatureFormat::Bed | FeatureFormat::NarrowPeak | FeatureFormat::BroadPeak => FeatureTexts {
+        FeatureFormat::Bed
+        | FeatureFormat::NarrowPeak
+        | FeatureFormat::BroadPeak
+        | FeatureFormat::BedMethyl => FeatureTexts {
             name: field(3),
             score: word(4),
             strand: word(5),
@@ -244,7 +247,10 @@ pub fn put_line(
             number(end, out);
             columns(&[score, attributes], out);
         }
-        FeatureFormat::Bed | FeatureFormat::NarrowPeak | FeatureFormat::BroadPeak => {
+        FeatureFormat::Bed
+        | FeatureFormat::NarrowPeak
+        | FeatureFormat::BroadPeak
+        | FeatureFormat::BedMethyl => {
             number(start, out);
             number(end, out);
             columns(&[name, score, strand, attributes], out);

@@ -51,6 +51,7 @@ fn a_file_comes_back_as_it_was() {
         (Bed, 1, "chr1\t8e02\t900\n"),
         (Bed, 1, "chr1\t5\t9\n# between\n\nchr1\t6\t9\n# behind\n"),
         (Bed, 1, "chré\t5\t9\n"),
+        (FeatureFormat::BedMethyl, 0, "chr1\t5\t6\tm\t4\t+\t5\t6\t255,0,0\t4 75.00 3 1 0 0 0 0 0\n"),
         (BedGraph, 0, "chr1\t0\t10\t0.50\nchr1\t10\t20\t1e3\n"),
         (NarrowPeak, 0, "chr1\t1\t2\tp\t0\t.\t5.1\t2\t-1\t3\n"),
         (Bedpe, 0, "chr1\t1\t9\tchr2\t5\t7\tpair\t1\t+\t-\nchr1\t1\t9\tchr2\t5\t7\n"),
