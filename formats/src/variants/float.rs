@@ -1,7 +1,20 @@
 //! The floats of a BCF as text.
 
-/// Writes a number with six digits, as htslib does: halves are rounded away from zero.
+/// Writes a number as htslib does, unless its six digits would be read as another number.
 pub(super) fn put_float(number: f32, out: &mut Vec<u8>) {
+    let start = out.len();
+    put_six_digits(number, out);
+    let written = out.get(start..).and_then(|text| std::str::from_utf8(text).ok());
+    if number.is_finite() && written.and_then(|text| text.parse().ok()) != Some(number) {
+        out.truncate(start);
+        let text =
+            if (1e-4..1e9).contains(&number.abs()) { format!("{number}") } else { format!("{number:e}") };
+        out.extend_from_slice(text.as_bytes());
+    }
+}
+
+/// Writes a number with six digits; halves are rounded away from zero.
+fn put_six_digits(number: f32, out: &mut Vec<u8>) {
     /// Digits behind the point that take part in the rounding.
     const DECIMALS: usize = 10;
     let number = f64::from(number);
@@ -70,7 +83,16 @@ mod tests {
             (f32::INFINITY, "inf"),
         ] {
             let mut out = Vec::new();
-            put_float(number, &mut out);
+            put_six_digits(number, &mut out);
+            assert_eq!(String::from_utf8(out).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn numbers_keep_all_their_bits() {
+        for expected in ["0.1", "1.99681e-05", "1234567.5", "0.010000001", "1.2345678e-9", "inf"] {
+            let mut out = Vec::new();
+            put_float(expected.parse().unwrap(), &mut out);
             assert_eq!(String::from_utf8(out).unwrap(), expected);
         }
     }
