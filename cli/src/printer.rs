@@ -90,11 +90,10 @@ impl Printer {
 
     /// Tells the printer that `text` is all that is asked for the file at `path`. A single query then writes a BED
     /// as COPY does, with the lines and the header of whole features.
-    pub fn expect_only(&mut self, text: &str, context: &Context, path: Option<&Path>) {
+    pub fn expect_only(&mut self, text: &str, _: &Context, path: Option<&Path>) {
         let is_bed = self.style.format.is_none()
             && matches!(&self.target, Target::File(file) if file.format() == Some(Format::Bed));
-        // COPY takes no parameters.
-        if let Some(path) = path.filter(|_| is_bed && context.parameters.is_empty())
+        if let Some(path) = path.filter(|_| is_bed)
             && Statement::parse(text).is_ok_and(|only| matches!(only.ast(), ast::Statement::Query(_)))
         {
             self.target = Target::Records(path.to_owned(), false);

@@ -84,11 +84,15 @@ impl<'a> Context<'a> {
 
     /// Starts a planned query with the statement's parameters, whose values are those of one run.
     pub(crate) async fn start_once(&mut self, prepared: &Prepared, pin: Pin) -> Result<Started, QueryError> {
-        let values = match self.parameters.are_bound() {
-            true => query::values(&self.parameters, &prepared.parameters()?)?,
-            false => None,
-        };
-        self.start(prepared, values, pin).await
+        self.start(prepared, self.values(prepared)?, pin).await
+    }
+
+    /// Returns the values of the parameters for the one run of a query.
+    pub(crate) fn values(&self, prepared: &Prepared) -> Result<Option<ParamValues>, QueryError> {
+        match self.parameters.are_bound() {
+            true => query::values(&self.parameters, &prepared.parameters()?),
+            false => Ok(None),
+        }
     }
 
     /// Starts a planned query when its turn comes. The catalog version stays pinned until the last row, or until

@@ -8,6 +8,7 @@ mod file_name;
 mod json;
 mod markdown;
 mod nested;
+mod portable;
 mod result_file;
 mod sam;
 mod sequences;
@@ -37,6 +38,7 @@ use delimited::{Cells, DelimitedWriter};
 pub(crate) use file_name::ending;
 pub use file_name::{FileFormat, FileNameError};
 use json::Integers;
+use portable::Limits;
 pub use result_file::{ResultFile, ResultFileError};
 use sequences::SequenceWriter;
 pub use terminal::{Screen, ScreenWriter};
@@ -229,6 +231,16 @@ pub enum OutputError {
         /// The format.
         format: &'static str,
     },
+    /// A row has a value that the format cannot hold.
+    #[error("row {row}: {column}: {reason}")]
+    Value {
+        /// The number of the row, from 1.
+        row: usize,
+        /// The column.
+        column: String,
+        /// What is wrong with the value.
+        reason: String,
+    },
 }
 
 impl OutputError {
@@ -267,6 +279,11 @@ pub trait ResultWriter: Send {
     ///
     /// If the output refuses the bytes, or the rows do not fit the format.
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError>;
+
+    /// Returns the number of rows so far that the format has no record for.
+    fn skipped_rows(&self) -> u64 {
+        0
+    }
 
     /// Writes the end of the format and flushes.
     ///
@@ -315,7 +332,9 @@ pub fn writer<'a, W: Write + Send + 'a>(
             let compression = Compression::ZSTD(ZstdLevel::default());
             let properties = WriterProperties::builder().set_compression(compression).build();
             let schema = distinct(&schema);
-            Box::new(Parquet(ArrowWriter::try_new(output, Arc::clone(&schema), Some(properties))?, schema))
+            let written =
+                Limits::KeysAndStructs.apply(&RecordBatch::new_empty(Arc::clone(&schema)))?.schema();
+            Box::new(Parquet(ArrowWriter::try_new(output, written, Some(properties))?, schema))
         }
     })
 }
@@ -362,7 +381,7 @@ struct Parquet<W: Write + Send>(ArrowWriter<W>, SchemaRef);
 
 impl<W: Write + Send> ResultWriter for Parquet<W> {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
-        Ok(self.0.write(&renamed(batch, &self.1)?)?)
+        Ok(self.0.write(&Limits::KeysAndStructs.apply(&renamed(batch, &self.1)?)?)?)
     }
 
     fn finish(self: Box<Self>) -> Result<(), OutputError> {

@@ -48,7 +48,10 @@ fn finish(begun: Result<Begun, QueryError>, registration: Registration) -> Resul
 async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
     let Statement { ast: statement, .. } = context.statement;
     context.session.allow(statement)?;
-    let takes_parameters = matches!(statement, ast::Statement::Query(_) | ast::Statement::Insert(_));
+    let takes_parameters = match statement {
+        ast::Statement::Copy(copy) => matches!(copy.source, ast::CopySource::Query(_)),
+        other => matches!(other, ast::Statement::Query(_) | ast::Statement::Insert(_)),
+    };
     if context.parameters.are_bound() && !takes_parameters {
         return Err(QueryError::at(statement.at().0, "only a query and INSERT take parameters"));
     }

@@ -77,6 +77,13 @@ impl Dataset {
         }
     }
 
+    /// Returns the same records with the columns from which files are written again; `None` for calls.
+    pub(crate) fn with_lines(&self) -> Option<Self> {
+        let store = (self.storage.clone(), Arc::clone(&self.cache), self.lines);
+        let new = || Self::new((Arc::clone(&self.entry), None), store, View::Raw, self.files.clone());
+        (!self.has_calls()).then(|| Self { contigs: Arc::clone(&self.contigs), ..new() })
+    }
+
     /// Whether the rows have places, by which the index finds them and which order them.
     pub(crate) fn has_places(&self) -> bool {
         self.entry.kind != TableKind::Rows

@@ -1,6 +1,6 @@
 //! Runs queries: from a syntax tree and a catalog version to a stream of record batches.
 
-use std::{fmt, sync::Arc};
+use std::{fmt, path::Path, sync::Arc};
 
 use arrow::datatypes::{DataType, Schema, SchemaRef};
 use datafusion::{
@@ -9,14 +9,15 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TreeNode},
     },
+    datasource::source_as_provider,
     execution::{SessionState, TaskContext},
     logical_expr::{ExplainFormat, ExplainOption, Expr, LogicalPlan, LogicalPlanBuilder},
     optimizer::{AnalyzerRule, analyzer::type_coercion::TypeCoercion},
 };
-use genomdb_layout::catalog::Catalog;
+use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
-    Bound, ColumnDefinition, ContigNumberRule, Query, TableMetadata, Warnings, explain_call, know_contigs,
-    stored_metadata,
+    Bound, ColumnDefinition, ContigNumberRule, Query, RecordPlan, TableMetadata, Warnings, explain_call,
+    know_contigs, stored_metadata,
 };
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
@@ -33,6 +34,7 @@ use crate::{
     session::{self, Setting},
     setting_bounds,
     snapshot::{Snapshot, SnapshotTables},
+    table::StoredTable,
     usage::RunOptions,
 };
 
@@ -177,11 +179,36 @@ impl Executor {
     ///
     /// If the query cannot be lowered or planned: an unknown name, a wrong type, …
     pub fn plan(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<LogicalPlan> {
+        Ok(self.bind_and_warn(catalog, query, text)?.plan)
+    }
+
+    /// Plans a query whose rows become a file with records of a `kind`.
+    ///
+    /// # Errors
+    ///
+    /// As [`Executor::plan`].
+    pub fn plan_records(
+        &self,
+        catalog: &Arc<Catalog>,
+        (query, text): (&Query, &str),
+        kind: TableKind,
+    ) -> Result<RecordPlan> {
+        let for_file =
+            |source: &_| source_as_provider(source).ok()?.downcast_ref::<StoredTable>()?.for_file(kind);
+        RecordPlan::new(self.bind_and_warn(catalog, query, text)?, &for_file)
+    }
+
+    /// Returns the directory for data that a query cannot hold in memory.
+    pub fn spill_folder(&self) -> &Path {
+        &self.config.spill_folder
+    }
+
+    fn bind_and_warn(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {
         let bound = self.bind(catalog, query, text)?;
         if let Some(warnings) = &self.warnings {
             warnings.adopt(&bound.warnings, &self.query_options().warnings)?;
         }
-        Ok(bound.plan)
+        Ok(bound)
     }
 
     fn bind(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {

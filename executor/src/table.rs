@@ -8,10 +8,12 @@ use datafusion::{
     catalog::{Session, TableProvider},
     common::runtime::SpawnedTask,
     common::{DFSchema, Result, Statistics, exec_datafusion_err, stats::Precision, tree_node::TreeNode},
+    datasource::provider_as_source,
     logical_expr::{Expr, TableProviderFilterPushDown, TableType},
     physical_plan::ExecutionPlan,
 };
-use genomdb_planner::{ContigNames, Pruning, TableMetadata, can_fail};
+use genomdb_layout::catalog::TableKind;
+use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, TableName, can_fail};
 
 use crate::{
     dataset::Dataset,
@@ -34,6 +36,15 @@ impl StoredTable {
     /// The address of the files that are read where they lie, if the rows are not stored.
     pub(crate) fn files(&self) -> Option<(&str, &Self)> {
         self.dataset.files.as_ref().map(|_| (self.dataset.entry.name.as_str(), self))
+    }
+
+    /// Returns the table as a file of its records needs it, if these are of a `kind`.
+    pub(crate) fn for_file(&self, kind: TableKind) -> Option<RecordTable> {
+        let entry = Some(&self.dataset.entry).filter(|entry| entry.kind == kind)?;
+        let dataset = if self.dataset.files.is_some() { FILES } else { &entry.dataset };
+        let table = Self::new(Arc::new(self.dataset.with_lines()?), self.pushdown);
+        let name = TableName { dataset: dataset.to_owned(), name: entry.name.clone() };
+        Some(RecordTable { name, source: provider_as_source(Arc::new(table)) })
     }
 
     pub(crate) fn metadata(&self) -> TableMetadata {

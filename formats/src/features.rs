@@ -21,6 +21,7 @@ use crate::{
 };
 
 pub(crate) use detect::{format_of, format_of_name};
+pub(crate) use line::contig;
 pub use line::{put_line, texts};
 use wiggle::Steps;
 

@@ -20,6 +20,7 @@ mod byte_stream;
 mod cram;
 mod cram_index;
 mod detect;
+mod encode;
 mod error;
 mod features;
 mod file_index;
@@ -27,6 +28,7 @@ mod header;
 mod json;
 mod line_writer;
 mod long_cigar;
+mod merge;
 mod reader;
 mod reference;
 mod region_index;
@@ -50,6 +52,9 @@ pub use bgzf::{BgzfWriter, BlockStarts, Stretches};
 pub use cram::{CramOptions, CramVersion, CramWriter};
 pub use cram_index::{CramIndex, CramParts};
 pub use detect::{Format, format_of, is_named_as_features};
+pub use encode::{
+    AlignmentEncoder, ColumnUse, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder, variant_fields,
+};
 pub use error::{Fault, FormatError};
 pub use features::{
     FeatureCodec, FeatureReader, Survey, feature_header, put_line as put_feature, texts as feature_texts,
@@ -57,6 +62,10 @@ pub use features::{
 pub use file_index::{FileIndex, IndexedFormat, RecordOutput};
 pub use header::{Header, ReadGroup};
 pub use line_writer::{LineFile, LineWriter};
+pub use merge::{
+    AlignmentHeader, Renames, VariantHeader, merged_feature_header, with_read_groups, with_sample_of_calls,
+    with_sample_of_reads,
+};
 pub use reader::{Codec, OpenOptions, Reader};
 pub use reference::{FastaFile, FastaScan, KnownSequence, KnownSequences};
 pub use region_index::{RegionIndex, Stretch, join_stretches};

@@ -18,6 +18,8 @@ use crate::{
     slip::Slips,
 };
 
+pub(crate) use optional_field::parse as parse_optional_field;
+pub(crate) use record::{Numbers, Parser};
 pub use writer::{Writer, write_optional_fields};
 pub(crate) use writer::{line_of, put_letters};
 
@@ -94,6 +96,7 @@ impl Reader {
 /// # Errors
 ///
 /// If a line is no record, or names a contig that the header lacks.
+#[deprecated(note = "`AlignmentEncoder` makes records of rows without SAM text")]
 pub fn read_lines(
     lines: &[u8],
     header: &Header,

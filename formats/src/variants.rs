@@ -26,7 +26,9 @@ use crate::{
     slip::Slips,
     source::Input,
 };
-use header::{HeaderReader, Version};
+use header::HeaderReader;
+pub(crate) use header::Version;
+pub(crate) use line::interval_of;
 pub use line::{VariantTexts, put_line, texts};
 pub use put_bcf::{BcfEncoder, UsedNames};
 use rules::Rules;

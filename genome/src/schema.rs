@@ -52,6 +52,11 @@ pub const CONTIG_NUMBER: &str = "contig_number";
 /// The column with the line of a record in its file.
 pub const LINE: &str = "line";
 
+/// The column with which a row on its way to a file names the source that it was loaded from.
+pub const ROW_SOURCE: &str = "__source";
+/// The column with which such a row keeps its line in that source, for the spelling of its values.
+pub const ROW_LINE: &str = "__line";
+
 /// Returns a schema with the columns behind the others from which files are written again: the order of contigs and,
 /// for variants and features, the lines.
 pub fn with_places(schema: &Schema, has_lines: bool) -> Schema {

@@ -5,13 +5,17 @@ mod sequences;
 
 pub use lines::{indexed, lines_of};
 
-use std::io::{self, Write};
+use std::{
+    borrow::Cow,
+    io::{self, Write},
+};
 
 use genomdb_formats::{
     AlignmentFile, AlignmentForm, AlignmentWriter, Beside, CramOptions, Format, UsedNames,
+    with_sample_of_calls, with_sample_of_reads,
 };
 use genomdb_genome::alignment::tag::TagKey;
-use genomdb_layout::catalog::{Catalog, TableKind};
+use genomdb_layout::catalog::{Catalog, SourceSummary, TableKind};
 use genomdb_storage::Storage;
 
 use crate::{
@@ -67,6 +71,16 @@ pub struct Written {
     pub index: Option<Beside>,
 }
 
+/// Returns the header of a source with the name that its sample was given when it was loaded.
+pub fn named_header<'a>(kind: TableKind, source: &SourceSummary, header: &'a [u8]) -> Cow<'a, [u8]> {
+    let is_of_all = |sample| source.read_groups.iter().all(|group| group.sample.as_ref() == Some(sample));
+    match (kind, source.samples.as_slice()) {
+        (TableKind::Variants, [_]) => with_sample_of_calls(header, &source.samples),
+        (TableKind::Alignments, [sample]) if is_of_all(sample) => with_sample_of_reads(header, sample),
+        _ => header.into(),
+    }
+}
+
 /// Reads the names of filters and fields that the variants of a source use. Blocks.
 ///
 /// # Errors
@@ -100,13 +114,14 @@ pub fn write_source(
     match entry.kind {
         TableKind::Alignments => {
             let mut reader = SourceReader::open(storage, entry, summary, config.clone())?;
+            let header = named_header(entry.kind, summary, reader.header_text());
             let file = AlignmentFile {
                 form: match &export.form {
                     SourceForm::Bam => AlignmentForm::Bam,
                     SourceForm::Cram(options) => AlignmentForm::Cram(options.clone()),
                     SourceForm::Text | SourceForm::Bcf => AlignmentForm::Sam,
                 },
-                header: reader.header_text(),
+                header: &header,
                 contigs: reader.contigs().clone(),
                 listed: reader.contigs_of_header(),
                 tags: export.tags.clone(),

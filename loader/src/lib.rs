@@ -57,7 +57,9 @@ pub use config::Config;
 pub use contigs::ContigMismatch;
 pub use drop::{Garbage, drop_source, drop_table};
 pub use error::{LoadError, OtherKind};
-pub use export::{Export, ExportError, SourceForm, Written, indexed, lines_of, used_names, write_source};
+pub use export::{
+    Export, ExportError, SourceForm, Written, indexed, lines_of, named_header, used_names, write_source,
+};
 pub use in_place::{DistantFile, Fetch, FilePart, FileParts, FileTable, OnWarning, Place, Stopped};
 pub use ingest::{IngestMode, IngestReport, IngestRequest, RowsFile, ingest};
 pub use leftovers::collect_leftovers;

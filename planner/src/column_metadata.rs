@@ -10,7 +10,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::datatypes::Schema;
 use datafusion::common::Result;
-use genomdb_genome::variant::Section;
+use genomdb_genome::variant::{Number, Section};
 use genomdb_layout::catalog::TableKind;
 pub use stored::stored_metadata;
 
@@ -93,6 +93,21 @@ impl ColumnMetadata {
     /// Returns the contigs that the column names.
     pub const fn contigs(&self) -> Option<&Arc<ContigNames>> {
         self.contigs.as_ref()
+    }
+
+    /// Returns the samples of each source.
+    pub fn samples(&self) -> Option<&[Vec<String>]> {
+        self.samples.as_deref()
+    }
+
+    /// Returns a function that gives the `Number` of a field, if that depends on the alleles; may block on the store.
+    ///
+    /// # Errors
+    ///
+    /// If a header cannot be read.
+    pub fn numbers(&self) -> Result<impl Fn(&str) -> Option<Number> + use<>> {
+        let numbers = self.definitions.as_ref().map(Definitions::numbers).transpose()?.unwrap_or_default();
+        Ok(move |field: &str| numbers.get(field)?.in_source(None))
     }
 
     /// Returns the names of the samples, each once.

@@ -158,7 +158,7 @@ impl ContigNames {
     }
 
     /// Returns the contigs as the table lists them.
-    pub(crate) fn listed_contigs(&self) -> impl Iterator<Item = &Contig> {
+    pub fn listed_contigs(&self) -> impl Iterator<Item = &Contig> {
         self.table.contigs.iter()
     }
 

@@ -53,6 +53,8 @@ pub enum WarningCode {
     ZeroIndex,
     /// Two columns differ only in the case of their names.
     ColumnCase,
+    /// A file cannot hold a column or a row of its query.
+    NotWritten,
 }
 
 impl WarningCode {
@@ -73,6 +75,7 @@ impl WarningCode {
         (Self::FileFormat, "file_format"),
         (Self::ZeroIndex, "zero_index"),
         (Self::ColumnCase, "column_case"),
+        (Self::NotWritten, "not_written"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.
@@ -102,7 +105,9 @@ impl Warning {
         Self { code, message: message.into(), hint: None, span: None }
     }
 
-    pub(crate) fn with_hint(self, hint: impl Into<String>) -> Self {
+    /// Adds the remedy.
+    #[must_use]
+    pub fn with_hint(self, hint: impl Into<String>) -> Self {
         Self { hint: Some(hint.into()), ..self }
     }
 

@@ -261,10 +261,12 @@ fn records_of_files_that_were_not_loaded_keep_their_header() {
     copy("again.vcf", &format!("SELECT * FROM '{}' WHERE qual = 5", path("some.vcf.gz")));
     let places = lines(&path("again.vcf"), "chr1");
     assert_eq!(places, [&lines(&path("1.vcf"), "chr1")[..], &lines(&path("0.vcf"), "chr1\t90")].concat());
-    // A join gives a variant for each row of the other side, and a file has it once.
+    // A join gives a variant for each row of the other side, and so does its file.
     let many = "(SELECT 'chr1' AS chrom UNION ALL SELECT 'chr1') AS other ON v.chrom = other.chrom";
     copy("joined.vcf", &format!("SELECT v.* FROM '{}' AS v JOIN {many}", path("1.vcf")));
-    assert_eq!(lines(&path("joined.vcf"), "chr1"), lines(&path("1.vcf"), "chr1"));
+    let twice: Vec<_> =
+        lines(&path("1.vcf"), "chr1").into_iter().flat_map(|line| [line.clone(), line]).collect();
+    assert_eq!(lines(&path("joined.vcf"), "chr1"), twice);
     copy("some.bcf", &format!("SELECT * FROM '{}'", path("0.vcf")));
     copy("back.vcf", &format!("SELECT * FROM '{}'", path("some.bcf")));
     assert_eq!(lines(&path("back.vcf"), "chr1"), lines(&path("0.vcf"), "chr1"));
@@ -305,25 +307,31 @@ fn every_way_to_a_file_gives_its_format_or_an_error() {
         ("r", "fasta", "", Ok(">b\nGT\n")),
         ("s", "fasta", "", Ok(">a x\nAC\n>b\nGT\n")),
         ("v_calls", "bed", "", Ok("chr11\t5012999\t")),
-        ("(SELECT * REPLACE (start + 3 AS start) FROM b)", "bed", "", Ok("c\t3\t50\t")),
-        ("(FROM tile(b, 30))", "bed", "", Ok("c\t0\t30\t")),
-        ("(FROM cluster(b))", "bed", "", Ok("c\t0\t50\t")),
+        (
+            "(SELECT * REPLACE (start + 3 AS start) FROM b)",
+            "bed",
+            "",
+            Ok("track name=x\nc\t3\t50\tn\t5\t+\t0\t"),
+        ),
+        ("(FROM tile(b, 30))", "bed", "", Ok("track name=x\nc\t0\t30\tn\t")),
+        ("(FROM cluster(b))", "bed", "", Ok("track name=x\nc\t0\t50\tn\t")),
         (
             "(FROM subtract(g, (SELECT 'c' AS chrom, 0 AS start, 6 AS end)))",
             "gtf",
             "",
-            Err("changes `start`"),
+            Ok("c\tx\texon\t7\t9\t.\t-\t.\tgene_id"),
         ),
-        ("(FROM split_multiallelic(v))", "vcf", "", Err("changes `alt`")),
-        ("(FROM v SAMPLES ('NA12891'))", "vcf", "", Err("option SAMPLES")),
-        ("(SELECT * EXCLUDE (genotypes) FROM v)", "vcf", "", Err("whole records")),
+        ("(FROM split_multiallelic(v))", "vcf", "", Ok("##fileformat")),
+        ("(FROM v SAMPLES ('NA12891'))", "vcf", "", Ok("##fileformat")),
+        ("(SELECT * EXCLUDE (genotypes) FROM v)", "vcf", "", Ok("##fileformat")),
         ("(FROM v WHERE ANY SAMPLE (is_het(GT)))", "vcf", "", Ok("##fileformat")),
         ("w", "csv", ", SOURCE 'none'", Err("no source 'none'")),
-        ("(FROM g)", "gff3", "", Err("was loaded from GTF")),
+        ("(FROM g)", "gff3", "", Ok("##gff-version 3\nc\tx\texon\t5\t9\t.\t-\t.\tgene_id=g\n")),
         ("(FROM w WHERE start > 3)", "wig", "", Err("wiggle")),
-        ("(SELECT start FROM g)", "gtf", "", Err("whole records")),
+        ("(SELECT start FROM g)", "gtf", "", Err("no `chrom`")),
     ] {
         let file = path(&format!("out.{format}"));
+        _ = std::fs::remove_file(&file);
         let (_, _, said) = query(&format!("COPY {subject} TO '{file}' (PROGRAM FALSE{more})"));
         let by_ending = (std::fs::read_to_string(&file).unwrap_or_default(), said);
         let (_, sent, said) =
@@ -342,4 +350,49 @@ fn every_way_to_a_file_gives_its_format_or_an_error() {
     for name in ["1.bed", "2.bed", "3.bed"] {
         assert_eq!(std::fs::read_to_string(path(name)).unwrap(), BED, "{name}");
     }
+}
+
+#[test]
+fn changed_records_are_those_of_bcftools_and_bedtools() {
+    if !["bcftools", "bedtools", "samtools"].into_iter().all(has_program) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).display().to_string();
+    let header = "##fileformat=VCFv4.2\n##contig=<ID=c,length=20>\n\
+        ##INFO=<ID=AF,Number=A,Type=Float,Description=\"f\">\n##INFO=<ID=DP,Number=1,Type=Integer,Description=\"d\">\n\
+        ##INFO=<ID=SIG,Number=1,Type=String,Description=\"s\">\n##FORMAT=<ID=GT,Number=1,Type=String,Description=\"g\">\n\
+        ##FORMAT=<ID=AD,Number=R,Type=Integer,Description=\"a\">\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT\ta\n";
+    for (name, header, text) in [
+        ("ref.fa", ">c\n", "GGCAAAATTCACACAGGTCA\n"),
+        (
+            "a.vcf",
+            header,
+            "c 1 . G T 9 . DP=3 GT 0/1\nc 6 x AA A,AAA 50 PASS DP=9;AF=0.25,0.5 GT:AD 1/2:1,4,4\n",
+        ),
+        ("known.vcf", header, "c 1 rs1 G T . . SIG=benign GT 0/0\n"),
+        ("a.bed", "", "c 5 9 one 5 +\nc 8 12 two 0 -\n"),
+        ("sizes", "", "c 20\n"),
+    ] {
+        std::fs::write(path(name), format!("{header}{}", text.replace(' ', "\t"))).unwrap();
+    }
+    let run =
+        |name: &str, arguments: &str| tool(name, folder.path(), &arguments.split(' ').collect::<Vec<_>>());
+    let write = |name: &str, query: &str| {
+        said(folder.path(), &["query", "-o", &path(name), &query.replace("'@", &format!("'{}", path("")))]);
+    };
+    write("norm.bcf", "FROM normalize(split_multiallelic('@a.vcf'), reference => '@ref.fa')");
+    run("bcftools", "norm -m- -f ref.fa -o theirs.vcf a.vcf");
+    assert_eq!(run("bcftools", "view -H norm.bcf"), run("bcftools", "view -H theirs.vcf"));
+    write("a.vcf.gz", "FROM '@a.vcf'");
+    write("known.vcf.gz", "FROM '@known.vcf'");
+    write(
+        "annotated.vcf",
+        "SELECT a.* REPLACE (coalesce(k.id, a.id) AS id), k.info.SIG FROM '@a.vcf' a \
+         LEFT JOIN '@known.vcf' k ON a.variant MATCHES k.variant",
+    );
+    run("bcftools", "annotate -a known.vcf.gz -c ID,SIG -o theirs.vcf a.vcf.gz");
+    assert_eq!(run("bcftools", "view -H annotated.vcf"), run("bcftools", "view -H theirs.vcf"));
+    write("wide.bed", "SELECT * REPLACE (start - 2 AS start, \"end\" + 2 AS \"end\") FROM '@a.bed'");
+    assert_eq!(lines(&path("wide.bed"), ""), run("bedtools", "slop -b 2 -g sizes -i a.bed"));
 }

@@ -2,22 +2,22 @@
 
 mod client;
 mod file;
-mod headers;
-mod make;
+mod layout;
 mod origins;
 mod partition;
-mod selected;
+mod plan;
+mod seen;
+mod sink;
+mod spool;
 mod target;
-mod unchanged;
 mod whole;
 
 use std::{path::Path, sync::Arc};
 
-use genomdb_executor::Executor;
 use genomdb_formats::{Beside, CramOptions, CramVersion};
 use genomdb_genome::alignment::tag::TagKey;
 use genomdb_grammar::ast::{Copy, CopySource, Name, OptionValue, Query, Statement, Text};
-use genomdb_layout::catalog::{SourceSummary, TableKind};
+use genomdb_layout::catalog::TableKind;
 use genomdb_loader::{CancelToken, known_references};
 use tokio::task::JoinHandle;
 
@@ -28,7 +28,7 @@ use crate::{
     blocking::ended,
     context::Started,
     files::DataFiles,
-    output::{self, FileFormat, Format, ResultFile},
+    output::{self, FileFormat, ResultFile},
 };
 use target::{FileKind, Target};
 
@@ -39,7 +39,7 @@ pub fn is_of_records(path: &Path) -> bool {
 }
 
 /// The options of the statement.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Options {
     /// The format, as an ending of a file's name.
     format: Option<String>,
@@ -181,8 +181,10 @@ impl<'a> Subject<'a> {
                         options.check(Some(entry.kind))?;
                         return Ok(Self::Whole(name, source.name.clone()));
                     }
-                    // The rows of any table may have the columns for BED, FASTA or FASTQ.
-                    Err(_) if target.format().is_ok() => {}
+                    // The rows of any table may have the columns for BED, FASTA or FASTQ, and features are converted.
+                    Err(_)
+                        if target.format().is_ok() || [entry.kind, kind.kind] == [TableKind::Features; 2] => {
+                    }
                     Err(other) => return Err(other.place(name.at.0)),
                 }
             }
@@ -202,7 +204,7 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy, file: &Text) -> 
                 whole::begin(context, name, &source, (&options, &target)).await?.end(context).await
             }
             Subject::Selected(query, text) => {
-                selected::ready(context, (&query, &text), &options, &target).await?.write(context).await
+                plan::begin(context, (&query, &text), &options, &target).await?.end(context).await
             }
         }
     };
@@ -221,9 +223,7 @@ pub(crate) async fn send(context: &mut Context<'_>, copy: &Copy) -> Result<Start
     let target = Target::of(Path::new(""), Some(format))?.for_client(chunks);
     let mut working = match Subject::of(context, copy, (&options, &target)).await? {
         Subject::Whole(name, source) => whole::begin(context, name, &source, (&options, &target)).await?,
-        Subject::Selected(query, text) => {
-            selected::ready(context, (&query, &text), &options, &target).await?.begin_one(context).await?
-        }
+        Subject::Selected(query, text) => plan::begin(context, (&query, &text), &options, &target).await?,
     };
     let permit = working.permit.take().ok_or_else(|| QueryError::invalid("the query has no source span"))?;
     Ok(Started { rows: client::rows(received, working), permit, options: context.session.query_options() })
@@ -237,20 +237,13 @@ fn query_of(text: &str) -> Result<Query, QueryError> {
     }
 }
 
-/// Returns an executor with the setting that a format needs.
-fn executor_for(context: &Context<'_>, format: Format) -> Result<Executor, QueryError> {
-    let setting = format.setting();
-    let session = setting.map(|(name, value)| context.session.with_setting(name, value)).transpose()?;
-    Ok(session.as_ref().unwrap_or(context.session).executor_for(&context.registration))
-}
-
-/// Returns the places of samples in their source.
-fn places_of(names: &str, source: &SourceSummary) -> Result<Vec<usize>, QueryError> {
-    let place = |name: &str| {
-        let place = source.samples.iter().position(|sample| sample == name);
-        place.ok_or_else(|| QueryError::invalid(format!("'{}' has no sample `{name}`", source.name)))
+/// Returns the indexes of some samples, with commas between their `names`, among all.
+fn indexes_of(names: &str, samples: &[String]) -> Result<Vec<usize>, QueryError> {
+    let index = |name: &str| {
+        let index = samples.iter().position(|sample| sample == name);
+        index.ok_or_else(|| QueryError::invalid(format!("the variants have no sample `{name}`")))
     };
-    names.split(',').map(|name| place(name.trim())).collect()
+    names.split(',').map(|name| index(name.trim())).collect()
 }
 
 /// Completes a file, and writes its index beside it. An index that was asked for (`wished`) must be possible.

@@ -40,6 +40,14 @@ impl<W: Write> BedWriter<W> {
     }
 }
 
+/// Returns why a text cannot be the field with this index.
+fn fault(index: usize, text: &str) -> Option<&'static str> {
+    match index {
+        1 | 2 if text.starts_with('-') => Some("BED cannot hold a negative position"),
+        _ => text.contains(['\t', '\n', '\r']).then_some("BED cannot hold a tab or a line break"),
+    }
+}
+
 impl<W: Write + Send> ResultWriter for BedWriter<W> {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
         let batch = flatten(batch, &self.schema)?.project(&self.columns)?;
@@ -57,7 +65,12 @@ impl<W: Write + Send> ResultWriter for BedWriter<W> {
                     self.lines.push('\t');
                 }
                 if nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row)) {
+                    let start = self.lines.len();
                     formatter.value(row).write(&mut self.lines)?;
+                    if let Some(reason) = fault(place, self.lines.get(start..).unwrap_or_default()) {
+                        let column = batch.schema_ref().field(place).name().clone();
+                        return Err(OutputError::Value { row: self.rows, column, reason: reason.to_owned() });
+                    }
                 } else if let Some(column) = PLACE.get(place) {
                     return Err(OutputError::NoValue { row: self.rows, column, format: "BED" });
                 } else {

@@ -12,7 +12,7 @@ use arrow::{
     },
 };
 
-use super::{OutputError, ResultWriter, distinct, renamed};
+use super::{OutputError, ResultWriter, distinct, portable::Limits, renamed};
 
 /// Writes rows as objects; a missing value is `null`.
 pub(super) struct JsonWriter<W: Write, F: JsonFormat> {
@@ -30,7 +30,7 @@ impl<W: Write, F: JsonFormat> JsonWriter<W, F> {
 
 impl<W: Write + Send, F: JsonFormat + Send> ResultWriter for JsonWriter<W, F> {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
-        Ok(self.writer.write(&renamed(batch, &self.schema)?)?)
+        Ok(self.writer.write(&Limits::Keys.apply(&renamed(batch, &self.schema)?)?)?)
     }
 
     fn finish(mut self: Box<Self>) -> Result<(), OutputError> {

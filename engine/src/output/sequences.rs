@@ -3,8 +3,8 @@
 use std::{io::Write, sync::Arc};
 
 use arrow::{
-    array::{Array as _, ArrayRef, AsArray as _, RecordBatch, StringArray},
-    compute::cast,
+    array::{Array as _, ArrayRef, AsArray as _, BooleanArray, RecordBatch, StringArray},
+    compute::{cast, filter_record_batch},
     datatypes::{DataType, Int64Type, Schema},
     error::ArrowError,
 };
@@ -15,9 +15,11 @@ use super::{OutputError, ResultWriter};
 
 /// The bit of FLAG of a read whose bases are stored as those of the other strand.
 const REVERSE: i64 = 0x10;
+/// The bits of a secondary or supplementary alignment, which repeats a read or a part of it.
+const NOT_PRIMARY: i64 = 0x900;
 
 /// Writes a sequence for each row. Reads that have their `flag` come out as the sequencer read them, whatever the
-/// strand to which they were mapped.
+/// strand to which they were mapped, and once, however many alignments they have.
 pub(super) struct SequenceWriter<W: Write> {
     format: &'static str,
     /// The columns `name` or `qname`, and `seq`.
@@ -28,6 +30,7 @@ pub(super) struct SequenceWriter<W: Write> {
     others: [Option<usize>; 3],
     output: W,
     rows: usize,
+    skipped: u64,
 }
 
 impl<W: Write> SequenceWriter<W> {
@@ -46,12 +49,34 @@ impl<W: Write> SequenceWriter<W> {
             return Err(missing("qual"));
         }
         let others = ["description", "lines", "flag"].map(find);
-        Ok(Self { format, name, letters, qualities, others, output, rows: 0 })
+        Ok(Self { format, name, letters, qualities, others, output, rows: 0, skipped: 0 })
     }
 }
 
 impl<W: Write + Send> ResultWriter for SequenceWriter<W> {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
+        let [.., flag] = self.others;
+        let Some(flags) = flag.and_then(|flag| batch.columns().get(flag)) else {
+            return self.write_all(batch);
+        };
+        let flags = cast(flags, &DataType::Int64)?;
+        let flags = flags.as_primitive::<Int64Type>().iter();
+        let is_primary: BooleanArray = flags.map(|flag| Some(flag.unwrap_or(0) & NOT_PRIMARY == 0)).collect();
+        self.skipped += is_primary.false_count() as u64;
+        self.write_all(&filter_record_batch(batch, &is_primary)?)
+    }
+
+    fn skipped_rows(&self) -> u64 {
+        self.skipped
+    }
+
+    fn finish(mut self: Box<Self>) -> Result<(), OutputError> {
+        Ok(self.output.flush()?)
+    }
+}
+
+impl<W: Write> SequenceWriter<W> {
+    fn write_all(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
         let column =
             |index: usize, data_type| batch.columns().get(index).map(|column| cast(column, data_type));
         let text = |index| column(index, &DataType::Utf8).transpose();
@@ -80,14 +105,36 @@ impl<W: Write + Send> ResultWriter for SequenceWriter<W> {
             ("lines", lines.map(text).transpose()?.flatten()),
         ];
         let columns = columns.into_iter().filter_map(|(name, column)| Some((name, column?)));
-        let mut out = Vec::new();
-        put_sequences(&RecordBatch::try_from_iter(columns)?, &mut out);
+        let (sequences, mut out) = (RecordBatch::try_from_iter(columns)?, Vec::new());
+        check(&sequences, self.rows)?;
+        put_sequences(&sequences, &mut out);
         self.rows += batch.num_rows();
         Ok(self.output.write_all(&out)?)
     }
+}
 
-    fn finish(mut self: Box<Self>) -> Result<(), OutputError> {
-        Ok(self.output.flush()?)
+/// Refuses sequences that would be read as others; `before` is the number of earlier rows.
+fn check(sequences: &RecordBatch, before: usize) -> Result<(), OutputError> {
+    let strings =
+        |name| sequences.column_by_name(name).into_iter().flat_map(|column| column.as_string::<i32>());
+    let wrong = |row: usize, column: &str, reason| OutputError::Value {
+        row: before + row + 1,
+        column: column.into(),
+        reason,
+    };
+    for name in ["name", "description", "seq", "qual"] {
+        if let Some(row) = strings(name).position(|text| text.is_some_and(|text| text.contains('\n'))) {
+            return Err(wrong(row, name, "it has a line break".to_owned()));
+        }
+    }
+    let lengths = strings("seq")
+        .zip(strings("qual"))
+        .map(|texts| <[_; 2]>::from(texts).map(|text| text.map_or(0, str::len)));
+    match lengths.enumerate().find(|(_, [bases, scores])| bases != scores) {
+        Some((row, [bases, scores])) => {
+            Err(wrong(row, "qual", format!("it has {scores} scores for {bases} bases")))
+        }
+        None => Ok(()),
     }
 }
 

@@ -145,7 +145,7 @@ async fn selected_variants_and_features_are_the_lines_of_their_file() {
     let query = "SELECT p.* FROM peaks p SEMI JOIN calls ON p.start < calls.start AND p.name = 'b'";
     assert_eq!(copy(query, "semi.bed", "").await, "track name=x\nc\t5\t9\tb\n");
     let error = test.error(&format!("COPY (SELECT pos FROM calls) TO '{}'", path("x.vcf"))).await;
-    assert!(error.contains("whole records"), "{error}");
+    assert!(error.contains("no `chrom`"), "{error}");
     let error = test.error(&format!("COPY calls TO '{}' (SAMPLES 'C')", path("x.vcf"))).await;
     assert!(error.contains("no sample `C`"), "{error}");
     let error = test.error(&format!("COPY calls TO '{}' (INDEX)", path("x.vcf.gz"))).await;

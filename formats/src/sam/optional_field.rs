@@ -8,7 +8,7 @@ use super::number;
 use crate::error::{Fault, printable};
 
 /// Reads `NM:i:1` and appends its BAM bytes. Contents of text are left to [`crate::rules`].
-pub(super) fn parse(text: &[u8], out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(crate) fn parse(text: &[u8], out: &mut Vec<u8>) -> Result<(), Fault> {
     let &[a, b, b':', kind, b':', ref value @ ..] = text else {
         let reason = format!("`{}` is not of the form TAG:TYPE:VALUE", printable(text));
         return Err(Fault::new("optional fields", reason));

@@ -57,9 +57,18 @@ const BASE_CODES: [u8; 256] = {
     codes
 };
 
+/// The numeric fields of a record, with 0-based positions.
+pub(crate) struct Numbers {
+    pub(crate) flag: u16,
+    pub(crate) start: i64,
+    pub(crate) mapping_quality: u8,
+    pub(crate) mate_start: i64,
+    pub(crate) template_length: i64,
+}
+
 /// Parses lines to records; holds the buffers for one line.
 #[derive(Default)]
-pub(super) struct Parser {
+pub(crate) struct Parser {
     cigar: Vec<u8>,
     bases: Vec<u8>,
     scores: Vec<u8>,
@@ -149,6 +158,41 @@ impl Parser {
             record.cigar = long.cigar;
             record.tags = &self.other_tags;
         }
+        rules::check(&record, &header.contigs, slips)?;
+        records.push(&record);
+        Ok(())
+    }
+
+    /// Appends the record of a row: its numbers, its other fields as SAM has them, and its tags as BAM has them.
+    pub(crate) fn push_values(
+        &mut self,
+        Numbers { flag, start, mapping_quality, mate_start, template_length }: Numbers,
+        [name, contig, cigar, mate, bases, scores]: [&[u8]; 6],
+        tags: &[u8],
+        header: &Header,
+        records: &mut Records,
+    ) -> Result<(), Fault> {
+        let slips = &mut Slips::new(false);
+        let contig = self.contig("RNAME", contig, header, slips)?;
+        let mate_contig = if mate == b"=" { contig } else { self.contig("RNEXT", mate, header, slips)? };
+        parse_cigar(cigar, &mut self.cigar)?;
+        let base_count = self.parse_bases(bases, slips)?;
+        self.parse_scores(scores, base_count)?;
+        let record = Record {
+            flag,
+            contig,
+            start,
+            mapping_quality,
+            mate_contig,
+            mate_start,
+            template_length,
+            name: if name == b"*" { &[] } else { name },
+            cigar: Cigar::from_bytes(&self.cigar),
+            base_count,
+            bases: &self.bases,
+            quality_scores: &self.scores,
+            tags,
+        };
         rules::check(&record, &header.contigs, slips)?;
         records.push(&record);
         Ok(())

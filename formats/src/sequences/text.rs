@@ -118,7 +118,19 @@ pub(super) fn put_sequence(sequence: &Sequence, out: &mut Vec<u8>) {
 }
 
 /// Appends a text in lines of the given lengths.
+///
+/// If these are of a text of another length, as after a query has changed it, the first length holds for all lines.
 pub(crate) fn put_lines(mut text: &str, lines: &str, out: &mut Vec<u8>) {
+    let run = |run: &str| {
+        let (length, count) = run.split_once('x')?;
+        length.parse::<usize>().ok().zip(count.parse::<usize>().ok())
+    };
+    let runs: Option<Vec<_>> = lines.split(',').map(run).collect();
+    let total = |runs: &Vec<(usize, usize)>| {
+        runs.iter().try_fold(0_usize, |sum, (length, count)| sum.checked_add(length.checked_mul(*count)?))
+    };
+    let first = lines.split('x').next().and_then(|length| length.parse().ok()).filter(|length| *length > 0);
+    let runs = runs.filter(|runs| total(runs) == Some(text.len()));
     let mut put = |length: usize| {
         let (line, rest) = text.split_at_checked(length).unwrap_or((text, ""));
         out.extend_from_slice(line.as_bytes());
@@ -126,16 +138,11 @@ pub(crate) fn put_lines(mut text: &str, lines: &str, out: &mut Vec<u8>) {
         text = rest;
         !rest.is_empty()
     };
-    if let Some(length) = lines.parse().ok().filter(|length| *length > 0) {
-        while put(length) {}
-        return;
-    }
-    for run in lines.split(',') {
-        let run =
-            run.split_once('x').and_then(|(length, count)| Some((length.parse().ok()?, count.parse().ok()?)));
-        let (length, count) = run.unwrap_or((usize::MAX, 1));
-        (0..count).for_each(|_: usize| {
-            put(length);
-        });
+    match runs {
+        Some(runs) => runs
+            .into_iter()
+            .flat_map(|(length, count)| std::iter::repeat_n(length, count))
+            .for_each(|length| _ = put(length)),
+        None => while put(first.unwrap_or(usize::MAX)) {},
     }
 }

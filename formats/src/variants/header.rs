@@ -14,7 +14,17 @@ use crate::{
 
 /// The version of a VCF: 5 for `VCFv4.5`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Version(pub(super) u32);
+pub(crate) struct Version(pub(super) u32);
+
+impl Version {
+    /// Reads the version from the beginning of a header.
+    pub(crate) fn of(header: &[u8]) -> Self {
+        let first = header.split(|&byte| byte == b'\n').next().unwrap_or_default();
+        let minor =
+            first.strip_prefix(b"##fileformat=VCFv4.").and_then(|minor| std::str::from_utf8(minor).ok());
+        Self(minor.and_then(|minor| minor.trim().parse().ok()).unwrap_or_default())
+    }
+}
 
 /// The columns before FORMAT and the samples.
 const FIXED: [&[u8]; 8] = [b"#CHROM", b"POS", b"ID", b"REF", b"ALT", b"QUAL", b"FILTER", b"INFO"];
@@ -57,9 +67,8 @@ impl HeaderReader {
             }
             return Ok(true);
         }
-        if let Some(found) = line.strip_prefix(b"##fileformat=VCFv4.") {
-            let minor = std::str::from_utf8(found).ok().and_then(|text| text.trim().parse().ok());
-            self.version = Version(minor.unwrap_or_default());
+        if line.starts_with(b"##fileformat=VCFv4.") {
+            self.version = Version::of(line);
         }
         add(line, &mut self.header, slips).map_err(error)?;
         Ok(false)

@@ -119,6 +119,11 @@ pub(super) fn place<'a>(
     Ok(VariantPlace { contig, start, end })
 }
 
+/// Returns the start and the end of a line of a file with this version and so many samples.
+pub(crate) fn interval_of(line: &[u8], file: (Version, usize)) -> Result<(i64, i64), Fault> {
+    place(line, file, &mut Slips::new(false)).map(|place| (place.start, place.end))
+}
+
 /// Returns the largest LEN of all samples, 0 without one.
 fn longest_block(calls: &[u8]) -> i64 {
     let (format, samples) = split(calls, b'\t');

@@ -17,7 +17,7 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry, TableKind},
 };
 
-use super::{Export, ExportError, SourceForm};
+use super::{Export, ExportError, SourceForm, named_header};
 use crate::{
     CancelToken, Config, LoadError,
     read::{Decode, InFileOrder},
@@ -38,9 +38,10 @@ pub(super) fn write(
     let mut around =
         entry.header.splitn(if table.kind == TableKind::Variants { 1 } else { 2 }, |&byte| byte == 0);
     let format = indexed(summary, matches!(form, SourceForm::Bcf));
+    let header = named_header(table.kind, summary, around.next().unwrap_or_default());
     let file = LineFile {
         format,
-        header: around.next().unwrap_or_default(),
+        header: &header,
         contigs: Some(&contigs),
         listed: &entry.contigs,
         used: match format {

@@ -77,6 +77,13 @@ impl IntervalNode {
         None
     }
 
+    /// Returns what [`IntervalNode::shown`] does, if the operation passes the values of the column on as they are.
+    pub(crate) fn unchanged(&self, column: usize) -> Option<(usize, usize)> {
+        let cuts = matches!(self.operation, Operation::Tile { .. } | Operation::Subtract { .. });
+        let name = self.schema.fields().get(column)?.name().as_str();
+        self.shown(column).filter(|_| !(cuts && matches!(name, "start" | "end" | "pos")))
+    }
+
     /// Returns the input, and its column, of which a column of the result is; `None` for a computed one.
     pub(crate) fn origin(&self, column: usize) -> Option<(&LogicalPlan, usize)> {
         let shows_any = (0..self.inputs.len()).any(|input| self.operation.shows(input));

@@ -1,44 +1,31 @@
 //! One file with the rows of a query: rows of any columns, alignments, or the lines of variants or features.
 
 use std::{
-    borrow::Cow,
     io::{self, Write},
     sync::Arc,
 };
 
-use arrow::{
-    array::{Array as _, AsArray as _, RecordBatch},
-    compute::cast,
-    datatypes::{DataType, Int64Type, UInt32Type, UInt64Type},
+use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use genomdb_formats::{
+    AlignmentFile, AlignmentForm, AlignmentWriter, IndexedFormat, LineFile, LineWriter, UsedNames,
 };
-use genomdb_formats::{AlignmentWriter, Beside, LineWriter};
-use genomdb_genome::{
-    ContigId, Contigs,
-    alignment::Records,
-    schema::{CONTIG_NUMBER, LINE, RECORD},
-};
+use genomdb_genome::{Lines, alignment::Records};
 use parking_lot::Mutex;
 
-use super::refused;
+use super::{
+    Options, finish,
+    layout::{Encoder, Layout},
+    refused,
+    target::Target,
+};
 use crate::{
     QueryError,
-    output::{ResultFile, ResultWriter},
+    output::{self, Format, ResultFile, ResultWriter},
 };
 
 /// A file that is shared with the writer of its format.
 #[derive(Clone)]
-pub(super) struct Shared(Arc<Mutex<ResultFile>>);
-
-impl Shared {
-    pub(super) fn new(file: ResultFile) -> Self {
-        Self(Arc::new(Mutex::new(file)))
-    }
-
-    /// Returns the file, once its writer has ended.
-    fn into_inner(self) -> Option<ResultFile> {
-        Arc::into_inner(self.0).map(Mutex::into_inner)
-    }
-}
+struct Shared(Arc<Mutex<ResultFile>>);
 
 impl Write for Shared {
     fn write(&mut self, new: &[u8]) -> io::Result<usize> {
@@ -54,112 +41,101 @@ impl Write for Shared {
 pub(super) enum Piece {
     Rows(RecordBatch),
     Reads(Records),
+    Lines(Lines),
 }
 
 /// The writer of a file's format.
-pub(super) enum Writer {
+enum Writer {
     Rows(Box<dyn ResultWriter>),
     Reads(Box<AlignmentWriter<Shared>>),
-    Lines(Box<Lines>),
+    Lines(Box<LineWriter<Shared>>),
 }
 
 /// A file to which rows are added.
 pub(super) struct OpenFile {
-    pub(super) file: Shared,
-    pub(super) writer: Writer,
+    file: Shared,
+    writer: Writer,
+    /// `None` for rows of any columns.
+    pub(super) layout: Option<Arc<Layout>>,
 }
 
 impl OpenFile {
-    /// Writes rows; returns their number.
+    /// Begins a file of rows with any columns.
+    pub(super) fn of_rows(file: ResultFile, format: Format, schema: SchemaRef) -> Result<Self, QueryError> {
+        let file = Shared(Arc::new(Mutex::new(file)));
+        let writer = Writer::Rows(output::writer(format, schema, file.clone()).map_err(refused)?);
+        Ok(Self { file, writer, layout: None })
+    }
+
+    /// Begins a file of records, which has only some `samples` of its layout if these are given.
+    pub(super) fn of_records(
+        file: ResultFile,
+        (layout, used, samples): (Arc<Layout>, &UsedNames, Option<Vec<usize>>),
+        (target, options): (&Target, &Options),
+    ) -> Result<Self, QueryError> {
+        let file = Shared(Arc::new(Mutex::new(file)));
+        let Layout { header, contigs, listed, encoder, .. } = &*layout;
+        let has_index = target.can_have_index() && options.index != Some(false);
+        let format = match encoder {
+            Encoder::Alignments(_) => None,
+            Encoder::Variants(_) if target.ending == "bcf" => Some(IndexedFormat::Bcf),
+            Encoder::Variants(_) => Some(IndexedFormat::Vcf),
+            Encoder::Features(encoder) if encoder.format.is_bed() => Some(IndexedFormat::Bed),
+            Encoder::Features(_) => Some(IndexedFormat::Gff),
+        };
+        let writer = if format.is_some() {
+            let (contigs, used, has_program) = (Some(contigs), used.clone(), options.has_program);
+            let lines = LineFile { format, header, contigs, listed, used, samples, has_program, has_index };
+            Writer::Lines(Box::new(LineWriter::new(file.clone(), lines).map_err(refused)?))
+        } else {
+            let form = match target.ending.as_str() {
+                "bam" => AlignmentForm::Bam,
+                "cram" => AlignmentForm::Cram(options.cram.clone()),
+                _ => AlignmentForm::Sam,
+            };
+            let (contigs, tags) = (contigs.clone(), options.tags.clone());
+            let reads = AlignmentFile { form, header, contigs, listed, tags, has_index };
+            Writer::Reads(Box::new(AlignmentWriter::new(file.clone(), reads).map_err(refused)?))
+        };
+        Ok(Self { file, writer, layout: Some(layout) })
+    }
+
+    /// Writes rows; returns the number of records.
     pub(super) fn write(&mut self, piece: &Piece) -> Result<u64, QueryError> {
-        match (&mut self.writer, piece) {
-            (Writer::Rows(writer), Piece::Rows(batch)) => {
+        match (&mut self.writer, piece, &self.layout) {
+            (Writer::Rows(writer), Piece::Rows(batch), _) => {
+                let before = writer.skipped_rows();
                 writer.write(batch).map_err(refused)?;
-                Ok(batch.num_rows() as u64)
+                Ok(batch.num_rows() as u64 - (writer.skipped_rows() - before))
             }
-            (Writer::Reads(writer), Piece::Reads(records)) => {
+            (Writer::Reads(writer), Piece::Reads(records), _) => {
                 records.iter().try_for_each(|record| writer.write(&record)).map_err(refused)?;
                 Ok(records.len() as u64)
             }
-            (Writer::Lines(lines), Piece::Rows(batch)) => lines.write(batch),
-            // A query gives one form of pieces to all of its files.
-            _ => Ok(0),
+            (Writer::Lines(writer), Piece::Lines(lines), Some(layout)) => {
+                for line in lines.iter() {
+                    let contig = line.contig.and_then(|id| Some((id, &*layout.contigs.get(id)?.name)));
+                    let interval = contig.map(|(id, name)| (id, name, line.start, line.end));
+                    writer.write(line.text, interval).map_err(refused)?;
+                }
+                Ok(lines.len() as u64)
+            }
+            _ => Err(QueryError::invalid("the rows are not in the form of their file")),
         }
     }
 
-    /// Ends the format; returns the file with its index.
-    pub(super) fn end(self) -> Result<(Option<ResultFile>, Option<Beside>), QueryError> {
+    /// Ends the format; returns the step that gives the file its name, and its index if that is `wanted` or possible.
+    pub(super) fn end(
+        self,
+        wanted: Option<bool>,
+    ) -> Result<impl FnOnce() -> Result<(), QueryError>, QueryError> {
         let index = match self.writer {
             Writer::Rows(writer) => writer.finish().map(|()| None).map_err(refused)?,
             Writer::Reads(writer) => writer.finish().map_err(refused)?,
-            Writer::Lines(lines) => lines.writer.finish(b"").map_err(refused)?,
+            Writer::Lines(writer) => writer.finish(b"").map_err(refused)?,
         };
-        Ok((self.file.into_inner(), index))
-    }
-}
-
-/// The lines of variants or features.
-pub(super) struct Lines {
-    pub(super) writer: LineWriter<Shared>,
-    /// The contigs with their names in this file.
-    pub(super) contigs: Contigs,
-    /// The same contigs with other names that lines may have.
-    pub(super) others: Vec<Contigs>,
-    /// The file and the number of the last record.
-    pub(super) last: Option<(String, u64)>,
-}
-
-impl Lines {
-    /// Writes records; one that a join gives several times is written once.
-    fn write(&mut self, batch: &RecordBatch) -> Result<u64, QueryError> {
-        let column = |name: &str, data_type: &DataType| {
-            let column = batch.column_by_name(name);
-            let column = column.ok_or_else(|| QueryError::invalid(format!("the rows have no `{name}`")))?;
-            cast(column, data_type).map_err(refused)
-        };
-        let (numbers, records) =
-            (column(CONTIG_NUMBER, &DataType::UInt32)?, column(RECORD, &DataType::UInt64)?);
-        let (starts, ends) = (column("start", &DataType::Int64)?, column("end", &DataType::Int64)?);
-        let (sources, lines) = (column("source", &DataType::Utf8)?, column(LINE, &DataType::Utf8)?);
-        let (numbers, records) = (numbers.as_primitive::<UInt32Type>(), records.as_primitive::<UInt64Type>());
-        let (starts, ends) = (starts.as_primitive::<Int64Type>(), ends.as_primitive::<Int64Type>());
-        let (sources, lines) = (sources.as_string::<i32>(), lines.as_string::<i32>());
-        let mut written = 0;
-        // An outer join gives rows without a record.
-        for row in (0..batch.num_rows()).filter(|row| lines.is_valid(*row)) {
-            let (source, record) = (sources.value(row), records.value(row));
-            if self.last.as_ref().is_some_and(|last| (last.0.as_str(), last.1) == (source, record)) {
-                continue;
-            }
-            match &mut self.last {
-                Some(last) if last.0 == source => last.1 = record,
-                last => *last = Some((source.to_owned(), record)),
-            }
-            let contig = numbers.is_valid(row).then(|| ContigId(numbers.value(row)));
-            let name = contig.and_then(|id| Some((id, &*self.contigs.get(id)?.name)));
-            // A place before the first base is NULL.
-            let (start, end) = match starts.is_valid(row) {
-                true => (starts.value(row), ends.value(row)),
-                false => (-1, 0),
-            };
-            let line = named(&self.others, name, lines.value(row).as_bytes());
-            let place = name.map(|(id, name)| (id, name, start, end));
-            self.writer.write(&line, place).map_err(refused)?;
-            written += 1;
-        }
-        Ok(written)
-    }
-}
-
-/// Returns a line whose contig has its name in the file.
-fn named<'a>(others: &[Contigs], contig: Option<(ContigId, &str)>, line: &'a [u8]) -> Cow<'a, [u8]> {
-    let Some((id, name)) = contig.filter(|_| !others.is_empty()) else { return Cow::Borrowed(line) };
-    let end = line.iter().position(|&byte| byte == b'\t').unwrap_or(line.len());
-    let (first, rest) = line.split_at_checked(end).unwrap_or((line, b""));
-    let is_other =
-        |contigs: &Contigs| std::str::from_utf8(first).is_ok_and(|first| contigs.id(first) == Some(id));
-    match first != name.as_bytes() && others.iter().any(is_other) {
-        true => Cow::Owned([name.as_bytes(), rest].concat()),
-        false => Cow::Borrowed(line),
+        let file = Arc::into_inner(self.file.0).map(Mutex::into_inner);
+        let file = file.ok_or_else(|| QueryError::invalid("the file is still being written"))?;
+        Ok(move || finish(file, index, wanted))
     }
 }

@@ -4,32 +4,36 @@ use std::collections::BTreeSet;
 
 use genomdb_formats::UsedNames;
 use genomdb_genome::{
-    ContigId, Contigs,
+    Contig, ContigId, Contigs,
+    feature::FeatureFormat,
     schema::variant::{field_id, fields},
     variant::Section,
 };
-use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind};
-use genomdb_loader::{LoadError, used_names};
+use genomdb_loader::{LoadError, named_header, used_names};
 use genomdb_planner::{FILES, TableName};
 
+use super::refused;
 use crate::{Context, Node, QueryError, blocking::ended, catalog::Pin};
 
-/// The files of the table whose records a query selects.
+/// The files of the tables whose records a query selects.
+#[derive(Default)]
 pub(super) struct Origins {
-    /// The contigs of the table.
+    /// The contigs of the tables.
     pub(super) contigs: Contigs,
     pub(super) files: Vec<Origin>,
-    /// Whether the table gives its records in the order of their places.
+    /// Whether a plain scan gives the records in an order that may be kept.
+    pub(super) has_one_order: bool,
+    /// Whether that order is by coordinates.
     pub(super) is_sorted: bool,
-    /// The dataset and the name of the table, if it is stored.
-    pub(super) table: Option<(String, String)>,
     /// The names that a BCF must define.
     pub(super) used: UsedNames,
 }
 
 /// One of these files.
 pub(super) struct Origin {
+    /// The table, if the file was loaded.
+    pub(super) table: Option<TableName>,
     pub(super) summary: SourceSummary,
     pub(super) header: Vec<u8>,
     /// The contigs of the header, in its order, by their numbers in the table.
@@ -38,25 +42,33 @@ pub(super) struct Origin {
     pub(super) contigs: Contigs,
 }
 
+impl Origin {
+    pub(super) fn feature_format(&self) -> Option<FeatureFormat> {
+        FeatureFormat::of_name(&self.summary.format)
+    }
+}
+
 impl Origins {
-    /// Finds the files of each table of a kind that a query reads.
-    pub(super) async fn all_of(
+    /// Finds the files of those tables that are of a kind.
+    pub(super) async fn of(
         context: &Context<'_>,
         catalog: &Catalog,
-        (query, text): (&Query, &str),
+        tables: BTreeSet<TableName>,
         kind: TableKind,
-    ) -> Result<Vec<Self>, QueryError> {
+    ) -> Result<Self, QueryError> {
         let mut found = Vec::new();
-        for name in TableName::read_by(catalog, query, text) {
+        for name in tables {
             if name.dataset == FILES {
-                found.extend(Self::in_place(context, name.name, kind).await?);
+                found.extend(Self::queried_directly(context, name.name, kind).await?);
             } else if let Some(table) =
                 catalog.table(&name.dataset, &name.name).filter(|table| table.kind == kind)
             {
                 found.push(Self::stored(context.node, table).await?);
             }
         }
-        Ok(found)
+        let mut found = found.into_iter();
+        let first = found.next().unwrap_or_default();
+        found.try_fold(first, Self::and)
     }
 
     async fn stored(node: &Node, table: &TableEntry) -> Result<Self, QueryError> {
@@ -65,21 +77,25 @@ impl Origins {
             let keys = summary.entry_keys(table.id).into_iter().map(|key| key.to_bytes().into()).collect();
             let pieces: Vec<_> = node.storage().batch_get(keys).await?.into_iter().flatten().collect();
             let entry = SourceEntry::from_bytes(&pieces.concat())?;
-            let (contigs, summary) = (entry.contigs_as_named(&table.contigs), summary.clone());
-            files.push(Origin { summary, header: entry.header, listed: entry.contigs, contigs });
+            files.push(Origin {
+                table: Some(TableName::new(Some(&table.dataset), &table.name)),
+                summary: summary.clone(),
+                header: named_header(table.kind, summary, &entry.header).into_owned(),
+                contigs: entry.contigs_as_named(&table.contigs),
+                listed: entry.contigs,
+            });
         }
-        let name = (table.dataset.clone(), table.name.clone());
         Ok(Self {
             contigs: table.contigs.clone(),
             files,
+            has_one_order: true,
             is_sorted: true,
-            table: Some(name),
             used: UsedNames::default(),
         })
     }
 
-    /// Opens files that are read where they lie; `None` if they are of another kind.
-    async fn in_place(
+    /// Opens files that a query names; `None` if they are of another kind.
+    async fn queried_directly(
         context: &Context<'_>,
         address: String,
         kind: TableKind,
@@ -94,41 +110,68 @@ impl Origins {
             let listed: Vec<_> = entry.contigs.ids().collect();
             let files = table.headers().into_iter().zip(&entry.sources);
             let files = files.map(|(header, summary)| Origin {
+                table: None,
                 summary: summary.clone(),
                 header,
                 listed: listed.clone(),
                 contigs: entry.contigs.clone(),
             });
             let files: Vec<_> = files.collect();
-            let is_sorted = |file: &Origin| kind != TableKind::Alignments || is_by_place(&file.header);
             // Several files come one after the other.
-            let is_sorted = files.len() == 1 && files.iter().all(is_sorted);
+            let has_one_order = files.len() == 1;
+            let is_sorted =
+                files.iter().all(|file| kind != TableKind::Alignments || is_by_coordinate(&file.header));
             let names = |section| {
                 fields(&entry.schema, section).iter().map(|field| field_id(field.name()).to_owned()).collect()
             };
-            let used = match kind {
-                TableKind::Variants => UsedNames {
-                    info: names(Section::Info),
-                    format: names(Section::Format),
-                    ..UsedNames::default()
-                },
-                _ => UsedNames::default(),
+            let used = UsedNames {
+                info: names(Section::Info),
+                format: names(Section::Format),
+                ..UsedNames::default()
             };
-            Ok(Some(Self { contigs: entry.contigs.clone(), files, is_sorted, table: None, used }))
+            Ok(Some(Self { contigs: entry.contigs.clone(), files, has_one_order, is_sorted, used }))
         });
         ended(work).await.unwrap_or(Ok(None))
     }
 
+    /// Adds the files of another table.
+    fn and(mut self, other: Self) -> Result<Self, QueryError> {
+        for contig in other.contigs.iter() {
+            self.add_contig(contig)?;
+        }
+        self.files.extend(other.files);
+        for file in &mut self.files {
+            (file.contigs, file.listed) = (self.contigs.clone(), self.contigs.ids().collect());
+        }
+        self.used.info.extend(other.used.info);
+        self.used.format.extend(other.used.format);
+        Ok(Self { has_one_order: false, ..self })
+    }
+
+    /// Adds a contig, unless it is known.
+    pub(super) fn add_contig(&mut self, contig: &Contig) -> Result<(), QueryError> {
+        let Some(known) = self.contigs.id(&contig.name).and_then(|id| self.contigs.get(id)) else {
+            return self.contigs.push(contig.clone()).map(|_| ()).map_err(refused);
+        };
+        match known.length.zip(contig.length).filter(|(known, new)| known != new) {
+            Some((known, new)) => Err(refused(format!(
+                "the tables give contig `{}` the lengths {known} and {new}",
+                contig.name
+            ))),
+            None => Ok(()),
+        }
+    }
+
     /// Looks for the names that a BCF must define: the headers of loaded files may lack some.
     pub(super) async fn find_names(&mut self, node: &Node, pin: &Pin) -> Result<(), QueryError> {
-        let Some(table) = self.table.clone() else { return Ok(()) };
-        let sources: Vec<_> = self.files.iter().map(|file| file.summary.name.clone()).collect();
+        let loaded =
+            self.files.iter().filter_map(|file| Some((file.table.clone()?, file.summary.name.clone())));
+        let (sources, mut all) = (loaded.collect::<Vec<_>>(), self.used.clone());
         let (storage, pin) = (node.storage().clone(), pin.clone());
         let work = tokio::task::spawn_blocking(move || {
-            let mut all = UsedNames::default();
-            for source in sources {
-                let place = (table.0.as_str(), table.1.as_str(), source.as_str());
-                let UsedNames { filters, info, format } = used_names(&storage, pin.catalog(), place)?;
+            for (table, source) in sources {
+                let source = (table.dataset.as_str(), table.name.as_str(), source.as_str());
+                let UsedNames { filters, info, format } = used_names(&storage, pin.catalog(), source)?;
                 all.filters.extend(filters);
                 all.info.extend(info);
                 all.format.extend(format);
@@ -139,14 +182,16 @@ impl Origins {
         Ok(())
     }
 
-    /// Leaves out the files that are not `wanted`.
-    pub(super) fn retain(&mut self, wanted: &BTreeSet<String>) {
-        self.files.retain(|file| wanted.contains(&file.summary.name));
+    /// Keeps the files that are `wanted`, if there is one; returns whether there is.
+    pub(super) fn narrow(&mut self, wanted: impl Fn(&SourceSummary) -> bool) -> bool {
+        let is_any = self.files.iter().any(|file| wanted(&file.summary));
+        self.files.retain(|file| !is_any || wanted(&file.summary));
+        is_any
     }
 }
 
-/// Tells whether the header of alignments says that they are in the order of their places.
-fn is_by_place(header: &[u8]) -> bool {
+/// Whether the header of alignments says that they are coordinate-sorted.
+fn is_by_coordinate(header: &[u8]) -> bool {
     let first = header.split(|byte| *byte == b'\n').next().unwrap_or_default();
     first.split(|byte| *byte == b'\t').any(|field| field == b"SO:coordinate")
 }

@@ -1,57 +1,43 @@
 //! The files of a statement that writes one for each value of a column: their names, and which rows they take.
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeMap, HashSet},
     path::{Path, PathBuf},
 };
 
 use arrow::{
-    array::{Array as _, AsArray as _, BooleanArray, RecordBatch},
-    compute::{cast, filter_record_batch},
-    datatypes::DataType,
+    array::{RecordBatch, UInt32Array},
+    compute::take_record_batch,
 };
 
-use super::refused;
+use super::{refused, seen::strings};
 use crate::{
     QueryError,
     files::{escaped, is_url},
     output,
 };
 
-/// One of the files.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Part {
-    pub(super) path: PathBuf,
-    /// The value of the column.
-    pub(super) value: Option<String>,
-    /// The places of the samples whose calls are written, if not all.
-    pub(super) samples: Option<Vec<usize>>,
+/// The paths of the files, none of which may be given twice.
+pub(super) struct Names<'a> {
+    path: &'a Path,
+    taken: HashSet<PathBuf>,
 }
 
-/// The files that rows go to.
-pub(super) enum Route {
-    /// All rows go to every file.
-    All(usize),
-    /// The rows with a value go to its file; rows with other values are for other files.
-    ByValue { column: String, files: HashMap<Option<String>, usize> },
-}
+impl<'a> Names<'a> {
+    pub(super) fn new(path: &'a Path) -> Self {
+        Self { path, taken: HashSet::new() }
+    }
 
-/// Returns a file for each value of a column.
-pub(super) fn parts(path: &Path, column: &str, values: Vec<Option<String>>) -> Result<Vec<Part>, QueryError> {
-    let mut names = HashSet::new();
-    let part = |value: Option<String>| {
-        let shown = value.as_deref().unwrap_or("none");
+    /// Returns the path of the file for a value of a column.
+    pub(super) fn of(&mut self, column: &str, value: Option<&str>) -> Result<PathBuf, QueryError> {
+        let shown = value.unwrap_or("none");
         let path =
-            named(path, if column == "source" { divided(Path::new(shown)).0 } else { shown.to_owned() });
-        if !names.insert(path.clone()) {
-            return Err(QueryError::invalid(format!(
-                "two values would be written to the same file {}",
-                path.display()
-            )));
+            named(self.path, if column == "source" { divided(Path::new(shown)).0 } else { shown.to_owned() });
+        match self.taken.insert(path.clone()) {
+            true => Ok(path),
+            false => Err(refused(format!("two values would be written to the same file {}", path.display()))),
         }
-        Ok(Part { path, value, samples: None })
-    };
-    values.into_iter().map(part).collect()
+    }
 }
 
 /// Returns the name of the file for a value, which comes before the ending: `calls.NA12878.vcf.gz`.
@@ -72,37 +58,22 @@ fn divided(path: &Path) -> (String, String) {
     (stem.to_owned(), ending.to_owned())
 }
 
-impl Route {
-    /// Divides rows among the files.
-    pub(super) fn divide(&self, batch: RecordBatch) -> Result<Vec<(usize, RecordBatch)>, QueryError> {
-        let (column, files) = match self {
-            Self::All(files) => return Ok((0..*files).map(|file| (file, batch.clone())).collect()),
-            Self::ByValue { column, files } => (column, files),
-        };
-        let missing = || QueryError::invalid(format!("the rows have no column `{column}`"));
-        let values =
-            cast(batch.column_by_name(column).ok_or_else(missing)?, &DataType::Utf8).map_err(refused)?;
-        let values = values.as_string::<i32>();
-        let mut of_rows = Vec::with_capacity(values.len());
-        let mut last: Option<(Option<&str>, Option<usize>)> = None;
-        for value in values {
-            // Most rows have the value of the row before.
-            let file = match last {
-                Some((known, file)) if known == value => file,
-                _ => files.get(&value.map(str::to_owned)).copied(),
-            };
-            last = Some((value, file));
-            of_rows.push(file);
-        }
-        let mut wanted: Vec<usize> = of_rows.iter().flatten().copied().collect();
-        wanted.sort_unstable();
-        wanted.dedup();
-        let of_file = |file: usize| {
-            let mask: BooleanArray = of_rows.iter().map(|found| Some(*found == Some(file))).collect();
-            filter_record_batch(&batch, &mask).map(|batch| (file, batch)).map_err(refused)
-        };
-        wanted.into_iter().map(of_file).collect()
-    }
+/// Divides rows by the values of a column.
+pub(super) fn divide(
+    batch: &RecordBatch,
+    column: &str,
+) -> Result<Vec<(Option<String>, RecordBatch)>, QueryError> {
+    let values =
+        strings(batch, column)?.ok_or_else(|| refused(format!("the rows have no column `{column}`")))?;
+    let mut rows: BTreeMap<Option<&str>, Vec<u32>> = BTreeMap::new();
+    values.iter().zip(0..).for_each(|(value, row)| rows.entry(value).or_default().push(row));
+    let part = |(value, rows): (Option<&str>, Vec<u32>)| {
+        let is_all = rows.len() == batch.num_rows();
+        let part =
+            if is_all { Ok(batch.clone()) } else { take_record_batch(batch, &UInt32Array::from(rows)) };
+        Ok((value.map(str::to_owned), part.map_err(refused)?))
+    };
+    rows.into_iter().map(part).collect()
 }
 
 #[cfg(test)]
@@ -120,7 +91,8 @@ mod tests {
         ] {
             assert_eq!(named(Path::new(path), value.to_owned()), Path::new(expected));
         }
-        let values = ["a/b", "a_b"].map(|value| Some(value.to_owned())).to_vec();
-        assert!(parts(Path::new("x.bam"), "lib", values).unwrap_err().to_string().contains("x.a_b.bam"));
+        let mut names = Names::new(Path::new("x.bam"));
+        names.of("lib", Some("a/b")).unwrap();
+        assert!(names.of("lib", Some("a_b")).unwrap_err().to_string().contains("x.a_b.bam"));
     }
 }

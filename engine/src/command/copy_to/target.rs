@@ -5,6 +5,8 @@ use std::{
     sync::Arc,
 };
 
+use genomdb_formats::RecordFormat;
+use genomdb_genome::feature::FeatureFormat;
 use genomdb_layout::catalog::{SourceSummary, TableKind};
 use parking_lot::Mutex;
 
@@ -74,6 +76,24 @@ impl Target {
         }
     }
 
+    /// Returns the records that the file holds, if it has a header or lines with coordinates.
+    pub(super) fn records(&self) -> Result<Option<RecordFormat>, QueryError> {
+        Ok(Some(match (self.kind.map(|kind| kind.kind), self.ending.as_str()) {
+            (Some(TableKind::Alignments), _) => RecordFormat::Alignments,
+            (Some(TableKind::Variants), _) => RecordFormat::Variants,
+            (Some(TableKind::Features), "gff3" | "gff") => RecordFormat::Features(FeatureFormat::Gff3),
+            (Some(TableKind::Features), "gtf") => RecordFormat::Features(FeatureFormat::Gtf),
+            (Some(TableKind::Features), "wig") => {
+                return Err(QueryError::invalid(
+                    "a wiggle line has a position only in the context of its whole file",
+                )
+                .with_hint("SELECT chrom, start, end, score gives the rows of a .bedgraph"));
+            }
+            (Some(TableKind::Features), _) => RecordFormat::Features(FeatureFormat::Bed),
+            _ => return Ok(None),
+        }))
+    }
+
     /// Returns the format of rows of any columns.
     pub(super) fn format(&self) -> Result<Format, QueryError> {
         // The option FORMAT may have given an ending that the path lacks.
@@ -99,9 +119,9 @@ impl FileKind {
         Self::new(&["sam", "bam", "cram"], TableKind::Alignments, &["SAM", "BAM", "CRAM"]),
         Self::new(&["vcf", "bcf"], TableKind::Variants, &["VCF", "BCF"]),
         Self::new(
-            &["bed", "bedgraph", "narrowpeak", "broadpeak", "bedpe"],
+            &["bed", "bedgraph", "narrowpeak", "broadpeak", "bedpe", "bedmethyl"],
             TableKind::Features,
-            &["BED", "bedGraph", "narrowPeak", "broadPeak", "BEDPE"],
+            &["BED", "bedGraph", "narrowPeak", "broadPeak", "BEDPE", "bedMethyl"],
         ),
         Self::new(&["gff3", "gff"], TableKind::Features, &["GFF3"]),
         Self::new(&["gtf"], TableKind::Features, &["GTF"]),

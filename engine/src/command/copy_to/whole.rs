@@ -4,7 +4,7 @@ use genomdb_grammar::{Span, ast::Name};
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
 use genomdb_loader::{CancelToken, Export, ExportError, SourceForm, write_source};
 
-use super::{Options, Working, cram_options, finish, places_of, target::Target};
+use super::{Options, Working, cram_options, finish, indexes_of, target::Target};
 use crate::{
     Context, QueryError,
     admission::Lane,
@@ -31,7 +31,7 @@ pub(super) async fn begin(
     let export = Export {
         form,
         has_index: target.can_have_index() && options.index != Some(false),
-        samples: options.samples.as_deref().map(|names| places_of(names, source)).transpose()?,
+        samples: options.samples.as_deref().map(|names| indexes_of(names, &source.samples)).transpose()?,
         tags: options.tags.clone(),
         has_program: options.has_program,
     };

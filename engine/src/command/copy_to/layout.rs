@@ -1,0 +1,315 @@
+//! The header and the encoder of a file of records.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use arrow::{array::RecordBatch, datatypes::Schema};
+use genomdb_formats::{
+    AlignmentEncoder, AlignmentHeader, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder,
+    VariantHeader, merged_feature_header, variant_fields, with_read_groups,
+};
+use genomdb_genome::{
+    Contig, ContigId, Contigs,
+    feature::FeatureFormat,
+    variant::{Number, Section},
+};
+use genomdb_planner::{ColumnMetadata, RecordPlan};
+
+use super::{
+    Options,
+    file::Piece,
+    origins::{Origin, Origins},
+    refused,
+    seen::{BED_COLUMNS, Distinct, Seen},
+};
+use crate::QueryError;
+
+/// The records that the rows of a query become.
+pub(super) struct Records {
+    pub(super) format: RecordFormat,
+    pub(super) plan: RecordPlan,
+    /// The columns that are added to each record.
+    pub(super) added: Vec<String>,
+    pub(super) origins: Origins,
+    pub(super) is_sorted: bool,
+    /// Whether the file is a BED, and its rows may turn out to be features of another format.
+    pub(super) may_be_rows: bool,
+    /// Whether each sample of variants gets a file.
+    pub(super) is_by_call: bool,
+}
+
+/// What one file needs to know of its records.
+pub(super) struct Layout {
+    pub(super) header: Vec<u8>,
+    /// The contigs by their names in the file, and those of the header in its order.
+    pub(super) contigs: Contigs,
+    pub(super) listed: Vec<ContigId>,
+    pub(super) samples: Vec<String>,
+    pub(super) encoder: Encoder,
+}
+
+pub(super) enum Encoder {
+    Alignments(AlignmentEncoder),
+    Variants(VariantEncoder),
+    Features(FeatureEncoder),
+}
+
+impl Encoder {
+    /// Encodes a batch, whose first row has this `number` among all.
+    pub(super) fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Piece, QueryError> {
+        let piece = match self {
+            Self::Alignments(encoder) => encoder.encode(batch, number).map(Piece::Reads),
+            Self::Variants(encoder) => encoder.encode(batch, number).map(Piece::Lines),
+            Self::Features(encoder) => encoder.encode(batch, number).map(Piece::Lines),
+        };
+        piece.map_err(refused)
+    }
+}
+
+impl Records {
+    /// Whether the header is known without more rows than those `seen`.
+    pub(super) fn is_settled(&self, seen: &Seen, is_bcf: bool) -> bool {
+        let (files, changes) = (&self.origins.files, |name| self.plan.changes(name));
+        let needs_all = match self.format {
+            RecordFormat::Alignments => changes("read_group") || changes("sample"),
+            // Only the rows tell which filters a file uses without defining them.
+            RecordFormat::Variants => {
+                changes("chrom")
+                    || changes("filter")
+                    || (is_bcf && files.iter().any(|file| file.table.is_none()))
+            }
+            RecordFormat::Features(FeatureFormat::Bed) => {
+                changes("chrom") || BED_COLUMNS.into_iter().any(changes)
+            }
+            RecordFormat::Features(_) => changes("chrom"),
+        };
+        !needs_all
+            && (files.len() <= 1 || files.iter().all(|file| seen.sources.has(&file.summary.name)))
+            && (seen.rows > 0 || !changes("genotypes"))
+    }
+
+    /// Keeps the files of which rows were seen, and learns the contigs that none of them has.
+    pub(super) fn settle(&mut self, seen: &Seen) -> Result<(), QueryError> {
+        self.origins.narrow(|source| seen.sources.has(&source.name));
+        let new = seen.contigs.in_order.iter().filter(|_| self.format != RecordFormat::Alignments);
+        for name in new {
+            if name.is_empty() || name.contains(['\t', '\n', '\r']) {
+                return Err(refused(format!("`{}` is not a valid name of a contig", name.escape_debug())));
+            }
+            self.origins.add_contig(&Contig { name: name.as_str().into(), length: None, md5: None })?;
+        }
+        Ok(())
+    }
+
+    /// Whether the rows of a BED are not all from BED, so that each of their columns is one of the file.
+    pub(super) fn are_rows(&self, seen: &Seen) -> bool {
+        let is_other = |file: &Origin| !file.feature_format().is_some_and(FeatureFormat::is_bed);
+        self.may_be_rows && (seen.has_types || self.origins.files.iter().any(is_other))
+    }
+
+    /// Returns the layout of the file for a `value` of the column that divides the rows.
+    pub(super) fn layout(
+        &self,
+        (schema, seen): (&Schema, &Seen),
+        options: &Options,
+        value: Option<&str>,
+    ) -> Result<Layout, QueryError> {
+        let column = options.partition.as_deref();
+        let own = self
+            .origins
+            .files
+            .iter()
+            .find(|file| column == Some("source") && Some(&*file.summary.name) == value);
+        let files: Vec<_> = own.map_or_else(|| self.origins.files.iter().collect(), |own| vec![own]);
+        let all = &self.origins.contigs;
+        // The records of one file have its names of contigs, and its order of them.
+        let (contigs, listed, known) = match files[..] {
+            [only] if self.format != RecordFormat::Alignments => {
+                let new = all.iter().skip(only.contigs.len());
+                let contigs =
+                    Contigs::new(only.contigs.iter().chain(new).cloned()).unwrap_or_else(|_| all.clone());
+                (contigs, only.listed.clone(), only.contigs.len())
+            }
+            _ => (all.clone(), all.ids().collect(), 0),
+        };
+        let (unchanged, added) = (self.plan.unchanged.clone(), self.added.clone());
+        let rows = RowLayout { unchanged, added, contigs: all.clone(), written_contigs: contigs.clone() };
+        let samples = self.samples(&files, seen);
+        let (header, encoder) = match self.format {
+            RecordFormat::Alignments => {
+                let key = [("sample", "SM:"), ("read_group", "ID:")]
+                    .into_iter()
+                    .find(|(name, _)| column == Some(name));
+                let header = AlignmentHeader {
+                    sources: &self.headers_of_reads(&files, seen)?,
+                    contigs: all,
+                    is_sorted: self.is_sorted,
+                    has_program: options.has_program,
+                    group: key.map(|(_, key)| (key, value.unwrap_or_default())),
+                };
+                alignments(header, (&files, seen), rows)?
+            }
+            RecordFormat::Variants => {
+                let new = contigs.as_slice().get(known..).unwrap_or_default();
+                let header = self.header_of_variants((&files, new, &samples), seen, (schema, &rows))?;
+                let sources = files.iter().map(|file| (&*file.summary.name, &*file.summary.samples));
+                let encoder = VariantEncoder::new(rows, (&header, &samples), sources);
+                (header, Encoder::Variants(encoder))
+            }
+            RecordFormat::Features(format) => features(format, &files, rows, seen.bed_columns),
+        };
+        Ok(Layout { header, contigs, listed, samples, encoder })
+    }
+
+    /// Returns the samples of a file of variants.
+    fn samples(&self, files: &[&Origin], seen: &Seen) -> Vec<String> {
+        let mut samples = Distinct::default();
+        if self.format != RecordFormat::Variants {
+        } else if self.plan.unchanged.contains("genotypes") {
+            samples.add(files.iter().flat_map(|file| &file.summary.samples).map(String::as_str));
+        } else if seen.rows == 0 {
+            let known = self.plan.metadata("genotypes").and_then(ColumnMetadata::samples);
+            samples.add(known.into_iter().flatten().flatten().map(String::as_str));
+        } else {
+            // A sample of the tables belongs to the files of its own sources.
+            let has = |file: &Origin, name: &String| file.summary.samples.contains(name);
+            let is_foreign = |name: &String| {
+                files.len() < self.origins.files.len()
+                    && !files.iter().any(|file| has(file, name))
+                    && self.origins.files.iter().any(|file| has(file, name))
+            };
+            let mut names: Vec<_> = seen.samples.in_order.iter().filter(|name| !is_foreign(name)).collect();
+            // Which source's rows come first must not decide on the order of the columns.
+            if files.len() > 1 {
+                names.sort_by_cached_key(|name| files.iter().position(|file| has(file, name)));
+            }
+            samples.add(names.into_iter().map(String::as_str));
+        }
+        samples.in_order
+    }
+
+    fn header_of_variants(
+        &self,
+        (files, contigs, samples): (&[&Origin], &[Contig], &[String]),
+        seen: &Seen,
+        (schema, rows): (&Schema, &RowLayout),
+    ) -> Result<Vec<u8>, QueryError> {
+        if let Some(name) = samples.iter().find(|name| name.is_empty() || name.contains(['\t', '\n', '\r'])) {
+            return Err(refused(format!("`{}` is not a valid name of a sample", name.escape_debug())));
+        }
+        let [info, format] = ["info", "genotypes"].map(|name| {
+            self.plan
+                .metadata(name)
+                .filter(|_| self.plan.changes(name))
+                .map(ColumnMetadata::numbers)
+                .transpose()
+        });
+        let (info, format) = (info?, format?);
+        let fields = variant_fields(schema, rows).into_iter().map(|field| {
+            let numbers = if field.section == Section::Info { &info } else { &format };
+            let number = numbers.as_ref().and_then(|numbers| numbers(&field.id));
+            (field, number.map(Number::letter))
+        });
+        let sources: Vec<_> = files.iter().map(|file| file.header.as_slice()).collect();
+        let filters =
+            seen.filters.in_order.iter().filter(|name| !matches!(name.as_str(), "" | ".")).cloned().collect();
+        Ok(VariantHeader {
+            sources: &sources,
+            contigs,
+            filters: &filters,
+            fields: &fields.collect::<Vec<_>>(),
+            samples,
+        }
+        .merge())
+    }
+
+    /// Returns the headers of the sources, with the read groups and samples of the rows if a query has changed these.
+    fn headers_of_reads(&self, files: &[&Origin], seen: &Seen) -> Result<Vec<Vec<u8>>, QueryError> {
+        let has_samples = self.plan.schema().index_of("sample").is_ok();
+        let has_groups = self.plan.schema().index_of("read_group").is_ok();
+        if !(self.plan.changes("read_group") || self.plan.changes("sample")) || !has_groups {
+            return match self.plan.changes("sample") {
+                true => {
+                    Err(refused("a header gives the sample by read group, and the rows have no `read_group`"))
+                }
+                false => Ok(files.iter().map(|file| file.header.clone()).collect()),
+            };
+        }
+        let sources: BTreeSet<&str> = self.origins.files.iter().map(|file| &*file.summary.name).collect();
+        let of_file = |file: Option<&Origin>| {
+            let mut groups = BTreeMap::new();
+            for (source, id, sample) in &seen.read_groups {
+                let source = source.as_deref().filter(|source| sources.contains(source));
+                if source.is_some_and(|source| file.is_none_or(|file| file.summary.name != source)) {
+                    continue;
+                }
+                let loaded =
+                    file.and_then(|file| file.summary.read_groups.iter().find(|group| group.id == *id));
+                let sample = if has_samples {
+                    sample.as_deref()
+                } else {
+                    loaded.and_then(|group| group.sample.as_deref())
+                };
+                if [Some(id.as_str()), sample]
+                    .into_iter()
+                    .flatten()
+                    .any(|text| text.contains(char::is_control))
+                {
+                    return Err(refused(format!(
+                        "read group `{}` or its sample has a control character",
+                        id.escape_debug()
+                    )));
+                }
+                if groups.insert(id.as_str(), sample).is_some_and(|other| other != sample) {
+                    return Err(refused(format!("the rows give read group `{id}` several samples")));
+                }
+            }
+            Ok(with_read_groups(file.map_or(&[], |file| &file.header), &groups))
+        };
+        match files {
+            [] => Ok(vec![of_file(None)?]),
+            _ => files.iter().map(|file| of_file(Some(file))).collect(),
+        }
+    }
+}
+
+fn alignments(
+    header: AlignmentHeader<'_>,
+    (files, seen): (&[&Origin], &Seen),
+    rows: RowLayout,
+) -> Result<(Vec<u8>, Encoder), QueryError> {
+    let (text, renames) = header.merge();
+    let names: BTreeSet<&str> = files.iter().map(|file| &*file.summary.name).collect();
+    let are_known =
+        names.len() == files.len() && (seen.rows == 0 || names.iter().any(|name| seen.sources.has(name)));
+    if let Some(id) =
+        renames.iter().flat_map(|renames| renames.read_groups.keys()).next().filter(|_| !are_known)
+    {
+        let message = format!(
+            "several files have a read group `{id}`, and the rows do not tell which one they are from"
+        );
+        return Err(
+            QueryError::invalid(message).with_hint("select `source`, and give the sources different names")
+        );
+    }
+    let renames = files.iter().map(|file| file.summary.name.clone()).zip(renames).collect();
+    Ok((text, Encoder::Alignments(AlignmentEncoder::new(rows, renames))))
+}
+
+fn features(
+    format: FeatureFormat,
+    files: &[&Origin],
+    layout: RowLayout,
+    bed_columns: usize,
+) -> (Vec<u8>, Encoder) {
+    let sources = files.iter().filter_map(|file| Some((*file, file.feature_format()?)));
+    let headers: Vec<_> = sources.clone().map(|(file, format)| (format, file.header.as_slice())).collect();
+    let header = merged_feature_header(format, &headers);
+    // Rows whose source is not known are of the format that all sources have.
+    let common = headers
+        .first()
+        .map(|(first, _)| *first)
+        .filter(|first| headers.iter().all(|(other, _)| other == first));
+    let format = common.filter(|common| common.is_bed() && format.is_bed()).unwrap_or(format);
+    let sources = sources.map(|(file, format)| (file.summary.name.clone(), format)).collect();
+    (header, Encoder::Features(FeatureEncoder { layout, format, sources, bed_columns }))
+}

@@ -1,0 +1,303 @@
+//! The end of a `COPY … TO`: takes the rows of its query, once, and writes them into one file or several.
+
+use std::{
+    collections::{HashMap, HashSet, VecDeque},
+    path::PathBuf,
+    sync::Arc,
+};
+
+use arrow::{
+    array::RecordBatch,
+    compute::{filter_record_batch, is_not_null},
+    datatypes::SchemaRef,
+};
+use datafusion::execution::SendableRecordBatchStream;
+use futures::StreamExt as _;
+use genomdb_formats::RecordFormat;
+use genomdb_genome::schema::{ROW_LINE, ROW_SOURCE};
+use genomdb_loader::{CancelToken, LoadError};
+use genomdb_planner::{PARTITION, Warning, WarningCode, Warnings};
+use tokio::{runtime::Handle, task::JoinHandle};
+
+use super::{
+    Options, Working,
+    file::{OpenFile, Piece},
+    indexes_of,
+    layout::{Layout, Records},
+    partition::{Names, divide},
+    refused,
+    seen::Seen,
+    spool::{Batches, Spool},
+    target::Target,
+};
+use crate::{QueryError, admission::Permit, blocking::ended, output::Format};
+
+/// The files that are written at once; the rows of further ones wait in a spool.
+const FILES_AT_ONCE: usize = 256;
+
+/// What the rows of a query become.
+pub(super) enum Content {
+    /// Rows of any columns.
+    Rows(Format),
+    Records(Box<Records>),
+}
+
+/// Writes the files of one statement.
+pub(super) struct Sink {
+    pub(super) content: Content,
+    pub(super) target: Target,
+    pub(super) options: Options,
+    pub(super) spill_folder: PathBuf,
+    pub(super) warnings: Warnings,
+}
+
+impl Sink {
+    /// Begins to write rows, on a thread that may block.
+    pub(super) fn begin(self, mut rows: SendableRecordBatchStream, permit: Permit) -> Working {
+        let (cancel, runtime) = (CancelToken::new(), Handle::current());
+        let watched = cancel.clone();
+        let work = tokio::task::spawn_blocking(move || {
+            let schema = rows.schema();
+            let batches = std::iter::from_fn(|| match watched.is_cancelled() {
+                true => Some(Err(LoadError::Cancelled.into())),
+                false => runtime.block_on(rows.next()).map(|batch| Ok(batch?)),
+            });
+            self.write(schema, Box::new(batches), (&runtime, &watched))
+        });
+        Working { work, cancel, permit: Some(permit) }
+    }
+
+    /// Writes all files; returns the number of their records.
+    fn write(
+        mut self,
+        schema: SchemaRef,
+        mut rows: Batches<'_>,
+        (runtime, cancel): (&Handle, &CancelToken),
+    ) -> Result<u64, QueryError> {
+        let mut seen = Seen::default();
+        if let Content::Records(records) = &mut self.content {
+            if records.format != RecordFormat::Alignments && !records.plan.changes("chrom") {
+                let warnings = self.warnings.clone();
+                rows = Box::new(rows.map(move |batch| with_records(batch?, &warnings)));
+            }
+            let mut ahead = Spool::new(&self.spill_folder);
+            while !records.is_settled(&seen, self.target.ending == "bcf")
+                && let Some(batch) = rows.next().transpose()?
+            {
+                seen.add(&batch)?;
+                ahead.push(batch)?;
+            }
+            records.settle(&seen)?;
+            rows = Box::new(ahead.into_batches()?.chain(rows));
+        }
+        let (open, pending) = (Vec::new(), VecDeque::new());
+        let names = Names::new(&self.target.path);
+        let mut files =
+            Files { sink: &self, schema, seen, names, runtime, cancel, open, pending, rows: 0, written: 0 };
+        match (&self.content, &self.options.partition) {
+            (Content::Records(records), _) if records.is_by_call => files.by_call(records, rows)?,
+            (Content::Records(_), Some(_)) => files.by_value(PARTITION, rows)?,
+            (Content::Rows(_), Some(column)) => files.by_value(column, rows)?,
+            (_, None) => {
+                files.open(self.target.path.clone(), None)?;
+                rows.try_for_each(|batch| files.send(vec![0], batch?))?;
+                files.end()?;
+            }
+        }
+        Ok(files.written)
+    }
+}
+
+/// Leaves out the rows for which an outer join has found no record.
+fn with_records(batch: RecordBatch, warnings: &Warnings) -> Result<RecordBatch, QueryError> {
+    let Some(lines) = batch.column_by_name(ROW_LINE).filter(|lines| lines.null_count() > 0) else {
+        return Ok(batch);
+    };
+    let warning = Warning::new(
+        WarningCode::NotWritten,
+        "the file leaves out rows for which an outer join found no record",
+    );
+    warnings.report(warning.with_hint("use an inner join"))?;
+    filter_record_batch(&batch, &is_not_null(lines).map_err(refused)?).map_err(refused)
+}
+
+/// The indexes of some files, and a batch that another thread encodes for them.
+type Pending = (Vec<usize>, JoinHandle<Result<Piece, QueryError>>);
+
+/// The files that are open, and the rows on their way there.
+struct Files<'a> {
+    sink: &'a Sink,
+    schema: SchemaRef,
+    seen: Seen,
+    names: Names<'a>,
+    runtime: &'a Handle,
+    cancel: &'a CancelToken,
+    open: Vec<OpenFile>,
+    pending: VecDeque<Pending>,
+    rows: u64,
+    written: u64,
+}
+
+impl Files<'_> {
+    /// Writes a file for each value of a column.
+    fn by_value(&mut self, column: &str, mut rows: Batches<'_>) -> Result<(), QueryError> {
+        let name = self.sink.options.partition.as_deref().unwrap_or(column);
+        loop {
+            let (mut indexes, mut later) = (HashMap::new(), Spool::new(&self.sink.spill_folder));
+            for batch in rows {
+                for (value, batch) in divide(&batch?, column)? {
+                    if !indexes.contains_key(&value) && indexes.len() < FILES_AT_ONCE {
+                        let path = self.names.of(name, value.as_deref())?;
+                        self.open(path, value.as_deref())?;
+                        indexes.insert(value.clone(), indexes.len());
+                    }
+                    match indexes.get(&value) {
+                        Some(index) => self.send(vec![*index], batch)?,
+                        None => later.push(batch)?,
+                    }
+                }
+            }
+            self.end()?;
+            if later.is_empty() {
+                return Ok(());
+            }
+            rows = later.into_batches()?;
+        }
+    }
+
+    /// Writes a file for each sample of variants, with the records of the sources that have the sample.
+    fn by_call(&mut self, records: &Records, mut rows: Batches<'_>) -> Result<(), QueryError> {
+        let layout = Arc::new(records.layout((&self.schema, &self.seen), &self.sink.options, None)?);
+        let chosen = self.chosen(&layout)?.unwrap_or_else(|| (0..layout.samples.len()).collect());
+        let of_sources =
+            records.origins.files.iter().map(|file| (&*file.summary.name, &file.summary.samples));
+        let of_sources: HashMap<&str, HashSet<&String>> =
+            of_sources.map(|(name, own)| (name, own.iter().collect())).collect();
+        let loaded: HashSet<&String> = of_sources.values().flatten().copied().collect();
+        let are_alike = of_sources.values().all(|own| own.len() == loaded.len())
+            || self.schema.index_of(ROW_SOURCE).is_err();
+        let mut groups = chosen.chunks(FILES_AT_ONCE).peekable();
+        while let Some(group) = groups.next() {
+            let samples: Vec<&String> = group.iter().filter_map(|index| layout.samples.get(*index)).collect();
+            for (index, sample) in group.iter().zip(&samples) {
+                let path = self.names.of("sample", Some(sample))?;
+                self.open_records(path, (records, Arc::clone(&layout)), Some(vec![*index]))?;
+            }
+            let mut again = Spool::new(&self.sink.spill_folder);
+            for batch in rows {
+                let batch = batch?;
+                let parts = if are_alike { vec![(None, batch.clone())] } else { divide(&batch, ROW_SOURCE)? };
+                for (source, part) in parts {
+                    let own = source.and_then(|source| of_sources.get(source.as_str()));
+                    let takes =
+                        |sample| own.is_none_or(|own| own.contains(sample) || !loaded.contains(sample));
+                    self.send(
+                        (0..)
+                            .zip(&samples)
+                            .filter(|(_, sample)| takes(**sample))
+                            .map(|(file, _)| file)
+                            .collect(),
+                        part,
+                    )?;
+                }
+                if groups.peek().is_some() {
+                    again.push(batch)?;
+                }
+            }
+            self.end()?;
+            rows = again.into_batches()?;
+        }
+        Ok(())
+    }
+
+    /// Returns the indexes of the samples that the statement chooses, if it does.
+    fn chosen(&self, layout: &Layout) -> Result<Option<Vec<usize>>, QueryError> {
+        self.sink.options.samples.as_deref().map(|names| indexes_of(names, &layout.samples)).transpose()
+    }
+
+    /// Opens the next file; `value` is that of the column which divides the rows.
+    fn open(&mut self, path: PathBuf, value: Option<&str>) -> Result<(), QueryError> {
+        let Sink { content, target, options, .. } = self.sink;
+        let format = match content {
+            Content::Rows(format) => *format,
+            Content::Records(records) if records.are_rows(&self.seen) => Format::Bed,
+            Content::Records(records) => {
+                let layout = records.layout((&self.schema, &self.seen), options, value)?;
+                let samples = self.chosen(&layout)?;
+                return self.open_records(path, (records, Arc::new(layout)), samples);
+            }
+        };
+        let mut file = target.open(&path, Some(format))?;
+        file.stop_with(self.cancel);
+        if options.index == Some(true) && format == Format::Fasta {
+            file.index_sequences();
+        }
+        let schema = self.own_columns(&RecordBatch::new_empty(Arc::clone(&self.schema)))?.schema();
+        self.open.push(OpenFile::of_rows(file, format, schema)?);
+        Ok(())
+    }
+
+    fn open_records(
+        &mut self,
+        path: PathBuf,
+        (records, layout): (&Records, Arc<Layout>),
+        samples: Option<Vec<usize>>,
+    ) -> Result<(), QueryError> {
+        let Sink { target, options, .. } = self.sink;
+        let mut file = target.open(&path, None)?;
+        file.stop_with(self.cancel);
+        self.open.push(OpenFile::of_records(
+            file,
+            (layout, &records.origins.used, samples),
+            (target, options),
+        )?);
+        Ok(())
+    }
+
+    /// Returns the columns of the query, without those that were added for an encoder.
+    fn own_columns(&self, batch: &RecordBatch) -> Result<RecordBatch, QueryError> {
+        let Content::Records(records) = &self.sink.content else { return Ok(batch.clone()) };
+        batch.project(&(0..records.plan.schema().fields().len()).collect::<Vec<_>>()).map_err(refused)
+    }
+
+    /// Sends rows to some open files, which have one layout.
+    fn send(&mut self, files: Vec<usize>, batch: RecordBatch) -> Result<(), QueryError> {
+        if self.cancel.is_cancelled() {
+            return Err(LoadError::Cancelled.into());
+        }
+        let Some(file) = files.first().and_then(|first| self.open.get(*first)) else { return Ok(()) };
+        let Some(layout) = file.layout.clone() else {
+            return self.put(&files, &Piece::Rows(self.own_columns(&batch)?));
+        };
+        let number = self.rows + 1;
+        self.rows += batch.num_rows() as u64;
+        self.pending
+            .push_back((files, self.runtime.spawn_blocking(move || layout.encoder.encode(&batch, number))));
+        self.catch_up(std::thread::available_parallelism().map_or(1, std::num::NonZero::get))
+    }
+
+    /// Writes encoded batches until no more than `left` are pending.
+    fn catch_up(&mut self, left: usize) -> Result<(), QueryError> {
+        while self.pending.len() > left
+            && let Some((files, work)) = self.pending.pop_front()
+        {
+            let piece = self.runtime.block_on(ended(work));
+            self.put(&files, &piece.ok_or_else(|| QueryError::invalid("the node is shutting down"))??)?;
+        }
+        Ok(())
+    }
+
+    fn put(&mut self, files: &[usize], piece: &Piece) -> Result<(), QueryError> {
+        for index in files {
+            self.written += self.open.get_mut(*index).map_or(Ok(0), |file| file.write(piece))?;
+        }
+        Ok(())
+    }
+
+    /// Completes the open files. None gets its name before all are written.
+    fn end(&mut self) -> Result<(), QueryError> {
+        self.catch_up(0)?;
+        let ended = self.open.drain(..).map(|file| file.end(self.sink.options.index));
+        ended.collect::<Result<Vec<_>, _>>()?.into_iter().try_for_each(|publish| publish())
+    }
+}

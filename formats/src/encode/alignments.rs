@@ -1,0 +1,199 @@
+//! Rows as alignment records.
+
+use std::collections::HashMap;
+
+use arrow_array::{Array as _, BinaryArray, Int64Array, RecordBatch, cast::AsArray as _};
+use genomdb_genome::{
+    alignment::{
+        Records,
+        tag::{self, TagKey},
+    },
+    schema::alignment::RAW_TAGS,
+    variant::ValueKind,
+};
+
+use super::{
+    Loaded, RowLayout, Strings,
+    cells::{self, Cells, Positions, put_string},
+    of_row,
+};
+use crate::{
+    Fault, FormatError, Header, Renames,
+    sam::{Numbers, Parser, parse_optional_field},
+};
+
+/// The fields that are strings, in the order in which the parser takes them.
+const STRINGS: [&str; 6] = ["qname", "chrom", "cigar", "mate_chrom", "seq", "qual"];
+const READ_GROUP: TagKey = TagKey(*b"RG");
+
+/// Encodes rows as the alignments of one file.
+#[derive(Debug)]
+pub struct AlignmentEncoder {
+    layout: RowLayout,
+    header: Header,
+    renames: HashMap<String, Renames>,
+}
+
+impl AlignmentEncoder {
+    /// Creates the encoder; `renames` are those of the file's header, by source.
+    pub fn new(layout: RowLayout, renames: HashMap<String, Renames>) -> Self {
+        Self { header: Header { contigs: layout.contigs.clone(), ..Header::default() }, layout, renames }
+    }
+
+    /// Encodes a batch, whose first row has this `number` among all.
+    ///
+    /// # Errors
+    ///
+    /// If a row is no valid alignment; the error names the row and the field.
+    pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Records, FormatError> {
+        let columns = Columns::of(&self.layout, batch).map_err(|fault| of_row(number, None, fault))?;
+        let (mut parser, mut records, mut tags) = (Parser::default(), Records::default(), Vec::new());
+        for (row, number) in (0..batch.num_rows()).zip(number..) {
+            let mut strings = columns.strings.iter().map(|column| column.get(row));
+            let strings = STRINGS.map(|_| strings.next().flatten().filter(|text| !text.is_empty()));
+            let mut push = || {
+                columns.tags(row, columns.loaded.of_source(row, &self.renames), &mut tags)?;
+                let texts = strings.map(|text| text.unwrap_or("*").as_bytes());
+                parser.push_values(columns.numbers(row)?, texts, &tags, &self.header, &mut records)
+            };
+            push().map_err(|fault| of_row(number, strings[0], fault))?;
+        }
+        Ok(records)
+    }
+}
+
+/// The columns of one batch.
+struct Columns {
+    loaded: Loaded,
+    strings: Vec<Strings>,
+    /// FLAG, MAPQ and TLEN.
+    integers: [Int64Array; 3],
+    positions: [Positions; 2],
+    /// The tags as BAM stores them, or else their `views`.
+    raw: Option<BinaryArray>,
+    views: Vec<(String, Cells)>,
+    /// The tags that replace those of the same key.
+    added: Vec<(String, Cells)>,
+    read_groups: Option<Strings>,
+}
+
+impl Columns {
+    fn of(layout: &RowLayout, batch: &RecordBatch) -> Result<Self, Fault> {
+        let [flag, mapq, tlen] = ["flag", "mapq", "tlen"].map(|name| {
+            cells::integers(
+                name,
+                batch.column_by_name(name).ok_or_else(|| Fault::new(name, "it is missing"))?,
+            )
+        });
+        let [own, mate] = [["pos", "start"], ["mate_pos", "mate_start"]]
+            .map(|names| Positions::of(names, batch, RecordBatch::column_by_name));
+        let tags = batch.column_by_name("tags").map(|tags| cells::fields("tags", tags)).transpose()?;
+        let tags = tags.unwrap_or_default();
+        let raw =
+            tags.iter().find(|(name, _)| name == RAW_TAGS).and_then(|(_, raw)| raw.as_binary_opt().cloned());
+        let views = tags.iter().filter(|_| raw.is_none());
+        let views = views.map(|(name, values)| Ok((name.clone(), Cells::of(name, values)?)));
+        Ok(Self {
+            loaded: Loaded::of(batch)?,
+            strings: STRINGS.iter().map(|name| Strings::of(batch, name)).collect::<Result<_, _>>()?,
+            integers: [flag?, mapq?, tlen?],
+            positions: [own?, mate?],
+            views: views.collect::<Result<_, Fault>>()?,
+            raw,
+            added: layout.added_cells(batch)?,
+            read_groups: layout
+                .changed(batch, "read_group")
+                .map(|_| Strings::of(batch, "read_group"))
+                .transpose()?,
+        })
+    }
+
+    fn numbers(&self, row: usize) -> Result<Numbers, Fault> {
+        let [flag, mapq, tlen] =
+            self.integers.each_ref().map(|column| column.is_valid(row).then(|| column.value(row)));
+        let (flag, mapq) = (flag.unwrap_or(0), mapq.unwrap_or(255));
+        let [own, mate] = &self.positions;
+        Ok(Numbers {
+            flag: flag
+                .try_into()
+                .map_err(|_| Fault::new("flag", format!("{flag} is not from 0 to 65535")))?,
+            start: own.get(row)?.unwrap_or(0) - 1,
+            mapping_quality: mapq
+                .try_into()
+                .map_err(|_| Fault::new("mapq", format!("{mapq} is not from 0 to 255")))?,
+            mate_start: mate.get(row)?.unwrap_or(0) - 1,
+            template_length: tlen.unwrap_or(0),
+        })
+    }
+
+    /// Replaces `out` by the tags of a row, as BAM stores them.
+    fn tags(&self, row: usize, renames: Option<&Renames>, out: &mut Vec<u8>) -> Result<(), Fault> {
+        out.clear();
+        if let Some(raw) = self.raw.as_ref().filter(|raw| raw.is_valid(row)) {
+            out.extend_from_slice(raw.value(row));
+        }
+        self.views.iter().try_for_each(|(name, cells)| put_tag(name, cells, row, out))?;
+        for (name, cells) in &self.added {
+            remove(name.as_bytes(), out);
+            put_tag(name, cells, row, out)?;
+        }
+        if let Some(groups) = &self.read_groups {
+            replace(READ_GROUP, groups.get(row), out)?;
+        }
+        for (key, renamed) in renames.iter().flat_map(|renames| renames.by_tag()) {
+            let old = value(key, out).and_then(|old| std::str::from_utf8(old).ok());
+            if let Some(new) = old.and_then(|old| renamed.get(old)) {
+                replace(key, Some(new), out)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn value(key: TagKey, tags: &[u8]) -> Option<&[u8]> {
+    tag::tags(tags).flatten().find(|tag| tag.key == key).map(|tag| tag.value)
+}
+
+fn remove(key: &[u8], tags: &mut Vec<u8>) {
+    let others: Vec<TagKey> =
+        tag::tags(tags).flatten().map(|tag| tag.key).filter(|other| other.0 != key).collect();
+    tag::keep(&std::mem::take(tags), &others, tags);
+}
+
+/// Gives a tag of type `Z` another value, or none.
+fn replace(key: TagKey, new: Option<&str>, tags: &mut Vec<u8>) -> Result<(), Fault> {
+    if value(key, tags) == new.map(str::as_bytes) {
+        return Ok(());
+    }
+    remove(&key.0, tags);
+    let Some(new) = new else { return Ok(()) };
+    let mut text = format!("{key}:Z:").into_bytes();
+    put_string(new.as_bytes(), b"", &mut text).map_err(|reason| Fault::new(key.to_string(), reason))?;
+    parse_optional_field(&text, tags)
+}
+
+/// Appends a tag, unless its value is NULL. Its `name` may have a type, as `XS:A`.
+fn put_tag(name: &str, cells: &Cells, row: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
+    let (key, named) = name.split_once(':').unwrap_or((name, ""));
+    let kind = match (cells, cells.kind()) {
+        (Cells::Strings(strings), _) if strings.is_valid(row) => match named {
+            "A" if strings.value(row).len() == 1 => "A:",
+            "H" => "H:",
+            _ => "Z:",
+        },
+        (Cells::Lists(lists, _), kind) if lists.is_valid(row) => match kind {
+            ValueKind::Text => "Z:",
+            ValueKind::Float => "B:f",
+            ValueKind::Flag | ValueKind::Integer => "B:i",
+        },
+        _ if cells.is_missing(row) => return Ok(()),
+        (_, ValueKind::Float) => "f:",
+        _ => "i:",
+    };
+    let mut text = format!("{key}:{kind}").into_bytes();
+    if !cells.is_missing(row) {
+        text.extend(kind.starts_with('B').then_some(b','));
+        cells.put(row, b"", &mut text).map_err(|reason| Fault::new(key, reason))?;
+    }
+    parse_optional_field(&text, out)
+}

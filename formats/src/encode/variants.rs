@@ -1,0 +1,180 @@
+//! Rows as the lines of a VCF.
+
+mod calls;
+mod info;
+
+use std::collections::HashMap;
+
+use arrow_array::{Array as _, Int64Array, RecordBatch};
+use arrow_schema::{DataType, Fields, Schema};
+use genomdb_genome::{
+    Line, Lines,
+    schema::variant::field_id,
+    variant::{Section, ValueKind, VariantField},
+};
+
+use super::{
+    Loaded, RowLayout, Strings, Values,
+    cells::{self, Cells, Positions, put_integer},
+    of_row,
+};
+use crate::{Fault, FormatError, variants::interval_of};
+use calls::Calls;
+use info::Info;
+
+/// The columns between POS and INFO.
+const FIXED: [&str; 5] = ["id", "ref", "alt", "qual", "filter"];
+
+/// Encodes rows as the lines of one VCF.
+#[derive(Debug)]
+pub struct VariantEncoder {
+    layout: RowLayout,
+    header: crate::variants::Version,
+    /// The samples of the file, and the column of each.
+    samples: HashMap<String, usize>,
+    /// For each source, the column of its lines that each sample of the file has.
+    sources: HashMap<String, calls::Columns>,
+}
+
+impl VariantEncoder {
+    /// Creates the encoder for a file with a `header` and its `samples`; `sources` have the samples of their lines.
+    pub fn new<'a>(
+        layout: RowLayout,
+        (header, samples): (&[u8], &[String]),
+        sources: impl Iterator<Item = (&'a str, &'a [String])>,
+    ) -> Self {
+        let sources = sources.map(|(name, own)| (name.to_owned(), calls::Columns::new(own, samples)));
+        Self {
+            layout,
+            header: crate::variants::Version::of(header),
+            sources: sources.collect(),
+            samples: samples.iter().cloned().zip(0..).collect(),
+        }
+    }
+
+    /// Encodes a batch, whose first row has this `number` among all.
+    ///
+    /// # Errors
+    ///
+    /// If VCF cannot hold a value; the error names the row and the field.
+    pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Lines, FormatError> {
+        let mut rows = Rows::of(self, batch).map_err(|fault| of_row(number, None, fault))?;
+        let (mut lines, mut text) = (Lines::default(), Vec::new());
+        for (row, number) in (0..batch.num_rows()).zip(number..) {
+            text.clear();
+            lines.push(&rows.line(row, &mut text).map_err(|fault| of_row(number, None, fault))?);
+        }
+        Ok(lines)
+    }
+}
+
+/// The columns of one batch.
+struct Rows<'a> {
+    encoder: &'a VariantEncoder,
+    loaded: Loaded,
+    contigs: Strings,
+    positions: Positions,
+    ends: Option<Int64Array>,
+    fixed: Vec<Values>,
+    info: Info,
+    calls: Calls<'a>,
+}
+
+impl<'a> Rows<'a> {
+    fn of(encoder: &'a VariantEncoder, batch: &RecordBatch) -> Result<Self, Fault> {
+        let layout = &encoder.layout;
+        Ok(Self {
+            encoder,
+            loaded: Loaded::of(batch)?,
+            contigs: Strings::of(batch, "chrom")?,
+            positions: Positions::of(["pos", "start"], batch, |batch, name| layout.changed(batch, name))?,
+            ends: layout.changed(batch, "end").map(|ends| cells::integers("end", ends)).transpose()?,
+            fixed: FIXED.iter().map(|name| layout.values(batch, name)).collect::<Result<_, _>>()?,
+            info: Info::of(layout, batch)?,
+            calls: Calls::of(layout, batch, &encoder.samples)?,
+        })
+    }
+
+    fn line<'t>(&mut self, row: usize, out: &'t mut Vec<u8>) -> Result<Line<'t>, Fault> {
+        let line = self.loaded.lines.get(row).map(str::as_bytes);
+        let mut spelled = line.into_iter().flat_map(|line| line.splitn(9, |byte| *byte == b'\t'));
+        let (contig, name) =
+            self.encoder.layout.contig(self.contigs.get(row), spelled.next().unwrap_or_default())?;
+        out.extend_from_slice(name);
+        out.push(b'\t');
+        match (self.positions.get(row)?, spelled.next()) {
+            (Some(pos), _) => put_integer(pos, out),
+            (None, spelled) => out.extend_from_slice(spelled.unwrap_or_default()),
+        }
+        for (name, values) in FIXED.iter().zip(&self.fixed) {
+            out.push(b'\t');
+            values.put(row, spelled.next(), out).map_err(|reason| Fault::new(*name, reason))?;
+        }
+        out.push(b'\t');
+        self.info.put(row, spelled.next(), out)?;
+        let columns = self.loaded.of_source(row, &self.encoder.sources);
+        self.calls.put(row, spelled.next().zip(columns), out)?;
+        let (start, end) = interval_of(out, (self.encoder.header, self.encoder.samples.len()))?;
+        match self.ends.as_ref().filter(|ends| ends.is_valid(row) && ends.value(row) != end) {
+            Some(ends) => {
+                let reason = format!("it is {}, but POS, REF and INFO give {end}", ends.value(row));
+                Err(Fault::new("end", reason))
+            }
+            None => Ok(Line { contig: Some(contig), start, end, text: out }),
+        }
+    }
+}
+
+/// An INFO or FORMAT field, which has one column for each type that its sources give it.
+struct Field {
+    id: String,
+    views: Vec<Cells>,
+}
+
+impl Field {
+    /// Returns the fields of a struct.
+    fn all(name: &str, column: &arrow_array::ArrayRef) -> Result<Vec<Self>, Fault> {
+        let mut fields: Vec<Self> = Vec::new();
+        for (view, values) in cells::fields(name, column)? {
+            let (id, cells) = (field_id(&view), Cells::of(&format!("{name}.{view}"), &values)?);
+            match fields.iter_mut().filter(|_| id != view).find(|field| field.id == id) {
+                Some(field) => field.views.push(cells),
+                None => fields.push(Self { id: id.to_owned(), views: vec![cells] }),
+            }
+        }
+        Ok(fields)
+    }
+
+    /// Returns the first column with a value that `counts`.
+    fn view(&self, counts: impl Fn(&Cells) -> bool) -> Option<&Cells> {
+        self.views.iter().find(|cells| counts(cells))
+    }
+}
+
+/// Returns the INFO and FORMAT fields that rows of a schema may have and their lines may not.
+pub fn variant_fields(schema: &Schema, layout: &RowLayout) -> Vec<VariantField> {
+    let changed = |name: &str| schema.field_with_name(name).ok().filter(|_| !layout.unchanged.contains(name));
+    let of_struct = |data_type: &DataType| match data_type {
+        DataType::Struct(fields) => fields.clone(),
+        _ => Fields::empty(),
+    };
+    let info = changed("info").map(|info| of_struct(info.data_type())).unwrap_or_default();
+    let format = changed("genotypes").and_then(|genotypes| match genotypes.data_type() {
+        DataType::Map(entries, _) => Some(of_struct(of_struct(entries.data_type()).get(1)?.data_type())),
+        _ => None,
+    });
+    let format = format.unwrap_or_default();
+    let is_kept = |name: &str| !layout.added.iter().any(|added| added == field_id(name));
+    let info = info.iter().map(AsRef::as_ref).filter(|field| is_kept(field.name()));
+    let info = info.chain(layout.added.iter().filter_map(|name| schema.field_with_name(name).ok()));
+    let all = info.map(|field| (Section::Info, field));
+    let all = all.chain(format.iter().map(|field| (Section::Format, field.as_ref())));
+    let described = all.filter_map(|(section, field)| {
+        let mut shape = Cells::shape(field.data_type())?;
+        if section == Section::Format {
+            shape.kind = shape.kind.max(ValueKind::Integer);
+        }
+        Some(VariantField { section, id: field_id(field.name()).to_owned(), shape })
+    });
+    described.collect()
+}

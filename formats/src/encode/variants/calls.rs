@@ -1,0 +1,173 @@
+//! FORMAT and the sample columns of a VCF, of the map `genotypes`.
+
+use std::collections::HashMap;
+
+use arrow_array::RecordBatch;
+
+use super::Field;
+use crate::{
+    Fault,
+    encode::{RowLayout, cells::Maps},
+};
+
+/// Where the lines of a source have the samples of the file.
+#[derive(Debug)]
+pub(super) struct Columns {
+    of_samples: Vec<Option<usize>>,
+    /// Whether the source has exactly the samples of the file, in their order.
+    are_same: bool,
+}
+
+impl Columns {
+    pub(super) fn new(own: &[String], samples: &[String]) -> Self {
+        let columns: HashMap<&String, usize> = own.iter().zip(0..).collect();
+        Self {
+            of_samples: samples.iter().map(|name| columns.get(name).copied()).collect(),
+            are_same: own == samples,
+        }
+    }
+}
+
+/// The calls of a batch.
+pub(super) struct Calls<'a> {
+    samples: &'a HashMap<String, usize>,
+    /// Whether the line has the calls.
+    are_spelled: bool,
+    genotypes: Option<Maps>,
+    fields: Vec<Field>,
+}
+
+/// FORMAT and the calls of a line.
+#[derive(Default)]
+struct Spelled<'a> {
+    format: &'a [u8],
+    /// The call of each sample of the file.
+    calls: Vec<Option<&'a [u8]>>,
+}
+
+impl<'a> Spelled<'a> {
+    fn of((text, columns): (&'a [u8], &Columns)) -> Self {
+        let mut texts = text.split(|byte| *byte == b'\t');
+        let (format, own) = (texts.next().unwrap_or_default(), texts.collect::<Vec<_>>());
+        Self { format, calls: columns.of_samples.iter().map(|column| own.get((*column)?).copied()).collect() }
+    }
+
+    fn ids(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
+        self.format.split(|byte| *byte == b':')
+    }
+}
+
+/// Returns the call of a sample that a record does not have; `first` is the first ID of FORMAT.
+fn no_call(first: Option<&[u8]>) -> &'static [u8] {
+    if first == Some(b"GT") { b"./." } else { b"." }
+}
+
+impl<'a> Calls<'a> {
+    pub(super) fn of(
+        layout: &RowLayout,
+        batch: &RecordBatch,
+        samples: &'a HashMap<String, usize>,
+    ) -> Result<Self, Fault> {
+        let genotypes = layout.changed(batch, "genotypes").map(|column| Maps::of("genotypes", column));
+        let genotypes = genotypes.transpose()?.flatten();
+        let fields = genotypes.as_ref().map(|genotypes| Field::all("genotypes", genotypes.maps.values()));
+        let are_spelled = layout.unchanged.contains("genotypes");
+        Ok(Self { samples, are_spelled, fields: fields.transpose()?.unwrap_or_default(), genotypes })
+    }
+
+    /// Appends FORMAT and the calls, each after a tab; `line` has those of the row's line.
+    pub(super) fn put(
+        &self,
+        row: usize,
+        line: Option<(&[u8], &Columns)>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Fault> {
+        if let Some((text, _)) = line.filter(|(_, columns)| self.are_spelled && columns.are_same) {
+            put_column(text, out);
+            return Ok(());
+        }
+        let entries = self.entries(row)?;
+        let spelled = line.map(Spelled::of).unwrap_or_default();
+        match self.are_spelled && line.is_some() {
+            _ if self.samples.is_empty() => {}
+            true => {
+                put_column(spelled.format, out);
+                spelled
+                    .calls
+                    .iter()
+                    .for_each(|call| put_column(call.unwrap_or(no_call(spelled.ids().next())), out));
+            }
+            false => return self.put_values(&entries, &spelled, out),
+        }
+        Ok(())
+    }
+
+    /// Returns the entry of the map for each sample of the file.
+    fn entries(&self, row: usize) -> Result<Vec<Option<usize>>, Fault> {
+        let mut entries = vec![None; self.samples.len()];
+        let Some(genotypes) = &self.genotypes else { return Ok(entries) };
+        for entry in genotypes.entries(row) {
+            let name = genotypes.keys.value(entry);
+            match self.samples.get(name).and_then(|column| entries.get_mut(*column)) {
+                Some(free @ None) => *free = Some(entry),
+                Some(_) => return Err(Fault::new("genotypes", format!("sample `{name}` occurs twice"))),
+                None => {
+                    return Err(Fault::new("genotypes", format!("the first rows have no sample `{name}`")));
+                }
+            }
+        }
+        Ok(entries)
+    }
+
+    fn put_values(
+        &self,
+        entries: &[Option<usize>],
+        spelled: &Spelled<'_>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Fault> {
+        let has_value = |field: &Field| {
+            entries.iter().flatten().any(|entry| field.view(|cells| !cells.is_missing(*entry)).is_some())
+        };
+        // The fields of the record, each with its index in the line's FORMAT.
+        let fields =
+            self.fields.iter().map(|field| (field, spelled.ids().position(|id| id == field.id.as_bytes())));
+        let mut fields: Vec<_> =
+            fields.filter(|(field, index)| index.is_some() || has_value(field)).collect();
+        fields.sort_by_key(|(field, index)| (field.id != "GT", index.unwrap_or(usize::MAX)));
+        let ids: Vec<&str> = fields.iter().map(|(field, _)| field.id.as_str()).collect();
+        put_column(if ids.is_empty() { ".".to_owned() } else { ids.join(":") }.as_bytes(), out);
+        let mut texts = Vec::new();
+        for (sample, entry) in entries.iter().enumerate() {
+            let Some(entry) = entry.filter(|_| !fields.is_empty()) else {
+                put_column(no_call(ids.first().map(|id| id.as_bytes())), out);
+                continue;
+            };
+            let call = spelled.calls.get(sample).copied().flatten();
+            texts.clear();
+            texts.extend(call.into_iter().flat_map(|call| call.split(|byte| *byte == b':')));
+            let mut end = None;
+            for (field, index) in &fields {
+                out.push(if end.is_none() { b'\t' } else { b':' });
+                let text = index.and_then(|index| texts.get(index)).copied().filter(|text| !text.is_empty());
+                let cells = field.view(|cells| !cells.is_missing(entry));
+                match cells {
+                    Some(cells) => cells
+                        .put_as(entry, text, b":", out)
+                        .map_err(|reason| Fault::new(format!("FORMAT/{}", field.id), reason))?,
+                    None => out.push(b'.'),
+                }
+                // Missing fields at the end of a call are left out, unless the line has them.
+                if cells.is_some() || text.is_some() || end.is_none() {
+                    end = Some(out.len());
+                }
+            }
+            out.truncate(end.unwrap_or(out.len()));
+        }
+        Ok(())
+    }
+}
+
+fn put_column(text: &[u8], out: &mut Vec<u8>) {
+    out.push(b'\t');
+    out.extend_from_slice(text);
+}

@@ -1,0 +1,202 @@
+//! The plan of a query whose rows become a file of alignments, variants or features.
+//!
+//! The query is planned as any other, so the file has its rows. Then the source and the line of each row are carried
+//! from the scan to the result, where that changes no row. They give the file its header and the spelling of values.
+
+mod lineage;
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use arrow::{
+    array::{AsArray as _, UInt32Array},
+    datatypes::{DataType, SchemaRef},
+};
+use datafusion::{
+    common::{Column, Result, plan_datafusion_err, utils::take_function_args},
+    functions_window::expr_fn::row_number,
+    logical_expr::{
+        ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, SortExpr, TableSource, Volatility, create_udf,
+        lit,
+    },
+};
+use genomdb_genome::{
+    Contigs,
+    schema::{ROW_LINE, ROW_SOURCE},
+};
+
+use crate::{Bound, ColumnMetadata, TableMetadata, TableName};
+use lineage::{Carrier, ROW_RECORD, Trace};
+
+/// The column whose values divide the rows among files.
+pub const PARTITION: &str = "__partition";
+
+/// A table of the kind that the file holds.
+pub struct RecordTable {
+    /// Its name.
+    pub name: TableName,
+    /// Its rows with their lines, if they have any.
+    pub source: Arc<dyn TableSource>,
+}
+
+/// A query, not yet optimized, with what is known of its records.
+#[derive(Clone, Debug)]
+pub struct RecordPlan {
+    /// The plan of the query itself.
+    pub query: LogicalPlan,
+    /// The tables that the records come from; none if they cannot be followed there.
+    pub tables: BTreeSet<TableName>,
+    /// The columns that have the values of the loaded records.
+    pub unchanged: BTreeSet<String>,
+    /// The values of `source`, and those of `sample`, outside which the query selects no record.
+    pub selected: [Option<BTreeSet<String>>; 2],
+    /// The plan with the carried columns.
+    carrying: LogicalPlan,
+    metadata: TableMetadata,
+}
+
+/// The form in which the rows reach their writer.
+#[derive(Clone, Copy, Debug)]
+pub struct Arrangement<'a> {
+    /// The indexes of the query's columns that are wanted.
+    pub columns: &'a [usize],
+    /// The only source whose rows are wanted.
+    pub source: Option<&'a str>,
+    /// The column that is repeated as [`PARTITION`].
+    pub partition: Option<&'a str>,
+    /// The order of the contigs, if the rows are to be coordinate-sorted.
+    pub sorted: Option<&'a Contigs>,
+}
+
+impl RecordPlan {
+    /// Follows the rows of a query to the tables that `for_file` accepts.
+    ///
+    /// # Errors
+    ///
+    /// If a node cannot be built again, which is a bug.
+    pub fn new(
+        bound: Bound,
+        for_file: &dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
+    ) -> Result<Self> {
+        let Bound { plan: query, metadata, .. } = bound;
+        let (tables, unchanged) = Default::default();
+        let carrying = query.clone();
+        let mut plan = Self { query, tables, unchanged, selected: [None, None], carrying, metadata };
+        let schema = Arc::clone(plan.query.schema().inner());
+        // Of the tables of a join, the record is of the one whose `source` the rows have.
+        for column in schema.index_of("source").into_iter().chain(0..schema.fields().len()) {
+            let mut carrier = Carrier { for_file, tables: BTreeSet::new() };
+            let Some(carrying) = carrier.carry(&plan.query, column)? else { continue };
+            (plan.carrying, plan.tables) = (carrying, carrier.tables);
+            if let Some(Trace { path, .. }) = Trace::of(&plan.query, column) {
+                let is_unchanged = |name: &&String| {
+                    let trace = schema.index_of(name).ok().and_then(|column| Trace::of(&plan.query, column));
+                    trace.is_some_and(|trace| trace.is(&path, name))
+                };
+                plan.unchanged =
+                    schema.fields().iter().map(|field| field.name()).filter(is_unchanged).cloned().collect();
+                plan.selected = ["source", "sample"].map(|name| lineage::selected(&plan.query, &path, name));
+            }
+            break;
+        }
+        Ok(plan)
+    }
+
+    /// Returns the columns of the query.
+    pub fn schema(&self) -> &SchemaRef {
+        self.query.schema().inner()
+    }
+
+    /// Whether the query has a column of this name whose values may differ from the loaded ones.
+    pub fn changes(&self, name: &str) -> bool {
+        self.schema().index_of(name).is_ok() && !self.unchanged.contains(name)
+    }
+
+    /// Returns the contigs, samples or field definitions that travel with a column.
+    pub fn metadata(&self, name: &str) -> Option<&ColumnMetadata> {
+        self.metadata.get(self.schema().index_of(name).ok()?)?.as_ref()
+    }
+
+    /// Returns the plan of the rows for the writer, which also have [`ROW_SOURCE`] and [`ROW_LINE`] if these are known.
+    ///
+    /// # Errors
+    ///
+    /// If the query lacks a column that the arrangement names.
+    pub fn arranged(
+        &self,
+        Arrangement { columns, source, partition, sorted }: Arrangement<'_>,
+    ) -> Result<LogicalPlan> {
+        let carried = |name| column(&self.carrying, name).ok();
+        let of_row = carried(ROW_SOURCE).or_else(|| column(&self.query, "source").ok());
+        let mut rows = LogicalPlanBuilder::from(self.carrying.clone());
+        if let Some(source) = source {
+            rows = rows
+                .filter(of_row.clone().map_or_else(|| column(&self.query, "source"), Ok)?.eq(lit(source)))?;
+        }
+        if let Some(contigs) = sorted {
+            let mut keys = self.coordinates(contigs)?;
+            // Rows of one position keep the order of their file, and the parts of a record that of the query.
+            if let Some((source, record)) = of_row.clone().zip(carried(ROW_RECORD)) {
+                const NUMBER: &str = "__number";
+                rows = rows.window([row_number().alias(NUMBER)])?;
+                keys.extend(
+                    [source, record, Column::from_name(NUMBER).into()].map(|key| key.sort(true, true)),
+                );
+            }
+            rows = rows.sort(keys)?;
+        }
+        let own = columns.iter().map(|index| Column::from(self.query.schema().qualified_field(*index)));
+        let own = own.map(|column| Expr::Column(column.clone()).alias(column.name));
+        let partition = partition.map(|name| column(&self.query, name)).transpose()?;
+        let more = [(of_row, ROW_SOURCE), (carried(ROW_LINE), ROW_LINE), (partition, PARTITION)];
+        rows.project(own.chain(more.into_iter().filter_map(|(column, name)| Some(column?.alias(name)))))?
+            .build()
+    }
+
+    /// Returns the keys of the coordinate order.
+    fn coordinates(&self, contigs: &Contigs) -> Result<Vec<SortExpr>> {
+        let chrom = column(&self.query, "chrom")?;
+        let has_start = self.schema().index_of("start").is_ok();
+        let is_by_start = has_start && (self.changes("start") || !self.changes("pos"));
+        let position = column(&self.query, if is_by_start { "start" } else { "pos" })?;
+        let mut keys = vec![contig_number(contigs.clone(), chrom.clone()).sort(true, false)];
+        // Contigs that no header lists have one number.
+        keys.extend(self.changes("chrom").then(|| chrom.sort(true, false)));
+        keys.push(position.sort(true, true));
+        Ok(keys)
+    }
+}
+
+/// Returns the first column of a name.
+fn column(plan: &LogicalPlan, name: &str) -> Result<Expr> {
+    let index = plan.schema().inner().index_of(name);
+    let index = index.map_err(|_| plan_datafusion_err!("the rows have no column `{name}`"))?;
+    Ok(Column::from(plan.schema().qualified_field(index)).into())
+}
+
+/// Returns the plan of those rows of a query whose column `source` has a value.
+///
+/// # Errors
+///
+/// If there is no such column.
+pub fn of_source(query: LogicalPlan, source: &str) -> Result<LogicalPlan> {
+    let condition = column(&query, "source")?.eq(lit(source));
+    LogicalPlanBuilder::from(query).filter(condition)?.build()
+}
+
+/// Returns the number of a contig in a list; the largest number for one that is not listed.
+fn contig_number(contigs: Contigs, chrom: Expr) -> Expr {
+    const NAME: &str = "contig_number";
+    let numbers = move |arguments: &[ColumnarValue]| {
+        let [names] = take_function_args(NAME, ColumnarValue::values_to_arrays(arguments)?)?;
+        let mut last = None;
+        let numbers = names.as_string::<i32>().iter().map(|name| {
+            let name = name?;
+            let known = last.filter(|(known, _)| *known == name);
+            last = known.or_else(|| Some((name, contigs.id(name).map_or(u32::MAX, |id| id.0))));
+            last.map(|(_, number)| number)
+        });
+        Ok(ColumnarValue::Array(Arc::new(numbers.collect::<UInt32Array>())))
+    };
+    create_udf(NAME, vec![DataType::Utf8], DataType::UInt32, Volatility::Immutable, Arc::new(numbers))
+        .call(vec![chrom])
+}

@@ -1,0 +1,159 @@
+//! The way of a column from its scan to the result of a plan.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use datafusion::{
+    common::{
+        Column, JoinType, Result,
+        tree_node::{Transformed, TreeNode as _},
+    },
+    logical_expr::{
+        Expr, LogicalPlan, LogicalPlanBuilder, Operator, Projection, TableScan, TableSource, Union,
+        utils::split_conjunction,
+    },
+};
+use genomdb_genome::schema::{LINE, RECORD, ROW_LINE, ROW_SOURCE};
+
+use super::{RecordTable, column};
+use crate::{TableName, expressions::compared_strings, table_functions::IntervalNode};
+
+/// The column with the number of a row's record in its source.
+pub(super) const ROW_RECORD: &str = "__record";
+
+/// The columns of a scan that are carried, with their names on the way.
+const CARRIED: [(&str, &str); 3] = [("source", ROW_SOURCE), (RECORD, ROW_RECORD), (LINE, ROW_LINE)];
+
+/// Returns the input of a node, and the column of it, that one of the node's columns shows as it is.
+///
+/// Only nodes are known whose rows stay the same if that input gets more columns.
+fn shown(node: &LogicalPlan, column: usize) -> Option<(usize, usize)> {
+    match node {
+        LogicalPlan::Projection(projection) => {
+            let expr = projection.expr.get(column)?.clone().unalias_nested().data;
+            Some((0, projection.input.schema().maybe_index_of_column(expr.try_as_col()?)?))
+        }
+        LogicalPlan::Filter(_)
+        | LogicalPlan::Sort(_)
+        | LogicalPlan::Limit(_)
+        | LogicalPlan::SubqueryAlias(_) => Some((0, column)),
+        LogicalPlan::Window(window) => (column < window.input.schema().fields().len()).then_some((0, column)),
+        LogicalPlan::Unnest(unnest) => {
+            let from = *unnest.dependency_indices.get(column)?;
+            let lists = unnest.list_type_columns.iter().map(|(list, _)| list);
+            (!lists.chain(&unnest.struct_type_columns).any(|unnested| *unnested == from)).then_some((0, from))
+        }
+        LogicalPlan::Join(join) => {
+            let left = join.left.schema().fields().len();
+            match join.join_type {
+                JoinType::RightSemi | JoinType::RightAnti => Some((1, column)),
+                JoinType::LeftMark | JoinType::RightMark => None,
+                _ if column < left => Some((0, column)),
+                _ => Some((1, column - left)),
+            }
+        }
+        LogicalPlan::Extension(extension) => {
+            extension.node.as_any().downcast_ref::<IntervalNode>()?.unchanged(column)
+        }
+        _ => None,
+    }
+}
+
+/// The column of a scan that a column of a result shows.
+pub(super) struct Trace {
+    /// The number of the input at each node on the way down.
+    pub(super) path: Vec<usize>,
+    name: String,
+}
+
+impl Trace {
+    pub(super) fn of(mut node: &LogicalPlan, mut column: usize) -> Option<Self> {
+        let mut path = Vec::new();
+        while !matches!(node, LogicalPlan::TableScan(_)) {
+            let (input, from) = shown(node, column)?;
+            path.push(input);
+            (node, column) = (*node.inputs().get(input)?, from);
+        }
+        Some(Self { path, name: node.schema().fields().get(column)?.name().clone() })
+    }
+
+    pub(super) fn is(&self, path: &[usize], name: &str) -> bool {
+        self.path == path && self.name == name
+    }
+}
+
+/// Returns the values to which the filters on a path limit a column of its scan, if they do.
+pub(super) fn selected(node: &LogicalPlan, path: &[usize], name: &str) -> Option<BTreeSet<String>> {
+    let (input, rest) = path.split_first()?;
+    let below = *node.inputs().get(*input)?;
+    let LogicalPlan::Filter(filter) = node else { return selected(below, rest, name) };
+    let of_term = |term: &Expr| {
+        let (operand, values) = compared_strings(term)?;
+        let is_equality = match term {
+            Expr::InList(test) => !test.negated && test.list.len() == values.len(),
+            Expr::BinaryExpr(test) => test.op == Operator::Eq,
+            _ => false,
+        };
+        let trace = Trace::of(below, below.schema().maybe_index_of_column(operand.try_as_col()?)?)?;
+        (is_equality && trace.is(rest, name)).then(|| values.into_iter().map(str::to_owned).collect())
+    };
+    split_conjunction(&filter.predicate).into_iter().find_map(of_term).or_else(|| selected(below, rest, name))
+}
+
+/// Adds the carried columns to the nodes between a result and its scans.
+pub(super) struct Carrier<'a> {
+    pub(super) for_file: &'a dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
+    /// The tables of the scans.
+    pub(super) tables: BTreeSet<TableName>,
+}
+
+impl Carrier<'_> {
+    /// Returns a node that also has the carried columns of the scans which one of its columns comes from.
+    pub(super) fn carry(&mut self, node: &LogicalPlan, column: usize) -> Result<Option<LogicalPlan>> {
+        match node {
+            LogicalPlan::TableScan(scan) => return self.scan(scan),
+            LogicalPlan::Union(union) => return self.union(union, column),
+            _ => {}
+        }
+        let inputs = node.inputs();
+        let below = shown(node, column).and_then(|(input, from)| Some((input, *inputs.get(input)?, from)));
+        let Some((input, below, from)) = below else { return Ok(None) };
+        let Some(below) = self.carry(below, from)? else { return Ok(None) };
+        if let LogicalPlan::Projection(projection) = node {
+            return with_carried(projection.expr.clone(), below).map(Some);
+        }
+        let (mut below, mut numbers) = (Some(below), 0..);
+        let node = node.clone().map_children(|old| {
+            Ok(Transformed::yes(below.take_if(|_| numbers.next() == Some(input)).unwrap_or(old)))
+        })?;
+        node.data.recompute_schema().map(Some)
+    }
+
+    fn scan(&mut self, scan: &TableScan) -> Result<Option<LogicalPlan>> {
+        let table = (self.for_file)(&scan.source).filter(|_| scan.filters.is_empty() && scan.fetch.is_none());
+        let Some(RecordTable { name, source }) = table else { return Ok(None) };
+        self.tables.insert(name);
+        let rows = LogicalPlanBuilder::scan(scan.table_name.clone(), source, None)?.build()?;
+        let own = scan.projected_schema.columns().into_iter().map(Expr::Column);
+        let carried =
+            CARRIED.iter().filter_map(|(name, alias)| Some(column(&rows, name).ok()?.alias(*alias)));
+        let exprs = own.chain(carried).collect();
+        Ok(Some(LogicalPlan::Projection(Projection::try_new(exprs, Arc::new(rows))?)))
+    }
+
+    fn union(&mut self, union: &Union, column: usize) -> Result<Option<LogicalPlan>> {
+        let mut inputs = Vec::new();
+        for input in &union.inputs {
+            let Some(carrying) = self.carry(input, column)? else { return Ok(None) };
+            // A union matches columns by their indexes.
+            let own = input.schema().iter().map(|field| Column::from(field).into()).collect();
+            inputs.push(Arc::new(with_carried(own, carrying)?));
+        }
+        Ok(Some(LogicalPlan::Union(Union::try_new_with_loose_types(inputs)?)))
+    }
+}
+
+/// Returns a projection that also has the carried columns of its input.
+fn with_carried(mut exprs: Vec<Expr>, input: LogicalPlan) -> Result<LogicalPlan> {
+    exprs.extend(CARRIED.iter().filter_map(|(_, name)| column(&input, name).ok()));
+    Ok(LogicalPlan::Projection(Projection::try_new(exprs, Arc::new(input))?))
+}
