@@ -124,7 +124,7 @@ impl RecordFormat {
                 schema.index_of(&name.replace("start", "pos")).is_err()
             }
             (Self::Alignments, "pos" | "mate_pos") => !is_changed(&name.replace("pos", "start")),
-            (Self::Alignments, "read_group") => is_changed("sample"),
+            (Self::Alignments, "read_group") => is_changed("sample") || !unchanged.contains("tags"),
             (Self::Alignments, _) => name == "tags" || self.needed().contains(&name),
             (Self::Variants, _) => name == "chrom",
             (Self::Features(_), _) => matches!(name, "chrom" | "start" | "end"),

@@ -63,8 +63,8 @@ pub use file_index::{FileIndex, IndexedFormat, RecordOutput};
 pub use header::{Header, ReadGroup};
 pub use line_writer::{LineFile, LineWriter};
 pub use merge::{
-    AlignmentHeader, Renames, VariantHeader, merged_feature_header, with_read_groups, with_sample_of_calls,
-    with_sample_of_reads,
+    AlignmentHeader, Renames, VariantHeader, merged_feature_header, renamed_info_line, with_read_groups,
+    with_sample_of_calls, with_sample_of_reads,
 };
 pub use reader::{Codec, OpenOptions, Reader};
 pub use reference::{FastaFile, FastaScan, KnownSequence, KnownSequences};

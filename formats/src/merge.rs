@@ -7,7 +7,7 @@ use std::collections::HashSet;
 
 pub use alignments::{AlignmentHeader, Renames, with_read_groups, with_sample_of_reads};
 use genomdb_genome::feature::FeatureFormat;
-pub use variants::{VariantHeader, with_sample_of_calls};
+pub use variants::{VariantHeader, renamed_info_line, with_sample_of_calls};
 
 fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
     text.split_inclusive(|byte| *byte == b'\n')

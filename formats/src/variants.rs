@@ -28,8 +28,8 @@ use crate::{
 };
 use header::HeaderReader;
 pub(crate) use header::Version;
-pub(crate) use line::interval_of;
 pub use line::{VariantTexts, put_line, texts};
+pub(crate) use line::{info_end, interval_of};
 pub use put_bcf::{BcfEncoder, UsedNames};
 use rules::Rules;
 pub use samples::put_samples;

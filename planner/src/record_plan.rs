@@ -5,7 +5,10 @@
 
 mod lineage;
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use arrow::{
     array::{AsArray as _, UInt32Array},
@@ -49,6 +52,8 @@ pub struct RecordPlan {
     pub unchanged: BTreeSet<String>,
     /// The values of `source`, and those of `sample`, outside which the query selects no record.
     pub selected: [Option<BTreeSet<String>>; 2],
+    /// By table, the columns that show one of its INFO fields, each with the ID of that field.
+    pub info_fields: BTreeMap<TableName, Vec<(String, String)>>,
     /// The plan with the carried columns.
     carrying: LogicalPlan,
     metadata: TableMetadata,
@@ -78,10 +83,18 @@ impl RecordPlan {
         for_file: &dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
     ) -> Result<Self> {
         let Bound { plan: query, metadata, .. } = bound;
-        let (tables, unchanged) = Default::default();
+        let (tables, unchanged, info_fields) = Default::default();
         let carrying = query.clone();
-        let mut plan = Self { query, tables, unchanged, selected: [None, None], carrying, metadata };
+        let mut plan =
+            Self { query, tables, unchanged, selected: [None, None], info_fields, carrying, metadata };
         let schema = Arc::clone(plan.query.schema().inner());
+        for (column, field) in schema.fields().iter().enumerate() {
+            if let Some((scan, id)) = lineage::info_field(&plan.query, column)
+                && let Some(table) = for_file(&scan.source)
+            {
+                plan.info_fields.entry(table.name).or_default().push((field.name().clone(), id.to_owned()));
+            }
+        }
         // Of the tables of a join, the record is of the one whose `source` the rows have.
         for column in schema.index_of("source").into_iter().chain(0..schema.fields().len()) {
             let mut carrier = Carrier { for_file, tables: BTreeSet::new() };

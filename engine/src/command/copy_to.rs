@@ -185,6 +185,8 @@ impl<'a> Subject<'a> {
                     Err(_)
                         if target.format().is_ok() || [entry.kind, kind.kind] == [TableKind::Features; 2] => {
                     }
+                    // A copied table has records as rows.
+                    Err(_) if entry.kind == TableKind::Rows => {}
                     Err(other) => return Err(other.place(name.at.0)),
                 }
             }
@@ -226,7 +228,10 @@ pub(crate) async fn send(context: &mut Context<'_>, copy: &Copy) -> Result<Start
         Subject::Selected(query, text) => plan::begin(context, (&query, &text), &options, &target).await?,
     };
     let permit = working.permit.take().ok_or_else(|| QueryError::invalid("the query has no source span"))?;
-    Ok(Started { rows: client::rows(received, working), permit, options: context.session.query_options() })
+    // The chunks end when the work alone could send them, and has ended.
+    drop(target);
+    let rows = context.registration.unless_stopped(client::rows(received, working)).await?;
+    Ok(Started { rows, permit, options: context.session.query_options() })
 }
 
 /// Parses a query that this module wrote.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use genomdb_engine::Principal;
+use genomdb_engine::{Principal, QueryErrorKind};
 
 use crate::node::TestNode;
 
@@ -111,7 +111,8 @@ async fn variants_are_read_back_as_the_rows_of_their_query() {
 async fn reads_are_read_back_as_the_rows_of_their_query() {
     let tables = Tables::new().await;
     tables.0.ask("CREATE TABLE copied AS FROM r WHERE source = 's.sam'").await.unwrap();
-    let relations = ["r", "copied", "(FROM r WHERE flag > 16 UNION ALL FROM r WHERE flag <= 16)"];
+    tables.0.ask("CREATE TABLE merged AS FROM r").await.unwrap();
+    let relations = ["r", "copied", "merged", "(FROM r WHERE flag > 16 UNION ALL FROM r WHERE flag <= 16)"];
     let changes = [
         "FROM {}",
         "SELECT * REPLACE (mapq + 1 AS mapq, upper(qname) AS qname, 'P' || upper(sample) AS sample) FROM {}",
@@ -213,6 +214,29 @@ async fn several_sources_share_a_header() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn definitions_and_read_groups_follow_their_columns() {
+    let tables = Tables::new().await;
+    tables
+        .lines("SELECT a.*, b.info.AF AS \"KNOWN\" FROM v a JOIN v b USING (chrom, pos)", "a.vcf", "")
+        .await;
+    assert_eq!(
+        tables.read("a.vcf", "##INFO=<ID=KNOWN"),
+        ["##INFO=<ID=KNOWN,Number=A,Type=Float,Description=\"f\">"]
+    );
+    let reads = tables.lines("SELECT * EXCLUDE (tags) FROM r", "a.sam", "t1").await;
+    assert_eq!(reads, ["t1 99 c 5 9 2M = 9 6 AC II RG:Z:1-2"]);
+    tables.0.ask("CREATE TABLE copied AS FROM w").await.unwrap();
+    assert_eq!(tables.0.ask(&format!("COPY copied TO '{}'", tables.path("b.vcf"))).await.unwrap(), "COPY 2");
+    tables.0.ask("SET query.warnings = 'error'").await.unwrap();
+    let query = "SELECT * REPLACE ('P' AS sample) FROM r WHERE read_group IS NULL";
+    let error = tables.0.error(&format!("COPY ({query}) TO '{}'", tables.path("b.sam"))).await;
+    assert!(error.contains("cannot name sample `P`"), "{error}");
+    // A client gets an early error instead of a broken file.
+    let error = tables.0.ask("COPY (FROM v) TO STDOUT (FORMAT vcf, SAMPLES 'Z')").await.unwrap_err();
+    assert!(matches!(error.kind(), QueryErrorKind::Invalid { .. }), "{error:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_query_runs_once_for_any_number_of_files() {
     let tables = Tables::new().await;
     let query = "SELECT value % 300 AS k FROM generate_series(1, 5000) TABLESAMPLE (2000 ROWS)";
@@ -238,6 +262,9 @@ async fn a_value_that_does_not_fit_is_named_with_its_record() {
         ("SELECT * REPLACE (chr(9) AS name) FROM p", "x.bed", "name: `\\t` has a `\\t`"),
         ("SELECT *, 'a;b' AS \"N\" FROM v", "x.vcf", "record 1: INFO/N: `a;b` has a `;`"),
         ("SELECT * REPLACE (pos + 1 AS pos, start + 2 AS start) FROM v", "x.vcf", "leave one of them out"),
+        ("SELECT *, 0.5 AS \"AF\" FROM v", "x.vcf", "INFO/AF: 1 values do not fit Number=A with 2 alternate"),
+        ("SELECT * REPLACE (pos + 50 AS pos), 20 AS \"END\" FROM v", "x.vcf", "INFO/END: it is before"),
+        ("SELECT *, 'x' AS \"RG\" FROM r", "x.bam", "the column `read_group`"),
         ("SELECT pos FROM v", "x.vcf", "no `chrom`"),
         ("SELECT * REPLACE ('I' AS qual) FROM r", "x.bam", "QUAL"),
         ("SELECT * REPLACE (mapq + 300 AS mapq) FROM r", "x.bam", "mapq: 309 is not from 0 to 255"),

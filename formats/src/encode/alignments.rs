@@ -101,8 +101,8 @@ impl Columns {
             views: views.collect::<Result<_, Fault>>()?,
             raw,
             added: layout.added_cells(batch)?,
-            read_groups: layout
-                .changed(batch, "read_group")
+            read_groups: batch
+                .column_by_name("read_group")
                 .map(|_| Strings::of(batch, "read_group"))
                 .transpose()?,
         })

@@ -10,7 +10,7 @@ use arrow_schema::{DataType, Fields, Schema};
 use genomdb_genome::{
     Line, Lines,
     schema::variant::field_id,
-    variant::{Section, ValueKind, VariantField},
+    variant::{Number, Section, ValueKind, VariantField, numbers},
 };
 
 use super::{
@@ -18,18 +18,25 @@ use super::{
     cells::{self, Cells, Positions, put_integer},
     of_row,
 };
-use crate::{Fault, FormatError, variants::interval_of};
+use crate::{
+    Fault, FormatError,
+    variants::{info_end, interval_of},
+};
 use calls::Calls;
 use info::Info;
 
 /// The columns between POS and INFO.
 const FIXED: [&str; 5] = ["id", "ref", "alt", "qual", "filter"];
 
+const SET_END: &str = "a column named \"END\" sets that field";
+
 /// Encodes rows as the lines of one VCF.
 #[derive(Debug)]
 pub struct VariantEncoder {
     layout: RowLayout,
     header: crate::variants::Version,
+    /// The added fields that have a value for each allele.
+    numbers: HashMap<String, Number>,
     /// The samples of the file, and the column of each.
     samples: HashMap<String, usize>,
     /// For each source, the column of its lines that each sample of the file has.
@@ -44,7 +51,10 @@ impl VariantEncoder {
         sources: impl Iterator<Item = (&'a str, &'a [String])>,
     ) -> Self {
         let sources = sources.map(|(name, own)| (name.to_owned(), calls::Columns::new(own, samples)));
+        let is_added = |id: &str| layout.added.iter().any(|added| added == id);
+        let numbers = numbers(header).filter(|(section, id, _)| *section == Section::Info && is_added(id));
         Self {
+            numbers: numbers.map(|(_, id, number)| (id.to_owned(), number)).collect(),
             layout,
             header: crate::variants::Version::of(header),
             sources: sources.collect(),
@@ -102,22 +112,33 @@ impl<'a> Rows<'a> {
             self.encoder.layout.contig(self.contigs.get(row), spelled.next().unwrap_or_default())?;
         out.extend_from_slice(name);
         out.push(b'\t');
-        match (self.positions.get(row)?, spelled.next()) {
-            (Some(pos), _) => put_integer(pos, out),
-            (None, spelled) => out.extend_from_slice(spelled.unwrap_or_default()),
+        let (pos, spelled_pos) = (self.positions.get(row)?, spelled.next());
+        match pos {
+            Some(pos) => put_integer(pos, out),
+            None => out.extend_from_slice(spelled_pos.unwrap_or_default()),
         }
+        let has_moved = spelled_pos.is_some_and(|old| out.rsplit(|byte| *byte == b'\t').next() != Some(old));
         for (name, values) in FIXED.iter().zip(&self.fixed) {
             out.push(b'\t');
             values.put(row, spelled.next(), out).map_err(|reason| Fault::new(*name, reason))?;
         }
         out.push(b'\t');
+        self.info.check_numbers(row, out, &self.encoder.numbers)?;
+        let info = out.len();
         self.info.put(row, spelled.next(), out)?;
+        if pos
+            .zip(info_end(out.get(info..).unwrap_or_default()))
+            .is_some_and(|(pos, end)| has_moved && end < pos)
+        {
+            return Err(Fault::new("INFO/END", format!("it is before the new position; {SET_END}")));
+        }
         let columns = self.loaded.of_source(row, &self.encoder.sources);
         self.calls.put(row, spelled.next().zip(columns), out)?;
         let (start, end) = interval_of(out, (self.encoder.header, self.encoder.samples.len()))?;
         match self.ends.as_ref().filter(|ends| ends.is_valid(row) && ends.value(row) != end) {
             Some(ends) => {
-                let reason = format!("it is {}, but POS, REF and INFO give {end}", ends.value(row));
+                let reason =
+                    format!("it is {}, but POS, REF and INFO give {end}; {SET_END}", ends.value(row));
                 Err(Fault::new("end", reason))
             }
             None => Ok(Line { contig: Some(contig), start, end, text: out }),

@@ -25,6 +25,8 @@ pub struct VariantHeader<'a> {
     pub contigs: &'a [Contig],
     /// The filters that need a line.
     pub filters: &'a BTreeSet<String>,
+    /// The lines of fields that come from other files.
+    pub definitions: &'a [String],
     /// The fields that need a line which holds their values, each with its `Number` if that depends on the alleles.
     pub fields: &'a [(VariantField, Option<char>)],
     /// The samples.
@@ -60,6 +62,7 @@ impl VariantHeader<'_> {
                 |old, _| old.into(),
             );
         }
+        self.definitions.iter().for_each(|line| lines.add(line.as_bytes(), |_, new| new.into()));
         self.fields.iter().for_each(|(field, number)| lines.add(line_of(field, *number).as_bytes(), holding));
         for Contig { name, length, .. } in self.contigs {
             let length = length.map(|length| format!(",length={length}")).unwrap_or_default();
@@ -76,6 +79,16 @@ impl VariantHeader<'_> {
         out.extend_from_slice(&own.map_or_else(|| columns(self.samples), <[u8]>::to_vec));
         out
     }
+}
+
+/// Returns the definition that some headers give an INFO field, for a field of another name.
+pub fn renamed_info_line(headers: &[&[u8]], id: &str, name: &str) -> Option<String> {
+    let lines =
+        headers.iter().flat_map(|header| super::lines(header)).filter(|line| line.starts_with(b"##INFO="));
+    let lines = lines.map(|line| String::from_utf8_lossy(line.trim_ascii_end()).into_owned());
+    let line =
+        lines.filter(|line| value(line, "ID") == Some(id)).reduce(|first, other| wider(&first, &other))?;
+    Some(with_value(&line, "ID", name))
 }
 
 /// Lines of which those that define something can be found.

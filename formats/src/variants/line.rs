@@ -124,6 +124,11 @@ pub(crate) fn interval_of(line: &[u8], file: (Version, usize)) -> Result<(i64, i
     place(line, file, &mut Slips::new(false)).map(|place| (place.start, place.end))
 }
 
+/// Returns the value of END in the column INFO.
+pub(crate) fn info_end(info: &[u8]) -> Option<i64> {
+    integer(value(info, b"END")?)
+}
+
 /// Returns the largest LEN of all samples, 0 without one.
 fn longest_block(calls: &[u8]) -> i64 {
     let (format, samples) = split(calls, b'\t');

@@ -15,7 +15,11 @@ use datafusion::{
 use genomdb_genome::schema::{LINE, RECORD, ROW_LINE, ROW_SOURCE};
 
 use super::{RecordTable, column};
-use crate::{TableName, expressions::compared_strings, table_functions::IntervalNode};
+use crate::{
+    TableName,
+    expressions::{compared_strings, string_literal},
+    table_functions::IntervalNode,
+};
 
 /// The column with the number of a row's record in its source.
 pub(super) const ROW_RECORD: &str = "__record";
@@ -59,26 +63,45 @@ fn shown(node: &LogicalPlan, column: usize) -> Option<(usize, usize)> {
 }
 
 /// The column of a scan that a column of a result shows.
-pub(super) struct Trace {
+pub(super) struct Trace<'a> {
+    scan: &'a TableScan,
     /// The number of the input at each node on the way down.
     pub(super) path: Vec<usize>,
     name: String,
 }
 
-impl Trace {
-    pub(super) fn of(mut node: &LogicalPlan, mut column: usize) -> Option<Self> {
+impl<'a> Trace<'a> {
+    pub(super) fn of(mut node: &'a LogicalPlan, mut column: usize) -> Option<Self> {
         let mut path = Vec::new();
-        while !matches!(node, LogicalPlan::TableScan(_)) {
+        loop {
+            if let LogicalPlan::TableScan(scan) = node {
+                return Some(Self { scan, path, name: node.schema().fields().get(column)?.name().clone() });
+            }
             let (input, from) = shown(node, column)?;
             path.push(input);
             (node, column) = (*node.inputs().get(input)?, from);
         }
-        Some(Self { path, name: node.schema().fields().get(column)?.name().clone() })
     }
 
     pub(super) fn is(&self, path: &[usize], name: &str) -> bool {
         self.path == path && self.name == name
     }
+}
+
+/// Returns the scan and the ID of the INFO field that a column of a result shows, as for `known.info.AF`.
+pub(super) fn info_field(node: &LogicalPlan, column: usize) -> Option<(&TableScan, &str)> {
+    if let Some((input, from)) = shown(node, column) {
+        return info_field(node.inputs().get(input)?, from);
+    }
+    let LogicalPlan::Projection(projection) = node else { return None };
+    let mut expr = projection.expr.get(column)?;
+    while let Expr::Alias(alias) = expr {
+        expr = &alias.expr;
+    }
+    let Expr::ScalarFunction(call) = expr else { return None };
+    let ("get_field", [Expr::Column(info), id]) = (call.name(), call.args.as_slice()) else { return None };
+    let trace = Trace::of(&projection.input, projection.input.schema().maybe_index_of_column(info)?)?;
+    (trace.name == "info").then_some((trace.scan, string_literal(id)?))
 }
 
 /// Returns the values to which the filters on a path limit a column of its scan, if they do.

@@ -14,10 +14,12 @@ use datafusion::{
     common::DataFusionError, execution::SendableRecordBatchStream,
     physical_plan::stream::RecordBatchStreamAdapter,
 };
-use futures::stream;
+use futures::{StreamExt as _, stream};
+use genomdb_loader::CancelToken;
 use tokio::sync::mpsc;
 
 use super::{Working, joined};
+use crate::QueryError;
 
 /// The most chunks that wait for a slow client; then the work waits, too.
 const CHUNKS_MAX: usize = 4;
@@ -43,8 +45,23 @@ impl Write for Chunks {
     }
 }
 
+/// Stops some work when nobody waits for it any more.
+struct Stopping(CancelToken);
+
+impl Drop for Stopping {
+    fn drop(&mut self) {
+        self.0.cancel();
+    }
+}
+
 /// Returns the rows with the bytes that some work sends. It ends when they are dropped.
-pub(super) fn rows(chunks: mpsc::Receiver<Vec<u8>>, working: Working) -> SendableRecordBatchStream {
+///
+/// Waits for the first bytes, so that an error before them is one of the statement, with its status and its message.
+pub(super) async fn rows(
+    mut chunks: mpsc::Receiver<Vec<u8>>,
+    Working { work, cancel, .. }: Working,
+) -> Result<SendableRecordBatchStream, QueryError> {
+    let stopping = Stopping(cancel);
     let columns =
         vec![Field::new("file", DataType::Binary, false), Field::new("records", DataType::UInt64, true)];
     let schema: SchemaRef = Arc::new(Schema::new(columns));
@@ -54,19 +71,24 @@ pub(super) fn rows(chunks: mpsc::Receiver<Vec<u8>>, working: Working) -> Sendabl
         let records = Arc::new(UInt64Array::from(vec![records]));
         RecordBatch::try_new(Arc::clone(&known), vec![bytes, records]).map_err(DataFusionError::from)
     };
-    let rows = stream::unfold(Some((chunks, working)), move |state| {
+    let Some(first) = chunks.recv().await else {
+        let only = row(b"", Some(joined(work).await?));
+        return Ok(Box::pin(RecordBatchStreamAdapter::new(schema, stream::iter([only]))));
+    };
+    let first = stream::iter([row(&first, None)]);
+    let rest = stream::unfold(Some((chunks, work, stopping)), move |state| {
         let row = row.clone();
         async move {
-            let (mut chunks, working) = state?;
+            let (mut chunks, work, stopping) = state?;
             if let Some(bytes) = chunks.recv().await {
-                return Some((row(&bytes, None), Some((chunks, working))));
+                return Some((row(&bytes, None), Some((chunks, work, stopping))));
             }
-            let last = match joined(working.work).await {
+            let last = match joined(work).await {
                 Ok(records) => row(b"", Some(records)),
                 Err(failed) => Err(DataFusionError::External(Box::new(failed))),
             };
             Some((last, None))
         }
     });
-    Box::pin(RecordBatchStreamAdapter::new(schema, rows))
+    Ok(Box::pin(RecordBatchStreamAdapter::new(schema, first.chain(rest))))
 }

@@ -1,11 +1,11 @@
 //! The header and the encoder of a file of records.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod reads;
 
 use arrow::{array::RecordBatch, datatypes::Schema};
 use genomdb_formats::{
-    AlignmentEncoder, AlignmentHeader, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder,
-    VariantHeader, merged_feature_header, variant_fields, with_read_groups,
+    AlignmentEncoder, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder, VariantHeader,
+    merged_feature_header, variant_fields,
 };
 use genomdb_genome::{
     Contig, ContigId, Contigs,
@@ -29,6 +29,8 @@ pub(super) struct Records {
     pub(super) plan: RecordPlan,
     /// The columns that are added to each record.
     pub(super) added: Vec<String>,
+    /// The header lines of those that are INFO fields of a table.
+    pub(super) definitions: Vec<String>,
     pub(super) origins: Origins,
     pub(super) is_sorted: bool,
     /// Whether the file is a BED, and its rows may turn out to be features of another format.
@@ -135,19 +137,7 @@ impl Records {
         let rows = RowLayout { unchanged, added, contigs: all.clone(), written_contigs: contigs.clone() };
         let samples = self.samples(&files, seen);
         let (header, encoder) = match self.format {
-            RecordFormat::Alignments => {
-                let key = [("sample", "SM:"), ("read_group", "ID:")]
-                    .into_iter()
-                    .find(|(name, _)| column == Some(name));
-                let header = AlignmentHeader {
-                    sources: &self.headers_of_reads(&files, seen)?,
-                    contigs: all,
-                    is_sorted: self.is_sorted,
-                    has_program: options.has_program,
-                    group: key.map(|(_, key)| (key, value.unwrap_or_default())),
-                };
-                alignments(header, (&files, seen), rows)?
-            }
+            RecordFormat::Alignments => self.of_reads((&files, seen), (options, value), rows)?,
             RecordFormat::Variants => {
                 let new = contigs.as_slice().get(known..).unwrap_or_default();
                 let header = self.header_of_variants((&files, new, &samples), seen, (schema, &rows))?;
@@ -216,83 +206,12 @@ impl Records {
             sources: &sources,
             contigs,
             filters: &filters,
+            definitions: &self.definitions,
             fields: &fields.collect::<Vec<_>>(),
             samples,
         }
         .merge())
     }
-
-    /// Returns the headers of the sources, with the read groups and samples of the rows if a query has changed these.
-    fn headers_of_reads(&self, files: &[&Origin], seen: &Seen) -> Result<Vec<Vec<u8>>, QueryError> {
-        let has_samples = self.plan.schema().index_of("sample").is_ok();
-        let has_groups = self.plan.schema().index_of("read_group").is_ok();
-        if !(self.plan.changes("read_group") || self.plan.changes("sample")) || !has_groups {
-            return match self.plan.changes("sample") {
-                true => {
-                    Err(refused("a header gives the sample by read group, and the rows have no `read_group`"))
-                }
-                false => Ok(files.iter().map(|file| file.header.clone()).collect()),
-            };
-        }
-        let sources: BTreeSet<&str> = self.origins.files.iter().map(|file| &*file.summary.name).collect();
-        let of_file = |file: Option<&Origin>| {
-            let mut groups = BTreeMap::new();
-            for (source, id, sample) in &seen.read_groups {
-                let source = source.as_deref().filter(|source| sources.contains(source));
-                if source.is_some_and(|source| file.is_none_or(|file| file.summary.name != source)) {
-                    continue;
-                }
-                let loaded =
-                    file.and_then(|file| file.summary.read_groups.iter().find(|group| group.id == *id));
-                let sample = if has_samples {
-                    sample.as_deref()
-                } else {
-                    loaded.and_then(|group| group.sample.as_deref())
-                };
-                if [Some(id.as_str()), sample]
-                    .into_iter()
-                    .flatten()
-                    .any(|text| text.contains(char::is_control))
-                {
-                    return Err(refused(format!(
-                        "read group `{}` or its sample has a control character",
-                        id.escape_debug()
-                    )));
-                }
-                if groups.insert(id.as_str(), sample).is_some_and(|other| other != sample) {
-                    return Err(refused(format!("the rows give read group `{id}` several samples")));
-                }
-            }
-            Ok(with_read_groups(file.map_or(&[], |file| &file.header), &groups))
-        };
-        match files {
-            [] => Ok(vec![of_file(None)?]),
-            _ => files.iter().map(|file| of_file(Some(file))).collect(),
-        }
-    }
-}
-
-fn alignments(
-    header: AlignmentHeader<'_>,
-    (files, seen): (&[&Origin], &Seen),
-    rows: RowLayout,
-) -> Result<(Vec<u8>, Encoder), QueryError> {
-    let (text, renames) = header.merge();
-    let names: BTreeSet<&str> = files.iter().map(|file| &*file.summary.name).collect();
-    let are_known =
-        names.len() == files.len() && (seen.rows == 0 || names.iter().any(|name| seen.sources.has(name)));
-    if let Some(id) =
-        renames.iter().flat_map(|renames| renames.read_groups.keys()).next().filter(|_| !are_known)
-    {
-        let message = format!(
-            "several files have a read group `{id}`, and the rows do not tell which one they are from"
-        );
-        return Err(
-            QueryError::invalid(message).with_hint("select `source`, and give the sources different names")
-        );
-    }
-    let renames = files.iter().map(|file| file.summary.name.clone()).zip(renames).collect();
-    Ok((text, Encoder::Alignments(AlignmentEncoder::new(rows, renames))))
 }
 
 fn features(

@@ -1,7 +1,7 @@
 //! Plans and starts the one query of a `COPY … TO`.
 
 use genomdb_executor::{Executor, Prepared};
-use genomdb_formats::{ColumnUse, RecordFormat};
+use genomdb_formats::{ColumnUse, RecordFormat, renamed_info_line};
 use genomdb_genome::feature::FeatureFormat;
 use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::TableKind;
@@ -101,6 +101,10 @@ impl Planner<'_> {
             }
             None => self.options.check(Some(kind))?,
         }
+        if kind == TableKind::Alignments && columns.added.iter().any(|tag| tag == "RG") {
+            let message = "the tag RG is written from the column `read_group`";
+            return Err(QueryError::invalid(message).with_hint("write REPLACE (… AS read_group)"));
+        }
         let origins = self.origins(&plan, kind).await?;
         let is_bed = |file: &Origin| file.feature_format().is_some_and(FeatureFormat::is_bed);
         let may_be_rows = takes_any_rows && (origins.files.is_empty() || !origins.files.iter().all(is_bed));
@@ -137,8 +141,17 @@ impl Planner<'_> {
             prepared = executor.optimize(self.pin.catalog(), plan.arranged(arrangement)?)?;
         }
         let is_sorted = arrangement.sorted.is_some() || (has_scan_order && origins.is_sorted);
-        let records =
-            Records { format, plan, added: columns.added, origins, is_sorted, may_be_rows, is_by_call };
+        let definitions = self.definitions(&plan, &columns.added, kind).await?;
+        let records = Records {
+            format,
+            plan,
+            added: columns.added,
+            definitions,
+            origins,
+            is_sorted,
+            may_be_rows,
+            is_by_call,
+        };
         Ok(Some((prepared, Content::Records(Box::new(records)))))
     }
 
@@ -178,6 +191,23 @@ impl Planner<'_> {
             origins.find_names(self.context.node, self.pin).await?;
         }
         Ok(origins)
+    }
+
+    /// Returns the header lines of the `added` columns that are INFO fields of a table, under their new names.
+    async fn definitions(
+        &self,
+        plan: &RecordPlan,
+        added: &[String],
+        kind: TableKind,
+    ) -> Result<Vec<String>, QueryError> {
+        let mut lines = Vec::new();
+        for (table, fields) in &plan.info_fields {
+            let origins = Origins::of(self.context, self.pin.catalog(), [table.clone()].into(), kind).await?;
+            let headers: Vec<_> = origins.files.iter().map(|file| file.header.as_slice()).collect();
+            let fields = fields.iter().filter(|(column, _)| added.contains(column));
+            lines.extend(fields.filter_map(|(column, id)| renamed_info_line(&headers, id, column)));
+        }
+        Ok(lines)
     }
 
     /// Whether the rows come in the order of their table, with its coordinates.

@@ -47,6 +47,8 @@ pub(super) struct Seen {
     pub(super) filters: Distinct,
     /// The keys of `genotypes`.
     pub(super) samples: Distinct,
+    /// The values of `sample`.
+    pub(super) samples_of_reads: Distinct,
     /// The source, if it is known, the ID and the sample of each read group.
     pub(super) read_groups: BTreeSet<(Option<String>, String, Option<String>)>,
     /// The number of [`BED_COLUMNS`] up to the last that has a value.
@@ -68,6 +70,7 @@ impl Seen {
             [ROW_SOURCE, "chrom", "filter", "read_group", "sample"].map(|name| strings(batch, name));
         let (sources, samples) = (sources?, samples?);
         self.sources.add(sources.iter().flatten().flatten());
+        self.samples_of_reads.add(samples.iter().flatten().flatten());
         self.contigs.add(contigs?.iter().flatten().flatten());
         self.filters.add(filters?.iter().flatten().flatten().flat_map(|names| names.split(';')));
         if let Some(genotypes) = batch.column_by_name("genotypes").and_then(|column| column.as_map_opt()) {

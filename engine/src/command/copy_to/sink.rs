@@ -88,6 +88,14 @@ impl Sink {
                 ahead.push(batch)?;
             }
             records.settle(&seen)?;
+            if let Some(sample) =
+                records.sample_without_group(&seen).filter(|_| records.format == RecordFormat::Alignments)
+            {
+                let message =
+                    format!("the file cannot name sample `{sample}`, whose reads have no read group");
+                let warning = Warning::new(WarningCode::NotWritten, message);
+                self.warnings.report(warning.with_hint("give `read_group` a value, too"))?;
+            }
             rows = Box::new(ahead.into_batches()?.chain(rows));
         }
         let (open, pending) = (Vec::new(), VecDeque::new());

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use arrow_array::RecordBatch;
+use genomdb_genome::variant::Number;
 
 use super::Field;
 use crate::{
@@ -30,6 +31,35 @@ impl Info {
         );
         let by_id = fields.iter().map(|field| field.id.clone().into_bytes()).zip(0..).collect();
         Ok(Self { fields, by_id, is_spelled: layout.unchanged.contains("info"), named: Vec::new() })
+    }
+
+    /// Checks that the fields with these `numbers` have a value for each allele of a line, which is written up to INFO.
+    pub(super) fn check_numbers(
+        &self,
+        row: usize,
+        line: &[u8],
+        numbers: &HashMap<String, Number>,
+    ) -> Result<(), Fault> {
+        for (id, number) in numbers {
+            let field = self.by_id.get(id.as_bytes()).and_then(|index| self.fields.get(*index));
+            let Some(cells) = field.and_then(|field| field.view(|cells| !cells.is_missing(row))) else {
+                continue;
+            };
+            let alt = line.split(|byte| *byte == b'\t').nth(4).filter(|alt| *alt != b".");
+            let (Some(alleles), count) =
+                (alt.map(|alt| alt.split(|byte| *byte == b',').count()), cells.items(row).1.len())
+            else {
+                continue;
+            };
+            if number.places(1, alleles, count).is_none() {
+                let reason = format!(
+                    "{count} values do not fit Number={} with {alleles} alternate alleles; split_multiallelic gives each a record",
+                    number.letter()
+                );
+                return Err(Fault::new(format!("INFO/{id}"), reason));
+            }
+        }
+        Ok(())
     }
 
     /// Appends the fields in the order of the line, and then those that the line lacks.
