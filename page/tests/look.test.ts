@@ -136,10 +136,10 @@ test("files of a table are tracks, and letters come by refget", async ({ page, f
   const letters = page.waitForResponse(/refget.*end=2\d\d/);
   await page.goto(`${node.url}#look?locus=${encodeURIComponent(`${contig}:101-200`)}`);
   expect(await (await letters).text()).toContain("ACGTACGT");
-  await expect(tracks(page).getByRole("link")).toHaveText(["2 features", "2 mapped reads"]);
+  await expect(tracks(page).getByRole("link")).toHaveText(["2 variants", "2 mapped reads"]);
   for (const name of ["b.vcf", "reads", "other"]) await tracks(page).getByLabel(name).click();
   await expect(tracks(page).getByRole("link")).toHaveText([
-    "2 features",
+    "2 variants",
     "1 variant",
     "5 mapped reads",
     "2 mapped reads",
