@@ -189,11 +189,11 @@ test("every format is downloaded", async ({ page, node }) => {
   await expect(page.getByRole("status")).toContainText(/^6 rows/);
   expect(await rows("GTF")).toBe("n\n6\n");
   expect(await rows("GFF3")).toBe("n\n6\n");
-  await run(page, "SELECT * REPLACE (-1 AS start) FROM features LIMIT 2");
+  await run(page, `SELECT *, 'x' AS "RG" FROM reads LIMIT 2`);
   await expect(page.getByRole("status")).toContainText(/^2 rows/);
   await button(page, "Download").click();
-  await button(page, "GFF3").click();
-  await expect(page.getByRole("alert")).toContainText("-1 is negative");
+  await button(page, "BAM").click();
+  await expect(page.getByRole("alert")).toContainText("read_group");
 });
 
 test("a histogram counts each number once, and tells of the others", () => {
