@@ -104,7 +104,7 @@ pub async fn run_from(
     result
 }
 
-/// Cancels a load whose future is dropped before its end.
+/// Cancels a load or an export that nobody waits for any more.
 pub(crate) struct CancelOnDrop(Option<CancelToken>);
 
 impl CancelOnDrop {

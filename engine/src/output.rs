@@ -238,7 +238,7 @@ pub enum OutputError {
         row: usize,
         /// The column.
         column: String,
-        /// What is wrong with the value.
+        /// The reason why the value is invalid.
         reason: String,
     },
 }

@@ -11,10 +11,10 @@ mod variants;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use arrow_array::{Array as _, ArrayRef, RecordBatch, StringArray, cast::AsArray as _};
+use arrow_array::{Array as _, ArrayRef, Int64Array, RecordBatch, StringArray, cast::AsArray as _};
 use arrow_schema::{DataType, Field, Schema};
 use genomdb_genome::{
-    ContigId, Contigs,
+    ContigId, Contigs, Line, Lines,
     feature::FeatureFormat,
     schema::{CONTIG_NUMBER, ROW_LINE, ROW_SOURCE, alignment, feature, variant},
 };
@@ -145,7 +145,7 @@ impl RecordFormat {
     }
 }
 
-/// What every encoder knows of its rows and its file.
+/// The columns and contigs of the rows, as every encoder needs them.
 #[derive(Clone, Debug, Default)]
 pub struct RowLayout {
     /// The columns that have the values of [`ROW_LINE`]; a batch need not hold them.
@@ -242,6 +242,25 @@ impl Loaded {
     fn of_source<'a, T>(&self, row: usize, known: &'a HashMap<String, T>) -> Option<&'a T> {
         known.get(self.sources.get(row)?)
     }
+}
+
+/// Returns a column of integers that a batch must have.
+fn needed_integers(batch: &RecordBatch, name: &str) -> Result<Int64Array, Fault> {
+    cells::integers(name, batch.column_by_name(name).ok_or_else(|| Fault::new(name, "it is missing"))?)
+}
+
+/// Returns the `line` of each row of a batch, whose first row has this `number` among all.
+fn lines_of(
+    batch: &RecordBatch,
+    number: u64,
+    mut line: impl FnMut(usize, &mut Vec<u8>) -> Result<Line<'_>, Fault>,
+) -> Result<Lines, FormatError> {
+    let (mut lines, mut text) = (Lines::default(), Vec::new());
+    for (row, number) in (0..batch.num_rows()).zip(number..) {
+        text.clear();
+        lines.push(&line(row, &mut text).map_err(|fault| of_row(number, None, fault))?);
+    }
+    Ok(lines)
 }
 
 /// Returns the error of the row with this `number`, from 1.

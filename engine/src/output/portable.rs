@@ -12,7 +12,7 @@ use arrow::{
     error::ArrowError,
 };
 
-/// What a format cannot hold.
+/// The values that a format cannot hold.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Limits {
     /// JSON: repeated keys, whose values are joined by commas.

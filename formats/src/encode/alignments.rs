@@ -15,7 +15,7 @@ use genomdb_genome::{
 use super::{
     Loaded, RowLayout, Strings,
     cells::{self, Cells, Positions, put_string},
-    of_row,
+    needed_integers, of_row,
 };
 use crate::{
     Fault, FormatError, Header, Renames,
@@ -79,12 +79,7 @@ struct Columns {
 
 impl Columns {
     fn of(layout: &RowLayout, batch: &RecordBatch) -> Result<Self, Fault> {
-        let [flag, mapq, tlen] = ["flag", "mapq", "tlen"].map(|name| {
-            cells::integers(
-                name,
-                batch.column_by_name(name).ok_or_else(|| Fault::new(name, "it is missing"))?,
-            )
-        });
+        let [flag, mapq, tlen] = ["flag", "mapq", "tlen"].map(|name| needed_integers(batch, name));
         let [own, mate] = [["pos", "start"], ["mate_pos", "mate_start"]]
             .map(|names| Positions::of(names, batch, RecordBatch::column_by_name));
         let tags = batch.column_by_name("tags").map(|tags| cells::fields("tags", tags)).transpose()?;
@@ -140,7 +135,8 @@ impl Columns {
         if let Some(groups) = &self.read_groups {
             replace(READ_GROUP, groups.get(row), out)?;
         }
-        for (key, renamed) in renames.iter().flat_map(|renames| renames.by_tag()) {
+        let by_tag = renames.iter().flat_map(|renames| renames.by_tag());
+        for (key, renamed) in by_tag.filter(|(_, renamed)| !renamed.is_empty()) {
             let old = value(key, out).and_then(|old| std::str::from_utf8(old).ok());
             if let Some(new) = old.and_then(|old| renamed.get(old)) {
                 replace(key, Some(new), out)?;

@@ -10,7 +10,7 @@ use genomdb_genome::{
     feature::{FeatureFormat, FeatureTexts},
 };
 
-use super::{Loaded, RecordFormat, RowLayout, Strings, Values, cells, of_row};
+use super::{Loaded, RecordFormat, RowLayout, Strings, Values, lines_of, needed_integers, of_row};
 use crate::{
     Fault, FormatError,
     features::{put_line, texts},
@@ -41,12 +41,7 @@ impl FeatureEncoder {
     /// If the format cannot hold a value; the error names the row and the field.
     pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Lines, FormatError> {
         let rows = Rows::of(self, batch).map_err(|fault| of_row(number, None, fault))?;
-        let (mut lines, mut text) = (Lines::default(), Vec::new());
-        for (row, number) in (0..batch.num_rows()).zip(number..) {
-            text.clear();
-            lines.push(&rows.line(row, &mut text).map_err(|fault| of_row(number, None, fault))?);
-        }
-        Ok(lines)
+        lines_of(batch, number, |row, text| rows.line(row, text))
     }
 }
 
@@ -65,12 +60,7 @@ struct Rows<'a> {
 impl<'a> Rows<'a> {
     fn of(encoder: &'a FeatureEncoder, batch: &RecordBatch) -> Result<Self, Fault> {
         let layout = &encoder.layout;
-        let [start, end] = ["start", "end"].map(|name| {
-            cells::integers(
-                name,
-                batch.column_by_name(name).ok_or_else(|| Fault::new(name, "it is missing"))?,
-            )
-        });
+        let [start, end] = ["start", "end"].map(|name| needed_integers(batch, name));
         let mut columns = RecordFormat::Features(FeatureFormat::Bed).needed().iter().chain(&FIELDS);
         Ok(Self {
             encoder,

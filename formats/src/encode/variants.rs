@@ -16,7 +16,7 @@ use genomdb_genome::{
 use super::{
     Loaded, RowLayout, Strings, Values,
     cells::{self, Cells, Positions, put_integer},
-    of_row,
+    lines_of, of_row,
 };
 use crate::{
     Fault, FormatError,
@@ -69,12 +69,7 @@ impl VariantEncoder {
     /// If VCF cannot hold a value; the error names the row and the field.
     pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Lines, FormatError> {
         let mut rows = Rows::of(self, batch).map_err(|fault| of_row(number, None, fault))?;
-        let (mut lines, mut text) = (Lines::default(), Vec::new());
-        for (row, number) in (0..batch.num_rows()).zip(number..) {
-            text.clear();
-            lines.push(&rows.line(row, &mut text).map_err(|fault| of_row(number, None, fault))?);
-        }
-        Ok(lines)
+        lines_of(batch, number, |row, text| rows.line(row, text))
     }
 }
 
@@ -126,9 +121,8 @@ impl<'a> Rows<'a> {
         self.info.check_numbers(row, out, &self.encoder.numbers)?;
         let info = out.len();
         self.info.put(row, spelled.next(), out)?;
-        if pos
-            .zip(info_end(out.get(info..).unwrap_or_default()))
-            .is_some_and(|(pos, end)| has_moved && end < pos)
+        if has_moved
+            && pos.zip(info_end(out.get(info..).unwrap_or_default())).is_some_and(|(pos, end)| end < pos)
         {
             return Err(Fault::new("INFO/END", format!("it is before the new position; {SET_END}")));
         }

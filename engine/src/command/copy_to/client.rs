@@ -15,11 +15,10 @@ use datafusion::{
     physical_plan::stream::RecordBatchStreamAdapter,
 };
 use futures::{StreamExt as _, stream};
-use genomdb_loader::CancelToken;
 use tokio::sync::mpsc;
 
 use super::{Working, joined};
-use crate::QueryError;
+use crate::{QueryError, load::CancelOnDrop};
 
 /// The most chunks that wait for a slow client; then the work waits, too.
 const CHUNKS_MAX: usize = 4;
@@ -45,15 +44,6 @@ impl Write for Chunks {
     }
 }
 
-/// Stops some work when nobody waits for it any more.
-struct Stopping(CancelToken);
-
-impl Drop for Stopping {
-    fn drop(&mut self) {
-        self.0.cancel();
-    }
-}
-
 /// Returns the rows with the bytes that some work sends. It ends when they are dropped.
 ///
 /// Waits for the first bytes, so that an error before them is one of the statement, with its status and its message.
@@ -61,7 +51,7 @@ pub(super) async fn rows(
     mut chunks: mpsc::Receiver<Vec<u8>>,
     Working { work, cancel, .. }: Working,
 ) -> Result<SendableRecordBatchStream, QueryError> {
-    let stopping = Stopping(cancel);
+    let stopping = CancelOnDrop::new(&cancel);
     let columns =
         vec![Field::new("file", DataType::Binary, false), Field::new("records", DataType::UInt64, true)];
     let schema: SchemaRef = Arc::new(Schema::new(columns));

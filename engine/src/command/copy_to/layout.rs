@@ -39,7 +39,7 @@ pub(super) struct Records {
     pub(super) is_by_call: bool,
 }
 
-/// What one file needs to know of its records.
+/// The header, contigs, samples and encoder of one file.
 pub(super) struct Layout {
     pub(super) header: Vec<u8>,
     /// The contigs by their names in the file, and those of the header in its order.
@@ -73,11 +73,8 @@ impl Records {
         let (files, changes) = (&self.origins.files, |name| self.plan.changes(name));
         let needs_all = match self.format {
             RecordFormat::Alignments => changes("read_group") || changes("sample"),
-            // Only the rows tell which filters a file uses without defining them.
             RecordFormat::Variants => {
-                changes("chrom")
-                    || changes("filter")
-                    || (is_bcf && files.iter().any(|file| file.table.is_none()))
+                changes("chrom") || changes("filter") || (is_bcf && self.origins.has_unloaded_file())
             }
             RecordFormat::Features(FeatureFormat::Bed) => {
                 changes("chrom") || BED_COLUMNS.into_iter().any(changes)
@@ -104,8 +101,7 @@ impl Records {
 
     /// Whether the rows of a BED are not all from BED, so that each of their columns is one of the file.
     pub(super) fn are_rows(&self, seen: &Seen) -> bool {
-        let is_other = |file: &Origin| !file.feature_format().is_some_and(FeatureFormat::is_bed);
-        self.may_be_rows && (seen.has_types || self.origins.files.iter().any(is_other))
+        self.may_be_rows && (seen.has_types || !self.origins.files.iter().all(Origin::is_bed))
     }
 
     /// Returns the layout of the file for a `value` of the column that divides the rows.
@@ -135,7 +131,8 @@ impl Records {
         };
         let (unchanged, added) = (self.plan.unchanged.clone(), self.added.clone());
         let rows = RowLayout { unchanged, added, contigs: all.clone(), written_contigs: contigs.clone() };
-        let samples = self.samples(&files, seen);
+        let is_variants = self.format == RecordFormat::Variants;
+        let samples = if is_variants { self.samples(&files, seen) } else { Vec::new() };
         let (header, encoder) = match self.format {
             RecordFormat::Alignments => self.of_reads((&files, seen), (options, value), rows)?,
             RecordFormat::Variants => {
@@ -153,8 +150,7 @@ impl Records {
     /// Returns the samples of a file of variants.
     fn samples(&self, files: &[&Origin], seen: &Seen) -> Vec<String> {
         let mut samples = Distinct::default();
-        if self.format != RecordFormat::Variants {
-        } else if self.plan.unchanged.contains("genotypes") {
+        if self.plan.unchanged.contains("genotypes") {
             samples.add(files.iter().flat_map(|file| &file.summary.samples).map(String::as_str));
         } else if seen.rows == 0 {
             let known = self.plan.metadata("genotypes").and_then(ColumnMetadata::samples);

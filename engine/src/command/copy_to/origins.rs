@@ -46,6 +46,10 @@ impl Origin {
     pub(super) fn feature_format(&self) -> Option<FeatureFormat> {
         FeatureFormat::of_name(&self.summary.format)
     }
+
+    pub(super) fn is_bed(&self) -> bool {
+        self.feature_format().is_some_and(FeatureFormat::is_bed)
+    }
 }
 
 impl Origins {
@@ -180,6 +184,11 @@ impl Origins {
         });
         self.used = ended(work).await.unwrap_or_else(|| Ok(UsedNames::default()))?;
         Ok(())
+    }
+
+    /// Whether a file is queried directly: then only its rows tell the filters that a BCF must define.
+    pub(super) fn has_unloaded_file(&self) -> bool {
+        self.files.iter().any(|file| file.table.is_none())
     }
 
     /// Keeps the files that are `wanted`, if there is one; returns whether there is.

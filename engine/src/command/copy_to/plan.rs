@@ -106,16 +106,15 @@ impl Planner<'_> {
             return Err(QueryError::invalid(message).with_hint("write REPLACE (… AS read_group)"));
         }
         let origins = self.origins(&plan, kind).await?;
-        let is_bed = |file: &Origin| file.feature_format().is_some_and(FeatureFormat::is_bed);
-        let may_be_rows = takes_any_rows && (origins.files.is_empty() || !origins.files.iter().all(is_bed));
-        if may_be_rows && !origins.files.is_empty() && !origins.files.iter().any(is_bed) {
+        let may_be_rows =
+            takes_any_rows && (origins.files.is_empty() || !origins.files.iter().all(Origin::is_bed));
+        if may_be_rows && !origins.files.is_empty() && !origins.files.iter().any(Origin::is_bed) {
             return Ok(None);
         }
         if may_be_rows {
             columns.read = (0..plan.schema().fields().len()).collect();
         }
-        // The header of a BCF defines every filter, and only the rows of a file that was not loaded tell them.
-        if self.target.ending == "bcf" && origins.files.iter().any(|file| file.table.is_none()) {
+        if self.target.ending == "bcf" && origins.has_unloaded_file() {
             let filter = plan.schema().index_of("filter").ok();
             columns.read.extend(filter.filter(|filter| !columns.read.contains(filter)));
         }
@@ -135,7 +134,8 @@ impl Planner<'_> {
         let is_changed = !columns.added.is_empty() || plan.unchanged.len() < plan.schema().fields().len();
         let keeps_its_order =
             self.query.0.is_ordered() && (kind == TableKind::Alignments || (format == BED && is_changed));
-        let has_scan_order = self.has_scan_order(&executor, &prepared, &plan).await? && origins.has_one_order;
+        let has_scan_order =
+            origins.has_one_order && self.has_scan_order(&executor, &prepared, &plan).await?;
         if !keeps_its_order && !has_scan_order {
             arrangement.sorted = Some(&origins.contigs);
             prepared = executor.optimize(self.pin.catalog(), plan.arranged(arrangement)?)?;

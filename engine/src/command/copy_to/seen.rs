@@ -1,4 +1,4 @@
-//! What a header has to say of the rows, and only the rows can tell. They are read ahead until it is known.
+//! The facts for a header that only the rows can tell. Rows are read ahead until these are known.
 
 use std::collections::{BTreeSet, HashSet};
 

@@ -35,7 +35,7 @@ use crate::{QueryError, admission::Permit, blocking::ended, output::Format};
 /// The files that are written at once; the rows of further ones wait in a spool.
 const FILES_AT_ONCE: usize = 256;
 
-/// What the rows of a query become.
+/// The content of the files.
 pub(super) enum Content {
     /// Rows of any columns.
     Rows(Format),
@@ -88,8 +88,8 @@ impl Sink {
                 ahead.push(batch)?;
             }
             records.settle(&seen)?;
-            if let Some(sample) =
-                records.sample_without_group(&seen).filter(|_| records.format == RecordFormat::Alignments)
+            if records.format == RecordFormat::Alignments
+                && let Some(sample) = records.sample_without_group(&seen)
             {
                 let message =
                     format!("the file cannot name sample `{sample}`, whose reads have no read group");
@@ -100,8 +100,20 @@ impl Sink {
         }
         let (open, pending) = (Vec::new(), VecDeque::new());
         let names = Names::new(&self.target.path);
-        let mut files =
-            Files { sink: &self, schema, seen, names, runtime, cancel, open, pending, rows: 0, written: 0 };
+        let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+        let mut files = Files {
+            sink: &self,
+            schema,
+            seen,
+            names,
+            runtime,
+            cancel,
+            open,
+            pending,
+            threads,
+            rows: 0,
+            written: 0,
+        };
         match (&self.content, &self.options.partition) {
             (Content::Records(records), _) if records.is_by_call => files.by_call(records, rows)?,
             (Content::Records(_), Some(_)) => files.by_value(PARTITION, rows)?,
@@ -142,6 +154,8 @@ struct Files<'a> {
     cancel: &'a CancelToken,
     open: Vec<OpenFile>,
     pending: VecDeque<Pending>,
+    /// The most batches that are encoded at once.
+    threads: usize,
     rows: u64,
     written: u64,
 }
@@ -281,7 +295,7 @@ impl Files<'_> {
         self.rows += batch.num_rows() as u64;
         self.pending
             .push_back((files, self.runtime.spawn_blocking(move || layout.encoder.encode(&batch, number))));
-        self.catch_up(std::thread::available_parallelism().map_or(1, std::num::NonZero::get))
+        self.catch_up(self.threads)
     }
 
     /// Writes encoded batches until no more than `left` are pending.
