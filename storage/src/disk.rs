@@ -33,7 +33,7 @@ pub trait Disk: fmt::Debug + Send + Sync {
     fn remove(&self, path: &Path) -> io::Result<()>;
     /// Makes names created, changed or removed in a folder durable.
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
-    /// Bytes that the disk of `path` has in all.
+    /// Returns the used and the available bytes of the disk of `path`, without those that it reserves.
     fn total_bytes(&self, path: &Path) -> io::Result<u64>;
     /// Bytes that this process can still write to the disk of `path`.
     fn free_bytes(&self, path: &Path) -> io::Result<u64>;

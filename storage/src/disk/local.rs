@@ -57,13 +57,18 @@ impl Disk for LocalDisk {
 
     fn total_bytes(&self, path: &Path) -> io::Result<u64> {
         let volume = rustix::fs::statvfs(path)?;
-        Ok(volume.f_blocks.saturating_mul(volume.f_frsize))
+        Ok(usable_blocks(volume.f_blocks, volume.f_bfree, volume.f_bavail).saturating_mul(volume.f_frsize))
     }
 
     fn free_bytes(&self, path: &Path) -> io::Result<u64> {
         let volume = rustix::fs::statvfs(path)?;
         Ok(volume.f_bavail.saturating_mul(volume.f_frsize))
     }
+}
+
+/// Returns the blocks that are used or available. As in `df`, reserved blocks count as neither.
+fn usable_blocks(total: u64, free: u64, available: u64) -> u64 {
+    total.saturating_sub(free).saturating_add(available)
 }
 
 impl DiskFile for File {
@@ -140,5 +145,16 @@ impl DiskFile for File {
             Err(rustix::io::Errno::WOULDBLOCK) => Ok(false),
             Err(error) => Err(error.into()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reserved_blocks_are_not_used_blocks() {
+        // 63 used, 29 available, 160 reserved: `df` shows 69 %.
+        assert_eq!(usable_blocks(252, 189, 29), 63 + 29);
     }
 }

@@ -31,7 +31,9 @@ pub(super) fn status(status: &Status) -> String {
         ]
     }));
     text.push_str(&table(&rows));
-    if status.under_replicated > 0 && status.operators.is_empty() && status.nodes.iter().any(is_rather_full) {
+    // A node that has every range needs no further replica, however full it is.
+    let mut wanted = status.nodes.iter().filter(|node| node.replicas < status.ranges.len());
+    if status.under_replicated > 0 && status.operators.is_empty() && wanted.any(is_rather_full) {
         text.push_str(
             "\na node whose disk is fuller than placement.disk_used_percent_max (80 unless it was set when \
              the cluster was created) gets no replicas\n",
