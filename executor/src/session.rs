@@ -34,9 +34,9 @@ use crate::{
     genome_order::GenomeOrderRule,
     interval_join::IntervalJoinRule,
     interval_operator::IntervalPlanner,
-    join_guards::GuardedProjectionPushdown,
     large_limit::LargeLimitRule,
     memory::{NodeMemory, QueryMemory},
+    projection_pushdown::GuardedProjectionPushdown,
     spill::SpillFolder,
     yielding::YieldingRule,
 };

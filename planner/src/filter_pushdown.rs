@@ -5,19 +5,21 @@
 //! the same to aggregates, windows and UNNEST. And it copies a condition on a join key to the other input, where the
 //! condition may fail for a row that has no partner.
 
+use std::sync::Arc;
+
 use datafusion::{
     common::{
-        Result,
+        Result, internal_err,
         tree_node::{Transformed, TreeNode as _},
     },
     logical_expr::{
-        Expr, Filter, LogicalPlan,
+        Expr, Filter, Join, LogicalPlan, lit,
         utils::{conjunction, split_conjunction},
     },
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule, push_down_filter::PushDownFilter},
 };
 
-use crate::{can_fail, functions::Call};
+use crate::{can_fail, functions::Call, guard::guard_condition};
 
 /// DataFusion's filter pushdown, which stops at extension nodes and leaves volatile conditions where they are.
 #[derive(Debug, Default)]
@@ -44,8 +46,12 @@ impl OptimizerRule for FilterPushdownRule {
         }
         let stays = |term: &Expr| term.is_volatile() || fails_on_keys(term, below);
         if !terms.iter().any(|term| stays(term)) {
-            return self.0.rewrite(plan, config);
+            return self.rewrite_without_failing_keys(plan, config);
         }
+        // A condition that stays takes its guards along: the physical plan may move it, too.
+        let condition = conjunction(terms.into_iter().cloned()).unwrap_or_else(|| lit(true));
+        let condition = guard_condition(condition, below.schema())?;
+        let terms = split_conjunction(&condition);
         // The lower filter is the next node that the rule visits.
         let (staying, moving): (Vec<_>, Vec<_>) = terms.into_iter().cloned().partition(stays);
         let mut split = below.clone();
@@ -53,6 +59,48 @@ impl OptimizerRule for FilterPushdownRule {
             split = LogicalPlan::Filter(Filter::try_new(predicate, split.into())?);
         }
         Ok(Transformed::yes(split))
+    }
+}
+
+impl FilterPushdownRule {
+    /// Runs DataFusion's rule without the terms of ON that it would copy to the other input, where they may fail.
+    fn rewrite_without_failing_keys(
+        &self,
+        plan: LogicalPlan,
+        config: &dyn OptimizerConfig,
+    ) -> Result<Transformed<LogicalPlan>> {
+        let mut below = &plan;
+        while let LogicalPlan::Filter(filter) = below {
+            below = &filter.input;
+        }
+        let LogicalPlan::Join(Join { filter: Some(on), .. }) = below else {
+            return self.0.rewrite(plan, config);
+        };
+        let (staying, moving): (Vec<_>, Vec<_>) =
+            split_conjunction(on).into_iter().cloned().partition(|term| fails_on_keys(term, below));
+        if staying.is_empty() {
+            return self.0.rewrite(plan, config);
+        }
+        let pushed = self.0.rewrite(with_condition(plan, |_| conjunction(moving))?, config)?;
+        pushed.map_data(|plan| with_condition(plan, |on| conjunction(on.into_iter().chain(staying))))
+    }
+}
+
+/// Changes the condition of the join below some filters.
+fn with_condition(
+    plan: LogicalPlan,
+    change: impl FnOnce(Option<Expr>) -> Option<Expr>,
+) -> Result<LogicalPlan> {
+    match plan {
+        LogicalPlan::Join(mut join) => {
+            join.filter = change(join.filter.take());
+            Ok(LogicalPlan::Join(join))
+        }
+        LogicalPlan::Filter(mut filter) => {
+            filter.input = Arc::new(with_condition(Arc::unwrap_or_clone(filter.input), change)?);
+            Ok(LogicalPlan::Filter(filter))
+        }
+        _ => internal_err!("the filter pushdown has replaced a join"),
     }
 }
 

@@ -1,9 +1,11 @@
 """Predicates on an interval and a region, or on two intervals, each with its definition in plain SQL."""
 
 from dialect import either
-from records import COMMON_CONTIGS, CONTIG_LENGTH
+from records import COMMON_CONTIGS
 from scope import Choices, Scope
 
+# The name of a contig is a region without an end.
+_NO_END = 2**40
 _OPERATORS = {
     "INTERSECTS": "{a}.start < {end} AND {start} < {a}.end",
     "CONTAINS": "{a}.start <= {start} AND {end} <= {a}.end",
@@ -26,7 +28,7 @@ def region(rng: Choices, contigs: tuple[str, ...]) -> tuple[str, str, int, int]:
     start = rng.randrange(0, 80, 5)
     end = start + rng.choice([1, 10, 40, 80])
     text = rng.choice([f"'{chrom}:{start + 1}-{end}'", f"'{chrom}:[{start},{end})'"])
-    return (f"'{chrom}'", chrom, 0, CONTIG_LENGTH) if rng.percent(15) else (text, chrom, start, end)
+    return (f"'{chrom}'", chrom, 0, _NO_END) if rng.percent(15) else (text, chrom, start, end)
 
 
 def region_predicate(rng: Choices, scope: Scope) -> str:
