@@ -159,6 +159,15 @@ impl CatalogStore {
         self.readers.garbage.lock().push(garbage);
     }
 
+    /// Deletes dropped data now, or when its last reader ends. Blocks.
+    pub(crate) fn delete_when_unread(&self, garbage: Garbage) {
+        self.leave(garbage);
+        if let Err(error) = self.collect() {
+            // It is dropped all the same; the next load looks for what is left.
+            tracing::warn!(%error, "dropped rows were not deleted");
+        }
+    }
+
     /// Deletes what no reader can see any more, and waits for others who do. Blocks.
     pub(crate) fn collect(&self) -> Result<(), LoadError> {
         self.readers.collect()

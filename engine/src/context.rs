@@ -6,7 +6,7 @@ use std::sync::Arc;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
 use genomdb_executor::{Prepared, QueryOptions};
 use genomdb_grammar::ast::Query;
-use genomdb_loader::{CancelToken, LoadReport};
+use genomdb_loader::{CancelToken, LoadOptions, LoadReport};
 use genomdb_planner::Parameters;
 
 use crate::{
@@ -135,8 +135,14 @@ impl<'a> Context<'a> {
     }
 
     /// Loads a file, unless the statement is stopped.
-    pub(crate) async fn load(&self, request: &LoadRequest) -> Result<LoadReport, QueryError> {
+    pub(crate) async fn load(
+        &self,
+        request: &LoadRequest,
+        options: LoadOptions,
+    ) -> Result<LoadReport, QueryError> {
         let cancel = CancelToken::new();
-        self.registration.write(&cancel, self.node.load(request, &self.observer, &cancel)).await
+        self.registration
+            .write(&cancel, self.node.load_with((request, options), None, &self.observer, &cancel))
+            .await
     }
 }

@@ -28,8 +28,8 @@ use genomdb_layout::{
     block::{BlockReader, Field, RowRanges},
     catalog::{SourceSummary, TableEntry},
 };
-use genomdb_loader::{LoadError, PathCheck, Place, Stopped};
-use genomdb_planner::{Warning, WarningCode, Warnings};
+use genomdb_loader::{FileOptions, LoadError, PathCheck, Place, Stopped};
+use genomdb_planner::{FileCall, Warning, WarningCode, Warnings};
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
@@ -188,21 +188,31 @@ pub fn file_within(folders: &[PathBuf], path: &Path) -> Option<PathBuf> {
 }
 
 impl Files for DataFiles {
-    fn open(&self, address: &str) -> Result<Arc<dyn FileTable>> {
+    fn open(&self, name: &str) -> Result<Arc<dyn FileTable>> {
+        let call = FileCall::of_table(name);
+        let (address, mut options) = (call.address.as_str(), FileOptions::default());
+        options.check = Some(self.path_check());
+        for (option, value) in &call.options {
+            match option.as_str() {
+                FileCall::SOURCE => options.has_source = value.eq_ignore_ascii_case("true"),
+                _ => {
+                    options.read.set(option, value).map_err(|reason| external(QueryError::invalid(reason)))?
+                }
+            }
+        }
         let places = self.find(address)?;
         if places.is_empty() {
             return Err(external(LoadError::NoFile { name: redacted(address) }));
         }
         let stamps: Option<Vec<Stamp>> = places.iter().map(Stamp::new).collect();
-        let key = stamps.map(|stamps| (address.to_owned(), self.allowed.clone(), stamps));
+        let key = stamps.map(|stamps| (name.to_owned(), self.allowed.clone(), stamps));
         let known = key.as_ref().and_then(|key| self.opened.lock().get(key).cloned());
         if let Some(table) = known.filter(|table| !table.has_new_index()) {
             return Ok(Arc::new(InPlace(table, self.clone())));
         }
-        let check = self.path_check();
         let (storage, config) = (&self.storage, &self.config);
         let table =
-            genomdb_loader::FileTable::open_within(address, places, storage, config, &self.stopped(), &check);
+            genomdb_loader::FileTable::open_with(name, places, storage, config, &self.stopped(), &options);
         let table = Arc::new(table.map_err(|error| self.failed(error))?);
         let mut opened = self.opened.lock();
         if opened.len() >= TABLES_MAX {

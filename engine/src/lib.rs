@@ -48,7 +48,7 @@ pub use files::file_within;
 pub use genomdb_executor::Config as ExecutorConfig;
 /// Words, spans and carets, for programs that show a text to its writer.
 pub use genomdb_grammar as grammar;
-pub use genomdb_loader::{CancelToken, LoadError, LoadReport, Phase as LoadPhase, Progress};
+pub use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Phase as LoadPhase, Progress};
 pub use genomdb_planner::{Parameters, Warning, WarningCode};
 pub use ingest::{IngestMode, IngestRequest};
 pub use json_value::sql_value;

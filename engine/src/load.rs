@@ -3,7 +3,7 @@
 use std::{path::PathBuf, sync::Arc, time::Instant};
 
 use genomdb_formats::{Aliases, OnBadRecord, Source, Tolerance};
-use genomdb_loader::{CancelToken, LoadError, LoadReport, PathCheck, Progress};
+use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Progress};
 
 use crate::{Node, blocking::ended, command::DEFAULT_DATASET, files::redacted};
 
@@ -66,37 +66,54 @@ pub async fn run(
     observer: &Arc<dyn Observer>,
     cancel: &CancelToken,
 ) -> Result<LoadReport, LoadError> {
-    let source = match request.path.clone() {
-        None => Source::Stdin,
-        Some(path) => {
+    run_with(node, (request, LoadOptions::default()), None, observer, cancel).await
+}
+
+/// Loads one file from any source of bytes, whatever path the request names.
+///
+/// # Errors
+///
+/// As [`run`].
+pub async fn run_from(
+    node: &Node,
+    request: &LoadRequest,
+    source: Source,
+    observer: &Arc<dyn Observer>,
+    cancel: &CancelToken,
+) -> Result<LoadReport, LoadError> {
+    run_with(node, (request, LoadOptions::default()), Some(source), observer, cancel).await
+}
+
+/// Loads the bytes of `source`, or else the file that the request names.
+pub(crate) async fn run_with(
+    node: &Node,
+    (request, options): (&LoadRequest, LoadOptions),
+    source: Option<Source>,
+    observer: &Arc<dyn Observer>,
+    cancel: &CancelToken,
+) -> Result<LoadReport, LoadError> {
+    let source = match (source, request.path.clone()) {
+        (Some(source), _) => source,
+        (None, None) => Source::Stdin,
+        (None, Some(path)) => {
             let files = node.files().clone();
             let found = ended(tokio::task::spawn_blocking(move || files.source(path))).await;
             found.ok_or(LoadError::Cancelled)??
         }
     };
-    run_from(node, request, (source, None), observer, cancel).await
-}
-
-/// Loads one file from any source of bytes, whatever path the request names. `check` limits the files that its header
-/// may name.
-pub async fn run_from(
-    node: &Node,
-    request: &LoadRequest,
-    (source, check): (Source, Option<PathCheck>),
-    observer: &Arc<dyn Observer>,
-    cancel: &CancelToken,
-) -> Result<LoadReport, LoadError> {
     let load = request.to_loader(source, node.loader_config());
     let label = request.label();
     let (storage, observer, watched) = (node.storage().clone(), observer.clone(), cancel.clone());
-    let metrics = node.queries().metrics();
+    let (metrics, catalogs) = (node.queries().metrics(), node.catalogs_shared());
     let (_counted, began) = (metrics.load_begins(), Instant::now());
     let running = node.begin_load(cancel).await?;
     let stop_when_dropped = CancelOnDrop::new(cancel);
     let work = tokio::task::spawn_blocking(move || {
         let _running = running;
         let report = |progress| observer.loading(&label, &progress);
-        genomdb_loader::load_within(&storage, load, check, &report, &watched)
+        let (report, replaced) = genomdb_loader::load_with(&storage, load, options, &report, &watched)?;
+        replaced.into_iter().for_each(|garbage| catalogs.delete_when_unread(garbage));
+        Ok(report)
     });
     let result = ended(work).await.unwrap_or(Err(LoadError::Cancelled));
     stop_when_dropped.ended();

@@ -12,7 +12,7 @@ use datafusion::scalar::ScalarValue;
 use genomdb_executor::Executor;
 use genomdb_formats::Source;
 use genomdb_layout::catalog::{Catalog, SourceSummary};
-use genomdb_loader::{CancelToken, Garbage, LoadError, LoadReport};
+use genomdb_loader::{CancelToken, Garbage, LoadError, LoadOptions, LoadReport};
 use genomdb_planner::Parameters;
 use genomdb_storage::{ClusterNode, Freshness, Storage, StorageError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -259,24 +259,28 @@ impl Node {
         observer: &Arc<dyn Observer>,
         cancel: &CancelToken,
     ) -> Result<LoadReport, LoadError> {
-        load::run_from(self, request, (source, None), observer, cancel).await
+        load::run_from(self, request, source, observer, cancel).await
     }
 
-    /// Loads a file of this machine for a client of a server. Files that its header names must be in the
-    /// [allowed directories](Node::load_folders), too.
+    /// Loads the bytes of `source`, or else the file of the request, with further options.
     ///
     /// # Errors
     ///
     /// As [`Node::load`].
-    pub async fn load_for_client(
+    pub async fn load_with(
         &self,
-        request: &LoadRequest,
-        path: PathBuf,
+        request: (&LoadRequest, LoadOptions),
+        source: Option<Source>,
         observer: &Arc<dyn Observer>,
         cancel: &CancelToken,
     ) -> Result<LoadReport, LoadError> {
-        let check = self.files().within(self.load_folders()).path_check();
-        load::run_from(self, request, (Source::Path(path), Some(check)), observer, cancel).await
+        load::run_with(self, request, source, observer, cancel).await
+    }
+
+    /// Returns the check by which a file that is loaded for a client names only files in the
+    /// [allowed directories](Node::load_folders).
+    pub fn client_path_check(&self) -> genomdb_loader::PathCheck {
+        self.files().within(self.load_folders()).path_check()
     }
 
     /// Folders from which clients may have files loaded.
@@ -419,14 +423,7 @@ impl Node {
     ) -> Result<(), QueryError> {
         let storage = self.storage.clone();
         let catalogs = self.catalogs.clone();
-        let work = move || {
-            catalogs.leave(drop(&storage)?);
-            if let Err(error) = catalogs.collect() {
-                // It is dropped all the same; the next load looks for what is left.
-                tracing::warn!(%error, "dropped rows were not deleted");
-            }
-            Ok::<_, LoadError>(())
-        };
+        let work = move || drop(&storage).map(|garbage| catalogs.delete_when_unread(garbage));
         let dropped = ended(tokio::task::spawn_blocking(work)).await;
         Ok(dropped.ok_or_else(|| QueryError::invalid("the node is shutting down"))??)
     }

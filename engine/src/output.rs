@@ -4,6 +4,7 @@ mod bed;
 mod bytes;
 mod cells;
 mod delimited;
+mod feather;
 mod file_name;
 mod json;
 mod markdown;
@@ -84,16 +85,18 @@ pub enum Format {
     Xlsx,
     /// The bytes of a file that a statement sends to its client; no other rows have this format.
     Bytes,
+    /// An Arrow IPC file.
+    Feather,
 }
 
 impl Format {
     /// Returns whether the format is text, which ends in a line feed.
     pub const fn is_text(self) -> bool {
-        !matches!(self, Self::Arrow | Self::Parquet | Self::Xlsx | Self::Bytes)
+        !matches!(self, Self::Arrow | Self::Feather | Self::Parquet | Self::Xlsx | Self::Bytes)
     }
 
     /// All formats that a client can choose.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::Table,
         Self::Vertical,
         Self::Markdown,
@@ -112,6 +115,7 @@ impl Format {
         Self::Fasta,
         Self::Fastq,
         Self::Xlsx,
+        Self::Feather,
     ];
 
     /// Returns the name of the format.
@@ -136,6 +140,7 @@ impl Format {
             Self::Fastq => "fastq",
             Self::Xlsx => "xlsx",
             Self::Bytes => "bytes",
+            Self::Feather => "feather",
         }
     }
 
@@ -165,6 +170,7 @@ impl Format {
             Self::Ndjson => "One JSON object per line",
             Self::NdjsonQuoted => "JSON lines with 64-bit integers as strings",
             Self::Arrow => "An Arrow IPC stream",
+            Self::Feather => "An Arrow IPC file, for `read_feather` of pandas and `read_ipc` of polars",
             Self::Parquet => "An Apache Parquet file, compressed by zstd",
             Self::Sam => "SAM lines without a header, of rows with all fields of an alignment",
             Self::Bed => "BED, of rows with `chrom`, `start` and `end`; the other columns follow",
@@ -322,6 +328,7 @@ pub fn writer<'a, W: Write + Send + 'a>(
             Box::new(json::JsonWriter::<_, LineDelimited>::new(&schema, output, Integers::Texts))
         }
         Format::Arrow => Box::new(ArrowStream(StreamWriter::try_new(output, &schema)?)),
+        Format::Feather => Box::new(feather::FeatherWriter::new(&schema, output)?),
         Format::Sam => Box::new(sam::SamWriter::new(&schema, output)?),
         Format::Bed => Box::new(bed::BedWriter::new(&schema, output)?),
         Format::Fasta => Box::new(SequenceWriter::new(&schema, output, false)?),

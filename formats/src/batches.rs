@@ -10,7 +10,7 @@ use arrow_array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array};
 use arrow_cast::{CastOptions, cast_with_options};
 use arrow_ipc::reader::{FileReader, StreamReader};
 use arrow_schema::{ArrowError, DataType, Field, Schema, SchemaRef};
-use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
+use parquet::arrow::{ProjectionMask, arrow_reader::ParquetRecordBatchReaderBuilder};
 
 use crate::{Format, FormatError, OpenOptions, Source, json};
 
@@ -35,6 +35,8 @@ pub struct BatchReader {
     /// For each of these columns, its place in the file; `None` if the file lacks it.
     places: Vec<Option<usize>>,
     batches: Batches,
+    /// A Parquet file of which no batch is read yet.
+    unread: Option<ParquetRecordBatchReaderBuilder<File>>,
 }
 
 impl BatchReader {
@@ -50,8 +52,14 @@ impl BatchReader {
         table: Option<SchemaRef>,
     ) -> Result<Self, FormatError> {
         let name: Arc<str> = name.into();
-        let (found, batches) = open(file, format).map_err(|error| damaged(&name, format, &error))?;
-        Self::of(name, format, (found, batches), table)
+        if format == Format::Parquet {
+            let unread = ParquetRecordBatchReaderBuilder::try_new(file);
+            let unread = unread.map_err(|error| damaged(&name, format, &error.into()))?;
+            let found = (Arc::clone(unread.schema()), Box::new(std::iter::empty()) as Batches);
+            return Ok(Self { unread: Some(unread), ..Self::of(name, format, found, table)? });
+        }
+        let found = open_arrow(file).map_err(|error| damaged(&name, format, &error))?;
+        Self::of(name, format, found, table)
     }
 
     /// Opens a file of JSON lines, which is read once before for its columns. `source` returns its bytes, the last
@@ -94,7 +102,7 @@ impl BatchReader {
             &schema,
             places.iter().map(|index| Some(found.fields().get((*index)?)?.data_type().clone())),
         );
-        Ok(Self { file: name, format, schema, widened, places, batches })
+        Ok(Self { file: name, format, schema, widened, places, batches, unread: None })
     }
 
     /// Returns the columns of the batches.
@@ -107,12 +115,35 @@ impl BatchReader {
         &self.widened
     }
 
+    /// Reads only some columns of a Parquet file, by their indexes; the others get the type Null. It has no effect
+    /// once a batch is read.
+    pub fn read_only(&mut self, is_read: impl Fn(usize) -> bool) {
+        let Some(unread) = self.unread.take() else { return };
+        let columns = self.places.iter().enumerate();
+        let mut read: Vec<usize> =
+            columns.filter_map(|(index, place)| place.filter(|_| is_read(index))).collect();
+        read.sort_unstable();
+        self.places.iter_mut().for_each(|place| *place = place.and_then(|old| read.binary_search(&old).ok()));
+        let fields = self.schema.fields().iter().enumerate().map(|(index, field)| match is_read(index) {
+            true => Arc::clone(field),
+            false => Arc::new(Field::new(field.name(), DataType::Null, true)),
+        });
+        self.schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
+        let mask = ProjectionMask::roots(unread.parquet_schema(), read);
+        self.unread = Some(unread.with_projection(mask));
+    }
+
     /// Returns the next rows; `None` at the end.
     ///
     /// # Errors
     ///
     /// If the file is damaged, or a value does not fit its column.
     pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, FormatError> {
+        if let Some(unread) = self.unread.take() {
+            let batches = unread.build();
+            self.batches =
+                Box::new(batches.map_err(|error| damaged(&self.file, self.format, &error.into()))?);
+        }
         let Some(batch) = self.batches.next() else { return Ok(None) };
         let batch = batch.and_then(|batch| self.fitted(&batch));
         batch.map(Some).map_err(|error| damaged(&self.file, self.format, &error))
@@ -170,11 +201,7 @@ fn cast_exactly(values: &ArrayRef, to: &DataType) -> Result<ArrayRef, ArrowError
     Ok(cast)
 }
 
-fn open(mut file: File, format: Format) -> Result<(SchemaRef, Batches), ArrowError> {
-    if format == Format::Parquet {
-        let builder = ParquetRecordBatchReaderBuilder::try_new(file)?;
-        return Ok((Arc::clone(builder.schema()), Box::new(builder.build()?)));
-    }
+fn open_arrow(mut file: File) -> Result<(SchemaRef, Batches), ArrowError> {
     let mut first = [0; 4];
     file.read_exact(&mut first)?;
     file.rewind()?;

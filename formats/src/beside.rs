@@ -41,7 +41,7 @@ impl Beside {
     pub fn into_bytes(self, blocks: &BlockStarts) -> io::Result<Vec<u8>> {
         match self {
             Self::Records(index) => index.to_bytes(blocks),
-            Self::Blocks => Ok(blocks.to_gzi()),
+            Self::Blocks => blocks.to_gzi(),
             Self::Other(_, bytes) => Ok(bytes),
         }
     }

@@ -10,7 +10,7 @@ use std::{io::Read, ops::Range, sync::Arc};
 use flate2::bufread::MultiGzDecoder;
 
 use crate::{
-    FormatError, bgzf,
+    FormatError, LineEnds, bgzf,
     source::Input,
     text::{Mark, TextError, Utf16Decoder},
 };
@@ -58,11 +58,17 @@ pub(crate) struct ByteStream {
     joined: Vec<u8>,
     /// Whether the file ended within a line.
     breaks_off: bool,
+    /// The endings of the first line, and of the last one that is not blank.
+    ends: Option<[&'static [u8]; 2]>,
+    /// The blank lines at the end of the file.
+    blank_end: Vec<u8>,
 }
 
 impl ByteStream {
     /// Bytes that are read from a plain file at once.
     const STREAM_CHUNK_BYTES: usize = 256 << 10;
+    /// The most bytes of blank lines at the end of a file that are remembered.
+    const BLANK_END_BYTES_MAX: usize = 64 << 10;
 
     /// Inflates a source with up to `threads` threads besides the caller's.
     pub(crate) fn new(input: Input, compression: Compression, threads: usize) -> Result<Self, FormatError> {
@@ -82,8 +88,9 @@ impl ByteStream {
             Compression::Bgzf => Chunks::Bgzf(bgzf::Reader::new(input, threads)?),
         };
         let (chunk, joined) = (Chunk::default(), Vec::new());
-        let (utf16, breaks_off) = (None, false);
-        let mut stream = Self { file, chunks, chunk, at: 0, utf16, line_end: b'\n', joined, breaks_off };
+        let (utf16, breaks_off, ends, blank_end) = (None, false, None, Vec::new());
+        let mut stream =
+            Self { file, chunks, chunk, at: 0, utf16, line_end: b'\n', joined, breaks_off, ends, blank_end };
         stream.begin()?;
         Ok(stream)
     }
@@ -156,14 +163,26 @@ impl ByteStream {
     /// are none. Gives up on a line of more than `length_max` bytes.
     pub(crate) fn line(&mut self, length_max: usize) -> Result<Option<&[u8]>, FormatError> {
         let Some(place) = self.find_line(length_max)? else { return Ok(None) };
-        let line = self.line_at(&place);
+        let (line, end) = self.line_at(&place);
         if line.first().is_none_or(u8::is_ascii_whitespace) && line.trim_ascii().is_empty() {
             let line = line.to_vec();
-            let ends = self.ends_in_blank_lines()?;
+            let blank = self.blank_lines_at_end([&line[..], end].concat())?;
             self.joined = line;
-            return Ok(if ends { None } else { Some(&self.joined) });
+            let Some(blank) = blank else { return Ok(Some(&self.joined)) };
+            self.blank_end = blank;
+            return Ok(None);
         }
-        Ok(Some(self.line_at(&place)))
+        self.ends = Some([self.ends.map_or(end, |[first, _]| first), end]);
+        Ok(Some(self.line_at(&place).0))
+    }
+
+    /// Returns the line endings of the text so far.
+    pub(crate) fn line_ends(&self) -> LineEnds {
+        let Some([first, last]) = self.ends else { return LineEnds::default() };
+        LineEnds {
+            line: if first.is_empty() { b"\n" } else { first },
+            last: [last, &self.blank_end].concat(),
+        }
     }
 
     /// Tells whether the last line had no end.
@@ -171,23 +190,34 @@ impl ByteStream {
         self.breaks_off
     }
 
-    fn line_at(&self, place: &Line) -> &[u8] {
+    /// Returns the line that was found last, and its ending.
+    fn line_at(&self, place: &Line) -> (&[u8], &'static [u8]) {
         let line = match place {
             Line::Lent(range) => self.chunk.bytes.get(range.clone()).unwrap_or_default(),
             Line::Joined => &self.joined,
         };
-        line.strip_suffix(b"\r").unwrap_or(line)
+        let stripped = line.strip_suffix(b"\r");
+        let end: &[u8] = match (stripped.is_some(), self.breaks_off) {
+            (true, true) => b"\r",
+            (false, true) => b"",
+            (true, false) => b"\r\n",
+            (false, false) if self.line_end == b'\r' => b"\r",
+            (false, false) => b"\n",
+        };
+        (stripped.unwrap_or(line), end)
     }
 
-    /// Takes the blank lines that follow, and tells whether the file ends behind them.
-    fn ends_in_blank_lines(&mut self) -> Result<bool, FormatError> {
+    /// Takes the empty lines that follow a `blank` one; returns all of them if the file ends there.
+    fn blank_lines_at_end(&mut self, mut blank: Vec<u8>) -> Result<Option<Vec<u8>>, FormatError> {
         while let Some(byte) = self.peek()? {
             if byte != b'\n' && byte != b'\r' {
-                return Ok(false);
+                return Ok(None);
             }
+            blank.extend((blank.len() < Self::BLANK_END_BYTES_MAX).then_some(byte));
             self.at += 1;
         }
-        Ok(true)
+        blank.truncate(Self::BLANK_END_BYTES_MAX);
+        Ok(Some(blank))
     }
 
     fn find_line(&mut self, length_max: usize) -> Result<Option<Line>, FormatError> {
@@ -295,7 +325,10 @@ fn read(reader: &mut dyn Read, buffer: &mut [u8]) -> std::io::Result<usize> {
 
 fn stream_error(file: &Arc<str>, source: std::io::Error) -> FormatError {
     use std::io::ErrorKind;
-    let file = file.clone();
+    let (file, source) = match source.downcast::<FormatError>() {
+        Ok(error) => return error,
+        Err(source) => (file.clone(), source),
+    };
     match source.kind() {
         ErrorKind::UnexpectedEof => {
             FormatError::Truncated { file, reason: "the gzip stream is truncated".into() }

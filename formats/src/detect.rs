@@ -6,8 +6,8 @@ use flate2::read::MultiGzDecoder;
 use genomdb_genome::feature::FeatureFormat;
 
 use crate::{
-    FormatError, Source, batches::STREAM_MARK, bgzf, byte_stream::Compression, error::printable, features,
-    sequences::is_fastq, sheet::Dialect, source::Input, text, text::TextError,
+    FileType, FormatError, ReadOptions, Source, batches::STREAM_MARK, bgzf, byte_stream::Compression,
+    error::printable, features, sequences::is_fastq, sheet::Dialect, source::Input, text, text::TextError,
 };
 
 /// The format of a file, as its content tells.
@@ -65,7 +65,7 @@ impl fmt::Display for Format {
 }
 
 /// A BGZF block is at most 64 KiB; two are enough to see past an empty first one.
-const PEEKED_BYTES: usize = 128 << 10;
+pub(crate) const PEEKED_BYTES: usize = 128 << 10;
 
 /// Inflated bytes that the decision looks at: a file may begin with many comments.
 const LOOKED_AT_BYTES: u64 = 1 << 20;
@@ -76,13 +76,15 @@ const MARK_BYTES: u64 = 64;
 const ZSTD_MARK: &[u8] = b"\x28\xb5\x2f\xfd";
 
 /// The first bytes of other files, with the names of their formats.
-const OTHERS: [(&[u8], &str); 16] = [
+const OTHERS: [(&[u8], &str); 18] = [
     (b"BAI\x01", "a BAI index"),
     (b"CSI\x01", "a CSI index"),
     (b"TBI\x01", "a tabix index"),
     (b"BCF\x04", "BCF of version 1"),
     (b"PK\x03\x04", "a ZIP archive"),
     (b"\xd0\xcf\x11\xe0", "an old or encrypted workbook; save it as XLSX or CSV"),
+    (b"\x88\x8f\xfc\x26", "a big-endian bigWig"),
+    (b"\x87\x89\xf2\xeb", "a big-endian bigBed"),
     (b"BZh", "bzip2"),
     (b"\xfd7zXZ\0", "xz"),
     (ZSTD_MARK, "zstd within other compression"),
@@ -104,12 +106,31 @@ pub fn format_of(source: Source) -> Result<Format, FormatError> {
     detect(&mut Input::open(source)?).map(|(_, format)| format)
 }
 
+/// Returns the format in which a source is read with these options.
+///
+/// # Errors
+///
+/// As [`format_of`].
+pub fn format_with(source: Source, options: &ReadOptions) -> Result<Format, FormatError> {
+    detect_with(&mut Input::open(source)?, options).map(|(_, format)| format)
+}
+
 /// Looks at the first bytes of a source, which stay to be read.
 pub(crate) fn detect(input: &mut Input) -> Result<(Compression, Format), FormatError> {
+    detect_with(input, &ReadOptions::default())
+}
+
+pub(crate) fn detect_with(
+    input: &mut Input,
+    options: &ReadOptions,
+) -> Result<(Compression, Format), FormatError> {
     let first = input.peek(PEEKED_BYTES)?;
+    if let Some(format) = features::big::format_of(&first) {
+        return Ok((Compression::None, Format::Features(format)));
+    }
     let unknown = |found: String| FormatError::UnknownFormat { file: input.name.clone(), found };
     let extension = extension(&input.name);
-    let known = |first: &[u8]| known(first, &extension);
+    let known = |first: &[u8]| options.choose(known(first, &extension));
     let compression = compression_of(&first);
     if matches!(compression, Compression::None) {
         let format = known(&first).ok_or_else(|| unknown(describe(&first)))?;
@@ -141,12 +162,7 @@ pub(crate) fn detect(input: &mut Input) -> Result<(Compression, Format), FormatE
     }
 }
 
-/// Returns the compression of a source whose format is known.
-pub(crate) fn compression(input: &mut Input) -> Result<Compression, FormatError> {
-    Ok(compression_of(&input.peek(PEEKED_BYTES)?))
-}
-
-fn compression_of(first: &[u8]) -> Compression {
+pub(crate) fn compression_of(first: &[u8]) -> Compression {
     match first.starts_with(b"\x1f\x8b") {
         true if bgzf::is_bgzf(first) => Compression::Bgzf,
         true => Compression::Gzip,
@@ -178,7 +194,12 @@ pub(crate) fn extension(name: &str) -> String {
 
 /// Whether the extension of a file name is that of a format of features.
 pub fn is_named_as_features(name: &str) -> bool {
-    features::format_of_name(&extension(name)).is_some()
+    named_features(&extension(name)).is_some()
+}
+
+/// Returns the text format of features that a file extension names.
+fn named_features(extension: &str) -> Option<FeatureFormat> {
+    FileType::of_extension(extension).filter(|known| known.is_written)?.format.features()
 }
 
 fn known(first: &[u8], extension: &str) -> Option<Format> {
@@ -200,13 +221,16 @@ fn known(first: &[u8], extension: &str) -> Option<Format> {
     let mut lines = first.split(|&byte| byte == b'\n');
     let line = lines.next()?;
     let cut_off = lines.next().is_none();
+    let named = named_features(extension);
+    if is_sam_header_line(line) && features::is_interval_list(first, named) {
+        return Some(Format::Features(FeatureFormat::IntervalList));
+    }
     if is_sam_header_line(line) || is_sam_record_start(line, cut_off) {
         return Some(Format::Sam);
     }
     if is_fastq(first) {
         return Some(Format::Fastq);
     }
-    let named = features::format_of_name(extension);
     let one_column =
         || Dialect::of_one_column(first).filter(|_| matches!(extension, "csv" | "tsv" | "txt" | "list"));
     let table = || Dialect::of(first).or_else(one_column).filter(|_| !is_other(first)).map(Dialect::format);

@@ -33,7 +33,7 @@ pub enum RecordFormat {
     Alignments,
     /// VCF or BCF.
     Variants,
-    /// GFF3, GTF, or [`FeatureFormat::Bed`] for BED and its relatives.
+    /// A format of features; [`FeatureFormat::Bed`] also stands for its relatives.
     Features(FeatureFormat),
 }
 
@@ -75,7 +75,9 @@ impl RecordFormat {
                 "qual",
             ],
             Self::Variants => &["chrom", "pos", "ref", "alt"],
-            Self::Features(FeatureFormat::Gff3 | FeatureFormat::Gtf) => &["chrom", "start", "end"],
+            Self::Features(FeatureFormat::Gff3 | FeatureFormat::Gtf | FeatureFormat::IntervalList) => {
+                &["chrom", "start", "end"]
+            }
             Self::Features(_) => &["chrom", "start", "end", "name", "score", "strand", "attributes"],
         }
     }
@@ -138,7 +140,7 @@ impl RecordFormat {
             Self::Alignments => {
                 matches!(name, [a, b] if a.is_ascii_alphabetic() && b.is_ascii_alphanumeric())
             }
-            Self::Features(FeatureFormat::Bed) => true,
+            Self::Features(format) if !format.is_gff() => format.is_bed(),
             Self::Variants | Self::Features(_) => !name.is_empty() && name.iter().all(is_word),
         };
         is_name && Cells::shape(field.data_type()).is_some()

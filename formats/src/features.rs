@@ -1,44 +1,35 @@
-//! Features: BED and the formats around it, GFF3, GTF and wiggle.
+//! Features: BED and its relatives, GFF3, GTF, wiggle, interval lists, PAF, bigWig and bigBed.
 //!
 //! A reader finds the place of each line. The other fields are split by [`texts`], on the threads that encode
 //! blocks. No such file lists its contigs, so a [`Survey`] reads it once before.
 
+pub(crate) mod big;
 mod detect;
 mod line;
+mod survey;
 mod wiggle;
 
-use std::{collections::HashMap, sync::Arc};
+use std::sync::Arc;
 
-use genomdb_genome::{Contig, ContigId, Contigs, Line, LineHead, Lines, feature::FeatureFormat};
+use genomdb_genome::{ContigId, Contigs, Line, LineHead, Lines, feature::FeatureFormat};
 
 use crate::{
-    Format, FormatError, Header, OpenOptions, Place, Source, Tolerance,
-    byte_stream::ByteStream,
-    detect::{compression, detect, extension},
+    Format, FormatError, Header, LineEnds, OpenOptions, Place, Source, Tolerance,
+    byte_stream::{ByteStream, Compression},
+    detect::{compression_of, extension},
     reader::{Codec, Progress, Reader},
     set_aside::{Findings, readable},
     source::Input,
 };
 
-pub(crate) use detect::{format_of, format_of_name};
+pub(crate) use detect::{format_of, is_interval_list};
 pub(crate) use line::contig;
 pub use line::{put_line, texts};
+pub use survey::{Survey, feature_header};
 use wiggle::Steps;
 
 /// The longest line; a line is held in memory as a whole.
 const LINE_BYTES_MAX: usize = 256 << 20;
-/// The most bytes behind the last feature that are kept: a GFF3 may end with its sequences.
-const TRAILER_BYTES_MAX: usize = 256 << 20;
-
-/// The format, the contigs and the comments of a file of features, found before its features are read.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Survey {
-    /// The format.
-    pub format: FeatureFormat,
-    /// The contigs in the order of their first features, and the lines before the first and behind the last
-    /// feature. A NUL stands between these.
-    pub header: Header,
-}
 
 /// A reader of features.
 pub type FeatureReader = Reader<FeatureCodec>;
@@ -58,15 +49,27 @@ pub struct FeatureCodec {
     steps: Steps,
 }
 
-/// Opens the text of a source of features.
-fn open(source: Source, threads: usize) -> Result<(FeatureFormat, ByteStream), FormatError> {
-    let mut input = Input::open(source)?;
-    let (compression, format) = detect(&mut input)?;
-    let Format::Features(format) = format else {
-        let (file, found) = (input.name.clone(), format!("found {format}, not features"));
-        return Err(FormatError::UnknownFormat { file, found });
-    };
-    Ok((format, ByteStream::new(input, compression, threads)?))
+/// Returns the lines of a file, and the names and lengths of the contigs that a binary one lists.
+fn text_of(mut input: Input, threads: usize) -> Result<(ByteStream, Vec<(String, u64)>), FormatError> {
+    let first = input.peek(crate::detect::PEEKED_BYTES)?;
+    if big::format_of(&first).is_none() {
+        return Ok((ByteStream::new(input, compression_of(&first), threads)?, Vec::new()));
+    }
+    let name = Arc::clone(&input.name);
+    let lines = big::BigLines::open(&name, input.into_file()?)?;
+    let contigs = lines.contigs();
+    let input = Input::open(Source::Reader { name: name.to_string(), reader: Box::new(lines) })?;
+    Ok((ByteStream::new(input, Compression::None, threads)?, contigs))
+}
+
+/// Whether a line of a format holds no feature.
+fn is_comment_in(format: FeatureFormat, line: &[u8]) -> bool {
+    match format {
+        FeatureFormat::IntervalList => line.starts_with(b"@") || is_comment(line),
+        // A query may have any name.
+        FeatureFormat::Paf => line.trim_ascii().is_empty() || line.starts_with(b"#"),
+        _ => is_comment(line),
+    }
 }
 
 /// Tells whether a line holds no feature.
@@ -86,98 +89,6 @@ fn begins_sequences(line: &[u8]) -> bool {
     line.starts_with(b"##FASTA") || line.starts_with(b">")
 }
 
-impl Survey {
-    /// Reads a file of features to its end.
-    ///
-    /// # Errors
-    ///
-    /// If it cannot be read, or is damaged; mistakes in its lines are for [`FeatureReader`] to find.
-    pub fn of(source: Source, options: &OpenOptions) -> Result<Self, FormatError> {
-        let (format, mut bytes) = open(source, options.threads)?;
-        let (mut contigs, mut lengths) = (Contigs::default(), HashMap::new());
-        let (mut text, mut waiting, mut last) = (Vec::new(), Vec::new(), None);
-        while let Some(line) = bytes.line(LINE_BYTES_MAX)? {
-            if begins_sequences(line) || is_comment(line) {
-                let is_end = begins_sequences(line);
-                if let Some((name, length)) = region(line) {
-                    lengths.insert(name.to_owned(), length);
-                }
-                let kept = if last.is_none() && !is_end { &mut text } else { &mut waiting };
-                kept.extend_from_slice(line);
-                kept.push(b'\n');
-                if is_end {
-                    rest(&mut bytes, &mut waiting)?;
-                    break;
-                }
-                continue;
-            }
-            waiting.clear();
-            let name = match format {
-                FeatureFormat::Wiggle if wiggle::is_declaration(line) => wiggle::contig(line),
-                FeatureFormat::Wiggle => continue,
-                _ => line::contig(line),
-            };
-            if !name.is_empty() && contig_id(&contigs, name, &mut last).is_none() {
-                let contig = Contig { name: readable(name).into(), length: None, md5: None };
-                let file = bytes.file();
-                let pushed = contigs.push(contig).map_err(|error| FormatError::Header {
-                    file: Arc::clone(file),
-                    line: None,
-                    reason: error.to_string(),
-                });
-                last = Some(pushed?);
-            }
-        }
-        if !waiting.is_empty() {
-            text.push(0);
-            text.append(&mut waiting);
-        }
-        let length =
-            |contig: &Contig| Contig { length: lengths.get(&*contig.name).copied(), ..contig.clone() };
-        let contigs = Contigs::new(contigs.iter().map(length)).unwrap_or_default();
-        Ok(Self { format, header: Header { text, contigs, ..Header::default() } })
-    }
-}
-
-/// Reads the lines before the first feature of a file.
-///
-/// # Errors
-///
-/// If it cannot be read.
-pub fn feature_header(source: Source) -> Result<Vec<u8>, FormatError> {
-    let (_, mut bytes) = open(source, 1)?;
-    let mut text = Vec::new();
-    while let Some(line) = bytes.line(LINE_BYTES_MAX)? {
-        if !is_comment(line) || begins_sequences(line) {
-            break;
-        }
-        text.extend_from_slice(line);
-        text.push(b'\n');
-    }
-    Ok(text)
-}
-
-/// Reads `##sequence-region chr1 1 1000`: the contig and its length.
-fn region(line: &[u8]) -> Option<(&str, u64)> {
-    let line = std::str::from_utf8(line.strip_prefix(b"##sequence-region")?).ok()?;
-    let mut words = line.split_ascii_whitespace();
-    let (name, start, end) = (words.next()?, words.next()?, words.next()?);
-    (start == "1").then_some((name, end.parse().ok()?))
-}
-
-/// Appends what is left of a file.
-fn rest(bytes: &mut ByteStream, out: &mut Vec<u8>) -> Result<(), FormatError> {
-    while let Some(line) = bytes.line(LINE_BYTES_MAX)? {
-        out.extend_from_slice(line);
-        out.push(b'\n');
-        if out.len() > TRAILER_BYTES_MAX {
-            let reason = format!("more than {} MiB follow the last feature", TRAILER_BYTES_MAX >> 20);
-            return Err(FormatError::Header { file: bytes.file().clone(), line: None, reason });
-        }
-    }
-    Ok(())
-}
-
 impl FeatureReader {
     /// Opens a file of which `survey` is known.
     ///
@@ -192,9 +103,9 @@ impl FeatureReader {
     ) -> Result<Self, FormatError> {
         let Survey { format, header } = survey;
         // The source may be a region of an indexed file, whose few lines or none do not show the format.
-        let mut input = Input::open(source)?;
-        let (compression, progress) = (compression(&mut input)?, Progress::of(&input));
-        let bytes = ByteStream::new(input, compression, options.threads)?;
+        let input = Input::open(source)?;
+        let progress = Progress::of(&input);
+        let (bytes, _) = text_of(input, options.threads)?;
         let file = Arc::clone(bytes.file());
         let codec = FeatureCodec {
             format,
@@ -235,7 +146,7 @@ impl Codec for FeatureCodec {
             while self.bytes.line(LINE_BYTES_MAX)?.is_some() {}
             return Ok(false);
         }
-        if is_comment(line) {
+        if is_comment_in(self.format, line) {
             // The survey has kept the lines before the first feature.
             if self.record > 0 || !self.text.is_empty() {
                 self.text.extend_from_slice(line);
@@ -276,6 +187,10 @@ impl Codec for FeatureCodec {
         self.text.clear();
         self.record = number;
         Ok(true)
+    }
+
+    fn line_ends(&self) -> LineEnds {
+        self.bytes.line_ends()
     }
 }
 

@@ -2,7 +2,8 @@
 //! these (SAM v1 § 5, and the specifications of tabix and CSI).
 //!
 //! Records are given with their bytes in the file as it was before compression. [`BlockStarts`] turns these into the
-//! virtual offsets of an index, once the threads that compress have said where each block begins.
+//! virtual offsets of an index, once the threads that compress have said where each block begins. For that
+//! reason the bins are filled here; noodles writes them.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -11,13 +12,22 @@ use std::{
 };
 
 use genomdb_genome::ContigId;
+use noodles_bam::bai;
+use noodles_bgzf::VirtualPosition;
+use noodles_csi::binning_index::{
+    Index,
+    index::{
+        ReferenceSequence, header,
+        reference_sequence::{self, Metadata, bin::Chunk},
+    },
+};
 
-use crate::{BgzfWriter, bgzf::BlockStarts, join_stretches};
+use crate::{bgzf::BlockStarts, join_stretches};
 
 /// A window of the linear index, and the smallest bin, have 2^14 bases.
-pub(crate) const WINDOW_BITS: u32 = 14;
+const WINDOW_BITS: u32 = 14;
 /// The levels of bins in BAI and TBI, which hold contigs of 2^29 bases.
-pub(crate) const LEVELS: u32 = 5;
+const LEVELS: u32 = 5;
 /// The last position that is indexed: the index has a number for each window before it.
 const POSITION_MAX: i64 = 1 << 32;
 
@@ -40,12 +50,12 @@ pub enum IndexedFormat {
 }
 
 impl IndexedFormat {
-    /// Returns tabix's number of the format, and its columns of the contig, the start and the end.
-    pub(crate) const fn columns(self) -> [i32; 4] {
+    /// Returns the header of a tabix index, which names the columns of the contig, the start and the end.
+    pub(crate) fn columns(self) -> header::Builder {
         match self {
-            Self::Bam | Self::Bcf | Self::Vcf => [2, 1, 2, 0],
-            Self::Bed => [0x1_0000, 1, 2, 3],
-            Self::Gff => [0, 1, 4, 5],
+            Self::Bam | Self::Bcf | Self::Vcf => header::Builder::vcf(),
+            Self::Bed => header::Builder::bed(),
+            Self::Gff => header::Builder::gff(),
         }
     }
 }
@@ -57,7 +67,7 @@ pub struct FileIndex {
     /// The number of each contig in the index.
     numbers: HashMap<ContigId, usize>,
     /// The names that a tabix index lists, in the order of their first lines.
-    names: Vec<u8>,
+    names: Vec<String>,
     contigs: Vec<Places>,
     /// The contig and the start of the last record.
     last: (usize, i64),
@@ -151,8 +161,7 @@ impl FileIndex {
             return;
         };
         let number = *self.numbers.entry(contig).or_insert_with(|| {
-            self.names.extend_from_slice(name.as_bytes());
-            self.names.push(0);
+            self.names.push(name.to_owned());
             self.contigs.push(Places::default());
             self.contigs.len() - 1
         });
@@ -215,36 +224,45 @@ impl FileIndex {
     /// If there are more contigs or chunks than an index can number.
     pub fn to_bytes(&self, blocks: &BlockStarts) -> io::Result<Vec<u8>> {
         let levels = self.levels();
-        let (is_csi, is_bam) = (self.is_csi(), self.format == IndexedFormat::Bam);
-        let mut lines = Vec::new();
-        if !matches!(self.format, IndexedFormat::Bam | IndexedFormat::Bcf) {
-            let [format, contig, start, end] = self.format.columns();
-            let numbers = [format, contig, start, end, i32::from(b'#'), 0];
-            lines.extend(numbers.into_iter().flat_map(i32::to_le_bytes));
-            put_length(&mut lines, self.names.len())?;
-            lines.extend_from_slice(&self.names);
+        if self.is_csi() {
+            let index = self.build(blocks, |bins, windows| {
+                let first = |bin: usize| windows.get(first_window(bin as u32, levels)).copied();
+                bins.iter().map(|bin| (*bin, first(*bin).unwrap_or_default())).collect()
+            });
+            let mut writer = noodles_csi::io::Writer::new(Vec::new());
+            writer.write_index(&index)?;
+            return writer.into_inner().finish();
         }
-        let mut out = Vec::new();
-        if is_csi {
-            out.extend(b"CSI\x01");
-            put_length(&mut out, WINDOW_BITS as usize)?;
-            put_length(&mut out, levels as usize)?;
-            put_length(&mut out, lines.len())?;
-            out.append(&mut lines);
+        let index = self.build(blocks, |_, windows| windows);
+        if self.format == IndexedFormat::Bam {
+            let mut writer = bai::io::Writer::new(Vec::new());
+            writer.write_index(&index)?;
+            return Ok(writer.into_inner());
         }
-        if !is_csi {
-            out.extend(if is_bam { b"BAI\x01" } else { b"TBI\x01" });
+        let mut writer = noodles_tabix::io::Writer::new(Vec::new());
+        writer.write_index(&index)?;
+        writer.into_inner().finish()
+    }
+
+    /// Builds the index. `firsts` makes the first offsets of a contig from the numbers of its bins, and the offsets of
+    /// its windows.
+    fn build<I: reference_sequence::Index>(
+        &self,
+        blocks: &BlockStarts,
+        firsts: impl Fn(&[usize], Vec<VirtualPosition>) -> I,
+    ) -> Index<I> {
+        let levels = self.levels();
+        let contigs = self.contigs.iter().map(|places| places.build(levels, blocks, &firsts));
+        let index = Index::builder()
+            .set_min_shift(WINDOW_BITS as u8)
+            .set_depth(levels as u8)
+            .set_reference_sequences(contigs.collect())
+            .set_unplaced_unmapped_record_count(self.unplaced);
+        if matches!(self.format, IndexedFormat::Bam | IndexedFormat::Bcf) {
+            return index.build();
         }
-        put_length(&mut out, self.contigs.len())?;
-        out.append(&mut lines);
-        self.contigs.iter().try_for_each(|places| places.put(&mut out, (levels, is_csi), blocks))?;
-        out.extend(self.unplaced.to_le_bytes());
-        if is_bam && !is_csi {
-            return Ok(out);
-        }
-        let mut packed = BgzfWriter::new(Vec::new());
-        packed.write_all(&out)?;
-        packed.finish()
+        let names = self.names.iter().map(|name| name.as_str().into()).collect();
+        index.set_header(self.format.columns().set_reference_sequence_names(names).build()).build()
     }
 }
 
@@ -276,44 +294,34 @@ impl Places {
         bins
     }
 
-    /// Appends the places on a contig: of each bin the stretches with its records, and where each window begins.
-    fn put(&self, out: &mut Vec<u8>, (levels, is_csi): (u32, bool), blocks: &BlockStarts) -> io::Result<()> {
+    fn build<I: reference_sequence::Index>(
+        &self,
+        levels: u32,
+        blocks: &BlockStarts,
+        firsts: impl Fn(&[usize], Vec<VirtualPosition>) -> I,
+    ) -> ReferenceSequence<I> {
+        let position = |offset: u64| VirtualPosition::from(blocks.virtual_offset(offset));
         // A window that no record reaches has the offset of the one before.
-        let windows = self.windows.iter().scan(0, |last, window| {
-            *last = window.map_or(*last, |offset| blocks.virtual_offset(offset));
+        let windows = self.windows.iter().scan(VirtualPosition::MIN, |last, window| {
+            *last = window.map_or(*last, position);
             Some(*last)
         });
-        let windows: Vec<u64> = windows.collect();
         let bins = self.merged_bins(levels, blocks);
-        let mut bins: Vec<_> = bins.into_iter().map(|(bin, chunks)| (bin.number(levels), chunks)).collect();
-        if let Some(Range { start, end }) = self.bytes {
-            // A bin that holds no place tells all bytes of the contig, and its records.
-            let bytes = (blocks.virtual_offset(start), blocks.virtual_offset(end));
-            bins.push((first_bin(levels + 1) + 1, vec![bytes, (self.mapped, self.unmapped)]));
-        }
-        put_length(out, bins.len())?;
-        for (bin, chunks) in bins {
-            out.extend(bin.to_le_bytes());
-            if is_csi {
-                let first = windows.get(first_window(bin, levels)).copied();
-                out.extend(first.unwrap_or_default().to_le_bytes());
-            }
-            put_length(out, chunks.len())?;
-            out.extend(
-                chunks.iter().flat_map(|(start, end)| [start, end]).flat_map(|value| value.to_le_bytes()),
-            );
-        }
-        if !is_csi {
-            put_length(out, windows.len())?;
-            out.extend(windows.iter().flat_map(|offset| offset.to_le_bytes()));
-        }
-        Ok(())
+        let numbers: Vec<usize> = bins.keys().map(|bin| bin.number(levels) as usize).collect();
+        let bins = bins.into_values().map(|chunks| {
+            let chunks = chunks.into_iter().map(|(start, end)| Chunk::new(start.into(), end.into()));
+            reference_sequence::Bin::new(chunks.collect())
+        });
+        let totals = |bytes: &Range<u64>| {
+            Metadata::new(position(bytes.start), position(bytes.end), self.mapped, self.unmapped)
+        };
+        let firsts = firsts(&numbers, windows.collect());
+        ReferenceSequence::new(
+            numbers.into_iter().zip(bins).collect(),
+            firsts,
+            self.bytes.as_ref().map(totals),
+        )
     }
-}
-
-fn put_length(out: &mut Vec<u8>, length: usize) -> io::Result<()> {
-    out.extend(i32::try_from(length).map_err(io::Error::other)?.to_le_bytes());
-    Ok(())
 }
 
 /// Returns the first bin of a level; level 0 is one bin for the whole contig.
@@ -365,7 +373,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::RegionIndex;
+    use crate::{BgzfWriter, RegionIndex};
 
     proptest! {
         #[test]

@@ -1,6 +1,6 @@
 //! Genomic file formats to records and back; the only crate that knows how they are compressed.
 //!
-//! [`format_of`] tells the format of a file. [`FeatureReader`] reads BED, GFF3 and GTF as
+//! [`FileType`] is the registry of formats, and [`format_of`] detects that of a file. [`FeatureReader`] reads BED, GFF3 and GTF as
 //! [lines](genomdb_genome::Lines), [`VariantReader`] VCF and BCF, [`SequenceReader`] FASTA and FASTQ.
 //!
 //! [`open`] sniffs SAM (plain, gzip, BGZF), BAM and CRAM by content and returns an [`AlignmentReader`] that
@@ -26,12 +26,15 @@ mod features;
 mod file_index;
 mod header;
 mod json;
+mod line_ends;
 mod line_writer;
 mod long_cigar;
 mod merge;
+mod read_options;
 mod reader;
 mod reference;
 mod region_index;
+mod registry;
 mod rules;
 pub mod sam;
 mod sequences;
@@ -51,7 +54,7 @@ pub use beside::Beside;
 pub use bgzf::{BgzfWriter, BlockStarts, Stretches};
 pub use cram::{CramOptions, CramVersion, CramWriter};
 pub use cram_index::{CramIndex, CramParts};
-pub use detect::{Format, format_of, is_named_as_features};
+pub use detect::{Format, format_of, format_with, is_named_as_features};
 pub use encode::{
     AlignmentEncoder, ColumnUse, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder, variant_fields,
 };
@@ -61,14 +64,17 @@ pub use features::{
 };
 pub use file_index::{FileIndex, IndexedFormat, RecordOutput};
 pub use header::{Header, ReadGroup};
+pub use line_ends::LineEnds;
 pub use line_writer::{LineFile, LineWriter};
 pub use merge::{
-    AlignmentHeader, Renames, VariantHeader, merged_feature_header, renamed_info_line, with_read_groups,
-    with_sample_of_calls, with_sample_of_reads,
+    AlignmentHeader, Renames, VariantHeader, interval_list_header, merged_feature_header, renamed_info_line,
+    with_read_groups, with_sample_of_calls, with_sample_of_reads,
 };
+pub use read_options::ReadOptions;
 pub use reader::{Codec, OpenOptions, Reader};
 pub use reference::{FastaFile, FastaScan, KnownSequence, KnownSequences};
 pub use region_index::{RegionIndex, Stretch, join_stretches};
+pub use registry::FileType;
 pub use sequences::{SequenceReader, put_sequences};
 pub use set_aside::{OnBadRecord, SetAside, Tolerance};
 pub use sheet::{Sheet, SheetOptions, SheetReader};

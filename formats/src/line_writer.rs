@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use genomdb_genome::{ContigId, Contigs};
 
 use crate::{
-    Beside,
+    Beside, LineEnds,
     file_index::{FileIndex, IndexedFormat, RecordOutput},
     variants::{BcfEncoder, UsedNames, put_samples},
 };
@@ -38,6 +38,9 @@ pub struct LineWriter<W> {
     samples: Option<Vec<usize>>,
     line: Vec<u8>,
     record: Vec<u8>,
+    ends: LineEnds,
+    /// The number of records up to the end of the file, if it is known to end with one.
+    records_left: Option<u64>,
 }
 
 impl<W: Write> LineWriter<W> {
@@ -47,6 +50,21 @@ impl<W: Write> LineWriter<W> {
     ///
     /// If the output fails, or the header is none of a VCF although the file is to be a BCF.
     pub fn new(output: W, file: LineFile<'_>) -> io::Result<Self> {
+        Self::with_line_ends(output, file, LineEnds::default(), None)
+    }
+
+    /// Writes the header of a text with other line endings than LF. `records` is the number of its records, unless
+    /// other lines follow these.
+    ///
+    /// # Errors
+    ///
+    /// As [`LineWriter::new`].
+    pub fn with_line_ends(
+        output: W,
+        file: LineFile<'_>,
+        ends: LineEnds,
+        records: Option<u64>,
+    ) -> io::Result<Self> {
         let LineFile { format, header, contigs, listed, used, samples, has_program, has_index } = file;
         let header = with_choice(header, has_program, samples.as_deref());
         let name = |id: &ContigId| Some(&*contigs?.get(*id)?.name);
@@ -64,9 +82,9 @@ impl<W: Write> LineWriter<W> {
         let mut output = RecordOutput::new(output, index);
         match &bcf {
             Some(bcf) => output.write_all(&bcf.header()?)?,
-            None => output.write_all(&header)?,
+            None => output.write_all(&ends.apply(&header, records == Some(0)))?,
         }
-        Ok(Self { output, bcf, samples, line: Vec::new(), record: Vec::new() })
+        Ok(Self { output, bcf, samples, line: Vec::new(), record: Vec::new(), ends, records_left: records })
     }
 
     /// Writes a record: its line, and its contig with its name, its start and its end.
@@ -82,7 +100,12 @@ impl<W: Write> LineWriter<W> {
         }
         let Some(bcf) = &mut self.bcf else {
             self.line.push(b'\n');
-            return self.output.record(&self.line, place, true);
+            self.records_left = self.records_left.map(|left| left.saturating_sub(1));
+            return self.output.record(
+                &self.ends.apply(&self.line, self.records_left == Some(0)),
+                place,
+                true,
+            );
         };
         self.record.clear();
         bcf.put(&self.line, place.map_or(0, |(_, _, start, end)| end - start), &mut self.record)?;
@@ -95,7 +118,7 @@ impl<W: Write> LineWriter<W> {
     ///
     /// If the output fails.
     pub fn finish(mut self, behind: &[u8]) -> io::Result<Option<Beside>> {
-        self.output.write_all(behind)?;
+        self.output.write_all(&self.ends.apply(behind, true))?;
         Ok(self.output.into_index().map(Beside::Records))
     }
 }

@@ -6,7 +6,7 @@ mod variants;
 use std::collections::HashSet;
 
 pub use alignments::{AlignmentHeader, Renames, with_read_groups, with_sample_of_reads};
-use genomdb_genome::feature::FeatureFormat;
+use genomdb_genome::{Contigs, feature::FeatureFormat};
 pub use variants::{VariantHeader, renamed_info_line, with_sample_of_calls};
 
 fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
@@ -29,4 +29,18 @@ pub fn merged_feature_header(format: FeatureFormat, sources: &[(FeatureFormat, &
             all.filter(|line| !is_of_track(line) && seen.insert(*line)).flatten().copied().collect()
         }
     }
+}
+
+/// Returns the header of an interval list, which is the sequence dictionary of its contigs.
+///
+/// # Errors
+///
+/// With the name of a contig whose length is not known.
+pub fn interval_list_header(contigs: &Contigs) -> Result<Vec<u8>, &str> {
+    let mut header = "@HD\tVN:1.6\n".to_owned();
+    for contig in contigs.iter() {
+        let length = contig.length.ok_or(&*contig.name)?;
+        header.push_str(&format!("@SQ\tSN:{}\tLN:{length}\n", contig.name));
+    }
+    Ok(header.into_bytes())
 }

@@ -10,7 +10,7 @@ use std::{
 
 use genomdb_genome::{Arena, Head};
 
-use crate::{Format, FormatError, Header, SetAside, Slip, set_aside::Findings, source::Input};
+use crate::{Format, FormatError, Header, LineEnds, SetAside, Slip, set_aside::Findings, source::Input};
 
 /// The options for opening a file.
 #[derive(Clone, Debug)]
@@ -40,6 +40,11 @@ pub trait Codec {
         records: &mut Arena<Self::Head>,
         findings: &mut Findings,
     ) -> Result<bool, FormatError>;
+
+    /// Returns the line endings of a text that is written again byte for byte, once it is read to its end.
+    fn line_ends(&self) -> LineEnds {
+        LineEnds::default()
+    }
 }
 
 /// A file whose header has been read.
@@ -105,6 +110,11 @@ impl<C: Codec> Reader<C> {
     /// Returns the size of the (compressed) file, where it is known.
     pub fn bytes_total(&self) -> Option<u64> {
         self.progress.bytes_total()
+    }
+
+    /// Returns the line endings of the file, once it is read to its end.
+    pub fn line_ends(&self) -> LineEnds {
+        self.codec.line_ends()
     }
 
     /// Returns the breaches of the specification so far, one entry for each kind.

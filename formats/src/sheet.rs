@@ -22,8 +22,8 @@ use self::{
     rows::{Findings, Row, Rows},
 };
 use crate::{
-    Fault, Format, FormatError, OnBadRecord, OpenOptions, Slip, Source, Tolerance, batches::widened,
-    slip::Slips,
+    Fault, Format, FormatError, OnBadRecord, OpenOptions, ReadOptions, Slip, Source, Tolerance,
+    batches::widened, slip::Slips,
 };
 
 /// The wishes for a sheet.
@@ -47,6 +47,7 @@ pub struct Sheet {
     widened: SchemaRef,
     slips: Slips,
     on_bad_record: OnBadRecord,
+    read: ReadOptions,
 }
 
 /// A column of the record batches.
@@ -70,7 +71,22 @@ impl Sheet {
         tolerance: Tolerance,
         wish: &SheetOptions,
     ) -> Result<Self, FormatError> {
-        let mut rows = Rows::open(source, options, tolerance)?;
+        let read = ReadOptions { header: wish.header, ..ReadOptions::default() };
+        Self::with_options(source, (options, read), tolerance, wish.table.as_ref())
+    }
+
+    /// Reads a sheet as [`Sheet::of`] does, with any options; `table` has the columns that take its rows.
+    ///
+    /// # Errors
+    ///
+    /// As [`Sheet::of`].
+    pub fn with_options(
+        source: Source,
+        (options, read): (&OpenOptions, ReadOptions),
+        tolerance: Tolerance,
+        table: Option<&SchemaRef>,
+    ) -> Result<Self, FormatError> {
+        let mut rows = Rows::open(source, (options, &read), tolerance)?;
         let (mut first, mut row) = (Row::default(), Row::default());
         if !rows.next(&mut first)? {
             return Err(rows.findings.wrong("it has no rows".into()));
@@ -85,7 +101,7 @@ impl Sheet {
         let is_empty = |(column, name): (&Column, &String)| column.is_empty() && name.is_empty();
         let used = columns.iter().zip(&first.cells).rposition(|column| !is_empty(column));
         columns.truncate(used.map_or(0, |last| last + 1));
-        let header = wish.header.or(rows.has_names.then_some(true));
+        let header = read.header.or(rows.has_names.then_some(true));
         let Rows { format, mut findings, .. } = rows;
         findings.at(first.line);
         let has_row_names = name_row_names(&mut first, &columns, header);
@@ -96,7 +112,7 @@ impl Sheet {
         } else {
             findings.check_length(&first)?;
         }
-        let has_names = header.or(has_row_names.then_some(true)).or_else(|| match &wish.table {
+        let has_names = header.or(has_row_names.then_some(true)).or_else(|| match table {
             None => has_names(&first, &columns),
             Some(table) => Some(names_columns(&first, table) || has_names(&first, &columns) == Some(true)),
         });
@@ -112,14 +128,14 @@ impl Sheet {
         }
         let names = has_names.then_some(first);
         let found = meanings(&columns, names.as_ref(), &mut findings)?;
-        let (columns, schema) = match &wish.table {
+        let (columns, schema) = match table {
             None => own_columns(&found, names.as_ref(), &mut findings)?,
             Some(table) => (columns_of(table, &found, names.as_ref(), &findings)?, Arc::clone(table)),
         };
         let on_bad_record = tolerance.on_bad_record;
         let own_type = |column: &SheetColumn| Some(found.get(column.place?)?.data_type());
         let widened = widened(&schema, columns.iter().map(own_type));
-        Ok(Self { format, has_names, columns, schema, widened, slips: findings.slips, on_bad_record })
+        Ok(Self { format, has_names, columns, schema, widened, slips: findings.slips, on_bad_record, read })
     }
 
     /// Returns the columns of the record batches.

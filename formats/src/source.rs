@@ -3,7 +3,7 @@
 use std::{
     fmt,
     fs::File,
-    io::{self, Cursor, Read},
+    io::{self, Cursor, Read, Seek as _},
     path::PathBuf,
     sync::{
         Arc,
@@ -49,11 +49,14 @@ pub(crate) struct Input {
     /// How many bytes have been read, across threads.
     pub(crate) bytes_read: Arc<AtomicU64>,
     reader: Box<dyn Read + Send>,
+    /// The path of a regular file.
+    path: Option<PathBuf>,
 }
 
 impl Input {
     pub(crate) fn open(source: Source) -> Result<Self, FormatError> {
         let is_local = !matches!(source, Source::Reader { .. });
+        let path = if let Source::Path(path) = &source { Some(path.clone()) } else { None };
         let (name, bytes_total, reader): (Arc<str>, _, Box<dyn Read + Send>) = match source {
             Source::Path(path) => {
                 let name: Arc<str> = path.to_string_lossy().into();
@@ -67,7 +70,26 @@ impl Input {
         };
         let bytes_read = Arc::new(AtomicU64::new(0));
         let reader = Box::new(Counted { inner: reader, count: bytes_read.clone() });
-        Ok(Self { name, bytes_total, is_local, bytes_read, reader })
+        Ok(Self {
+            name,
+            bytes_total,
+            is_local,
+            bytes_read,
+            reader,
+            path: path.filter(|_| bytes_total.is_some()),
+        })
+    }
+
+    /// Returns all bytes as a file, which is a temporary copy unless the source is a regular one.
+    pub(crate) fn into_file(mut self) -> Result<File, FormatError> {
+        let copy = |reader: &mut dyn Read| {
+            let mut file = tempfile::tempfile()?;
+            io::copy(reader, &mut file)?;
+            file.rewind().map(|()| file)
+        };
+        let file = self.path.as_ref().map_or_else(|| copy(&mut self.reader), File::open);
+        self.bytes_read.fetch_max(self.bytes_total.unwrap_or(0), Ordering::Relaxed);
+        file.map_err(|source| FormatError::Io { file: self.name, source })
     }
 
     /// Returns up to `length` first bytes, which a later `read` yields again; fewer only at the end.

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use genomdb_genome::{ContigId, Contigs, Line, LineHead, Lines};
 
 use crate::{
-    Format, FormatError, Header, OpenOptions, Place, Source, Tolerance,
+    Format, FormatError, Header, LineEnds, OpenOptions, Place, Source, Tolerance,
     byte_stream::ByteStream,
     detect::detect,
     features::contig_id,
@@ -175,6 +175,10 @@ impl Codec for VariantCodec {
                 .map_err(|fault| FormatError::record(&self.file, number, None, fault))?,
         }
         Ok(true)
+    }
+
+    fn line_ends(&self) -> LineEnds {
+        self.bytes.line_ends()
     }
 }
 

@@ -23,6 +23,12 @@ pub enum FeatureFormat {
     Wiggle,
     /// Counts of modified bases: nine columns of BED, then those of ENCODE or modkit.
     BedMethyl,
+    /// Intervals of Picard and GATK: a SAM header, then 1-based intervals with a strand and a name.
+    IntervalList,
+    /// Pairwise alignments of minimap2, whose interval is that on the target.
+    Paf,
+    /// The name and the length of each contig, which is one feature.
+    ChromSizes,
 }
 
 /// The number of texts of a feature.
@@ -58,7 +64,7 @@ impl FeatureTexts<'_> {
 }
 
 impl FeatureFormat {
-    const ALL: [(Self, &'static str); 9] = [
+    const ALL: [(Self, &'static str); 12] = [
         (Self::Bed, "BED"),
         (Self::BedGraph, "bedGraph"),
         (Self::NarrowPeak, "narrowPeak"),
@@ -68,6 +74,9 @@ impl FeatureFormat {
         (Self::Gtf, "GTF"),
         (Self::Wiggle, "wiggle"),
         (Self::BedMethyl, "bedMethyl"),
+        (Self::IntervalList, "interval_list"),
+        (Self::Paf, "PAF"),
+        (Self::ChromSizes, "chrom.sizes"),
     ];
 
     /// Returns the name that people use.
@@ -77,7 +86,15 @@ impl FeatureFormat {
 
     /// Whether this is BED or a format whose lines begin as those of BED do.
     pub const fn is_bed(self) -> bool {
-        !matches!(self, Self::Gff3 | Self::Gtf | Self::Wiggle)
+        matches!(
+            self,
+            Self::Bed | Self::BedGraph | Self::NarrowPeak | Self::BroadPeak | Self::Bedpe | Self::BedMethyl
+        )
+    }
+
+    /// Whether this is GFF3 or GTF, whose attributes have their names in each line.
+    pub const fn is_gff(self) -> bool {
+        matches!(self, Self::Gff3 | Self::Gtf)
     }
 
     /// Returns the format of a name.
@@ -114,7 +131,12 @@ impl FeatureFormat {
             Self::BroadPeak => (&["signalValue", "pValue", "qValue"], 10),
             Self::Bedpe => (&["chrom2", "start2", "end2", "strand2"], 11),
             Self::Gff3 | Self::Gtf => (&[], 10),
-            Self::Wiggle => (&[], 3),
+            Self::Wiggle | Self::ChromSizes => (&[], 3),
+            Self::IntervalList => (&[], 6),
+            Self::Paf => (
+                &["query_length", "query_start", "query_end", "target_length", "matches", "block_length"],
+                13,
+            ),
         }
     }
 
@@ -146,8 +168,16 @@ impl FeatureFormat {
                 let is_separator =
                     |character| character == '\t' || (character == ' ' && self == Self::BedMethyl);
                 for (place, value) in text.split(is_separator).enumerate() {
+                    // The tags of PAF are written as those of SAM: `tp:A:P`.
+                    let tag =
+                        || value.split_once(':').and_then(|(key, rest)| Some((key, rest.split_once(':')?.1)));
                     match names.get(place) {
                         Some(name) => found(name, value),
+                        None if self == Self::Paf
+                            && let Some((key, value)) = tag() =>
+                        {
+                            found(key, value)
+                        }
                         None => found(&format!("column{}", next + place - names.len()), value),
                     }
                 }

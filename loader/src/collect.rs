@@ -30,6 +30,7 @@ pub(crate) struct Written {
     pub(crate) fields_seen: FieldsSeen,
     pub(crate) index: IndexRoot,
     pub(crate) index_root_bytes: usize,
+    pub(crate) entry_bytes: usize,
     /// Entries of the journal, numbered from 0.
     pub(crate) journal_parts: u32,
 }
@@ -67,12 +68,14 @@ impl<'a> Collector<'a> {
         if !self.page.is_empty() {
             self.finish_page();
         }
-        let Target { table, source, ref entry, .. } = *self.target;
+        let Target { table, source, .. } = *self.target;
+        let entry = self.target.stored_entry();
+        self.written.entry_bytes = entry.len();
         let root = Bytes::from(self.written.index.to_bytes());
         self.written.index_root_bytes = root.len();
         let roots = (0..).zip(block::cut(root));
         self.writer.put_pieces(roots.map(|(piece, value)| (Key::IndexRoot { table, source, piece }, value)));
-        let entries = (0..).zip(block::cut(entry.clone()));
+        let entries = (0..).zip(block::cut(entry));
         self.writer.put_pieces(entries.map(|(piece, value)| (Key::Source { table, source, piece }, value)));
         (self.written.bytes, self.written.journal_parts) = self.writer.finish();
         self.written

@@ -13,10 +13,13 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use arrow_array::{RecordBatch, StringArray};
+use arrow_schema::{DataType, FieldRef, Schema};
+use genomdb_formats::ReadOptions;
 use genomdb_genome::RegionSet;
 use genomdb_layout::{
-    block::Field,
-    catalog::{TableEntry, TableKind},
+    block::{Field, PartRows},
+    catalog::{SourceSummary, TableEntry, TableKind},
     key::TableId,
 };
 use genomdb_storage::Storage;
@@ -32,6 +35,18 @@ pub type Stopped = Arc<dyn Fn() -> bool + Send + Sync>;
 /// Receives the warnings of a file that a query reads; the same one may come several times.
 pub type OnWarning = Arc<dyn Fn(String) + Send + Sync>;
 
+/// The options for opening files as a table.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct FileOptions {
+    /// What is not to be detected of the files.
+    pub read: ReadOptions,
+    /// Whether tabular files get a last column `source`, with the name of each file.
+    pub has_source: bool,
+    /// Decides which files the headers of local ones may name; by default any.
+    pub check: Option<PathCheck>,
+}
+
 /// Files of one kind as a table.
 #[derive(Debug)]
 pub struct FileTable {
@@ -40,6 +55,8 @@ pub struct FileTable {
     /// The same with the tags of all alignments, once they were looked for.
     surveyed: OnceLock<Arc<TableEntry>>,
     files: Vec<Arc<DataFile>>,
+    /// The column that is added to those of tabular files.
+    source: Option<FieldRef>,
 }
 
 impl FileTable {
@@ -56,27 +73,28 @@ impl FileTable {
         config: &Config,
         stopped: &Stopped,
     ) -> Result<Self, LoadError> {
-        Self::open_within(name, places, storage, config, stopped, &(Arc::new(|_: &_| true) as PathCheck))
+        Self::open_with(name, places, storage, config, stopped, &FileOptions::default())
     }
 
-    /// Opens files as [`FileTable::open`] does; `check` decides which files the headers of local ones may name.
+    /// Opens files as [`FileTable::open`] does, with options.
     ///
     /// # Errors
     ///
     /// As [`FileTable::open`].
-    pub fn open_within(
+    pub fn open_with(
         name: &str,
         places: Vec<Place>,
         storage: &Storage,
         config: &Config,
         stopped: &Stopped,
-        check: &PathCheck,
+        options: &FileOptions,
     ) -> Result<Self, LoadError> {
         let (mut table, mut files) = (None::<TableEntry>, Vec::with_capacity(places.len()));
         for place in places {
             let schema = table.as_ref().filter(|table| table.kind == TableKind::Rows);
-            let check = matches!(place, Place::Here(_)).then(|| Arc::clone(check));
-            let wish = Wish::to_read(storage, config, check);
+            let check = matches!(place, Place::Here(_))
+                .then(|| options.check.clone().unwrap_or_else(|| Arc::new(|_| true)));
+            let wish = Wish::to_read(storage, config, options.read.clone(), check);
             let mut file = DataFile::open(place, wish, stopped, schema.map(|table| table.schema.clone()))?;
             let entry = table.get_or_insert_with(|| TableEntry::new(TableId(0), "", name, file.kind()));
             if entry.kind != file.kind() {
@@ -94,7 +112,13 @@ impl FileTable {
         let names = distinct_names(&files.iter().map(DataFile::name).collect::<Vec<_>>());
         entry.sources.iter_mut().zip(names).for_each(|(source, name)| source.name = name);
         let files = files.into_iter().map(Arc::new).collect();
-        Ok(Self { entry: Arc::new(entry), surveyed: OnceLock::new(), files })
+        let lacks_source = entry.kind == TableKind::Rows && entry.schema.index_of("source").is_err();
+        let source = (options.has_source && lacks_source)
+            .then(|| Arc::new(arrow_schema::Field::new("source", DataType::Utf8, false)));
+        if let Some(source) = &source {
+            entry.schema = Arc::new(with_field(&entry.schema, source));
+        }
+        Ok(Self { entry: Arc::new(entry), surveyed: OnceLock::new(), files, source })
     }
 
     /// Returns the table, and whether all of its columns are known: the tags of alignments stand in no header.
@@ -163,13 +187,40 @@ impl FileTable {
         warn: OnWarning,
     ) -> FileParts {
         let (files, fields, regions) = (self.files.clone(), fields.clone(), regions.cloned());
+        let (entry, column) = (Arc::clone(&self.entry), self.source.clone());
         let parts = (0..).zip(files).flat_map(move |(source, file)| {
             let parts = parts::of(&file, &fields, regions.as_ref(), Arc::clone(&warn));
             let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
-            parts.map(move |part| Ok((source, part?)))
+            let named = column
+                .clone()
+                .zip(entry.sources.get(source).map(|source: &SourceSummary| source.name.clone()));
+            parts.map(move |part| match named.clone() {
+                Some((column, name)) => Ok((source, with_source(part?, column, name))),
+                None => Ok((source, part?)),
+            })
         });
         Box::new(parts)
     }
+}
+
+fn with_field(schema: &Schema, field: &FieldRef) -> Schema {
+    let fields: Vec<_> = schema.fields().iter().chain([field]).cloned().collect();
+    Schema::new_with_metadata(fields, schema.metadata().clone())
+}
+
+/// Adds a column with the name of their file to some rows.
+fn with_source(part: FilePart, column: FieldRef, name: String) -> FilePart {
+    Box::new(move || match part()? {
+        PartRows::Batch(batch) => {
+            let mut columns = batch.columns().to_vec();
+            columns.push(Arc::new(StringArray::new_repeated(name, batch.num_rows())));
+            let batch = RecordBatch::try_new(Arc::new(with_field(&batch.schema(), &column)), columns);
+            Ok(PartRows::Batch(
+                batch.expect("the new column has the type of its field, and a value for each row"),
+            ))
+        }
+        blocks @ PartRows::Blocks(_) => Ok(blocks),
+    })
 }
 
 /// Returns the names of files as sources: each with as many directories as tell it from the others.

@@ -29,6 +29,7 @@ use crate::{
     lease::Lease,
     leftovers,
     pipeline::{Failure, Stop, write_batches},
+    replace::Replaced,
     reserve::{Reservation, take_numbers},
 };
 use cut::RowCutter;
@@ -125,7 +126,7 @@ pub fn ingest(
         tracing::warn!(%error, "leftovers were not collected");
     }
     let rows = write(storage, request, next, cancel)?;
-    let report = cancel.check().and_then(|()| rows.publish(request.name.as_deref(), None));
+    let report = cancel.check().and_then(|()| rows.publish(request.name.as_deref(), None, None));
     if let Err(error) = &report {
         rows.undo(error);
     }
@@ -161,14 +162,15 @@ pub(crate) fn check(request: &IngestRequest, catalog: &Catalog) -> Result<(), Lo
 }
 
 impl Unpublished<'_> {
-    /// Makes the rows visible, as a source of this name, together with other rows.
+    /// Makes the rows visible, as a source of this name, together with other rows and in place of another source.
     pub(crate) fn publish(
         &self,
         name: Option<&str>,
         others: Option<&Unpublished<'_>>,
+        replaced: Option<&Replaced>,
     ) -> Result<IngestReport, LoadError> {
         let Self { job, written } = self;
-        let (source, garbage) = publish::publish(job, written, name, others)?;
+        let (source, garbage) = publish::publish(job, written, name, others, replaced)?;
         let Reservation { table, source: source_id, .. } = job.reservation;
         let Written { rows, blocks, bytes, .. } = *written;
         Ok(IngestReport { table, source_id, source, rows, blocks, bytes, garbage })

@@ -1,6 +1,6 @@
 //! Reads a file batch by batch: numbers its contigs as the table does, adds up its checksum, watches its order.
 
-use genomdb_formats::{Reader, Slip};
+use genomdb_formats::{LineEnds, Reader, Slip};
 use genomdb_genome::ContigId;
 
 use crate::{
@@ -62,6 +62,10 @@ impl<'a, K: Kind> Intake<'a, K> {
             let place = Place::of(&batch.records, index);
             std::mem::replace(&mut self.last, place) <= place
         })
+    }
+
+    pub(crate) fn line_ends(&self) -> LineEnds {
+        self.reader.line_ends()
     }
 
     pub(crate) fn report(&self, phase: Phase, reporter: &mut Reporter<'_>) {

@@ -84,7 +84,7 @@ impl Kind for FeatureCodec {
     const TABLE: TableKind = TableKind::Features;
 
     fn open(input: &Input, wish: &Wish, last: bool) -> Result<Reader<Self>, FormatError> {
-        let survey = Survey::of(input.source(false), &wish.options)?;
+        let survey = Survey::with_options(input.source(false), &wish.options, &wish.read)?;
         FeatureReader::open(input.source(last), &wish.options, wish.tolerance, survey)
     }
 }
@@ -99,11 +99,8 @@ impl Encoder for FeatureEncoder {
     type Head = LineHead;
 
     fn new(form: &BlockForm) -> Self {
-        let format = match form.format {
-            Format::Features(format) => format,
-            // A reader of features has no other format.
-            _ => FeatureFormat::Bed,
-        };
+        // A reader of features has no other format.
+        let format = form.format.features().unwrap_or(FeatureFormat::Bed);
         Self { format, builder: TextBlockBuilder::with_selection(TEXTS, form.selection.clone()) }
     }
 

@@ -42,6 +42,7 @@ mod publish;
 mod read;
 mod records;
 mod references;
+mod replace;
 mod request;
 mod reserve;
 mod set_aside;
@@ -60,12 +61,14 @@ pub use error::{LoadError, OtherKind};
 pub use export::{
     Export, ExportError, SourceForm, Written, indexed, lines_of, named_header, used_names, write_source,
 };
-pub use in_place::{DistantFile, Fetch, FilePart, FileParts, FileTable, OnWarning, Place, Stopped};
+pub use in_place::{
+    DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, OnWarning, Place, Stopped,
+};
 pub use ingest::{IngestMode, IngestReport, IngestRequest, RowsFile, ingest};
 pub use leftovers::collect_leftovers;
-pub use load::{load, load_within};
+pub use load::{load, load_with};
 pub use progress::{Phase, Progress};
 pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};
-pub use request::{LoadReport, LoadRequest, SetAsideRows};
+pub use request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
 pub use stored::count_blocks;

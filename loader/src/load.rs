@@ -1,17 +1,21 @@
 //! A load, from the first byte of a file to the moment at which its records are visible.
 
-use std::{marker::PhantomData, sync::Arc, time::Instant};
+use std::{
+    marker::PhantomData,
+    sync::{Arc, OnceLock},
+    time::Instant,
+};
 
 use genomdb_formats::{
     Aliases, AlignmentCodec, AssemblyCodec, FeatureCodec, Format, FormatError, Header, KnownSequences,
-    OnBadRecord, OpenOptions, Reader, Tolerance, VariantCodec, format_of,
+    OnBadRecord, OpenOptions, ReadOptions, Reader, Tolerance, VariantCodec, format_with,
 };
 use genomdb_genome::Contigs;
 use genomdb_layout::catalog::{MergedContigs, SourceEntry, TableKind};
 use genomdb_storage::Storage;
 
 use crate::{
-    CancelToken, Config, LoadError, LoadReport, LoadRequest, SetAsideRows,
+    CancelToken, Config, Garbage, LoadError, LoadOptions, LoadReport, LoadRequest, SetAsideRows,
     batch::Pool,
     catalog::read_catalog,
     collect::Written,
@@ -27,6 +31,7 @@ use crate::{
     progress::{Phase, Progress, Reporter},
     publish::{Finished, publish},
     references::{PathCheck, StoredReferences},
+    replace::Replaced,
     reserve::{Destination, Reservation, reserve},
     set_aside::{Incomplete, Origin},
     sheet,
@@ -54,54 +59,66 @@ pub fn load(
     on_progress: &(dyn Fn(Progress) + Sync),
     cancel: &CancelToken,
 ) -> Result<LoadReport, LoadError> {
-    load_within(storage, request, None, on_progress, cancel)
+    load_with(storage, request, LoadOptions::default(), on_progress, cancel).map(|(report, _)| report)
 }
 
-/// Loads a file as [`load`] does; `check` decides which files its header may name.
+/// Loads a file as [`load`] does, with further options; also returns the data of a source that it has replaced.
 ///
 /// # Errors
 ///
 /// As [`load`].
-pub fn load_within(
+pub fn load_with(
     storage: &Storage,
     request: LoadRequest,
-    check: Option<PathCheck>,
+    LoadOptions { read, replace, check }: LoadOptions,
     on_progress: &(dyn Fn(Progress) + Sync),
     cancel: &CancelToken,
-) -> Result<LoadReport, LoadError> {
+) -> Result<(LoadReport, Option<Garbage>), LoadError> {
     let started = Instant::now();
     if let Err(error) = leftovers::collect_leftovers(storage) {
         // Leftovers do not hinder the load; even a full disk may have room for it.
         tracing::warn!(%error, "leftovers were not collected");
     }
     let LoadRequest { source, dataset, table, name, force, sample, reference, assembly, .. } = request;
-    let (header, tolerance, mut config) = (request.header, request.tolerance, request.config.bounded());
+    let (mut read, tolerance, mut config) = (read, request.tolerance, request.config.bounded());
+    read.header = read.header.or(request.header);
     if assembly.is_some() {
         // A query of a few bases reads one piece.
         config.block.records_max = 1;
     }
     let input = Input::new(source, &config.spill_folder);
     let options = OpenOptions { reference, threads: config.threads };
-    let finds_contigs = false;
+    let (finds_contigs, replaced) = (false, replace.then(Arc::<Replaced>::default));
     let wish = Wish {
         dataset,
         table,
-        name,
+        name: name.or_else(|| replace.then(|| input.name())),
         force,
         sample,
         references: Arc::new(StoredReferences(storage.clone(), check)),
         assembly,
-        header,
+        read,
+        replaced: replaced.clone(),
         finds_contigs,
         options,
         tolerance,
         config,
     };
-    let reporter = Reporter::new(on_progress);
+    let report = load_any(storage, (input, wish), Reporter::new(on_progress), cancel, started)?;
+    Ok((report, replaced.and_then(|replaced| replaced.garbage(storage))))
+}
+
+fn load_any(
+    storage: &Storage,
+    (input, wish): (Input, Wish),
+    reporter: Reporter<'_>,
+    cancel: &CancelToken,
+    started: Instant,
+) -> Result<LoadReport, LoadError> {
     if wish.assembly.is_some() {
         return load_kind::<AssemblyCodec>(storage, (input, wish), reporter, cancel, started);
     }
-    let format = format_of(input.source(false))?;
+    let format = format_with(input.source(false), &wish.read)?;
     match format {
         Format::Features(_) if sheet::is_for_rows(storage, &input, &wish)? => {
             sheet::load(storage, (input, wish), format, reporter, cancel, started)
@@ -158,8 +175,9 @@ pub(crate) struct Wish {
     pub(crate) references: Arc<dyn KnownSequences>,
     /// For a reference: other names of its sequences.
     pub(crate) assembly: Option<Aliases>,
-    /// Whether the first row of a sheet has names.
-    pub(crate) header: Option<bool>,
+    pub(crate) read: ReadOptions,
+    /// Present if the load replaces the source with its name.
+    pub(crate) replaced: Option<Arc<Replaced>>,
     /// Whether a file is read once before to find the contigs that its header lacks.
     pub(crate) finds_contigs: bool,
     pub(crate) options: OpenOptions,
@@ -169,7 +187,12 @@ pub(crate) struct Wish {
 
 impl Wish {
     /// Returns the options for reading a file that is not loaded.
-    pub(crate) fn to_read(storage: &Storage, config: &Config, check: Option<PathCheck>) -> Self {
+    pub(crate) fn to_read(
+        storage: &Storage,
+        config: &Config,
+        read: ReadOptions,
+        check: Option<PathCheck>,
+    ) -> Self {
         let config = config.clone().bounded();
         Self {
             dataset: String::new(),
@@ -179,7 +202,8 @@ impl Wish {
             sample: None,
             references: Arc::new(StoredReferences(storage.clone(), check)),
             assembly: None,
-            header: None,
+            read,
+            replaced: None,
             finds_contigs: false,
             options: OpenOptions { reference: None, threads: config.threads },
             tolerance: Tolerance::default(),
@@ -230,9 +254,9 @@ impl<'a, K: Kind> Job<'a, K> {
         let (reservation, contigs) = reserve(storage, to, &named)?;
         let names = own_names(&header.contigs, &named, &contigs.ids);
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
-        let entry = entry.to_bytes().into();
         let Reservation { table, source, .. } = reservation;
-        let target = Target { file, format, samples, storage: storage.clone(), table, source, entry };
+        let (storage, line_ends) = (storage.clone(), OnceLock::new());
+        let target = Target { file, format, samples, storage, table, source, entry, line_ends };
         let kind = PhantomData;
         Ok((
             Self { input, wish, header, named, target, reservation, contigs, cancel, reporter, kind },
@@ -256,7 +280,9 @@ impl<'a, K: Kind> Job<'a, K> {
         }
         self.reporter.report(content.progress(Phase::Publishing, content.records));
         self.cancel.check()?;
+        self.wish.mark_replaced(&self.target.storage)?;
         let (name, set_aside) = self.publish(&written, &mut content)?;
+        content.slips.extend(self.wish.warning_of_name(&self.input, &name));
         Ok(LoadReport {
             table: self.target.table,
             table_name: self.wish.table.clone(),
@@ -294,8 +320,8 @@ impl<'a, K: Kind> Job<'a, K> {
         let named = |name: &str, rows: &Unpublished<'_>| {
             publish(storage, &Finished { name: Some(name), ..finished.clone() }, Some(rows))
         };
-        let (name, rows) =
-            load.publish(&mut content.set_aside, |catalog| finished.name_in(catalog), named)?;
+        let name_in = |catalog: &_| self.wish.replaced_name().map_or_else(|| finished.name_in(catalog), Ok);
+        let (name, rows) = load.publish(&mut content.set_aside, name_in, named)?;
         Ok((name, Some(rows)))
     }
 
@@ -313,7 +339,7 @@ impl<'a, K: Kind> Job<'a, K> {
             named: &self.named,
             format: self.target.format,
             written,
-            entry_bytes: self.target.entry.len(),
+            replaced: self.wish.replaced.as_deref(),
             checksum: content.checksum,
             force: self.wish.force,
             name: self.wish.name.as_deref(),
@@ -348,6 +374,10 @@ impl<'a, K: Kind> Job<'a, K> {
             intake.report(Phase::Loading, &mut self.reporter);
             match batch {
                 Some(batch) if !intake.is_in_order(&batch) => Err(Stop::OutOfOrder),
+                None => {
+                    self.target.line_ends.get_or_init(|| intake.line_ends());
+                    Ok(None)
+                }
                 batch => Ok(batch),
             }
         };
@@ -373,6 +403,7 @@ impl<'a, K: Kind> Job<'a, K> {
             Ok(batch)
         };
         let mut sorted = sort::sort(&mut next, (&sort_config, &pool), self.cancel)?;
+        self.target.line_ends.get_or_init(|| intake.line_ends());
         let content = intake.finish();
         let mut merged = 0;
         let mut next = || {

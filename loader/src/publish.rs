@@ -22,6 +22,7 @@ use crate::{
     fields,
     ingest::Unpublished,
     lease::Lease,
+    replace::Replaced,
     reserve::{Destination, Reservation},
 };
 
@@ -36,7 +37,7 @@ pub(crate) struct Finished<'a> {
     pub(crate) named: &'a Contigs,
     pub(crate) format: Format,
     pub(crate) written: &'a Written,
-    pub(crate) entry_bytes: usize,
+    pub(crate) replaced: Option<&'a Replaced>,
     pub(crate) checksum: u128,
     pub(crate) force: bool,
     /// The name that the user gave.
@@ -63,6 +64,9 @@ pub(crate) fn publish(
         }
         if let Some(rows) = set_aside {
             rows.add_to(catalog, transaction)?;
+        }
+        if let Some(replaced) = load.replaced {
+            replaced.remove(catalog, transaction);
         }
         load.add_to(catalog)
     });
@@ -204,7 +208,7 @@ impl Finished<'_> {
             loaded_at_ms: now_ms(),
             checksum: self.checksum,
             index_root_bytes: narrow(self.written.index_root_bytes),
-            entry_bytes: narrow(self.entry_bytes),
+            entry_bytes: narrow(self.written.entry_bytes),
             samples,
             read_groups,
         }

@@ -2,10 +2,10 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use genomdb_formats::{Aliases, Format, Slip, Source, Tolerance};
+use genomdb_formats::{Aliases, Format, ReadOptions, Slip, Source, Tolerance};
 use genomdb_layout::key::{SourceId, TableId};
 
-use crate::Config;
+use crate::{Config, PathCheck, replace::NAME_TAKEN};
 
 /// The file to load, its table, and the options.
 #[derive(Debug)]
@@ -54,6 +54,27 @@ impl LoadRequest {
     }
 }
 
+/// Further options of a load.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct LoadOptions {
+    /// What is not to be detected of the file.
+    pub read: ReadOptions,
+    /// Whether the file takes the place of the table's source with the same name, if there is one.
+    pub replace: bool,
+    /// Decides which files the header of the file may name.
+    pub check: Option<PathCheck>,
+}
+
+impl std::fmt::Debug for LoadOptions {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("LoadOptions")
+            .field("read", &self.read)
+            .field("replace", &self.replace)
+            .finish_non_exhaustive()
+    }
+}
+
 /// The result of a load.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoadReport {
@@ -88,7 +109,11 @@ pub struct LoadReport {
 impl LoadReport {
     /// Returns the warnings for the user who loads the file, in one line each.
     pub fn warnings(&self) -> Vec<String> {
-        let mut lines: Vec<_> = self.slips.iter().map(|slip| format!("{}: {slip}", self.name)).collect();
+        let line = |slip: &Slip| match slip.kind {
+            NAME_TAKEN => format!("{}: {}", self.name, slip.reason),
+            _ => format!("{}: {slip}", self.name),
+        };
+        let mut lines: Vec<_> = self.slips.iter().map(line).collect();
         if let Some(SetAsideRows { records, table }) = &self.set_aside {
             let count = if *records == 1 { "one record".to_owned() } else { format!("{records} records") };
             lines.push(format!("{}: {count} rejected, see table `{table}`", self.name));

@@ -6,8 +6,8 @@ use std::time::Instant;
 use arrow_array::RecordBatch;
 use arrow_schema::SchemaRef;
 use genomdb_formats::{
-    BatchReader, Format, FormatError, OnBadRecord, SequenceReader, SetAside, Sheet, SheetOptions,
-    SheetReader, Slip, is_named_as_features,
+    BatchReader, Format, FormatError, OnBadRecord, SequenceReader, SetAside, Sheet, SheetReader, Slip,
+    is_named_as_features,
 };
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
 use genomdb_storage::Storage;
@@ -27,7 +27,8 @@ use crate::{
 /// that only tabular files have.
 pub(crate) fn is_for_rows(storage: &Storage, input: &Input, wish: &Wish) -> Result<bool, LoadError> {
     let catalog = read_catalog(storage)?;
-    let is_requested = || wish.header.is_some() && !is_named_as_features(&input.name());
+    let is_requested =
+        || wish.read.header.is_some() && wish.read.format.is_none() && !is_named_as_features(&input.name());
     Ok(catalog.table(&wish.dataset, &wish.table).map_or_else(is_requested, is_of_rows))
 }
 
@@ -39,7 +40,7 @@ fn is_of_rows(table: &TableEntry) -> bool {
 pub(crate) enum Rows {
     Sheet(Box<SheetReader>),
     Sequences(Box<SequenceReader>),
-    Batches(BatchReader),
+    Batches(Box<BatchReader>),
 }
 
 impl Rows {
@@ -54,18 +55,18 @@ impl Rows {
             let folder = &wish.config.spill_folder;
             let file = input.file(folder);
             let file = file.map_err(|source| LoadError::Spill { folder: folder.clone(), source })?;
-            return Ok(Self::Batches(BatchReader::open(file, &input.path(), format, table)?));
+            return Ok(Self::Batches(Box::new(BatchReader::open(file, &input.path(), format, table)?)));
         }
         if format == Format::Json {
             let reader = BatchReader::of_json(|last| input.source(last), &wish.options, table)?;
-            return Ok(Self::Batches(reader));
+            return Ok(Self::Batches(Box::new(reader)));
         }
         if matches!(format, Format::Fasta | Format::Fastq) {
             let reader = SequenceReader::open(input.source(true), &wish.options, wish.tolerance)?;
             return Ok(Self::Sequences(Box::new(reader)));
         }
-        let options = SheetOptions { header: wish.header, table };
-        let sheet = Sheet::of(input.source(false), &wish.options, wish.tolerance, &options)?;
+        let options = (&wish.options, wish.read.clone());
+        let sheet = Sheet::with_options(input.source(false), options, wish.tolerance, table.as_ref())?;
         Ok(Self::Sheet(Box::new(SheetReader::open(input.source(true), &wish.options, sheet)?)))
     }
 
@@ -150,7 +151,7 @@ pub(crate) fn load(
         path: path.clone(),
         name: input.name(),
         format: format.to_string(),
-        sample: wish.sample,
+        sample: wish.sample.clone(),
         force: wish.force,
     };
     let request = IngestRequest {
@@ -158,9 +159,9 @@ pub(crate) fn load(
         table: wish.table.clone(),
         mode: IngestMode::CreateOrAppend,
         schema: rows.schema().clone(),
-        name: wish.name,
+        name: wish.name.clone(),
         file: Some(file),
-        config: wish.config,
+        config: wish.config.clone(),
     };
     let (mut records, mut bytes_read) = (0, 0);
     let mut set_aside = Log::new(&request.config.spill_folder);
@@ -177,19 +178,21 @@ pub(crate) fn load(
     let written = ingest::write(storage, &request, &mut next, cancel)?;
     let load =
         Incomplete { storage, config: &request.config, origin, is_named: request.name.is_some(), cancel };
-    let published = cancel.check().and_then(|()| publish(&written, &request, load, &mut set_aside));
+    let published = cancel.check().and_then(|()| publish(&written, (&request, &wish), load, &mut set_aside));
     let (report, set_aside) = published.inspect_err(|error| written.undo(error))?;
+    let name = report.source.unwrap_or_else(|| input.name());
+    let slips = rows.slips().iter().cloned().chain(wish.warning_of_name(&input, &name)).collect();
     Ok(LoadReport {
         table: report.table,
         table_name: request.table.clone(),
         source: report.source_id,
-        name: report.source.unwrap_or_else(|| input.name()),
+        name,
         format,
         records: report.rows,
         blocks: report.blocks,
         stored_bytes: report.bytes,
         bytes_read,
-        slips: rows.slips().to_vec(),
+        slips,
         set_aside,
         sorted_here: false,
         duration: started.elapsed(),
@@ -199,12 +202,14 @@ pub(crate) fn load(
 /// Makes the rows visible, with those that were set aside.
 fn publish(
     written: &Unpublished<'_>,
-    request: &IngestRequest,
+    (request, wish): (&IngestRequest, &Wish),
     load: Incomplete<'_>,
     set_aside: &mut Log,
 ) -> Result<(IngestReport, Option<SetAsideRows>), LoadError> {
+    wish.mark_replaced(load.storage)?;
+    let replaced = wish.replaced.as_deref();
     if set_aside.records() == 0 {
-        return Ok((written.publish(request.name.as_deref(), None)?, None));
+        return Ok((written.publish(request.name.as_deref(), None, replaced)?, None));
     }
     let file = request.file.as_ref().map_or("", |file| file.name.as_str());
     let name_in = |catalog: &Catalog| {
@@ -214,7 +219,7 @@ fn publish(
         };
         Ok(request.name.clone().unwrap_or_else(own))
     };
-    let publish = |name: &str, rows: &Unpublished<'_>| written.publish(Some(name), Some(rows));
+    let publish = |name: &str, rows: &Unpublished<'_>| written.publish(Some(name), Some(rows), replaced);
     let (report, rows) = load.publish(set_aside, name_in, publish)?;
     Ok((report, Some(rows)))
 }

@@ -1,6 +1,7 @@
 //! Reads stored structures of a source: index root, index pages, header, blocks.
 
 use bytes::Bytes;
+use genomdb_formats::LineEnds;
 use genomdb_layout::{
     block::{BlockEntry, BlockReader, Field, Piece},
     catalog::{SourceEntry, SourceSummary},
@@ -43,8 +44,16 @@ impl Stored {
     }
 
     pub(crate) fn entry(&self, summary: &SourceSummary) -> Result<SourceEntry, LoadError> {
+        Ok(self.entry_of_text(summary)?.0)
+    }
+
+    pub(crate) fn entry_of_text(
+        &self,
+        summary: &SourceSummary,
+    ) -> Result<(SourceEntry, LineEnds), LoadError> {
         let bytes = self.joined(&summary.entry_keys(self.table), "the source entry")?;
-        Ok(SourceEntry::from_bytes(&bytes)?)
+        let (entry, line_ends) = SourceEntry::with_line_ends(&bytes)?;
+        Ok((entry, LineEnds::from_bytes(&line_ends)))
     }
 
     pub(crate) fn page(&self, line: &IndexLine) -> Result<IndexPage, LoadError> {

@@ -1,16 +1,19 @@
 //! The destination of one load.
 
+use std::sync::OnceLock;
+
 use bytes::Bytes;
-use genomdb_formats::Format;
+use genomdb_formats::{Format, LineEnds};
 use genomdb_layout::{
     block::{BlockConfig, Selection},
+    catalog::SourceEntry,
     key::{SourceId, TableId},
 };
 use genomdb_storage::Storage;
 
 use crate::kind::BlockForm;
 
-/// The storage, the numbers of table and source, and the source's entry, which is known before its records.
+/// The storage, the numbers of table and source, and the source's entry.
 #[derive(Clone, Debug)]
 pub(crate) struct Target {
     /// The name of the file in messages.
@@ -21,11 +24,17 @@ pub(crate) struct Target {
     pub(crate) storage: Storage,
     pub(crate) table: TableId,
     pub(crate) source: SourceId,
-    /// The stored form of the source's `SourceEntry`.
-    pub(crate) entry: Bytes,
+    pub(crate) entry: SourceEntry,
+    /// Set when the last record is read.
+    pub(crate) line_ends: OnceLock<LineEnds>,
 }
 
 impl Target {
+    /// Returns the stored form of the source's entry.
+    pub(crate) fn stored_entry(&self) -> Bytes {
+        self.entry.to_bytes_with(&self.line_ends.get().map(LineEnds::to_bytes).unwrap_or_default()).into()
+    }
+
     /// Returns the form of the blocks that are stored, with all of their columns.
     pub(crate) fn form(&self, config: BlockConfig) -> BlockForm {
         BlockForm { format: self.format, samples: self.samples, config, selection: Selection::default() }

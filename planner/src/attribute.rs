@@ -94,14 +94,14 @@ pub(crate) fn map_extract() -> Arc<ScalarUDF> {
 }
 
 /// The maps of a batch.
-struct Maps<'a> {
+pub(crate) struct Maps<'a> {
     maps: &'a MapArray,
     names: &'a StringArray,
     values: &'a StringArray,
 }
 
 impl<'a> Maps<'a> {
-    fn new(array: &'a ArrayRef) -> Result<Self> {
+    pub(crate) fn new(array: &'a ArrayRef) -> Result<Self> {
         let parts = |maps: &'a MapArray| {
             Some(Self { maps, names: maps.keys().as_string_opt()?, values: maps.values().as_string_opt()? })
         };
@@ -111,7 +111,11 @@ impl<'a> Maps<'a> {
             .ok_or_else(|| exec_datafusion_err!("attributes must be a map of strings"))
     }
 
-    fn values(&self, row: usize, name: &'a str) -> impl Iterator<Item = Option<&'a str>> + use<'a> {
+    pub(crate) fn values(
+        &self,
+        row: usize,
+        name: &'a str,
+    ) -> impl Iterator<Item = Option<&'a str>> + use<'a> {
         let Self { maps, names, values } = *self;
         let entries = match maps.value_offsets().get(row..row + 2) {
             Some(&[start, end]) if maps.is_valid(row) => start as usize..end as usize,

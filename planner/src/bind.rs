@@ -13,7 +13,7 @@ mod string_agg;
 mod twins;
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::{Arc, LazyLock},
 };
 
@@ -62,6 +62,10 @@ pub(crate) enum Site {
     Call { is_aggregated: bool },
     /// `a.chrom = b.chrom` of a genomic predicate.
     SameContig,
+    /// A cast, in a query whose keys print alike.
+    Cast,
+    /// The `cigar` of a table, followed by its `start`, `end` and `attributes`, which stand in for that of features.
+    Cigar,
     /// An unquoted column name, followed by its spellings in other case; `written` is the one of the query.
     Column { written: Option<usize> },
 }
@@ -73,6 +77,12 @@ pub(crate) struct Findings {
     spellings: BTreeSet<String>,
     /// Annotations of columns that a UNION mixes with other values.
     mixed: BTreeSet<String>,
+    /// Whether the query names a column `source` that it does not have.
+    lacks_source: bool,
+    /// Whether two keys of a GROUP BY print alike, as `f(x)` and `f(x)::TEXT` do.
+    has_twin_keys: bool,
+    /// The columns that hold an integer divided by a constant, and the spans of these divisions.
+    quotients: BTreeMap<String, Option<Span>>,
 }
 
 /// Binds the expressions of one attempt to plan a query.
@@ -104,6 +114,14 @@ struct State {
 impl Binder {
     pub(crate) fn new(known: Findings) -> Self {
         Self { known, ..Self::default() }
+    }
+
+    pub(crate) const fn lacks_source(&self) -> bool {
+        self.known.lacks_source
+    }
+
+    pub(crate) const fn has_twin_keys(&self) -> bool {
+        self.known.has_twin_keys
     }
 
     /// Registers a site, and returns the number by which its marker names it.
@@ -148,6 +166,8 @@ impl Binder {
                     self.same_contig([left, right], schema, span)?;
                 }
             }
+            Site::Cast => self.distinguish_cast(&mut expr),
+            Site::Cigar => expr = calls::cigar_of(expr, arguments.collect(), schema)?,
             Site::Column { written } => {
                 let others: Vec<Expr> = arguments.collect();
                 self.check_case(&expr, written.and_then(|index| others.get(index)), schema, span)?;

@@ -40,7 +40,7 @@ pub fn check_contig_equality(
     warnings: &Warnings,
 ) -> Result<LogicalPlan> {
     let checked = plan.transform_up_with_subqueries(|mut node| {
-        node.apply_expressions(|expr| check_literals(expr, &node, contigs, warnings))?;
+        check_literals(&node, contigs, warnings)?;
         let LogicalPlan::Join(join) = &mut node else { return Ok(Transformed::no(node)) };
         qualify_keys(join)?;
         let mut checked = [HashSet::new(), HashSet::new()];
@@ -69,27 +69,27 @@ pub fn check_contig_equality(
 }
 
 /// Checks `chrom = 'x'` and `chrom IN ('x', 'y')`. A query that lists both spellings is sound.
-fn check_literals(
-    expr: &Expr,
-    node: &LogicalPlan,
-    contigs: &TableContigs<'_>,
-    warnings: &Warnings,
-) -> Result<TreeNodeRecursion> {
+fn check_literals(node: &LogicalPlan, contigs: &TableContigs<'_>, warnings: &Warnings) -> Result<()> {
     let (mut written, mut missed) = (Vec::new(), Vec::new());
-    expr.apply(|expr| {
+    // A short list of IN has become several conditions.
+    let mut note = |expr: &Expr| {
         if let Some((column, names)) = compared_strings(expr)
             && let Some(table) =
                 table_of_contigs(column, node).and_then(|scan| contigs_of(&scan.source, contigs))
         {
             let listed = &table.table().contigs;
-            let aliases = names.iter().filter_map(|name| Some((*name, listed.alias(name)?.name.clone())));
+            let aliases =
+                names.iter().filter_map(|name| Some(((*name).to_owned(), listed.alias(name)?.name.clone())));
             missed.extend(aliases);
-            written.extend(names);
+            written.extend(names.into_iter().map(str::to_owned));
         }
         Ok(TreeNodeRecursion::Continue)
-    })?;
-    if let Some((name, listed)) = missed.iter().find(|(_, listed)| !written.contains(&&**listed)) {
+    };
+    node.apply_expressions(|expr| expr.apply(&mut note))?;
+    if let Some((name, listed)) =
+        missed.iter().find(|(_, listed)| !written.iter().any(|name| *name == **listed))
+    {
         warnings.report(Aliases::Differ.warning(name, listed).with_hint(format!("write '{listed}'")))?;
     }
-    Ok(TreeNodeRecursion::Continue)
+    Ok(())
 }

@@ -7,6 +7,7 @@ mod blocks;
 mod call;
 mod cigar;
 mod contig;
+mod feature_blocks;
 mod flag;
 mod genotype;
 mod genotype_class;
@@ -38,6 +39,7 @@ pub(crate) use call::{Call, Knowledge};
 pub use cigar::{Step, steps};
 pub(crate) use contig::NO_ORDER;
 pub use contig::PLACE_OF_CONTIG;
+pub(crate) use feature_blocks::FEATURE_CIGAR;
 pub use flag::{FlagTest, flag_test};
 pub(crate) use genotype::calls_of;
 pub use genotype::counts_alleles;
@@ -292,6 +294,7 @@ fn scalar() -> impl Iterator<Item = &'static Function> {
         cigar::FUNCTIONS,
         aligned_base::FUNCTIONS,
         &attributes::FUNCTIONS,
+        &feature_blocks::FUNCTIONS,
         &blocks::FUNCTIONS,
         &soft_clips::FUNCTIONS,
         &base_mods::FUNCTIONS,

@@ -59,6 +59,7 @@ mod column_name;
 mod data_type;
 mod error;
 mod expression;
+mod file;
 mod marker;
 mod names;
 mod operator;
@@ -95,6 +96,7 @@ use genomdb_grammar::{LineIndex, Span};
 pub(crate) use column_name::{ColumnName, Naming};
 pub use error::{LowerError, Unplanned};
 use names::Names;
+pub(crate) use predicate::text_of;
 use scope::Scope;
 pub(crate) use scope::{KnownTables, ScopeColumn};
 

@@ -69,10 +69,10 @@ async fn a_reference_must_be_in_the_list() {
     }
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     for (name, is_loaded) in [("outside.cram", false), ("inside.cram", true)] {
-        let loaded = lab
-            .node
-            .load_for_client(&LoadRequest::default(), open.join(name), &observer, &CancelToken::new())
-            .await;
+        let request = LoadRequest { path: Some(open.join(name)), ..LoadRequest::default() };
+        let mut options = genomdb_engine::LoadOptions::default();
+        options.check = Some(lab.node.client_path_check());
+        let loaded = lab.node.load_with((&request, options), None, &observer, &CancelToken::new()).await;
         assert_eq!(loaded.is_ok(), is_loaded, "{name}: {loaded:?}");
     }
     let send =

@@ -6,14 +6,14 @@ use clap::{
     Args,
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
-use genomdb_formats::OnBadRecord;
+use genomdb_formats::{FileType, OnBadRecord};
 
 use super::Data;
 
 /// `genomdb load`.
 #[derive(Args, Debug)]
 pub struct Load {
-    /// SAM, BAM, CRAM, VCF, BCF, BED, GFF3, GTF, FASTA, FASTQ, CSV, TSV, XLSX, JSON lines, Parquet or Arrow files;
+    /// SAM, BAM, CRAM, VCF, BCF, BED, bigWig, GFF3, GTF, PAF, FASTA, FASTQ, CSV, TSV, XLSX, JSON lines, Parquet or Arrow files;
     /// `-` is standard input.
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
@@ -33,6 +33,18 @@ pub struct Load {
     /// Whether the first row of a tabular file names its columns; detected by default.
     #[arg(long, value_name = "yes|no", value_parser = clap::builder::BoolishValueParser::new())]
     pub header: Option<bool>,
+    /// The format of a text with columns, such as `bed` or `tsv`; detected by default.
+    #[arg(long, value_name = "FORMAT", value_parser = format_parser(), ignore_case = true, hide_possible_values = true)]
+    pub format: Option<String>,
+    /// The character between the cells of a tabular file; detected by default.
+    #[arg(long, value_name = "CHARACTER")]
+    pub delimiter: Option<String>,
+    /// The worksheet of a workbook; by default the first one with values.
+    #[arg(long, value_name = "NAME")]
+    pub sheet: Option<String>,
+    /// Load the file in place of the table's source with the same name.
+    #[arg(long)]
+    pub replace: bool,
     /// Load even if the table holds the same content already.
     #[arg(long)]
     pub force: bool,
@@ -51,6 +63,11 @@ pub struct Load {
     /// The data directory.
     #[command(flatten)]
     pub data: Data,
+}
+
+fn format_parser() -> PossibleValuesParser {
+    let value = |known: &FileType| PossibleValue::new(known.name).aliases(known.extensions);
+    PossibleValuesParser::new(FileType::all().iter().map(value))
 }
 
 fn on_bad_record_parser() -> impl TypedValueParser<Value = OnBadRecord> {

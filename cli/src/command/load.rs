@@ -2,7 +2,7 @@
 
 use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
 
-use genomdb_engine::{CancelToken, LoadError, LoadReport, LoadRequest, Node, Observer};
+use genomdb_engine::{CancelToken, LoadError, LoadOptions, LoadReport, LoadRequest, Node, Observer};
 use genomdb_formats::OnBadRecord;
 use indicatif::{HumanBytes, HumanCount};
 
@@ -14,6 +14,13 @@ pub fn run(arguments: &Load) -> ExitCode {
         eprintln!("error: --name gives one source its name, and there are {} files", arguments.files.len());
         return ExitCode::from(exit::USAGE);
     }
+    let options = match options(arguments) {
+        Ok(options) => options,
+        Err(reason) => {
+            eprintln!("error: {reason}");
+            return ExitCode::from(exit::USAGE);
+        }
+    };
     let (runtime, node) = match command::open(&arguments.data) {
         Ok(opened) => opened,
         Err(code) => return code,
@@ -23,7 +30,7 @@ pub fn run(arguments: &Load) -> ExitCode {
     let code = arguments
         .files
         .iter()
-        .try_for_each(|file| runtime.block_on(load_file(&node, arguments, file, &cancel)));
+        .try_for_each(|file| runtime.block_on(load_file(&node, (arguments, &options), file, &cancel)));
     watcher.abort();
     let closed = runtime.block_on(node.close());
     match (code, closed) {
@@ -31,6 +38,17 @@ pub fn run(arguments: &Load) -> ExitCode {
         (Ok(()), Err(error)) => exit::fail(exit::FAILED, &error),
         (Ok(()), Ok(())) => ExitCode::from(exit::DONE),
     }
+}
+
+fn options(arguments: &Load) -> Result<LoadOptions, String> {
+    let mut options = LoadOptions::default();
+    options.replace = arguments.replace;
+    for (name, value) in
+        [("format", &arguments.format), ("delimiter", &arguments.delimiter), ("sheet", &arguments.sheet)]
+    {
+        value.iter().try_for_each(|value| options.read.set(name, value))?;
+    }
+    Ok(options)
 }
 
 /// Cancels the load at Ctrl-C; what it wrote is then taken back before the process ends.
@@ -41,7 +59,12 @@ async fn watch(cancel: CancelToken) {
     }
 }
 
-async fn load_file(node: &Node, arguments: &Load, file: &Path, cancel: &CancelToken) -> Result<(), ExitCode> {
+async fn load_file(
+    node: &Node,
+    (arguments, options): (&Load, &LoadOptions),
+    file: &Path,
+    cancel: &CancelToken,
+) -> Result<(), ExitCode> {
     let request = LoadRequest {
         path: (file.as_os_str() != "-").then(|| file.to_owned()),
         table: arguments.into.clone().unwrap_or_default(),
@@ -56,7 +79,7 @@ async fn load_file(node: &Node, arguments: &Load, file: &Path, cancel: &CancelTo
         ..LoadRequest::default()
     };
     let bar: Arc<dyn Observer> = Arc::new(LoadBar::new(arguments.quiet));
-    let result = node.load(&request, &bar, cancel).await;
+    let result = node.load_with((&request, options.clone()), None, &bar, cancel).await;
     drop(bar);
     match result {
         Ok(report) => {

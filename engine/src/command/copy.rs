@@ -6,11 +6,23 @@ use genomdb_formats::OnBadRecord;
 use genomdb_grammar::ast::{Copy, CopySource, CopyTarget, OptionEntry, OptionValue, OptionValueKind};
 
 use super::qualified;
-use crate::{Answer, Context, LoadRequest, QueryError};
+use crate::{Answer, Context, LoadOptions, LoadRequest, QueryError};
 
 /// The options that `COPY … FROM` takes.
-const OPTIONS: [&str; 9] =
-    ["format", "reference", "name", "sample", "header", "force", "threads", "strict", "on_bad_record"];
+const OPTIONS: [&str; 12] = [
+    "format",
+    "reference",
+    "name",
+    "sample",
+    "header",
+    "delimiter",
+    "sheet",
+    "replace",
+    "force",
+    "threads",
+    "strict",
+    "on_bad_record",
+];
 
 /// Loads the files of the statement, each wholly or not at all; stops at the first that fails.
 pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Answer, QueryError> {
@@ -26,8 +38,9 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Answer
     };
     let (dataset, table) = qualified(table)?;
     let mut template = LoadRequest { dataset, table, ..LoadRequest::default() };
+    let mut options = LoadOptions::default();
     for option in &copy.options {
-        set_option(&mut template, option)?;
+        set_option((&mut template, &mut options), option)?;
     }
     if let (Some(_), [_, second, ..]) = (&template.name, files.as_slice()) {
         return Err(QueryError::at(
@@ -38,32 +51,27 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Answer
     let (mut records, mut warnings) = (0, Vec::new());
     for file in files {
         let request = LoadRequest { path: Some(PathBuf::from(&file.value)), ..template.clone() };
-        let report = context.load(&request).await?;
+        let report = context.load(&request, options.clone()).await?;
         records += report.records;
         warnings.extend(report.warnings());
     }
     Ok(Answer::wrote("COPY", records).with_warnings(warnings))
 }
 
-fn set_option(request: &mut LoadRequest, option: &OptionEntry) -> Result<(), QueryError> {
+fn set_option(
+    (request, options): (&mut LoadRequest, &mut LoadOptions),
+    option: &OptionEntry,
+) -> Result<(), QueryError> {
     let name = option.name.folded().join(".");
     let text = || {
         let text = option.value.as_ref().and_then(OptionValue::as_text);
         text.ok_or_else(|| QueryError::at(option.at.0, format!("`{name}` needs a value")))
     };
     match name.as_str() {
-        // The content tells the format; the option only has to name a known one.
-        "format" => match text()?.to_ascii_lowercase().as_str() {
-            "sam" | "bam" | "cram" | "vcf" | "bcf" | "bed" | "gff3" | "gtf" | "csv" | "tsv" | "xlsx"
-            | "parquet" | "arrow" | "json" | "ndjson" | "jsonl" => {}
-            other => {
-                return Err(QueryError::at(
-                    option.at.0,
-                    format!("format `{other}` is not part of this version"),
-                )
-                .with_hint("a format is recognised by the content"));
-            }
-        },
+        "format" | "delimiter" | "sheet" => {
+            options.read.set(&name, &text()?).map_err(|reason| QueryError::at(option.at.0, reason))?;
+        }
+        "replace" => options.replace = is_on(option)?,
         "reference" => request.reference = Some(PathBuf::from(text()?)),
         "name" => request.name = Some(text()?),
         "sample" => request.sample = Some(text()?),

@@ -170,7 +170,7 @@ async fn create_reference(
     }
     let path = Some(PathBuf::from(&file.value));
     let request = LoadRequest { dataset, table, path, assembly: Some(aliases), ..LoadRequest::default() };
-    let report = context.load(&request).await?;
+    let report = context.load(&request, crate::LoadOptions::default()).await?;
     Ok(Answer::done(done(&create.kind)).with_warnings(report.warnings()))
 }
 

@@ -91,7 +91,7 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
         DataFusionError::Plan(said) | DataFusionError::Execution(said)
             if let Some(name) = missing_field(said) =>
         {
-            let hint = "DESCRIBE table lists the available fields, such as `tags.NM`";
+            let hint = "DESCRIBE table lists the available fields, such as `tags.NM`; after an alias, write g['GT'] to keep capitals";
             invalid(format!("there is no field `{name}`"), find_word(own, name), Some(hint.to_owned()))
         }
         DataFusionError::Plan(_) if place.is_some() => invalid(message(error), place, None),

@@ -6,7 +6,7 @@ use super::Format;
 use crate::files::redacted;
 
 /// The endings of names, and their formats; `.gz` may follow each.
-const ENDINGS: [(&str, Format); 21] = [
+const ENDINGS: [(&str, Format); 22] = [
     ("csv", Format::Csv),
     ("tsv", Format::Tsv),
     // awk and R expect tabs in a text file.
@@ -16,6 +16,7 @@ const ENDINGS: [(&str, Format); 21] = [
     ("jsonl", Format::Ndjson),
     ("arrow", Format::Arrow),
     ("arrows", Format::Arrow),
+    ("feather", Format::Feather),
     ("parquet", Format::Parquet),
     ("xlsx", Format::Xlsx),
     ("md", Format::Markdown),

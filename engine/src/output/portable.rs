@@ -19,6 +19,8 @@ pub(super) enum Limits {
     Keys,
     /// Parquet: also structs without fields, which become NULL.
     KeysAndStructs,
+    /// Feather: also dictionaries, which cannot change within a file and are decoded.
+    All,
 }
 
 impl Limits {
@@ -35,11 +37,12 @@ impl Limits {
     fn column(self, field: &FieldRef, column: &ArrayRef) -> Result<(FieldRef, ArrayRef), ArrowError> {
         let mut is_nullable = field.is_nullable();
         let column: ArrayRef = match column.data_type() {
-            DataType::Struct(fields) if fields.is_empty() && self == Self::KeysAndStructs => {
+            DataType::Struct(fields) if fields.is_empty() && self != Self::Keys => {
                 is_nullable = true;
                 Arc::new(StringArray::new_null(column.len()))
             }
             DataType::Struct(fields) if !fields.is_empty() => Arc::new(self.fields(column.as_struct())?),
+            DataType::Dictionary(_, values) if self == Self::All => arrow::compute::cast(column, values)?,
             DataType::List(item) => {
                 let lists = column.as_list::<i32>();
                 let (item, values) = self.column(item, lists.values())?;

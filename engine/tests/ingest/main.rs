@@ -4,6 +4,7 @@
 
 mod exported_rows;
 mod exporting;
+mod loading;
 mod node;
 mod references;
 mod requests;

@@ -26,10 +26,9 @@ impl<R: Read + Seek> RandomAccess<R> {
     /// Finds the blocks of a file. An index that `bgzip` wrote (`.gzi`) tells where all but the last begin.
     pub(crate) fn new(mut file: R, index: &[u8]) -> io::Result<Self> {
         let length = file.seek(SeekFrom::End(0))?;
-        let (numbers, _) = index.as_chunks::<8>();
-        let mut numbers = numbers.iter().map(|number| u64::from_le_bytes(*number)).skip(1);
-        let known = std::iter::from_fn(|| numbers.next().zip(numbers.next()));
-        let mut starts: Vec<(u64, u64)> = [(0, 0)].into_iter().chain(known).collect();
+        // Without an intact index, all blocks are found by their lengths.
+        let known = noodles_bgzf::gzi::io::Reader::new(index).read_index().unwrap_or_default();
+        let mut starts: Vec<(u64, u64)> = [&[(0, 0)], known.as_ref()].concat();
         let (mut offset, mut inflated) = starts.last().copied().unwrap_or_default();
         if !starts.is_sorted() || offset > length {
             return Err(corrupt(offset, "its index (.gzi) belongs to another file"));
@@ -111,7 +110,7 @@ mod tests {
         let mut writer = BgzfWriter::new(Vec::new());
         writer.write_all(&bytes).unwrap();
         writer.flush().unwrap();
-        let index = writer.blocks().to_gzi();
+        let index = writer.blocks().to_gzi().unwrap();
         let packed = writer.finish().unwrap();
         assert!(index.len() > 100);
         for index in [&[][..], &index] {

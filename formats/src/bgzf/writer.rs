@@ -39,12 +39,13 @@ impl BlockStarts {
 
     /// Returns the index that `bgzip` writes: for each block but the first, where it begins in the file, and where its
     /// bytes begin before compression.
-    pub(crate) fn to_gzi(&self) -> Vec<u8> {
+    pub(crate) fn to_gzi(&self) -> io::Result<Vec<u8>> {
         // Behind the last block with bytes, an empty one ends the file.
         let blocks = self.0.get(1..self.0.len() - 1).unwrap_or_default();
-        let mut out = (blocks.len() as u64).to_le_bytes().to_vec();
-        out.extend(blocks.iter().flat_map(|(start, packed)| [*packed, *start]).flat_map(u64::to_le_bytes));
-        out
+        let blocks: Vec<_> = blocks.iter().map(|(start, packed)| (*packed, *start)).collect();
+        let mut writer = noodles_bgzf::gzi::io::Writer::new(Vec::new());
+        writer.write_index(&blocks.into())?;
+        Ok(writer.into_inner())
     }
 
     /// Returns the place of a byte as indexes have it: the start of its block in the file, and behind it, in 16 bits,

@@ -1,4 +1,4 @@
-//! Rows as the lines of BED and its relatives, GFF3 or GTF.
+//! Rows as the lines of BED and its relatives, GFF3, GTF, an interval list or PAF.
 
 mod attributes;
 
@@ -80,13 +80,16 @@ impl<'a> Rows<'a> {
         let line = self.loaded.lines.get(row).filter(|_| source.is_some()).map(str::as_bytes);
         let whole = line.unwrap_or_default();
         let (comments, record) = whole.split_at(memchr::memrchr(b'\n', whole).map_or(0, |end| end + 1));
-        let (spelled_contig, rest) = record.split_at(crate::features::contig(record).len());
+        let spelled_contig = crate::features::contig(source.unwrap_or(format), record);
         let (contig, name, interval) = self.interval(row, format, spelled_contig)?;
         let is_in_own_format = line.is_some() && source == Some(format);
         out.extend_from_slice(if is_in_own_format { comments } else { b"" });
-        if is_in_own_format && self.are_unchanged {
-            // The name does not stand first in a line that is indented.
-            out.extend_from_slice(if record.starts_with(b" ") { spelled_contig } else { name });
+        let is_unchanged = is_in_own_format && self.are_unchanged;
+        let after_contig = record.strip_prefix(spelled_contig).filter(|_| format != FeatureFormat::Paf);
+        if is_unchanged && spelled_contig == name {
+            out.extend_from_slice(record);
+        } else if let Some(rest) = after_contig.filter(|_| is_unchanged) {
+            out.extend_from_slice(name);
             out.extend_from_slice(rest);
         } else {
             let line = Line { contig, start: interval.0, end: interval.1, text: record };
@@ -105,8 +108,10 @@ impl<'a> Rows<'a> {
         spelled: &'s [u8],
     ) -> Result<(Option<ContigId>, &'s [u8], (i64, i64)), Fault> {
         let chrom = self.contigs.get(row);
-        if format == FeatureFormat::Bedpe && chrom.is_none() {
-            return Ok((None, b".", (-1, -1)));
+        match (format, chrom) {
+            (FeatureFormat::Bedpe, None) => return Ok((None, b".", (-1, -1))),
+            (FeatureFormat::Paf, None) => return Ok((None, b"*", (0, 0))),
+            _ => {}
         }
         let (contig, name) = self.encoder.layout.contig(chrom, spelled)?;
         match self.interval.each_ref().map(|column| column.is_valid(row).then(|| column.value(row))) {
@@ -145,6 +150,11 @@ impl<'a> Rows<'a> {
             let filled = count(&fields.each_ref().map(Vec::as_slice), b".");
             let kept = self.encoder.bed_columns.max(filled).max(count(&old, b""));
             fields.iter_mut().skip(kept).for_each(Vec::clear);
+        }
+        if let (FeatureFormat::IntervalList, [_, _, strand, ..]) = (format, &mut fields)
+            && strand != b"-"
+        {
+            *strand = b"+".to_vec();
         }
         let [name, score, strand, kind, source, phase] = &fields;
         let texts = FeatureTexts {

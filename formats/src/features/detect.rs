@@ -16,20 +16,14 @@ const RECORDS_MAX: usize = 1000;
 /// The columns of a record.
 type Record<'a> = Vec<&'a [u8]>;
 
-/// Returns the format that a file extension in lower case names.
-pub(crate) fn format_of_name(extension: &str) -> Option<FeatureFormat> {
-    Some(match extension {
-        "bed" => FeatureFormat::Bed,
-        "bedgraph" | "bdg" | "bg" => FeatureFormat::BedGraph,
-        "narrowpeak" => FeatureFormat::NarrowPeak,
-        "broadpeak" => FeatureFormat::BroadPeak,
-        "bedmethyl" => FeatureFormat::BedMethyl,
-        "bedpe" => FeatureFormat::Bedpe,
-        "gff" | "gff3" => FeatureFormat::Gff3,
-        "gtf" => FeatureFormat::Gtf,
-        "wig" => FeatureFormat::Wiggle,
-        _ => return None,
-    })
+/// Whether a text that begins with a SAM header is an interval list. A long header leaves only the name to tell.
+pub(crate) fn is_interval_list(first: &[u8], named: Option<FeatureFormat>) -> bool {
+    let mut lines = first.split(|&byte| byte == b'\n').map(<[u8]>::trim_ascii);
+    match lines.find(|line| !line.is_empty() && !line.starts_with(b"@")) {
+        Some(line) => matches!(Fields::of(line).collect::<Record<'_>>()[..],
+            [_, start, end, b"+" | b"-", ..] if is_whole(start) && is_whole(end)),
+        None => named == Some(FeatureFormat::IntervalList),
+    }
 }
 
 /// Returns the format of a text that begins with `first`; `None` if it holds no features. `named` is the format of its
@@ -54,7 +48,19 @@ pub(crate) fn format_of(first: &[u8], named: Option<FeatureFormat>) -> Option<Fe
     if records.len() > 1 && !first.ends_with(b"\n") {
         records.pop();
     }
-    gff(&records, declared, named).or_else(|| bed(&records, declared, named))
+    gff(&records, declared, named).or_else(|| paf(&records)).or_else(|| bed(&records, declared, named))
+}
+
+fn paf(records: &[Record<'_>]) -> Option<FeatureFormat> {
+    let is_alignment = |fields: &Record<'_>| {
+        matches!(fields.get(4).copied(), Some(b"+" | b"-" | b"*"))
+            && [1, 2, 3, 6, 7, 8, 9, 10, 11]
+                .iter()
+                .all(|index| fields.get(*index).is_some_and(|field| is_whole(field)))
+    };
+    // In a BED with these columns, the end would come after the start.
+    let is_paf = is_alignment(records.first()?) && records.iter().any(|fields| is_reversed(fields, 1));
+    is_paf.then_some(FeatureFormat::Paf)
 }
 
 /// Reads the format that a line before the first feature names.

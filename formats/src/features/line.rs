@@ -10,10 +10,13 @@ use memchr::memchr;
 
 use crate::{Fault, error::printable, slip::Slips};
 
+/// The index of the column of PAF that names the target.
+const PAF_TARGET: usize = 5;
+
 /// The place of a feature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct FeaturePlace<'a> {
-    /// The contig; `None` for the end of a BEDPE pair that has none.
+    /// The contig; `None` for the end of a BEDPE pair that has none, and for an unmapped query of PAF.
     pub(super) contig: Option<&'a [u8]>,
     pub(super) start: i64,
     pub(super) end: i64,
@@ -49,8 +52,8 @@ impl<'a> Iterator for Fields<'a> {
 }
 
 /// Returns the name of a line's contig.
-pub(crate) fn contig(line: &[u8]) -> &[u8] {
-    Fields::of(line).next().unwrap_or_default()
+pub(crate) fn contig(format: FeatureFormat, line: &[u8]) -> &[u8] {
+    Fields::of(line).nth(if format == FeatureFormat::Paf { PAF_TARGET } else { 0 }).unwrap_or_default()
 }
 
 /// Reads the place of a line.
@@ -59,7 +62,7 @@ pub(super) fn place<'a>(
     line: &'a [u8],
     slips: &mut Slips,
 ) -> Result<FeaturePlace<'a>, Fault> {
-    let mut fields = Fields::of(line);
+    let fields = Fields::of(line);
     if !fields.has_tabs {
         let blanks = || Fault::new("columns", "spaces separate them, not tabs");
         slips.forgive("columns divided by blanks", blanks)?;
@@ -68,15 +71,23 @@ pub(super) fn place<'a>(
         let foreign = || Fault::new("text", "it is not UTF-8, and `\u{fffd}` replaces the invalid bytes");
         slips.forgive("text that is not UTF-8", foreign)?;
     }
-    let is_gff = matches!(format, FeatureFormat::Gff3 | FeatureFormat::Gtf);
+    let mut fields = fields.skip(if format == FeatureFormat::Paf { PAF_TARGET } else { 0 });
     let contig = fields.next().filter(|name| !name.is_empty());
     let contig = contig.ok_or_else(|| Fault::new("chrom", "it is empty"))?;
-    // In GFF, source and type stand before the place.
-    let mut fields = fields.skip(if is_gff { 2 } else { 0 });
-    let (start, end) = (position("start", fields.next(), slips)?, position("end", fields.next(), slips)?);
+    let start = match format {
+        FeatureFormat::ChromSizes => 0,
+        // Source and type, or the length of the target, come first.
+        FeatureFormat::Gff3 | FeatureFormat::Gtf => position("start", fields.nth(2), slips)?,
+        FeatureFormat::Paf => position("start", fields.nth(1), slips)?,
+        _ => position("start", fields.next(), slips)?,
+    };
+    let end = position("end", fields.next(), slips)?;
     let score = match format {
         FeatureFormat::Bed => fields.nth(1),
         FeatureFormat::Gff3 | FeatureFormat::Gtf => fields.next(),
+        FeatureFormat::Paf => {
+            Some(fields.nth(2).ok_or_else(|| Fault::new("columns", "PAF has at least 12"))?)
+        }
         _ => None,
     };
     if let Some(score) = score.filter(|score| !is_score(score)) {
@@ -84,10 +95,10 @@ pub(super) fn place<'a>(
             || Fault::new("score", format!("`{}` is not a valid number, and read as NULL", printable(score)));
         slips.forgive("score", wrong)?;
     }
-    if format == FeatureFormat::Bedpe && contig == b"." {
+    if matches!((format, contig), (FeatureFormat::Bedpe, b".") | (FeatureFormat::Paf, b"*")) {
         return Ok(FeaturePlace { contig: None, start: -1, end: 0 });
     }
-    let first = i64::from(is_gff);
+    let first = i64::from(format.is_gff() || format == FeatureFormat::IntervalList);
     if start < first {
         return Err(Fault::new("start", format!("{start} is less than {first}")));
     }
@@ -137,6 +148,11 @@ pub fn texts<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureTexts<'a> {
     // Blanks around these mean nothing; the line keeps them.
     let word = |place: usize| field(place).trim_ascii();
     let rest = |place: usize| rest(record, &fields, place);
+    // Some columns, and all from `rest` on.
+    let joined = |some: &[usize], rest: usize| {
+        let all = some.iter().copied().chain(rest..fields.len());
+        Cow::Owned(all.map(field).collect::<Vec<_>>().join(&b'\t'))
+    };
     let mut texts = match format {
         FeatureFormat::Gff3 | FeatureFormat::Gtf => FeatureTexts {
             source: field(1),
@@ -151,25 +167,28 @@ pub fn texts<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureTexts<'a> {
         FeatureFormat::BedGraph => {
             FeatureTexts { name: field(3), score: word(3), attributes: rest(4), ..FeatureTexts::default() }
         }
-        FeatureFormat::Bedpe => {
-            let second = [field(3), field(4), field(5), field(9)];
-            let mut attributes = second.join(&b'\t');
-            fields.iter().skip(10).for_each(|field| {
-                attributes.push(b'\t');
-                attributes.extend_from_slice(field);
-            });
-            FeatureTexts {
-                name: field(6),
-                score: word(7),
-                strand: word(8),
-                attributes: attributes.into(),
-                ..FeatureTexts::default()
-            }
-        }
+        FeatureFormat::Bedpe => FeatureTexts {
+            name: field(6),
+            score: word(7),
+            strand: word(8),
+            attributes: joined(&[3, 4, 5, 9], 10),
+            ..FeatureTexts::default()
+        },
         // The place of a value stands before it, or in another line.
         FeatureFormat::Wiggle => {
             FeatureTexts { score: word(fields.len().saturating_sub(1)), ..FeatureTexts::default() }
         }
+        FeatureFormat::IntervalList => {
+            FeatureTexts { strand: word(3), name: field(4), attributes: rest(5), ..FeatureTexts::default() }
+        }
+        FeatureFormat::Paf => FeatureTexts {
+            name: field(0),
+            strand: word(4),
+            score: word(11),
+            attributes: joined(&[1, 2, 3, 6, 9, 10], 12),
+            ..FeatureTexts::default()
+        },
+        FeatureFormat::ChromSizes => FeatureTexts { attributes: rest(2), ..FeatureTexts::default() },
         FeatureFormat::Bed
         | FeatureFormat::NarrowPeak
         | FeatureFormat::BroadPeak
@@ -182,9 +201,10 @@ pub fn texts<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureTexts<'a> {
         },
     };
     let mut again = Vec::with_capacity(record.len());
-    put_line(format, field(0), (line.start, line.end), &texts, &mut again);
+    let contig = contig(format, record);
+    put_line(format, contig, (line.start, line.end), &texts, &mut again);
     // Other names of contigs may have been changed to be readable.
-    if again != line.text || !field(0).iter().all(u8::is_ascii_graphic) {
+    if again != line.text || !contig.iter().all(u8::is_ascii_graphic) {
         texts.line = line.text;
     }
     texts
@@ -197,6 +217,20 @@ fn rest<'a>(record: &'a [u8], fields: &[&'a [u8]], place: usize) -> Cow<'a, [u8]
         return record.get(start..).unwrap_or_default().into();
     }
     fields.get(place..).unwrap_or_default().join(&b'\t').into()
+}
+
+fn put_paf(contig: &[u8], (start, end): (i64, i64), texts: &FeatureTexts<'_>, out: &mut Vec<u8>) {
+    let mut attributes = texts.attributes.splitn(7, |&byte| byte == b'\t');
+    let [length, first, last, target_length, matches, block] =
+        std::array::from_fn(|_| attributes.next().unwrap_or_default());
+    let [start, end] = [start, end].map(|number| number.to_string().into_bytes());
+    let FeatureTexts { name, strand, score, .. } = *texts;
+    let columns = [length, first, last, strand, contig, target_length, &start, &end, matches, block, score];
+    out.extend_from_slice(name);
+    for column in columns.into_iter().chain(attributes) {
+        out.push(b'\t');
+        out.extend_from_slice(column);
+    }
 }
 
 /// Writes a feature as its file had it, with the comments before it, and without the end of the line.
@@ -221,7 +255,7 @@ pub fn put_line(
         }
     };
     let FeatureTexts { name, score, strand, kind, source, phase, attributes, .. } = texts;
-    if format != FeatureFormat::Wiggle {
+    if !matches!(format, FeatureFormat::Wiggle | FeatureFormat::Paf) {
         out.extend_from_slice(contig);
     }
     match format {
@@ -241,6 +275,16 @@ pub fn put_line(
             let strand2 = second.next().unwrap_or_default();
             columns(&[name, score, strand, strand2], out);
             columns(&second.collect::<Vec<_>>(), out);
+        }
+        FeatureFormat::IntervalList => {
+            number(start + 1, out);
+            number(end, out);
+            columns(&[strand, name, attributes], out);
+        }
+        FeatureFormat::Paf => put_paf(contig, (start, end), texts, out),
+        FeatureFormat::ChromSizes => {
+            number(end, out);
+            columns(&[attributes], out);
         }
         FeatureFormat::BedGraph => {
             number(start, out);

@@ -146,3 +146,20 @@ fn a_declaration_places_the_values_behind_it() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn a_damaged_bigwig_is_an_error() {
+    let bytes = include_bytes!("../../../tests/sql/data/signal.bw");
+    let records = |bytes: &[u8]| read(bytes, Tolerance::default()).map(|(_, lines, _)| lines.len());
+    assert_eq!(records(bytes), Ok(6));
+    // The last bytes only repeat the magic number.
+    for length in 0..bytes.len() - 4 {
+        assert!(records(&bytes[..length]).is_err(), "{length}");
+    }
+    // The root of the index of blocks becomes an inner node that is its own child.
+    let root = u64::from_le_bytes(*bytes[24..].first_chunk().unwrap()) + 48;
+    let (mut cyclic, at) = (bytes.to_vec(), root as usize);
+    cyclic[at..at + 4].copy_from_slice(&[0, 0, 1, 0]);
+    cyclic[at + 20..at + 28].copy_from_slice(&root.to_le_bytes());
+    assert_eq!(records(&cyclic), Err("x: bigWig or bigBed: its parts overlap".to_owned()));
+}

@@ -58,6 +58,21 @@ impl Dialect {
         best.or_else(spaced).map(|(_, dialect)| dialect)
     }
 
+    /// Returns the form of a text with a given delimiter; a space stands for runs of spaces.
+    pub(super) fn with_delimiter(first: &[u8], delimiter: u8) -> Option<Self> {
+        let (plain, lines) = Self::table_lines(first)?;
+        let (dialect, text) = match delimiter {
+            b' ' => {
+                let text = lines.iter().flat_map(|line| with_tabs(line, plain.line_end));
+                (Self { is_spaced: true, ..plain }, text.collect())
+            }
+            _ => (Self { delimiter, ..plain }, lines.concat()),
+        };
+        let quotings = [false, true].into_iter().filter(|has_quotes| *has_quotes || delimiter == b'\t');
+        let fitted = quotings.filter_map(|has_quotes| dialect.fitted(&text, has_quotes));
+        Some(fitted.max_by_key(|(share, _)| *share).map_or(dialect, |(_, dialect)| dialect))
+    }
+
     /// Returns the form of a text with one value in each line, such as a list of genes.
     pub(crate) fn of_one_column(first: &[u8]) -> Option<Self> {
         let (plain, lines) = Self::table_lines(first)?;

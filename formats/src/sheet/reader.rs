@@ -33,7 +33,7 @@ impl SheetReader {
     pub fn open(source: Source, options: &OpenOptions, sheet: Sheet) -> Result<Self, FormatError> {
         // The first reading has found all slips.
         let tolerance = Tolerance { strict: false, on_bad_record: sheet.on_bad_record };
-        let (mut rows, mut row) = (Rows::open(source, options, tolerance)?, Row::default());
+        let (mut rows, mut row) = (Rows::open(source, (options, &sheet.read), tolerance)?, Row::default());
         if sheet.has_names {
             rows.next(&mut row)?;
         }

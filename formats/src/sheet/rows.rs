@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::{cell::is_gene_made_date, text::TextRows, workbook::Workbook};
 use crate::{
-    Fault, Format, FormatError, OnBadRecord, OpenOptions, Place, SetAside, Source, Tolerance, detect::detect,
-    reader::Progress, slip::Slips, source::Input,
+    Fault, Format, FormatError, OnBadRecord, OpenOptions, Place, ReadOptions, SetAside, Source, Tolerance,
+    detect::detect_with, reader::Progress, slip::Slips, source::Input,
 };
 
 /// A row, with a cell for each column.
@@ -82,21 +82,21 @@ impl Findings {
 impl Rows {
     pub(super) fn open(
         source: Source,
-        options: &OpenOptions,
+        (options, read): (&OpenOptions, &ReadOptions),
         tolerance: Tolerance,
     ) -> Result<Self, FormatError> {
         let mut input = Input::open(source)?;
-        let (compression, format) = detect(&mut input)?;
+        let (compression, format) = detect_with(&mut input, read)?;
         let (file, progress) = (input.name.clone(), Progress::of(&input));
         let mut findings = Findings { file, line: 1, slips: Slips::new(tolerance.strict) };
         let set_aside = (tolerance.on_bad_record == OnBadRecord::Skip).then(Vec::new);
         let (source, columns, has_names) = match format {
             Format::Csv | Format::Tsv | Format::Features(_) => {
-                let (text, dialect) = TextRows::open(input, compression, options)?;
+                let (text, dialect) = TextRows::open(input, compression, (options, read))?;
                 (RowSource::Text(text), dialect.columns, dialect.section.is_some())
             }
             Format::Xlsx => {
-                let (workbook, columns) = Workbook::open(input, &mut findings)?;
+                let (workbook, columns) = Workbook::open(input, read.sheet.as_deref(), &mut findings)?;
                 (RowSource::Workbook(workbook), columns, false)
             }
             _ => {

@@ -11,7 +11,7 @@ use super::{
     rows::{Findings, Row},
 };
 use crate::{
-    Fault, FormatError, OpenOptions,
+    Fault, Format, FormatError, OpenOptions, ReadOptions,
     byte_stream::{ByteStream, Compression},
     source::Input,
     text::from_windows_1252,
@@ -42,11 +42,18 @@ impl TextRows {
     pub(super) fn open(
         input: Input,
         compression: Compression,
-        options: &OpenOptions,
+        (options, read): (&OpenOptions, &ReadOptions),
     ) -> Result<(Self, Dialect), FormatError> {
         let mut stream = ByteStream::new(input, compression, options.threads)?;
         let first = stream.take(LOOKED_AT_BYTES)?.to_vec();
-        let Some(dialect) = Dialect::of(&first).or_else(|| Dialect::of_one_column(&first)) else {
+        let detected = || Dialect::of(&first).or_else(|| Dialect::of_one_column(&first));
+        let dialect = match (read.delimiter, read.format) {
+            (Some(delimiter), _) => Dialect::with_delimiter(&first, delimiter),
+            (None, Some(Format::Tsv)) => Dialect::with_delimiter(&first, b'\t'),
+            (None, Some(Format::Csv)) => detected().or_else(|| Dialect::with_delimiter(&first, b',')),
+            _ => detected(),
+        };
+        let Some(dialect) = dialect else {
             let (file, found) =
                 (stream.file().clone(), "found text whose lines have no columns in common".into());
             return Err(FormatError::UnknownFormat { file, found });

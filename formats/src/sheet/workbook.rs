@@ -1,4 +1,4 @@
-//! The rows of a workbook of Excel: those of the first visible sheet that has any.
+//! The rows of a workbook of Excel: those of a chosen sheet, or of the first visible one that has any.
 
 use std::{
     io::{Cursor, Read},
@@ -21,7 +21,11 @@ pub(super) struct Workbook {
 
 impl Workbook {
     /// Reads a workbook; returns the number of columns, too.
-    pub(super) fn open(mut input: Input, findings: &mut Findings) -> Result<(Self, usize), FormatError> {
+    pub(super) fn open(
+        mut input: Input,
+        sheet: Option<&str>,
+        findings: &mut Findings,
+    ) -> Result<(Self, usize), FormatError> {
         let mut bytes = Vec::new();
         let read = input.by_ref().take(BYTES_MAX).read_to_end(&mut bytes);
         read.map_err(|source| FormatError::Io { file: findings.file.clone(), source })?;
@@ -35,7 +39,16 @@ impl Workbook {
             let reason = format!("it takes more than {} MiB; save it as CSV", BYTES_MAX >> 20);
             return Err(damaged(reason));
         }
-        let (rows, name, others) = first_sheet(bytes).map_err(|error| damaged(error.to_string()))?;
+        let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(|error| damaged(error.to_string()))?;
+        let read = match sheet {
+            Some(name) if !workbook.sheet_names().iter().any(|known| known == name) => {
+                let names = workbook.sheet_names().join(", ");
+                return Err(damaged(format!("it has no sheet `{name}`; its sheets are {names}")));
+            }
+            Some(name) => rows_of(&mut workbook, name).map(|rows| (rows, name.to_owned(), Vec::new())),
+            None => first_sheet(workbook),
+        };
+        let (rows, name, others) = read.map_err(|error| damaged(error.to_string()))?;
         if !others.is_empty() {
             let reason = || format!("`{name}` is read, and not the other sheets: {}", others.join(", "));
             findings.slips.note("sheets", reason);
@@ -60,8 +73,7 @@ fn unpacked_bytes(archive: &[u8]) -> zip::result::ZipResult<u64> {
 }
 
 /// Returns the rows of the first visible sheet that has any, its name, and the names of the others.
-fn first_sheet(bytes: Vec<u8>) -> Result<(Vec<Row>, String, Vec<String>), XlsxError> {
-    let mut workbook = Xlsx::new(Cursor::new(bytes))?;
+fn first_sheet(mut workbook: Xlsx<Cursor<Vec<u8>>>) -> Result<(Vec<Row>, String, Vec<String>), XlsxError> {
     let sheets = workbook.sheets_metadata().iter();
     let sheets =
         sheets.filter(|sheet| sheet.visible == SheetVisible::Visible && sheet.typ == SheetType::WorkSheet);

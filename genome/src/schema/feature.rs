@@ -13,7 +13,7 @@ pub const COLUMNS: &[Column] = &[
         "start",
         || DataType::Int64,
         "`chromStart`, or `start` - 1",
-        "0-based start of the alignment",
+        "0-based start of the feature",
         NO_PLACE,
     ),
     column(

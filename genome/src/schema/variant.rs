@@ -55,15 +55,15 @@ pub const CALL_COLUMNS: &[Column] = &[
 
 const CHROM: Column = column("chrom", dictionary, "CHROM", "contig of the variant", None);
 const START: Column =
-    column("start", || DataType::Int64, "POS - 1", "0-based start of the alignment", BEFORE_FIRST);
+    column("start", || DataType::Int64, "POS - 1", "0-based start of the variant", BEFORE_FIRST);
 const END: Column = column(
     "end",
     || DataType::Int64,
     "POS, REF; END, SVLEN, LEN",
-    "0-based, exclusive end of the alignment",
+    "0-based, exclusive end of the variant",
     BEFORE_FIRST,
 );
-const POS: Column = column("pos", || DataType::Int64, "POS", "1-based start of the alignment", BEFORE_FIRST);
+const POS: Column = column("pos", || DataType::Int64, "POS", "1-based start of the variant", BEFORE_FIRST);
 const ID: Column = column("id", text, "ID", "identifiers, separated by `;`", Some(MISSING));
 const REF: Column = column("ref", text, "REF", "bases of the reference", Some(MISSING));
 const ALT: Column =

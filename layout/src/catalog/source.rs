@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Contigs that may stand beside a header too short to name them: what a damaged count may allocate.
-const CONTIGS_UNNAMED_MAX: usize = 1 << 16;
+const CONTIGS_UNNAMED_MAX: usize = 1 << 22;
 
 /// What an export needs of a source, and a query does not.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -62,6 +62,11 @@ fn numbered(bytes: u32, key: impl Fn(u16) -> Key) -> Vec<Key> {
 impl SourceEntry {
     /// Returns the stored bytes; [`crate::block::cut`] makes values of them.
     pub fn to_bytes(&self) -> Vec<u8> {
+        self.to_bytes_with(&[])
+    }
+
+    /// Returns the stored bytes of a text whose `line_ends`, in their stored form, are not all LF.
+    pub fn to_bytes_with(&self, line_ends: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();
         put_bytes(&mut out, &self.header);
         put_varint(&mut out, self.contigs.len() as u64);
@@ -71,6 +76,9 @@ impl SourceEntry {
             put_varint(out, contig.0.into());
             put_bytes(out, name.as_bytes());
         });
+        if !line_ends.is_empty() {
+            put_bytes(&mut out, line_ends);
+        }
         envelope::seal(&out)
     }
 
@@ -80,6 +88,15 @@ impl SourceEntry {
     ///
     /// If the bytes are damaged or of a later version.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, LayoutError> {
+        Self::with_line_ends(bytes).map(|(entry, _)| entry)
+    }
+
+    /// Reads an entry back, and the line endings that [`SourceEntry::to_bytes_with`] has stored.
+    ///
+    /// # Errors
+    ///
+    /// As [`SourceEntry::from_bytes`].
+    pub fn with_line_ends(bytes: &[u8]) -> Result<(Self, Vec<u8>), LayoutError> {
         let payload = envelope::open("source entry", bytes)?;
         let mut cursor = Cursor::new("source entry", &payload);
         let header = cursor.bytes()?.to_vec();
@@ -93,8 +110,9 @@ impl SourceEntry {
                 Ok((ContigId(cursor.number(u32::MAX)?), Arc::from(cursor.text()?)))
             })?,
         };
+        let line_ends = if cursor.is_empty() { Vec::new() } else { cursor.bytes()?.to_vec() };
         cursor.finish()?;
-        Ok(Self { header, contigs: contigs.into_iter().map(ContigId).collect(), names })
+        Ok((Self { header, contigs: contigs.into_iter().map(ContigId).collect(), names }, line_ends))
     }
 
     /// Returns the contigs of a table with the names that they have in this source.

@@ -6,7 +6,9 @@ use std::{
 };
 
 use arrow_array::{Array as _, StringArray};
-use genomdb_formats::{Beside, IndexedFormat, LineFile, LineWriter, UsedNames, put_feature, put_variant};
+use genomdb_formats::{
+    Beside, Format, IndexedFormat, LineEnds, LineFile, LineWriter, UsedNames, put_feature, put_variant,
+};
 use genomdb_genome::{
     Contigs, Line, LineHead, Lines,
     feature::{FeatureFormat, FeatureTexts},
@@ -32,7 +34,7 @@ pub(super) fn write(
     (config, cancel): (&Config, &CancelToken),
     output: &mut dyn Write,
 ) -> Result<Option<Beside>, ExportError> {
-    let entry = stored.entry(summary)?;
+    let (entry, line_ends) = stored.entry_of_text(summary)?;
     let contigs = entry.contigs_as_named(&table.contigs);
     // A NUL stands between the lines before the first and those behind the last feature.
     let mut around =
@@ -52,7 +54,10 @@ pub(super) fn write(
         samples: samples.clone(),
         has_index: *has_index,
     };
-    let mut writer = LineWriter::new(output, file)?;
+    let trailer = around.next().unwrap_or_default();
+    let line_ends = if samples.is_none() { line_ends } else { LineEnds::default() };
+    let records = trailer.is_empty().then_some(summary.records);
+    let mut writer = LineWriter::with_line_ends(output, file, line_ends, records)?;
     let (names, known) = (contigs.clone(), summary.clone());
     let decode: Decode<LineHead> = Box::new(move |block, rows, lines, ordinals| {
         ordinals.extend_from_slice(block.ordinal(rows)?.values());
@@ -66,18 +71,13 @@ pub(super) fn write(
             writer.write(line.text, contig.map(|(id, name)| (id, name, line.start, line.end)))?;
         }
     }
-    Ok(writer.finish(around.next().unwrap_or_default())?)
+    Ok(writer.finish(trailer)?)
 }
 
 /// Returns the format by which an index finds the lines of a source; `None` if it has no index.
 pub fn indexed(source: &SourceSummary, is_bcf: bool) -> Option<IndexedFormat> {
-    Some(match FeatureFormat::of_name(&source.format) {
-        None if is_bcf => IndexedFormat::Bcf,
-        None => IndexedFormat::Vcf,
-        Some(FeatureFormat::Gff3 | FeatureFormat::Gtf) => IndexedFormat::Gff,
-        Some(FeatureFormat::Wiggle) => return None,
-        Some(_) => IndexedFormat::Bed,
-    })
+    let variants = if is_bcf { Format::Bcf } else { Format::Vcf };
+    FeatureFormat::of_name(&source.format).map_or(variants, Format::Features).indexed()
 }
 
 /// Returns rows of a block, which are variants or features, as lines, with the table's names of contigs.

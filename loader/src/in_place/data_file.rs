@@ -10,7 +10,7 @@ use std::{
 use arrow_schema::SchemaRef;
 use genomdb_formats::{
     AlignmentCodec, FeatureCodec, FeatureReader, Format, FormatError, Header, LongFields, Reader, Slip,
-    Source, Survey, VariantCodec, VariantReader, feature_header, format_of, variant_contigs,
+    Source, Survey, VariantCodec, VariantReader, feature_header, format_with, variant_contigs,
 };
 use genomdb_genome::{Contig, ContigId, Contigs, RegionSet, feature::FeatureFormat};
 use genomdb_layout::{
@@ -139,15 +139,12 @@ impl InPlace for FeatureCodec {
                 let contigs = with_names(&Contigs::default(), index.names());
                 Header { contigs, text: feature_header(file.whole())?, ..Header::default() }
             }
-            None => Survey::of(file.whole(), &file.wish.options)?.header,
+            None => Survey::with_options(file.whole(), &file.wish.options, &file.wish.read)?.header,
         })
     }
 
     fn reader(file: &DataFile, source: Source) -> Result<Reader<Self>, FormatError> {
-        let format = match file.format {
-            Format::Features(format) => format,
-            _ => FeatureFormat::Bed,
-        };
+        let format = file.format.features().unwrap_or(FeatureFormat::Bed);
         let survey = Survey { format, header: file.header.clone() };
         FeatureReader::open(source, &file.wish.options, file.wish.tolerance, survey)
     }
@@ -189,7 +186,7 @@ impl DataFile {
         table: Option<SchemaRef>,
     ) -> Result<Self, LoadError> {
         let place = remembered(place);
-        let format = format_of(place.source())?;
+        let format = format_with(place.source(), &wish.read)?;
         let beside = place.index(format).map_err(|source| unreadable(&place, source))?;
         let mut file = Self {
             beside,

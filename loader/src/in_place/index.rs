@@ -5,10 +5,7 @@ use std::{
     ops::Range,
 };
 
-use genomdb_formats::{
-    CramIndex, CramParts, Format, IndexedFormat, RegionIndex, Stretch, Stretches, join_stretches,
-};
-use genomdb_genome::feature::FeatureFormat;
+use genomdb_formats::{CramIndex, CramParts, Format, RegionIndex, Stretch, Stretches, join_stretches};
 
 use super::{
     data_file::unreadable,
@@ -37,15 +34,7 @@ pub(super) enum Parts {
 impl Index {
     /// Reads the index of a file; `None` if it is not one for its format.
     pub(super) fn read(place: &Place, (file, format): (&Place, Format)) -> Result<Option<Self>, LoadError> {
-        let format = match format {
-            Format::Cram => None,
-            Format::Bam => Some(IndexedFormat::Bam),
-            Format::Vcf => Some(IndexedFormat::Vcf),
-            Format::Bcf => Some(IndexedFormat::Bcf),
-            Format::Features(FeatureFormat::Gff3 | FeatureFormat::Gtf) => Some(IndexedFormat::Gff),
-            Format::Features(_) => Some(IndexedFormat::Bed),
-            _ => return Ok(None),
-        };
+        let format = format.indexed();
         let bytes = |place: &Place, length: u64| {
             let mut bytes = Vec::new();
             let read = place.open().and_then(|file| file.take(length).read_to_end(&mut bytes));

@@ -25,6 +25,7 @@ use crate::{
     encode::encode,
     fields::{self, FieldsSeen},
     kind::{BlockForm, Encoder, Kind},
+    sheet::Rows,
 };
 
 /// A function that makes the rows of a part of a file, on any thread.
@@ -49,7 +50,7 @@ pub(super) fn of(
         TableKind::Alignments => of_records::<AlignmentCodec>(file, fields, regions, warn),
         TableKind::Variants => of_records::<VariantCodec>(file, fields, regions, warn),
         TableKind::Features => of_records::<FeatureCodec>(file, fields, regions, warn),
-        TableKind::Sequences | TableKind::Rows => of_rows(file, warn),
+        TableKind::Sequences | TableKind::Rows => of_rows(file, fields, warn),
     }
 }
 
@@ -70,8 +71,12 @@ impl Warner {
     }
 }
 
-fn of_rows(file: &DataFile, warn: Warner) -> Result<Parts, LoadError> {
+fn of_rows(file: &DataFile, fields: &BTreeSet<Field>, warn: Warner) -> Result<Parts, LoadError> {
     let mut rows = Some(file.rows()?);
+    if let Some(Rows::Batches(reader)) = &mut rows {
+        reader
+            .read_only(|index| u16::try_from(index).is_ok_and(|index| fields.contains(&Field::Value(index))));
+    }
     Ok(Box::new(std::iter::from_fn(move || {
         let batch = rows.as_mut()?.next_batch().transpose();
         warn.report(rows.as_ref()?.slips());

@@ -143,13 +143,7 @@ impl Place {
 
     /// Looks for the index of a file of that format: `x.bam.bai`, or `x.bai`.
     pub(super) fn index(&self, format: Format) -> io::Result<Beside> {
-        let extensions: &[&str] = match format {
-            Format::Bam => &["bai", "csi"],
-            Format::Cram => &["crai"],
-            Format::Bcf => &["csi"],
-            Format::Vcf | Format::Features(_) => &["tbi", "csi"],
-            _ => &[],
-        };
+        let extensions = format.index_extensions();
         let age_max = if matches!(self, Self::Here(_)) { Duration::ZERO } else { UPLOAD_TIME_MAX };
         let (name, mut found) = (self.name(), Beside::Nothing);
         let stems = [Some(name.as_str()), name.rsplit_once('.').map(|(stem, _)| stem)].into_iter().flatten();

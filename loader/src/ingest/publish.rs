@@ -13,6 +13,7 @@ use crate::{
     drop::{Marked, conditions, mark, without},
     lease::Lease,
     publish::{free_name, now_ms},
+    replace::Replaced,
     reserve::Reservation,
 };
 
@@ -25,6 +26,7 @@ pub(super) fn publish(
     written: &Written,
     name: Option<&str>,
     others: Option<&Unpublished<'_>>,
+    replaced: Option<&Replaced>,
 ) -> Result<(Option<String>, Option<Garbage>), LoadError> {
     let mut marked: Vec<Marked> = Vec::new();
     loop {
@@ -39,6 +41,9 @@ pub(super) fn publish(
             transaction.conditions.extend(job.reservation.live.lease().map(Lease::is_held));
             if let Some(others) = others {
                 others.add_to(catalog, transaction)?;
+            }
+            if let Some(replaced) = replaced {
+                replaced.remove(catalog, transaction);
             }
             job.add_to(catalog, transaction, (written, name), &marked)
         });

@@ -7,14 +7,14 @@ use std::{any::Any, borrow::Cow, collections::BTreeSet, sync::Arc};
 use arrow::datatypes::{Field, FieldRef, Metadata, Schema, SchemaRef};
 use datafusion::{
     common::{
-        Constraints, DFSchema, DFSchemaRef, Result,
+        Constraints, DFSchema, DFSchemaRef, DataFusionError, Result, SchemaError,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
     logical_expr::{Expr, ExprSchemable, LogicalPlan, MaterializedCtePlan, TableSource, expr::Placeholder},
 };
 
 use super::{Binder, Findings};
-use crate::{ColumnMetadata, TableMetadata, attribute, expressions::input_schema};
+use crate::{ColumnMetadata, FileCall, TableMetadata, attribute, expressions::input_schema};
 
 /// The key of an annotation. Its value names a column of a table; each further line lists the samples of a SAMPLES.
 const KEY: &str = "genomdb.annotation";
@@ -120,8 +120,20 @@ impl Binder {
         let mut findings = self.known.clone();
         if let Ok(plan) = outcome {
             findings.mixed.extend(mixed_annotations(plan)?);
+            self.add_quotient_columns(plan, &mut findings.quotients)?;
         }
         findings.spellings.extend(self.wanted_spellings(outcome.as_ref().err()));
+        if let Err(DataFusionError::SchemaError(error, _)) =
+            outcome.as_ref().map_err(DataFusionError::find_root)
+        {
+            match &**error {
+                SchemaError::FieldNotFound { field, .. } => {
+                    findings.lacks_source |= field.name == FileCall::SOURCE
+                }
+                SchemaError::DuplicateUnqualifiedField { .. } => findings.has_twin_keys = true,
+                _ => {}
+            }
+        }
         Ok((findings != self.known).then_some(findings))
     }
 

@@ -29,7 +29,7 @@ use super::{Binder, numbers::value_type};
 use crate::{
     Warning, WarningCode, attribute,
     expressions::compared_strings,
-    functions::{counts_alleles, takes_condition},
+    functions::{self, FEATURE_CIGAR, counts_alleles, takes_condition},
 };
 
 /// Functions whose arguments are real numbers.
@@ -58,6 +58,22 @@ pub(super) fn overload(mut call: RawScalarExpr, schema: &DFSchema) -> RawScalarE
         _ => {}
     }
     call
+}
+
+/// Returns a table's column `cigar`, or the CIGAR of its blocks if it has the columns of `features` instead.
+pub(super) fn cigar_of(cigar: Expr, features: Vec<Expr>, schema: &DFSchema) -> Result<Expr> {
+    let exists = |expr: &Expr| match expr {
+        Expr::Column(column) if column.relation.is_none() => {
+            schema.has_column_with_unqualified_name(&column.name)
+        }
+        Expr::Column(column) => schema.has_column(column),
+        _ => true,
+    };
+    if !exists(&cigar) && features.iter().all(exists) {
+        functions::call(FEATURE_CIGAR, features)
+    } else {
+        Ok(cigar)
+    }
 }
 
 /// Decodes the dictionaries of numbers, such as `length(chrom)`, that a mathematical function cannot take.

@@ -1,9 +1,14 @@
 //! The operands of arithmetic and comparisons: narrow integers widen, and attributes beside numbers are numbers.
 
+use std::collections::BTreeMap;
+
 use arrow::datatypes::DataType;
 use datafusion::{
-    common::{DFSchema, Result, ScalarValue, tree_node::TreeNode},
-    logical_expr::{BinaryExpr, Expr, ExprSchemable, cast, planner::RawBinaryExpr},
+    common::{
+        DFSchema, Result, ScalarValue,
+        tree_node::{TreeNode, TreeNodeRecursion},
+    },
+    logical_expr::{BinaryExpr, Expr, ExprSchemable, LogicalPlan, Operator, cast, planner::RawBinaryExpr},
     sql::sqlparser::ast::BinaryOperator as Op,
 };
 use genomdb_grammar::Span;
@@ -92,6 +97,7 @@ impl Binder {
                 compare(right, left);
             }
             Op::PGBitwiseShiftLeft => {}
+            Op::StringConcat => return self.check_concatenation([left, right], schema).map(|()| expr),
             _ => return Ok(expr),
         }
         if matches!(expr.op, Op::Plus | Op::Minus | Op::Multiply | Op::PGBitwiseShiftLeft) {
@@ -143,10 +149,72 @@ impl Binder {
     /// Returns the warning for using an expression as a fraction, if it is an integer divided by a constant.
     pub(super) fn truncated_quotient(&self, expr: &Expr) -> Option<Warning> {
         let expr = if let Expr::Negative(inner) = expr { inner } else { expr };
+        if let Expr::Column(column) = expr {
+            return self.known.quotients.get(&column.name).map(|span| integer_division(*span));
+        }
         let state = self.state.lock();
         // An operator is bound right after its operands.
         let mut recent = state.quotients.iter().rev().take(8);
         recent.find(|(quotient, _)| quotient == expr).map(|(_, span)| integer_division(*span))
+    }
+
+    /// Adds the columns of subqueries and views that hold an integer divided by a constant.
+    pub(super) fn add_quotient_columns(
+        &self,
+        plan: &LogicalPlan,
+        columns: &mut BTreeMap<String, Option<Span>>,
+    ) -> Result<()> {
+        let quotients = &self.state.lock().quotients;
+        if quotients.is_empty() {
+            return Ok(());
+        }
+        // The planner has qualified the columns since.
+        let divisor = |expr: &Expr| match expr {
+            Expr::BinaryExpr(BinaryExpr { op: Operator::Divide, right, .. }) => Some(right.clone()),
+            _ => None,
+        };
+        plan.apply_with_subqueries(|node| {
+            if let LogicalPlan::Projection(projection) = node
+                && !std::ptr::eq(node, plan)
+            {
+                for (expr, field) in projection.expr.iter().zip(projection.schema.fields()) {
+                    let span = match expr.clone().unalias() {
+                        Expr::Column(column) => columns.get(&column.name).copied(),
+                        expr => divisor(&expr).and_then(|own| {
+                            quotients
+                                .iter()
+                                .find(|(known, _)| divisor(known).as_ref() == Some(&own))
+                                .map(|(_, span)| *span)
+                        }),
+                    };
+                    if let Some(span) = span.filter(|_| field.data_type().is_integer()) {
+                        columns.entry(field.name().clone()).or_insert(span);
+                    }
+                }
+            }
+            Ok(TreeNodeRecursion::Continue)
+        })?;
+        Ok(())
+    }
+
+    /// Warns of `ref || '>' || alt`, which adds an element to a list.
+    fn check_concatenation(&self, operands: [&Expr; 2], schema: &DFSchema) -> Result<()> {
+        let is_text = |expr: &&Expr| {
+            matches!(expr, Expr::Literal(..) | Expr::BinaryExpr(_)) && value_type(expr, schema).is_string()
+        };
+        // The left operand may be a long chain, whose type is costly to find.
+        let is_list =
+            |expr: &&Expr| !matches!(expr, Expr::BinaryExpr(_)) && value_type(expr, schema).is_list();
+        if !(operands.iter().any(is_list) && operands.iter().any(is_text)) {
+            return Ok(());
+        }
+        let warning = Warning::new(
+            WarningCode::ListAsString,
+            "`||` adds a string to a list: 'A>' || ['G'] is ['A>', 'G']",
+        );
+        self.warnings.report(
+            warning.with_hint("write list[1] for the first element, or array_to_string(list, ',') for all"),
+        )
     }
 
     pub(super) fn check_caret(&self, expr: &Expr, schema: &DFSchema, span: Option<Span>) -> Result<()> {

@@ -1,4 +1,4 @@
-//! Twins: aggregates or window functions that differ, but print alike.
+//! Twins: aggregates, window functions or keys of GROUP BY that differ, but print alike.
 //!
 //! DataFusion identifies such a call by its printed name, which omits casts, parentheses and subqueries:
 //! `max(x)` and `max(x::TEXT)` are both `max(x)`. An alias on one operand gives each twin a name of its own.
@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use datafusion::logical_expr::{
-    Expr,
+    Cast, Expr, TryCast,
     expr::{AggregateFunction, WindowFunction},
     planner::{RawAggregateExpr, RawWindowExpr},
 };
@@ -52,6 +52,15 @@ impl Binder {
         let keys = call.partition_by.iter_mut().chain(call.order_by.iter_mut().map(|key| &mut key.expr));
         self.distinguish(whole.into(), call.args.iter_mut().chain(call.filter.as_deref_mut()).chain(keys));
         call
+    }
+
+    pub(super) fn distinguish_cast(&self, expr: &mut Expr) {
+        let whole = expr.clone();
+        if let Expr::Cast(Cast { expr: operand, .. }) | Expr::TryCast(TryCast { expr: operand, .. }) = expr {
+            // The operand keeps the plain name.
+            self.distinguish(Expr::clone(operand), std::iter::empty());
+            self.distinguish(whole, std::iter::once(&mut **operand));
+        }
     }
 
     fn distinguish<'a>(&self, call: Expr, mut operands: impl Iterator<Item = &'a mut Expr>) {

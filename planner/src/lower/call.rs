@@ -97,7 +97,7 @@ impl Lower<'_> {
         }
         let read = read_of(call).into_iter().flat_map(|(table, columns)| {
             let columns = columns.iter().map(|column| column.name());
-            columns.map(|column| self.interval_column(table, column, call.name.at.0))
+            columns.map(|column| self.read_column(table, column, call.name.at.0))
         });
         let read: Vec<_> =
             read.map(|column| sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(column))).collect();

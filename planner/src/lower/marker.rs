@@ -3,7 +3,7 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{
     Span,
-    ast::{Expr, ExprKind, FunctionCall},
+    ast::{Expr, ExprKind, FunctionCall, Ident},
 };
 
 use super::Lower;
@@ -38,6 +38,20 @@ impl Lower<'_> {
         self.call(MARKER, [site, expr].into_iter().chain(others).collect(), span)
     }
 
+    /// Returns a column of a table that a function of reads takes. The blocks of features serve as a `cigar`.
+    pub(super) fn read_column(&self, table: &[Ident], name: &str, span: Span) -> sql::Expr {
+        let column = |name| self.interval_column(table, name, span);
+        match name {
+            "cigar" => self.mark_with(
+                Site::Cigar,
+                column(name),
+                ["start", "end", "attributes"].map(column).into(),
+                span,
+            ),
+            _ => column(name),
+        }
+    }
+
     /// Marks a lowered expression by its kind.
     pub(super) fn marked(&self, expr: &Expr, lowered: sql::Expr) -> sql::Expr {
         let span = expr.at.0;
@@ -52,6 +66,11 @@ impl Lower<'_> {
                 Site::Comparison
             }
             (ExprKind::Between { .. }, _) => Site::Comparison,
+            (_, sql::Expr::Cast { .. })
+                if self.scope.as_ref().is_some_and(|scope| scope.binder().has_twin_keys()) =>
+            {
+                Site::Cast
+            }
             (ExprKind::Region { .. }, _) => {
                 self.watch(WarningCode::ContigAlias, span);
                 return lowered;

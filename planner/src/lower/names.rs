@@ -11,7 +11,7 @@ use super::{
     Lower,
     value::{FIELD_COLUMNS, has_fields},
 };
-use crate::table_name::name_of_file;
+use crate::{FileCall, table_name::name_of_file};
 
 /// The names that a query defines, folded.
 #[derive(Debug, Default)]
@@ -99,7 +99,10 @@ impl Names {
             TableKind::File(file) => {
                 self.tables.insert(name_of_file(&file.value));
             }
-            TableKind::Function(..) | TableKind::Unnest(..) => {}
+            TableKind::Function(name, arguments, _) => {
+                self.tables.extend(FileCall::of(name, arguments).map(|call| name_of_file(&call.address)));
+            }
+            TableKind::Unnest(..) => {}
         }
     }
 }

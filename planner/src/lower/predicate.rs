@@ -180,7 +180,7 @@ fn not_if(negated: bool, expr: sql::Expr) -> sql::Expr {
 }
 
 /// Returns the text of a string literal; `None` for any other literal.
-pub(super) fn text_of(literal: &Literal) -> Option<&str> {
+pub(crate) fn text_of(literal: &Literal) -> Option<&str> {
     match &literal.kind {
         LiteralKind::String(text)
         | LiteralKind::EscapedString(text)

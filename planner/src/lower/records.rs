@@ -155,7 +155,10 @@ impl Lower<'_> {
             .iter()
             .all(|name| columns.iter().any(|column| column.name == *name))
         {
-            return Err(LowerError::unsupported("a table without variants here", span));
+            return Err(LowerError::unsupported(
+                "a table here that lacks one of chrom, start, end, pos, ref and alt",
+                span,
+            ));
         }
         let all =
             columns.iter().map(|column| sql::SelectItem::UnnamedExpr(self.column_named(&column.name, span)));

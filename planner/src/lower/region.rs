@@ -149,7 +149,8 @@ impl Lower<'_> {
         if !predicate.place.is_blocks {
             return Ok(nested(spans));
         }
-        let arguments = vec![left("start"), left("cigar"), right("start"), right("end")];
+        let cigar = self.read_column(predicate.place.table, "cigar", predicate.span);
+        let arguments = vec![left("start"), cigar, right("start"), right("end")];
         let blocks = self.call("blocks_overlap", arguments, predicate.span);
         Ok(nested(binary(spans, and, blocks)))
     }
@@ -170,7 +171,7 @@ impl Lower<'_> {
             arguments.extend(regions);
             return Ok(self.call(function, arguments, predicate.span));
         }
-        let cigar = self.interval_column(predicate.place.table, "cigar", predicate.span);
+        let cigar = self.read_column(predicate.place.table, "cigar", predicate.span);
         let blocks = arguments.iter().cloned().chain([cigar]).chain(regions.iter().cloned()).collect();
         arguments.extend(regions);
         // The index finds the spans.

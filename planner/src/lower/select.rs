@@ -93,7 +93,11 @@ impl Lower<'_> {
             Some(Distinct::On(keys)) => Some(sql::Distinct::On(self.exprs(keys)?)),
         };
         lowered.from = select.from.iter().map(|table| self.joined(table)).collect::<Result<_>>()?;
-        lowered.projection = self.projection(select, &lowered.from)?;
+        let with_source = self.add_sources(&mut lowered.from, select.at.0)?;
+        lowered.projection = self.projection(select, &lowered.from, &with_source)?;
+        if !with_source.is_empty() {
+            lowered.flavor = sql::SelectFlavor::Standard;
+        }
         lowered.selection = select.predicate.as_ref().map(|expr| self.expr(expr)).transpose()?;
         if let Some(group_by) = &select.group_by {
             lowered.group_by = self.group_by(group_by, select.at.0)?;
@@ -112,23 +116,35 @@ impl Lower<'_> {
         Ok(lowered)
     }
 
-    fn projection(&self, select: &Select, from: &[sql::TableWithJoins]) -> Result<Vec<sql::SelectItem>> {
-        if select.from_first && !select.select_word && self.scope.is_some() {
-            // The planner would make `FROM t` a table without columns.
-            return Ok(vec![sql::SelectItem::Wildcard(sql::WildcardAdditionalOptions::default())]);
+    /// The items of a SELECT. No star stands for the `source` that the tables `with_source` were given.
+    fn projection(
+        &self,
+        select: &Select,
+        from: &[sql::TableWithJoins],
+        with_source: &[String],
+    ) -> Result<Vec<sql::SelectItem>> {
+        let is_written_out =
+            |options: &StarOptions| *options != StarOptions::default() || !with_source.is_empty();
+        // The planner would make `FROM t` a table without columns.
+        if select.from_first
+            && !select.select_word
+            && let Some(scope) = &self.scope
+        {
+            return match with_source {
+                [] => Ok(vec![sql::SelectItem::Wildcard(sql::WildcardAdditionalOptions::default())]),
+                _ => self.star(scope, None, (&StarOptions::default(), with_source), (from, select.at.0)),
+            };
         }
         let mut items = Vec::with_capacity(select.items.len());
         let mut aliases = self.aliases(select, from)?.into_iter();
         for item in &select.items {
             let alias = aliases.next().flatten();
             match (item, &self.scope) {
-                (SelectItem::Star(options, at), Some(scope)) if *options != StarOptions::default() => {
-                    items.extend(self.star(scope, None, options, (from, at.0))?);
+                (SelectItem::Star(options, at), Some(scope)) if is_written_out(options) => {
+                    items.extend(self.star(scope, None, (options, with_source), (from, at.0))?);
                 }
-                (SelectItem::QualifiedStar(name, options), Some(scope))
-                    if *options != StarOptions::default() =>
-                {
-                    items.extend(self.star(scope, Some(name), options, (from, name.at.0))?);
+                (SelectItem::QualifiedStar(name, options), Some(scope)) if is_written_out(options) => {
+                    items.extend(self.star(scope, Some(name), (options, with_source), (from, name.at.0))?);
                 }
                 (SelectItem::Expr(expr, _), _) => items.push(match alias {
                     Some(alias) => {

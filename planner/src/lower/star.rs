@@ -13,7 +13,7 @@ impl Lower<'_> {
         &self,
         scope: &Scope<'_>,
         table: Option<&Name>,
-        options: &StarOptions,
+        (options, with_source): (&StarOptions, &[String]),
         (from, span): (&[sql::TableWithJoins], Span),
     ) -> Result<Vec<sql::SelectItem>> {
         let mut select = empty_select();
@@ -25,7 +25,11 @@ impl Lower<'_> {
                 sql::WildcardAdditionalOptions::default(),
             ),
         }];
-        let columns = self.columns_of(scope, sql::SetExpr::Select(Box::new(select)), span)?;
+        let mut columns = self.columns_of(scope, sql::SetExpr::Select(Box::new(select)), span)?;
+        columns.retain(|ScopeColumn { name, table, .. }| {
+            let is_given = |alias: &String| table.as_ref().is_some_and(|table| table.table() == alias);
+            name != crate::FileCall::SOURCE || !with_source.iter().any(is_given)
+        });
         let options = &resolved(options, &columns)?;
         let names = StringArray::from_iter_values(columns.iter().map(|column| column.name.as_str()));
         let like = match &options.ilike {

@@ -9,9 +9,9 @@ use genomdb_grammar::ast::{
 
 use super::{Lower, LowerError, Result, column_name::all_columns};
 use crate::{
+    FileCall,
     header_table::{HeaderTable, table_of},
     table_functions::NEAREST,
-    table_name::{FILES, name_of_file},
 };
 
 impl Lower<'_> {
@@ -107,6 +107,12 @@ impl Lower<'_> {
                 let alias = alias.unwrap_or_else(|| self.alias_of(header.name(), factor.at.0));
                 with_alias(table_named(sql::ObjectName::from(name)), Some(alias))
             }
+            TableKind::Function(name, arguments, false) if FileCall::is_named(name) => {
+                let what = "anything but the name of a file, and options such as `header => false`, here";
+                let call = FileCall::of(name, arguments)
+                    .ok_or_else(|| LowerError::unsupported(what, factor.at.0))?;
+                self.file(&call, alias, factor.at.0)
+            }
             TableKind::Function(name, arguments, false) => {
                 if let Some(named) = arguments.iter().find(|argument| argument.name.is_some()) {
                     return Err(LowerError::unsupported("a named argument of a table function", named.at.0));
@@ -129,17 +135,7 @@ impl Lower<'_> {
                 table
             }
             TableKind::File(file) if !lateral => {
-                let name = sql::ObjectName::from(vec![
-                    self.made(FILES, file.at.0),
-                    self.made(&file.value, file.at.0),
-                ]);
-                let alias = alias.unwrap_or_else(|| sql::TableAlias {
-                    explicit: true,
-                    name: self.made(&name_of_file(&file.value), file.at.0),
-                    columns: Vec::new(),
-                    at: None,
-                });
-                with_alias(table_named(name), Some(alias))
+                self.file(&FileCall { address: file.value.clone(), options: Vec::new() }, alias, file.at.0)
             }
             TableKind::Query(query) => sql::TableFactor::Derived {
                 lateral,
@@ -228,7 +224,7 @@ fn is_nearest(factor: &TableFactor) -> bool {
     }
 }
 
-const fn table_named(name: sql::ObjectName) -> sql::TableFactor {
+pub(super) const fn table_named(name: sql::ObjectName) -> sql::TableFactor {
     sql::TableFactor::Table {
         name,
         alias: None,
@@ -243,7 +239,7 @@ const fn table_named(name: sql::ObjectName) -> sql::TableFactor {
     }
 }
 
-fn with_alias(mut table: sql::TableFactor, name: Option<sql::TableAlias>) -> sql::TableFactor {
+pub(super) fn with_alias(mut table: sql::TableFactor, name: Option<sql::TableAlias>) -> sql::TableFactor {
     if let sql::TableFactor::Table { alias, .. } = &mut table {
         *alias = name;
     }

@@ -7,7 +7,7 @@ use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, Name, TableKind};
 
 use super::{Lower, LowerError, Result, query::plain_query, select::all_of, table_argument::table_of};
 use crate::{
-    WarningCode,
+    FileCall, WarningCode,
     table_functions::{ParameterKind, TableFunction, find},
 };
 
@@ -38,7 +38,7 @@ impl Lower<'_> {
             };
             match (&argument.value, parameter) {
                 (ArgumentValue::Expr(table), Some(parameter)) if parameter.kind == ParameterKind::Table => {
-                    let arg = sql::FunctionArgExpr::Expr(self.table_argument(table)?);
+                    let arg = sql::FunctionArgExpr::Expr(self.table_argument(table, parameter.name)?);
                     Ok(match &argument.name {
                         Some((name, _)) => sql::FunctionArg::Named {
                             name: self.ident(name),
@@ -81,12 +81,17 @@ impl Lower<'_> {
         })
     }
 
-    fn table_argument(&self, expr: &Expr) -> Result<sql::Expr> {
+    fn table_argument(&self, expr: &Expr, parameter: &str) -> Result<sql::Expr> {
         let Some(table) = table_of(expr) else {
             return Err(LowerError::unsupported("anything but a table, a file or a query here", expr.at.0));
         };
         let query = match &table.kind {
             TableKind::Query(query) => self.query(query)?,
+            // Two columns are the names and lengths of contigs.
+            TableKind::File(file) if parameter == "genome" => {
+                let call = FileCall::of_table(&file.value).with("format", "chrom_sizes");
+                plain_query(sql::SetExpr::Select(Box::new(all_of(self.file(&call, None, file.at.0)))))
+            }
             _ => plain_query(sql::SetExpr::Select(Box::new(all_of(self.factor(&table)?)))),
         };
         Ok(sql::Expr::Subquery(Box::new(query)))

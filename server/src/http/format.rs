@@ -2,26 +2,26 @@
 
 use axum::http::{HeaderMap, HeaderValue, header};
 use genomdb_engine::output::Format;
+use genomdb_formats::FileType;
 
 use super::problem::Problem;
 
 /// The format for clients that accept any.
 const DEFAULT: Format = Format::Json;
 
-/// The formats of files with whole records and their header, and their media types.
-const FILES: [(&str, &str); 7] = [
-    ("bam", "application/x-bam"),
-    ("cram", "application/x-cram"),
-    ("bcf", "application/x-bcf"),
-    ("vcf", "text/x-vcf; charset=utf-8"),
-    ("vcf.gz", "application/x-vcf+gzip"),
-    ("gff3", "text/x-gff3; charset=utf-8"),
-    ("gtf", "text/x-gtf; charset=utf-8"),
-];
+/// Returns the formats of files with whole records and their header, and their media types.
+fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
+    // SAM and BED are formats of results, which have no header.
+    let of_records = |known: &&FileType| {
+        known.is_written && known.format.has_coordinates() && known.name.parse::<Format>().is_err()
+    };
+    let known = FileType::all().iter().filter(of_records).map(|known| (known.name, known.media_type));
+    known.chain([("vcf.gz", "application/x-vcf+gzip")])
+}
 
 /// Returns the `Content-Type` of a file that a statement sends.
 pub(super) fn media_type_of_file(format: &str) -> &'static str {
-    let known = FILES.iter().find(|(name, _)| *name == format).map(|(_, media_type)| *media_type);
+    let known = files().find(|(name, _)| *name == format).map(|(_, media_type)| media_type);
     known.or_else(|| format.parse().ok().map(media_type)).unwrap_or(media_type(Format::Bytes))
 }
 
@@ -35,11 +35,11 @@ pub(super) fn is_packed(media_type: &HeaderValue) -> bool {
 /// Returns the format of a file with whole records that a request names, or asks for before any other format.
 pub(super) fn file(named: Option<&str>, headers: &HeaderMap) -> Result<Option<&'static str>, Problem> {
     let wishes = if named.is_some() { Vec::new() } else { wishes(headers)? };
-    let is_wanted = |(name, media_type): &&(&str, &str)| match named {
+    let is_wanted = |(name, media_type): &(&str, &str)| match named {
         Some(named) => named.eq_ignore_ascii_case(name),
         None => wishes.first().map(String::as_str) == media_type.split(';').next(),
     };
-    Ok(FILES.iter().find(is_wanted).map(|(name, _)| *name))
+    Ok(files().find(is_wanted).map(|(name, _)| name))
 }
 
 /// Returns the `Content-Type` of an answer.
@@ -56,6 +56,7 @@ pub(super) const fn media_type(format: Format) -> &'static str {
         Format::Json | Format::JsonQuoted => "application/json",
         Format::Ndjson | Format::NdjsonQuoted => "application/x-ndjson",
         Format::Arrow => "application/vnd.apache.arrow.stream",
+        Format::Feather => "application/vnd.apache.arrow.file",
         Format::Parquet => "application/vnd.apache.parquet",
         Format::Xlsx => "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
         Format::Bytes => "application/octet-stream",

@@ -22,7 +22,7 @@ use genomdb_engine::{
 };
 use genomdb_formats::{Aliases, OnBadRecord, Place, Slip, Source};
 use genomdb_layout::catalog::SourceSummary;
-use genomdb_loader::{CancelToken, LoadReport};
+use genomdb_loader::{CancelToken, LoadOptions, LoadReport};
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinHandle;
 use utoipa::ToSchema;
@@ -125,6 +125,10 @@ impl Warning {
         ("name" = Option<String>, Query, description = "The name of the source, instead of the name of the file."),
         ("sample" = Option<String>, Query, description = "The sample of every read, instead of the sample of its read group."),
         ("header" = Option<bool>, Query, description = "Whether the first row of a tabular file has the column names; detected by default."),
+        ("format" = Option<String>, Query, description = "The format of a text with columns, such as `bed` or `tsv`; detected by default."),
+        ("delimiter" = Option<String>, Query, description = "The character between the cells of a tabular file; detected by default."),
+        ("sheet" = Option<String>, Query, description = "The worksheet of a workbook; by default the first one with values."),
+        ("replace" = Option<bool>, Query, description = "Loads the file in place of the table's source with the same name."),
         ("as_reference" = Option<bool>, Query, description = "Stores a FASTA as the new reference `table`, as CREATE REFERENCE does."),
         ("force" = Option<bool>, Query, description = "Loads the file even if the table has the same content already."),
         ("strict" = Option<bool>, Query, description = "Refuses what the specification of the format forbids."),
@@ -164,6 +168,7 @@ pub(super) async fn load(
         on_bad_record: on_bad_record(&mut parameters)?,
         ..LoadRequest::default()
     };
+    let mut options = options(&mut parameters)?;
     parameters.finish()?;
     check_names(&request, table.as_deref())?;
     if request.assembly.is_some() {
@@ -185,10 +190,11 @@ pub(super) async fn load(
             if let Some(reference) = &file.reference {
                 request.reference = Some(local_file::find(&app, reference).await?);
             }
-            Running::begin(&app, &principal, request, None, may_come_again)
+            options.check = Some(app.node.client_path_check());
+            Running::begin(&app, &principal, (request, options), None, may_come_again)
         }
         // The media type that a client gives is no more than a guess: the content tells the format.
-        _ => Running::begin(&app, &principal, request, Some(body), may_come_again),
+        _ => Running::begin(&app, &principal, (request, options), Some(body), may_come_again),
     };
     let id = running.id;
     let mut response = match as_lines {
@@ -202,6 +208,17 @@ pub(super) async fn load(
         response.headers_mut().insert(QUERY_ID, id);
     }
     Ok(response)
+}
+
+fn options(parameters: &mut Parameters) -> Result<LoadOptions, Problem> {
+    let mut options = LoadOptions::default();
+    options.replace = parameters.flag("replace")?;
+    for name in ["format", "delimiter", "sheet"] {
+        if let Some(value) = parameters.text(name)? {
+            options.read.set(name, &value).map_err(Problem::bad_request)?;
+        }
+    }
+    Ok(options)
 }
 
 /// Returns the treatment of records that cannot be read.
@@ -291,7 +308,7 @@ impl Running {
     fn begin(
         app: &App,
         principal: &Principal,
-        request: LoadRequest,
+        (request, options): (LoadRequest, LoadOptions),
         body: Option<Body>,
         may_come_again: bool,
     ) -> Self {
@@ -318,11 +335,15 @@ impl Running {
                                 () = feed => {}
                             }
                         };
-                        tokio::join!(node.load_from(&request, source, &observer, &cancel), feed).0
+                        tokio::join!(
+                            node.load_with((&request, options), Some(source), &observer, &cancel),
+                            feed
+                        )
+                        .0
                     }
                     None => {
-                        let path = request.path.clone().unwrap_or_default();
-                        node.load_for_client(&request, path, &observer, &cancel).await
+                        let source = Source::Path(request.path.clone().unwrap_or_default());
+                        node.load_with((&request, options), Some(source), &observer, &cancel).await
                     }
                 }
             };

@@ -6,9 +6,7 @@ use std::{
 };
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
-use genomdb_formats::{
-    AlignmentFile, AlignmentForm, AlignmentWriter, IndexedFormat, LineFile, LineWriter, UsedNames,
-};
+use genomdb_formats::{AlignmentFile, AlignmentForm, AlignmentWriter, LineFile, LineWriter, UsedNames};
 use genomdb_genome::{Lines, alignment::Records};
 use parking_lot::Mutex;
 
@@ -76,14 +74,8 @@ impl OpenFile {
         let file = Shared(Arc::new(Mutex::new(file)));
         let Layout { header, contigs, listed, encoder, .. } = &*layout;
         let has_index = target.can_have_index() && options.index != Some(false);
-        let format = match encoder {
-            Encoder::Alignments(_) => None,
-            Encoder::Variants(_) if target.ending == "bcf" => Some(IndexedFormat::Bcf),
-            Encoder::Variants(_) => Some(IndexedFormat::Vcf),
-            Encoder::Features(encoder) if encoder.format.is_bed() => Some(IndexedFormat::Bed),
-            Encoder::Features(_) => Some(IndexedFormat::Gff),
-        };
-        let writer = if format.is_some() {
+        let writer = if !matches!(encoder, Encoder::Alignments(_)) {
+            let format = target.kind.and_then(|kind| kind.format.indexed());
             let (contigs, used, has_program) = (Some(contigs), used.clone(), options.has_program);
             let lines = LineFile { format, header, contigs, listed, used, samples, has_program, has_index };
             Writer::Lines(Box::new(LineWriter::new(file.clone(), lines).map_err(refused)?))

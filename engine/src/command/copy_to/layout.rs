@@ -5,7 +5,7 @@ mod reads;
 use arrow::{array::RecordBatch, datatypes::Schema};
 use genomdb_formats::{
     AlignmentEncoder, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder, VariantHeader,
-    merged_feature_header, variant_fields,
+    interval_list_header, merged_feature_header, variant_fields,
 };
 use genomdb_genome::{
     Contig, ContigId, Contigs,
@@ -142,7 +142,7 @@ impl Records {
                 let encoder = VariantEncoder::new(rows, (&header, &samples), sources);
                 (header, Encoder::Variants(encoder))
             }
-            RecordFormat::Features(format) => features(format, &files, rows, seen.bed_columns),
+            RecordFormat::Features(format) => features(format, &files, rows, seen.bed_columns)?,
         };
         Ok(Layout { header, contigs, listed, samples, encoder })
     }
@@ -215,10 +215,21 @@ fn features(
     files: &[&Origin],
     layout: RowLayout,
     bed_columns: usize,
-) -> (Vec<u8>, Encoder) {
+) -> Result<(Vec<u8>, Encoder), QueryError> {
     let sources = files.iter().filter_map(|file| Some((*file, file.feature_format()?)));
     let headers: Vec<_> = sources.clone().map(|(file, format)| (format, file.header.as_slice())).collect();
-    let header = merged_feature_header(format, &headers);
+    let header = match format {
+        FeatureFormat::IntervalList
+            if !matches!(headers[..], [(FeatureFormat::IntervalList, _)])
+                || !layout.unchanged.contains("chrom") =>
+        {
+            interval_list_header(&layout.written_contigs).map_err(|contig| {
+                QueryError::invalid(format!("an interval list needs the length of contig `{contig}`"))
+                    .with_hint("a table with a reference has the lengths of its contigs")
+            })?
+        }
+        _ => merged_feature_header(format, &headers),
+    };
     // Rows whose source is not known are of the format that all sources have.
     let common = headers
         .first()
@@ -226,5 +237,5 @@ fn features(
         .filter(|first| headers.iter().all(|(other, _)| other == first));
     let format = common.filter(|common| common.is_bed() && format.is_bed()).unwrap_or(format);
     let sources = sources.map(|(file, format)| (file.summary.name.clone(), format)).collect();
-    (header, Encoder::Features(FeatureEncoder { layout, format, sources, bed_columns }))
+    Ok((header, Encoder::Features(FeatureEncoder { layout, format, sources, bed_columns })))
 }

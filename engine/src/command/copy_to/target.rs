@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use genomdb_formats::RecordFormat;
+use genomdb_formats::{FileType, Format as RecordsAs, RecordFormat};
 use genomdb_genome::feature::FeatureFormat;
 use genomdb_layout::catalog::{SourceSummary, TableKind};
 use parking_lot::Mutex;
@@ -78,20 +78,19 @@ impl Target {
 
     /// Returns the records that the file holds, if it has a header or lines with coordinates.
     pub(super) fn records(&self) -> Result<Option<RecordFormat>, QueryError> {
-        Ok(Some(match (self.kind.map(|kind| kind.kind), self.ending.as_str()) {
-            (Some(TableKind::Alignments), _) => RecordFormat::Alignments,
-            (Some(TableKind::Variants), _) => RecordFormat::Variants,
-            (Some(TableKind::Features), "gff3" | "gff") => RecordFormat::Features(FeatureFormat::Gff3),
-            (Some(TableKind::Features), "gtf") => RecordFormat::Features(FeatureFormat::Gtf),
-            (Some(TableKind::Features), "wig") => {
+        let Some(FileKind { kind, format }) = self.kind else { return Ok(None) };
+        Ok(match (kind, format.features()) {
+            (TableKind::Alignments, _) => Some(RecordFormat::Alignments),
+            (TableKind::Variants, _) => Some(RecordFormat::Variants),
+            (_, Some(FeatureFormat::Wiggle)) => {
                 return Err(QueryError::invalid(
                     "a wiggle line has a position only in the context of its whole file",
                 )
                 .with_hint("SELECT chrom, start, end, score gives the rows of a .bedgraph"));
             }
-            (Some(TableKind::Features), _) => RecordFormat::Features(FeatureFormat::Bed),
-            _ => return Ok(None),
-        }))
+            (_, Some(format)) if format.is_bed() => Some(RecordFormat::Features(FeatureFormat::Bed)),
+            (_, format) => format.map(RecordFormat::Features),
+        })
     }
 
     /// Returns the format of rows of any columns.
@@ -107,50 +106,37 @@ impl Target {
 /// A kind of files that are the text of a source.
 #[derive(Clone, Copy)]
 pub(super) struct FileKind {
-    pub(super) endings: &'static [&'static str],
     /// The kind of the records.
     pub(super) kind: TableKind,
-    /// The formats of the sources that such a file is made of.
-    formats: &'static [&'static str],
+    pub(super) format: RecordsAs,
 }
 
 impl FileKind {
-    const ALL: [Self; 8] = [
-        Self::new(&["sam", "bam", "cram"], TableKind::Alignments, &["SAM", "BAM", "CRAM"]),
-        Self::new(&["vcf", "bcf"], TableKind::Variants, &["VCF", "BCF"]),
-        Self::new(
-            &["bed", "bedgraph", "narrowpeak", "broadpeak", "bedpe", "bedmethyl"],
-            TableKind::Features,
-            &["BED", "bedGraph", "narrowPeak", "broadPeak", "BEDPE", "bedMethyl"],
-        ),
-        Self::new(&["gff3", "gff"], TableKind::Features, &["GFF3"]),
-        Self::new(&["gtf"], TableKind::Features, &["GTF"]),
-        Self::new(&["wig"], TableKind::Features, &["wiggle"]),
-        Self::new(&["fasta", "fa", "fna", "faa"], TableKind::Sequences, &["FASTA"]),
-        Self::new(&["fastq", "fq"], TableKind::Sequences, &["FASTQ"]),
-    ];
-
-    const fn new(
-        endings: &'static [&'static str],
-        kind: TableKind,
-        formats: &'static [&'static str],
-    ) -> Self {
-        Self { endings, kind, formats }
-    }
-
     /// Refuses a source whose records are not those of such a file.
     pub(super) fn takes(self, source: &SourceSummary) -> Result<(), QueryError> {
-        if self.formats.contains(&source.format.as_str()) {
+        let alike = FileType::all()
+            .iter()
+            .filter(|known| known.is_written && known.format.has_records_of(self.format));
+        let formats: Vec<String> = alike.map(|known| known.format.to_string()).collect();
+        if formats.contains(&source.format) {
             return Ok(());
         }
-        let (SourceSummary { name, format, .. }, formats) = (source, self.formats.join(" or "));
+        let (SourceSummary { name, format, .. }, formats) = (source, formats.join(" or "));
         Err(QueryError::invalid(format!(
             "'{name}' was loaded from {format}, and cannot be written as {formats}"
         )))
     }
 
-    /// Returns the kind of files with an ending; `None` for one with rows of any columns.
-    pub(super) fn of(ending: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.endings.contains(&ending))
+    /// Returns the kind of files with an extension; `None` for one with rows of any columns.
+    pub(super) fn of(extension: &str) -> Option<Self> {
+        let format = FileType::of_extension(extension).filter(|known| known.is_written)?.format;
+        let kind = match format {
+            RecordsAs::Sam | RecordsAs::Bam | RecordsAs::Cram => TableKind::Alignments,
+            RecordsAs::Vcf | RecordsAs::Bcf => TableKind::Variants,
+            RecordsAs::Features(_) => TableKind::Features,
+            RecordsAs::Fasta | RecordsAs::Fastq => TableKind::Sequences,
+            _ => return None,
+        };
+        Some(Self { kind, format })
     }
 }

@@ -54,6 +54,15 @@ impl Attributes {
             maps.entries(row).for_each(|entry| push(maps.keys.value(entry), (values, entry), &mut pairs));
         }
         let own = line.filter(|(source, _)| *source == format).map(|(_, text)| text);
+        match format {
+            FeatureFormat::IntervalList => return Ok(Vec::new()),
+            FeatureFormat::Paf => {
+                let reason = "PAF needs the unchanged attributes of a PAF record";
+                let own = own.filter(|_| pairs == spelled);
+                return own.map(<[u8]>::to_vec).ok_or_else(|| Fault::new("attributes", reason));
+            }
+            _ => {}
+        }
         if !format.is_bed() {
             for (key, cells) in &self.added {
                 pairs.retain(|(known, _)| known != key);

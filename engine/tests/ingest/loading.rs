@@ -1,0 +1,176 @@
+//! The options of a load, and files that come back byte for byte.
+
+use std::fs;
+
+use genomdb_engine::Principal;
+
+use crate::node::TestNode;
+
+const VCF: &str = "##fileformat=VCFv4.2\n##contig=<ID=c>\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\n\
+    c\t9\t.\tA\tG\t.\t.\t.\nc\t5\t.\tC\tT\t.\t.\t.\n";
+const INTERVALS: &str =
+    "@HD\tVN:1.6\n@SQ\tSN:c\tLN:99\tUR:x\n@SQ\tSN:b\tLN:7\nc\t11\t20\t-\tone\nb\t1\t1\t+\t.\n";
+const PAF: &str = "q\t90\t1\t80\t+\tc\t99\t10\t89\t70\t79\t60\ttp:A:P\nu\t50\t0\t0\t*\t*\t0\t0\t0\t0\t0\t0\n";
+
+struct Files(TestNode);
+
+impl Files {
+    fn new() -> Self {
+        let mut test = TestNode::new();
+        test.session = test.node.session(Principal::local());
+        Self(test)
+    }
+
+    fn path(&self, name: &str) -> String {
+        self.0.folder.path().join(name).display().to_string()
+    }
+
+    /// Writes a file and loads it; returns the message of the statement.
+    async fn load(&self, table: &str, (name, text): (&str, &str), options: &str) -> String {
+        fs::write(self.path(name), text).unwrap();
+        let statement = format!("COPY {table} FROM '{}' {options}", self.path(name));
+        self.0.ask(&statement).await.unwrap_or_else(|error| format!("error: {error}"))
+    }
+
+    async fn export(&self, subject: &str, name: &str) -> String {
+        match self.0.ask(&format!("COPY {subject} TO '{}'", self.path(name))).await {
+            Ok(_) => fs::read_to_string(self.path(name)).unwrap(),
+            Err(error) => format!("error: {error}"),
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_text_comes_back_with_its_line_endings() {
+    let files = Files::new();
+    let header = VCF.split_inclusive('\n').take(3).collect::<String>();
+    let texts = [
+        ("a.vcf", VCF),
+        ("b.vcf", &header),
+        ("c.bed", "#c\nc\t1\t5\n#between\nc\t7\t9\n"),
+        ("d.gff3", "##gff-version 3\nc\tx\tgene\t1\t9\t.\t+\t.\tID=a\n##FASTA\n>c\nAC\n"),
+        ("e.interval_list", INTERVALS),
+        ("f.paf", PAF),
+    ];
+    let mut tables = (0..).map(|number| format!("t{number}"));
+    for (name, text) in texts {
+        let crlf = text.replace('\n', "\r\n");
+        let saved = [
+            text.to_owned(),
+            text.trim_end().to_owned(),
+            format!("{text}\n\n"),
+            format!("{crlf}\r\n"),
+            text.replace('\n', "\r"),
+            crlf,
+        ];
+        for (text, table) in saved.iter().zip(&mut tables) {
+            // Only a first line that ends in LF can be told from an interval list or a VCF.
+            if !text.contains('\n') && !name.ends_with(".bed") {
+                continue;
+            }
+            assert!(files.load(&table, (name, text), "").await.starts_with("COPY"), "{text:?}");
+            assert_eq!(&files.export(&table, &format!("out.{name}")).await, text);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_with_more_contigs_than_header_bytes_comes_back() {
+    let files = Files::new();
+    let text: String = (0..70_000).map(|number| format!("c{number}\t1\t5\n")).collect();
+    files.load("t", ("many.bed", &text), "").await;
+    assert!(files.export("t", "out.bed").await == text);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rows_become_an_interval_list_or_a_paf() {
+    let files = Files::new();
+    files.load("i", ("a.interval_list", INTERVALS), "").await;
+    files.load("p", ("a.paf", PAF), "").await;
+    files.load("b", ("a.bed", "c\t3\t5\n"), "").await;
+    for (query, name, expected) in [
+        ("(FROM i WHERE chrom = 'c')", "o.interval_list", INTERVALS.replace("b\t1\t1\t+\t.\n", "").as_str()),
+        ("(FROM p WHERE score > 0)", "o.interval_list", "@HD\tVN:1.6\n@SQ\tSN:c\tLN:99\nc\t11\t89\t+\tq\n"),
+        ("(SELECT chrom, start, \"end\", name FROM i)", "o.bed", "c\t10\t20\tone\nb\t0\t1\t.\n"),
+        ("(FROM p)", "o.paf", PAF),
+        (
+            "(SELECT * REPLACE (upper(name) AS name) FROM p)",
+            "o.paf",
+            &PAF.replace("q\t", "Q\t").replace("u\t", "U\t"),
+        ),
+        ("b", "o.interval_list", "error: an interval list needs the length of contig `c`"),
+    ] {
+        assert_eq!(files.export(query, name).await, expected, "{query}");
+    }
+    assert!(files.export("b", "o.paf").await.contains("PAF needs the unchanged attributes"));
+    assert!(files.export("b", "o.bw").await.contains("cannot be written as `.bw`"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_changed_file_warns_or_replaces_its_source() {
+    let files = Files::new();
+    for (table, name, [old, new, bad]) in [
+        ("b", "a.bed", ["c\t1\t5\n", "c\t1\t5\nc\t6\t9\n", "c\t1\t5\nc\t2\t4\nc\t3\t4\nc\t9\tx\n"]),
+        ("s", "a.csv", ["n,m\n1,2\n", "n,m\n1,2\n3,4\n", "n,m\n1,2\n3,4\n5,6\n7,8,9\n"]),
+    ] {
+        let count = async || files.0.rows(&format!("SELECT count(*) FROM {table}")).await.concat();
+        assert_eq!(files.load(table, (name, old), "(REPLACE)").await, "COPY 1");
+        assert_eq!(files.load(table, (name, new), "(REPLACE)").await, "COPY 2");
+        assert_eq!(files.load(table, (name, new), "(REPLACE)").await, "COPY 2");
+        assert!(files.load(table, (name, bad), "(REPLACE)").await.starts_with("error"));
+        assert_eq!(count().await, "2");
+        files.load(table, (name, bad), "(REPLACE, ON_BAD_RECORD 'skip')").await;
+        assert_eq!(count().await, "3");
+        let warned = files.load(table, (name, old), "").await;
+        assert!(warned.contains(&format!("{name}#2: the table keeps its other source '{name}'")), "{warned}");
+        assert_eq!(count().await, "4");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn options_override_the_detection() {
+    let files = Files::new();
+    let pairs = "c\t1\t5\tc\t7\t9\n";
+    for (table, text, options, columns, expected) in [
+        ("a", pairs, "", "attributes['start2']", "7"),
+        ("b", pairs, "(FORMAT bed)", "name, score", "c|7.0"),
+        ("c", pairs, "(FORMAT tsv, HEADER FALSE)", "column6", "9"),
+        ("d", "x:y\n1,5:2\n", "(DELIMITER ':')", "y", "2"),
+        ("e", VCF, "(FORMAT bam)", "count(*)", "2"),
+    ] {
+        assert!(files.load(table, ("file.txt", text), options).await.starts_with("COPY"), "{options}");
+        assert_eq!(files.0.rows(&format!("SELECT {columns} FROM {table}")).await, [expected]);
+    }
+    let book = files.path("book.xlsx");
+    files.0.ask(&format!("COPY (SELECT 7 AS n) TO '{book}'")).await.unwrap();
+    assert_eq!(files.0.rows(&format!("FROM read_xlsx('{book}', sheet => 'Sheet1')")).await, ["7"]);
+    let error = files.0.error(&format!("COPY f FROM '{book}' (SHEET 'Other')")).await;
+    assert!(error.contains("no sheet `Other`; its sheets are Sheet1"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_needed_columns_of_parquet_are_read() {
+    let files = Files::new();
+    let path = files.path("wide.parquet");
+    let query =
+        "SELECT md5(value::TEXT) AS hash, value AS a, {'x': value * 2} AS s, -value AS b FROM range(3000)";
+    files.0.ask(&format!("COPY ({query}) TO '{path}'")).await.unwrap();
+    // The pages of the first column no longer inflate.
+    let mut bytes = fs::read(&path).unwrap();
+    bytes[4..400].fill(0xff);
+    fs::write(&path, bytes).unwrap();
+    assert_eq!(files.0.rows(&format!("SELECT b, s.x FROM '{path}' WHERE a = 2999")).await, ["-2999|5998"]);
+    assert_eq!(files.0.rows(&format!("SELECT count(*) FROM '{path}'")).await, ["3000"]);
+    assert!(files.0.error(&format!("SELECT max(hash) FROM '{path}'")).await.contains("Parquet"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn feather_is_an_arrow_file_whatever_the_dictionaries_of_its_batches() {
+    let files = Files::new();
+    files.load("a", ("a.bed", "c\t3\t5\n"), "").await;
+    files.load("b", ("b.bed", "b\t1\t2\n"), "").await;
+    let path = files.path("o.feather");
+    files.0.ask(&format!("COPY (FROM a UNION ALL FROM b) TO '{path}'")).await.unwrap();
+    assert!(fs::read(&path).unwrap().starts_with(b"ARROW1"));
+    assert_eq!(files.0.rows(&format!("SELECT chrom, start FROM '{path}' ORDER BY 1")).await, ["b|1", "c|3"]);
+}

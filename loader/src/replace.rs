@@ -1,0 +1,79 @@
+//! A load that takes the place of the source with its name, in the transaction that makes it visible.
+
+use genomdb_formats::{Place, Slip};
+use genomdb_layout::catalog::Catalog;
+use genomdb_storage::{Storage, Transaction};
+use parking_lot::Mutex;
+
+use crate::{
+    Garbage, LoadError,
+    catalog::read_catalog,
+    drop::{Marked, conditions, mark},
+    input::Input,
+    load::Wish,
+};
+
+/// The kind of the warning for a file whose name another source has.
+pub(crate) const NAME_TAKEN: &str = "name of the source";
+
+/// The source that a load replaces, once it is marked.
+#[derive(Debug, Default)]
+pub(crate) struct Replaced(Mutex<Vec<Marked>>);
+
+impl Replaced {
+    /// Removes the source in the transaction that publishes its successor.
+    pub(crate) fn remove(&self, catalog: &mut Catalog, transaction: &mut Transaction) {
+        let marked = self.0.lock();
+        for old in marked.iter() {
+            let table = catalog.tables.iter().find(|table| table.id == old.table);
+            let Some((dataset, name)) = table.map(|table| (table.dataset.clone(), table.name.clone())) else {
+                continue;
+            };
+            if let Some(table) = catalog.table_mut(&dataset, &name) {
+                transaction.conditions.extend(conditions(std::slice::from_ref(old), &table.sources));
+                table.remove_source(old.source);
+            }
+        }
+    }
+
+    /// Returns the data of the source after the load has become visible.
+    pub(crate) fn garbage(&self, storage: &Storage) -> Option<Garbage> {
+        let marked = std::mem::take(&mut *self.0.lock());
+        // A later version only keeps the data for longer.
+        let version = || read_catalog(storage).map_or(u64::MAX, |catalog| catalog.version);
+        (!marked.is_empty()).then(|| Garbage::new(storage, version(), marked))
+    }
+}
+
+impl Wish {
+    /// Marks the source that the load replaces, if the table has one of its name.
+    pub(crate) fn mark_replaced(&self, storage: &Storage) -> Result<(), LoadError> {
+        let Some((replaced, name)) = self.replaced.as_ref().zip(self.name.as_ref()) else { return Ok(()) };
+        let catalog = read_catalog(storage)?;
+        if let Some(table) = catalog.table(&self.dataset, &self.table) {
+            let old: Vec<_> = table.sources.iter().filter(|source| source.name == *name).collect();
+            *replaced.0.lock() = mark(storage, table, &old)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the name of the source if it is known before the load is published.
+    pub(crate) fn replaced_name(&self) -> Option<String> {
+        self.name.clone().filter(|_| self.replaced.is_some())
+    }
+
+    /// Warns that a file got another `name` than its own: it may be a new version of a loaded one.
+    pub(crate) fn warning_of_name(&self, input: &Input, name: &str) -> Option<Slip> {
+        let own = input.name();
+        // Pipes and uploads share a default name.
+        let is_file = matches!(input, Input::File(_)) || input.path().contains("://");
+        (is_file && self.name.is_none() && !self.force && name != own).then(|| Slip {
+            kind: NAME_TAKEN,
+            first: Place::Header(None),
+            reason: format!(
+                "the table keeps its other source '{own}'; REPLACE (--replace) loads a file in its place"
+            ),
+            count: 1,
+        })
+    }
+}

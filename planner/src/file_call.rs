@@ -1,0 +1,109 @@
+//! `read_csv('x.txt', header => false)`: files with the options for reading them.
+//!
+//! Like a quoted file name, such a call is a table of the dataset [`FILES`](crate::FILES). Its name there is its text.
+
+use std::fmt;
+
+use genomdb_grammar::ast::{
+    Argument, ArgumentValue, Expr, ExprKind, LiteralKind, Name, QueryBody, Statement, TableKind,
+};
+
+const PREFIX: &str = "read_";
+/// The function that detects the format.
+const ANY_FORMAT: &str = "file";
+
+/// One or several files, and the options for reading them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FileCall {
+    /// The path, pattern or URL.
+    pub address: String,
+    /// The names and values of the options, `format` among them.
+    pub options: Vec<(String, String)>,
+}
+
+impl FileCall {
+    /// The option that gives tabular files the column `source`.
+    pub const SOURCE: &str = "source";
+
+    /// Reads the name of a table of files: a call, or an address.
+    pub fn of_table(name: &str) -> Self {
+        let call = || {
+            let Ok(Statement::Query(query)) = genomdb_grammar::parse(&format!("FROM {name}")) else {
+                return None;
+            };
+            let QueryBody::Select(select) = &query.body else { return None };
+            let TableKind::Function(function, arguments, _) = &select.from.first()?.table.kind else {
+                return None;
+            };
+            Self::of(function, arguments).filter(|call| call.to_string() == name)
+        };
+        let call = name.starts_with(PREFIX).then(call).flatten();
+        call.unwrap_or_else(|| Self { address: name.to_owned(), options: Vec::new() })
+    }
+
+    /// Whether a table function has the name of such a call.
+    pub(crate) fn is_named(function: &Name) -> bool {
+        matches!(&function.folded()[..], [name] if name.starts_with(PREFIX) && name != "read_groups")
+    }
+
+    /// Reads a call; `None` unless it has an address, and then named constants.
+    pub(crate) fn of(function: &Name, arguments: &[Argument]) -> Option<Self> {
+        let names = function.folded();
+        let format = names.first()?.strip_prefix(PREFIX).filter(|_| Self::is_named(function))?;
+        let (address, options) = arguments.split_first().filter(|(address, _)| address.name.is_none())?;
+        let format = (format != ANY_FORMAT).then(|| Some(("format".to_owned(), format.to_owned())));
+        let options =
+            options.iter().map(|option| Some((option.name.as_ref()?.0.folded(), constant(option)?)));
+        Some(Self {
+            address: constant(address)?,
+            options: format.into_iter().chain(options).collect::<Option<_>>()?,
+        })
+    }
+
+    #[must_use]
+    pub(crate) fn with(mut self, name: &str, value: &str) -> Self {
+        self.options.push((name.to_owned(), value.to_owned()));
+        self
+    }
+}
+
+fn constant(argument: &Argument) -> Option<String> {
+    let ArgumentValue::Expr(Expr { kind: ExprKind::Literal(literal), .. }) = &argument.value else {
+        return None;
+    };
+    match &literal.kind {
+        LiteralKind::Boolean(value) => Some(value.to_string()),
+        _ => crate::lower::text_of(literal).map(str::to_owned),
+    }
+}
+
+/// Writes the name of the table.
+impl fmt::Display for FileCall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let quoted = |text: &str| format!("'{}'", text.replace('\'', "''"));
+        if self.options.is_empty() {
+            return f.write_str(&self.address);
+        }
+        write!(f, "{PREFIX}{ANY_FORMAT}({}", quoted(&self.address))?;
+        for (name, value) in &self.options {
+            write!(f, ", {} => {}", crate::written(name), quoted(value))?;
+        }
+        f.write_str(")")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_name_of_a_table_holds_its_call() {
+        for address in ["a.csv", "it's (1).csv", "read_counts.tsv", "read_csv('x')", "a\\b\n"] {
+            let plain = FileCall::of_table(address);
+            assert_eq!((plain.address.as_str(), plain.options.len()), (address, 0));
+            let call = plain.with("format", "csv").with("delimiter", "'").with("order", "\t");
+            assert_eq!(FileCall::of_table(&call.to_string()), call);
+        }
+    }
+}
