@@ -1,6 +1,11 @@
 //! The load path: one file, from its bytes to rows that every later query sees.
 
-use std::{path::PathBuf, sync::Arc, time::Instant};
+use std::{
+    collections::HashSet,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Instant,
+};
 
 use genomdb_formats::{Aliases, OnBadRecord, Source, Tolerance};
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Progress};
@@ -36,6 +41,26 @@ pub struct LoadRequest {
     pub strict: bool,
     /// The treatment of records that cannot be read.
     pub on_bad_record: OnBadRecord,
+}
+
+/// Checks that no two of the files of one command have the same name: with `replace`, the second would take the place
+/// of the first.
+///
+/// # Errors
+///
+/// With the message for the user.
+pub fn check_names<'a>(
+    files: impl IntoIterator<Item = &'a Path>,
+    options: &LoadOptions,
+) -> Result<(), String> {
+    let mut names = HashSet::new();
+    match files.into_iter().filter_map(Path::file_name).find(|name| options.replace && !names.insert(*name)) {
+        Some(name) => Err(format!(
+            "several files are called `{}`; replace one at a time, each with a name",
+            name.display()
+        )),
+        None => Ok(()),
+    }
 }
 
 /// An observer of loads; called about ten times a second, from any thread.

@@ -126,7 +126,8 @@ pub(crate) fn detect_with(
 ) -> Result<(Compression, Format), FormatError> {
     let first = input.peek(PEEKED_BYTES)?;
     if let Some(format) = features::big::format_of(&first) {
-        return Ok((Compression::None, Format::Features(format)));
+        let requested = options.format.and_then(Format::features).filter(|requested| requested.is_bed());
+        return Ok((Compression::None, Format::Features(requested.unwrap_or(format))));
     }
     let unknown = |found: String| FormatError::UnknownFormat { file: input.name.clone(), found };
     let extension = extension(&input.name);

@@ -128,13 +128,17 @@ impl Sheet {
         }
         let names = has_names.then_some(first);
         let found = meanings(&columns, names.as_ref(), &mut findings)?;
-        let (columns, schema) = match table {
+        let (read_columns, schema) = match table {
             None => own_columns(&found, names.as_ref(), &mut findings)?,
             Some(table) => (columns_of(table, &found, names.as_ref(), &findings)?, Arc::clone(table)),
         };
         let on_bad_record = tolerance.on_bad_record;
-        let own_type = |column: &SheetColumn| Some(found.get(column.place?)?.data_type());
-        let widened = widened(&schema, columns.iter().map(own_type));
+        let own = read_columns.iter().map(|column| {
+            let own = columns.get(column.place?).filter(|own| own.has_value)?;
+            Some((own, *found.get(column.place?)?))
+        });
+        let widened = widened_by(&schema, &own.collect::<Vec<_>>(), table.is_none(), &mut findings);
+        let columns = read_columns;
         Ok(Self { format, has_names, columns, schema, widened, slips: findings.slips, on_bad_record, read })
     }
 
@@ -143,7 +147,8 @@ impl Sheet {
         &self.schema
     }
 
-    /// Returns the columns of the table, with wider types where its own cannot hold the values of this file.
+    /// Returns the columns of the table, with wider types where its own cannot hold the values of this file. Without a
+    /// table, a column without values is of the type Null.
     pub fn widened_schema(&self) -> &SchemaRef {
         &self.widened
     }
@@ -157,6 +162,34 @@ impl Sheet {
     pub fn slips(&self) -> &[Slip] {
         self.slips.found()
     }
+}
+
+/// Returns a schema that also holds the values of a sheet, whose columns are `None` where it has none. These are of
+/// the type Null if the schema `is_own`, so that another file decides.
+fn widened_by(
+    schema: &Schema,
+    own: &[Option<(&Column, Meaning)>],
+    is_own: bool,
+    findings: &mut Findings,
+) -> SchemaRef {
+    let numbers = widened(schema, own.iter().map(|own| Some((*own)?.1.data_type())));
+    let fields = numbers.fields().iter().zip(own).map(|(field, own)| match own {
+        None if is_own => Arc::new(Field::clone(field).with_data_type(DataType::Null)),
+        Some((column, Meaning::Text)) if field.data_type().is_numeric() => {
+            if let Some(value) = &column.padded {
+                let reason = || {
+                    format!(
+                        "{}: `{value}` loses its leading zeros in the table's column of numbers",
+                        field.name()
+                    )
+                };
+                findings.slips.note("leading zeros", reason);
+            }
+            Arc::new(Field::clone(field).with_data_type(DataType::Utf8))
+        }
+        _ => Arc::clone(field),
+    });
+    Arc::new(Schema::new_with_metadata(fields.collect::<Vec<_>>(), schema.metadata().clone()))
 }
 
 /// Adds a row to what is known of the columns.

@@ -80,6 +80,14 @@ pub enum LoadError {
         /// The name.
         name: String,
     },
+    /// A load is to replace the source with its file's name, which several loaded files had.
+    #[error(
+        "several sources come from files called `{name}`; give the name of the one to replace, as SHOW SOURCES has it"
+    )]
+    SeveralOfName {
+        /// The name of the file.
+        name: String,
+    },
     /// The lease of the process expired, and others may have removed its data.
     #[error(
         "this process lost its lease, and others may have removed what it wrote: it was stopped or cut off for \

@@ -15,7 +15,7 @@ use std::{
 
 use arrow_array::{RecordBatch, StringArray};
 use arrow_schema::{DataType, FieldRef, Schema};
-use genomdb_formats::ReadOptions;
+use genomdb_formats::{Format, ReadOptions};
 use genomdb_genome::RegionSet;
 use genomdb_layout::{
     block::{Field, PartRows},
@@ -108,6 +108,18 @@ impl FileTable {
             files.push(file);
         }
         let mut entry = table.ok_or_else(|| LoadError::NoFile { name: name.to_owned() })?;
+        // A column for which no sheet has a value is one of strings.
+        if files
+            .first()
+            .is_some_and(|first| !matches!(first.format, Format::Parquet | Format::Arrow | Format::Json))
+            && entry.kind == TableKind::Rows
+        {
+            let fields = entry.schema.fields().iter().map(|field| match field.data_type() {
+                DataType::Null => Arc::new(field.as_ref().clone().with_data_type(DataType::Utf8)),
+                _ => Arc::clone(field),
+            });
+            entry.schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
+        }
         files.iter_mut().for_each(|file| file.adopt(&entry.schema));
         let names = distinct_names(&files.iter().map(DataFile::name).collect::<Vec<_>>());
         entry.sources.iter_mut().zip(names).for_each(|(source, name)| source.name = name);

@@ -88,7 +88,7 @@ pub fn load_with(
     }
     let input = Input::new(source, &config.spill_folder);
     let options = OpenOptions { reference, threads: config.threads };
-    let (finds_contigs, replaced) = (false, replace.then(Arc::<Replaced>::default));
+    let (finds_contigs, replaced) = (false, replace.then(|| Arc::new(Replaced::new(name.is_some()))));
     let wish = Wish {
         dataset,
         table,

@@ -17,13 +17,21 @@ use crate::{
 pub(crate) const NAME_TAKEN: &str = "name of the source";
 
 /// The source that a load replaces, once it is marked.
-#[derive(Debug, Default)]
-pub(crate) struct Replaced(Mutex<Vec<Marked>>);
+#[derive(Debug)]
+pub(crate) struct Replaced {
+    marked: Mutex<Vec<Marked>>,
+    /// Whether the user has named the source.
+    is_named: bool,
+}
 
 impl Replaced {
+    pub(crate) fn new(is_named: bool) -> Self {
+        Self { marked: Mutex::default(), is_named }
+    }
+
     /// Removes the source in the transaction that publishes its successor.
     pub(crate) fn remove(&self, catalog: &mut Catalog, transaction: &mut Transaction) {
-        let marked = self.0.lock();
+        let marked = self.marked.lock();
         for old in marked.iter() {
             let table = catalog.tables.iter().find(|table| table.id == old.table);
             let Some((dataset, name)) = table.map(|table| (table.dataset.clone(), table.name.clone())) else {
@@ -38,7 +46,7 @@ impl Replaced {
 
     /// Returns the data of the source after the load has become visible.
     pub(crate) fn garbage(&self, storage: &Storage) -> Option<Garbage> {
-        let marked = std::mem::take(&mut *self.0.lock());
+        let marked = std::mem::take(&mut *self.marked.lock());
         // A later version only keeps the data for longer.
         let version = || read_catalog(storage).map_or(u64::MAX, |catalog| catalog.version);
         (!marked.is_empty()).then(|| Garbage::new(storage, version(), marked))
@@ -51,8 +59,12 @@ impl Wish {
         let Some((replaced, name)) = self.replaced.as_ref().zip(self.name.as_ref()) else { return Ok(()) };
         let catalog = read_catalog(storage)?;
         if let Some(table) = catalog.table(&self.dataset, &self.table) {
+            let numbered = format!("{name}#");
+            if !replaced.is_named && table.sources.iter().any(|source| source.name.starts_with(&numbered)) {
+                return Err(LoadError::SeveralOfName { name: name.clone() });
+            }
             let old: Vec<_> = table.sources.iter().filter(|source| source.name == *name).collect();
-            *replaced.0.lock() = mark(storage, table, &old)?;
+            *replaced.marked.lock() = mark(storage, table, &old)?;
         }
         Ok(())
     }
@@ -71,7 +83,7 @@ impl Wish {
             kind: NAME_TAKEN,
             first: Place::Header(None),
             reason: format!(
-                "the table keeps its other source '{own}'; REPLACE (--replace) loads a file in its place"
+                "the table keeps its other source '{own}'; if this is a new version of it, DROP SOURCE removes the old one"
             ),
             count: 1,
         })

@@ -48,6 +48,7 @@ fn options(arguments: &Load) -> Result<LoadOptions, String> {
     {
         value.iter().try_for_each(|value| options.read.set(name, value))?;
     }
+    genomdb_engine::load::check_names(arguments.files.iter().map(AsRef::as_ref), &options)?;
     Ok(options)
 }
 

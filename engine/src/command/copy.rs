@@ -1,6 +1,6 @@
 //! `COPY table FROM 'file'`: loading files by a statement.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use genomdb_formats::OnBadRecord;
 use genomdb_grammar::ast::{Copy, CopySource, CopyTarget, OptionEntry, OptionValue, OptionValueKind};
@@ -48,6 +48,8 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Answer
             "`name` gives one source its name, and there are several files",
         ));
     }
+    let paths = files.iter().map(|file| Path::new(&file.value));
+    crate::load::check_names(paths, &options).map_err(|reason| QueryError::at(copy.at.0, reason))?;
     let (mut records, mut warnings) = (0, Vec::new());
     for file in files {
         let request = LoadRequest { path: Some(PathBuf::from(&file.value)), ..template.clone() };

@@ -207,7 +207,9 @@ impl ResultFile {
             file.settle()
         };
         let files = files.into_iter().map(beside).collect::<Result<Vec<_>, _>>()?;
+        let replaced = (!matches!(file.naming, Naming::InPlace)).then(|| file.name.clone());
         file.publish()?;
+        replaced.as_deref().map_or(Ok(()), remove_indexes)?;
         files.into_iter().try_for_each(Settled::publish)
     }
 
@@ -248,6 +250,17 @@ impl ResultFile {
             Output::Compressed(writer) => writer.get_mut().get_mut(),
         }
     }
+}
+
+/// Removes the indexes of the local file that a new one has replaced: other programs would misread the new one by them.
+fn remove_indexes(file: &Path) -> Result<(), ResultFileError> {
+    for extension in ["bai", "csi", "tbi", "crai", "fai", "gzi"] {
+        let index = file.with_added_extension(extension);
+        if index.is_file() {
+            std::fs::remove_file(&index).map_err(|source| unwritable(&index, source))?;
+        }
+    }
+    Ok(())
 }
 
 /// A file that lacks nothing but its name.

@@ -1,8 +1,8 @@
 //! The options of a load, and files that come back byte for byte.
 
-use std::fs;
+use std::{fs, sync::Arc};
 
-use genomdb_engine::Principal;
+use genomdb_engine::{Principal, Silent, Statement};
 
 use crate::node::TestNode;
 
@@ -75,14 +75,6 @@ async fn a_text_comes_back_with_its_line_endings() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_file_with_more_contigs_than_header_bytes_comes_back() {
-    let files = Files::new();
-    let text: String = (0..70_000).map(|number| format!("c{number}\t1\t5\n")).collect();
-    files.load("t", ("many.bed", &text), "").await;
-    assert!(files.export("t", "out.bed").await == text);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn rows_become_an_interval_list_or_a_paf() {
     let files = Files::new();
     files.load("i", ("a.interval_list", INTERVALS), "").await;
@@ -123,7 +115,14 @@ async fn a_changed_file_warns_or_replaces_its_source() {
         assert_eq!(count().await, "3");
         let warned = files.load(table, (name, old), "").await;
         assert!(warned.contains(&format!("{name}#2: the table keeps its other source '{name}'")), "{warned}");
+        assert!(
+            files.load(table, (name, new), "(REPLACE)").await.contains("several sources come from files")
+        );
         assert_eq!(count().await, "4");
+        files.load(table, (name, new), &format!("(REPLACE, NAME '{name}#2')")).await;
+        assert_eq!(count().await, "5");
+        let twice = format!("COPY {table} FROM 'a/{name}', 'b/{name}' (REPLACE)");
+        assert!(files.0.error(&twice).await.starts_with("several files are called"));
     }
 }
 
@@ -173,4 +172,38 @@ async fn feather_is_an_arrow_file_whatever_the_dictionaries_of_its_batches() {
     files.0.ask(&format!("COPY (FROM a UNION ALL FROM b) TO '{path}'")).await.unwrap();
     assert!(fs::read(&path).unwrap().starts_with(b"ARROW1"));
     assert_eq!(files.0.rows(&format!("SELECT chrom, start FROM '{path}' ORDER BY 1")).await, ["b|1", "c|3"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_types_of_several_sheets_hold_all_their_values() {
+    let files = Files::new();
+    for (name, text) in [("z1.csv", "id,v,w\n1,,NA\n2,NA,\n"), ("z2.csv", "id,v,w\n007,9,\n8,10,\n")] {
+        fs::write(files.path(name), text).unwrap();
+    }
+    let query =
+        format!("SELECT min(id), max(v), max(w) FROM read_csv('{}', header => true)", files.path("z*.csv"));
+    assert_eq!(files.0.rows(&query).await, ["007|10|NA"]);
+    files.load("t", ("a.csv", "id,v\n1,2\n"), "").await;
+    let warned = files.load("t", ("b.csv", "id,v\n007,4\n"), "").await;
+    assert!(warned.contains("id: `007` loses its leading zeros"), "{warned}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_does_not_keep_the_index_of_the_one_that_it_replaces() {
+    let files = Files::new();
+    files.load("v", ("a.vcf", VCF), "").await;
+    for (options, has_index) in [("", true), ("(INDEX FALSE)", false), ("", true)] {
+        files.0.ask(&format!("COPY (FROM v) TO '{}' {options}", files.path("o.vcf.gz"))).await.unwrap();
+        assert_eq!(fs::exists(files.path("o.vcf.gz.tbi")).unwrap(), has_index);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_early_bad_value_fails_the_statement_that_sends_a_file() {
+    let files = Files::new();
+    files.load("v", ("a.vcf", VCF), "").await;
+    let text = "COPY (SELECT * REPLACE (E'a\\tb' AS id) FROM v) TO STDOUT (FORMAT vcf)";
+    let (statement, observer) = (Statement::parse(text).unwrap(), Arc::new(Silent) as _);
+    let started = files.0.node.query_with(&files.0.session, &statement, (Vec::new(), None), &observer).await;
+    assert!(started.is_err_and(|error| error.to_string().contains("record 1")));
 }

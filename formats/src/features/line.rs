@@ -179,7 +179,7 @@ pub fn texts<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureTexts<'a> {
             FeatureTexts { score: word(fields.len().saturating_sub(1)), ..FeatureTexts::default() }
         }
         FeatureFormat::IntervalList => {
-            FeatureTexts { strand: word(3), name: field(4), attributes: rest(5), ..FeatureTexts::default() }
+            FeatureTexts { strand: word(3), name: word(4), attributes: rest(5), ..FeatureTexts::default() }
         }
         FeatureFormat::Paf => FeatureTexts {
             name: field(0),

@@ -137,7 +137,9 @@ pub(super) struct Column {
     /// Whether each of [`MEANINGS`] fits all texts so far.
     fits: [bool; MEANINGS.len()],
     /// Whether a text had a value.
-    has_value: bool,
+    pub(super) has_value: bool,
+    /// The first number with leading zeros.
+    pub(super) padded: Option<String>,
     /// Whether a comma stood where it can only begin a fraction.
     has_fraction: bool,
     /// The first text that may stand for no value.
@@ -155,6 +157,7 @@ impl Default for Column {
         Self {
             fits: [true; MEANINGS.len()],
             has_value: false,
+            padded: None,
             has_fraction: false,
             missing: None,
             out_of_range: None,
@@ -181,6 +184,13 @@ impl Column {
             return;
         }
         self.has_value = true;
+        if self.padded.is_none()
+            && cell.len() > 1
+            && cell.starts_with('0')
+            && cell.bytes().all(|byte| byte.is_ascii_digit())
+        {
+            self.padded = Some(cell.to_owned());
+        }
         for (fits, meaning) in self.fits.iter_mut().zip(MEANINGS) {
             *fits = *fits && can_mean(cell, meaning);
         }

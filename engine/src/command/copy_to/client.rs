@@ -61,11 +61,16 @@ pub(super) async fn rows(
         let records = Arc::new(UInt64Array::from(vec![records]));
         RecordBatch::try_new(Arc::clone(&known), vec![bytes, records]).map_err(DataFusionError::from)
     };
-    let Some(first) = chunks.recv().await else {
-        let only = row(b"", Some(joined(work).await?));
-        return Ok(Box::pin(RecordBatchStreamAdapter::new(schema, stream::iter([only]))));
-    };
-    let first = stream::iter([row(&first, None)]);
+    let mut first = Vec::new();
+    // A writer that fails still sends what it has buffered, so one chunk does not show that the work goes on.
+    while first.len() < 2 {
+        let Some(bytes) = chunks.recv().await else {
+            first.push(row(b"", Some(joined(work).await?)));
+            return Ok(Box::pin(RecordBatchStreamAdapter::new(schema, stream::iter(first))));
+        };
+        first.push(row(&bytes, None));
+    }
+    let first = stream::iter(first);
     let rest = stream::unfold(Some((chunks, work, stopping)), move |state| {
         let row = row.clone();
         async move {

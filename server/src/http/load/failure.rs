@@ -53,6 +53,7 @@ fn class(error: &LoadError) -> (StatusCode, &'static str) {
         LoadError::Contigs { .. } => (StatusCode::CONFLICT, "contigs"),
         LoadError::Duplicate { .. } => (StatusCode::CONFLICT, "duplicate"),
         LoadError::NameTaken { .. }
+        | LoadError::SeveralOfName { .. }
         | LoadError::WrongKind { .. }
         | LoadError::SeveralSamples { .. }
         | LoadError::SourceBusy { .. }
