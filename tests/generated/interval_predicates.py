@@ -1,7 +1,7 @@
 """Predicates on an interval and a region, or on two intervals, each with its definition in plain SQL."""
 
 from dialect import either
-from records import COMMON_CONTIGS
+from records import COMMON_CONTIGS, CONTIG_LENGTH
 from scope import Choices, Scope
 
 # The name of a contig is a region without an end.
@@ -28,7 +28,7 @@ def region(rng: Choices, contigs: tuple[str, ...]) -> tuple[str, str, int, int]:
     start = rng.randrange(0, 80, 5)
     end = start + rng.choice([1, 10, 40, 80])
     text = rng.choice([f"'{chrom}:{start + 1}-{end}'", f"'{chrom}:[{start},{end})'"])
-    return (f"'{chrom}'", chrom, 0, _NO_END) if rng.percent(15) else (text, chrom, start, end)
+    return (f"'{chrom}'", chrom, 0, CONTIG_LENGTH) if rng.percent(15) else (text, chrom, start, end)
 
 
 def region_predicate(rng: Choices, scope: Scope) -> str:
@@ -38,7 +38,7 @@ def region_predicate(rng: Choices, scope: Scope) -> str:
     for _ in range(rng.choice([1, 1, 1, 2])):
         literal, chrom, start, end = region(rng, contigs)
         literals.append(literal)
-        bounds = _OPERATORS[operator].format(a=alias, start=start, end=end)
+        bounds = _OPERATORS[operator].format(a=alias, start=start, end=end if ":" in literal else _NO_END)
         definitions.append(f"{alias}.chrom = '{chrom}' AND {bounds}")
     quantifier, connective = rng.choice([("ANY", " OR "), ("ANY", " OR "), ("ALL", " AND ")])
     definition = connective.join(definitions)

@@ -5,7 +5,10 @@ use std::{path::PathBuf, process::Command};
 
 use clap::Args;
 
-use crate::{TaskError, verify::workspace_root};
+use crate::{
+    TaskError,
+    verify::{target_directory, workspace_root},
+};
 
 /// The arguments of `cargo xtask bench-serve`.
 #[derive(Debug, Args)]
@@ -23,8 +26,7 @@ pub(crate) fn run(args: &BenchServeArgs) -> Result<(), TaskError> {
     let root = workspace_root()?;
     let build = ["build", "--release", "--workspace", "--bin", "genomdb", "--bin", "bench_serve"];
     run_to_end(crate::cargo().args(build).current_dir(&root))?;
-    let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
-    let release = root.join(target).join("release");
+    let release = target_directory(&root).join("release");
     let mut command = Command::new(release.join("bench_serve"));
     command.arg(release.join("genomdb")).arg(&args.data).arg(args.seconds.to_string());
     run_to_end(&mut command)

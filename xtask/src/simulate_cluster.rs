@@ -11,7 +11,10 @@ use std::{
 
 use clap::Args;
 
-use crate::{TaskError, say, verify::workspace_root};
+use crate::{
+    TaskError, say,
+    verify::{target_directory, workspace_root},
+};
 
 /// The arguments of `cargo xtask simulate-cluster`.
 #[derive(Debug, Args)]
@@ -47,7 +50,7 @@ pub(crate) fn run(args: &SimulateClusterArgs) -> Result<(), TaskError> {
         None => parse(&args.seeds)?,
     };
     say(&format!("-- simulation of seeds {first}..{end}, built in {}", target.display()))?;
-    let built = finish(start(test(&root, &target).args(["--lib", "--no-run"]))?)?;
+    let built = finish(start(test(&root, &target, args).args(["--lib", "--no-run"]))?)?;
     if !built {
         return Err(TaskError::Input("the simulation does not build".to_owned()));
     }
@@ -77,7 +80,7 @@ fn lane(
     let mut begin = seeds.start;
     while begin < seeds.end && (passed || args.failures > 1) {
         let end = begin.saturating_add(SEEDS).min(seeds.end);
-        let mut command = test(root, target);
+        let mut command = test(root, target, args);
         command.args(["--lib", "--", "--exact", "simulation::tests::seeds", "--nocapture"]);
         command.env("GENOMDB_SIM_SEEDS", format!("{begin}..{end}"));
         command.env("GENOMDB_SIM_STEP", PROCESSES.to_string());
@@ -105,16 +108,23 @@ fn parse(seeds: &str) -> Result<(u64, u64), TaskError> {
     Ok((number(first)?, number(end)?))
 }
 
+/// The longest run that is built with little optimization: a full one takes several minutes.
+const SHORT_RUN_SECONDS: u64 = 300;
+
 /// Returns a target folder for the simulation alone: no other build can use what is compiled for it.
 fn target_folder(root: &Path) -> PathBuf {
-    let target = env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
-    root.join(target).join("simulation")
+    target_directory(root).join("simulation")
 }
 
-fn test(root: &Path, target: &Path) -> Command {
+fn test(root: &Path, target: &Path, args: &SimulateClusterArgs) -> Command {
     let flags = env::var("RUSTFLAGS").unwrap_or_default();
     let mut command = crate::cargo();
     command.args(["test", "--quiet", "--release", "--package", "genomdb-storage"]);
+    if args.seconds.is_some_and(|seconds| seconds <= SHORT_RUN_SECONDS) {
+        for setting in ["opt-level=1", "codegen-units=16"] {
+            command.arg(format!("--config=profile.release.package.genomdb-storage.{setting}"));
+        }
+    }
     command.current_dir(root).stdin(Stdio::null());
     command.env("CARGO_TARGET_DIR", target).env("RUSTFLAGS", format!("{flags} --cfg simulation").trim());
     command

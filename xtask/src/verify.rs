@@ -3,7 +3,7 @@
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Stdio,
+    process::{Command, Stdio},
     time::Instant,
 };
 
@@ -39,16 +39,24 @@ pub(crate) fn workspace_root() -> Result<PathBuf, TaskError> {
     root.ok_or_else(|| TaskError::Input(format!("{} is not inside a workspace", own.display())))
 }
 
+/// Returns the directory of the build products of a workspace.
+pub(crate) fn target_directory(root: &Path) -> PathBuf {
+    root.join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
 /// Runs cargo; its output goes where ours goes.
 fn cargo(root: &Path, args: &[&str]) -> Result<(), TaskError> {
+    let name = format!("cargo {}", args.join(" "));
+    step(&name, crate::cargo().args(args).current_dir(root).env(STRICT_DOCS.0, STRICT_DOCS.1))
+}
+
+fn step(name: &str, command: &mut Command) -> Result<(), TaskError> {
     let began = Instant::now();
-    say(&format!("-- cargo {}", args.join(" ")))?;
-    let mut command = crate::cargo();
-    command.args(args).current_dir(root).env(STRICT_DOCS.0, STRICT_DOCS.1).stdin(Stdio::null());
-    let status =
-        command.status().map_err(|source| TaskError::Start { program: "cargo".to_owned(), source })?;
+    say(&format!("-- {name}"))?;
+    let status = command.stdin(Stdio::null()).status();
+    let status = status.map_err(|source| TaskError::Start { program: name.to_owned(), source })?;
     if !status.success() {
-        return Err(TaskError::Input(format!("cargo {}: {status}", args.join(" "))));
+        return Err(TaskError::Input(format!("{name}: {status}")));
     }
     say(&format!("   ok, {:.0} s", began.elapsed().as_secs_f64()))
 }
@@ -56,12 +64,14 @@ fn cargo(root: &Path, args: &[&str]) -> Result<(), TaskError> {
 /// Runs the examples: the program, and the quickstart as the README has a newcomer run it, whose output is
 /// compared byte for byte. The build is that of the tests, which then need no other.
 fn examples(root: &Path) -> Result<(), TaskError> {
-    cargo(root, &["build", "--bin", "gql", "--bin", "load_and_query"])?;
-    cargo(root, &["run", "--quiet", "--bin", "load_and_query"])?;
+    // Without the tests, some crates have other features, and would be compiled twice.
+    cargo(root, &["build", "--workspace", "--tests", "--bin", "gql", "--bin", "load_and_query"])?;
+    let program = |name| Command::new(target_directory(root).join("debug").join(name));
+    step("load_and_query", program("load_and_query").current_dir(root))?;
     say("-- examples/quickstart.gql")?;
     let folder = tempfile::tempdir().map_err(TaskError::file("a temporary folder"))?;
-    let output = crate::cargo()
-        .args(["run", "--quiet", "--bin", "gql", "--", "--format", "table", "--data"])
+    let output = program("gql")
+        .args(["--format", "table", "--data"])
         .arg(folder.path().join("data"))
         .args(["--file", "examples/quickstart.gql"])
         .current_dir(root)
