@@ -2,6 +2,7 @@
 
 use std::{
     net::TcpListener,
+    ops::Range,
     sync::{Mutex, PoisonError},
 };
 
@@ -10,6 +11,9 @@ const NODES: u16 = 7400;
 const HTTP_FURTHER: u16 = 80;
 /// The most nodes that a page starts.
 const COUNT: u16 = 5;
+
+/// Ports that the system gives to no outgoing connection, which could take one before its node starts.
+const UNASSIGNED: Range<u16> = 12_000..32_000;
 
 /// Ports that other pages have taken: they run at the same time.
 static TAKEN: Mutex<Vec<u16>> = Mutex::new(Vec::new());
@@ -23,12 +27,11 @@ impl Ports {
         let mut taken = TAKEN.lock().unwrap_or_else(PoisonError::into_inner);
         loop {
             let first = TcpListener::bind("127.0.0.1:0").unwrap();
-            let ports = Self(first.local_addr().unwrap().port());
+            let ports = Self(UNASSIGNED.start + first.local_addr().unwrap().port() % UNASSIGNED.len() as u16);
             drop(first);
             let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
-            let fits = ports.0 < u16::MAX - HTTP_FURTHER - COUNT;
             let is_apart = taken.iter().all(|other| other.abs_diff(ports.0) > HTTP_FURTHER + COUNT);
-            if fits && is_apart && ports.pairs().all(|(_, port)| is_free(port)) {
+            if is_apart && ports.pairs().all(|(_, port)| is_free(port)) {
                 taken.push(ports.0);
                 return ports;
             }

@@ -124,6 +124,8 @@ impl Session {
         let home = self.folder.path().join("home").display().to_string();
         let printed = self.ports.taken_out_of(&printed.replace(&home, FOLDER));
         let code = code.trim().parse().unwrap_or_else(|_| panic!("bash ended at {command}:\n{printed}"));
+        // Later commands would wait minutes for a node that has not started.
+        assert!(!printed.contains("Address already in use"), "{command}:\n{printed}");
         Ran { code, printed }
     }
 }
