@@ -30,7 +30,10 @@ pub(crate) fn load_file(
 fn expected(path: &Path, has_bcftools: bool) -> Option<Vec<u8>> {
     let first = std::fs::read(path).unwrap();
     if first.starts_with(b"##") {
-        return std::str::from_utf8(&first).is_ok().then(|| plain(&first));
+        let mut text = plain(&first);
+        // A last line without an ending stays so.
+        text.pop_if(|_| !first.ends_with(b"\n"));
+        return std::str::from_utf8(&first).is_ok().then_some(text);
     }
     let is_vcf = path.to_string_lossy().contains(".vcf");
     // bcftools writes the values of a packed VCF anew.
