@@ -263,6 +263,8 @@ fn publish<'a>(shared: &Shared, writer: &Writer, batch: impl Iterator<Item = &'a
     let mut memory = shared.memory.lock();
     let file = || SegmentFile { file: Arc::clone(&current.file), salt: current.salt, bytes: 0, live: 0 };
     memory.segments.entry(current.number).or_insert_with(file).bytes = current.end;
+    // With the bytes that wait no more: else the next write would be admitted to the room that these took.
+    memory.writing = writer.writing();
     let mut offsets = writer.offsets().iter();
     for request in batch {
         memory.waiting_bytes -= request.bytes();

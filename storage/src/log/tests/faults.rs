@@ -1,9 +1,11 @@
 //! One fault at a time.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, sync::Arc};
+
+use parking_lot::Mutex;
 
 use super::{
-    super::{Entry, LogOptions, Vote},
+    super::{Entry, Log, LogOptions, Vote},
     Answer, FOLDER, Running, answer, entry, id, names, options,
 };
 use crate::{
@@ -315,4 +317,20 @@ fn a_purge_beyond_what_the_state_holds_is_refused() {
     };
     assert!(open(id(1, 8)).is_ok());
     assert!(matches!(open(id(1, 7)), Err(StorageError::Corrupt { .. })));
+}
+
+/// The caller may write again as soon as it has its answer, before the worker goes on.
+#[test]
+fn the_room_that_a_write_took_is_gone_when_it_is_answered() {
+    let disk = SimulatedDisk::new();
+    let mut running = Running::open(&disk, 1).unwrap();
+    let group = running.log.group(RangeId(1), None);
+    assert!(running.work().is_pending());
+    let has_room = |log: &Log| log.has_room(2000, || 0);
+    assert!(has_room(&running.log));
+    let seen = Arc::new(Mutex::new(None));
+    let (log, given) = (running.log.clone(), Arc::clone(&seen));
+    group.append(vec![entry(1, 1, 3000)], Box::new(move |_| *given.lock() = Some(has_room(&log))));
+    assert!(running.work().is_pending());
+    assert_eq!(*seen.lock(), Some(false));
 }
