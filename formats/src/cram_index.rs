@@ -29,6 +29,9 @@ struct Slice {
     container: u64,
 }
 
+/// The size at which an inflated index is refused; that of a genome at 30× has a few megabytes.
+const BYTES_MAX: u64 = 256 << 20;
+
 impl CramIndex {
     /// Reads the index file `name`.
     ///
@@ -44,10 +47,12 @@ impl CramIndex {
         };
         let mut text = String::new();
         let read = match bytes.starts_with(&[0x1f, 0x8b]) {
-            true => MultiGzDecoder::new(bytes).read_to_string(&mut text),
+            true => MultiGzDecoder::new(bytes).take(BYTES_MAX).read_to_string(&mut text),
             false => Cursor::new(bytes).read_to_string(&mut text),
         };
-        read.map_err(|error| damaged(error.to_string()))?;
+        if read.map_err(|error| damaged(error.to_string()))? as u64 >= BYTES_MAX {
+            return Err(damaged("it has more than 256 MiB".to_owned()));
+        }
         let slices = text.lines().map(Slice::read).collect::<Option<Vec<_>>>();
         let slices = slices.ok_or_else(|| damaged("a line does not describe a slice".to_owned()))?;
         let mut containers: Vec<u64> = slices.iter().map(|slice| slice.container).collect();

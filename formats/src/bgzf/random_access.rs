@@ -2,20 +2,19 @@
 
 use std::io::{self, Read, Seek, SeekFrom};
 
+use noodles_bgzf::{gzi, io::Reader};
+
 use super::block::{
-    BLOCK_INFLATED_BYTES_MAX, FIXED_HEADER_BYTES, Inflater, extra_field_bytes, inflated_bytes, rest_bytes,
+    BLOCK_INFLATED_BYTES_MAX, FIXED_HEADER_BYTES, extra_field_bytes, inflated_bytes, rest_bytes,
 };
 
 /// A BGZF file as the bytes that it holds.
 pub(crate) struct RandomAccess<R> {
-    file: R,
-    /// The start of each block, in the file and in the inflated bytes; the last entry is the end of both.
-    starts: Vec<(u64, u64)>,
+    reader: Reader<R>,
+    index: gzi::Index,
+    /// The number of inflated bytes.
+    length: u64,
     position: u64,
-    /// The block inflated last, by its number.
-    block: Option<usize>,
-    bytes: Vec<u8>,
-    inflater: Inflater,
 }
 
 fn corrupt(offset: u64, reason: &str) -> io::Error {
@@ -27,7 +26,7 @@ impl<R: Read + Seek> RandomAccess<R> {
     pub(crate) fn new(mut file: R, index: &[u8]) -> io::Result<Self> {
         let length = file.seek(SeekFrom::End(0))?;
         // Without an intact index, all blocks are found by their lengths.
-        let known = noodles_bgzf::gzi::io::Reader::new(index).read_index().unwrap_or_default();
+        let known = gzi::io::Reader::new(index).read_index().unwrap_or_default();
         let mut starts: Vec<(u64, u64)> = [&[(0, 0)], known.as_ref()].concat();
         let (mut offset, mut inflated) = starts.last().copied().unwrap_or_default();
         if !starts.is_sorted() || offset > length {
@@ -50,35 +49,14 @@ impl<R: Read + Seek> RandomAccess<R> {
             offset = end;
             starts.push((offset, inflated));
         }
-        Ok(Self { file, starts, position: 0, block: None, bytes: Vec::new(), inflater: Inflater::default() })
-    }
-
-    /// Inflates the block that holds the position; none at the end.
-    fn fill(&mut self) -> io::Result<&[u8]> {
-        let after = self.starts.partition_point(|&(_, inflated)| inflated <= self.position);
-        let (Some(number), Some(&(end, _))) = (after.checked_sub(1), self.starts.get(after)) else {
-            return Ok(&[]);
-        };
-        let (start, inflated) = self.starts.get(number).copied().unwrap_or_default();
-        if self.block != Some(number) {
-            self.block = None;
-            let mut packed = Vec::new();
-            self.file.seek(SeekFrom::Start(start))?;
-            self.file.by_ref().take(end - start).read_to_end(&mut packed)?;
-            self.bytes.resize(BLOCK_INFLATED_BYTES_MAX, 0);
-            let length = self.inflater.inflate(&packed, &mut self.bytes);
-            self.bytes.truncate(length.map_err(|reason| corrupt(start, reason))?);
-            self.block = Some(number);
-        }
-        let skipped = usize::try_from(self.position - inflated).unwrap_or(usize::MAX);
-        Ok(self.bytes.get(skipped..).unwrap_or_default())
+        file.rewind()?;
+        Ok(Self { reader: Reader::new(file), index: starts.into(), length: inflated, position: 0 })
     }
 }
 
 impl<R: Read + Seek> Read for RandomAccess<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let mut bytes = self.fill()?;
-        let length = bytes.read(buffer)?;
+        let length = if self.position < self.length { self.reader.read(buffer)? } else { 0 };
         self.position += length as u64;
         Ok(length)
     }
@@ -86,14 +64,17 @@ impl<R: Read + Seek> Read for RandomAccess<R> {
 
 impl<R: Read + Seek> Seek for RandomAccess<R> {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        let end = self.starts.last().map_or(0, |&(_, inflated)| inflated);
         let position = match to {
             SeekFrom::Start(position) => Some(position),
-            SeekFrom::End(offset) => end.checked_add_signed(offset),
+            SeekFrom::End(offset) => self.length.checked_add_signed(offset),
             SeekFrom::Current(offset) => self.position.checked_add_signed(offset),
         };
-        self.position = position.ok_or(io::ErrorKind::InvalidInput)?;
-        Ok(self.position)
+        let position = position.ok_or(io::ErrorKind::InvalidInput)?;
+        if position < self.length {
+            self.reader.seek_by_uncompressed_position(&self.index, position)?;
+        }
+        self.position = position;
+        Ok(position)
     }
 }
 
