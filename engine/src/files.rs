@@ -27,6 +27,7 @@ use genomdb_genome::{Interval, RegionSet};
 use genomdb_layout::{
     block::{BlockReader, Field, RowRanges},
     catalog::{SourceSummary, TableEntry},
+    rows::KeepBlocks,
 };
 use genomdb_loader::{FileOptions, LoadError, PathCheck, Place, Stopped};
 use genomdb_planner::{FileCall, Warning, WarningCode, Warnings};
@@ -282,18 +283,18 @@ impl FileTable for InPlace {
     }
 
     fn read(&self, fields: &std::collections::BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {
-        self.read_with_warnings(fields, regions, Warnings::default())
+        self.read_with_warnings(fields, (regions, None), Warnings::default())
     }
 
     fn read_with_warnings(
         &self,
         fields: &std::collections::BTreeSet<Field>,
-        regions: Option<&RegionSet>,
+        wanted: (Option<&RegionSet>, Option<KeepBlocks>),
         warnings: Warnings,
     ) -> FileParts {
         let (sender, messages) = std::sync::mpsc::channel();
         let warn = Arc::new(move |message| drop(sender.send(message)));
-        let mut parts = self.0.read_with_warnings(fields, regions, warn).map(|part| {
+        let mut parts = self.0.read_with_warnings(fields, wanted, warn).map(|part| {
             let (source, part) = part.map_err(external)?;
             Ok((source, Box::new(move || part().map_err(external)) as genomdb_executor::FilePart))
         });

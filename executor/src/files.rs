@@ -19,6 +19,7 @@ use genomdb_genome::{
 use genomdb_layout::{
     block::{BlockReader, Field, PartRows, RowRanges},
     catalog::{SourceSummary, TableEntry},
+    rows::KeepBlocks,
 };
 use genomdb_planner::Warnings;
 use parking_lot::Mutex;
@@ -83,11 +84,12 @@ pub trait FileTable: fmt::Debug + Send + Sync {
     /// Reads the rows that may lie in `regions`, or all. Those with places have the `fields` only.
     fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts;
 
-    /// Reads as [`FileTable::read`] does, and reports where the files depart from their specification.
+    /// Reads as [`FileTable::read`] does, and reports where the files depart from their specification. Row groups
+    /// that are not to be kept need not be read.
     fn read_with_warnings(
         &self,
         fields: &BTreeSet<Field>,
-        regions: Option<&RegionSet>,
+        (regions, _): (Option<&RegionSet>, Option<KeepBlocks>),
         _: Warnings,
     ) -> FileParts {
         self.read(fields, regions)

@@ -10,7 +10,10 @@ use arrow_array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array};
 use arrow_cast::{CastOptions, cast_with_options};
 use arrow_ipc::reader::{FileReader, StreamReader};
 use arrow_schema::{ArrowError, DataType, Field, Schema, SchemaRef};
-use parquet::arrow::{ProjectionMask, arrow_reader::ParquetRecordBatchReaderBuilder};
+use parquet::arrow::{
+    ProjectionMask,
+    arrow_reader::{ParquetRecordBatchReaderBuilder, statistics::StatisticsConverter},
+};
 
 use crate::{Format, FormatError, OpenOptions, Source, json};
 
@@ -113,6 +116,43 @@ impl BatchReader {
     /// Returns the columns of the table, with wider types where its own cannot hold the values of this file.
     pub fn widened_schema(&self) -> &SchemaRef {
         &self.widened
+    }
+
+    /// Returns the smallest and the largest value and the number of NULLs of a column in each row group of a Parquet
+    /// file; `None` unless the file has statistics that are in the order of queries.
+    pub fn bounds(&self, column: usize) -> Option<(ArrayRef, ArrayRef, Vec<u32>)> {
+        let file = self.unread.as_ref()?;
+        let field = file.schema().fields().get((*self.places.get(column)?)?)?;
+        let (own, groups) = (field.data_type(), file.metadata().row_groups());
+        // Statistics leave out NaN.
+        let has_order =
+            own.is_integer() || own.is_string() || matches!(own, DataType::Date32 | DataType::Timestamp(..));
+        let is_unique =
+            file.schema().fields().iter().filter(|other| other.name() == field.name()).count() == 1;
+        if !has_order || !is_unique || own != self.schema.fields().get(column)?.data_type() {
+            return None;
+        }
+        let converter =
+            StatisticsConverter::try_new(field.name(), file.schema(), file.parquet_schema()).ok()?;
+        let index = converter.parquet_column_index()?;
+        let nulls = groups.iter().map(|group| {
+            // Early writers compared bytes and unsigned integers as signed ones.
+            let known =
+                group.columns().get(index)?.statistics().filter(|known| !known.is_min_max_deprecated())?;
+            u32::try_from(known.null_count_opt()?).ok()
+        });
+        let nulls = nulls.collect::<Option<_>>()?;
+        Some((converter.row_group_mins(groups).ok()?, converter.row_group_maxes(groups).ok()?, nulls))
+    }
+
+    /// Reads only the row groups of a Parquet file that `keep` chooses, which gets the number of rows of each.
+    pub fn keep_row_groups(&mut self, keep: impl FnOnce(&[u64]) -> Vec<bool>) {
+        let Some(unread) = self.unread.take() else { return };
+        let groups = unread.metadata().row_groups().iter();
+        let rows: Vec<_> = groups.map(|group| group.num_rows().unsigned_abs()).collect();
+        let kept = keep(&rows);
+        let kept = (0..rows.len()).filter(|group| kept.get(*group) != Some(&false));
+        self.unread = Some(unread.with_row_groups(kept.collect()));
     }
 
     /// Reads only some columns of a Parquet file, by their indexes; the others get the type Null. It has no effect

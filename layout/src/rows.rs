@@ -19,7 +19,7 @@ pub use schema::check_schema;
 pub(crate) use schema::{put_schema, read_schema};
 pub use size::rows_bytes;
 pub(crate) use zones::join as join_zones;
-pub use zones::{ColumnZones, Zone};
+pub use zones::{ColumnZones, KeepBlocks, Zone};
 
 #[cfg(test)]
 mod tests;

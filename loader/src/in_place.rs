@@ -21,6 +21,7 @@ use genomdb_layout::{
     block::{Field, PartRows},
     catalog::{SourceSummary, TableEntry, TableKind},
     key::TableId,
+    rows::KeepBlocks,
 };
 use genomdb_storage::Storage;
 
@@ -188,20 +189,21 @@ impl FileTable {
     /// Reads the records that may lie in `regions`, or all, in the order of the files; blocks of them have the columns
     /// that `fields` need.
     pub fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {
-        self.read_with_warnings(fields, regions, Arc::new(drop))
+        self.read_with_warnings(fields, (regions, None), Arc::new(drop))
     }
 
-    /// Reads as [`FileTable::read`] does, and reports what a load of the same records would warn of.
+    /// Reads as [`FileTable::read`] does, and reports what a load of the same records would warn of. Of a
+    /// Parquet file, only the row groups to `keep` are read.
     pub fn read_with_warnings(
         &self,
         fields: &BTreeSet<Field>,
-        regions: Option<&RegionSet>,
+        (regions, keep): (Option<&RegionSet>, Option<KeepBlocks>),
         warn: OnWarning,
     ) -> FileParts {
         let (files, fields, regions) = (self.files.clone(), fields.clone(), regions.cloned());
         let (entry, column) = (Arc::clone(&self.entry), self.source.clone());
         let parts = (0..).zip(files).flat_map(move |(source, file)| {
-            let parts = parts::of(&file, &fields, regions.as_ref(), Arc::clone(&warn));
+            let parts = parts::of(&file, &fields, (regions.as_ref(), keep.as_ref()), Arc::clone(&warn));
             let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
             let named = column
                 .clone()

@@ -23,6 +23,7 @@ use super::{
     read::BlockRows,
     read_metrics::ReadMetrics,
     stream::{UnitRows, joined, limited},
+    zones::keep_blocks,
 };
 use crate::{
     files::{FilePart, FileParts, FileTable},
@@ -89,9 +90,12 @@ async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>, warnings: Warning
         Some(regions) => scan.pruning.narrowed(regions.clone()).regions,
         None => scan.pruning.regions.clone(),
     };
-    let parts =
-        SpawnedTask::spawn_blocking(move || files.read_with_warnings(&fields, wanted.as_ref(), warnings))
-            .await;
+    let filters = scan.filters.get(..scan.safe_filters).filter(|_| !scan.has_places()).unwrap_or_default();
+    let keep = keep_blocks(&scan.dataset.columns.schema, filters)?;
+    let parts = SpawnedTask::spawn_blocking(move || {
+        files.read_with_warnings(&fields, (wanted.as_ref(), keep), warnings)
+    })
+    .await;
     let parts = parts.map_err(|error| exec_datafusion_err!("{error}"))?;
     Ok(Work { parts, regions: regions.map(Arc::new) })
 }

@@ -12,10 +12,13 @@ use datafusion::{
     logical_expr::Operator,
     physical_expr::conjunction,
     physical_expr::{ScalarFunctionExpr, expressions::BinaryExpr},
-    physical_optimizer::pruning::PruningPredicateBuilder,
+    physical_optimizer::pruning::{PruningPredicate, PruningPredicateBuilder},
     physical_plan::PhysicalExpr,
 };
-use genomdb_layout::{index::IndexPage, rows::ColumnZones};
+use genomdb_layout::{
+    index::IndexPage,
+    rows::{ColumnZones, KeepBlocks},
+};
 use genomdb_planner::{BlockGet, FloatGuard};
 
 /// Keeps the blocks that may hold a row which passes all filters (PLAN-1: the rows are still tested).
@@ -27,12 +30,7 @@ pub(crate) fn retain_zones(
     if filters.is_empty() || blocks.iter().all(|block| block.page.zones().is_empty()) {
         return Ok(());
     }
-    let predicate = PruningPredicateBuilder::new()
-        .with_file_schema(Arc::clone(schema))
-        .try_build(comparing_nan(conjunction(filters.iter().cloned()))?)?;
-    if predicate.always_true() {
-        return Ok(());
-    }
+    let Some(predicate) = predicate(schema, filters)? else { return Ok(()) };
     let mut latest: Option<(Arc<IndexPage>, Vec<bool>)> = None;
     let mut kept = Vec::with_capacity(blocks.len());
     for block in blocks.drain(..) {
@@ -41,7 +39,11 @@ pub(crate) fn retain_zones(
             _ => {
                 let may_hold = match block.page.zones().is_empty() {
                     true => Vec::new(),
-                    false => predicate.prune(&PageZones { schema, page: &block.page })?,
+                    false => {
+                        let summaries = (0..block.page.len()).filter_map(|number| block.page.summary(number));
+                        let rows: Vec<_> = summaries.map(|summary| summary.records.into()).collect();
+                        predicate.prune(&Zones { schema, zones: block.page.zones(), rows: &rows })?
+                    }
                 };
                 let found = may_hold.get(block.index).copied();
                 latest = Some((Arc::clone(&block.page), may_hold));
@@ -56,20 +58,42 @@ pub(crate) fn retain_zones(
     Ok(())
 }
 
-/// The zones of an index page, as DataFusion asks for them.
-struct PageZones<'a> {
-    schema: &'a SchemaRef,
-    page: &'a IndexPage,
+/// Returns the same test for the row groups of files; `None` if it would keep all.
+pub(crate) fn keep_blocks(
+    schema: &SchemaRef,
+    filters: &[Arc<dyn PhysicalExpr>],
+) -> Result<Option<KeepBlocks>> {
+    let Some(predicate) = predicate(schema, filters)? else { return Ok(None) };
+    let schema = Arc::clone(schema);
+    Ok(Some(Arc::new(move |zones, rows| {
+        // An expression may fail for a bound, although it is evaluated for no such row.
+        predicate.prune(&Zones { schema: &schema, zones, rows }).unwrap_or_else(|_| vec![true; rows.len()])
+    })))
 }
 
-impl PageZones<'_> {
+fn predicate(schema: &SchemaRef, filters: &[Arc<dyn PhysicalExpr>]) -> Result<Option<PruningPredicate>> {
+    let predicate = PruningPredicateBuilder::new()
+        .with_file_schema(Arc::clone(schema))
+        .try_build(comparing_nan(conjunction(filters.iter().cloned()))?)?;
+    Ok(Some(predicate).filter(|predicate| !predicate.always_true()))
+}
+
+/// The zones of some blocks, as DataFusion asks for them.
+struct Zones<'a> {
+    schema: &'a SchemaRef,
+    zones: &'a [ColumnZones],
+    /// The number of rows of each block.
+    rows: &'a [u64],
+}
+
+impl Zones<'_> {
     fn of(&self, column: &Column) -> Option<&ColumnZones> {
         let place = self.schema.index_of(&column.name).ok()?;
-        self.page.zones().iter().find(|zones| usize::from(zones.column) == place)
+        self.zones.iter().find(|zones| usize::from(zones.column) == place)
     }
 }
 
-impl PruningStatistics for PageZones<'_> {
+impl PruningStatistics for Zones<'_> {
     fn min_values(&self, column: &Column) -> Option<ArrayRef> {
         self.of(column).map(|zones| Arc::clone(&zones.smallest))
     }
@@ -79,7 +103,7 @@ impl PruningStatistics for PageZones<'_> {
     }
 
     fn num_containers(&self) -> usize {
-        self.page.len()
+        self.rows.len()
     }
 
     fn null_counts(&self, column: &Column) -> Option<ArrayRef> {
@@ -88,8 +112,7 @@ impl PruningStatistics for PageZones<'_> {
     }
 
     fn row_counts(&self) -> Option<ArrayRef> {
-        let rows = (0..self.page.len()).filter_map(|block| self.page.summary(block));
-        Some(Arc::new(UInt64Array::from_iter_values(rows.map(|block| u64::from(block.records)))))
+        Some(Arc::new(UInt64Array::from(self.rows.to_vec())))
     }
 
     fn contained(&self, _: &Column, _: &HashSet<ScalarValue>) -> Option<BooleanArray> {

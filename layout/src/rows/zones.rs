@@ -1,6 +1,8 @@
 //! The zones of a source of rows: the smallest and the largest value of a column in each block, by which a query
 //! leaves blocks out.
 
+use std::sync::Arc;
+
 use arrow_array::{
     Array, ArrayRef, ArrowNativeTypeOp, ArrowPrimitiveType, PrimitiveArray, UInt32Array, cast::AsArray,
     downcast_primitive_array, new_null_array,
@@ -43,6 +45,9 @@ pub struct ColumnZones {
     /// How many values are NULL.
     pub nulls: Vec<u32>,
 }
+
+/// A function that tells which blocks may hold a wanted row, from their zones and their numbers of rows.
+pub type KeepBlocks = Arc<dyn Fn(&[ColumnZones], &[u64]) -> Vec<bool> + Send + Sync>;
 
 impl PartialEq for ColumnZones {
     fn eq(&self, other: &Self) -> bool {

@@ -11,6 +11,7 @@ use genomdb_genome::{
 use genomdb_layout::{
     block::{EncodedBlock, Field, NamedColumn, PartRows, Selection, VariantBlockBuilder},
     catalog::TableKind,
+    rows::{ColumnZones, KeepBlocks},
 };
 use parking_lot::Mutex;
 
@@ -41,7 +42,7 @@ type Parts = Box<dyn Iterator<Item = Result<FilePart, LoadError>> + Send>;
 pub(super) fn of(
     file: &Arc<DataFile>,
     fields: &BTreeSet<Field>,
-    regions: Option<&RegionSet>,
+    (regions, keep): (Option<&RegionSet>, Option<&KeepBlocks>),
     warn: OnWarning,
 ) -> Result<Parts, LoadError> {
     let warn = Warner { file: file.name(), is_whole: regions.is_none(), warn };
@@ -50,7 +51,7 @@ pub(super) fn of(
         TableKind::Alignments => of_records::<AlignmentCodec>(file, fields, regions, warn),
         TableKind::Variants => of_records::<VariantCodec>(file, fields, regions, warn),
         TableKind::Features => of_records::<FeatureCodec>(file, fields, regions, warn),
-        TableKind::Sequences | TableKind::Rows => of_rows(file, fields, warn),
+        TableKind::Sequences | TableKind::Rows => of_rows(file, fields, keep, warn),
     }
 }
 
@@ -71,9 +72,23 @@ impl Warner {
     }
 }
 
-fn of_rows(file: &DataFile, fields: &BTreeSet<Field>, warn: Warner) -> Result<Parts, LoadError> {
+fn of_rows(
+    file: &DataFile,
+    fields: &BTreeSet<Field>,
+    keep: Option<&KeepBlocks>,
+    warn: Warner,
+) -> Result<Parts, LoadError> {
     let mut rows = Some(file.rows()?);
     if let Some(Rows::Batches(reader)) = &mut rows {
+        if let Some(keep) = keep {
+            let zones = fields.iter().filter_map(|field| {
+                let Field::Value(column) = *field else { return None };
+                let (smallest, largest, nulls) = reader.bounds(column.into())?;
+                Some(ColumnZones { column, smallest, largest, nulls })
+            });
+            let zones: Vec<_> = zones.collect();
+            reader.keep_row_groups(|rows| keep(&zones, rows));
+        }
         reader
             .read_only(|index| u16::try_from(index).is_ok_and(|index| fields.contains(&Field::Value(index))));
     }
