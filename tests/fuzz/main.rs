@@ -8,6 +8,7 @@
 
 mod alignments;
 mod features;
+mod indexes;
 mod mutation;
 mod queries;
 mod sequences;
@@ -25,6 +26,7 @@ use std::{
 use genomdb_formats::{AlignmentReader, OpenOptions, Source, open};
 use mutation::Random;
 use peak_alloc::PeakAlloc;
+use xxhash_rust::xxh3::xxh3_64;
 
 #[global_allocator]
 static MEMORY: PeakAlloc = PeakAlloc;
@@ -35,16 +37,25 @@ static ALONE: Mutex<()> = Mutex::new(());
 /// The bytes that a case may take besides its input, the library's own buffers included.
 const BYTES_MAX: usize = 64 << 20;
 
+/// The inputs of a test that are written to `GENOMDB_FUZZ_CORPUS`, for libFuzzer to start from.
+const CORPUS_CASES: usize = 200;
+
 const SEED: u64 = 20_261_120;
 
 /// Runs a target on `cases` inputs that `make` derives from random numbers.
-fn check(cases: usize, target: fn(&[u8]), make: impl Fn(&mut Random) -> Vec<u8>) {
+fn check<Target: Fn(&[u8])>(cases: usize, target: Target, make: impl Fn(&mut Random) -> Vec<u8>) {
     let asked = |name| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let seed = asked("GENOMDB_FUZZ_SEED").unwrap_or(SEED);
     let cases = asked("GENOMDB_FUZZ_CASES").map_or(cases, |cases| cases as usize);
     let mut most = 0;
     for case in 0..cases {
         let input = make(&mut Random::new(seed.wrapping_add(case as u64)));
+        if let Some(corpus) = std::env::var_os("GENOMDB_FUZZ_CORPUS").filter(|_| case < CORPUS_CASES) {
+            let name = std::any::type_name::<Target>().rsplit("::").next().unwrap();
+            let directory = Path::new(&corpus).join(name);
+            std::fs::create_dir_all(&directory).unwrap();
+            std::fs::write(directory.join(format!("{:016x}", xxh3_64(&input))), &input).unwrap();
+        }
         let alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
         let before = MEMORY.current_usage();
         MEMORY.reset_peak_usage();

@@ -14,3 +14,13 @@ fn changed_sequences() {
     files.iter().for_each(|file| targets::read_sequences(file));
     check(600, targets::read_sequences, |random| mutated(&files, random));
 }
+
+#[test]
+fn changed_references() {
+    let files: [&[u8]; 2] = [
+        b">a x\r\nACGT\r\nacn\r\n>b\r\nGGGGGTT\r\n",
+        b">a\nACGT\nAC\n>b\nGGGGG\n\0a\t6\t3\t4\t5\nb\t5\t14\t5\t6\n",
+    ];
+    let files = files.map(<[u8]>::to_vec);
+    check(300, targets::read_reference, |random| mutated(&files, random));
+}

@@ -15,3 +15,12 @@ fn changed_sheets() {
     files.iter().for_each(|file| targets::read_sheet(file));
     check(300, targets::read_sheet, |random| mutated(&files, random));
 }
+
+#[test]
+fn changed_json() {
+    let files = [br#"{"a":1,"b":[1.5,null],"c":{"d":"x","e":[{"f":true}]}}
+{"a":2.5,"b":[],"g":9223372036854775808}
+"#
+    .to_vec()];
+    check(300, targets::read_json, |random| mutated(&files, random));
+}

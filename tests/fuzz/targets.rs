@@ -5,12 +5,17 @@
 //! law is broken; an error is a right answer. Stored structures lie under a checksum, which no random change
 //! would get past, so their bodies take the payload and seal it themselves.
 
-use std::{collections::BTreeMap, io::Cursor, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    io::{Cursor, Write as _},
+    sync::Arc,
+};
 
 use arrow_array::{Array, RecordBatch};
 use bytes::Bytes;
 use genomdb_formats::{
-    FeatureReader, OpenOptions, SequenceReader, Sheet, SheetOptions, SheetReader, Source, Survey, Tolerance,
+    Aliases, AssemblyReader, BatchReader, BgzfWriter, CramIndex, FastaFile, FeatureReader, IndexedFormat,
+    OpenOptions, RegionIndex, SequenceReader, Sheet, SheetOptions, SheetReader, Source, Survey, Tolerance,
     VariantReader, feature_texts, open, put_feature, put_sequences, put_variant, sam, variant_contigs,
     variant_texts,
 };
@@ -367,6 +372,61 @@ pub(crate) fn read_sequences(bytes: &[u8]) {
     let mut text = Vec::new();
     batches.iter().for_each(|batch| put_sequences(batch, &mut text));
     assert_eq!(read(&text).as_ref(), Some(&batches), "{}", text.escape_ascii());
+}
+
+/// Reads bytes as a BAI, TBI, CSI or CRAI, and asks for regions. noodles expects TBI and CSI in BGZF.
+pub(crate) fn read_index(bytes: &[u8]) {
+    let mut compressed = BgzfWriter::new(Vec::new());
+    compressed.write_all(bytes).expect("it is in memory");
+    let compressed = compressed.finish().expect("it is in memory");
+    let regions = [(0, 0, 1 << 29), (0, 20_000, 20_001), (1, 0, 100), (1, 1 << 40, (1 << 40) + 1)];
+    for (bytes, format) in [(bytes, IndexedFormat::Bam), (&compressed, IndexedFormat::Vcf)] {
+        if let Ok(Some(index)) = RegionIndex::of("fuzz", bytes.to_vec(), format) {
+            for (contig, start, end) in regions {
+                assert!(index.stretches(contig, start, end).is_sorted());
+            }
+            index.ends_in(&compressed, compressed.len() as u64);
+        }
+    }
+    if let Ok(index) = CramIndex::of("fuzz", bytes) {
+        let found = regions.into_iter().flat_map(|(contig, start, end)| index.containers(contig, start, end));
+        assert!(found.chain(index.unplaced()).all(|bytes| bytes.start <= bytes.end));
+    }
+}
+
+/// Checks that JSON lines which can be read have the columns that were found.
+pub(crate) fn read_json(bytes: &[u8]) {
+    let source =
+        |_| Source::Reader { name: "fuzz".to_owned(), reader: Box::new(Cursor::new(bytes.to_vec())) };
+    let options = OpenOptions { reference: None, threads: 1 };
+    let Ok(mut reader) = BatchReader::of_json(source, &options, None) else { return };
+    while let Ok(Some(batch)) = reader.next_batch() {
+        assert_eq!(batch.schema_ref(), reader.schema());
+    }
+}
+
+/// Reads a FASTA as a reference, whole and by position. A NUL may divide it from its `.fai`.
+pub(crate) fn read_reference(bytes: &[u8]) {
+    let mut parts = bytes.splitn(2, |byte| *byte == 0);
+    let fasta = parts.next().unwrap_or_default();
+    let source =
+        |_| Source::Reader { name: "fuzz".to_owned(), reader: Box::new(Cursor::new(fasta.to_vec())) };
+    let options = OpenOptions { reference: None, threads: 1 };
+    if let Ok(mut reader) = AssemblyReader::open(source, &options, Tolerance::default(), &Aliases::default())
+    {
+        while matches!(reader.read_batch(&mut Lines::default(), 1 << 16), Ok(true)) {}
+    }
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    for (name, bytes) in [("a.fa", Some(fasta)), ("a.fa.fai", parts.next())] {
+        bytes
+            .map(|bytes| std::fs::write(directory.path().join(name), bytes))
+            .transpose()
+            .expect("a temporary file");
+    }
+    let Ok(file) = FastaFile::open(&directory.path().join("a.fa")) else { return };
+    for (name, bases) in [("a", 0..1000), ("b", 3..9), ("a", 1 << 40..1 << 41)] {
+        assert!(file.letters(name, bases).unwrap_or_default().chars().count() <= fasta.len());
+    }
 }
 
 /// Frames a payload as it is stored: `checksum u32 · version u16 · compression u8 · length varint · bytes`,
