@@ -6,14 +6,16 @@ use std::sync::Arc;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
 use genomdb_executor::{Prepared, QueryOptions};
 use genomdb_grammar::ast::Query;
-use genomdb_loader::{CancelToken, LoadOptions, LoadReport};
+use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, QueryRecords};
 use genomdb_planner::Parameters;
 
 use crate::{
-    Answer, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Session, Silent, Statement,
-    absent,
+    Answer, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
+    Statement, absent,
     admission::{Lane, Permit},
+    blocking::ended,
     catalog::Pin,
+    load::CancelOnDrop,
     query,
 };
 
@@ -132,6 +134,28 @@ impl<'a> Context<'a> {
         let written = self.registration.write(&cancel, written).await?;
         self.registration.query().count_written(written);
         Ok(written)
+    }
+
+    /// Loads the records that a query wrote, unless the statement is stopped.
+    pub(crate) async fn load_records(&self, records: QueryRecords) -> Result<(), QueryError> {
+        self.session.require(Role::Writer, "an ingest")?;
+        let cancel = CancelToken::new();
+        let load = async {
+            let running = self.node.begin_load(&cancel).await?;
+            let stop_when_dropped = CancelOnDrop::new(&cancel);
+            let (storage, catalogs, watched) =
+                (self.node.storage().clone(), self.node.catalogs_shared(), cancel.clone());
+            let work = tokio::task::spawn_blocking(move || {
+                let _running = running;
+                let replaced = genomdb_loader::load_records(&storage, records, &watched)?;
+                replaced.into_iter().for_each(|garbage| catalogs.delete_when_unread(garbage));
+                Ok(())
+            });
+            let loaded = ended(work).await.unwrap_or(Err(LoadError::Cancelled));
+            stop_when_dropped.ended();
+            loaded
+        };
+        self.registration.write(&cancel, load).await
     }
 
     /// Loads a file, unless the statement is stopped.

@@ -11,6 +11,7 @@ use genomdb_layout::LayoutError;
 use genomdb_loader::LoadError;
 use genomdb_storage::StorageError;
 
+use class::Classified;
 pub use class::ErrorClass;
 
 /// An error of opening or closing a data folder.
@@ -104,14 +105,26 @@ impl QueryError {
         Self::new(QueryErrorKind::Invalid { message, span: None, hint: None, existence: None })
     }
 
+    /// Makes the error of a file that cannot be written. An error of the system among its causes gives it its class.
+    pub(crate) fn of_output(error: &(dyn std::error::Error + 'static)) -> Self {
+        let mut causes = std::iter::successors(Some(error), |error| error.source());
+        match causes.find_map(|cause| ErrorClass::of_io(cause.downcast_ref()?)) {
+            Some(class) => DataFusionError::External(Box::new(Classified(class, error.to_string()))).into(),
+            None => Self::invalid(error.to_string()),
+        }
+    }
+
     /// Makes an error of a user who lacks a right.
     pub(crate) fn denied(message: impl Into<String>) -> Self {
         Self::new(QueryErrorKind::Denied(message.into()))
     }
 
-    /// Sets the place in the text, if none is known yet. An error of the engine is replaced by its message.
+    /// Sets the place in the text, if none is known yet. An error of the engine is replaced by its message,
+    /// unless it would lose its class.
     pub(crate) fn place(mut self, place: Span) -> Self {
-        if let QueryErrorKind::Engine(error) = &self.kind {
+        if let (QueryErrorKind::Engine(error), ErrorClass::Invalid | ErrorClass::Failed) =
+            (&self.kind, self.class())
+        {
             let message = engine::message(error);
             self.kind = QueryErrorKind::Invalid { message, span: None, hint: None, existence: None };
         }

@@ -65,13 +65,7 @@ impl Node {
             let _running = running;
             let mut next = || receiver.blocking_recv().unwrap_or(Err(LoadError::Cancelled));
             let mut report = genomdb_loader::ingest(&storage, &request, &mut next, &watched)?;
-            if let Some(garbage) = report.garbage.take() {
-                catalogs.leave(garbage);
-                if let Err(error) = catalogs.collect() {
-                    // The new rows are there, and the old ones do no harm.
-                    tracing::warn!(%error, "replaced rows were not deleted");
-                }
-            }
+            report.garbage.take().into_iter().for_each(|garbage| catalogs.delete_when_unread(garbage));
             Ok(report)
         });
         let failed = tokio::select! {

@@ -17,6 +17,7 @@ pub mod completion;
 mod config;
 mod context;
 mod error;
+mod export;
 mod files;
 mod heavy;
 mod ingest;
@@ -44,6 +45,7 @@ pub use command::{is_of_records, told};
 pub use config::Config;
 pub use context::Context;
 pub use error::{ErrorClass, Existence, OpenError, QueryError, QueryErrorKind};
+pub use export::ExportRequest;
 pub use files::file_within;
 pub use genomdb_executor::Config as ExecutorConfig;
 /// Words, spans and carets, for programs that show a text to its writer.

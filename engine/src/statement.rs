@@ -7,7 +7,7 @@ use std::{
 
 use genomdb_grammar::{self as grammar, Span, ast};
 
-use crate::{QueryError, QueryErrorKind, output};
+use crate::{ExportRequest, QueryError, QueryErrorKind, export::option, output};
 
 /// One statement of GQL.
 ///
@@ -91,8 +91,7 @@ impl Statement {
     /// Returns a query as the statement that writes its rows into a file; `None` for any other statement.
     pub fn into_file(&self, path: &str) -> Option<Self> {
         let ast::Statement::Query(query) = &self.ast else { return None };
-        let text = format!("COPY ({}) TO '{}'", query.at.0.text(&self.text), path.replace('\'', "''"));
-        Self::parse(&text).ok()
+        Self::parse(&ExportRequest::of_query(query.at.0.text(&self.text)).to_file(path).to_string()).ok()
     }
 
     /// Returns a statement that writes a file as the one that sends the file's bytes to the client, in rows, and the path
@@ -100,18 +99,19 @@ impl Statement {
     pub fn to_client(&self) -> Option<(Self, PathBuf)> {
         let ast::Statement::Copy(copy) = &self.ast else { return None };
         let ast::CopyTarget::To(file) = &copy.target else { return None };
-        let mut options: Vec<String> = copy.options.iter().map(ToString::to_string).collect();
-        options.extend(copy.partition.iter().map(|column| format!("PARTITION_BY {column}")));
-        let has_format = copy.options.iter().any(|option| option.name.folded() == ["format"]);
-        if let (false, (Some(ending), is_compressed)) = (has_format, output::ending(Path::new(&file.value))) {
-            options.push(format!("FORMAT '{ending}{}'", if is_compressed { ".gz" } else { "" }));
-        }
-        let subject = match &copy.source {
-            ast::CopySource::Table(name) => name.to_string(),
-            ast::CopySource::Query(query) => format!("({})", query.at.0.text(&self.text)),
+        let request = match &copy.source {
+            ast::CopySource::Table(name) => ExportRequest::new(name.to_string()),
+            ast::CopySource::Query(query) => ExportRequest::of_query(query.at.0.text(&self.text)),
         };
-        let options = if options.is_empty() { String::new() } else { format!(" ({})", options.join(", ")) };
-        let sends = Self::parse(&format!("COPY {subject} TO STDOUT{options}")).ok()?;
+        let has_format = copy.options.iter().any(|option| option.name.folded() == ["format"]);
+        let (ending, is_compressed) = output::ending(Path::new(&file.value));
+        let format =
+            ending.filter(|_| !has_format).map(|ending| ending + if is_compressed { ".gz" } else { "" });
+        let request = request
+            .with_options(copy.options.iter().cloned())
+            .with_text("partition_by", copy.partition.as_ref().map(ast::Ident::folded).as_deref())
+            .with_text("format", format.as_deref());
+        let sends = Self::parse(&request.to_string()).ok()?;
         Some((sends, PathBuf::from(&file.value)))
     }
 
@@ -120,10 +120,8 @@ impl Statement {
     pub fn as_file(&self, format: &str) -> Option<Self> {
         let ast::Statement::Query(query) = &self.ast else { return None };
         let at = query.at;
-        let name = ast::Name { parts: vec![ast::Ident::new("format", at.0)], at };
-        let value = ast::OptionValue { kind: ast::OptionValueKind::String(format.to_owned()), at };
         let (source, target) = (ast::CopySource::Query(query.clone()), ast::CopyTarget::ToClient);
-        let options = vec![ast::OptionEntry { name, value: Some(value), at }];
+        let options = vec![option("format", ast::OptionValueKind::String(format.to_owned()), at)];
         let copy = ast::Copy { source, target, partition: None, options, at };
         Some(Self { text: Arc::clone(&self.text), ast: ast::Statement::Copy(copy) })
     }

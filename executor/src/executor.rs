@@ -182,7 +182,7 @@ impl Executor {
         Ok(self.bind_and_warn(catalog, query, text)?.plan)
     }
 
-    /// Plans a query whose rows become a file with records of a `kind`.
+    /// Plans a query whose rows become a file with records of a `kind`. `fit` may rename and cast its columns.
     ///
     /// # Errors
     ///
@@ -192,10 +192,13 @@ impl Executor {
         catalog: &Arc<Catalog>,
         (query, text): (&Query, &str),
         kind: TableKind,
+        fit: impl FnOnce(LogicalPlan) -> Result<LogicalPlan>,
     ) -> Result<RecordPlan> {
         let for_file =
             |source: &_| source_as_provider(source).ok()?.downcast_ref::<StoredTable>()?.for_file(kind);
-        RecordPlan::new(self.bind_and_warn(catalog, query, text)?, &for_file)
+        let mut bound = self.bind_and_warn(catalog, query, text)?;
+        bound.plan = fit(bound.plan)?;
+        RecordPlan::new(bound, &for_file)
     }
 
     /// Returns the directory for data that a query cannot hold in memory.

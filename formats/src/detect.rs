@@ -200,7 +200,7 @@ pub fn is_named_as_features(name: &str) -> bool {
 
 /// Returns the text format of features that a file extension names.
 fn named_features(extension: &str) -> Option<FeatureFormat> {
-    FileType::of_extension(extension).filter(|known| known.is_written)?.format.features()
+    FileType::of_extension(extension).filter(|known| known.big.is_none())?.format.features()
 }
 
 fn known(first: &[u8], extension: &str) -> Option<Format> {

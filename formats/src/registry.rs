@@ -2,7 +2,7 @@
 
 use genomdb_genome::feature::FeatureFormat;
 
-use crate::{Format, IndexedFormat};
+use crate::{BigFormat, Format, IndexedFormat};
 
 /// A type of files.
 #[derive(Debug, PartialEq, Eq)]
@@ -18,6 +18,8 @@ pub struct FileType {
     pub format: Format,
     /// Whether files of this type are written, too.
     pub is_written: bool,
+    /// The binary format that holds the records, if they are read as lines of another.
+    pub big: Option<BigFormat>,
 }
 
 const fn written(
@@ -26,11 +28,26 @@ const fn written(
     media_type: &'static str,
     format: Format,
 ) -> FileType {
-    FileType { name, extensions, media_type, format, is_written: true }
+    FileType { name, extensions, media_type, format, is_written: true, big: None }
 }
 
 const fn read_only(name: &'static str, extensions: &'static [&'static str], format: Format) -> FileType {
-    FileType { name, extensions, media_type: "application/octet-stream", format, is_written: false }
+    FileType {
+        name,
+        extensions,
+        media_type: "application/octet-stream",
+        format,
+        is_written: false,
+        big: None,
+    }
+}
+
+const fn big(name: &'static str, extensions: &'static [&'static str], big: BigFormat) -> FileType {
+    let (media_type, format) = match big {
+        BigFormat::Wig => ("application/x-bigwig", FeatureFormat::BedGraph),
+        BigFormat::Bed => ("application/x-bigbed", FeatureFormat::Bed),
+    };
+    FileType { big: Some(big), ..written(name, extensions, media_type, Format::Features(format)) }
 }
 
 #[rustfmt::skip]
@@ -56,8 +73,8 @@ static FILE_TYPES: [FileType; 27] = {
         written("wig", &["wig"], "text/x-wiggle; charset=utf-8", Features(Wiggle)),
         written("interval_list", &["interval_list"], "text/x-interval-list; charset=utf-8", Features(IntervalList)),
         written("paf", &["paf"], "text/x-paf; charset=utf-8", Features(Paf)),
-        read_only("bigwig", &["bw", "bigwig"], Features(BedGraph)),
-        read_only("bigbed", &["bb", "bigbed"], Features(Bed)),
+        big("bigwig", &["bw", "bigwig"], BigFormat::Wig),
+        big("bigbed", &["bb", "bigbed"], BigFormat::Bed),
         // Unless this type is requested, such a file is tabular.
         read_only("chrom_sizes", &[], Features(ChromSizes)),
         written("fasta", &["fasta", "fa", "fna", "faa"], "text/x-fasta; charset=utf-8", Format::Fasta),

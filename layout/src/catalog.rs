@@ -119,7 +119,7 @@ pub struct SourceSummary {
     pub bytes: u64,
     /// When it was loaded, in milliseconds since 1970, UTC.
     pub loaded_at_ms: u64,
-    /// xxh3-128 of its content: the same in a table means the same file.
+    /// xxh3-128 of its content: the same in a table means the same file. 0 for records that a query wrote.
     pub checksum: u128,
     /// The bytes of its index root, or of the chunk index of rows; [`SourceSummary::index_root_keys`] says where they lie.
     pub index_root_bytes: u32,
@@ -257,6 +257,12 @@ impl TableEntry {
             self.schema = SchemaRef::new(Schema::empty());
         }
         self.schema = SchemaRef::new(variant::with_source(&self.schema, source.0, fields));
+    }
+
+    /// Whether OR REPLACE may drop the table's sources: it is a plain table, or queries wrote all of its records.
+    pub fn is_replaceable(&self) -> bool {
+        self.kind == TableKind::Rows
+            || (!self.sources.is_empty() && self.sources.iter().all(|source| source.checksum == 0))
     }
 
     /// Removes a source; returns whether the table had it.

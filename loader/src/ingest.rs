@@ -204,6 +204,7 @@ impl IngestRequest {
             return Err(LoadError::NotRows { dataset, table, found: OtherKind::View });
         }
         match (catalog.table(&dataset, &table), self.mode) {
+            (Some(known), IngestMode::Replace) if known.is_replaceable() => Ok(Some(known)),
             (Some(known), _) if known.kind != TableKind::Rows => {
                 Err(LoadError::NotRows { dataset, table, found: OtherKind::Table(known.kind) })
             }

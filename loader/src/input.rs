@@ -6,6 +6,7 @@
 use std::{
     fs::{self, File},
     io::{self, Read, Seek, SeekFrom, Write},
+    os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -16,7 +17,15 @@ use parking_lot::Mutex;
 /// The input of a load.
 pub(crate) enum Input {
     File(PathBuf),
-    Stream { name: String, stream: Arc<Mutex<Stream>> },
+    Stream {
+        name: String,
+        stream: Arc<Mutex<Stream>>,
+    },
+    /// A file without a path.
+    Temporary {
+        name: String,
+        file: Arc<File>,
+    },
 }
 
 impl Input {
@@ -45,7 +54,7 @@ impl Input {
     pub(crate) fn path(&self) -> String {
         match self {
             Self::File(path) => path.to_string_lossy().into_owned(),
-            Self::Stream { name, .. } => name.clone(),
+            Self::Stream { name, .. } | Self::Temporary { name, .. } => name.clone(),
         }
     }
 
@@ -56,6 +65,7 @@ impl Input {
                 path.file_name().map_or_else(|| "file".to_owned(), |name| name.to_string_lossy().into_owned())
             }
             Self::Stream { name, .. } => name.rsplit('/').next().unwrap_or(name).to_owned(),
+            Self::Temporary { name, .. } => name.clone(),
         }
     }
 
@@ -77,6 +87,10 @@ impl Input {
     pub(crate) fn source(&self, last: bool) -> Source {
         match self {
             Self::File(path) => Source::Path(path.clone()),
+            Self::Temporary { name, file } => {
+                let reader = FromStart { file: Arc::clone(file), position: 0 };
+                Source::Reader { name: name.clone(), reader: Box::new(reader) }
+            }
             Self::Stream { name, stream } => {
                 let mut locked = stream.lock();
                 locked.generation += 1;
@@ -87,6 +101,20 @@ impl Input {
                 Source::Reader { name: name.clone(), reader: Box::new(reader) }
             }
         }
+    }
+}
+
+/// Reads a file that others read, too.
+struct FromStart {
+    file: Arc<File>,
+    position: u64,
+}
+
+impl Read for FromStart {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.file.read_at(buffer, self.position)?;
+        self.position += length as u64;
+        Ok(length)
     }
 }
 

@@ -66,7 +66,7 @@ pub use in_place::{
 };
 pub use ingest::{IngestMode, IngestReport, IngestRequest, RowsFile, ingest};
 pub use leftovers::collect_leftovers;
-pub use load::{load, load_with};
+pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
 pub use progress::{Phase, Progress};
 pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};

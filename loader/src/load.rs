@@ -1,5 +1,7 @@
 //! A load, from the first byte of a file to the moment at which its records are visible.
 
+mod of_query;
+
 use std::{
     marker::PhantomData,
     sync::{Arc, OnceLock},
@@ -11,7 +13,7 @@ use genomdb_formats::{
     OnBadRecord, OpenOptions, ReadOptions, Reader, Tolerance, VariantCodec, format_with,
 };
 use genomdb_genome::Contigs;
-use genomdb_layout::catalog::{MergedContigs, SourceEntry, TableKind};
+use genomdb_layout::catalog::{MergedContigs, SourceEntry, TableEntry, TableKind};
 use genomdb_storage::Storage;
 
 use crate::{
@@ -38,6 +40,7 @@ use crate::{
     sort::{self, Order, SortConfig},
     target::Target,
 };
+pub use of_query::{QueryRecords, RecordsFile, load_records};
 
 /// Loads a file into a table: all of it at once, or nothing.
 ///
@@ -149,7 +152,7 @@ fn load_kind<K: Kind>(
     cancel: &CancelToken,
     started: Instant,
 ) -> Result<LoadReport, LoadError> {
-    let (mut job, reader) = Job::<K>::prepare(storage, (input, wish), reporter, cancel)?;
+    let (mut job, reader) = Job::<K>::prepare(storage, (input, wish), None, reporter, cancel)?;
     let error = match job.run(reader, started) {
         Ok(report) => return Ok(report),
         Err(error) => error,
@@ -232,6 +235,7 @@ impl<'a, K: Kind> Job<'a, K> {
     fn prepare(
         storage: &Storage,
         (input, mut wish): (Input, Wish),
+        planned: Option<&TableEntry>,
         reporter: Reporter<'a>,
         cancel: &'a CancelToken,
     ) -> Result<(Self, Reader<K>), LoadError> {
@@ -251,7 +255,7 @@ impl<'a, K: Kind> Job<'a, K> {
         }
         let to = Destination { dataset: &wish.dataset, table: &wish.table, file: &file, kind: K::TABLE };
         let named = as_named(storage, (&wish.dataset, &wish.table), &header.contigs)?;
-        let (reservation, contigs) = reserve(storage, to, &named)?;
+        let (reservation, contigs) = reserve(storage, to, &named, planned)?;
         let names = own_names(&header.contigs, &named, &contigs.ids);
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
         let Reservation { table, source, .. } = reservation;

@@ -13,7 +13,7 @@ use genomdb_genome::{
 use genomdb_layout::catalog::{
     Catalog, JournalEntry, MergedContigs, ReadGroupEntry, SourceSummary, TableEntry, TableKind,
 };
-use genomdb_storage::Storage;
+use genomdb_storage::{Storage, Transaction};
 
 use crate::{
     LoadError,
@@ -57,18 +57,13 @@ pub(crate) fn publish(
 ) -> Result<String, LoadError> {
     let Reservation { table, source, .. } = *load.reservation;
     let changed = change_catalog(storage, |catalog, transaction| {
-        // LOAD-3: data that others have collected must not become visible.
-        transaction.conditions.extend(load.reservation.live.lease().map(Lease::is_held));
-        for part in 0..load.written.journal_parts {
-            transaction.batch.delete(JournalEntry::key(table, source, part).to_bytes());
-        }
         if let Some(rows) = set_aside {
             rows.add_to(catalog, transaction)?;
         }
         if let Some(replaced) = load.replaced {
             replaced.remove(catalog, transaction);
         }
-        load.add_to(catalog)
+        load.add_to(catalog, transaction)
     });
     let find = |catalog: &Catalog| Some(source_numbered(catalog, table, source)?.name.clone());
     let (_, name) = settled(storage, changed, find)?;
@@ -126,7 +121,18 @@ impl Finished<'_> {
         }
     }
 
-    fn add_to(&self, catalog: &mut Catalog) -> Result<String, LoadError> {
+    /// Adds the source to its table and ends its journal; returns its name.
+    pub(crate) fn add_to(
+        &self,
+        catalog: &mut Catalog,
+        transaction: &mut Transaction,
+    ) -> Result<String, LoadError> {
+        let Reservation { table, source, live, .. } = self.reservation;
+        // LOAD-3: data that others have collected must not become visible.
+        transaction.conditions.extend(live.lease().map(Lease::is_held));
+        for part in 0..self.written.journal_parts {
+            transaction.batch.delete(JournalEntry::key(*table, *source, part).to_bytes());
+        }
         let known = self.to.find(catalog)?;
         // The contigs must still have the numbers with which the blocks were written, whatever was loaded in
         // between.

@@ -37,15 +37,17 @@ pub(crate) struct Destination<'a> {
     pub(crate) kind: TableKind,
 }
 
-/// Checks the contigs of a file against its table's and takes the numbers.
+/// Checks the contigs of a file against its table's and takes the numbers. A `planned` table is one that the load's
+/// transaction will have changed or created by the time of this file.
 pub(crate) fn reserve(
     storage: &Storage,
     to: Destination<'_>,
     contigs: &Contigs,
+    planned: Option<&TableEntry>,
 ) -> Result<(Reservation, MergedContigs), LoadError> {
     take_numbers(storage, (to.dataset, to.table), |catalog| {
-        let known = to.find(catalog)?;
-        Ok((known.map(|table| table.id), to.reconcile(known, contigs)?))
+        let known = if planned.is_some() { catalog.table(to.dataset, to.table) } else { to.find(catalog)? };
+        Ok((known.map(|table| table.id), to.reconcile(planned.or(known), contigs)?))
     })
 }
 

@@ -23,14 +23,13 @@ use crate::{PlanError, did_you_mean, written};
 ///
 /// # Errors
 ///
-/// If the rows of the table come from files.
+/// If the table is a reference.
 pub fn check_insert(table: &TableEntry, insert: &Insert) -> Result<()> {
-    if table.kind == TableKind::Rows {
+    if table.kind != TableKind::Sequences {
         return Ok(());
     }
     let message = format!("`{}` is a table of {}, rows cannot be added to it", table.name, table.kind.name());
-    let hint = format!("COPY {} FROM 'file' loads a file", table.name);
-    Err(PlanError::Mistake { message, at: insert.table.at.0, hint: Some(hint) }.into())
+    Err(PlanError::mistake(insert.table.at.0, message).into())
 }
 
 /// Converts the rows of the query, which `plan` yields, to the columns of the table: their order and types, NULL
@@ -41,12 +40,7 @@ pub fn check_insert(table: &TableEntry, insert: &Insert) -> Result<()> {
 /// If the query has more or fewer columns than are wanted, or a column of another kind; if a column that holds no
 /// NULL is not given.
 pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Result<LogicalPlan> {
-    let given = places(table, &insert.columns)?;
-    let found = plan.schema().fields().len();
-    if found != given.len() {
-        let message = format!("the query has {found} columns, expected {}", given.len());
-        return Err(PlanError::mistake(insert.query.at.0, message).into());
-    }
+    let given = given(&plan, table, insert)?;
     let mut columns = Vec::with_capacity(table.schema.fields().len());
     for (place, field) in table.schema.fields().iter().enumerate() {
         let value = match given.iter().position(|known| *known == place) {
@@ -66,6 +60,32 @@ pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Res
     LogicalPlanBuilder::from(plan).project(columns)?.build()
 }
 
+/// Gives the columns of the query the names that they have in a table of alignments, variants or features. Without a
+/// column list, a query with a column `chrom` keeps its names.
+///
+/// # Errors
+///
+/// If the query has more or fewer columns than are wanted.
+pub fn name_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Result<LogicalPlan> {
+    if insert.columns.is_empty() && plan.schema().inner().index_of("chrom").is_ok() {
+        return Ok(plan);
+    }
+    let (given, known) = (given(&plan, table, insert)?, table.columns(false));
+    let columns = plan.schema().columns().into_iter().zip(given);
+    let columns = columns.map(|(column, index)| Expr::Column(column).alias(known.field(index).name()));
+    LogicalPlanBuilder::from(plan).project(columns)?.build()
+}
+
+/// Returns the index in the table of each column of the query.
+fn given(plan: &LogicalPlan, table: &TableEntry, insert: &Insert) -> Result<Vec<usize>, PlanError> {
+    let (given, found) = (places(table, &insert.columns)?, plan.schema().fields().len());
+    if found != given.len() {
+        let message = format!("the query has {found} columns, expected {}", given.len());
+        return Err(PlanError::mistake(insert.query.at.0, message));
+    }
+    Ok(given)
+}
+
 /// Returns the types of the parameters that are whole cells of `VALUES`, by name: those of their columns.
 ///
 /// # Errors
@@ -78,7 +98,8 @@ pub fn types_of_cells(
 ) -> Result<BTreeMap<String, DataType>> {
     let places = places(table, &insert.columns)?;
     let LogicalPlan::Values(values) = plan else { return Ok(BTreeMap::new()) };
-    let fields = || places.iter().filter_map(|place| table.schema.fields().get(*place));
+    let columns = table.columns(false);
+    let fields = || places.iter().filter_map(|place| columns.fields().get(*place));
     let cells = values.values.iter().flat_map(|row| row.iter().zip(fields()));
     let types = cells.filter_map(|(value, field)| match value {
         Expr::Placeholder(placeholder) => Some((placeholder.id.clone(), field.data_type().clone())),
@@ -101,7 +122,8 @@ fn converted(value: Expr, found: &Field, field: &Field, insert: &Insert) -> Resu
 
 /// Returns the indexes of the named columns in the table; all of them if none is named.
 fn places(table: &TableEntry, columns: &[Ident]) -> Result<Vec<usize>, PlanError> {
-    let known = || table.schema.fields().iter().map(|field| field.name().as_str());
+    let schema = table.columns(false);
+    let known = || schema.fields().iter().map(|field| field.name().as_str());
     if columns.is_empty() {
         return Ok((0..known().count()).collect());
     }

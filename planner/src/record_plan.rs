@@ -15,11 +15,11 @@ use arrow::{
     datatypes::{DataType, SchemaRef},
 };
 use datafusion::{
-    common::{Column, Result, plan_datafusion_err, utils::take_function_args},
+    common::{Column, Result, plan_datafusion_err, tree_node::TreeNode as _, utils::take_function_args},
     functions_window::expr_fn::row_number,
     logical_expr::{
-        ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, SortExpr, TableSource, Volatility, create_udf,
-        lit,
+        ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, SortExpr, TableSource, Volatility, cast,
+        create_udf, lit,
     },
 };
 use genomdb_genome::{
@@ -124,6 +124,14 @@ impl RecordPlan {
         self.schema().index_of(name).is_ok() && !self.unchanged.contains(name)
     }
 
+    /// Whether the rows are unchanged records of one table, in no order of the query's own.
+    pub fn is_selection(&self) -> bool {
+        let is_ordered = self.query.exists(|node| Ok(matches!(node, LogicalPlan::Sort(_))));
+        self.tables.len() == 1
+            && self.unchanged.len() == self.schema().fields().len()
+            && is_ordered.is_ok_and(|is_ordered| !is_ordered)
+    }
+
     /// Returns the contigs, samples or field definitions that travel with a column.
     pub fn metadata(&self, name: &str) -> Option<&ColumnMetadata> {
         self.metadata.get(self.schema().index_of(name).ok()?)?.as_ref()
@@ -194,6 +202,34 @@ fn column(plan: &LogicalPlan, name: &str) -> Result<Expr> {
 pub fn of_source(query: LogicalPlan, source: &str) -> Result<LogicalPlan> {
     let condition = column(&query, "source")?.eq(lit(source));
     LogicalPlanBuilder::from(query).filter(condition)?.build()
+}
+
+/// Makes a floating-point `score` of the column that holds the values of a bigWig: `score`, or the only one beside
+/// the position.
+///
+/// # Errors
+///
+/// If there is no such column, or it has no numbers.
+pub fn with_score(query: LogicalPlan) -> Result<LogicalPlan> {
+    let schema = query.schema().inner();
+    let others = schema.fields().iter().enumerate();
+    let others: Vec<_> =
+        others.filter(|(_, field)| !matches!(&**field.name(), "chrom" | "start" | "end")).collect();
+    let value = match others[..] {
+        [only] => Some(only),
+        _ => others.into_iter().find(|(_, field)| field.name() == "score"),
+    };
+    let Some((value, _)) = value.filter(|(_, field)| field.data_type().is_numeric()) else {
+        return Err(plan_datafusion_err!(
+            "bigWig needs `chrom`, `start`, `end` and one column of numbers; among several, name it `score`"
+        ));
+    };
+    let columns = query.schema().columns().into_iter().map(Expr::Column).enumerate();
+    let columns = columns.map(|(index, column)| match index == value {
+        true => cast(column, DataType::Float64).alias("score"),
+        false => column,
+    });
+    LogicalPlanBuilder::from(query).project(columns)?.build()
 }
 
 /// Returns the number of a contig in a list; the largest number for one that is not listed.

@@ -2,6 +2,8 @@
 
 use std::process::ExitCode;
 
+use genomdb_engine::ExportRequest;
+
 use super::query::run_text;
 use crate::{args::Export, script::Context};
 
@@ -12,21 +14,17 @@ pub fn run(arguments: &Export) -> ExitCode {
 
 /// Returns the statement that the arguments stand for.
 fn statement(arguments: &Export) -> String {
-    let quoted = |text: &str| format!("'{}'", text.replace('\'', "''"));
-    let option = |name: &str, value: &Option<String>| Some(format!("{name} {}", quoted(value.as_deref()?)));
-    let index = arguments.no_index.then(|| "INDEX FALSE".to_owned());
-    let program = arguments.no_program.then(|| "PROGRAM FALSE".to_owned());
-    let options = [
-        option("SOURCE", &arguments.source),
-        option("SAMPLES", &arguments.samples),
-        option("TAGS", &arguments.tags),
-        option("REFERENCE", &arguments.reference),
-        option("VERSION", &arguments.cram_version),
-        option("PARTITION_BY", &arguments.partition_by),
-        program,
-        index,
-    ];
-    let options: Vec<String> = options.into_iter().flatten().collect();
-    let options = if options.is_empty() { String::new() } else { format!(" ({})", options.join(", ")) };
-    format!("COPY {} TO {}{options}", arguments.table, quoted(&arguments.file.to_string_lossy()))
+    let request = ExportRequest::new(&arguments.table)
+        .to_file(arguments.file.to_string_lossy())
+        .with_text("source", arguments.source.as_deref())
+        .with_text("samples", arguments.samples.as_deref())
+        .with_text("tags", arguments.tags.as_deref())
+        .with_text("reference", arguments.reference.as_deref())
+        .with_text("version", arguments.cram_version.as_deref())
+        .with_text("partition_by", arguments.partition_by.as_deref());
+    let off = [("program", arguments.no_program), ("index", arguments.no_index)];
+    off.into_iter()
+        .filter(|(_, is_off)| *is_off)
+        .fold(request, |request, (name, _)| request.without(name))
+        .to_string()
 }

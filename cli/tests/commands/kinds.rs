@@ -39,7 +39,7 @@ fn features_are_asked_by_place_and_attribute() {
         assert_eq!(out.split_once('\n').unwrap().1, expected, "{query}");
     }
     let (code, _, err) = genomdb(folder.path(), &["query", "INSERT INTO features (name) VALUES ('x')"]);
-    assert!(code == 1 && err.contains("`features` is a table of features"), "{err}");
+    assert!(code == 1 && err.contains("the table needs the columns chrom, start, end"), "{err}");
     let (code, _, err) = genomdb(folder.path(), &["load", bed.to_str().unwrap(), "--into", "reads"]);
     assert!(code == 1 && err.contains("`main.reads` is a table of alignments"), "{err}");
 }

@@ -9,6 +9,7 @@ mod plan;
 mod seen;
 mod sink;
 mod spool;
+pub(super) mod table;
 mod target;
 mod whole;
 
@@ -21,7 +22,7 @@ use genomdb_layout::catalog::TableKind;
 use genomdb_loader::{CancelToken, known_references};
 use tokio::task::JoinHandle;
 
-use super::{copy::is_on, qualified, table};
+use super::{copy::is_on, qualified};
 use crate::{
     Answer, Context, QueryError,
     admission::Permit,
@@ -54,7 +55,7 @@ struct Options {
     has_program: bool,
     /// The column of which each value gets a file of its own.
     partition: Option<String>,
-    /// The version of a CRAM, and a FASTA with its reference.
+    /// The version of a CRAM, and a FASTA with its reference; for other formats, the lengths of the contigs.
     cram: CramOptions,
 }
 
@@ -172,8 +173,8 @@ impl<'a> Subject<'a> {
         let catalog = pin.catalog();
         let is_view = catalog.table(&dataset, &view).is_none()
             && (catalog.view(&dataset, &view).is_some() || catalog.table_of_calls(&dataset, &view).is_some());
-        if !is_view && (target.kind.is_some() || options.source.is_some()) {
-            let entry = table(catalog, name)?;
+        if !is_view && target.big.is_none() && (target.kind.is_some() || options.source.is_some()) {
+            let entry = super::table(catalog, name)?;
             let source = whole::find_source(entry, name.at.0, options.source.as_deref())?;
             if let (Some(source), Some(kind), None) = (source, target.kind, &options.partition) {
                 match kind.takes(source) {
@@ -260,11 +261,16 @@ fn finish(mut file: ResultFile, index: Option<Beside>, wished: Option<bool>) -> 
     if wished == Some(true) && indexes.is_empty() {
         return Err(impossible(faulty.iter().find_map(Beside::fault).unwrap_or("its format has none")));
     }
-    file.finish_with(indexes).map_err(refused)
+    file.finish_with(indexes).map_err(failed)
 }
 
 fn refused(error: impl std::fmt::Display) -> QueryError {
     QueryError::invalid(error.to_string())
+}
+
+/// Converts the error of a writer; one of the system keeps its class.
+fn failed(error: impl std::error::Error + 'static) -> QueryError {
+    QueryError::of_output(&error)
 }
 
 /// Waits for work that writes a file.

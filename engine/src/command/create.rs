@@ -25,9 +25,10 @@ use genomdb_layout::{
 };
 use genomdb_planner::{distinguish, written};
 
-use super::{qualified, table};
+use super::{copy_to, qualified, table};
 use crate::{
-    Answer, Context, Existence, IngestMode, IngestRequest, LoadRequest, Node, QueryError, catalog::Pin,
+    Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, Node, QueryError,
+    catalog::Pin,
 };
 
 /// Creates the table, view or dataset of the statement.
@@ -135,11 +136,22 @@ async fn create_from(
     // A wrong name is refused before the query runs.
     let Some((pin, request)) = new_rows(context.node, create).await? else { return Ok(Answer::done(done)) };
     let prepared = context.prepare(&pin, query)?;
+    let mut warnings = Vec::new();
+    if let Some(kind) = copy_to::table::kind_of(prepared.schema()) {
+        match copy_to::table::create(context, query, kind, request.clone()).await {
+            Ok(Some(count)) => return Ok(Answer::wrote(done, count)),
+            Ok(None) => {}
+            Err(error) if matches!(error.class(), ErrorClass::Invalid | ErrorClass::Load) => {
+                warnings.push(format!("`{table}` is a plain table, not one of {}: {error}", kind.name()));
+            }
+            Err(error) => return Err(error),
+        }
+    }
     // The query keeps its place until its rows are written.
     let started = context.start(&prepared, None, pin).await?;
     let count = context.ingest(request, nullable(started.rows, prepared.stored_metadata()?)).await?;
     drop(started.permit);
-    Ok(Answer::wrote(done, count))
+    Ok(Answer::wrote(done, count).with_warnings(warnings))
 }
 
 /// Creates a reference from a FASTA.
@@ -180,6 +192,11 @@ async fn new_rows(node: &Node, create: &Create) -> Result<Option<(Pin, IngestReq
     let pin = node.pin_catalog().await?;
     if !create.or_replace && !is_free(pin.catalog(), create, &dataset, &table)? {
         return Ok(None);
+    }
+    if let Some(old) = pin.catalog().table(&dataset, &table).filter(|old| !old.is_replaceable()) {
+        let message =
+            format!("`{table}` is a table of {} from loaded files, and cannot be replaced", old.kind.name());
+        return Err(QueryError::at(create.name.at.0, message).with_hint("DROP TABLE first"));
     }
     let mode = if create.or_replace { IngestMode::Replace } else { IngestMode::Create };
     Ok(Some((pin, IngestRequest { dataset, table, mode })))

@@ -1,9 +1,10 @@
 //! `INSERT INTO table query`: the rows of a query become rows of a table.
 
 use genomdb_grammar::ast::Insert;
+use genomdb_layout::catalog::TableKind;
 use genomdb_planner::{check_insert, fit_insert, types_of_cells};
 
-use super::{qualified, table};
+use super::{copy_to, qualified, table};
 use crate::{
     Answer, Context, IngestMode, IngestRequest, Node, QueryError, Session, Statement, query::ParameterTypes,
 };
@@ -13,6 +14,10 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
     let pin = context.node.pin_catalog().await?;
     let entry = table(pin.catalog(), &insert.table)?;
     check_insert(entry, insert)?;
+    if entry.kind != TableKind::Rows {
+        let count = copy_to::table::insert(context, insert, (entry.clone(), pin)).await?;
+        return Ok(Answer::wrote("INSERT", count));
+    }
     let executor = context.session.executor_for(&context.registration);
     let mut plan = executor.plan(pin.catalog(), &insert.query, &context.statement.text)?;
     if context.parameters.are_bound() {

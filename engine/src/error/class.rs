@@ -1,5 +1,7 @@
 //! The class of an error, which HTTP tells as a status and gRPC as a code.
 
+use std::io;
+
 use datafusion::error::DataFusionError;
 use genomdb_executor::NodeBusy;
 use genomdb_loader::LoadError;
@@ -75,7 +77,24 @@ impl ErrorClass {
     }
 }
 
+/// An error that brings its class along.
+#[derive(Debug, thiserror::Error)]
+#[error("{1}")]
+pub(super) struct Classified(pub(super) ErrorClass, pub(super) String);
+
 impl ErrorClass {
+    /// Returns the class of an error of a file or a connection; `None` if it is about the content.
+    pub(super) fn of_io(error: &io::Error) -> Option<Self> {
+        use io::ErrorKind as Kind;
+        Some(match error.kind() {
+            Kind::InvalidData | Kind::InvalidInput | Kind::Unsupported | Kind::Other => return None,
+            Kind::StorageFull | Kind::QuotaExceeded => Self::DiskFull,
+            Kind::NotFound => Self::NotFound,
+            Kind::PermissionDenied | Kind::ReadOnlyFilesystem => Self::Forbidden,
+            _ => Self::Storage,
+        })
+    }
+
     /// Returns the class of an error of the store.
     pub fn of_storage(error: &StorageError) -> Self {
         match error {
@@ -139,6 +158,8 @@ fn of_engine(error: &DataFusionError) -> ErrorClass {
                 error.class()
             } else if let Some(interruption) = source.downcast_ref::<Interruption>() {
                 of_interruption(interruption)
+            } else if let Some(Classified(class, _)) = source.downcast_ref() {
+                *class
             } else if source.is::<NodeBusy>() {
                 ErrorClass::Busy
             } else {

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use genomdb_formats::FileType;
+
 use super::Format;
 use crate::files::redacted;
 
@@ -102,7 +104,11 @@ impl FileFormat {
 }
 
 fn endings() -> String {
-    ENDINGS.map(|(ending, _)| format!(".{ending}")).join(", ")
+    let of_records =
+        FileType::all().iter().filter(|known| known.is_written).flat_map(|known| known.extensions.first());
+    let of_records = of_records.copied().filter(|ending| ENDINGS.iter().all(|(known, _)| known != ending));
+    let endings = ENDINGS.into_iter().map(|(ending, _)| ending).chain(of_records);
+    endings.map(|ending| format!(".{ending}")).collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]

@@ -20,10 +20,10 @@ const GTF: &str = "c\tx\tgene\t5\t40\t.\t+\t.\tgene_id \"g\"; level 2;\n\
     c\tx\tCDS\t7\t20\t.\t+\t0\tgene_id \"g\"; transcript_id \"t\";\n";
 
 /// A node with variants `v` and `w`, reads `r` of two files, and features `p` (BED) and `g` (GTF).
-struct Tables(TestNode);
+pub(crate) struct Tables(pub(crate) TestNode);
 
 impl Tables {
-    async fn new() -> Self {
+    pub(crate) async fn new() -> Self {
         let mut test = TestNode::new();
         test.session = test.node.session(Principal::local());
         let tables = Self(test);
@@ -43,12 +43,12 @@ impl Tables {
         tables
     }
 
-    fn path(&self, name: &str) -> String {
+    pub(crate) fn path(&self, name: &str) -> String {
         self.0.folder.path().join(name).display().to_string()
     }
 
     /// Writes a query; returns the lines of the file that begin with `start`, with spaces for tabs.
-    async fn lines(&self, query: &str, name: &str, start: &str) -> Vec<String> {
+    pub(crate) async fn lines(&self, query: &str, name: &str, start: &str) -> Vec<String> {
         let statement = format!("COPY ({query}) TO '{}'", self.path(name));
         self.0.ask(&statement).await.unwrap_or_else(|error| panic!("{statement}: {error}"));
         self.read(name, start)

@@ -1,10 +1,11 @@
 //! The options of a load, and files that come back byte for byte.
 
-use std::{fs, sync::Arc};
+use std::{fs, os::unix::fs::FileExt as _, sync::Arc};
 
-use genomdb_engine::{Principal, Silent, Statement};
+use genomdb_engine::{ErrorClass, Principal, Silent, Statement};
+use parquet::{arrow::ArrowWriter, file::properties::WriterProperties};
 
-use crate::node::TestNode;
+use crate::node::{TestNode, samples};
 
 const VCF: &str = "##fileformat=VCFv4.2\n##contig=<ID=c>\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\n\
     c\t9\t.\tA\tG\t.\t.\t.\nc\t5\t.\tC\tT\t.\t.\t.\n";
@@ -95,7 +96,81 @@ async fn rows_become_an_interval_list_or_a_paf() {
         assert_eq!(files.export(query, name).await, expected, "{query}");
     }
     assert!(files.export("b", "o.paf").await.contains("PAF needs the unchanged attributes"));
-    assert!(files.export("b", "o.bw").await.contains("cannot be written as `.bw`"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bigwig_and_bigbed_hold_the_rows_of_their_query() {
+    let files = Files::new();
+    files.load("i", ("a.interval_list", INTERVALS), "").await;
+    files.load("b", ("a.bed", "c\t30\t50\ty\t7\t-\nc\t3\t5\tx\t1\t+\n"), "").await;
+    fs::write(files.path("sizes"), "c\t99\n").unwrap();
+    let sizes = format!("(REFERENCE '{}')", files.path("sizes"));
+    let unsorted = format!("FROM '{}'", files.path("a.bed"));
+    for (query, name, options, columns) in [
+        ("SELECT chrom, start, end, depth AS score FROM depth(i)", "o.bw", "", "score::INT"),
+        ("FROM b ORDER BY start DESC", "o.bigWig", &sizes, "score"),
+        (&unsorted, "o.bb", &sizes, "name, score, strand"),
+        ("SELECT chrom, start, end, name FROM i", "o.bb", "", "name"),
+    ] {
+        let path = files.path(name);
+        files.0.ask(&format!("COPY ({query}) TO '{path}' {options}")).await.unwrap();
+        let rows = |from| format!("SELECT chrom, start, end, {columns} FROM {from} ORDER BY 1, 2");
+        let expected = files.0.rows(&rows(format!("({query})"))).await;
+        assert_eq!(
+            (files.0.rows(&rows(format!("'{path}'"))).await, expected.len()),
+            (expected, 2),
+            "{query}"
+        );
+    }
+    for (subject, name, cause) in [
+        ("b", "o.bw", "the length of contig `c`"),
+        ("(SELECT chrom, start, end, name FROM i)", "o.bw", "one column of numbers"),
+        ("i", "o.bb.gz", "their own compression"),
+    ] {
+        let error = files.export(subject, name).await;
+        assert!(error.contains(cause), "{error}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_error_of_the_system_keeps_its_class() {
+    let files = Files::new();
+    files.load("v", ("a.vcf", VCF), "").await;
+    fs::create_dir(files.path("directory.vcf")).unwrap();
+    for subject in ["v", "(FROM v)"] {
+        for (name, class) in [("directory.vcf", ErrorClass::Storage), ("none/a.vcf", ErrorClass::NotFound)] {
+            let error = files.0.ask(&format!("COPY {subject} TO '{}'", files.path(name))).await.unwrap_err();
+            assert!(error.class() == class && error.to_string().contains(name), "{error:?}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn row_groups_that_a_filter_excludes_are_not_read() {
+    let files = Files::new();
+    let path = files.path("a.parquet");
+    let batch = samples(&[
+        ("a", Some(1)),
+        ("b", Some(2)),
+        ("c", None),
+        ("d", Some(4)),
+        ("e", Some(5)),
+        ("f", Some(6)),
+    ]);
+    let properties = WriterProperties::builder().set_max_row_group_row_count(Some(2)).build();
+    let mut writer =
+        ArrowWriter::try_new(fs::File::create(&path).unwrap(), batch.schema(), Some(properties)).unwrap();
+    writer.write(&batch).unwrap();
+    let (offset, length) = writer.close().unwrap().row_group(0).column(0).byte_range();
+    let file = fs::OpenOptions::new().write(true).open(&path).unwrap();
+    file.write_all_at(&vec![0xff; length as usize], offset).unwrap();
+    let names = |filter| format!("SELECT name FROM '{path}' WHERE {filter}");
+    for (filter, expected) in
+        [("age > 2 AND age < 6", "d e"), ("age IS NULL", "c"), ("name IN ('c', 'f')", "c f")]
+    {
+        assert_eq!(files.0.rows(&names(filter)).await.join(" "), expected);
+    }
+    assert!(files.0.error(&names("age >= 2")).await.contains("Parquet"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,6 +6,7 @@ mod exported_rows;
 mod exporting;
 mod loading;
 mod node;
+mod record_tables;
 mod references;
 mod requests;
 mod set_aside;

@@ -217,7 +217,7 @@ async fn rows_are_inserted() {
             "INSERT INTO samples VALUES (NULL, 1)",
             "the rows do not fit table `main.samples`: column `name` has a NULL, which the table does not allow there",
         ),
-        ("INSERT INTO reads VALUES (1)", "`reads` is a table of alignments, rows cannot be added to it"),
+        ("INSERT INTO reads VALUES (1)", "the query has 1 columns, expected 18"),
         ("INSERT INTO samplers VALUES (1)", "unknown table `samplers`"),
     ] {
         assert_eq!(test.error(text).await, expected, "{text}");

@@ -102,7 +102,7 @@ impl Job<'_> {
                 return Ok(None);
             }
             transaction.conditions.extend(conditions(marked, &table.sources));
-            table.sources.clear();
+            *table = TableEntry::new(table.id, dataset, name, TableKind::Rows);
         }
         table.schema = self.schema.clone();
         let (id, source) = (self.reservation.table, self.reservation.source);

@@ -27,7 +27,7 @@ pub(super) fn media_type_of_file(format: &str) -> &'static str {
 
 /// Returns whether files of a media type are compressed already.
 pub(super) fn is_packed(media_type: &HeaderValue) -> bool {
-    ["bam", "cram", "bcf", "vcf.gz", "parquet", "xlsx"]
+    ["bam", "cram", "bcf", "vcf.gz", "bigwig", "bigbed", "parquet", "xlsx"]
         .iter()
         .any(|name| media_type == media_type_of_file(name))
 }

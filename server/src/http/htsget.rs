@@ -11,7 +11,7 @@ use axum::{
     http::{HeaderMap, StatusCode, Uri, header},
     response::{IntoResponse, Response},
 };
-use genomdb_engine::{Principal, Statement};
+use genomdb_engine::{ExportRequest, Principal, Statement};
 use genomdb_grammar::ast;
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
 use genomdb_planner::{FILES, TableName};
@@ -283,15 +283,19 @@ async fn ticket(
     if id.starts_with('(') {
         on_behalf::plan(app, principal, statement).await?;
     }
-    let source =
-        wish.source.as_deref().map(|source| source_option(entry, source)).transpose()?.unwrap_or_default();
+    if let Some((table, source)) = entry.zip(wish.source.as_deref())
+        && table.sources.iter().all(|known| known.name != source)
+    {
+        return Err(Refused::absent(format!("the table has no source `{source}`")));
+    }
     let condition = match wish.class.as_deref() {
         None => wish.regions.as_deref().map(|regions| condition(entry, regions)).transpose()?,
         Some("header") => Some("FALSE".to_owned()),
         Some(class) => return Err(Refused::input(format!("invalid class: `{class}`"))),
     };
     let condition = condition.map(|condition| format!(" WHERE {condition}")).unwrap_or_default();
-    let query = format!("COPY ({all}{condition}) TO STDOUT (FORMAT {format}, PROGRAM FALSE{source})");
+    let request = ExportRequest::of_query(&(all + &condition)).with_text("format", Some(format));
+    let query = request.without("program").with_text("source", wish.source.as_deref()).to_string();
     let origin = own_address::origin(app, uri, headers);
     let url = format!("{origin}/v1/query?q={}", utf8_percent_encode(&query, NON_ALPHANUMERIC));
     let file = match headers.get(header::AUTHORIZATION).and_then(|token| token.to_str().ok()) {
@@ -314,14 +318,6 @@ fn relation(catalog: &Catalog, id: &str) -> String {
         None if id.starts_with('(') && !exists(&whole) => format!("{id} AS asked"),
         None => whole.written(),
     }
-}
-
-/// Returns the option of COPY that chooses one source.
-fn source_option(table: Option<&TableEntry>, source: &str) -> Result<String, Refused> {
-    if table.is_some_and(|table| table.sources.iter().all(|known| known.name != source)) {
-        return Err(Refused::absent(format!("the table has no source `{source}`")));
-    }
-    Ok(format!(", SOURCE '{}'", source.replace('\'', "''")))
 }
 
 /// Returns the condition for the records of some regions. Files in place have no `table` that knows their contigs.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use genomdb_client::Load;
-use genomdb_engine::{is_of_records, output::Format};
+use genomdb_engine::{ExportRequest, is_of_records, output::Format};
 
 use super::{Shell, Stop};
 use crate::{
@@ -24,8 +24,7 @@ impl Shell<'_> {
     /// Writes a table, or the rows of a query in parentheses, into a file.
     fn copy_to(&mut self, subject: &str, file: &Path, format: Option<Format>) -> Result<(), Stop> {
         if format.is_none() && is_of_records(file) {
-            let file = file.to_string_lossy().replace('\'', "''");
-            return self.run_own(&format!("COPY {subject} TO '{file}'"));
+            return self.run_own(&ExportRequest::new(subject).to_file(file.to_string_lossy()).to_string());
         }
         let query = subject.strip_prefix('(').and_then(|query| query.strip_suffix(')'));
         let query = query.map_or_else(|| format!("SELECT * FROM {subject}"), str::to_owned);

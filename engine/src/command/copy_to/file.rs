@@ -6,15 +6,16 @@ use std::{
 };
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
-use genomdb_formats::{AlignmentFile, AlignmentForm, AlignmentWriter, LineFile, LineWriter, UsedNames};
+use genomdb_formats::{
+    AlignmentFile, AlignmentForm, AlignmentWriter, BigFile, BigWriter, LineFile, LineWriter, UsedNames,
+};
 use genomdb_genome::{Lines, alignment::Records};
 use parking_lot::Mutex;
 
 use super::{
-    Options, finish,
+    failed, finish,
     layout::{Encoder, Layout},
-    refused,
-    target::Target,
+    sink::Sink,
 };
 use crate::{
     QueryError,
@@ -47,6 +48,7 @@ enum Writer {
     Rows(Box<dyn ResultWriter>),
     Reads(Box<AlignmentWriter<Shared>>),
     Lines(Box<LineWriter<Shared>>),
+    Big(Box<BigWriter<Shared>>),
 }
 
 /// A file to which rows are added.
@@ -61,7 +63,7 @@ impl OpenFile {
     /// Begins a file of rows with any columns.
     pub(super) fn of_rows(file: ResultFile, format: Format, schema: SchemaRef) -> Result<Self, QueryError> {
         let file = Shared(Arc::new(Mutex::new(file)));
-        let writer = Writer::Rows(output::writer(format, schema, file.clone()).map_err(refused)?);
+        let writer = Writer::Rows(output::writer(format, schema, file.clone()).map_err(failed)?);
         Ok(Self { file, writer, layout: None })
     }
 
@@ -69,16 +71,20 @@ impl OpenFile {
     pub(super) fn of_records(
         file: ResultFile,
         (layout, used, samples): (Arc<Layout>, &UsedNames, Option<Vec<usize>>),
-        (target, options): (&Target, &Options),
+        Sink { target, options, spill_folder, .. }: &Sink,
     ) -> Result<Self, QueryError> {
         let file = Shared(Arc::new(Mutex::new(file)));
         let Layout { header, contigs, listed, encoder, .. } = &*layout;
         let has_index = target.can_have_index() && options.index != Some(false);
-        let writer = if !matches!(encoder, Encoder::Alignments(_)) {
+        let writer = if let (Some(format), Encoder::Features(encoder)) = (target.big, encoder) {
+            let lines = (encoder.format, encoder.layout.added.as_slice());
+            let big = BigFile { format, lines, contigs, directory: spill_folder };
+            Writer::Big(Box::new(BigWriter::new(file.clone(), big).map_err(failed)?))
+        } else if !matches!(encoder, Encoder::Alignments(_)) {
             let format = target.kind.and_then(|kind| kind.format.indexed());
             let (contigs, used, has_program) = (Some(contigs), used.clone(), options.has_program);
             let lines = LineFile { format, header, contigs, listed, used, samples, has_program, has_index };
-            Writer::Lines(Box::new(LineWriter::new(file.clone(), lines).map_err(refused)?))
+            Writer::Lines(Box::new(LineWriter::new(file.clone(), lines).map_err(failed)?))
         } else {
             let form = match target.ending.as_str() {
                 "bam" => AlignmentForm::Bam,
@@ -87,7 +93,7 @@ impl OpenFile {
             };
             let (contigs, tags) = (contigs.clone(), options.tags.clone());
             let reads = AlignmentFile { form, header, contigs, listed, tags, has_index };
-            Writer::Reads(Box::new(AlignmentWriter::new(file.clone(), reads).map_err(refused)?))
+            Writer::Reads(Box::new(AlignmentWriter::new(file.clone(), reads).map_err(failed)?))
         };
         Ok(Self { file, writer, layout: Some(layout) })
     }
@@ -97,19 +103,23 @@ impl OpenFile {
         match (&mut self.writer, piece, &self.layout) {
             (Writer::Rows(writer), Piece::Rows(batch), _) => {
                 let before = writer.skipped_rows();
-                writer.write(batch).map_err(refused)?;
+                writer.write(batch).map_err(failed)?;
                 Ok(batch.num_rows() as u64 - (writer.skipped_rows() - before))
             }
             (Writer::Reads(writer), Piece::Reads(records), _) => {
-                records.iter().try_for_each(|record| writer.write(&record)).map_err(refused)?;
+                records.iter().try_for_each(|record| writer.write(&record)).map_err(failed)?;
                 Ok(records.len() as u64)
             }
             (Writer::Lines(writer), Piece::Lines(lines), Some(layout)) => {
                 for line in lines.iter() {
                     let contig = line.contig.and_then(|id| Some((id, &*layout.contigs.get(id)?.name)));
                     let interval = contig.map(|(id, name)| (id, name, line.start, line.end));
-                    writer.write(line.text, interval).map_err(refused)?;
+                    writer.write(line.text, interval).map_err(failed)?;
                 }
+                Ok(lines.len() as u64)
+            }
+            (Writer::Big(writer), Piece::Lines(lines), _) => {
+                lines.iter().try_for_each(|line| writer.write(&line)).map_err(failed)?;
                 Ok(lines.len() as u64)
             }
             _ => Err(QueryError::invalid("the rows are not in the form of their file")),
@@ -122,9 +132,10 @@ impl OpenFile {
         wanted: Option<bool>,
     ) -> Result<impl FnOnce() -> Result<(), QueryError>, QueryError> {
         let index = match self.writer {
-            Writer::Rows(writer) => writer.finish().map(|()| None).map_err(refused)?,
-            Writer::Reads(writer) => writer.finish().map_err(refused)?,
-            Writer::Lines(writer) => writer.finish(b"").map_err(refused)?,
+            Writer::Rows(writer) => writer.finish().map(|()| None).map_err(failed)?,
+            Writer::Reads(writer) => writer.finish().map_err(failed)?,
+            Writer::Lines(writer) => writer.finish(b"").map_err(failed)?,
+            Writer::Big(writer) => writer.finish().map(|()| None).map_err(failed)?,
         };
         let file = Arc::into_inner(self.file.0).map(Mutex::into_inner);
         let file = file.ok_or_else(|| QueryError::invalid("the file is still being written"))?;

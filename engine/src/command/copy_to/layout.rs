@@ -37,6 +37,10 @@ pub(super) struct Records {
     pub(super) may_be_rows: bool,
     /// Whether each sample of variants gets a file.
     pub(super) is_by_call: bool,
+    /// Whether each source gets a file, whose header needs nothing of the others.
+    pub(super) is_by_source: bool,
+    /// Whether the files become sources of a table, which keep their formats and have the rows' names of contigs.
+    pub(super) is_for_table: bool,
 }
 
 /// The header, contigs, samples and encoder of one file.
@@ -82,13 +86,17 @@ impl Records {
             RecordFormat::Features(_) => changes("chrom"),
         };
         !needs_all
-            && (files.len() <= 1 || files.iter().all(|file| seen.sources.has(&file.summary.name)))
+            && (self.is_by_source
+                || files.len() <= 1
+                || files.iter().all(|file| seen.sources.has(&file.summary.name)))
             && (seen.rows > 0 || !changes("genotypes"))
     }
 
     /// Keeps the files of which rows were seen, and learns the contigs that none of them has.
     pub(super) fn settle(&mut self, seen: &Seen) -> Result<(), QueryError> {
-        self.origins.narrow(|source| seen.sources.has(&source.name));
+        if !self.is_by_source {
+            self.origins.narrow(|source| seen.sources.has(&source.name));
+        }
         let new = seen.contigs.in_order.iter().filter(|_| self.format != RecordFormat::Alignments);
         for name in new {
             if name.is_empty() || name.contains(['\t', '\n', '\r']) {
@@ -121,7 +129,7 @@ impl Records {
         let all = &self.origins.contigs;
         // The records of one file have its names of contigs, and its order of them.
         let (contigs, listed, known) = match files[..] {
-            [only] if self.format != RecordFormat::Alignments => {
+            [only] if self.format != RecordFormat::Alignments && !self.is_for_table => {
                 let new = all.iter().skip(only.contigs.len());
                 let contigs =
                     Contigs::new(only.contigs.iter().chain(new).cloned()).unwrap_or_else(|_| all.clone());
@@ -142,9 +150,33 @@ impl Records {
                 let encoder = VariantEncoder::new(rows, (&header, &samples), sources);
                 (header, Encoder::Variants(encoder))
             }
-            RecordFormat::Features(format) => features(format, &files, rows, seen.bed_columns)?,
+            // The lines of a bigWig have a position and a score, whatever their sources had.
+            RecordFormat::Features(FeatureFormat::BedGraph) => {
+                features(FeatureFormat::BedGraph, &[], rows, 0)?
+            }
+            RecordFormat::Features(format) => {
+                let format = if self.is_for_table { self.stored_format(&files) } else { format };
+                features(format, &files, rows, seen.bed_columns)?
+            }
         };
         Ok(Layout { header, contigs, listed, samples, encoder })
+    }
+
+    /// Returns the format in which a table keeps features: that of their files, or one that holds their columns.
+    fn stored_format(&self, files: &[&Origin]) -> FeatureFormat {
+        let mut formats = files.iter().map(|file| file.feature_format());
+        let has = |name: &str| self.plan.schema().index_of(name).is_ok();
+        match formats.next().flatten().filter(|first| formats.all(|other| other == Some(*first))) {
+            // A wiggle line has a position only in the context of its whole file.
+            Some(FeatureFormat::Wiggle) => FeatureFormat::BedGraph,
+            Some(format) if self.added.is_empty() || format.is_gff() => format,
+            _ if self.added.is_empty()
+                && !["type", "feature_source", "phase", "attributes"].into_iter().any(has) =>
+            {
+                FeatureFormat::Bed
+            }
+            _ => FeatureFormat::Gff3,
+        }
     }
 
     /// Returns the samples of a file of variants.

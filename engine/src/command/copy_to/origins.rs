@@ -1,8 +1,8 @@
 //! The files from which the records of a query come: their headers, contigs and samples.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::PathBuf};
 
-use genomdb_formats::UsedNames;
+use genomdb_formats::{Format, OpenOptions, ReadOptions, Source, Survey, UsedNames};
 use genomdb_genome::{
     Contig, ContigId, Contigs,
     feature::FeatureFormat,
@@ -19,6 +19,8 @@ use crate::{Context, Node, QueryError, blocking::ended, catalog::Pin};
 /// The files of the tables whose records a query selects.
 #[derive(Default)]
 pub(super) struct Origins {
+    /// The table, if there is only one.
+    pub(super) table: Option<TableEntry>,
     /// The contigs of the tables.
     pub(super) contigs: Contigs,
     pub(super) files: Vec<Origin>,
@@ -90,6 +92,7 @@ impl Origins {
             });
         }
         Ok(Self {
+            table: Some(table.clone()),
             contigs: table.contigs.clone(),
             files,
             has_one_order: true,
@@ -133,7 +136,8 @@ impl Origins {
                 format: names(Section::Format),
                 ..UsedNames::default()
             };
-            Ok(Some(Self { contigs: entry.contigs.clone(), files, has_one_order, is_sorted, used }))
+            let (table, contigs) = (Some(TableEntry::clone(&entry)), entry.contigs.clone());
+            Ok(Some(Self { table, contigs, files, has_one_order, is_sorted, used }))
         });
         ended(work).await.unwrap_or(Ok(None))
     }
@@ -149,7 +153,7 @@ impl Origins {
         }
         self.used.info.extend(other.used.info);
         self.used.format.extend(other.used.format);
-        Ok(Self { has_one_order: false, ..self })
+        Ok(Self { table: None, has_one_order: false, ..self })
     }
 
     /// Adds a contig, unless it is known.
@@ -164,6 +168,24 @@ impl Origins {
             ))),
             None => Ok(()),
         }
+    }
+
+    /// Takes the lengths that are not known from a chrom.sizes or `.fai` file, and adds its other contigs.
+    pub(super) async fn add_lengths(&mut self, file: PathBuf) -> Result<(), QueryError> {
+        let work = tokio::task::spawn_blocking(move || {
+            let mut read = ReadOptions::default();
+            read.format = Some(Format::Features(FeatureFormat::ChromSizes));
+            Survey::with_options(Source::Path(file), &OpenOptions::default(), &read).map_err(LoadError::from)
+        });
+        let given = ended(work).await.unwrap_or(Err(LoadError::Cancelled))?.header.contigs;
+        given.iter().try_for_each(|contig| self.add_contig(contig))?;
+        let length = |name: &str| given.get(given.id(name)?)?.length;
+        let contigs = self.contigs.iter();
+        let contigs =
+            contigs.map(|own| Contig { length: own.length.or_else(|| length(&own.name)), ..own.clone() });
+        self.contigs = Contigs::new(contigs).map_err(refused)?;
+        self.files.iter_mut().for_each(|file| file.contigs = self.contigs.clone());
+        Ok(())
     }
 
     /// Looks for the names that a BCF must define: the headers of loaded files may lack some.

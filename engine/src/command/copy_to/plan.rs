@@ -1,11 +1,12 @@
 //! Plans and starts the one query of a `COPY … TO`.
 
+use datafusion::common::ParamValues;
 use genomdb_executor::{Executor, Prepared};
 use genomdb_formats::{ColumnUse, RecordFormat, renamed_info_line};
 use genomdb_genome::feature::FeatureFormat;
 use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::TableKind;
-use genomdb_planner::{Arrangement, RecordPlan, TableName, Warning, WarningCode, of_source};
+use genomdb_planner::{Arrangement, RecordPlan, TableName, Warning, WarningCode, of_source, with_score};
 
 use super::{
     Options, Working, cram_options,
@@ -13,7 +14,7 @@ use super::{
     origins::{Origin, Origins},
     refused,
     sink::{Content, Sink},
-    target::Target,
+    target::{FileKind, Target},
 };
 use crate::{
     Context, QueryError,
@@ -23,6 +24,8 @@ use crate::{
 };
 
 const BED: RecordFormat = RecordFormat::Features(FeatureFormat::Bed);
+/// A bedGraph is written as a relative of BED, so only a bigWig has these records.
+const BIGWIG: RecordFormat = RecordFormat::Features(FeatureFormat::BedGraph);
 
 /// Starts a query, and the work that writes its rows.
 pub(super) async fn begin(
@@ -34,11 +37,29 @@ pub(super) async fn begin(
     let pin = context.node.pin_catalog().await?;
     let planner = Planner { context, pin: &pin, query, options, target };
     let records = match target.records()?.zip(target.kind) {
-        Some((format, kind)) => planner.records(format, kind.kind).await?,
+        Some((format, FileKind { kind, .. })) => {
+            let fit = if format == BIGWIG { with_score } else { Ok };
+            let plan = executor(context, kind)?.plan_records(pin.catalog(), query, kind, fit)?;
+            planner.records(plan, format, kind).await?
+        }
         None => None,
     };
-    let (prepared, content) = records.map_or_else(|| planner.rows(), Ok)?;
-    let Started { rows, permit, .. } = context.start_once(&prepared, pin).await?;
+    let planned = match records {
+        Some((prepared, records)) => (prepared, Content::Records(Box::new(records))),
+        None => planner.rows()?,
+    };
+    start(context, planned, pin, (options, target)).await
+}
+
+/// Starts a planned query, and the work that writes its rows.
+pub(super) async fn start(
+    context: &mut Context<'_>,
+    (prepared, content): (Prepared, Content),
+    pin: Pin,
+    (options, target): (&Options, &Target),
+) -> Result<Working, QueryError> {
+    let values = values(context, &prepared, target)?;
+    let Started { rows, permit, .. } = context.start(&prepared, values, pin).await?;
     let sink = Sink {
         content,
         target: target.clone(),
@@ -49,27 +70,41 @@ pub(super) async fn begin(
     Ok(sink.begin(rows, permit))
 }
 
-struct Planner<'a> {
-    context: &'a Context<'a>,
-    pin: &'a Pin,
-    query: (&'a Query, &'a str),
-    options: &'a Options,
-    target: &'a Target,
+/// Returns the values of the parameters; those of an `INSERT` are in its plan.
+fn values(
+    context: &Context<'_>,
+    prepared: &Prepared,
+    target: &Target,
+) -> Result<Option<ParamValues>, QueryError> {
+    if target.sources.is_some() { Ok(None) } else { context.values(prepared) }
+}
+
+/// Returns the executor for records of a kind.
+pub(super) fn executor(context: &Context<'_>, kind: TableKind) -> Result<Executor, QueryError> {
+    executor_with(context, Format::Sam.setting().filter(|_| kind == TableKind::Alignments))
+}
+
+/// Returns an executor with the setting, name and value, that a format needs.
+fn executor_with(context: &Context<'_>, setting: Option<(&str, &str)>) -> Result<Executor, QueryError> {
+    let Context { session, registration, .. } = context;
+    let changed = setting.map(|(name, value)| session.with_setting(name, value)).transpose()?;
+    Ok(changed.as_ref().unwrap_or(session).executor_for(registration))
+}
+
+pub(super) struct Planner<'a> {
+    pub(super) context: &'a Context<'a>,
+    pub(super) pin: &'a Pin,
+    pub(super) query: (&'a Query, &'a str),
+    pub(super) options: &'a Options,
+    pub(super) target: &'a Target,
 }
 
 impl Planner<'_> {
-    /// Returns an executor with the setting, name and value, that a format needs.
-    fn executor(&self, setting: Option<(&str, &str)>) -> Result<Executor, QueryError> {
-        let Context { session, registration, .. } = self.context;
-        let changed = setting.map(|(name, value)| session.with_setting(name, value)).transpose()?;
-        Ok(changed.as_ref().unwrap_or(session).executor_for(registration))
-    }
-
     /// Plans a file of rows with any columns.
     fn rows(&self) -> Result<(Prepared, Content), QueryError> {
         let format = self.target.format()?;
         self.options.check(None)?;
-        let executor = self.executor(format.setting())?;
+        let executor = executor_with(self.context, format.setting())?;
         let mut plan = executor.plan(self.pin.catalog(), self.query.0, self.query.1)?;
         if let Some(source) = &self.options.source {
             plan = of_source(plan, source)?;
@@ -83,23 +118,34 @@ impl Planner<'_> {
     }
 
     /// Plans a file of records; `None` if it is a BED whose rows are no such records, and are written column by column.
-    async fn records(
+    pub(super) async fn records(
         &self,
+        plan: RecordPlan,
         format: RecordFormat,
         kind: TableKind,
-    ) -> Result<Option<(Prepared, Content)>, QueryError> {
-        let executor = self.executor(Format::Sam.setting().filter(|_| kind == TableKind::Alignments))?;
-        let plan = executor.plan_records(self.pin.catalog(), self.query, kind)?;
+    ) -> Result<Option<(Prepared, Records)>, QueryError> {
+        let executor = executor(self.context, kind)?;
         let takes_any_rows = format == BED && self.target.format().is_ok();
         let mut columns = format.columns(plan.schema(), &plan.unchanged);
-        match format.missing(plan.schema()) {
+        // A position is enough for a bigWig or bigBed, as for GFF3.
+        let like =
+            if self.target.big.is_some() { RecordFormat::Features(FeatureFormat::Gff3) } else { format };
+        match like.missing(plan.schema()) {
             missing if takes_any_rows && (missing.is_some() || !columns.lost.is_empty()) => return Ok(None),
             Some(missing) => {
-                let (name, needed) = (format.name(), format.needed().join(", "));
-                let message = format!("{name} needs the columns {needed}: no `{missing}`");
+                let name = if self.target.sources.is_some() { "the table" } else { format.name() };
+                let message =
+                    format!("{name} needs the columns {}: no `{missing}`", like.needed().join(", "));
                 return Err(QueryError::invalid(message).with_hint("SELECT * gives whole records"));
             }
             None => self.options.check(Some(kind))?,
+        }
+        if format == BIGWIG {
+            (columns.added, columns.lost) = (Vec::new(), Vec::new());
+            columns.read = ["chrom", "start", "end", "score"]
+                .iter()
+                .flat_map(|name| plan.schema().index_of(name))
+                .collect();
         }
         if kind == TableKind::Alignments && columns.added.iter().any(|tag| tag == "RG") {
             let message = "the tag RG is written from the column `read_group`";
@@ -124,35 +170,53 @@ impl Planner<'_> {
         columns.added.retain(is_not_partition);
         columns.lost.retain(is_not_partition);
         self.warn_of(&columns, format)?;
-        let mut arrangement = Arrangement {
+        let arrangement = Arrangement {
             columns: &columns.read,
             source: self.options.source.as_deref(),
             partition: self.options.partition.as_deref().filter(|_| !is_by_call),
             sorted: None,
         };
-        let mut prepared = executor.optimize(self.pin.catalog(), plan.arranged(arrangement)?)?;
         let is_changed = !columns.added.is_empty() || plan.unchanged.len() < plan.schema().fields().len();
-        let keeps_its_order =
-            self.query.0.is_ordered() && (kind == TableKind::Alignments || (format == BED && is_changed));
-        let has_scan_order =
-            origins.has_one_order && self.has_scan_order(&executor, &prepared, &plan).await?;
-        if !keeps_its_order && !has_scan_order {
-            arrangement.sorted = Some(&origins.contigs);
-            prepared = executor.optimize(self.pin.catalog(), plan.arranged(arrangement)?)?;
-        }
-        let is_sorted = arrangement.sorted.is_some() || (has_scan_order && origins.is_sorted);
-        let definitions = self.definitions(&plan, &columns.added, kind).await?;
+        let keeps_its_order = self.query.0.is_ordered()
+            && self.target.big.is_none()
+            && (kind == TableKind::Alignments || (format == BED && is_changed));
+        let (prepared, is_sorted) =
+            self.arrange(&executor, &plan, arrangement, (&origins, keeps_its_order)).await?;
         let records = Records {
             format,
-            plan,
+            definitions: self.definitions(&plan, &columns.added, kind).await?,
             added: columns.added,
-            definitions,
             origins,
             is_sorted,
             may_be_rows,
             is_by_call,
+            is_by_source: arrangement.partition == Some("source")
+                && !plan.changes("source")
+                && !plan.changes("genotypes"),
+            is_for_table: self.target.sources.is_some(),
+            plan,
         };
-        Ok(Some((prepared, Content::Records(Box::new(records)))))
+        Ok(Some((prepared, records)))
+    }
+
+    /// Plans the rows in their order for the file; also returns whether that is by coordinates.
+    async fn arrange<'a>(
+        &self,
+        executor: &Executor,
+        plan: &RecordPlan,
+        arrangement: Arrangement<'a>,
+        (origins, keeps_its_order): (&'a Origins, bool),
+    ) -> Result<(Prepared, bool), QueryError> {
+        let prepared = executor.optimize(self.pin.catalog(), plan.arranged(arrangement)?)?;
+        // A file that is queried directly may be unsorted, which a bigWig or bigBed must not be.
+        let has_scan_order = origins.has_one_order
+            && !(self.target.big.is_some() && origins.has_unloaded_file())
+            && self.has_scan_order(executor, &prepared, plan).await?;
+        if keeps_its_order || has_scan_order {
+            return Ok((prepared, has_scan_order && origins.is_sorted));
+        }
+        let sorted = plan.arranged(Arrangement { sorted: Some(&origins.contigs), ..arrangement })?;
+        Ok((executor.optimize(self.pin.catalog(), sorted)?, true))
     }
 
     /// Finds the files that the rows may come from.
@@ -182,6 +246,12 @@ impl Planner<'_> {
             .iter()
             .flat_map(|contigs| contigs.listed_contigs())
             .try_for_each(|contig| origins.add_contig(contig))?;
+        if let Some(sources) = self.target.sources.as_ref().filter(|_| origins.contigs.is_empty()) {
+            origins.contigs = sources.contigs.clone();
+        }
+        if let Some(file) = self.options.cram.reference.clone().filter(|_| kind == TableKind::Features) {
+            origins.add_lengths(file).await?;
+        }
         if kind == TableKind::Alignments && origins.files.is_empty() && origins.contigs.is_empty() {
             return Err(QueryError::invalid(
                 "a file of alignments needs the contigs of a table of alignments",
@@ -221,7 +291,10 @@ impl Planner<'_> {
             return Ok(false);
         }
         let usage = self.context.registration.usage();
-        Ok(executor.physical(prepared, self.context.values(prepared)?, usage).await?.keeps_order())
+        Ok(executor
+            .physical(prepared, values(self.context, prepared, self.target)?, usage)
+            .await?
+            .keeps_order())
     }
 
     fn warn_of(&self, ColumnUse { lost, .. }: &ColumnUse, format: RecordFormat) -> Result<(), QueryError> {

@@ -30,7 +30,12 @@ use super::{
     spool::{Batches, Spool},
     target::Target,
 };
-use crate::{QueryError, admission::Permit, blocking::ended, output::Format};
+use crate::{
+    QueryError,
+    admission::Permit,
+    blocking::ended,
+    output::{Format, ResultFile},
+};
 
 /// The files that are written at once; the rows of further ones wait in a spool.
 const FILES_AT_ONCE: usize = 256;
@@ -77,8 +82,8 @@ impl Sink {
         let mut seen = Seen::default();
         if let Content::Records(records) = &mut self.content {
             if records.format != RecordFormat::Alignments && !records.plan.changes("chrom") {
-                let warnings = self.warnings.clone();
-                rows = Box::new(rows.map(move |batch| with_records(batch?, &warnings)));
+                let warnings = self.target.sources.is_none().then(|| self.warnings.clone());
+                rows = Box::new(rows.map(move |batch| with_records(batch?, warnings.as_ref())));
             }
             let mut ahead = Spool::new(&self.spill_folder);
             while !records.is_settled(&seen, self.target.ending == "bcf")
@@ -116,7 +121,17 @@ impl Sink {
         };
         match (&self.content, &self.options.partition) {
             (Content::Records(records), _) if records.is_by_call => files.by_call(records, rows)?,
-            (Content::Records(_), Some(_)) => files.by_value(PARTITION, rows)?,
+            (Content::Records(records), Some(_)) => {
+                files.by_value(PARTITION, rows)?;
+                // A table without records still has a header.
+                if let Some(first) = records.origins.files.first()
+                    && self.target.sources.is_some()
+                    && files.written == 0
+                {
+                    files.open(PathBuf::new(), Some(&first.summary.name))?;
+                    files.end()?;
+                }
+            }
             (Content::Rows(_), Some(column)) => files.by_value(column, rows)?,
             (_, None) => {
                 files.open(self.target.path.clone(), None)?;
@@ -128,11 +143,12 @@ impl Sink {
     }
 }
 
-/// Leaves out the rows for which an outer join has found no record.
-fn with_records(batch: RecordBatch, warnings: &Warnings) -> Result<RecordBatch, QueryError> {
+/// Leaves out the rows for which an outer join has found no record; without `warnings`, they are an error.
+fn with_records(batch: RecordBatch, warnings: Option<&Warnings>) -> Result<RecordBatch, QueryError> {
     let Some(lines) = batch.column_by_name(ROW_LINE).filter(|lines| lines.null_count() > 0) else {
         return Ok(batch);
     };
+    let warnings = warnings.ok_or_else(|| refused("an outer join found no record for some rows"))?;
     let warning = Warning::new(
         WarningCode::NotWritten,
         "the file leaves out rows for which an outer join found no record",
@@ -169,7 +185,10 @@ impl Files<'_> {
             for batch in rows {
                 for (value, batch) in divide(&batch?, column)? {
                     if !indexes.contains_key(&value) && indexes.len() < FILES_AT_ONCE {
-                        let path = self.names.of(name, value.as_deref())?;
+                        let path = match self.sink.target.sources {
+                            Some(_) => PathBuf::new(),
+                            None => self.names.of(name, value.as_deref())?,
+                        };
                         self.open(path, value.as_deref())?;
                         indexes.insert(value.clone(), indexes.len());
                     }
@@ -203,7 +222,8 @@ impl Files<'_> {
             let samples: Vec<&String> = group.iter().filter_map(|index| layout.samples.get(*index)).collect();
             for (index, sample) in group.iter().zip(&samples) {
                 let path = self.names.of("sample", Some(sample))?;
-                self.open_records(path, (records, Arc::clone(&layout)), Some(vec![*index]))?;
+                let file = self.sink.target.open(&path, None)?;
+                self.open_records(file, (records, Arc::clone(&layout)), Some(vec![*index]))?;
             }
             let mut again = Spool::new(&self.sink.spill_folder);
             for batch in rows {
@@ -246,7 +266,11 @@ impl Files<'_> {
             Content::Records(records) => {
                 let layout = records.layout((&self.schema, &self.seen), options, value)?;
                 let samples = self.chosen(&layout)?;
-                return self.open_records(path, (records, Arc::new(layout)), samples);
+                let file = match &target.sources {
+                    Some(sources) => sources.add(value, (records, &layout), &self.sink.spill_folder)?,
+                    None => target.open(&path, None)?,
+                };
+                return self.open_records(file, (records, Arc::new(layout)), samples);
             }
         };
         let mut file = target.open(&path, Some(format))?;
@@ -261,18 +285,12 @@ impl Files<'_> {
 
     fn open_records(
         &mut self,
-        path: PathBuf,
+        mut file: ResultFile,
         (records, layout): (&Records, Arc<Layout>),
         samples: Option<Vec<usize>>,
     ) -> Result<(), QueryError> {
-        let Sink { target, options, .. } = self.sink;
-        let mut file = target.open(&path, None)?;
         file.stop_with(self.cancel);
-        self.open.push(OpenFile::of_records(
-            file,
-            (layout, &records.origins.used, samples),
-            (target, options),
-        )?);
+        self.open.push(OpenFile::of_records(file, (layout, &records.origins.used, samples), self.sink)?);
         Ok(())
     }
 

@@ -2,7 +2,7 @@
 
 use std::{
     fs::{self, File},
-    io::{BufWriter, Seek as _},
+    io::{self, BufWriter, Seek as _},
     path::{Path, PathBuf},
 };
 
@@ -58,7 +58,7 @@ impl Spool {
     pub(super) fn into_batches(self) -> Result<Batches<'static>, QueryError> {
         let Self { directory, first, rest, .. } = self;
         let read = |writer: StreamWriter<BufWriter<File>>| {
-            let mut file = writer.into_inner()?.into_inner().map_err(std::io::IntoInnerError::into_error)?;
+            let mut file = writer.into_inner()?.into_inner().map_err(io::IntoInnerError::into_error)?;
             file.rewind()?;
             StreamReader::try_new_buffered(file, None)
         };
@@ -70,7 +70,8 @@ impl Spool {
 }
 
 fn failed(directory: &Path, error: &ArrowError) -> QueryError {
-    QueryError::invalid(format!("cannot keep rows in {}: {error}", directory.display()))
+    let kind = if let ArrowError::IoError(_, error) = error { error.kind() } else { io::ErrorKind::Other };
+    super::failed(io::Error::new(kind, format!("cannot keep rows in {}: {error}", directory.display())))
 }
 
 #[cfg(test)]

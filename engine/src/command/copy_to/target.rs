@@ -5,12 +5,12 @@ use std::{
     sync::Arc,
 };
 
-use genomdb_formats::{FileType, Format as RecordsAs, RecordFormat};
+use genomdb_formats::{BigFormat, FileType, Format as RecordsAs, RecordFormat};
 use genomdb_genome::feature::FeatureFormat;
 use genomdb_layout::catalog::{SourceSummary, TableKind};
 use parking_lot::Mutex;
 
-use super::{client::Chunks, refused};
+use super::{client::Chunks, failed, refused, table::Sources};
 use crate::{
     QueryError,
     output::{self, FileFormat, Format, ResultFile},
@@ -27,8 +27,12 @@ pub(super) struct Target {
     pub(super) kind: Option<FileKind>,
     /// The format of rows that was asked for.
     pub(super) said: Option<Format>,
+    /// The binary format that the lines become.
+    pub(super) big: Option<BigFormat>,
     /// The way to the client, if the file goes there.
     client: Option<Arc<Mutex<Option<Chunks>>>>,
+    /// The files so far, if they become the sources of a table.
+    pub(super) sources: Option<Sources>,
 }
 
 impl Target {
@@ -49,12 +53,24 @@ impl Target {
             _ => None,
         };
         let is_compressed = is_compressed || matches!(ending.as_str(), "bam" | "bcf");
-        Ok(Self { path: path.to_owned(), ending, is_compressed, kind, said: rows, client: None })
+        let big = FileType::of_extension(&ending).and_then(|known| known.big);
+        if big.is_some() && is_compressed {
+            return Err(QueryError::invalid(
+                "bigWig and bigBed have their own compression, and cannot be `.gz`",
+            ));
+        }
+        let path = path.to_owned();
+        Ok(Self { path, ending, is_compressed, kind, said: rows, big, client: None, sources: None })
     }
 
     /// The same file for the client.
     pub(super) fn for_client(self, chunks: Chunks) -> Self {
         Self { client: Some(Arc::new(Mutex::new(Some(chunks)))), ..self }
+    }
+
+    /// The same file as sources of a table.
+    pub(super) fn for_table(self, sources: Sources) -> Self {
+        Self { sources: Some(sources), ..self }
     }
 
     /// Tells whether the format has an index.
@@ -72,7 +88,7 @@ impl Target {
         let format = FileFormat { format, is_compressed: self.is_compressed };
         match self.client.as_ref().and_then(|client| client.lock().take()) {
             Some(chunks) => Ok(ResultFile::to_reader(Box::new(chunks), format)),
-            None => ResultFile::create_as(path, format).map_err(refused),
+            None => ResultFile::create_as(path, format).map_err(failed),
         }
     }
 
@@ -88,7 +104,9 @@ impl Target {
                 )
                 .with_hint("SELECT chrom, start, end, score gives the rows of a .bedgraph"));
             }
-            (_, Some(format)) if format.is_bed() => Some(RecordFormat::Features(FeatureFormat::Bed)),
+            (_, Some(format)) if format.is_bed() && self.big != Some(BigFormat::Wig) => {
+                Some(RecordFormat::Features(FeatureFormat::Bed))
+            }
             (_, format) => format.map(RecordFormat::Features),
         })
     }

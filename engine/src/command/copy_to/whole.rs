@@ -4,7 +4,7 @@ use genomdb_grammar::{Span, ast::Name};
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
 use genomdb_loader::{CancelToken, Export, ExportError, SourceForm, write_source};
 
-use super::{Options, Working, cram_options, finish, indexes_of, target::Target};
+use super::{Options, Working, cram_options, failed, finish, indexes_of, target::Target};
 use crate::{
     Context, QueryError,
     admission::Lane,
@@ -56,7 +56,7 @@ pub(super) async fn begin(
         let written = write_source(&storage, pin.catalog(), place, &export, (&config, &watched), &mut file);
         let written = written.map_err(|error| match error {
             ExportError::Read(error) => QueryError::from(error),
-            ExportError::Write(error) => QueryError::invalid(format!("the file cannot be written: {error}")),
+            ExportError::Write(error) => failed(error),
         })?;
         finish(file, written.index, index)?;
         Ok(written.records)

@@ -1,0 +1,152 @@
+//! The records of a query become sources of a table: the writers of `COPY … TO` fill temporary files, which the loader
+//! reads. Each source of the rows stays a source, with its header and format.
+
+use std::{fs, path::Path, sync::Arc};
+
+use arrow::datatypes::Schema;
+use genomdb_formats::{Format, RecordFormat};
+use genomdb_genome::{Contigs, feature::FeatureFormat};
+use genomdb_grammar::ast::{Insert, Query};
+use genomdb_layout::{
+    catalog::{TableEntry, TableKind},
+    key::TableId,
+};
+use genomdb_loader::{QueryRecords, RecordsFile};
+use genomdb_planner::{RecordPlan, name_insert};
+use parking_lot::Mutex;
+
+use super::{
+    Options, failed,
+    layout::{Encoder, Layout, Records},
+    plan::{Planner, executor, start},
+    sink::Content,
+    target::Target,
+};
+use crate::{
+    Context, IngestMode, IngestRequest, QueryError,
+    catalog::Pin,
+    output::{FileFormat, ResultFile},
+};
+
+/// The temporary files of a statement.
+#[derive(Clone, Default)]
+pub(super) struct Sources {
+    /// The contigs of the table, for rows that bring none.
+    pub(super) contigs: Contigs,
+    files: Arc<Mutex<Vec<RecordsFile>>>,
+}
+
+impl Sources {
+    /// Begins the file of a source.
+    pub(super) fn add(
+        &self,
+        name: Option<&str>,
+        (records, layout): (&Records, &Layout),
+        directory: &Path,
+    ) -> Result<ResultFile, QueryError> {
+        let format = match &layout.encoder {
+            Encoder::Alignments(_) => Format::Bam,
+            Encoder::Variants(_) => Format::Vcf,
+            Encoder::Features(encoder) => Format::Features(encoder.format),
+        };
+        // Without read groups, no header holds the sample that was named at the load.
+        let origin =
+            records.origins.files.iter().map(|file| &file.summary).find(|own| Some(&*own.name) == name);
+        let origin = origin.filter(|own| format != Format::Vcf && own.read_groups.is_empty());
+        let sample =
+            origin.filter(|_| !records.plan.changes("sample")).and_then(|own| own.samples.first().cloned());
+        let file =
+            fs::create_dir_all(directory).and_then(|()| tempfile::tempfile_in(directory)).map_err(failed)?;
+        let output = Box::new(file.try_clone().map_err(failed)?);
+        self.files.lock().push(RecordsFile { name: name.map(str::to_owned), sample, format, file });
+        Ok(ResultFile::to_reader(output, FileFormat { format: None, is_compressed: true }))
+    }
+}
+
+/// Returns the kind of tables whose `SELECT *` has the columns of a schema.
+pub(in crate::command) fn kind_of(schema: &Schema) -> Option<TableKind> {
+    let names =
+        |schema: &Schema| schema.fields().iter().map(|field| field.name().clone()).collect::<Vec<_>>();
+    let kinds = [TableKind::Alignments, TableKind::Variants, TableKind::Features];
+    kinds
+        .into_iter()
+        .find(|kind| names(&TableEntry::new(TableId(0), "", "", *kind).columns(false)) == names(schema))
+}
+
+/// Creates a table of the same `kind` as the one whose records a query selects; returns their number. `None` if such a
+/// table would not keep the values and the order of the rows.
+pub(in crate::command) async fn create(
+    context: &mut Context<'_>,
+    query: &Query,
+    kind: TableKind,
+    IngestRequest { dataset, table: name, mode }: IngestRequest,
+) -> Result<Option<u64>, QueryError> {
+    let (pin, text) = (context.node.pin_catalog().await?, Arc::clone(&context.statement.text));
+    let plan = executor(context, kind)?.plan_records(pin.catalog(), (query, &text), kind, Ok)?;
+    // A request that can be repeated is recognized by the name of its one source.
+    if !plan.is_selection() || context.session.source_name().is_some() {
+        return Ok(None);
+    }
+    let table = |records: &Records| {
+        let origins = &records.origins;
+        let like = origins.table.clone().filter(|_| origins.has_one_order && !origins.files.is_empty())?;
+        Some(TableEntry { dataset, name, ..like })
+    };
+    write(context, ((query, &text), plan, pin), (kind, mode, Contigs::default()), table).await
+}
+
+/// Adds the rows of a query to a table of alignments, variants or features; returns their number.
+pub(in crate::command) async fn insert(
+    context: &mut Context<'_>,
+    insert: &Insert,
+    (entry, pin): (TableEntry, Pin),
+) -> Result<u64, QueryError> {
+    if let Some(rows) = context.session.rows_before(pin.catalog(), &entry.dataset, &entry.name) {
+        return Ok(rows);
+    }
+    let (text, parameters) = (Arc::clone(&context.statement.text), &context.parameters);
+    let fit = |plan| {
+        name_insert(if parameters.are_bound() { parameters.bind(plan)? } else { plan }, &entry, insert)
+    };
+    let query = (&*insert.query, &*text);
+    let plan = executor(context, entry.kind)?.plan_records(pin.catalog(), query, entry.kind, fit)?;
+    let how = (entry.kind, IngestMode::Append, entry.contigs.clone());
+    Ok(write(context, (query, plan, pin), how, |_| Some(entry)).await?.unwrap_or(0))
+}
+
+/// Runs the query and loads its records into the `table`; does nothing if there is none for them.
+async fn write(
+    context: &mut Context<'_>,
+    (query, plan, pin): ((&Query, &str), RecordPlan, Pin),
+    (kind, mode, contigs): (TableKind, IngestMode, Contigs),
+    table: impl FnOnce(&Records) -> Option<TableEntry>,
+) -> Result<Option<u64>, QueryError> {
+    let (ending, format) = match kind {
+        TableKind::Alignments => ("bam", RecordFormat::Alignments),
+        TableKind::Variants => ("vcf", RecordFormat::Variants),
+        _ => ("gff3", RecordFormat::Features(FeatureFormat::Gff3)),
+    };
+    let (sources, request) = (Sources { contigs, ..Sources::default() }, context.session.source_name());
+    let target = Target::of(Path::new(""), Some(ending))?.for_table(sources.clone());
+    let partition =
+        (request.is_none() && plan.schema().index_of("source").is_ok()).then(|| "source".to_owned());
+    let options = Options { index: Some(false), partition, ..Options::default() };
+    let planner = Planner { context, pin: &pin, query, options: &options, target: &target };
+    let Some((prepared, records)) = planner.records(plan, format, kind).await? else { return Ok(None) };
+    let Some(table) = table(&records) else { return Ok(None) };
+    let order: Vec<_> = records.origins.files.iter().map(|file| Some(file.summary.name.clone())).collect();
+    let planned = (prepared, Content::Records(Box::new(records)));
+    let count = start(context, planned, pin, (&options, &target)).await?.end(context).await?;
+    let mut files = std::mem::take(&mut *sources.files.lock());
+    files.sort_by_cached_key(|file| order.iter().position(|name| *name == file.name));
+    if let (Some(file), Some(_)) = (files.first_mut(), &request) {
+        file.name.clone_from(&request);
+    }
+    if count > 0 || mode != IngestMode::Append {
+        let (keeps_names, keeps_order) = (request.is_some(), mode != IngestMode::Append);
+        let config = context.node.loader_config();
+        context.load_records(QueryRecords { table, mode, files, keeps_names, keeps_order, config }).await?;
+    }
+    context.registration.query().count_written(count);
+    Ok(Some(count))
+}
