@@ -155,15 +155,23 @@ fn pyarrow_flight() {
 
 #[test]
 fn generated_queries() {
-    let script = "tests/generated/main.py";
+    generate("tests/generated/main.py", "500");
+}
+
+#[test]
+fn generated_exports() {
+    generate("tests/generated/exports.py", "80");
+}
+
+fn generate(script: &str, queries: &str) {
     let Some(python) = python(script) else { return };
-    if !has_program("samtools") || !has_program("tabix") {
+    if !["samtools", "bcftools", "tabix"].into_iter().all(has_program) {
         return;
     }
     let output = Command::new(python)
         .arg("-B")
         .arg(repository().join(script))
-        .args(["--genomdb", GENOMDB, "--seed", "1", "--queries", "500"])
+        .args(["--genomdb", GENOMDB, "--seed", "1", "--queries", queries])
         .output()
         .unwrap();
     println!("{}", String::from_utf8_lossy(&output.stdout));

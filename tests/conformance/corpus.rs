@@ -72,16 +72,6 @@ pub(crate) fn unpacked(path: &Path) -> Vec<u8> {
     }
 }
 
-/// Returns a text with the line ends of Unix, and one behind its last line.
-pub(crate) fn plain(text: &[u8]) -> Vec<u8> {
-    let mut lines = Vec::with_capacity(text.len());
-    for line in text.trim_ascii_end().split(|&byte| byte == b'\n') {
-        lines.extend_from_slice(line.strip_suffix(b"\r").unwrap_or(line));
-        lines.push(b'\n');
-    }
-    lines
-}
-
 /// Returns the exceptions of one kind: path and reason.
 pub(crate) fn exceptions(kind: &str) -> HashMap<&'static str, &'static str> {
     let lines = include_str!("exceptions.tsv").lines().skip(1);

@@ -1,11 +1,8 @@
 //! BED, GFF3 and GTF: a file is loaded, counted, and comes back as it was.
 
-use crate::{
-    corpus::{features, plain},
-    round_trip::{come_back, text},
-};
+use crate::{corpus::features, round_trip::come_back};
 
 #[test]
 fn files_are_loaded_and_come_back() {
-    come_back(features, |storage, table| plain(&text(storage, table)));
+    come_back(features);
 }

@@ -8,6 +8,8 @@ use futures::TryStreamExt as _;
 use genomdb_engine::{
     Answer, CancelToken, Config, LoadRequest, Node, Observer, Principal, Session, Silent, Statement,
 };
+use genomdb_formats::FileType;
+use genomdb_storage::Storage;
 use genomdb_test_support::has_program;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use tokio::runtime::Runtime;
@@ -37,7 +39,7 @@ pub(crate) struct Asked {
     runtime: Runtime,
     node: Node,
     session: Session,
-    _folder: tempfile::TempDir,
+    folder: tempfile::TempDir,
 }
 
 impl Asked {
@@ -45,7 +47,7 @@ impl Asked {
         let folder = tempfile::tempdir().unwrap();
         let node = Node::open(&folder.path().join("data"), &Config::default()).unwrap();
         let session = node.session(Principal::local());
-        Self { runtime: Runtime::new().unwrap(), node, session, _folder: folder }
+        Self { runtime: Runtime::new().unwrap(), node, session, folder }
     }
 
     /// Loads a file into a table; returns false if it is refused.
@@ -54,6 +56,21 @@ impl Asked {
         let request =
             LoadRequest { path: Some(path.to_owned()), table: table.to_owned(), ..LoadRequest::default() };
         self.runtime.block_on(self.node.load(&request, &observer, &CancelToken::new())).is_ok()
+    }
+
+    pub(crate) fn storage(&self) -> &Storage {
+        self.node.storage()
+    }
+
+    /// Returns the bytes that `COPY … TO` writes of a table's only source, in its own text format.
+    pub(crate) fn exported(&self, table: &str) -> Vec<u8> {
+        let format = self.rows(&format!("SHOW SOURCES FROM {table}"))[0][2].replace("BCF", "VCF");
+        let extension = FileType::all().iter().find(|known| known.format.to_string() == format).unwrap().name;
+        let path = self.folder.path().join("exported").with_extension(extension);
+        let statement = Statement::parse(&format!("COPY {table} TO '{}'", path.display())).unwrap();
+        let observer: Arc<dyn Observer> = Arc::new(Silent);
+        self.runtime.block_on(self.node.query(&self.session, &statement, &observer)).unwrap();
+        std::fs::read(path).unwrap()
     }
 
     /// Returns the rows of a query as texts, `.` for NULL.

@@ -2,39 +2,25 @@
 
 use std::path::Path;
 
-use genomdb_loader::{CancelToken, Config, Export, read_catalog, write_source};
-use genomdb_storage::Storage;
-
 use crate::{
     alignments::same_text,
-    corpus::{Case, exceptions, plain, root, unpacked},
+    corpus::{Case, exceptions, root, unpacked},
+    questions::Asked,
     variants::load_file,
 };
 
-/// Returns the text of the only source of a table.
-pub(crate) fn text(storage: &Storage, table: &str) -> Vec<u8> {
-    let catalog = read_catalog(storage).unwrap();
-    let source = &catalog.table("main", table).unwrap().sources[0].name;
-    let (config, cancel, mut out) = (Config::default(), CancelToken::new(), Vec::new());
-    let place = ("main", table, source.as_str());
-    write_source(storage, &catalog, place, &Export::default(), (&config, &cancel), &mut out).unwrap();
-    out
-}
-
-/// Checks that files are loaded with the right number of records and come back as they were, but for the exceptions.
-/// `text` returns the text of the only source of a table.
-pub(crate) fn come_back(cases: fn(&Path) -> Vec<Case>, text: fn(&Storage, &str) -> Vec<u8>) {
+/// Checks that files are loaded with the right number of records and come back byte for byte, but for the exceptions.
+pub(crate) fn come_back(cases: fn(&Path) -> Vec<Case>) {
     let Some(root) = root() else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let storage = Storage::open(folder.path().join("data"), genomdb_storage::Config::default()).unwrap();
+    let database = Asked::new();
     let (refused, counted) = (exceptions("refused"), exceptions("counted otherwise"));
-    let otherwise = exceptions("printed otherwise");
+    let (otherwise, ends_otherwise) = (exceptions("printed otherwise"), exceptions("ends otherwise"));
     let (cases, mut wrong) = (cases(&root), Vec::new());
     for (number, case) in cases.iter().enumerate() {
         let (path, table) = (root.join(&case.path), format!("t{number}"));
         let is_refused = case.records.is_none() || refused.contains_key(case.path.as_str());
         let is_counted = !counted.contains_key(case.path.as_str());
-        match load_file(&storage, &path, &table, false) {
+        match load_file(database.storage(), &path, &table, false) {
             Err(error) if !is_refused => wrong.push(error.to_string()),
             Err(_) => {}
             Ok(_) if is_refused => wrong.push(format!("{}: was loaded", case.path)),
@@ -43,7 +29,11 @@ pub(crate) fn come_back(cases: fn(&Path) -> Vec<Case>, text: fn(&Storage, &str) 
             }
             Ok(_) if otherwise.contains_key(case.path.as_str()) => {}
             Ok(_) => {
-                if let Err(reason) = same_text(&text(&storage, &table), &plain(&unpacked(&path))) {
+                let mut expected = unpacked(&path);
+                if ends_otherwise.contains_key(case.path.as_str()) {
+                    expected = [expected.trim_ascii_end(), b"\n"].concat();
+                }
+                if let Err(reason) = same_text(&database.exported(&table), &expected) {
                     wrong.push(format!("{}: {reason}", case.path));
                 }
             }

@@ -9,10 +9,10 @@ use genomdb_storage::Storage;
 use genomdb_test_support::has_program;
 
 use crate::{
-    corpus::{exceptions, plain, root, variants},
+    corpus::{exceptions, root, variants},
     exported_variants::ExportedVariants,
     exports::printed,
-    round_trip::text,
+    questions::Asked,
 };
 
 pub(crate) fn load_file(
@@ -30,10 +30,7 @@ pub(crate) fn load_file(
 fn expected(path: &Path, has_bcftools: bool) -> Option<Vec<u8>> {
     let first = std::fs::read(path).unwrap();
     if first.starts_with(b"##") {
-        let mut text = plain(&first);
-        // A last line without an ending stays so.
-        text.pop_if(|_| !first.ends_with(b"\n"));
-        return std::str::from_utf8(&first).is_ok().then_some(text);
+        return std::str::from_utf8(&first).is_ok().then_some(first);
     }
     let is_vcf = path.to_string_lossy().contains(".vcf");
     // bcftools writes the values of a packed VCF anew.
@@ -45,7 +42,7 @@ fn expected(path: &Path, has_bcftools: bool) -> Option<Vec<u8>> {
 fn what_htslib_accepts_is_loaded_and_comes_back() {
     let Some(root) = root() else { return };
     let folder = tempfile::tempdir().unwrap();
-    let storage = Storage::open(folder.path().join("data"), genomdb_storage::Config::default()).unwrap();
+    let database = Asked::new();
     let (refused, otherwise) = (exceptions("refused"), exceptions("printed otherwise"));
     let (mut wrong, mut compared) = (Vec::new(), 0);
     let (cases, has_bcftools) = (variants(&root), has_program("bcftools"));
@@ -55,7 +52,7 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
     for (number, case) in accepted.iter().enumerate() {
         let (path, table) = (root.join(&case.path), format!("t{number}"));
         let is_refused = refused.contains_key(case.path.as_str());
-        match load_file(&storage, &path, &table, false) {
+        match load_file(database.storage(), &path, &table, false) {
             Err(error) if !is_refused => wrong.push(format!("{}: {error}", case.path)),
             Err(_) => {}
             Ok(_) if is_refused => wrong.push(format!("{}: was loaded, take it off the list", case.path)),
@@ -65,14 +62,14 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
             Ok(_) => {
                 if has_bcftools {
                     let has_bcf = !unexported.contains_key(case.path.as_str());
-                    let reason = exported.add(&storage, &table, &path, has_bcf).err();
+                    let reason = exported.add(database.storage(), &table, &path, has_bcf).err();
                     wrong.extend(reason.map(|reason| format!("{}: {reason}", case.path)));
                 }
                 let expected =
                     expected(&path, has_bcftools).filter(|_| !otherwise.contains_key(case.path.as_str()));
                 let Some(expected) = expected else { continue };
                 compared += 1;
-                if let Err(reason) = super::alignments::same_text(&text(&storage, &table), &expected) {
+                if let Err(reason) = super::alignments::same_text(&database.exported(&table), &expected) {
                     wrong.push(format!("{}: {reason}", case.path));
                 }
             }

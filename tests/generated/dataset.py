@@ -4,14 +4,15 @@ from pathlib import Path
 from random import Random
 
 from dialect import to_gql
-from file_formats import VCF
+from file_formats import BAM, BED, GFF3, VCF, FileFormat
 from oracle import Oracle
 from records import SEQUENCE, UCSC, Row, split_alleles
 from server import Server
 from tables import TABLES, Table
 
 FILE_FORMS = ("file", "indexed")
-FORMS = ("view", "cte", "subquery", "copy", *FILE_FORMS)
+FORMS = ("view", "cte", "subquery", "copy", "plain", "inserted", *FILE_FORMS)
+KINDS: dict[FileFormat | None, str] = {BAM: "ALIGNMENTS", VCF: "VARIANTS", BED: "FEATURES", GFF3: "FEATURES"}
 
 
 def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> None:
@@ -28,6 +29,13 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
     for name in [*TABLES, "variants_calls"]:
         server.execute(f"CREATE VIEW {name}_view AS SELECT * FROM {name}")
         server.execute(f"CREATE TABLE {name}_copy AS SELECT * FROM {name}")
+        # A union of whole records makes a plain table.
+        server.execute(f"CREATE TABLE {name}_plain AS FROM {name} UNION ALL FROM {name} WHERE FALSE")
+        if kind := name in TABLES and KINDS.get(TABLES[name].file_format):
+            server.execute(f"CREATE TABLE {name}_inserted TYPE {kind}")
+        else:
+            server.execute(f"CREATE TABLE {name}_inserted AS FROM {name} WHERE FALSE")
+        server.execute(f"INSERT INTO {name}_inserted FROM {name}_view")
     fasta = directory / "genome.fa"
     fasta.write_text("".join(f">{name}\n{SEQUENCE}\n" for name in UCSC))
     server.load(fasta, table="genome", as_reference="true")

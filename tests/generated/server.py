@@ -25,6 +25,7 @@ class ServerLost(Exception):
 class Server:
     def __init__(self, connection: HTTPConnection) -> None:
         self._connection = connection
+        self.url = f"http://{connection.host}:{connection.port}"
 
     def query(self, sql: str, settings: Settings | None = None) -> Rows:
         request = {
@@ -38,6 +39,9 @@ class Server:
 
     def execute(self, sql: str) -> None:
         self._post("/v1/query", {"query": sql})
+
+    def download(self, sql: str, format_: str | None = None) -> bytes:
+        return self._post("/v1/query", {"query": sql} | ({"format": format_} if format_ else {}))
 
     def load(self, path: Path, **options: str) -> None:
         self._post(f"/v1/load?{urlencode(options)}", {"path": str(path)})
