@@ -1,32 +1,31 @@
-//! Writes bigWig and bigBed with bigtools, from the lines of bedGraph and BED.
+//! Writes bigWig and bigBed from the lines of bedGraph and BED (Kent et al. 2010, supplementary tables).
 //!
-//! Both formats begin with offsets and a definition of their columns that only all records tell. So the lines are
-//! checked and kept in a temporary file, and converted at the end.
+//! Both formats begin with offsets that only all records tell, so their parts wait in temporary files.
 
+mod blocks;
 mod columns;
-mod index;
+mod tree;
+mod zoom;
 
 use std::{
-    collections::HashMap,
-    fs::{self, File},
-    io::{self, BufRead as _, BufReader, BufWriter, Seek as _, Write},
-    os::unix::fs::FileExt as _,
-    path::{Path, PathBuf},
+    fs,
+    io::{self, Write},
+    path::Path,
 };
 
-use bigtools::{
-    BBIProcessError, BedEntry, BigBedWrite, BigWigWrite, Value, bed::bedparser::BedValueError,
-    beddata::BedParserStreamingIterator,
-};
-use genomdb_genome::{ContigId, Contigs, Line, feature::FeatureFormat};
+use genomdb_genome::{Contigs, Line, feature::FeatureFormat};
 
-use crate::{Fault, FormatError};
+use crate::{
+    Fault, FormatError,
+    features::big::{BED_MAGIC, WIG_MAGIC},
+};
+use blocks::{Blocks, Span};
 use columns::Columns;
+use zoom::Signal;
 
-/// The records of one block of the file.
-const BLOCK_RECORDS: u32 = 1024;
-/// The offset of the number of standard BED columns in the header.
-const STANDARD_COLUMNS_OFFSET: u64 = 34;
+const VERSION: u16 = 4;
+const HEADER_BYTES: usize = 64;
+const ZOOM_HEADER_BYTES: usize = 24;
 
 /// The binary formats of genome browser tracks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,16 +54,13 @@ pub struct BigWriter<W> {
     output: W,
     format: BigFormat,
     contigs: Contigs,
-    directory: PathBuf,
-    lines: BufWriter<File>,
+    /// The number in the file and the length of each contig; the file lists those that have a length.
+    listed: Vec<Option<(u32, u32)>>,
     records: u64,
-    /// The lengths of the contigs with records.
-    lengths: HashMap<String, u32>,
-    /// The contig, start and end of the last record.
-    last: Option<(ContigId, i64, i64)>,
+    last: Option<Span>,
     columns: Columns,
-    /// The number of records and the largest end of each block.
-    blocks: Vec<(u32, u32)>,
+    data: Blocks,
+    signal: Signal,
 }
 
 impl<W: Write> BigWriter<W> {
@@ -75,17 +71,18 @@ impl<W: Write> BigWriter<W> {
     /// If no temporary file can be created.
     pub fn new(output: W, BigFile { format, lines, contigs, directory }: BigFile<'_>) -> io::Result<Self> {
         fs::create_dir_all(directory)?;
+        let mut numbers = 0..;
+        let lengths = contigs.iter().map(|contig| u32::try_from(contig.length?).ok());
         Ok(Self {
             output,
             format,
             contigs: contigs.clone(),
-            directory: directory.to_owned(),
-            lines: BufWriter::new(tempfile::tempfile_in(directory)?),
+            listed: lengths.map(|length| length.and_then(|length| Some((numbers.next()?, length)))).collect(),
             records: 0,
-            lengths: HashMap::new(),
             last: None,
             columns: Columns::new(lines),
-            blocks: Vec::new(),
+            data: Blocks::new(directory, format == BigFormat::Wig)?,
+            signal: Signal::new(directory)?,
         })
     }
 
@@ -93,34 +90,49 @@ impl<W: Write> BigWriter<W> {
     ///
     /// # Errors
     ///
-    /// If the format cannot hold the record, or the temporary file cannot be written.
+    /// If the format cannot hold the record, or a temporary file cannot be written.
     pub fn write(&mut self, line: &Line<'_>) -> io::Result<()> {
         self.records += 1;
+        let number = self.records;
+        let invalid = |fault| {
+            io::Error::new(
+                io::ErrorKind::InvalidData,
+                FormatError::record(&"the result".into(), number, None, fault),
+            )
+        };
+        let span = self.span(line).map_err(invalid)?;
         // Comments may stand before the record.
         let text =
             String::from_utf8_lossy(line.text.rsplit(|byte| *byte == b'\n').next().unwrap_or_default());
         let rest = text.splitn(4, '\t').nth(3);
-        let checked = self.add_position(line).and_then(|()| match self.format {
-            BigFormat::Wig => value(rest.unwrap_or_default()).map(drop),
-            BigFormat::Bed => self.columns.add(rest, line),
-        });
-        let invalid = |fault| FormatError::record(&"the result".into(), self.records, None, fault);
-        checked.map_err(|fault| io::Error::new(io::ErrorKind::InvalidData, invalid(fault)))?;
-        writeln!(self.lines, "{text}")
+        let [contig, start, end] = [span.contig, span.start, span.end].map(u32::to_le_bytes);
+        match self.format {
+            BigFormat::Wig => {
+                let value = value(rest.unwrap_or_default()).map_err(invalid)?;
+                self.signal.add_value(span, value)?;
+                self.data.push(span, &[&start, &end, &value.to_le_bytes()])
+            }
+            BigFormat::Bed => {
+                self.columns.add(rest, line).map_err(invalid)?;
+                self.signal.add_feature(span)?;
+                self.data.push(span, &[&contig, &start, &end, rest.unwrap_or_default().as_bytes(), &[0]])
+            }
+        }
     }
 
-    fn add_position(&mut self, &Line { contig, start, end, .. }: &Line<'_>) -> Result<(), Fault> {
-        let known = contig.and_then(|id| Some((id, self.contigs.get(id)?)));
-        let (id, contig) = known.ok_or_else(|| Fault::new("chrom", "it is NULL"))?;
-        let name = &contig.name;
-        let Some(length) = contig.length.and_then(|length| u32::try_from(length).ok()) else {
+    /// Returns the position of the next record.
+    fn span(&mut self, &Line { contig, start, end, .. }: &Line<'_>) -> Result<Span, Fault> {
+        let known =
+            contig.and_then(|id| Some((&self.contigs.get(id)?.name, *self.listed.get(id.0 as usize)?)));
+        let (name, listed) = known.ok_or_else(|| Fault::new("chrom", "it is NULL"))?;
+        let Some((contig, length)) = listed else {
             let reason = format!(
                 "the length of contig `{name}` is unknown or above 2^32 - 1; REFERENCE names a chrom.sizes or .fai file"
             );
             return Err(Fault::new("chrom", reason));
         };
-        let Some(narrow_end) = u32::try_from(end).ok().filter(|end| *end <= length && start < length.into())
-        else {
+        let narrow = |position: i64| u32::try_from(position).ok().filter(|position| *position <= length);
+        let Some((start, end)) = narrow(start).zip(narrow(end)) else {
             return Err(Fault::new(
                 "end",
                 format!("{start}-{end} is beyond contig `{name}` of {length} bases"),
@@ -130,52 +142,68 @@ impl<W: Write> BigWriter<W> {
         if start == end && (self.format == BigFormat::Wig || end == 0) {
             return Err(Fault::new("end", format!("the interval at {start} is empty")));
         }
-        let last = self.last.replace((id, start, end)).filter(|(last, ..)| *last == id);
-        match last {
-            Some((_, _, before)) if self.format == BigFormat::Wig && start < before => {
-                let reason =
-                    format!("{name}:{start}-{end} overlaps the interval before, which bigWig forbids");
-                return Err(Fault::new("start", reason));
+        let span = Span { contig, start, end };
+        let reason = match self.last.replace(span) {
+            Some(last) if (contig, start) < (last.contig, last.start) => "is out of order",
+            Some(last) if self.format == BigFormat::Wig && (contig, start) < (last.contig, last.end) => {
+                "overlaps the interval before, which bigWig forbids"
             }
-            Some(_) => {}
-            None if self.lengths.len() == usize::from(u16::MAX) => {
-                return Err(Fault::new("chrom", "more than 65,535 contigs have records"));
-            }
-            None => _ = self.lengths.insert(name.to_string(), length),
-        }
-        match self.blocks.last_mut().filter(|(records, _)| last.is_some() && *records < BLOCK_RECORDS) {
-            Some((records, end)) => (*records, *end) = (*records + 1, narrow_end.max(*end)),
-            None => self.blocks.push((1, narrow_end)),
-        }
-        Ok(())
+            _ => return Ok(span),
+        };
+        Err(Fault::new("start", format!("{name}:{start}-{end} {reason}")))
     }
 
     /// Writes the file.
     ///
     /// # Errors
     ///
-    /// If there is no record, or a file cannot be written.
+    /// If the output or a temporary file cannot be written.
     pub fn finish(mut self) -> io::Result<()> {
-        if self.records == 0 {
-            let reason = "the result is empty, and a bigWig or bigBed needs at least one record";
-            return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
+        self.data.end_block()?;
+        let (summary, levels) = self.signal.finish(self.records)?;
+        let (magic, definition, count) = match self.format {
+            BigFormat::Wig => (WIG_MAGIC, String::new(), self.data.blocks()),
+            BigFormat::Bed => (BED_MAGIC, self.columns.definition() + "\0", self.records),
+        };
+        let definition_offset = HEADER_BYTES + levels.len() * ZOOM_HEADER_BYTES;
+        let summary_offset = definition_offset + definition.len();
+        let contigs_offset = (summary_offset + summary.len()) as u64;
+        let contigs = self.contigs.iter().zip(&self.listed);
+        let contigs = contigs.filter_map(|(contig, listed)| Some((contig.name.as_bytes(), (*listed)?)));
+        let contigs = tree::of_contigs(contigs.collect(), contigs_offset);
+        let data_offset = contigs_offset + contigs.len() as u64;
+        let data = self.data.placed(count.to_le_bytes().to_vec(), data_offset);
+        let (mut zoom_headers, mut parts) = (Vec::new(), Vec::new());
+        let mut offset = data.end();
+        for (bases, blocks) in levels {
+            let count = u32::try_from(blocks.records()).unwrap_or(u32::MAX);
+            let part = blocks.placed(count.to_le_bytes().to_vec(), offset);
+            zoom_headers.extend([u64::from(bases), offset, part.index_offset].map(u64::to_le_bytes).concat());
+            offset = part.end();
+            parts.push(part);
         }
-        let mut lines = self.lines.into_inner().map_err(io::IntoInnerError::into_error)?;
-        lines.rewind()?;
-        let mut file = tempfile::tempfile_in(&self.directory)?;
-        let (shared, definition) = (file.try_clone()?, self.columns.definition());
-        let (format, lengths) = (self.format, self.lengths);
-        // bigtools runs a runtime of its own, and panics if one of its temporary files cannot be written.
-        let converted =
-            std::thread::spawn(move || convert(lines, shared, (format, definition), lengths)).join();
-        converted
-            .map_err(|_| io::Error::other("the temporary files of the conversion cannot be written"))??;
-        if self.format == BigFormat::Bed {
-            file.write_all_at(&self.columns.standard().to_le_bytes(), STANDARD_COLUMNS_OFFSET)?;
-            index::set_ends(&file, self.blocks.iter().map(|(_, end)| *end))?;
-        }
-        file.rewind()?;
-        io::copy(&mut file, &mut self.output)?;
+        let block_bytes = parts.iter().map(|part| part.block_bytes).fold(data.block_bytes, u32::max);
+        let (columns, standard) = if definition.is_empty() { (0, 0) } else { self.columns.counts() };
+        let header: [&[u8]; 14] = [
+            magic,
+            &VERSION.to_le_bytes(),
+            &(parts.len() as u16).to_le_bytes(),
+            &[contigs_offset, data_offset, data.index_offset].map(u64::to_le_bytes).concat(),
+            &columns.to_le_bytes(),
+            &standard.to_le_bytes(),
+            &(if definition.is_empty() { 0 } else { definition_offset as u64 }).to_le_bytes(),
+            &(summary_offset as u64).to_le_bytes(),
+            &block_bytes.to_le_bytes(),
+            // There is no extension of the header.
+            &[0; 8],
+            &zoom_headers,
+            definition.as_bytes(),
+            &summary,
+            &contigs,
+        ];
+        self.output.write_all(&header.concat())?;
+        std::iter::once(data).chain(parts).try_for_each(|part| part.write(&mut self.output))?;
+        self.output.write_all(magic)?;
         self.output.flush()
     }
 }
@@ -187,44 +215,6 @@ fn value(text: &str) -> Result<f32, Fault> {
         _ if matches!(text, "" | ".") => Err(Fault::new("score", "it is NULL")),
         _ => Err(Fault::new("score", format!("{text} is not a finite 32-bit number"))),
     }
-}
-
-fn convert(
-    lines: File,
-    file: File,
-    (format, definition): (BigFormat, String),
-    lengths: HashMap<String, u32>,
-) -> io::Result<()> {
-    let records = BufReader::new(lines).lines().map(|line| {
-        let line = line?;
-        let mut fields = line.splitn(4, '\t');
-        let mut next = || fields.next().unwrap_or_default();
-        let (contig, start, end) = (next().to_owned(), next().parse(), next().parse());
-        let (start, end) = (start.map_err(io::Error::other)?, end.map_err(io::Error::other)?);
-        io::Result::Ok((contig, BedEntry { start, end, rest: next().to_owned() }))
-    });
-    let runtime = tokio::runtime::Builder::new_multi_thread().build()?;
-    let written = match format {
-        BigFormat::Wig => {
-            let values = records.map(|record| {
-                let (contig, BedEntry { start, end, rest }) = record?;
-                io::Result::Ok((contig, Value { start, end, value: rest.parse().map_err(io::Error::other)? }))
-            });
-            BigWigWrite::new(file, lengths)
-                .write(BedParserStreamingIterator::wrap_iter(values, true), runtime)
-        }
-        BigFormat::Bed => {
-            let mut writer = BigBedWrite::new(file, lengths);
-            (writer.autosql, writer.options.items_per_slot) = (Some(definition), BLOCK_RECORDS);
-            writer.write(BedParserStreamingIterator::wrap_iter(records, true), runtime)
-        }
-    };
-    written.map_err(|error| match error {
-        BBIProcessError::IoError(error) | BBIProcessError::SourceError(BedValueError::IoError(error)) => {
-            error
-        }
-        error => io::Error::new(io::ErrorKind::InvalidData, error.to_string()),
-    })
 }
 
 #[cfg(test)]

@@ -52,7 +52,9 @@ impl Columns {
         if own != count {
             return Err(Fault::new(
                 "attributes",
-                format!("the record has {own} columns, and the first one {count}"),
+                format!(
+                    "the record has {own} columns, and the first one {count}; select the columns to write"
+                ),
             ));
         }
         if values.iter().any(|value| value.contains('\0')) {
@@ -77,26 +79,26 @@ impl Columns {
         Ok(())
     }
 
-    /// Returns the number of leading columns that browsers may read as BED.
-    pub(super) fn standard(&self) -> u16 {
-        self.standard.min(self.first_added()) as u16
+    /// Returns the number of columns, and that of the leading ones that browsers may read as BED.
+    pub(super) fn counts(&self) -> (u16, u16) {
+        (self.count.unwrap_or(3) as u16, self.standard.min(self.first_added()) as u16)
     }
 
     fn first_added(&self) -> usize {
-        self.count.unwrap_or(0).saturating_sub(self.added.len())
+        self.count.map_or(3, |count| count.saturating_sub(self.added.len()))
     }
 
     pub(super) fn definition(&self) -> String {
         let is_peak = matches!(self.format, FeatureFormat::NarrowPeak | FeatureFormat::BroadPeak);
         let table = if self.format == FeatureFormat::BedMethyl { "bedMethyl" } else { "bed" };
         let mut text = format!("table {table}\n\"{}\"\n(\n", self.format.name());
-        for index in 0..self.count.unwrap_or(0) {
+        for index in 0..self.count.unwrap_or(3) {
             let added = index.checked_sub(self.first_added()).and_then(|index| self.added.get(index));
             let added = added.map(String::as_str).filter(|name| is_name(name));
             let of_peak = index.checked_sub(6).and_then(|index| OF_PEAKS.get(index)).filter(|_| is_peak);
             let numbered = format!("field{}", index + 1);
             let (kind, name) = match (STANDARD.get(index), added, of_peak) {
-                (Some(standard), ..) if index < self.standard().into() => *standard,
+                (Some(standard), ..) if index < self.counts().1.into() => *standard,
                 (_, Some(name), _) | (_, _, Some(&name)) => ("lstring", name),
                 _ => ("lstring", numbered.as_str()),
             };

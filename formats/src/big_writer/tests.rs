@@ -62,6 +62,26 @@ fn values_are_read_again() {
 }
 
 #[test]
+fn summaries_count_each_base_once_and_no_gap() {
+    let values: Vec<_> =
+        (0..400).map(|number| format!("b {} {} 3", number * 2000, number * 2000 + 10)).collect();
+    let mut file = BigWigRead::open(written(BigFormat::Wig, &values).unwrap()).unwrap();
+    let windows: Vec<_> = file.info().zoom_headers.iter().map(|level| level.reduction_level).collect();
+    assert_eq!(windows, [6400, 25_600, 102_400, 409_600, 1_638_400]);
+    for window in windows {
+        let found =
+            file.get_zoom_interval("b", 0, 1_000_000, window).unwrap().map(|found| found.unwrap().summary);
+        assert_eq!(
+            found.fold((0, 0.0), |all, own| (all.0 + own.bases_covered, all.1 + own.sum)),
+            (4000, 12_000.0)
+        );
+    }
+    let features = ["b 0 10", "b 2 4", "b 3 3", "b 5 20", "b 30 31", "a 1 2"];
+    let all = BigBedRead::open(written(BigFormat::Bed, &features).unwrap()).unwrap().get_summary().unwrap();
+    assert_eq!((all.bases_covered, all.sum, all.max_val, all.total_items), (22, 29.0, 2.0, 6));
+}
+
+#[test]
 fn what_the_format_cannot_hold_is_named() {
     let cases: [(BigFormat, &[&str], &str); 8] = [
         (BigFormat::Wig, &["a 0 5 1", "a 4 9 1"], "record 2: start: a:4-9 overlaps"),
@@ -71,7 +91,7 @@ fn what_the_format_cannot_hold_is_named() {
         (BigFormat::Bed, &["a 0 1000001"], "beyond contig `a` of 1000000 bases"),
         (BigFormat::Bed, &["unknown 0 1"], "the length of contig `unknown`"),
         (BigFormat::Bed, &["a 0 1 x", "a 1 2"], "the record has 3 columns, and the first one 4"),
-        (BigFormat::Bed, &[], "the result is empty"),
+        (BigFormat::Bed, &["a 0 1", "b 1 2"], "b:1-2 is out of order"),
     ];
     for (format, lines, expected) in cases {
         let error = written(format, lines).unwrap_err().to_string();

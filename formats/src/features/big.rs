@@ -16,10 +16,10 @@ use genomdb_genome::feature::FeatureFormat;
 use super::{begins_sequences, is_comment};
 use crate::FormatError;
 
-const WIG_MAGIC: &[u8] = &0x888f_fc26_u32.to_le_bytes();
-const BED_MAGIC: &[u8] = &0x8789_f2eb_u32.to_le_bytes();
-const CONTIG_TREE_MAGIC: u64 = 0x78ca_8c91;
-const BLOCK_TREE_MAGIC: u64 = 0x2468_ace0;
+pub(crate) const WIG_MAGIC: &[u8] = &0x888f_fc26_u32.to_le_bytes();
+pub(crate) const BED_MAGIC: &[u8] = &0x8789_f2eb_u32.to_le_bytes();
+pub(crate) const CONTIG_TREE_MAGIC: u64 = 0x78ca_8c91;
+pub(crate) const BLOCK_TREE_MAGIC: u64 = 0x2468_ace0;
 
 /// The most bytes of a block, before and after inflation. Usual ones have less than 100 KiB.
 const BLOCK_BYTES_MAX: u64 = 64 << 20;
