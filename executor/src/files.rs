@@ -191,7 +191,7 @@ impl<'a> QueryFiles<'a> {
         let mut is_new = false;
         for (address, opened) in opened.iter_mut().filter(|(_, opened)| opened.is_guess) {
             opened.is_guess = false;
-            let is_enough = has_raw_tags && opened.entry.tags.is_empty();
+            let is_enough = plan.is_some() && has_raw_tags && opened.entry.tags.is_empty();
             let Some(regions) = wanted.get(address).filter(|_| !is_enough) else { continue };
             opened.entry = opened.table.surveyed(regions.as_ref())?;
             is_new = true;

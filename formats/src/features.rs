@@ -84,6 +84,11 @@ fn is_comment(line: &[u8]) -> bool {
         || is_word(b"browser")
 }
 
+/// Whether a reader takes a line for a feature.
+pub(crate) fn is_feature(format: FeatureFormat, line: &[u8]) -> bool {
+    !is_comment_in(format, line) && !begins_sequences(line)
+}
+
 /// Tells whether the features end here: the sequences of a GFF3 follow.
 fn begins_sequences(line: &[u8]) -> bool {
     line.starts_with(b"##FASTA") || line.starts_with(b">")

@@ -219,7 +219,11 @@ pub fn with_score(query: LogicalPlan) -> Result<LogicalPlan> {
         [only] => Some(only),
         _ => others.into_iter().find(|(_, field)| field.name() == "score"),
     };
-    let Some((value, _)) = value.filter(|(_, field)| field.data_type().is_numeric()) else {
+    let has_numbers = |data_type: &DataType| match data_type {
+        DataType::Dictionary(_, values) => values.is_numeric(),
+        other => other.is_numeric(),
+    };
+    let Some((value, _)) = value.filter(|(_, field)| has_numbers(field.data_type())) else {
         return Err(plan_datafusion_err!(
             "bigWig needs `chrom`, `start`, `end` and one column of numbers; among several, name it `score`"
         ));

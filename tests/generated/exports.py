@@ -136,8 +136,10 @@ def _check(rng: Random, genomdb: Path, server: Server, directory: Path, counts: 
     """Exports one query; describes the failure, if there is one."""
     subject = rng.choice(SUBJECTS)
     extension, reader = rng.choice(list(subject.readers.items()))
-    name = rng.choice([name for name in ENTRY_POINTS if extension in OFFERED.get(name, [extension])])
     export = Export(genomdb, server, directory, _query(rng, subject, directory, reader.columns), extension)
+    names = [name for name in ENTRY_POINTS if extension in OFFERED.get(name, [extension])]
+    # htsget serves no plain tables.
+    name = rng.choice([name for name in names if name != "htsget" or "_plain" not in export.query])
     export.path.unlink(missing_ok=True)
     try:
         expected = server.query(f"SELECT {reader.columns} FROM ({export.query})")

@@ -309,3 +309,11 @@ async fn other_programs_read_nested_values_and_sequences() {
         format!("SELECT * REPLACE (seq || 'NN' AS seq) FROM '{}' WHERE name = 'a'", tables.path("gap.fa"));
     assert_eq!(tables.lines(&query, "a.fa", "").await, [">a", "ACGT", "NN"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_view_may_name_a_tag_of_a_file() {
+    let tables = Tables::new().await;
+    let view = format!("CREATE VIEW exact AS FROM '{}' WHERE tags.NM = 0", tables.path("s.sam"));
+    tables.0.ask(&view).await.unwrap();
+    assert_eq!(tables.lines("FROM exact", "o.sam", "s").await.len(), 1);
+}

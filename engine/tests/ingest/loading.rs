@@ -108,6 +108,7 @@ async fn bigwig_and_bigbed_hold_the_rows_of_their_query() {
     let unsorted = format!("FROM '{}'", files.path("a.bed"));
     for (query, name, options, columns) in [
         ("SELECT chrom, start, end, depth AS score FROM depth(i)", "o.bw", "", "score::INT"),
+        ("SELECT chrom, start, end, length(chrom) AS score FROM i", "o.bw", "", "score::INT"),
         ("FROM b ORDER BY start DESC", "o.bigWig", &sizes, "score"),
         (&unsorted, "o.bb", &sizes, "name, score, strand"),
         ("SELECT chrom, start, end, name FROM i", "o.bb", "", "name"),

@@ -94,3 +94,47 @@ async fn an_insert_adds_all_of_its_sources_or_none() {
     assert!(error.contains("start: -1 is negative"), "{error}");
     assert_eq!(tables.run("SHOW SOURCES FROM p").await, before);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn inserted_features_keep_what_their_source_cannot_hold() {
+    let tables = Tables::new().await;
+    for (number, (columns, found, expected)) in [
+        ("* REPLACE (upper(name) AS name)", "name", "ONE"),
+        ("*, 7 AS n", "attributes['Name'], attributes['n']", "one|7"),
+        ("* REPLACE (MAP {'gene': 'x'} AS attributes)", "attributes['gene']", "x"),
+        ("* REPLACE (MAP {'thickStart': '11'} AS attributes)", "name, attributes['thickStart']", "one|11"),
+        ("* REPLACE ('exon' AS type)", "type, attributes['Name']", "exon|one"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        tables.run(&format!("CREATE TABLE f{number} TYPE FEATURES")).await;
+        tables.run(&format!("INSERT INTO f{number} SELECT {columns} FROM p WHERE start = 10")).await;
+        assert_eq!(tables.0.rows(&format!("SELECT {found} FROM f{number}")).await, [expected]);
+    }
+    let error = tables.0.error("INSERT INTO p (chrom, start, \"end\") VALUES ('track', 1, 2)").await;
+    assert!(error.contains("is read as a comment"), "{error}");
+    tables.run("SET query.warnings = 'error'").await;
+    assert!(tables.0.error("INSERT INTO p SELECT *, 7 AS n FROM p").await.contains("the attribute `Name`"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_sources_of_a_plain_table_stay_apart() {
+    let tables = Tables::new().await;
+    for (table, kind, columns) in [("w", "VARIANTS", "genotypes"), ("r", "ALIGNMENTS", "qname, read_group")] {
+        tables.run(&format!("CREATE TABLE {table}1 AS FROM {table} ORDER BY pos")).await;
+        tables.run(&format!("CREATE TABLE {table}2 TYPE {kind}")).await;
+        tables.run(&format!("INSERT INTO {table}2 FROM {table}1")).await;
+        let rows = |table: &str| format!("SELECT source, pos, {columns} FROM {table} ORDER BY 1, 2");
+        assert_eq!(tables.0.rows(&rows(&format!("{table}2"))).await, tables.0.rows(&rows(table)).await);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_outer_join_invents_no_read() {
+    let tables = Tables::new().await;
+    let query = "SELECT r.* FROM (VALUES ('s1'), ('none')) AS n (name) LEFT JOIN r ON r.qname = n.name";
+    assert_eq!(tables.lines(query, "o.sam", "*").await, [""; 0]);
+    tables.run(&format!("CREATE TABLE joined AS {query}")).await;
+    assert_eq!(tables.0.rows("SELECT count(*), count(flag) FROM joined").await, ["2|1"]);
+}

@@ -106,7 +106,7 @@ impl Columns {
     fn numbers(&self, row: usize) -> Result<Numbers, Fault> {
         let [flag, mapq, tlen] =
             self.integers.each_ref().map(|column| column.is_valid(row).then(|| column.value(row)));
-        let (flag, mapq) = (flag.unwrap_or(0), mapq.unwrap_or(255));
+        let (flag, mapq) = (flag.ok_or_else(|| Fault::new("flag", "it is NULL"))?, mapq.unwrap_or(255));
         let [own, mate] = &self.positions;
         Ok(Numbers {
             flag: flag

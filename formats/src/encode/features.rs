@@ -13,7 +13,7 @@ use genomdb_genome::{
 use super::{Loaded, RecordFormat, RowLayout, Strings, Values, lines_of, needed_integers, of_row};
 use crate::{
     Fault, FormatError,
-    features::{put_line, texts},
+    features::{is_feature, put_line, texts},
 };
 use attributes::Attributes;
 
@@ -84,6 +84,7 @@ impl<'a> Rows<'a> {
         let (contig, name, interval) = self.interval(row, format, spelled_contig)?;
         let is_in_own_format = line.is_some() && source == Some(format);
         out.extend_from_slice(if is_in_own_format { comments } else { b"" });
+        let record_start = out.len();
         let is_unchanged = is_in_own_format && self.are_unchanged;
         let after_contig = record.strip_prefix(spelled_contig).filter(|_| format != FeatureFormat::Paf);
         if is_unchanged && spelled_contig == name {
@@ -95,6 +96,9 @@ impl<'a> Rows<'a> {
             let line = Line { contig, start: interval.0, end: interval.1, text: record };
             let spelled = source.filter(|_| !record.is_empty()).map(|source| (source, texts(source, &line)));
             self.put(row, (format, name, interval), spelled.as_ref(), out)?;
+        }
+        if !is_feature(format, out.get(record_start..).unwrap_or_default()) {
+            return Err(Fault::new("chrom", "a line that begins with this value is read as a comment"));
         }
         Ok(Line { contig, start: interval.0, end: interval.1, text: out })
     }

@@ -23,6 +23,9 @@ use super::{
 };
 use crate::QueryError;
 
+/// The columns of features that only GFF3 and GTF hold.
+const GFF_COLUMNS: [&str; 3] = ["type", "feature_source", "phase"];
+
 /// The records that the rows of a query become.
 pub(super) struct Records {
     pub(super) format: RecordFormat,
@@ -78,10 +81,16 @@ impl Records {
         let needs_all = match self.format {
             RecordFormat::Alignments => changes("read_group") || changes("sample"),
             RecordFormat::Variants => {
-                changes("chrom") || changes("filter") || (is_bcf && self.origins.has_unloaded_file())
+                changes("chrom")
+                    || changes("filter")
+                    || (seen.samples_by_source.is_some() && changes("genotypes"))
+                    || (is_bcf && self.origins.has_unloaded_file())
             }
             RecordFormat::Features(FeatureFormat::Bed) => {
-                changes("chrom") || BED_COLUMNS.into_iter().any(changes)
+                changes("chrom") || changes("type") || BED_COLUMNS.into_iter().any(changes)
+            }
+            RecordFormat::Features(_) if self.is_for_table => {
+                ["chrom", "attributes"].into_iter().chain(BED_COLUMNS).chain(GFF_COLUMNS).any(changes)
             }
             RecordFormat::Features(_) => changes("chrom"),
         };
@@ -109,7 +118,7 @@ impl Records {
 
     /// Whether the rows of a BED are not all from BED, so that each of their columns is one of the file.
     pub(super) fn are_rows(&self, seen: &Seen) -> bool {
-        self.may_be_rows && (seen.has_types || !self.origins.files.iter().all(Origin::is_bed))
+        self.may_be_rows && (seen.filled.contains("type") || !self.origins.files.iter().all(Origin::is_bed))
     }
 
     /// Returns the layout of the file for a `value` of the column that divides the rows.
@@ -140,7 +149,7 @@ impl Records {
         let (unchanged, added) = (self.plan.unchanged.clone(), self.added.clone());
         let rows = RowLayout { unchanged, added, contigs: all.clone(), written_contigs: contigs.clone() };
         let is_variants = self.format == RecordFormat::Variants;
-        let samples = if is_variants { self.samples(&files, seen) } else { Vec::new() };
+        let samples = if is_variants { self.samples(&files, seen, value) } else { Vec::new() };
         let (header, encoder) = match self.format {
             RecordFormat::Alignments => self.of_reads((&files, seen), (options, value), rows)?,
             RecordFormat::Variants => {
@@ -155,35 +164,54 @@ impl Records {
                 features(FeatureFormat::BedGraph, &[], rows, 0)?
             }
             RecordFormat::Features(format) => {
-                let format = if self.is_for_table { self.stored_format(&files) } else { format };
-                features(format, &files, rows, seen.bed_columns)?
+                let format = if self.is_for_table { self.stored_format(&files, seen) } else { format };
+                features(format, &files, rows, seen.bed_columns())?
             }
         };
         Ok(Layout { header, contigs, listed, samples, encoder })
     }
 
-    /// Returns the format in which a table keeps features: that of their files, or one that holds their columns.
-    fn stored_format(&self, files: &[&Origin]) -> FeatureFormat {
+    /// Returns the format in which a table keeps features: that of their files if it holds the rows, or else GFF3.
+    fn stored_format(&self, files: &[&Origin], seen: &Seen) -> FeatureFormat {
         let mut formats = files.iter().map(|file| file.feature_format());
-        let has = |name: &str| self.plan.schema().index_of(name).is_ok();
-        match formats.next().flatten().filter(|first| formats.all(|other| other == Some(*first))) {
+        let common = formats.next().unwrap_or(Some(FeatureFormat::Bed));
+        let own = match common.filter(|first| formats.all(|other| other == Some(*first))) {
             // A wiggle line has a position only in the context of its whole file.
             Some(FeatureFormat::Wiggle) => FeatureFormat::BedGraph,
-            Some(format) if self.added.is_empty() || format.is_gff() => format,
-            _ if self.added.is_empty()
-                && !["type", "feature_source", "phase", "attributes"].into_iter().any(has) =>
-            {
-                FeatureFormat::Bed
-            }
-            _ => FeatureFormat::Gff3,
-        }
+            own => own.unwrap_or(FeatureFormat::Gff3),
+        };
+        let lacked: &[&str] = match own {
+            FeatureFormat::BedGraph => &["name", "strand"],
+            FeatureFormat::IntervalList => &["score"],
+            FeatureFormat::ChromSizes => &BED_COLUMNS,
+            _ => &[],
+        };
+        let is_new = |name: &&str| self.plan.changes(name) && seen.filled.contains(*name);
+        // Outside GFF, the key of an attribute follows from its column.
+        let (keys, mut own_keys) = (&seen.attributes.in_order, Vec::new());
+        own.attributes(&vec!["."; keys.len()].join("\t"), |key, _| own_keys.push(key.to_owned()));
+        let fits =
+            self.added.is_empty() && !GFF_COLUMNS.iter().chain(lacked).any(is_new) && *keys == own_keys;
+        if fits || own.is_gff() { own } else { FeatureFormat::Gff3 }
+    }
+
+    /// Whether a table keeps features that may have a `name` in a format that has none.
+    pub(super) fn moves_names(&self, layout: &Layout, seen: &Seen) -> bool {
+        let Encoder::Features(FeatureEncoder { format, sources, .. }) = &layout.encoder else { return false };
+        let has_loaded_names =
+            self.plan.unchanged.contains("name") && sources.values().any(|own| !own.is_gff());
+        self.is_for_table && format.is_gff() && (has_loaded_names || seen.filled.contains("name"))
     }
 
     /// Returns the samples of a file of variants.
-    fn samples(&self, files: &[&Origin], seen: &Seen) -> Vec<String> {
+    fn samples(&self, files: &[&Origin], seen: &Seen, value: Option<&str>) -> Vec<String> {
         let mut samples = Distinct::default();
         if self.plan.unchanged.contains("genotypes") {
             samples.add(files.iter().flat_map(|file| &file.summary.samples).map(String::as_str));
+        } else if let Some(own) =
+            seen.samples_by_source.as_ref().zip(value).and_then(|(all, source)| all.get(source))
+        {
+            samples.add(own.in_order.iter().map(String::as_str));
         } else if seen.rows == 0 {
             let known = self.plan.metadata("genotypes").and_then(ColumnMetadata::samples);
             samples.add(known.into_iter().flatten().flatten().map(String::as_str));

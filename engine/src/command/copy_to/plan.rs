@@ -152,8 +152,10 @@ impl Planner<'_> {
             return Err(QueryError::invalid(message).with_hint("write REPLACE (… AS read_group)"));
         }
         let origins = self.origins(&plan, kind).await?;
-        let may_be_rows =
-            takes_any_rows && (origins.files.is_empty() || !origins.files.iter().all(Origin::is_bed));
+        let may_be_rows = takes_any_rows
+            && (origins.files.is_empty()
+                || plan.changes("type")
+                || !origins.files.iter().all(Origin::is_bed));
         if may_be_rows && !origins.files.is_empty() && !origins.files.iter().any(Origin::is_bed) {
             return Ok(None);
         }
@@ -253,9 +255,8 @@ impl Planner<'_> {
             origins.add_lengths(file).await?;
         }
         if kind == TableKind::Alignments && origins.files.is_empty() && origins.contigs.is_empty() {
-            return Err(QueryError::invalid(
-                "a file of alignments needs the contigs of a table of alignments",
-            ));
+            return Err(QueryError::invalid("alignments need the contigs of a table of alignments")
+                .with_hint("INSERT them into a table that has reads, or that was created with a REFERENCE"));
         }
         if self.target.ending == "bcf" {
             origins.find_names(self.context.node, self.pin).await?;

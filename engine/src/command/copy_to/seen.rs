@@ -1,6 +1,6 @@
 //! The facts for a header that only the rows can tell. Rows are read ahead until these are known.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use arrow::{
     array::{Array as _, AsArray as _, RecordBatch, StringArray},
@@ -8,6 +8,7 @@ use arrow::{
     datatypes::DataType,
 };
 use genomdb_genome::schema::ROW_SOURCE;
+use genomdb_planner::PARTITION;
 
 use super::refused;
 use crate::QueryError;
@@ -47,14 +48,16 @@ pub(super) struct Seen {
     pub(super) filters: Distinct,
     /// The keys of `genotypes`.
     pub(super) samples: Distinct,
+    /// The same for each source, if each gets a file.
+    pub(super) samples_by_source: Option<HashMap<String, Distinct>>,
     /// The values of `sample`.
     pub(super) samples_of_reads: Distinct,
     /// The source, if it is known, the ID and the sample of each read group.
     pub(super) read_groups: BTreeSet<(Option<String>, String, Option<String>)>,
-    /// The number of [`BED_COLUMNS`] up to the last that has a value.
-    pub(super) bed_columns: usize,
-    /// Whether a feature has a type, as those of GFF do.
-    pub(super) has_types: bool,
+    /// The columns that have a value in some row.
+    pub(super) filled: HashSet<String>,
+    /// The keys of `attributes`.
+    pub(super) attributes: Distinct,
 }
 
 /// Returns a column as strings, if the batch has it.
@@ -63,7 +66,27 @@ pub(super) fn strings(batch: &RecordBatch, name: &str) -> Result<Option<StringAr
     Ok(strings.transpose().map_err(refused)?.map(|strings| strings.as_string().clone()))
 }
 
+/// Visits the keys of a column of maps, with the row of each.
+fn map_keys(batch: &RecordBatch, name: &str, mut visit: impl FnMut(usize, &str)) -> Result<(), QueryError> {
+    let Some(maps) = batch.column_by_name(name).and_then(|column| column.as_map_opt()) else { return Ok(()) };
+    let keys = cast(maps.keys(), &DataType::Utf8).map_err(refused)?;
+    let (keys, offsets) = (keys.as_string::<i32>(), maps.value_offsets());
+    let rows = offsets.iter().zip(offsets.iter().skip(1)).enumerate();
+    for (row, (start, end)) in rows.filter(|(row, _)| maps.is_valid(*row)) {
+        (*start..*end).for_each(|entry| visit(row, keys.value(entry as usize)));
+    }
+    Ok(())
+}
+
+fn at(column: Option<&StringArray>, row: usize) -> Option<&str> {
+    column.filter(|column| column.is_valid(row)).map(|column| column.value(row))
+}
+
 impl Seen {
+    pub(super) fn new(is_by_source: bool) -> Self {
+        Self { samples_by_source: is_by_source.then(HashMap::new), ..Self::default() }
+    }
+
     pub(super) fn add(&mut self, batch: &RecordBatch) -> Result<(), QueryError> {
         self.rows += batch.num_rows();
         let [sources, contigs, filters, groups, samples] =
@@ -73,18 +96,18 @@ impl Seen {
         self.samples_of_reads.add(samples.iter().flatten().flatten());
         self.contigs.add(contigs?.iter().flatten().flatten());
         self.filters.add(filters?.iter().flatten().flatten().flat_map(|names| names.split(';')));
-        if let Some(genotypes) = batch.column_by_name("genotypes").and_then(|column| column.as_map_opt()) {
-            let keys = cast(genotypes.keys(), &DataType::Utf8).map_err(refused)?;
-            let (keys, offsets) = (keys.as_string::<i32>(), genotypes.value_offsets());
-            let rows = offsets.iter().zip(offsets.iter().skip(1)).enumerate();
-            let entries =
-                rows.filter(|(row, _)| genotypes.is_valid(*row)).flat_map(|(_, (start, end))| *start..*end);
-            self.samples.add(entries.map(|entry| keys.value(entry as usize)));
-        }
-        if let Some(groups) = groups? {
-            fn at(column: Option<&StringArray>, row: usize) -> Option<&str> {
-                column.filter(|column| column.is_valid(row)).map(|column| column.value(row))
+        let files = strings(batch, PARTITION)?;
+        map_keys(batch, "genotypes", |row, sample| {
+            self.samples.add([sample]);
+            if let Some((known, source)) = self.samples_by_source.as_mut().zip(at(files.as_ref(), row)) {
+                match known.get_mut(source) {
+                    Some(own) => own.add([sample]),
+                    None => known.entry(source.to_owned()).or_default().add([sample]),
+                }
             }
+        })?;
+        map_keys(batch, "attributes", |_, key| self.attributes.add([key]))?;
+        if let Some(groups) = groups? {
             let rows = groups.iter().enumerate();
             let rows = rows
                 .filter_map(|(row, id)| Some((at(sources.as_ref(), row), id?, at(samples.as_ref(), row))));
@@ -93,12 +116,14 @@ impl Seen {
             self.read_groups
                 .extend(distinct.map(|(source, id, sample)| (owned(source), id.to_owned(), owned(sample))));
         }
-        let has_value = |name: &str| {
-            batch.column_by_name(name).is_some_and(|column| column.logical_null_count() < column.len())
-        };
-        self.bed_columns =
-            self.bed_columns.max(BED_COLUMNS.into_iter().rposition(has_value).map_or(0, |last| last + 1));
-        self.has_types |= has_value("type");
+        let columns = batch.schema_ref().fields().iter().zip(batch.columns());
+        let filled = columns.filter(|(_, column)| column.logical_null_count() < column.len());
+        self.filled.extend(filled.map(|(field, _)| field.name().clone()));
         Ok(())
+    }
+
+    /// Returns the number of [`BED_COLUMNS`] up to the last that has a value.
+    pub(super) fn bed_columns(&self) -> usize {
+        BED_COLUMNS.into_iter().rposition(|name| self.filled.contains(name)).map_or(0, |last| last + 1)
     }
 }

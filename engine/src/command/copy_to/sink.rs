@@ -14,7 +14,7 @@ use arrow::{
 use datafusion::execution::SendableRecordBatchStream;
 use futures::StreamExt as _;
 use genomdb_formats::RecordFormat;
-use genomdb_genome::schema::{ROW_LINE, ROW_SOURCE};
+use genomdb_genome::schema::ROW_SOURCE;
 use genomdb_loader::{CancelToken, LoadError};
 use genomdb_planner::{PARTITION, Warning, WarningCode, Warnings};
 use tokio::{runtime::Handle, task::JoinHandle};
@@ -79,9 +79,9 @@ impl Sink {
         mut rows: Batches<'_>,
         (runtime, cancel): (&Handle, &CancelToken),
     ) -> Result<u64, QueryError> {
-        let mut seen = Seen::default();
+        let mut seen = Seen::new(self.options.partition.as_deref() == Some("source"));
         if let Content::Records(records) = &mut self.content {
-            if records.format != RecordFormat::Alignments && !records.plan.changes("chrom") {
+            if !records.plan.tables.is_empty() && !records.plan.changes("chrom") {
                 let warnings = self.target.sources.is_none().then(|| self.warnings.clone());
                 rows = Box::new(rows.map(move |batch| with_records(batch?, warnings.as_ref())));
             }
@@ -145,7 +145,8 @@ impl Sink {
 
 /// Leaves out the rows for which an outer join has found no record; without `warnings`, they are an error.
 fn with_records(batch: RecordBatch, warnings: Option<&Warnings>) -> Result<RecordBatch, QueryError> {
-    let Some(lines) = batch.column_by_name(ROW_LINE).filter(|lines| lines.null_count() > 0) else {
+    let Some(sources) = batch.column_by_name(ROW_SOURCE).filter(|sources| sources.logical_null_count() > 0)
+    else {
         return Ok(batch);
     };
     let warnings = warnings.ok_or_else(|| refused("an outer join found no record for some rows"))?;
@@ -154,7 +155,7 @@ fn with_records(batch: RecordBatch, warnings: Option<&Warnings>) -> Result<Recor
         "the file leaves out rows for which an outer join found no record",
     );
     warnings.report(warning.with_hint("use an inner join"))?;
-    filter_record_batch(&batch, &is_not_null(lines).map_err(refused)?).map_err(refused)
+    filter_record_batch(&batch, &is_not_null(sources).map_err(refused)?).map_err(refused)
 }
 
 /// The indexes of some files, and a batch that another thread encodes for them.
@@ -266,6 +267,11 @@ impl Files<'_> {
             Content::Records(records) => {
                 let layout = records.layout((&self.schema, &self.seen), options, value)?;
                 let samples = self.chosen(&layout)?;
+                if records.moves_names(&layout, &self.seen) {
+                    let message =
+                        "these features are stored as GFF3 or GTF, where `name` becomes the attribute `Name`";
+                    self.sink.warnings.report(Warning::new(WarningCode::NotWritten, message))?;
+                }
                 let file = match &target.sources {
                     Some(sources) => sources.add(value, (records, &layout), &self.sink.spill_folder)?,
                     None => target.open(&path, None)?,

@@ -21,7 +21,10 @@ impl Records {
         (options, value): (&Options, Option<&str>),
         rows: RowLayout,
     ) -> Result<(Vec<u8>, Encoder), QueryError> {
-        let of_rows: BTreeSet<_> = seen.read_groups.iter().map(|(source, ..)| source.as_deref()).collect();
+        let of_rows = seen.read_groups.iter().map(|(source, ..)| source.as_deref());
+        let is_own =
+            |source: &Option<&str>| options.partition.as_deref() != Some("source") || *source == value;
+        let of_rows: BTreeSet<_> = of_rows.filter(is_own).collect();
         let sources: Vec<_> = match files {
             [] => of_rows.into_iter().map(|name| Source { name, file: None }).collect(),
             _ => {
