@@ -13,6 +13,8 @@ from random import Random
 from urllib.parse import quote
 from urllib.request import urlopen
 
+import duckdb
+
 from dataset import FORMS, populate, table_as
 from file_readers import FEATURES, READS, ROWS, VARIANTS, Reader
 from oracle import Oracle
@@ -147,7 +149,7 @@ def _check(rng: Random, genomdb: Path, server: Server, directory: Path, counts: 
             return None
         ENTRY_POINTS[name](export)
         failure = difference(reader.read(export.path), expected)
-    except (QueryError, OSError, subprocess.CalledProcessError) as error:
+    except (QueryError, OSError, subprocess.CalledProcessError, duckdb.Error) as error:
         failure = str(error)
     counts.update([name, f".{extension}"])
     return failure and f"{name} as {extension}: {export.query}\n  {failure}"

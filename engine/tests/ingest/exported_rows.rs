@@ -85,7 +85,7 @@ impl Tables {
 #[tokio::test(flavor = "multi_thread")]
 async fn variants_are_read_back_as_the_rows_of_their_query() {
     let tables = Tables::new().await;
-    tables.0.ask("CREATE TABLE copied AS FROM v").await.unwrap();
+    tables.0.ask("CREATE TABLE copied AS FROM v UNION ALL FROM v WHERE FALSE").await.unwrap();
     tables.0.ask("CREATE VIEW viewed AS FROM v WHERE pos > 2").await.unwrap();
     let relations = [
         "v",
@@ -110,8 +110,12 @@ async fn variants_are_read_back_as_the_rows_of_their_query() {
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_are_read_back_as_the_rows_of_their_query() {
     let tables = Tables::new().await;
-    tables.0.ask("CREATE TABLE copied AS FROM r WHERE source = 's.sam'").await.unwrap();
-    tables.0.ask("CREATE TABLE merged AS FROM r").await.unwrap();
+    tables
+        .0
+        .ask("CREATE TABLE copied AS FROM r WHERE source = 's.sam' UNION ALL FROM r WHERE FALSE")
+        .await
+        .unwrap();
+    tables.0.ask("CREATE TABLE merged AS FROM r UNION ALL FROM r WHERE FALSE").await.unwrap();
     let relations = ["r", "copied", "merged", "(FROM r WHERE flag > 16 UNION ALL FROM r WHERE flag <= 16)"];
     let changes = [
         "FROM {}",
@@ -134,8 +138,8 @@ async fn features_are_read_back_as_the_rows_of_their_query() {
     ];
     let columns = "chrom, start, \"end\", name, score, strand, type, feature_source, phase, \
         attributes['gene_id'], attribute_values(attributes, 'tag')";
-    tables.0.ask("CREATE TABLE p2 AS FROM p").await.unwrap();
-    tables.0.ask("CREATE TABLE g2 AS FROM g").await.unwrap();
+    tables.0.ask("CREATE TABLE p2 AS FROM p UNION ALL FROM p WHERE FALSE").await.unwrap();
+    tables.0.ask("CREATE TABLE g2 AS FROM g UNION ALL FROM g WHERE FALSE").await.unwrap();
     tables.compare((&["p", "p2"], &changes), &["bed"], columns).await;
     tables.compare((&["g", "g2"], &changes), &["gtf", "gff3", "gtf.gz"], columns).await;
 }
@@ -225,7 +229,7 @@ async fn definitions_and_read_groups_follow_their_columns() {
     );
     let reads = tables.lines("SELECT * EXCLUDE (tags) FROM r", "a.sam", "t1").await;
     assert_eq!(reads, ["t1 99 c 5 9 2M = 9 6 AC II RG:Z:1-2"]);
-    tables.0.ask("CREATE TABLE copied AS FROM w").await.unwrap();
+    tables.0.ask("CREATE TABLE copied AS FROM w UNION ALL FROM w WHERE FALSE").await.unwrap();
     assert_eq!(tables.0.ask(&format!("COPY copied TO '{}'", tables.path("b.vcf"))).await.unwrap(), "COPY 2");
     tables.0.ask("SET query.warnings = 'error'").await.unwrap();
     let query = "SELECT * REPLACE ('P' AS sample) FROM r WHERE read_group IS NULL";
@@ -316,4 +320,12 @@ async fn a_view_may_name_a_tag_of_a_file() {
     let view = format!("CREATE VIEW exact AS FROM '{}' WHERE tags.NM = 0", tables.path("s.sam"));
     tables.0.ask(&view).await.unwrap();
     assert_eq!(tables.lines("FROM exact", "o.sam", "s").await.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_join_does_not_decide_the_format_of_copied_features() {
+    let tables = Tables::new().await;
+    tables.0.ask("CREATE TABLE plain AS FROM p ORDER BY name").await.unwrap();
+    let query = "SELECT plain.* FROM plain JOIN g ON g.start = plain.start";
+    assert_eq!(tables.lines(query, "o.bed", "").await, ["c 6 8"]);
 }

@@ -33,8 +33,9 @@ fn tags_keep_their_order_and_types() {
         "{}",
         described.text()
     );
-    // Rows that a query made have lost the order of their tags, and some of the types.
-    let made = served.post("CREATE TABLE made AS SELECT * FROM reads WHERE qname IN ('r1', 'r3')", &[]);
+    // The rows of a plain table have lost the order of their tags, and some of the types.
+    let made =
+        served.post("CREATE TABLE made AS SELECT * FROM reads WHERE qname IN ('r1', 'r3') ORDER BY pos", &[]);
     assert_eq!(made.status, 200, "{}", made.text());
     let made = served.post("SELECT * FROM made ORDER BY pos", &["Accept: text/x-sam"]);
     let expected = [

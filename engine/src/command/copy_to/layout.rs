@@ -103,8 +103,11 @@ impl Records {
 
     /// Keeps the files of which rows were seen, and learns the contigs that none of them has.
     pub(super) fn settle(&mut self, seen: &Seen) -> Result<(), QueryError> {
-        if !self.is_by_source {
-            self.origins.narrow(|source| seen.sources.has(&source.name));
+        let is_known = self.is_by_source || self.origins.narrow(|source| seen.sources.has(&source.name));
+        let are_foreign = !is_known && self.plan.tables.is_empty() && !seen.sources.in_order.is_empty();
+        // Features of a plain table do not get the format of a table that they are joined with.
+        if are_foreign && matches!(self.format, RecordFormat::Features(_)) {
+            self.origins.files.clear();
         }
         let new = seen.contigs.in_order.iter().filter(|_| self.format != RecordFormat::Alignments);
         for name in new {

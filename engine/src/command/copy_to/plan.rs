@@ -156,7 +156,11 @@ impl Planner<'_> {
             && (origins.files.is_empty()
                 || plan.changes("type")
                 || !origins.files.iter().all(Origin::is_bed));
-        if may_be_rows && !origins.files.is_empty() && !origins.files.iter().any(Origin::is_bed) {
+        if may_be_rows
+            && !plan.tables.is_empty()
+            && !origins.files.is_empty()
+            && !origins.files.iter().any(Origin::is_bed)
+        {
             return Ok(None);
         }
         if may_be_rows {
