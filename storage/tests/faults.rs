@@ -10,7 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use genomdb_storage::{
-    Config, Key, KeyRange, ScanLimit, Storage, StorageError, Value, WriteBatch,
+    Config, Disk as _, Key, KeyRange, ScanLimit, Storage, StorageError, Value, WriteBatch,
     testing::{Fault, SimulatedDisk},
 };
 
@@ -211,6 +211,10 @@ fn a_full_disk_takes_deletes() {
     let count = (0..).find(|number| put(&storage, *number).is_err()).unwrap();
     assert!(count > 100, "{count}");
     storage_checkpoint(&storage);
+    // The state file is sparse, and by chance redb takes pages that were never written before it takes freed ones.
+    disk.set_capacity(u64::MAX, true);
+    let state = disk.open(&Path::new(FOLDER).join("state/0.redb"), false).unwrap();
+    state.allocate(state.len().unwrap()).unwrap();
     // Part of the reserve is left.
     let used = disk.used_bytes();
     disk.set_capacity(used + MIB / 4 * 3, true);

@@ -194,6 +194,13 @@ impl Node {
         let Shared { health, log, .. } = &self.shared;
         if !log.has_room(bytes, || health.free_bytes()) {
             self.make_log_room(bytes).await;
+            // Free pages of the state are no room for the log, where the write would wait with an unknown outcome.
+            if purpose == Purpose::Store
+                && !log.has_room(bytes, || health.free_bytes())
+                && !deletes(&proposal)
+            {
+                return Err(self.failure(health.disk_full(bytes)));
+            }
         }
         match health.check_space(bytes, purpose, log) {
             Err(full) if full.is_full() && purpose == Purpose::Store && deletes(&proposal) => {
