@@ -40,8 +40,10 @@ impl OptimizerRule for FilterPushdownRule {
             terms.splice(..0, split_conjunction(&filter.predicate));
             below = &filter.input;
         }
-        let is_global = matches!(below, LogicalPlan::Aggregate(aggregate) if aggregate.group_expr.is_empty());
-        if is_global || matches!(below, LogicalPlan::Extension(_)) {
+        // A grand total is a row even if the input has none.
+        let has_total = matches!(below, LogicalPlan::Aggregate(aggregate)
+            if aggregate.group_expr.iter().all(|key| matches!(key, Expr::GroupingSet(_))));
+        if has_total || matches!(below, LogicalPlan::Extension(_)) {
             return Ok(Transformed::no(plan));
         }
         let stays = |term: &Expr| term.is_volatile() || fails_on_keys(term, below);

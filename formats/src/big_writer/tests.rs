@@ -1,3 +1,5 @@
+//! Files are read again by bigtools.
+
 use std::io::Cursor;
 
 use bigtools::{BigBedRead, BigWigRead};
