@@ -127,6 +127,9 @@ pub(crate) fn state(config: &Config, node: &Arc<NodeMemory>) -> Result<SessionSt
     settings.sql_parser.map_string_types_to_utf8view = false;
     settings.sql_parser.collect_spans = true;
     settings.optimizer.prefer_existing_sort = true;
+    // Such a filter waits for all partitions of its join, for ever if a join above needs only some. Our scans get their
+    // regions from joins in another way.
+    settings.optimizer.enable_join_dynamic_filter_pushdown = false;
     settings.optimizer.expand_views_at_output = true;
     let mut state = SessionStateBuilder::new()
         .with_expr_planners(vec![Arc::new(TagViewPlanner)])

@@ -13,7 +13,7 @@ use datafusion::{
         tree_node::{Transformed, TreeNode as _},
     },
     logical_expr::{
-        Expr, Filter, Join, LogicalPlan, lit,
+        Expr, ExpressionPlacement, Filter, Join, LogicalPlan, lit,
         utils::{conjunction, split_conjunction},
     },
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule, push_down_filter::PushDownFilter},
@@ -46,7 +46,8 @@ impl OptimizerRule for FilterPushdownRule {
         if has_total || matches!(below, LogicalPlan::Extension(_)) {
             return Ok(Transformed::no(plan));
         }
-        let stays = |term: &Expr| term.is_volatile() || fails_on_keys(term, below);
+        let stays =
+            |term: &Expr| term.is_volatile() || fails_on_keys(term, below) || fails_on_fields(term, below);
         if !terms.iter().any(|term| stays(term)) {
             return self.rewrite_without_failing_keys(plan, config);
         }
@@ -115,4 +116,14 @@ fn fails_on_keys(term: &Expr, below: &LogicalPlan) -> bool {
         |expr: &Expr| Ok(matches!(expr, Expr::ScalarFunction(call) if call.func.inner().is::<Call>()));
     term.column_refs().into_iter().all(|column| keys().any(|key| key == column))
         && (can_fail(term, &join.schema) || term.exists(parses).unwrap_or(true))
+}
+
+/// Whether a condition can fail, and reads a field that the projection below it takes from a struct. DataFusion leaves
+/// such a condition there, but not its guards.
+fn fails_on_fields(term: &Expr, below: &LogicalPlan) -> bool {
+    let LogicalPlan::Projection(projection) = below else { return false };
+    let expr_of = |column| projection.expr.get(projection.schema.maybe_index_of_column(column)?);
+    let is_field =
+        |expr: &Expr| expr.clone().unalias().placement() == ExpressionPlacement::MoveTowardsLeafNodes;
+    term.column_refs().into_iter().filter_map(expr_of).any(is_field) && can_fail(term, &projection.schema)
 }
