@@ -194,7 +194,7 @@ impl<W: Write> BigWriter<W> {
             &(if definition.is_empty() { 0 } else { definition_offset as u64 }).to_le_bytes(),
             &(summary_offset as u64).to_le_bytes(),
             &block_bytes.to_le_bytes(),
-            // There is no extension of the header.
+            // The offset of the header's extension, which this file lacks.
             &[0; 8],
             &zoom_headers,
             definition.as_bytes(),

@@ -24,7 +24,7 @@ const STANDARD: [(&str, &str); 12] = [
 /// The columns of narrowPeak and broadPeak from the seventh on.
 const OF_PEAKS: [&str; 4] = ["signalValue", "pValue", "qValue", "peak"];
 
-/// What the records so far tell of the columns.
+/// The columns of the records that were written so far.
 pub(super) struct Columns {
     format: FeatureFormat,
     /// The names of the last columns.

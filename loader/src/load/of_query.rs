@@ -29,14 +29,13 @@ use crate::{
 pub struct QueryRecords {
     /// The table. A new one gets the kind, contigs, tags, fields and reference of this entry.
     pub table: TableEntry,
-    /// The treatment of a table that exists. Only [`IngestMode::Append`] adds to it.
+    /// The treatment of a table that exists. Only [`IngestMode::Append`] adds to it, and sorts records that are not
+    /// coordinate-sorted; in the other modes these are an error.
     pub mode: IngestMode,
     /// The future sources.
     pub files: Vec<RecordsFile>,
     /// Whether a taken source name is an error; otherwise it gets a number.
     pub keeps_names: bool,
-    /// Whether records that are not coordinate-sorted are an error; otherwise they are sorted.
-    pub keeps_order: bool,
     /// The limits.
     pub config: Config,
 }
@@ -95,7 +94,7 @@ fn load<K: Kind>(
             Job::<K>::prepare(storage, (input, wish), Some(&planned), Reporter::new(&|_| ()), cancel)?;
         reserved.push((job.target.table, job.target.source));
         let (written, content, was_unsorted) = job.write(reader)?;
-        if was_unsorted && records.keeps_order {
+        if was_unsorted && records.mode != IngestMode::Append {
             let (file, reason) = (job.target.file.into(), "they are not coordinate-sorted".to_owned());
             return Err(FormatError::Container { file, place: "records", offset: None, reason }.into());
         }

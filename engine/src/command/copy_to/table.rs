@@ -143,9 +143,8 @@ async fn write(
         file.name.clone_from(&request);
     }
     if count > 0 || mode != IngestMode::Append {
-        let (keeps_names, keeps_order) = (request.is_some(), mode != IngestMode::Append);
-        let config = context.node.loader_config();
-        context.load_records(QueryRecords { table, mode, files, keeps_names, keeps_order, config }).await?;
+        let (keeps_names, config) = (request.is_some(), context.node.loader_config());
+        context.load_records(QueryRecords { table, mode, files, keeps_names, config }).await?;
     }
     context.registration.query().count_written(count);
     Ok(Some(count))
