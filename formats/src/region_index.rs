@@ -135,7 +135,9 @@ impl RegionIndex {
             }
         }
         let inflated = if inflated.is_empty() { &bytes } else { &inflated };
-        sizes::check(inflated).ok_or_else(|| damaged("it is truncated".to_owned()))?;
+        if !sizes::check(inflated).ok_or_else(|| damaged("it is truncated".to_owned()))? {
+            return Ok(None);
+        }
         // A complete index may have columns that tabix alone knows. The whole file is then read.
         let Ok(index) = Index::parse(&bytes, inflated) else { return Ok(None) };
         let header = index.any().header();

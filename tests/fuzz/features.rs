@@ -11,7 +11,7 @@ fn changed_features() {
         b"##gff-version 3\n##sequence-region c 1 99\nc\tx\tgene\t1\t9\t.\t+\t.\tID=a;Note=b%2C\n##FASTA\n>c\nAC\n",
         b"#!genome\nchr1\tx\tCDS\t1\t9\t.\t-\t2\tgene_id \"g\"; level 2; tag \"a;b\";\n",
         b"@HD\tVN:1.6\n@SQ\tSN:c\tLN:99\nc\t11\t20\t-\tone\n",
-        b"q\t90\t1\t80\t+\tc\t99\t10\t89\t70\t79\t60\ttp:A:P\nu\t50\t0\t0\t*\t*\t0\t0\t0\t0\t0\t0\n",
+        b"q\t90\t1\t80\t+\tc\t99\t10\t89\t70\t79\t60\ttp:A:P\nu\t50\t0\t0\t*\t*\t0\t0\t0\t0\t0\t0\nv\t9\t0\t0\t*\t*\t0\t-1\t0\t0\t0\t0\n",
         include_bytes!("../sql/data/signal.bw"),
         include_bytes!("../sql/data/transcripts.bb"),
     ];

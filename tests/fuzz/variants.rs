@@ -10,6 +10,7 @@ const VCF: &[u8] = b"\
 c\t5\tr\tA\tG,<DEL>\t2.5\tq\tN=1,.,300;F=0.1;D;SVLEN=.,-7\tGT:X:LEN\t0|1:ab\t./.:.:9
 c\t9\t.\tAC\t.\t.\tPASS\t.\tGT\t1\t0/2
 c\t9\t.\tAC\t.\t1e-05\tPASS\tEND=20\tGT\t1\t0/2
+c\t9\t.\tA\tC\t.\t.\t.\tGT::LEN\t0|1:ab\t./.:.:9
 ";
 
 #[test]

@@ -223,6 +223,7 @@ fn put_paf(contig: &[u8], (start, end): (i64, i64), texts: &FeatureTexts<'_>, ou
     let mut attributes = texts.attributes.splitn(7, |&byte| byte == b'\t');
     let [length, first, last, target_length, matches, block] =
         std::array::from_fn(|_| attributes.next().unwrap_or_default());
+    let contig = if start < 0 { b"*" } else { contig };
     let [start, end] = [start, end].map(|number| number.to_string().into_bytes());
     let FeatureTexts { name, strand, score, .. } = *texts;
     let columns = [length, first, last, strand, contig, target_length, &start, &end, matches, block, score];

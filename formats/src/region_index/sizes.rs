@@ -1,21 +1,24 @@
 //! Checks the counts of a BAI, TBI or CSI against its bytes, before noodles allocates memory for them.
 
-/// Returns `None` unless the inflated index has all that it counts, and its bins hold positions of 63 bits.
-pub(super) fn check(bytes: &[u8]) -> Option<()> {
+/// Returns `None` unless the inflated index has all that it counts, and its bins hold positions of 63 bits; false if
+/// it is a CSI whose auxiliary data is not a tabix header, behind which noodles would read other counts.
+pub(super) fn check(bytes: &[u8]) -> Option<bool> {
+    let mut is_readable = true;
     let (magic, rest) = bytes.split_first_chunk::<4>()?;
     let (mut input, is_csi) = (Counts(rest), magic == b"CSI\x01");
     if is_csi {
         let (window_bits, levels) = (input.count()?, input.count()?);
         (levels <= 10 && window_bits + 3 * levels <= 62).then_some(())?;
-        input.skip_counted(1)?;
+        let length = input.count()?;
+        let mut auxiliary = Counts(input.0.get(..length)?);
+        is_readable = length == 0 || auxiliary.skip_tabix_header().is_some() && auxiliary.0.is_empty();
+        input.skip(length)?;
     } else if magic != b"BAI\x01" && magic != b"TBI\x01" {
         return None;
     }
     let contigs = input.count()?;
     if magic == b"TBI\x01" {
-        // The columns, then the names.
-        input.skip(24)?;
-        input.skip_counted(1)?;
+        input.skip_tabix_header()?;
     }
     for _ in 0..contigs {
         for _ in 0..input.count()? {
@@ -27,7 +30,7 @@ pub(super) fn check(bytes: &[u8]) -> Option<()> {
             input.skip_counted(8)?;
         }
     }
-    Some(())
+    Some(is_readable)
 }
 
 struct Counts<'a>(&'a [u8]);
@@ -42,6 +45,12 @@ impl Counts<'_> {
         let count = i32::from_le_bytes(*self.0.first_chunk()?);
         self.skip(4)?;
         count.try_into().ok()
+    }
+
+    /// Skips the columns, then the names.
+    fn skip_tabix_header(&mut self) -> Option<()> {
+        self.skip(24)?;
+        self.skip_counted(1)
     }
 
     /// Skips a count, and that many items.

@@ -234,6 +234,7 @@ fn has_plain_calls(format: &[u8], samples: Option<&[u8]>) -> bool {
     let most = ids.len();
     ids.sort_unstable();
     ids.dedup();
+    ids.retain(|id| !id.is_empty() || format.is_empty());
     let Some(samples) = samples else { return ids.len() == most };
     if most == 1 && memchr(b':', samples).is_none() {
         let is_empty = |call: Option<&u8>| call.is_none_or(|byte| *byte == b'\t');
@@ -289,6 +290,15 @@ impl<'a> VariantTexts<'a> {
             return;
         }
         let calls = self.calls.split(|&byte| byte == b'\t').enumerate();
+        let ids = || self.format.split(|&byte| byte == b':');
+        if ids().any(<[u8]>::is_empty) {
+            // A value without a name belongs to no field.
+            for (sample, call) in calls {
+                let named = ids().zip(call.split(|&byte| byte == b':')).filter(|(id, _)| !id.is_empty());
+                named.enumerate().for_each(|(field, (_, value))| take(sample, field, value));
+            }
+            return;
+        }
         if memchr(b':', self.calls).is_none() {
             return calls.for_each(|(sample, call)| take(sample, 0, call));
         }
