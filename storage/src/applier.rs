@@ -4,6 +4,8 @@
 //! else writes, a few small entries are applied on the caller's thread: handing them to the worker, and the
 //! answer back, would take longer than applying them.
 
+mod cadence;
+
 use std::{
     collections::BTreeMap,
     sync::{
@@ -17,6 +19,7 @@ use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
+use self::cadence::Cadence;
 use crate::{
     action::{Action, Proposal, Response},
     error::StorageError,
@@ -65,7 +68,12 @@ pub(crate) struct Applier {
     /// Whether the group that this handle is for may write no more.
     retired: Arc<AtomicBool>,
     writer: Arc<Mutex<Writer>>,
+    spaced: Spaced,
 }
+
+/// The groups as of the last checkpoint, while checkpoints are spaced by their cost: shortening a log then waits for
+/// the next one.
+type Spaced = Arc<Mutex<Option<Arc<BTreeMap<RangeId, Group>>>>>;
 
 /// The writer's worker, not yet running.
 pub(crate) struct Worker {
@@ -79,8 +87,9 @@ struct Writer {
     store: Arc<Store>,
     health: Arc<Health>,
     log: Log,
-    checkpoint_bytes: u64,
-    checkpoint_interval: Duration,
+    configured: Cadence,
+    cadence: Cadence,
+    spaced: Spaced,
     /// Bytes applied since the last checkpoint.
     dirty_bytes: u64,
     /// The time at which a checkpoint is due; none while everything applied is durable.
@@ -101,20 +110,24 @@ impl Applier {
         checkpoint_interval: Duration,
     ) -> (Self, Worker) {
         let (work, inbox) = mpsc::unbounded_channel();
-        let writer = Writer {
+        let (cadence, spaced) =
+            (Cadence { bytes: checkpoint_bytes, interval: checkpoint_interval }, Spaced::default());
+        let mut writer = Writer {
             store,
             health,
             log,
-            checkpoint_bytes,
-            checkpoint_interval,
+            configured: cadence,
+            cadence,
+            spaced: Arc::clone(&spaced),
             dirty_bytes: 0,
             due: None,
             durable: None,
             stopped: false,
         };
+        writer.fit_cadence();
         let writer = Arc::new(Mutex::new(writer));
         let (stopping, retired) = (Arc::default(), Arc::default());
-        let applier = Self { work, stopping, retired, writer: Arc::clone(&writer) };
+        let applier = Self { work, stopping, retired, writer: Arc::clone(&writer), spaced };
         (applier, Worker { inbox, writer })
     }
 
@@ -126,6 +139,11 @@ impl Applier {
     /// Refuses all later requests of the group that this handle is for.
     pub(crate) fn retire(&self) {
         self.retired.store(true, Ordering::Release);
+    }
+
+    /// Returns the groups as of the last checkpoint, if checkpoints cost too much to make one for a log's sake.
+    pub(crate) fn spaced(&self) -> Option<Arc<BTreeMap<RangeId, Group>>> {
+        self.spaced.lock().clone()
     }
 
     fn check_in_use(&self) -> Result<(), StorageError> {
@@ -318,9 +336,15 @@ impl Drop for Worker {
 }
 
 impl Writer {
+    fn fit_cadence(&mut self) {
+        let spaced = self.configured.spaced_for(self.store.pages().seen_len().unwrap_or(0));
+        self.cadence = spaced.unwrap_or(self.configured);
+        *self.spaced.lock() = spaced.map(|_| Arc::new(self.durable.clone().unwrap_or_default()));
+    }
+
     /// Whether more entries may be applied before the next checkpoint.
     fn takes_more(&self) -> bool {
-        self.dirty_bytes < self.checkpoint_bytes && !self.stopped
+        self.dirty_bytes < self.cadence.bytes && !self.stopped
     }
 
     /// Applies entries of one group at once, and has the worker see to a checkpoint.
@@ -362,6 +386,7 @@ impl Writer {
                 durable.iter().for_each(|(range, group)| self.log.flushed(*range, group.applied.index));
                 (self.due, self.dirty_bytes) = (None, 0);
                 self.durable = Some(durable.clone());
+                self.fit_cadence();
                 Ok(durable)
             }
             Ok(None) => {
@@ -378,7 +403,7 @@ impl Writer {
 
     /// Puts off a checkpoint that failed by an interval: it is not tried again at once and for ever.
     fn postpone(&mut self) {
-        self.due = Some(<Runtime as AsyncRuntime>::Instant::now() + self.checkpoint_interval);
+        self.due = Some(<Runtime as AsyncRuntime>::Instant::now() + self.configured.interval);
     }
 
     fn failed(&self, error: &StorageError) -> StorageError {
@@ -390,7 +415,7 @@ impl Writer {
 
     fn changed(&mut self, bytes: usize) {
         self.dirty_bytes += bytes as u64;
-        let interval = self.checkpoint_interval;
+        let interval = self.cadence.interval;
         self.due.get_or_insert_with(|| <Runtime as AsyncRuntime>::Instant::now() + interval);
     }
 

@@ -12,6 +12,7 @@ mod sweep;
 #[cfg(test)]
 mod tests;
 mod transaction;
+mod vacuum;
 mod watch;
 mod write;
 

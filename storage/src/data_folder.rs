@@ -40,6 +40,7 @@ impl DataFolder {
         }
         let lock = lock(path, disk)?;
         check_format(path, disk)?;
+        crate::recovery::finish(path, disk)?;
         Ok(Self { path: path.to_owned(), entrance: None, _lock: lock })
     }
 

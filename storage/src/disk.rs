@@ -31,6 +31,10 @@ pub trait Disk: fmt::Debug + Send + Sync {
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Removes a file.
     fn remove(&self, path: &Path) -> io::Result<()>;
+    /// Removes an empty folder, if this disk keeps folders apart from their files.
+    fn remove_dir(&self, _path: &Path) -> io::Result<()> {
+        Ok(())
+    }
     /// Makes names created, changed or removed in a folder durable.
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
     /// Returns the used and the available bytes of the disk of `path`, without those that it reserves.

@@ -216,8 +216,9 @@ impl WriteBatch {
         self.is_for_deleting
     }
 
-    /// Appends the steps of another batch.
+    /// Appends the steps of another batch; if that is a step towards deleting data, so is this one.
     pub fn append(&mut self, mut other: Self) -> &mut Self {
+        self.is_for_deleting |= other.is_for_deleting;
         self.operations.append(&mut other.operations);
         self.bytes += other.bytes;
         self

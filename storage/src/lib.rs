@@ -36,6 +36,7 @@ mod node;
 pub mod placement;
 mod raft;
 mod range;
+mod recovery;
 mod rpc;
 mod runtime;
 mod set_aside;
@@ -45,6 +46,7 @@ mod state;
 mod storage;
 #[cfg(feature = "testing")]
 pub mod testing;
+mod value_store;
 
 pub use action::{OperationResult, Session, TransactionId};
 pub use client::{Position, WatchEvent, WatchPage};
@@ -60,4 +62,7 @@ pub use kv::{
 pub use log_id::LogId;
 pub use node::Figures;
 pub use range::{NodeId, RangeDescriptor, RangeId, Space};
+pub use recovery::{RecoveredRange, recover};
+pub use rpc::NodeVacuum;
 pub use storage::{Freshness, Stats, Storage};
+pub use value_store::ValueStore;

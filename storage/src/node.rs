@@ -21,6 +21,7 @@ mod service;
 #[cfg(test)]
 mod tests;
 mod upkeep;
+mod vacuum;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -37,7 +38,7 @@ use tokio::sync::mpsc;
 
 pub use figures::Figures;
 pub(crate) use identity::NodeIdentity;
-pub(crate) use open::Opened;
+pub(crate) use open::{Opened, sole_group};
 pub(crate) use service::NodeHandler;
 
 use crate::{
@@ -60,6 +61,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 /// A running node.
 pub(crate) struct Node {
+    this: Weak<Self>,
+    vacuums: vacuum::Vacuums,
     pub(crate) identity: NodeIdentity,
     /// The clock for all work of this node.
     pub(crate) clock: Arc<ClusterClock>,
@@ -96,6 +99,9 @@ pub(crate) trait PlacementService: Send + Sync {
         self: Arc<Self>,
         request: crate::rpc::Request,
     ) -> futures_util::future::BoxFuture<'static, Result<crate::rpc::Answer, Failure>>;
+
+    /// Returns the other members of the cluster.
+    fn other_nodes(&self) -> Vec<NodeId>;
 }
 
 impl Node {

@@ -6,6 +6,7 @@ mod failure;
 mod hello;
 mod placement;
 mod request;
+mod vacuum;
 
 pub(crate) use answer::{Answer, Identity, Peer};
 pub(crate) use events::{decode_events, encode_events};
@@ -16,6 +17,8 @@ pub(crate) use placement::{
     encode_join, encode_joined, encode_lags, encode_orders, encode_report, encode_status,
 };
 pub(crate) use request::{Admin, Query, ReadMode, Request};
+pub use vacuum::NodeVacuum;
+pub(crate) use vacuum::{decode_vacuums, encode_vacuums};
 
 use bytes::Bytes;
 

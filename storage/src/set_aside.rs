@@ -77,6 +77,21 @@ impl SetAside {
         identity: NodeIdentity,
         disk: &dyn Disk,
     ) -> Result<NodeIdentity, StorageError> {
+        self.move_files(folder, disk)?;
+        // HEAL-1: the votes are gone with the log, so the state must be too.
+        let incarnation = identity.incarnation.saturating_add(1).max(self.since);
+        let identity = NodeIdentity { incarnation, ..identity };
+        identity.write(folder, disk)?;
+        Ok(identity)
+    }
+
+    /// Names a quarantine that the caller finishes by itself after a crash.
+    pub(crate) const fn at(since: u64) -> Self {
+        Self { since }
+    }
+
+    /// Moves the log and the state. Can be repeated after a crash.
+    pub(crate) fn move_files(&self, folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
         let target = self.target(folder);
         let moved = ["wal", "state"].iter().try_for_each(|part| {
             let (from, to) = (folder.join(part), target.join(part));
@@ -91,12 +106,7 @@ impl SetAside {
             disk.sync_dir(&to)?;
             disk.sync_dir(&from)
         });
-        moved.map_err(|error| StorageError::io("quarantine damaged files in", &target, error))?;
-        // HEAL-1: the votes are gone with the log, so the state must be too.
-        let incarnation = identity.incarnation.saturating_add(1).max(self.since);
-        let identity = NodeIdentity { incarnation, ..identity };
-        identity.write(folder, disk)?;
-        Ok(identity)
+        moved.map_err(|error| StorageError::io("quarantine damaged files in", &target, error))
     }
 
     /// Removes `ASIDE`, durably: the node has its empty state.
@@ -105,6 +115,22 @@ impl SetAside {
         let removed = disk.remove(&path).and_then(|()| disk.sync_dir(folder));
         removed.map_err(|error| StorageError::io("remove", &path, error))
     }
+}
+
+/// Deletes all quarantined files of a data folder.
+pub(crate) fn remove_quarantined(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let names = disk.read_dir(folder).map_err(|error| StorageError::io("list", folder, error))?;
+    for target in names.iter().filter(|name| name.starts_with(PREFIX)).map(|name| folder.join(name)) {
+        let removed = (|| {
+            for part in disk.read_dir(&target)?.iter().map(|part| target.join(part)) {
+                disk.read_dir(&part)?.iter().try_for_each(|name| disk.remove(&part.join(name)))?;
+                disk.remove_dir(&part)?;
+            }
+            disk.remove_dir(&target)
+        })();
+        removed.map_err(|error| StorageError::io("remove", &target, error))?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -11,10 +11,12 @@ mod group;
 mod header;
 mod held_file;
 mod install;
+mod listing;
 mod old_format;
 mod overlay;
 mod page_checksums;
 mod page_file;
+mod rewrite;
 mod rows;
 mod sessions;
 mod snapshot;
@@ -32,7 +34,9 @@ mod view;
 pub(crate) use self::{
     events::{Change, Event, Events},
     group::{Group, GroupEntries, Membership, Payload, Phase},
+    listing::Listing,
     page_file::Detachment,
+    rewrite::Rewrite,
     snapshot::SnapshotReader,
     store::Store,
     view::{LockFound, Read, View},

@@ -3,6 +3,7 @@
 mod embedded;
 mod guest;
 mod holder;
+mod maintenance;
 mod onlooker;
 mod operations;
 mod reader;
@@ -418,21 +419,6 @@ impl Storage {
         permit.map(Some).map_err(|_| StorageError::Closed)
     }
 
-    /// Moves everything written so far from the log to the state file, durably.
-    ///
-    /// Nobody needs to: checkpoints happen by themselves. One more speeds up the next opening after a crash.
-    pub async fn checkpoint(&self) -> Result<(), StorageError> {
-        self.with_client(|client| async move { client.node()?.shared.applier.checkpoint().await.map(drop) })
-            .await
-    }
-
-    /// Gives space that deleted keys took back to the file system.
-    ///
-    /// Reads and writes wait meanwhile, which may be long.
-    pub async fn compact(&self) -> Result<(), StorageError> {
-        self.with_client(|client| async move { client.node()?.shared.applier.compact().await }).await
-    }
-
     /// Returns the figures of the node of this process.
     ///
     /// # Errors
@@ -474,10 +460,6 @@ impl Storage {
             Kind::Shared(folder) => folder.close(),
             Kind::Cluster(door) => door.close(),
         }
-    }
-
-    fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
-        crate::block_on::block_on(future)
     }
 }
 

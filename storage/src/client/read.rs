@@ -8,6 +8,7 @@ use crate::{
     kv::{Key, KeyRange, ScanLimit, ScanPage, Timestamp, Value},
     range::Space,
     rpc::{Answer, Lock, Query, ReadMode, Request, Route},
+    state::Listing,
 };
 
 /// The answer of one range to a query; `None` if the ranges have changed.
@@ -154,6 +155,30 @@ impl Client {
             Answer::Page { page, .. } => Some(page),
             _ => None,
         })
+        .await
+    }
+
+    /// Lists the keys of a range that have an expiry or a deque.
+    pub(crate) async fn list(
+        &self,
+        listing: Listing,
+        mode: ReadMode,
+        range: KeyRange,
+        limit: ScanLimit,
+    ) -> Result<ScanPage<(Key, Value)>, StorageError> {
+        let query = |range, limit| Query::List(listing, range, limit);
+        self.scan_as(
+            Space::User,
+            mode,
+            range,
+            limit,
+            query,
+            |(key, _): &(Key, Value)| key.len(),
+            |answer| match answer {
+                Answer::Page { page, .. } => Some(page),
+                _ => None,
+            },
+        )
         .await
     }
 

@@ -11,7 +11,7 @@ use crate::{
     error::StorageError,
     fields::Reason,
     kv::Key,
-    placement::{Lag, Status},
+    placement::{Lag, Settings, Status},
     range::{NodeId, RangeId},
     rpc::{self, Answer, Request, decode_lags, decode_status},
     runtime::InRuntime,
@@ -70,6 +70,17 @@ impl Admin {
     /// Returns the replicas that are behind their leaders.
     pub fn lags(&self) -> Result<Vec<Lag>, StorageError> {
         self.read(rpc::Admin::Lags, decode_lags)
+    }
+
+    /// Returns the settings of placement.
+    pub fn settings(&self) -> Result<Settings, StorageError> {
+        self.read(rpc::Admin::Settings(None), Settings::decode)
+    }
+
+    /// Replaces the settings of placement; the ranges follow them in the background.
+    pub fn set_settings(&self, settings: &Settings) -> Result<(), StorageError> {
+        settings.check().map_err(|error| StorageError::Refused { reason: error.to_string().into() })?;
+        self.tell(rpc::Admin::Settings(Some(settings.encode())))
     }
 
     /// Takes leaders and replicas off a node, or uses it again.

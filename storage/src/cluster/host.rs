@@ -20,8 +20,7 @@ use crate::{
     kv::{Condition, KeyRange, ScanLimit, Timestamp, Transaction, WriteBatch},
     node::{Node, PlacementService},
     placement::{ClusterId, Driver, NodeRecord, NodeState, PlacementError, RangeRecord, Settings},
-    range::RangeId,
-    range::Space,
+    range::{NodeId, RangeId, Space},
     rpc::{
         Admin, Answer, Failure, Hello, Joined, Orders, Peer, ReadMode, Request, Welcome, decode_join,
         decode_report, encode_joined, encode_lags, encode_orders, encode_status,
@@ -254,6 +253,9 @@ impl Host {
             let done = match admin {
                 Admin::Status => return Ok(Err(encode_status(&driver.status(now)))),
                 Admin::Lags => return Ok(Err(encode_lags(&driver.lags(now)))),
+                Admin::Settings(None) => return Ok(Err(driver.settings().encode())),
+                Admin::Settings(Some(new)) => driver
+                    .set_settings(Settings::decode(new).map_err(|reason| Failure::Invalid(reason.into()))?),
                 Admin::Drain { node, on: true } => driver.drain(node),
                 Admin::Drain { node, on: false } => driver.activate(node),
                 Admin::Remove { node, force } => driver.remove(node, force, now),
@@ -275,6 +277,10 @@ impl Host {
 impl PlacementService for Host {
     fn answer(self: Arc<Self>, request: Request) -> BoxFuture<'static, Result<Answer, Failure>> {
         Box::pin(async move { Self::answer(&self, request).await })
+    }
+
+    fn other_nodes(&self) -> Vec<NodeId> {
+        self.peers.known().iter().map(|peer| peer.node).collect()
     }
 }
 

@@ -94,9 +94,27 @@ impl Log {
     /// The groups whose live entries keep segments older than the newest few: they should make a
     /// snapshot and purge.
     pub(crate) fn pinned(&self) -> Vec<RangeId> {
+        self.holders_before((self.end().segment + 1).saturating_sub(self.0.0.options.segments_kept))
+    }
+
+    /// Has the worker begin a segment in a new file, and delete earlier ones once they hold no live entries.
+    pub(crate) fn renew(&self) {
+        self.memory().lock().renew_before = u64::MAX;
+        self.wake();
+    }
+
+    /// Returns the groups that keep files from before [`Log::renew`]; `None` once all of these are deleted.
+    pub(crate) fn unrenewed(&self) -> Option<Vec<RangeId>> {
+        let (first, oldest) = {
+            let memory = self.memory().lock();
+            (memory.renew_before, memory.segments.first_key_value().map_or(0, |(oldest, _)| *oldest))
+        };
+        (oldest < first).then(|| self.holders_before(first))
+    }
+
+    /// The groups with live entries in segments before the one numbered `kept`.
+    fn holders_before(&self, kept: u64) -> Vec<RangeId> {
         let memory = self.memory().lock();
-        let newest = memory.segments.last_key_value().map_or(0, |(number, _)| *number);
-        let kept = (newest + 1).saturating_sub(self.0.0.options.segments_kept);
         let pins = |segment: Option<u64>| segment.is_some_and(|segment| segment < kept);
         let groups = memory.groups.iter().filter(|(_, group)| pins(group.oldest_segment()));
         groups.map(|(range, _)| *range).collect()

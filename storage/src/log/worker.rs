@@ -94,6 +94,7 @@ impl Worker {
         if let Some(error) = self.shared.memory.lock().stopped.clone() {
             return Err(error);
         }
+        self.renew()?;
         while !self.waiting.is_empty() {
             let count = self.batch();
             let batch = self.waiting.iter().take(count);
@@ -113,6 +114,21 @@ impl Worker {
         self.shared.memory.lock().full = None;
         self.remove_segments();
         Ok(true)
+    }
+
+    /// Begins the segment that [`Log::renew`](super::Log::renew) asks for; on a full disk, a later turn does.
+    fn renew(&mut self) -> Result<(), StorageError> {
+        if self.shared.memory.lock().renew_before < u64::MAX {
+            return Ok(());
+        }
+        self.writer.remove_spares(0);
+        match self.writer.begin_unallocated() {
+            Ok(()) => publish(&self.shared, &self.writer, [].iter()),
+            Err(WriteError::Full(_)) => return Ok(()),
+            Err(WriteError::Failed(error)) => return Err(error),
+        }
+        self.shared.memory.lock().renew_before = self.writer.current.as_ref().map_or(0, |new| new.number);
+        Ok(())
     }
 
     /// Returns the number of requests that the next fsync makes durable.
@@ -185,12 +201,12 @@ impl Worker {
         let before = self.oldest_needed.min(current);
         let mut removed = false;
         loop {
-            let oldest = {
+            let (oldest, renew_before) = {
                 let memory = self.shared.memory.lock();
-                memory.segments.first_key_value().map(|(number, _)| *number)
+                (memory.segments.first_key_value().map(|(number, _)| *number), memory.renew_before)
             };
             let Some(number) = oldest.filter(|number| *number < before) else { break };
-            if let Err(error) = self.writer.remove_segment(number) {
+            if let Err(error) = self.writer.remove_segment(number, number >= renew_before) {
                 // Only space is lost, and the next time may give it back.
                 tracing::warn!(%error, "a log segment could not be removed");
                 break;

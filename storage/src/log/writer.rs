@@ -231,13 +231,21 @@ impl Writer {
         }
     }
 
+    /// Begins a segment that takes no space in advance.
+    pub(super) fn begin_unallocated(&mut self) -> Result<(), WriteError> {
+        self.begin_segment(0).map_err(|error| self.refusal(error, 0))?;
+        self.mark_durable();
+        Ok(())
+    }
+
     /// Removes a segment in which nothing lives, or keeps its file for use again.
-    pub(super) fn remove_segment(&mut self, number: u64) -> Result<(), StorageError> {
+    pub(super) fn remove_segment(&mut self, number: u64, may_keep: bool) -> Result<(), StorageError> {
         let LogOptions { folder, disk, spare_segments_max, .. } = &self.options;
         let path = segment_path(folder, number);
         // A short segment would have to grow, and the disk may be full.
         let is_whole = || Ok(disk.open(&path, false)?.len()? >= self.options.segment_bytes);
-        let is_kept = self.tail.spares.len() < *spare_segments_max
+        let is_kept = may_keep
+            && self.tail.spares.len() < *spare_segments_max
             && is_whole().map_err(|error| StorageError::io("read log segment", &path, error))?;
         let removed = if is_kept {
             let renamed = disk.rename(&path, &spare_path(folder, number));

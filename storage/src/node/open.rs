@@ -3,7 +3,7 @@
 mod look;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     path::PathBuf,
     sync::{
         Arc,
@@ -58,14 +58,19 @@ pub(crate) struct Opened {
 
 /// The groups of a new cluster of one node. RAFT-1: they are in the state before anything runs.
 fn first_groups(node: NodeId) -> [Group; 2] {
-    let members = RaftMembership::new_with_defaults(vec![[node.0].into()], []);
-    let bytes = encode_membership(&members);
-    [(RangeId::PLACEMENT, Space::Placement), (RangeId::FIRST_USER, Space::User)].map(|(id, space)| Group {
-        descriptor: RangeDescriptor { id, space, keys: KeyRange::all(), version: 1 },
+    [(RangeId::PLACEMENT, Space::Placement), (RangeId::FIRST_USER, Space::User)]
+        .map(|(id, space)| sole_group(node, id, space, KeyRange::all()))
+}
+
+/// Returns a new group with one voter.
+pub(crate) fn sole_group(node: NodeId, id: RangeId, space: Space, keys: KeyRange) -> Group {
+    let bytes = encode_membership(&RaftMembership::new_with_defaults(vec![[node.0].into()], []));
+    Group {
+        descriptor: RangeDescriptor { id, space, keys, version: 1 },
         applied: LogId::BIRTH,
-        membership: Membership { id: LogId::BIRTH, bytes: bytes.clone() },
+        membership: Membership { id: LogId::BIRTH, bytes },
         phase: Phase::Live,
-    })
+    }
 }
 
 impl Opened {
@@ -149,39 +154,7 @@ impl Opened {
     /// Applies the entries that the log has and the state has not; only right for a node that is alone, whose
     /// whole log is committed. Returns whether there were any.
     pub(crate) fn replay(&self) -> Result<bool, StorageError> {
-        // A split that is applied here makes one more group, which may have entries of its own.
-        let mut done = BTreeMap::new();
-        let mut is_any = false;
-        loop {
-            let groups = self.store.groups()?;
-            let Some(group) = groups.into_iter().find(|group| !done.contains_key(&group.descriptor.id))
-            else {
-                return Ok(is_any);
-            };
-            is_any |= self.replay_group(&group)?;
-            done.insert(group.descriptor.id, ());
-        }
-    }
-
-    fn replay_group(&self, group: &Group) -> Result<bool, StorageError> {
-        let range = group.descriptor.id;
-        let log = self.log.group(range, Some(group.applied));
-        let (mut from, end) = (group.applied.index + 1, behind(&log));
-        let is_any = from < end;
-        if from < end
-            // If there is no space, the entries are held in memory, where they can be read.
-            && let Err(Detachment::Failed(error)) = self.store.pages().attach()
-        {
-            return Err(error);
-        }
-        while from < end {
-            let entries = log.entries(from, end, REPLAY_BYTES)?;
-            let Some(last) = entries.last() else { break };
-            from = last.id.index + 1;
-            let entries = entries.into_iter().map(payload).collect::<Result<Vec<_>, _>>()?;
-            self.store.apply(&[GroupEntries { range, entries }])?;
-        }
-        Ok(is_any)
+        replay(&self.store, &self.log)
     }
 
     /// Makes a node of the open folder; its groups and workers are not running yet.
@@ -209,7 +182,9 @@ impl Opened {
             events,
             incoming,
         };
-        let node = Node {
+        let node = Arc::new_cyclic(|this| Node {
+            this: this.clone(),
+            vacuums: Default::default(),
             identity: self.identity,
             clock: self.clock,
             shared,
@@ -226,14 +201,55 @@ impl Opened {
             made_under: Mutex::default(),
             checksums: Mutex::default(),
             placement: RwLock::new(None),
-        };
-        (Arc::new(node), self.log_worker, worker)
+        });
+        (node, self.log_worker, worker)
     }
 
     /// Closes a folder that nothing was written to.
     pub(crate) fn close(&self) {
         self.store.close();
     }
+}
+
+/// Applies all entries that a log has and a state has not; returns whether there were any.
+fn replay(store: &Store, log: &Log) -> Result<bool, StorageError> {
+    // A split that is applied here makes one more group, which may have entries of its own.
+    let mut done = BTreeSet::new();
+    let mut is_any = false;
+    loop {
+        let mut groups = store.groups()?;
+        groups.retain(|group| {
+            group.phase == Phase::Live && !group.is_empty() && done.insert(group.descriptor.id)
+        });
+        if groups.is_empty() {
+            return Ok(is_any);
+        }
+        for group in &groups {
+            is_any |= replay_group(store, log, group)?;
+        }
+    }
+}
+
+fn replay_group(store: &Store, log: &Log, group: &Group) -> Result<bool, StorageError> {
+    let range = group.descriptor.id;
+    let log = log.group(range, Some(group.applied));
+    let (mut from, end) = (group.applied.index + 1, behind(&log));
+    // A crash may have come before the log dropped the entries that a snapshot contradicts.
+    let is_any = from < end && log.state().last > Some(group.applied);
+    if is_any
+        // If there is no space, the entries are held in memory, where they can be read.
+        && let Err(Detachment::Failed(error)) = store.pages().attach()
+    {
+        return Err(error);
+    }
+    while is_any && from < end {
+        let entries = log.entries(from, end, REPLAY_BYTES)?;
+        let Some(last) = entries.last() else { break };
+        from = last.id.index + 1;
+        let entries = entries.into_iter().map(payload).collect::<Result<Vec<_>, _>>()?;
+        store.apply(&[GroupEntries { range, entries }])?;
+    }
+    Ok(is_any)
 }
 
 /// The index behind the last entry.

@@ -40,6 +40,10 @@ pub(crate) fn run(view: &View, space: Space, query: &Query, now: Timestamp) -> R
             let read = view.scan_keys(space, range, *limit, now)?;
             Answer::Keys { page: read.found, locks: locks(read.locks) }
         }
+        Query::List(listing, range, limit) => {
+            let read = view.list((space, *listing), range, *limit)?;
+            Answer::Page { page: read.found, locks: locks(read.locks) }
+        }
         Query::Deque { key, from, limit } => {
             let read = view.deque(space, key, *from, *limit)?;
             Answer::Deque {
@@ -67,7 +71,9 @@ fn in_range(query: &Query, keys: &KeyRange) -> bool {
     };
     match query {
         Query::Values(wanted) => wanted.iter().all(|key| keys.contains(key)),
-        Query::Scan(range, _) | Query::ScanKeys(range, _) => range.is_empty() || reaches(range),
+        Query::Scan(range, _) | Query::ScanKeys(range, _) | Query::List(_, range, _) => {
+            range.is_empty() || reaches(range)
+        }
         Query::Deque { key, .. } | Query::Expiry(key) | Query::Decision { primary: key, .. } => {
             keys.contains(key)
         }

@@ -207,6 +207,8 @@ impl Node {
             return Ok(());
         }
         self.shared.applier.give_up();
+        // A vacuum ends at its next step; until then it writes to the folder.
+        let _ended = self.vacuums.running.lock().await;
         let groups: Vec<_> = std::mem::take(&mut *self.groups.write()).into_values().collect();
         for group in &groups {
             let mut stopped = std::pin::pin!(group.stop());

@@ -100,6 +100,7 @@ impl Node {
                 self.group(range)?.wait_applied(index, APPLY_TIMEOUT).await?;
                 self.checksum(range, index).await
             }
+            Request::Vacuum { ticket, everywhere } => self.vacuum_of(ticket, everywhere),
             Request::Report(_)
             | Request::Join(_)
             | Request::GiveUp { .. }
@@ -230,7 +231,7 @@ impl Node {
     }
 
     /// Returns when a read of this mode may look at the state.
-    async fn wait_for(&self, range: RangeId, mode: ReadMode) -> Result<(), Failure> {
+    pub(super) async fn wait_for(&self, range: RangeId, mode: ReadMode) -> Result<(), Failure> {
         let group = self.group(range)?;
         match mode {
             ReadMode::Linearizable => group.barrier().await,

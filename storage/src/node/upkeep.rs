@@ -30,6 +30,10 @@ impl Node {
                 node.upkeep().await;
                 node.count_leader_changes();
                 if node.is_full() {
+                    if node.shared.applier.spaced().is_some() {
+                        // Entries that wait for a checkpoint count against the free space.
+                        let _still_full = node.shared.applier.checkpoint().await;
+                    }
                     // Other nodes may have space; if they have none, the lead does not go round too fast.
                     if full_turns.is_multiple_of(FULL_TURNS) {
                         node.hand_over().await;

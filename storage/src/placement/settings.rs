@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use super::error::PlacementError;
+use bytes::Bytes;
+
+use super::{ClusterId, codec, error::PlacementError};
 
 /// Bounds of [`Settings::replicas`].
 const REPLICAS: std::ops::RangeInclusive<usize> = 1..=9;
@@ -105,6 +107,14 @@ impl Default for Settings {
 }
 
 impl Settings {
+    pub(crate) fn encode(&self) -> Bytes {
+        codec::encode_cluster(ClusterId(0), self)
+    }
+
+    pub(crate) fn decode(bytes: Bytes) -> Result<Self, &'static str> {
+        codec::decode_cluster(bytes).map(|(_, settings)| settings)
+    }
+
     /// Returns the time after which reports show the effect of an order. Until then the order may wait for a
     /// quorum, a report may be on its way, and an older report still counts.
     pub(crate) fn shown_after(&self) -> Duration {

@@ -6,7 +6,7 @@ mod receive;
 #[cfg(all(test, not(simulation)))]
 mod tests;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use openraft::{
@@ -39,7 +39,7 @@ use crate::{
     range::{NodeId, RangeId},
     rpc::Failure,
     runtime::Runtime,
-    state::Store,
+    state::{self, Store},
 };
 
 /// Time that a write waits before the log is asked whether the disk is full.
@@ -370,7 +370,10 @@ impl Group {
         if upto > 0 {
             let _stopped = self.raft.trigger().purge_log(upto).await;
         }
-        if durable < surplus {
+        let is_newer = |groups: Arc<BTreeMap<_, state::Group>>| {
+            groups.get(&self.range).is_some_and(|group| group.applied.index > durable)
+        };
+        if durable < surplus && self.shared.applier.spaced().is_none_or(is_newer) {
             // The next call purges up to this snapshot.
             let _stopped = self.raft.trigger().snapshot().await;
         }

@@ -64,6 +64,8 @@ pub(crate) struct Builder {
     /// The last purged entry of the log, for a group that starts: it must not wait for space, else the group
     /// could not be read on a full disk.
     purged: Option<LogId>,
+    /// The last purged entry as of the creation of the builder.
+    floor: Option<LogId>,
     applier: Applier,
 }
 
@@ -174,7 +176,12 @@ impl RaftStateMachine<TypeConfig> for Machine {
 
     async fn get_snapshot_builder(&mut self) -> Builder {
         self.built = true;
-        Builder { group: self.group(), purged: None, applier: self.applier.clone() }
+        Builder {
+            group: self.group(),
+            purged: None,
+            floor: self.log.state().purged,
+            applier: self.applier.clone(),
+        }
     }
 
     async fn install_snapshot(
@@ -222,10 +229,17 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
 
     async fn build_snapshot(&mut self) -> Result<RaftSnapshot, io::Error> {
         let group = self.group.as_ref().map_err(|error| other(error.clone()))?;
-        let (mut last_log_id, last_membership) = applied(group)?;
+        let spaced = self.applier.spaced();
+        let durable = spaced.as_ref().and_then(|groups| groups.get(&group.descriptor.id));
+        // An older checkpoint may be of an earlier replica of the range.
+        let durable =
+            durable.filter(|durable| Some(durable.applied) > self.floor && durable.applied <= group.applied);
+        let (mut last_log_id, last_membership) = applied(durable.unwrap_or(group))?;
         // LOG-2: the log is purged up to a snapshot, so the snapshot must be durable. Any error here ends
         // the group for good.
         match self.purged {
+            _ if durable.is_some() => {}
+            Some(purged) if spaced.is_some() => last_log_id = Some(to_raft_log_id(purged)),
             None => drop(self.applier.checkpoint_when_space().await.map_err(other)?),
             Some(purged) => match self.applier.checkpoint().await {
                 // The purged entries are durable, and no more are purged before there is another snapshot.

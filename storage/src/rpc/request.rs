@@ -10,6 +10,7 @@ use crate::{
     fields::{Reader, Reason, Writer},
     kv::{Key, KeyRange, ScanLimit},
     range::{NodeId, RangeId},
+    state::Listing,
 };
 
 /// A request to a node.
@@ -39,6 +40,8 @@ pub(crate) enum Request {
     Hello(Hello),
     /// A request of an operator.
     Admin(Admin),
+    /// Start a vacuum of this node, or of all; the same ticket again asks for its results.
+    Vacuum { ticket: u64, everywhere: bool },
 }
 
 /// The freshness that a read needs.
@@ -58,6 +61,7 @@ pub(crate) enum Query {
     Values(Vec<Key>),
     Scan(KeyRange, ScanLimit),
     ScanKeys(KeyRange, ScanLimit),
+    List(Listing, KeyRange, ScanLimit),
     /// Elements of a deque from a place on, counted from the front.
     Deque {
         key: Key,
@@ -77,11 +81,25 @@ pub(crate) enum Query {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Admin {
     Status,
-    Drain { node: NodeId, on: bool },
-    Remove { node: NodeId, force: bool },
-    Split { range: RangeId, at: Option<Key> },
-    TransferLeader { range: RangeId, to: NodeId },
+    Drain {
+        node: NodeId,
+        on: bool,
+    },
+    Remove {
+        node: NodeId,
+        force: bool,
+    },
+    Split {
+        range: RangeId,
+        at: Option<Key>,
+    },
+    TransferLeader {
+        range: RangeId,
+        to: NodeId,
+    },
     Lags,
+    /// Replace the settings of placement with these encoded ones; without any, return them.
+    Settings(Option<Bytes>),
 }
 
 impl Request {
@@ -122,6 +140,9 @@ impl Request {
             Self::GiveUp { node } => {
                 writer.u8(9).u64(node.0);
             }
+            Self::Vacuum { ticket, everywhere } => {
+                writer.u8(12).u64(*ticket).flag(*everywhere);
+            }
             Self::Hello(hello) => hello.write(writer.u8(10)),
             Self::Admin(admin) => {
                 writer.u8(7);
@@ -155,6 +176,7 @@ impl Request {
             9 => Self::GiveUp { node: NodeId(reader.u64()?) },
             10 => Self::Hello(Hello::read(&mut reader)?),
             11 => Self::ProposeToDelete { range: RangeId(reader.u64()?), proposal: reader.bytes()? },
+            12 => Self::Vacuum { ticket: reader.u64()?, everywhere: reader.flag()? },
             _ => return Err("unknown request"),
         };
         reader.finish(request)
@@ -206,6 +228,11 @@ impl Query {
                 write_key_range(writer, range);
                 write_limit(writer, *limit);
             }
+            Self::List(listing, range, limit) => {
+                writer.u8(if *listing == Listing::Expiries { 6 } else { 7 });
+                write_key_range(writer, range);
+                write_limit(writer, *limit);
+            }
             Self::Deque { key, from, limit } => {
                 writer.u8(3).bytes(key).u64(*from);
                 write_limit(writer, *limit);
@@ -227,6 +254,8 @@ impl Query {
             3 => Self::Deque { key: reader.bytes()?, from: reader.u64()?, limit: read_limit(reader)? },
             4 => Self::Expiry(reader.bytes()?),
             5 => Self::Decision { primary: reader.bytes()?, id: TransactionId(reader.u128()?) },
+            6 => Self::List(Listing::Expiries, read_key_range(reader)?, read_limit(reader)?),
+            7 => Self::List(Listing::Deques, read_key_range(reader)?, read_limit(reader)?),
             _ => return Err("unknown query"),
         })
     }
@@ -243,6 +272,9 @@ impl Admin {
             }),
             Self::TransferLeader { range, to } => writer.u8(4).u64(range.0).u64(to.0),
             Self::Lags => writer.u8(5),
+            Self::Settings(new) => writer.u8(6).option(new.as_ref(), |writer, new| {
+                writer.bytes(new);
+            }),
         };
     }
 
@@ -254,6 +286,7 @@ impl Admin {
             3 => Self::Split { range: RangeId(reader.u64()?), at: reader.option(Reader::bytes)? },
             4 => Self::TransferLeader { range: RangeId(reader.u64()?), to: NodeId(reader.u64()?) },
             5 => Self::Lags,
+            6 => Self::Settings(reader.option(Reader::bytes)?),
             _ => return Err("unknown operation"),
         })
     }

@@ -53,8 +53,9 @@ impl Store {
     /// If entries do not follow the last applied one.
     pub(crate) fn apply(&self, groups: &[GroupEntries]) -> Result<Vec<Responses>, StorageError> {
         let unchecked = self.unchecked.load(Ordering::Relaxed);
-        let (responses, events) =
-            self.file.write(Durability::None, |transaction| apply_groups(transaction, groups, unchecked))?;
+        let (responses, events) = self
+            .file()
+            .write(Durability::None, |transaction| apply_groups(transaction, groups, unchecked))?;
         self.events.add(events);
         Ok(responses)
     }

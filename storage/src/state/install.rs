@@ -48,7 +48,7 @@ impl Store {
     ///
     /// [`StorageError::RangeOverlap`] if another group of this node has some of the keys.
     pub(crate) fn installer(&self, group: &Group) -> Result<Installer, StorageError> {
-        let descriptor = self.file.write(Durability::Immediate, |transaction| mark(transaction, group))?;
+        let descriptor = self.file().write(Durability::Immediate, |transaction| mark(transaction, group))?;
         self.durable()?;
         self.events.forget(descriptor.id);
         self.clear(&descriptor)?;
@@ -62,7 +62,7 @@ impl Store {
     /// [`StorageError::RangeOverlap`] if another group of this node has some of the keys, or if this group
     /// already has data.
     pub(crate) fn create_group(&self, group: &Group) -> Result<(), StorageError> {
-        self.file.write(Durability::Immediate, |transaction| {
+        self.file().write(Durability::Immediate, |transaction| {
             let mut groups = transaction.open_table(GROUPS)?;
             check_overlap(&groups, &group.descriptor)?;
             if find_group(&groups, group.descriptor.id)?.is_some_and(|known| !known.group.is_empty()) {
@@ -97,7 +97,7 @@ impl Store {
     }
 
     fn condemn(&self, range: RangeId) -> Result<Option<RangeDescriptor>, StorageError> {
-        let condemned = self.file.write(Durability::Immediate, |transaction| {
+        let condemned = self.file().write(Durability::Immediate, |transaction| {
             let mut groups = transaction.open_table(GROUPS)?;
             let Some(mut row) = find_group(&groups, range)? else { return Ok(None) };
             row.group.phase = Phase::Removing;
@@ -115,7 +115,7 @@ impl Store {
         let Some(descriptor) = self.condemn(range)? else { return Ok(()) };
         self.events.forget(range);
         self.clear(&descriptor)?;
-        self.file.write(Durability::Immediate, |transaction| {
+        self.file().write(Durability::Immediate, |transaction| {
             transaction.open_table(GROUPS)?.remove(range.0)?;
             Ok(())
         })?;
@@ -123,7 +123,7 @@ impl Store {
     }
 
     fn clear(&self, range: &RangeDescriptor) -> Result<(), StorageError> {
-        while !self.file.write(Durability::None, |transaction| clear_piece(transaction, range))? {}
+        while !self.file().write(Durability::None, |transaction| clear_piece(transaction, range))? {}
         Ok(())
     }
 }
@@ -179,7 +179,7 @@ fn hull(a: &KeyRange, b: &KeyRange) -> KeyRange {
 }
 
 /// Removes some of the rows of a range; returns true when none is left.
-fn clear_piece(transaction: &WriteTransaction, range: &RangeDescriptor) -> Result<bool, Fault> {
+pub(super) fn clear_piece(transaction: &WriteTransaction, range: &RangeDescriptor) -> Result<bool, Fault> {
     let mut tables = SpaceTables::open(transaction, range.space)?;
     let keys = &range.keys;
     if let Some(end) = piece_end(&tables, keys)? {
@@ -236,7 +236,7 @@ impl Installer {
             return Err(refused("a chunk is out of its order"));
         }
         let rows = decode_rows(rows, &self.group.descriptor.keys).map_err(refused)?;
-        let growth = store.file.write(Durability::None, |transaction| {
+        let growth = store.file().write(Durability::None, |transaction| {
             let groups = transaction.open_table(GROUPS)?;
             let marked = find_group(&groups, range)?.filter(|row| row.group.phase == Phase::Installing);
             marked.ok_or(StorageError::RangeAbsent { range })?;
@@ -259,7 +259,7 @@ impl Installer {
         }
         let group = Group { phase: Phase::Live, ..self.group };
         let row = GroupRow { group: group.clone(), bytes: self.bytes };
-        store.file.write(Durability::Immediate, |transaction| {
+        store.file().write(Durability::Immediate, |transaction| {
             let mut groups = transaction.open_table(GROUPS)?;
             let marked = find_group(&groups, range)?.filter(|row| row.group.phase == Phase::Installing);
             marked.ok_or(StorageError::RangeAbsent { range })?;
@@ -272,7 +272,7 @@ impl Installer {
 }
 
 /// Decodes the rows of a chunk: all of them within `keys`, and the values ascending.
-fn decode_rows(mut rest: Bytes, keys: &KeyRange) -> Result<Vec<Row<Bytes>>, Reason> {
+pub(super) fn decode_rows(mut rest: Bytes, keys: &KeyRange) -> Result<Vec<Row<Bytes>>, Reason> {
     let mut rows: Vec<Row<Bytes>> = Vec::new();
     while !rest.is_empty() {
         let row = take_row(&mut rest)?;
@@ -297,7 +297,7 @@ fn decode_rows(mut rest: Bytes, keys: &KeyRange) -> Result<Vec<Row<Bytes>>, Reas
 }
 
 /// Writes rows; returns the number of bytes by which keys and values grew.
-fn write_rows(
+pub(super) fn write_rows(
     transaction: &WriteTransaction,
     range: &RangeDescriptor,
     rows: Vec<Row<Bytes>>,

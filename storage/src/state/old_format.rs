@@ -74,7 +74,7 @@ impl Store {
             return Err(StorageError::NotClosed { path: self.pages().path().to_owned() });
         }
         self.attach()?;
-        self.file.write(Durability::Immediate, |transaction| {
+        self.file().write(Durability::Immediate, |transaction| {
             write_groups(transaction, groups)?;
             transaction.open_table(STORE)?.remove(APPLIED)?;
             let mut bytes = 0;

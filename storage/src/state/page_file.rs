@@ -133,11 +133,23 @@ impl PageFile {
         let named = (|| {
             self.file.sync_data()?;
             self.checksums.sync_always()?;
+            let folder = path.parent().unwrap_or(Path::new("."));
             disk.rename(self.checksums.path(), &path.with_extension("sums"))?;
+            disk.sync_dir(folder)?;
             disk.rename(&self.path, path)?;
-            disk.sync_dir(path.parent().unwrap_or(Path::new(".")))
+            disk.sync_dir(folder)
         })();
         named.map_err(|error| StorageError::io("create", path, error))
+    }
+
+    /// Ends the writing to a file that another one has replaced, and tells processes that still read it.
+    pub(super) fn retire(&self) {
+        let mut mode = self.mode.write();
+        if let (Mode::Attached, Ok(length)) = (&*mode, self.file.len()) {
+            *mode = Mode::Detached(Overlay::new(length), Detachment::Failed(StorageError::Closed));
+        }
+        // They compare the header after each read.
+        let _untold = self.file.write_all_at(&[0; HEADER_BYTES], 0);
     }
 
     /// Returns whether another process may write to the file.
@@ -328,7 +340,7 @@ impl PageFile {
     }
 
     /// The length that redb sees.
-    fn seen_len(&self) -> io::Result<u64> {
+    pub(crate) fn seen_len(&self) -> io::Result<u64> {
         match &*self.mode.read() {
             Mode::Attached => self.file.len(),
             Mode::Detached(overlay, _) => Ok(overlay.len()),

@@ -90,7 +90,14 @@ impl StateFile {
 
     /// Converts a fault to an error: the first failed read of the file, if there was one.
     pub(super) fn error(&self, fault: Fault) -> StorageError {
-        fault_of(&self.pages, fault)
+        match fault {
+            Fault::Redb(source) => self.pages.read_failure().unwrap_or_else(|| StorageError::State {
+                path: self.pages.path().to_owned(),
+                source: Arc::from(source),
+            }),
+            Fault::Corrupt(reason) => StorageError::corrupt(self.pages.path(), 0, reason),
+            Fault::Other(error) => error,
+        }
     }
 }
 
@@ -109,16 +116,4 @@ fn open_database(pages: &Arc<PageFile>, cache_bytes: u64, header: Option<Header>
         let _whole = database.check_integrity()?;
     }
     Ok(database)
-}
-
-/// Converts a fault of `pages` to an error: the first failed read, if there was one.
-pub(super) fn fault_of(pages: &PageFile, fault: Fault) -> StorageError {
-    match fault {
-        Fault::Redb(source) => pages.read_failure().unwrap_or_else(|| StorageError::State {
-            path: pages.path().to_owned(),
-            source: Arc::from(source),
-        }),
-        Fault::Corrupt(reason) => StorageError::corrupt(pages.path(), 0, reason),
-        Fault::Other(error) => error,
-    }
 }

@@ -18,6 +18,7 @@ use std::{
     },
 };
 
+use parking_lot::RwLock;
 use redb::{Durability, ReadableTable as _, WriteTransaction};
 
 use super::{
@@ -25,6 +26,7 @@ use super::{
     fault::Fault,
     group::{Group, GroupRow, Phase},
     page_file::PageFile,
+    rewrite::finish_interrupted,
     state_file::StateFile,
     tables::{GROUPS, SESSIONS, SPACES, SpaceTables},
     view::View,
@@ -34,7 +36,9 @@ use crate::{disk::Disk, error::StorageError, range::RangeId};
 /// The state of a node.
 #[derive(Debug)]
 pub(crate) struct Store {
-    pub(super) file: StateFile,
+    file: RwLock<Arc<StateFile>>,
+    disk: Arc<dyn Disk>,
+    cache_bytes: u64,
     pub(super) events: EventRings,
     /// Whether versions of ranges are not checked; see [`Sabotage`](crate::config::Sabotage).
     pub(super) unchecked: AtomicBool,
@@ -63,9 +67,25 @@ impl Store {
         disk: Arc<dyn Disk>,
         cache_bytes: u64,
     ) -> Result<Option<Self>, StorageError> {
-        let Some(pages) = PageFile::open(path, disk)? else { return Ok(None) };
-        let file = StateFile::open(Arc::new(pages), cache_bytes)?;
-        Ok(Some(Self { file, events: EventRings::default(), unchecked: AtomicBool::new(false) }))
+        let Some(file) = open_file(path, &disk, cache_bytes)? else { return Ok(None) };
+        let (events, unchecked) = (EventRings::default(), AtomicBool::new(false));
+        Ok(Some(Self { file: RwLock::new(file), disk, cache_bytes, events, unchecked }))
+    }
+
+    /// Goes on with the complete copy that a [`Rewrite`](super::Rewrite) has left.
+    pub(super) fn reopen(&self) -> Result<(), StorageError> {
+        let old = self.pages();
+        let absent = || StorageError::corrupt(old.path(), 0, "the state file is missing");
+        let file = open_file(old.path().to_owned(), &self.disk, self.cache_bytes)?.ok_or_else(absent)?;
+        old.retire();
+        *self.file.write() = file;
+        // On a full disk, the next checkpoint tries again.
+        let _detached = self.attach();
+        Ok(())
+    }
+
+    pub(super) fn file(&self) -> Arc<StateFile> {
+        Arc::clone(&self.file.read())
     }
 
     /// Makes the store take requests for other versions of a range too; only to see that a test notices.
@@ -74,8 +94,8 @@ impl Store {
     }
 
     /// Returns the state file under the database.
-    pub(crate) fn pages(&self) -> &PageFile {
-        &self.file.pages
+    pub(crate) fn pages(&self) -> Arc<PageFile> {
+        Arc::clone(&self.file.read().pages)
     }
 
     /// Returns the groups of this node, by range, as of the last applied entries.
@@ -92,7 +112,7 @@ impl Store {
 
     /// Returns a view of the present state, to read.
     pub(crate) fn view(&self) -> Result<View, StorageError> {
-        Ok(View::new(self.file.read()?, Arc::clone(&self.file.pages)))
+        View::new(self.file())
     }
 
     /// Makes all applied entries durable; returns the groups, up to whose applied entries the logs may be
@@ -106,7 +126,7 @@ impl Store {
             Err(error) if error.is_full() => return Ok(None),
             attached => attached?,
         }
-        let applied = self.file.write(Durability::Immediate, |transaction| {
+        let applied = self.file().write(Durability::Immediate, |transaction| {
             let groups = transaction.open_table(GROUPS)?;
             let mut applied = BTreeMap::new();
             for row in groups.iter()? {
@@ -175,13 +195,23 @@ impl Store {
     ///
     /// While a view or snapshot exists, as redb's `TransactionInProgress`.
     pub(crate) fn compact(&self) -> Result<(), StorageError> {
-        self.file.compact()
+        self.file().compact()
     }
 
     /// Closes the file; later calls answer [`StorageError::Closed`]. Views made before go on.
     pub(crate) fn close(&self) {
-        self.file.close();
+        self.file().close();
     }
+}
+
+fn open_file(
+    path: PathBuf,
+    disk: &Arc<dyn Disk>,
+    cache_bytes: u64,
+) -> Result<Option<Arc<StateFile>>, StorageError> {
+    finish_interrupted(&path, disk.as_ref())?;
+    let Some(pages) = PageFile::open(path, Arc::clone(disk))? else { return Ok(None) };
+    Ok(Some(Arc::new(StateFile::open(Arc::new(pages), cache_bytes)?)))
 }
 
 /// Creates all tables and writes rows for new groups.

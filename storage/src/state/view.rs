@@ -8,8 +8,7 @@ use redb::{ReadOnlyTable, ReadTransaction, ReadableTable as _, ReadableTableMeta
 use super::{
     fault::Fault,
     group::{Group, GroupRow, Phase},
-    page_file::PageFile,
-    state_file::fault_of,
+    state_file::StateFile,
     tables::{Decision, GROUPS, Lock, SPACES, SpaceReads, definition},
 };
 use crate::{
@@ -22,7 +21,8 @@ use crate::{
 /// One moment of the state; pages that are freed meanwhile stay in the file as long as the view lives.
 pub(crate) struct View {
     pub(super) transaction: ReadTransaction,
-    pub(super) pages: Arc<PageFile>,
+    /// Stays open for this view, also when another file replaces it.
+    file: Arc<StateFile>,
 }
 
 /// A lock that a read met; the read returns the values from before the transaction.
@@ -53,12 +53,12 @@ pub(crate) struct DequePage {
 }
 
 impl View {
-    pub(super) fn new(transaction: ReadTransaction, pages: Arc<PageFile>) -> Self {
-        Self { transaction, pages }
+    pub(super) fn new(file: Arc<StateFile>) -> Result<Self, StorageError> {
+        Ok(Self { transaction: file.read()?, file })
     }
 
     pub(super) fn error(&self, fault: impl Into<Fault>) -> StorageError {
-        fault_of(&self.pages, fault.into())
+        self.file.error(fault.into())
     }
 
     pub(super) fn reads(&self, space: Space) -> Result<SpaceReads, StorageError> {
@@ -67,8 +67,11 @@ impl View {
 
     /// All groups, by range.
     pub(crate) fn groups(&self) -> Result<Vec<Group>, StorageError> {
-        let rows = self.try_group_rows().map_err(|fault| self.error(fault))?;
-        Ok(rows.into_iter().map(|row| row.group).collect())
+        Ok(self.group_rows()?.into_iter().map(|row| row.group).collect())
+    }
+
+    pub(super) fn group_rows(&self) -> Result<Vec<GroupRow>, StorageError> {
+        self.try_group_rows().map_err(|fault| self.error(fault))
     }
 
     fn try_group_rows(&self) -> Result<Vec<GroupRow>, Fault> {
@@ -115,8 +118,11 @@ impl View {
 
     /// Returns all groups by range, each with the approximate bytes of its keys and values.
     pub(crate) fn groups_and_bytes(&self) -> Result<BTreeMap<RangeId, (Group, u64)>, StorageError> {
-        let rows = self.try_group_rows().map_err(|fault| self.error(fault))?;
-        Ok(rows.into_iter().map(|row| (row.group.descriptor.id, (row.group, row.bytes))).collect())
+        Ok(self
+            .group_rows()?
+            .into_iter()
+            .map(|row| (row.group.descriptor.id, (row.group, row.bytes)))
+            .collect())
     }
 
     /// Returns the group of `range` with its approximate bytes, if this node has it.
@@ -411,7 +417,7 @@ fn find_lock(
     row.map(|row| lock_found(key, row.value())).transpose()
 }
 
-fn find_locks(
+pub(super) fn find_locks(
     tables: &SpaceReads,
     keys: &KeyRange,
     limit: usize,

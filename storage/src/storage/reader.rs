@@ -8,7 +8,7 @@ use crate::{
     error::StorageError,
     kv::{Key, KeyRange, ScanLimit, ScanPage, Timestamp, Value},
     range::Space,
-    state::{Read, Store, View},
+    state::{Listing, Read, Store, View},
 };
 
 /// Reads a state of this process.
@@ -49,6 +49,15 @@ impl Reader {
         limit: ScanLimit,
     ) -> Result<Option<ScanPage<Key>>, StorageError> {
         self.read(|view, now| view.scan_keys(Space::User, range, limit, now), nothing)
+    }
+
+    pub(super) fn list(
+        &self,
+        listing: Listing,
+        range: &KeyRange,
+        limit: ScanLimit,
+    ) -> Result<Option<ScanPage<(Key, Value)>>, StorageError> {
+        self.read(|view, _| view.list((Space::User, listing), range, limit), nothing)
     }
 
     /// Returns the length of a deque, and some of its elements.

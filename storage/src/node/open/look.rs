@@ -2,13 +2,33 @@
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
-use super::{Opened, has_all_alone, log_options};
+use super::{Opened, has_all_alone, log_options, replay};
 use crate::{
-    clock::ClusterClock, config::Config, data_folder::DataFolder, disk::ReadOnlyDisk, error::StorageError,
-    health::Health, log::Log, node::NodeIdentity, state::Store,
+    clock::ClusterClock,
+    config::Config,
+    data_folder::DataFolder,
+    disk::ReadOnlyDisk,
+    error::StorageError,
+    health::Health,
+    log::Log,
+    node::NodeIdentity,
+    state::{Phase, Store},
 };
 
 impl Opened {
+    /// Returns the state of a locked folder with all entries of its log, committed or not. They are applied in memory.
+    pub(crate) fn survivor(folder: &DataFolder, config: &Config) -> Result<Arc<Store>, StorageError> {
+        let disk = Arc::new(ReadOnlyDisk);
+        let config = Config { disk: disk.clone(), ..config.clone() };
+        let store = Store::open(folder.state(), disk, config.cache_bytes)?;
+        let store = store.ok_or_else(|| StorageError::corrupt(folder.state(), 0, "the file is missing"))?;
+        let live = store.groups()?.into_iter().filter(|group| group.phase == Phase::Live);
+        let applied = live.map(|group| (group.descriptor.id, group.applied)).collect();
+        let (log, _worker) = Log::open(log_options(folder, &config), &applied)?;
+        replay(&store, &log)?;
+        Ok(Arc::new(store))
+    }
+
     /// Returns the state of a folder as it is stored, and whether no process has the folder open: then the
     /// entries that a crash left in the log are applied, in memory. A process that has it open applies them
     /// before it lets others in.

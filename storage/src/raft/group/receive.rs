@@ -71,6 +71,11 @@ impl Group {
         }
     }
 
+    /// Removes the file of a snapshot whose sender has not finished it.
+    pub(crate) fn discard_partial_snapshot(&self) {
+        drop(self.arrival.lock().take_if(|arrival| matches!(arrival, Arrival::Partial(_))));
+    }
+
     /// Returns whether the replica still has no data, or cannot be read.
     ///
     /// RAFT-2: an empty replica may have been dropped and made anew. The entries that it acknowledged before

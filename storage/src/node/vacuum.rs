@@ -1,0 +1,230 @@
+//! Vacuum: a node copies its state into a new file and renews its log, so that no file holds deleted values.
+
+use std::{collections::VecDeque, io, path::Path, sync::Arc, time::Duration};
+
+use futures_util::{StreamExt as _, TryStreamExt as _, future::join_all, stream};
+use openraft::{AsyncRuntime, Instant as _};
+use parking_lot::Mutex;
+
+use super::Node;
+use crate::{
+    disk::Disk,
+    error::StorageError,
+    network::Lane,
+    range::{NodeId, RangeId},
+    rpc::{Answer, Failure, NodeVacuum, ReadMode, Request, decode_result, decode_vacuums, encode_vacuums},
+    runtime::{self, Runtime},
+    set_aside,
+    state::Rewrite,
+};
+
+type Instant = <Runtime as AsyncRuntime>::Instant;
+
+/// The time between two checks whether a step has ended.
+const POLL_EVERY: Duration = Duration::from_millis(25);
+/// The most passes over the changed ranges while writes go on.
+const PASSES_MAX: usize = 8;
+/// The number of finished vacuums whose results are kept for their callers.
+const RESULTS_MAX: usize = 32;
+
+/// The vacuums of a node.
+#[derive(Default)]
+pub(super) struct Vacuums {
+    /// Each ticket, with its result once it has ended.
+    tickets: Mutex<VecDeque<(u64, Option<Vec<NodeVacuum>>)>>,
+    /// Held while the files are rewritten.
+    pub(super) running: tokio::sync::Mutex<()>,
+}
+
+impl Node {
+    /// Starts the vacuum of a new ticket; answers [`Answer::Done`] until it has ended, and then with its results.
+    pub(super) fn vacuum_of(&self, ticket: u64, everywhere: bool) -> Result<Answer, Failure> {
+        let mut tickets = self.vacuums.tickets.lock();
+        if let Some((_, results)) = tickets.iter().find(|(known, _)| *known == ticket) {
+            return Ok(results
+                .as_ref()
+                .map_or(Answer::Done, |results| Answer::Bytes(encode_vacuums(results))));
+        }
+        let node = self.this.upgrade().ok_or_else(|| Failure::Busy("the node is stopping".into()))?;
+        while tickets.len() >= RESULTS_MAX && tickets.pop_front_if(|(_, results)| results.is_some()).is_some()
+        {
+        }
+        tickets.push_back((ticket, None));
+        drop(Runtime::spawn(async move {
+            let others = if everywhere { node.other_nodes() } else { Vec::new() };
+            let others = join_all(others.into_iter().map(|other| node.vacuum_on(other)));
+            let (own, mut results) = futures_util::join!(node.vacuum(), others);
+            results.push(NodeVacuum { node: node.id(), bytes: own.map_err(|error| error.to_string()) });
+            results.sort_by_key(|result| result.node);
+            if let Some((_, slot)) =
+                node.vacuums.tickets.lock().iter_mut().find(|(known, _)| *known == ticket)
+            {
+                *slot = Some(results);
+            }
+        }));
+        Ok(Answer::Done)
+    }
+
+    fn other_nodes(&self) -> Vec<NodeId> {
+        let placement = self.placement.read().as_ref().and_then(std::sync::Weak::upgrade);
+        placement.map(|placement| placement.other_nodes()).unwrap_or_default()
+    }
+
+    /// Has another node vacuum its files, and waits for as long as it responds.
+    async fn vacuum_on(&self, node: NodeId) -> NodeVacuum {
+        let request = Request::Vacuum { ticket: runtime::random(), everywhere: false }.encode();
+        let patience = self.shared.config.attempt_timeout;
+        let mut heard = Instant::now();
+        let bytes = loop {
+            let answer = self.transport().call(node, Lane::Client, request.clone(), patience).await;
+            match answer.map(decode_result) {
+                Ok(Ok(Ok(Answer::Done))) => heard = Instant::now(),
+                Ok(Ok(Ok(Answer::Bytes(bytes)))) => {
+                    let result = decode_vacuums(bytes).ok().and_then(|mut results| results.pop());
+                    break result
+                        .map_or_else(|| Err("its response is malformed".to_owned()), |result| result.bytes);
+                }
+                Ok(Ok(Err(Failure::Invalid(_)))) => break Err("it runs a version without VACUUM".to_owned()),
+                Ok(_) if heard.elapsed() > patience => break Err("it is stopping".to_owned()),
+                Err(error) if heard.elapsed() > patience => break Err(format!("it is unreachable: {error}")),
+                Ok(_) | Err(_) => {}
+            }
+            if self.is_stopping() {
+                break Err(format!("node {} stopped before it had the result", self.id()));
+            }
+            Runtime::sleep(POLL_EVERY).await;
+        };
+        NodeVacuum { node, bytes }
+    }
+
+    /// Vacuums this node; returns the bytes of its state and log before and after.
+    async fn vacuum(self: &Arc<Self>) -> Result<(u64, u64), StorageError> {
+        let _turn = self.vacuums.running.lock().await;
+        self.check_running()?;
+        let bytes =
+            || Ok::<_, StorageError>(self.store().pages().allocated_bytes()? + self.shared.log.bytes());
+        let before = bytes()?;
+        let ranges = self.groups().into_iter().map(|group| self.catch_up(group.range));
+        stream::iter(ranges.collect::<Vec<_>>()).buffer_unordered(64).try_collect::<()>().await?;
+        let (disk, folder) = (Arc::clone(&self.shared.config.disk), self.shared.health.folder().to_owned());
+        runtime::blocking(move || {
+            set_aside::remove_quarantined(&folder, disk.as_ref())?;
+            clear_cache(&folder.join("cache"), disk.as_ref())
+        })
+        .await?;
+        self.renew_log().await?;
+        self.rewrite_state().await?;
+        Ok((before, bytes()?))
+    }
+
+    fn check_running(&self) -> Result<(), StorageError> {
+        match self.shared.health.stopped(&self.shared.log) {
+            Some(error) => Err(error),
+            None if self.is_stopping() => Err(StorageError::Closed),
+            None => Ok(()),
+        }
+    }
+
+    /// Waits until a replica has applied all acknowledged writes, or is gone.
+    async fn catch_up(&self, range: RangeId) -> Result<(), StorageError> {
+        let (begun, timeout) = (Instant::now(), self.shared.config.request_timeout);
+        while let Ok(group) = self.group(range) {
+            if let Ok(Ok(())) = Runtime::timeout(timeout, self.wait_for(range, ReadMode::Follower)).await {
+                group.discard_partial_snapshot();
+                break;
+            }
+            self.check_running()?;
+            if begun.elapsed() > timeout {
+                let reason = format!("its replica of range {range} does not catch up with a leader").into();
+                return Err(StorageError::Unavailable { reason });
+            }
+            Runtime::sleep(POLL_EVERY).await;
+        }
+        Ok(())
+    }
+
+    /// Begins a new log segment, and purges entries until all earlier segments are deleted.
+    async fn renew_log(&self) -> Result<(), StorageError> {
+        let log = &self.shared.log;
+        let (begun, timeout) = (Instant::now(), self.shared.config.request_timeout);
+        log.renew();
+        log.retried().await;
+        while let Some(holders) = log.unrenewed() {
+            let durable = self.shared.applier.checkpoint().await;
+            for group in holders.iter().filter_map(|range| self.group(*range).ok()) {
+                group.shorten_log(true).await;
+            }
+            log.retried().await;
+            self.check_running()?;
+            if begun.elapsed() > timeout {
+                durable?;
+                let reason = match holders.first() {
+                    Some(range) => format!("its log keeps entries of range {range} that a follower lacks"),
+                    None => "its log cannot begin a new segment".to_owned(),
+                };
+                return Err(StorageError::Unavailable { reason: reason.into() });
+            }
+            Runtime::sleep(POLL_EVERY).await;
+        }
+        let wal = self.shared.health.folder().join("wal");
+        self.shared.config.disk.sync_dir(&wal).map_err(|error| StorageError::io("sync", wal, error))
+    }
+
+    async fn rewrite_state(self: &Arc<Self>) -> Result<(), StorageError> {
+        let bytes: u64 = self.store().view()?.groups_and_bytes()?.values().map(|(_, bytes)| bytes).sum();
+        if self.check_room(bytes).is_err() {
+            // Compaction in place needs no second file. It fails while others read.
+            let _in_use = self.shared.applier.compact().await;
+            self.check_room(bytes)?;
+        }
+        let node = Arc::clone(self);
+        let proceed = move || node.check_running().and_then(|()| node.check_room(0));
+        let (store, first) = (Arc::clone(self.store()), proceed.clone());
+        let (folder, disk) =
+            (self.shared.health.folder().join("state"), Arc::clone(&self.shared.config.disk));
+        let rewrite = runtime::blocking(move || {
+            let (mut rewrite, mut before) = (Rewrite::begin(&folder, disk)?, u64::MAX);
+            for _ in 0..PASSES_MAX {
+                let view = store.view()?;
+                let behind = rewrite.bytes_behind(&view)?;
+                if behind == 0 || behind > before / 2 {
+                    break;
+                }
+                rewrite.catch_up(&view, &first)?;
+                before = behind;
+            }
+            rewrite.sync().map(|()| rewrite)
+        });
+        let rewrite = rewrite.await?;
+        self.shared.applier.run(move |store| rewrite.replace(store, &proceed)).await?;
+        self.shared.applier.checkpoint().await.map(drop)
+    }
+
+    /// Checks that a copy of `bytes` leaves the reserve of the disk free.
+    fn check_room(&self, bytes: u64) -> Result<(), StorageError> {
+        let (health, reserve) = (&self.shared.health, self.shared.config.disk_reserve_bytes);
+        let (available, needed) = (health.free_bytes(), bytes + bytes / 8 + reserve);
+        match available >= needed {
+            true => Ok(()),
+            false => Err(StorageError::DiskFull { path: health.folder().to_owned(), available, needed }),
+        }
+    }
+}
+
+/// Removes the local copies of values that are stored elsewhere.
+fn clear_cache(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let names = disk.read_dir(folder);
+    let removed = names.and_then(|names| {
+        let removals = names.iter().map(|name| disk.remove(&folder.join(name)));
+        removals
+            .filter_map(Result::err)
+            .find(|error| error.kind() != io::ErrorKind::NotFound)
+            .map_or(Ok(()), Err)
+    });
+    match removed {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            Err(StorageError::io("clear", folder, error))
+        }
+        _ => Ok(()),
+    }
+}

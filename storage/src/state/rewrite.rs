@@ -1,0 +1,242 @@
+//! Copying the state into a new file, which has no free pages and no trace of deleted rows.
+//!
+//! ```text
+//! new.redb, new.sums     the draft; a crash leaves the state as it was, and the next opening removes them
+//! next.redb, next.sums   the complete copy: from here on it is the state, and the next opening renames it
+//! 0.redb, 0.sums
+//! ```
+//! Ranges are copied while the state is in use. Those that changed meanwhile are copied again, the last time while
+//! nothing else writes.
+
+use std::{
+    collections::BTreeMap,
+    ops::ControlFlow,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use bytes::BytesMut;
+use redb::Durability;
+
+use super::{
+    fault::Fault,
+    group::{Group, GroupRow, Phase},
+    install::{clear_piece, decode_rows, write_rows},
+    page_file::PageFile,
+    rows::{self, Place, Row},
+    state_file::StateFile,
+    store::{Store, write_groups},
+    tables::{GROUPS, SESSIONS, SpaceReads},
+    view::View,
+};
+use crate::{
+    disk::Disk,
+    error::StorageError,
+    range::{RangeDescriptor, RangeId},
+};
+
+const DRAFT: &str = "new.redb";
+const NEXT: &str = "next.redb";
+/// Bytes of rows that one transaction copies.
+const PIECE_BYTES: usize = 4 << 20;
+const CACHE_BYTES: u64 = 32 << 20;
+
+/// A check before each piece of a copy, whose error ends it.
+pub(crate) type Proceed<'a> = &'a (dyn Fn() -> Result<(), StorageError> + Sync);
+
+/// A new state file that is being filled; dropped unfinished, it is removed.
+#[derive(Debug)]
+pub(crate) struct Rewrite {
+    draft: StateFile,
+    disk: Arc<dyn Disk>,
+    /// The rows of the groups, as of their copies.
+    copied: BTreeMap<RangeId, GroupRow>,
+}
+
+impl Rewrite {
+    /// Creates an empty draft in a folder.
+    pub(crate) fn begin(folder: &Path, disk: Arc<dyn Disk>) -> Result<Self, StorageError> {
+        let pages = Arc::new(PageFile::create(folder.join(DRAFT), disk.as_ref())?);
+        let rewrite = Self { draft: StateFile::open(pages, CACHE_BYTES)?, disk, copied: BTreeMap::new() };
+        rewrite.write(Durability::None, |transaction| write_groups(transaction, &[]))?;
+        Ok(rewrite)
+    }
+
+    /// Returns about how many bytes [`Rewrite::catch_up`] would copy.
+    pub(crate) fn bytes_behind(&self, view: &View) -> Result<u64, StorageError> {
+        let rows = view.group_rows()?;
+        Ok(rows.iter().filter(|row| !self.has(row)).map(|row| row.bytes).sum())
+    }
+
+    /// Whether the copy of a group is current. The rows of a group that is not live change without an entry.
+    fn has(&self, row: &GroupRow) -> bool {
+        row.group.phase == Phase::Live && self.copied.get(&row.group.descriptor.id) == Some(row)
+    }
+
+    /// Makes the draft equal to a view of the state.
+    pub(crate) fn catch_up(&mut self, view: &View, proceed: Proceed<'_>) -> Result<(), StorageError> {
+        let (current, changed): (Vec<_>, Vec<_>) =
+            view.group_rows()?.into_iter().partition(|row| self.has(row));
+        let mut outdated = std::mem::take(&mut self.copied);
+        self.copied.extend(current.iter().filter_map(|row| outdated.remove_entry(&row.group.descriptor.id)));
+        // All of them go first: after a split, another group has some of their keys.
+        for (range, GroupRow { group, .. }) in outdated {
+            while !self.write(Durability::None, |transaction| clear_piece(transaction, &group.descriptor))? {}
+            self.write(Durability::None, |transaction| {
+                Ok(transaction.open_table(GROUPS)?.remove(range.0).map(drop)?)
+            })?;
+        }
+        for row in changed {
+            self.copy_rows(view, &row.group.descriptor, true, proceed)?;
+            self.put_group(row)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a group with the rows that a view has in its keys, without sessions.
+    pub(crate) fn adopt(&mut self, group: Group, view: Option<&View>) -> Result<(), StorageError> {
+        let copy = |view| self.copy_rows(view, &group.descriptor, false, &|| Ok(()));
+        let bytes = view.map_or(Ok(0), copy)?;
+        self.put_group(GroupRow { group, bytes })
+    }
+
+    fn put_group(&mut self, row: GroupRow) -> Result<(), StorageError> {
+        let range = row.group.descriptor.id;
+        self.write(Durability::None, |transaction| {
+            Ok(transaction.open_table(GROUPS)?.insert(range.0, row.encode().as_ref()).map(drop)?)
+        })?;
+        self.copied.insert(range, row);
+        Ok(())
+    }
+
+    /// Copies the rows of a range; returns the bytes of its keys and values.
+    fn copy_rows(
+        &self,
+        view: &View,
+        range: &RangeDescriptor,
+        with_sessions: bool,
+        proceed: Proceed<'_>,
+    ) -> Result<u64, StorageError> {
+        let (mut after, mut bytes) = (None, 0_u64);
+        loop {
+            proceed()?;
+            let (piece, last) = read_piece(view, range, after.as_ref()).map_err(|fault| view.error(fault))?;
+            let rows = decode_rows(piece.freeze(), &range.keys);
+            let mut rows = rows.map_err(|reason| StorageError::Snapshot { range: range.id, reason })?;
+            rows.retain(|row| with_sessions || !matches!(row, Row::Session(..)));
+            let growth = self.write(Durability::None, |transaction| write_rows(transaction, range, rows))?;
+            bytes = bytes.saturating_add_signed(growth);
+            after = last;
+            if after.is_none() {
+                return Ok(bytes);
+            }
+        }
+    }
+
+    /// Writes to the draft; a write that the file did not take is an error.
+    fn write<T>(
+        &self,
+        durability: Durability,
+        change: impl FnOnce(&redb::WriteTransaction) -> Result<T, Fault>,
+    ) -> Result<T, StorageError> {
+        let done = self.draft.write(durability, change)?;
+        self.check_attached().map(|()| done)
+    }
+
+    fn check_attached(&self) -> Result<(), StorageError> {
+        let pages = &self.draft.pages;
+        pages.detachment().map_or(Ok(()), |why| Err(why.into_error(pages.path())))
+    }
+
+    /// Makes the rows that were copied so far durable.
+    pub(crate) fn sync(&self) -> Result<(), StorageError> {
+        self.write(Durability::Immediate, |_| Ok(()))
+    }
+
+    fn close(&self) -> Result<(), StorageError> {
+        self.sync()?;
+        self.draft.close();
+        self.check_attached()
+    }
+
+    /// Gives the complete file its name.
+    pub(crate) fn publish(self, path: &Path) -> Result<(), StorageError> {
+        self.close()?;
+        self.draft.pages.publish(path, self.disk.as_ref())
+    }
+
+    /// Copies the last changes and puts the draft in the place of the state file. Nothing else may write meanwhile.
+    pub(crate) fn replace(mut self, store: &Store, proceed: Proceed<'_>) -> Result<(), StorageError> {
+        self.catch_up(&store.view()?, proceed)?;
+        self.close()?;
+        let path = store.pages().path().to_owned();
+        // STATE-4: once the copy may be the state, writes to the old file would be lost.
+        let replaced = self.draft.pages.publish(&path.with_file_name(NEXT), self.disk.as_ref());
+        replaced.and_then(|()| store.reopen()).inspect_err(|_| store.close())
+    }
+}
+
+impl Drop for Rewrite {
+    fn drop(&mut self) {
+        self.draft.close();
+        let path = self.draft.pages.path();
+        for file in [path.to_owned(), path.with_extension("sums")] {
+            // A finished draft has another name; the next opening removes any other.
+            let _absent = self.disk.remove(&file);
+        }
+    }
+}
+
+/// Encodes some rows of a range; returns the place of the last one if more may follow.
+fn read_piece(
+    view: &View,
+    range: &RangeDescriptor,
+    after: Option<&Place>,
+) -> Result<(BytesMut, Option<Place>), Fault> {
+    let tables = SpaceReads::open(&view.transaction, range.space)?;
+    let sessions = view.transaction.open_table(SESSIONS)?;
+    let (mut piece, mut last) = (BytesMut::new(), None);
+    let _ended = rows::visit(&tables, &sessions, range, after, &mut |row| {
+        row.encode(&mut piece);
+        if piece.len() < PIECE_BYTES {
+            return ControlFlow::Continue(());
+        }
+        last = Some(row.place());
+        ControlFlow::Break(())
+    })?;
+    Ok((piece, last))
+}
+
+/// Renames a complete copy to the state file at `path`, and removes a draft. Can be repeated after a crash.
+pub(super) fn finish_interrupted(path: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let folder = path.parent().map_or_else(|| PathBuf::from("."), Path::to_owned);
+    let failed = |error| StorageError::io("replace", path, error);
+    let names = disk.read_dir(&folder).map_err(failed)?;
+    let exists = |file: &Path| names.iter().any(|name| folder.join(name) == file);
+    let (draft, next) = (folder.join(DRAFT), folder.join(NEXT));
+    if disk.is_read_only() {
+        let reason = "a VACUUM is not finished; a process that may write to the directory has to open it";
+        return if exists(&next) { Err(StorageError::corrupt(next, 0, reason)) } else { Ok(()) };
+    }
+    let mut obsolete = vec![draft.with_extension("sums"), draft];
+    if !exists(&next) {
+        obsolete.push(next.with_extension("sums"));
+        return obsolete
+            .iter()
+            .filter(|file| exists(file))
+            .try_for_each(|file| disk.remove(file))
+            .map_err(failed);
+    }
+    // Held pages belong to the old file.
+    obsolete.extend(["held", "held-new"].map(|extension| path.with_extension(extension)));
+    let renamed = (|| {
+        obsolete.iter().filter(|file| exists(file)).try_for_each(|file| disk.remove(file))?;
+        if exists(&next.with_extension("sums")) {
+            disk.rename(&next.with_extension("sums"), &path.with_extension("sums"))?;
+        }
+        disk.sync_dir(&folder)?;
+        disk.rename(&next, path)?;
+        disk.sync_dir(&folder)
+    })();
+    renamed.map_err(failed)
+}

@@ -1,0 +1,286 @@
+//! Vacuum, recovery from a lost majority, and the spacing of checkpoints.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test")]
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    thread,
+    time::{Duration, Instant},
+};
+
+use genomdb_storage::{
+    Admin, ClusterNode, Config, End, KeyRange, NodeConfig, NodeId, RangeId, ScanLimit, Storage, Timestamp,
+    WriteBatch, recover,
+    testing::{Fault, SimulatedDisk},
+};
+
+const SECRET: &[u8] = b"withdrawn-consent";
+const LATER: Timestamp = Timestamp(u64::MAX / 2);
+
+/// Writes values that stay, and `bytes` of others that are deleted again.
+fn fill(storage: &Storage, bytes: usize) {
+    let mut batch = WriteBatch::new();
+    batch.put("kept", "value").put_until("timed", "value", LATER).push("queue", End::Back, "element");
+    storage.write_blocking(batch).unwrap();
+    for number in 0..20 {
+        let value = SECRET.repeat(bytes / 20 / SECRET.len());
+        storage.block_on(storage.put(format!("secret/{number}"), value)).unwrap();
+    }
+    let mut batch = WriteBatch::new();
+    batch.delete_range(KeyRange::prefix("secret/"));
+    storage.write_blocking(batch).unwrap();
+}
+
+fn check_kept(storage: &Storage) {
+    let (all, limit) = (KeyRange::all, ScanLimit::default());
+    assert_eq!(storage.block_on(storage.get("kept")).unwrap(), Some("value".into()));
+    assert_eq!(storage.block_on(storage.get("secret/1")).unwrap(), None);
+    assert_eq!(
+        storage.block_on(storage.scan_expiries(all(), limit)).unwrap().entries,
+        [("timed".into(), LATER)]
+    );
+    assert_eq!(storage.block_on(storage.scan_deques(all(), limit)).unwrap().entries, [("queue".into(), 1)]);
+}
+
+fn files_with_secret(folder: &Path) -> Vec<PathBuf> {
+    let of_entry = |path: PathBuf| match fs::read(&path) {
+        Ok(bytes) => Vec::from_iter(bytes.windows(SECRET.len()).any(|part| part == SECRET).then_some(path)),
+        Err(_) if path.is_dir() => files_with_secret(&path),
+        Err(_) => Vec::new(),
+    };
+    fs::read_dir(folder).unwrap().flat_map(|entry| of_entry(entry.unwrap().path())).collect()
+}
+
+fn small() -> Config {
+    Config {
+        cache_bytes: 1 << 20,
+        segment_bytes: 256 << 10,
+        disk_reserve_bytes: 64 << 10,
+        ..Config::default()
+    }
+}
+
+fn vacuum(storage: &Storage) -> Result<(u64, u64), String> {
+    storage.block_on(storage.vacuum()).map_err(|error| error.to_string())?.remove(0).bytes
+}
+
+#[test]
+fn a_vacuum_erases_deleted_values_and_keeps_concurrent_writes() {
+    let folder = tempfile::tempdir().unwrap();
+    let storage = Storage::open(folder.path(), small()).unwrap();
+    fill(&storage, 8 << 20);
+    fs::create_dir_all(folder.path().join("damaged-1/wal")).unwrap();
+    fs::write(folder.path().join("damaged-1/wal/1.log"), SECRET).unwrap();
+    storage.block_on(storage.checkpoint()).unwrap();
+    assert!(files_with_secret(folder.path()).len() > 1);
+    let is_done = AtomicBool::new(false);
+    let (added, (before, after)) = thread::scope(|scope| {
+        let writer = scope.spawn(|| {
+            let add = || storage.block_on(storage.add("counter", 1)).unwrap();
+            add();
+            1 + std::iter::repeat_with(add).take_while(|_| !is_done.load(Ordering::Relaxed)).count() + 1
+        });
+        let bytes = vacuum(&storage);
+        is_done.store(true, Ordering::Relaxed);
+        (writer.join().unwrap(), bytes.unwrap())
+    });
+    assert_eq!(files_with_secret(folder.path()), [] as [PathBuf; 0]);
+    assert!(after * 4 < before, "{before} bytes became {after}");
+    drop(storage);
+    let storage = Storage::open(folder.path(), small()).unwrap();
+    check_kept(&storage);
+    assert_eq!(storage.block_on(storage.get("counter")).unwrap(), Some(added.to_string().into()));
+}
+
+fn on(disk: &SimulatedDisk) -> Storage {
+    Storage::open("/data", Config { disk: Arc::new(disk.clone()), ..small() }).unwrap()
+}
+
+/// STATE-4.
+#[test]
+fn a_power_cut_at_any_step_of_a_vacuum_loses_nothing() {
+    let filled = SimulatedDisk::new();
+    fill(&on(&filled), 100 << 10);
+    for step in (0..).step_by(3) {
+        let disk = filled.after_kill();
+        let storage = on(&disk);
+        storage.block_on(storage.put("last", "value")).unwrap();
+        disk.inject(Fault::Crash(step));
+        let is_done = vacuum(&storage).is_ok();
+        let disk = disk.after_power_cut(step);
+        let storage = on(&disk);
+        check_kept(&storage);
+        assert!(storage.block_on(storage.get("last")).unwrap().is_some(), "step {step}");
+        assert_eq!(
+            disk.files().iter().filter(|(path, _)| path.starts_with("/data/state")).count(),
+            2,
+            "step {step}"
+        );
+        if is_done {
+            assert!(step > 20, "{step}");
+            break;
+        }
+    }
+}
+
+#[test]
+fn a_vacuum_without_room_fails_and_can_be_repeated() {
+    let disk = SimulatedDisk::new();
+    let storage = on(&disk);
+    fill(&storage, 100 << 10);
+    (0..60).for_each(|number| {
+        storage.block_on(storage.put(format!("large/{number}"), vec![7; 60_000])).unwrap()
+    });
+    vacuum(&storage).unwrap();
+    disk.set_capacity(disk.used_bytes() + (1 << 20), true);
+    let error = vacuum(&storage).unwrap_err();
+    assert!(error.contains("full"), "{error}");
+    check_kept(&storage);
+    disk.set_capacity(1 << 30, true);
+    vacuum(&storage).unwrap();
+    check_kept(&storage);
+}
+
+#[test]
+fn checkpoints_of_a_long_state_file_do_not_follow_the_log() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut config =
+        Config { checkpoint_bytes: 64 << 10, checkpoint_interval: Duration::from_secs(600), ..small() };
+    config.raft.log_bytes_max = 64 << 10;
+    fill(&Storage::open(folder.path(), config.clone()).unwrap(), 1000);
+    let state = folder.path().join("state/0.redb");
+    fs::File::options().write(true).open(&state).unwrap().set_len(64 << 30).unwrap();
+    let storage = Storage::open(folder.path(), config.clone()).unwrap();
+    let mut batch = WriteBatch::new();
+    batch.pop("queue", End::Back);
+    storage.write_blocking(batch).unwrap();
+    fill(&storage, 4 << 20);
+    assert!(storage.stats_blocking().unwrap().log_bytes > 4 << 20);
+    // The vacuum needs a checkpoint to purge the log.
+    vacuum(&storage).unwrap();
+    assert!(storage.stats_blocking().unwrap().log_bytes < 1 << 20);
+    drop(storage);
+    check_kept(&Storage::open(folder.path(), config).unwrap());
+}
+
+fn node(folder: &Path, join: Option<&ClusterNode>) -> ClusterNode {
+    let storage = Config { attempt_timeout: Duration::from_secs(3), ..small() };
+    let join = join.iter().map(|node| node.address().to_string()).collect();
+    let config =
+        NodeConfig { join, storage, report_every: Duration::from_millis(100), ..NodeConfig::new(folder) };
+    ClusterNode::start(config).unwrap()
+}
+
+/// Waits until the cluster has this many ranges, each with this many voters.
+fn settle(admin: &Admin, ranges: usize, voters: usize) {
+    let deadline = Instant::now() + Duration::from_secs(120);
+    let is_settled = || {
+        admin.status().is_ok_and(|status| {
+            status.ranges.len() == ranges && status.ranges.iter().all(|range| range.voters.len() == voters)
+        })
+    };
+    while !is_settled() {
+        assert!(Instant::now() < deadline, "{:?}", admin.status());
+        thread::park_timeout(Duration::from_millis(50));
+    }
+}
+
+fn three_nodes(root: &Path) -> (Vec<ClusterNode>, Vec<PathBuf>) {
+    let folders: Vec<_> = ["a", "b", "c"].map(|name| root.join(name)).into();
+    let mut nodes = vec![node(&folders[0], None)];
+    for folder in &folders[1..] {
+        nodes.push(node(folder, nodes.first()));
+    }
+    let admin = nodes[0].storage().admin().unwrap();
+    settle(&admin, 2, 3);
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while admin.split(RangeId::FIRST_USER, Some("r".into())).is_err() {
+        assert!(Instant::now() < deadline);
+        thread::park_timeout(Duration::from_millis(50));
+    }
+    settle(&admin, 3, 3);
+    (nodes, folders)
+}
+
+#[test]
+fn a_vacuum_reaches_all_live_nodes_and_names_the_others() {
+    let root = tempfile::tempdir().unwrap();
+    let (mut nodes, folders) = three_nodes(root.path());
+    let storage = nodes[0].storage();
+    fill(&storage, 1 << 20);
+    nodes[2].hand_over();
+    drop(nodes.pop());
+    let results = storage.block_on(storage.vacuum()).unwrap();
+    assert!(results[0].bytes.is_ok() && results[1].bytes.is_ok(), "{results:?}");
+    assert!(results[2].bytes.as_ref().is_err_and(|reason| reason.contains("unreachable")), "{results:?}");
+    assert!(folders[..2].iter().all(|folder| files_with_secret(folder).is_empty()));
+    nodes.push(node(&folders[2], None));
+    let client = Storage::connect(&[nodes[1].address().to_string()], small()).unwrap();
+    let deadline = Instant::now() + Duration::from_secs(60);
+    // The others learn the new address within a second.
+    while client.block_on(client.vacuum()).unwrap().iter().any(|result| result.bytes.is_err()) {
+        assert!(Instant::now() < deadline);
+    }
+    assert_eq!(files_with_secret(root.path()), [] as [PathBuf; 0]);
+    check_kept(&client);
+
+    let admin = client.admin().unwrap();
+    let mut settings = admin.settings().unwrap();
+    settings.replicas = 2;
+    assert!(admin.set_settings(&settings).is_err());
+    settings.replicas = 1;
+    admin.set_settings(&settings).unwrap();
+    assert_eq!(admin.settings().unwrap(), settings);
+    settle(&admin, 3, 1);
+}
+
+#[test]
+fn one_survivor_becomes_a_cluster_that_old_members_cannot_join() {
+    let root = tempfile::tempdir().unwrap();
+    let (nodes, folders) = three_nodes(root.path());
+    let (storage, old_cluster) = (nodes[1].storage(), nodes[1].cluster());
+    fill(&storage, 1000);
+    // The survivor has applied everything.
+    check_kept(&storage.with_freshness(genomdb_storage::Freshness::LinearizableNearby));
+    assert!(recover(&folders[1..2], &small()).is_err(), "the directory is in use");
+    drop((storage, nodes));
+    let ranges = recover(&folders[1..2], &small()).unwrap();
+    assert_eq!(ranges.len(), 2);
+    assert!(
+        ranges
+            .iter()
+            .all(|range| range.origin.is_some_and(|(_, node)| node == NodeId(2)) && !range.is_complete)
+    );
+    check_kept(&Storage::open(&folders[1], small()).unwrap());
+
+    let survivor = node(&folders[1], None);
+    assert_ne!(survivor.cluster(), old_cluster);
+    let _old = node(&folders[0], Some(&survivor));
+    let _new = ["d", "e"].map(|name| node(&root.path().join(name), Some(&survivor)));
+    let admin = survivor.storage().admin().unwrap();
+    settle(&admin, 3, 3);
+    assert_eq!(admin.status().unwrap().nodes.len(), 3);
+    check_kept(&survivor.storage());
+}
+
+#[test]
+fn two_survivors_of_three_have_all_acknowledged_writes() {
+    let root = tempfile::tempdir().unwrap();
+    let (mut nodes, mut folders) = three_nodes(root.path());
+    nodes[2].hand_over();
+    drop(nodes.pop());
+    fill(&nodes[0].storage(), 1000);
+    drop(nodes);
+    // The first directory missed the writes.
+    folders.swap(0, 2);
+    let ranges = recover(&folders[..2], &small()).unwrap();
+    assert!(ranges.iter().all(|range| range.is_complete), "{ranges:?}");
+    check_kept(&Storage::open(&folders[0], small()).unwrap());
+    let emptied = Storage::open(&folders[1], small()).unwrap();
+    assert_eq!(emptied.stats_blocking().unwrap().keys, 0);
+}
