@@ -4,8 +4,9 @@
 //! read of a source (its header) lies apart, in a [`SourceEntry`]; what an unfinished load has written stands in
 //! [`JournalEntry`]s until the catalog names the source.
 
-mod codec;
+pub(crate) mod codec;
 mod lease;
+mod lifecycle;
 mod merge;
 mod page;
 mod source;
@@ -13,12 +14,13 @@ mod stored;
 mod token;
 
 pub use lease::LeaseEntry;
+pub use lifecycle::{ArchiveRule, Lifecycle, SnapshotEntry};
 pub use merge::{ContigConflict, MergedContigs, merge_contigs};
 pub use source::{JournalEntry, SourceEntry};
 pub use stored::{CatalogChange, CatalogReader, StoredCatalog};
 pub use token::TokenEntry;
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use arrow_schema::{Schema, SchemaRef};
 use genomdb_genome::{
@@ -32,7 +34,10 @@ use genomdb_genome::{
     variant::VariantField,
 };
 
-use crate::key::{SourceId, TableId};
+use crate::{
+    index::IndexSummary,
+    key::{SourceId, TableId},
+};
 
 /// The prefix of the keys under which the schema of a plain table stores the genomic metadata of its columns.
 pub const COLUMN_METADATA_PREFIX: &str = "genomdb.column.";
@@ -52,6 +57,10 @@ pub struct Catalog {
     pub tables: Vec<Arc<TableEntry>>,
     /// The views, in order of their creation.
     pub views: Vec<ViewEntry>,
+    /// The summaries of the sources' indexes. A source may lack one; its root is then read instead.
+    pub indexes: Arc<BTreeMap<SourceId, IndexSummary>>,
+    /// The history that is kept, the snapshots, and the rules for archiving.
+    pub lifecycle: Lifecycle,
 }
 
 /// A table.
@@ -150,6 +159,8 @@ impl Default for Catalog {
             datasets: vec!["main".to_owned()],
             tables: Vec::new(),
             views: Vec::new(),
+            indexes: Arc::default(),
+            lifecycle: Lifecycle::default(),
         }
     }
 }
@@ -192,6 +203,18 @@ impl Catalog {
         Arc::make_mut(self.tables.last_mut().expect("a table was pushed"))
     }
 
+    /// Adds a dataset, unless it exists.
+    pub fn add_dataset(&mut self, name: &str) {
+        if !self.datasets.iter().any(|known| known == name) {
+            self.datasets.push(name.to_owned());
+        }
+    }
+
+    /// Notes the summary of a source's index.
+    pub fn note_index(&mut self, source: SourceId, summary: IndexSummary) {
+        Arc::make_mut(&mut self.indexes).insert(source, summary);
+    }
+
     /// Gives out the number of the next source.
     pub fn take_source_id(&mut self) -> SourceId {
         self.next_source += 1;
@@ -212,6 +235,28 @@ impl TableEntry {
             sources: Vec::new(),
             schema: SchemaRef::new(Schema::empty()),
             reference: None,
+        }
+    }
+
+    /// Returns the same table without sources.
+    #[must_use]
+    pub fn without_sources(&self) -> Self {
+        let (contigs, tags, schema) = (self.contigs.clone(), self.tags.clone(), Arc::clone(&self.schema));
+        Self {
+            contigs,
+            tags,
+            schema,
+            reference: self.reference,
+            ..Self::new(self.id, &self.dataset, &self.name, self.kind)
+        }
+    }
+
+    /// Gives the sources other numbers, in their order.
+    pub fn renumber_sources(&mut self, ids: &[SourceId]) {
+        let pairs = self.sources.iter_mut().zip(ids);
+        let numbers = pairs.map(|(source, new)| (std::mem::replace(&mut source.id, *new).0, new.0)).collect();
+        if self.kind == TableKind::Variants {
+            self.schema = SchemaRef::new(variant::renumbered(&self.schema, &numbers));
         }
     }
 

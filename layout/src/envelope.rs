@@ -44,6 +44,18 @@ pub(crate) fn open(what: &'static str, bytes: &[u8]) -> Result<Vec<u8>, LayoutEr
     Ok(payload)
 }
 
+/// Checks the frame, and reads the whole payload with a function.
+pub(crate) fn read<T>(
+    what: &'static str,
+    bytes: &[u8],
+    read: impl FnOnce(&mut Cursor<'_>) -> Result<T, LayoutError>,
+) -> Result<T, LayoutError> {
+    let payload = open(what, bytes)?;
+    let mut cursor = Cursor::new(what, &payload);
+    let value = read(&mut cursor)?;
+    cursor.finish().map(|()| value)
+}
+
 /// Puts a right checksum over bytes that a test has damaged: the readers must be safe without its help.
 #[cfg(test)]
 pub(crate) fn mend(bytes: &mut [u8]) {

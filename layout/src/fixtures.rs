@@ -28,6 +28,7 @@ use genomdb_genome::{
     alignment::{Cigar, CigarOperation, Record, Records},
 };
 
+mod lifecycle;
 mod sequences;
 mod variants;
 
@@ -85,7 +86,13 @@ fn records() -> Records {
     records
 }
 
-fn summary(id: SourceId, records: usize, bytes: u64, root_bytes: usize, entry_bytes: usize) -> SourceSummary {
+pub(crate) fn summary(
+    id: SourceId,
+    records: usize,
+    bytes: u64,
+    root_bytes: usize,
+    entry_bytes: usize,
+) -> SourceSummary {
     SourceSummary {
         id,
         name: "fixture.bam".to_owned(),
@@ -162,9 +169,10 @@ fn write() -> Values {
     write_features(&mut catalog, &mut put);
     variants::write(&mut catalog, &mut put);
     sequences::write(&mut catalog, &mut put);
+    lifecycle::write(&mut catalog, &mut values);
     let change = StoredCatalog::default().replaced_by(catalog);
     assert!(change.puts.len() > 1);
-    change.puts.into_iter().for_each(|(key, value)| put(key, value));
+    values.extend(change.puts.into_iter().map(|(key, value)| (key.to_bytes(), value)));
     values
 }
 
@@ -407,6 +415,9 @@ fn every_version_stays_readable() {
         }
         if version >= 7 {
             sequences::check(&values);
+        }
+        if version >= 10 {
+            lifecycle::check(&values);
         }
     }
 }

@@ -8,7 +8,7 @@ mod page;
 mod root;
 
 pub use page::{IndexPage, IndexPageBuilder, PAGE_BLOCKS_MAX, overlap};
-pub use root::{IndexLine, IndexRoot};
+pub use root::{IndexLine, IndexRoot, IndexSummary};
 
 use genomdb_genome::Interval;
 

@@ -8,7 +8,10 @@
 //! What clients keep under keys of their own has a kind to itself ([`client_key`]), so that no key that they
 //! think of is one of the tables', the catalog's or another client's request.
 
+mod lifecycle;
+
 use genomdb_genome::ContigId;
+pub use lifecycle::{Record, archive_key, archives_prefix, reader_key, readers_prefix, restore_key};
 
 use crate::{LayoutError, block::ColumnGroup};
 
@@ -148,7 +151,7 @@ const CHUNK: u8 = 8;
 const TOKEN: u8 = 9;
 const CATALOG_TABLE: u8 = 10;
 const CATALOG_PAGE: u8 = 11;
-// Those that are not of tables begin here.
+// `lifecycle` has the kinds from 12 to 15, 18 and 19.
 const CLIENT: u8 = 16;
 const REQUEST: u8 = 17;
 
@@ -216,6 +219,40 @@ impl Key {
             }
         }
         out
+    }
+
+    /// Returns the table and the source whose data this key holds.
+    pub const fn source(self) -> Option<(TableId, SourceId)> {
+        match self {
+            Self::Source { table, source, .. }
+            | Self::IndexRoot { table, source, .. }
+            | Self::IndexPage(IndexPageKey { table, source, .. })
+            | Self::Block(BlockKey { table, source, .. })
+            | Self::Chunk(ChunkKey { table, source, .. }) => Some((table, source)),
+            _ => None,
+        }
+    }
+
+    /// Returns the key of the same data in another source.
+    #[must_use]
+    pub const fn of_source(self, table: TableId, source: SourceId) -> Self {
+        match self {
+            Self::Source { piece, .. } => Self::Source { table, source, piece },
+            Self::IndexRoot { piece, .. } => Self::IndexRoot { table, source, piece },
+            Self::IndexPage(key) => Self::IndexPage(IndexPageKey { table, source, ..key }),
+            Self::Block(key) => Self::Block(BlockKey { table, source, ..key }),
+            Self::Chunk(key) => Self::Chunk(ChunkKey { table, source, ..key }),
+            other => other,
+        }
+    }
+
+    /// Returns the name by which a journal deletes this key: the prefix of its block, or the whole key.
+    pub fn journal_name(self) -> Vec<u8> {
+        match self {
+            Self::Block(key) => key.prefix(),
+            Self::Chunk(key) => key.prefix(),
+            other => other.to_bytes(),
+        }
     }
 
     /// Takes the bytes of a key apart.
@@ -371,129 +408,4 @@ fn array<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use proptest::prelude::*;
-
-    fn keys() -> impl Strategy<Value = Key> {
-        let table = prop_oneof![6 => Just(1_u32), 1 => 0..1000_u32].prop_map(TableId);
-        let source = prop_oneof![0..3_u32, any::<u32>()].prop_map(SourceId);
-        let contig = prop::option::of(prop_oneof![6 => Just(1_u32), 1 => 0..1000_u32])
-            .prop_map(|contig| contig_number(contig.map(ContigId)));
-        let start =
-            prop_oneof![Just(-1_i64), 0..3_i64, 0..1_000_000_000_i64, 0..=i64::MAX].prop_map(start_number);
-        prop_oneof![
-            Just(Key::Catalog),
-            (table.clone(), any::<u128>(), any::<u16>())
-                .prop_map(|(table, checksum, piece)| Key::CatalogTable { table, checksum, piece }),
-            (any::<u128>(), any::<u16>()).prop_map(|(checksum, piece)| Key::CatalogPage { checksum, piece }),
-            (table.clone(), source.clone(), any::<u16>()).prop_map(|(table, source, piece)| Key::Source {
-                table,
-                source,
-                piece
-            }),
-            (table.clone(), source.clone()).prop_map(|(table, source)| Key::Lease { table, source }),
-            any::<u128>().prop_map(|name| Key::Token { name }),
-            (table.clone(), source.clone(), any::<u32>()).prop_map(|(table, source, part)| Key::Journal {
-                table,
-                source,
-                part
-            }),
-            (table.clone(), source.clone(), any::<u16>()).prop_map(|(table, source, piece)| Key::IndexRoot {
-                table,
-                source,
-                piece
-            }),
-            (table.clone(), contig.clone(), start.clone(), source.clone(), any::<u32>(), any::<u16>())
-                .prop_map(|(table, contig, start, source, page, piece)| Key::IndexPage(IndexPageKey {
-                    table,
-                    contig,
-                    start,
-                    source,
-                    page,
-                    piece
-                })),
-            (table.clone(), source.clone(), any::<u32>(), any::<u16>()).prop_map(
-                |(table, source, chunk, piece)| Key::Chunk(ChunkKey { table, source, chunk, piece })
-            ),
-            (table, contig, start, source, any::<u32>(), any::<u16>(), any::<u16>()).prop_map(
-                |(table, contig, start, source, block, group, piece)| Key::Block(BlockKey {
-                    table,
-                    contig,
-                    start,
-                    source,
-                    block,
-                    group: ColumnGroup(group),
-                    piece
-                })
-            ),
-        ]
-    }
-
-    proptest! {
-        // KEY-1.
-        #[test]
-        fn byte_order_is_genomic_order(left in keys(), right in keys()) {
-            prop_assert_eq!(left.to_bytes().cmp(&right.to_bytes()), left.cmp(&right));
-        }
-
-        #[test]
-        fn bytes_give_the_key_back(key in keys(), cut in 0..30_usize) {
-            let bytes = key.to_bytes();
-            prop_assert_eq!(Key::from_bytes(&bytes), Ok(key));
-            let cut = cut.min(bytes.len() - 1);
-            prop_assert!(Key::from_bytes(&bytes[..cut]).is_err());
-        }
-
-        #[test]
-        fn any_bytes_are_safe(bytes in prop::collection::vec(any::<u8>(), 0..40)) {
-            if let Ok(key) = Key::from_bytes(&bytes) {
-                prop_assert_eq!(key.to_bytes(), bytes);
-            }
-        }
-    }
-
-    proptest! {
-        #[test]
-        fn clients_keys_lie_apart_and_in_order(
-            table in keys(),
-            left in prop::collection::vec(any::<u8>(), 0..12),
-            right in prop::collection::vec(any::<u8>(), 0..12),
-        ) {
-            let (stored, other) = (client_key(&left), client_key(&right));
-            prop_assert_eq!(client_name(&stored), Some(left.as_slice()));
-            prop_assert_eq!(stored.cmp(&other), left.cmp(&right));
-            prop_assert!(Key::from_bytes(&stored).is_err());
-            let stored = table.to_bytes();
-            prop_assert_eq!(client_name(&stored), None);
-        }
-    }
-
-    #[test]
-    fn requests_of_two_senders_are_two() {
-        assert_ne!(request_key("ab", b"c"), request_key("a", b"bc"));
-        let key = request_key("ab", b"c").unwrap();
-        assert_eq!(client_name(&key), None);
-        assert!(Key::from_bytes(&key).is_err());
-        assert_eq!(request_key(&"a".repeat(70_000), b"c"), None);
-    }
-
-    #[test]
-    fn unplaced_reads_come_last_and_positionless_ones_first() {
-        let key = |contig, start| {
-            Key::Block(BlockKey {
-                table: TableId(1),
-                contig: contig_number(contig),
-                start: start_number(start),
-                source: SourceId(1),
-                block: 0,
-                group: ColumnGroup::CORE,
-                piece: 0,
-            })
-            .to_bytes()
-        };
-        let chr1 = Some(ContigId(0));
-        let sorted = [key(chr1, -1), key(chr1, 0), key(chr1, 256), key(Some(ContigId(1)), -1), key(None, -1)];
-        assert!(sorted.is_sorted());
-    }
-}
+mod tests;

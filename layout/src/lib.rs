@@ -4,7 +4,8 @@
 //! - [`block`]: a few thousand rows of one source and one contig, each column a page of its own.
 //! - [`index`]: the blocks that may hold a record overlapping a region, and the places of their pages.
 //! - [`rows`]: blocks of rows without places, whose columns are of any Arrow type.
-//! - [`catalog`]: datasets, tables and sources.
+//! - [`catalog`]: datasets, tables and sources; [`history`]: their earlier versions.
+//! - [`pack`]: the values of a source in files, for backups and archives.
 //!
 //! `docs/on-disk-format.md` describes the bytes; [`FORMAT_VERSION`] guards them. Bytes that are read are
 //! hostile: each decoder checks each length and answers with a [`LayoutError`] that says what is damaged.
@@ -16,8 +17,10 @@ mod envelope;
 mod error;
 #[cfg(test)]
 mod fixtures;
+pub mod history;
 pub mod index;
 pub mod key;
+pub mod pack;
 mod page;
 mod request;
 pub mod rows;

@@ -1,19 +1,25 @@
 //! Reads the catalog, and changes it by compare-and-set.
 
-use std::sync::Arc;
+mod round;
+
+use std::{sync::Arc, thread, time::Duration};
 
 use bytes::Bytes;
 use genomdb_layout::{
     catalog::{Catalog, SourceSummary, StoredCatalog},
     key::{Key, SourceId, TableId},
 };
-use genomdb_storage::{Condition, Outcome, Storage, StorageError, Transaction};
+use genomdb_storage::{Condition, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
-use crate::LoadError;
+use self::round::Writers;
+use crate::{LoadError, history, lease::random};
 
 /// A change is tried again so often when somebody else was faster.
 const ATTEMPTS_MAX: u32 = 100;
+
+/// A change of the catalog, with the writes and conditions that belong to it.
+type Change<'a, T> = dyn FnMut(&mut Catalog, &mut Transaction) -> Result<T, LoadError> + 'a;
 
 /// The catalog of a store that this process read or wrote last.
 #[derive(Debug, Default)]
@@ -52,25 +58,29 @@ pub fn change_catalog<T>(
     storage: &Storage,
     mut change: impl FnMut(&mut Catalog, &mut Transaction) -> Result<T, LoadError>,
 ) -> Result<(Arc<Catalog>, T), LoadError> {
-    for _ in 0..ATTEMPTS_MAX {
-        let stored = read(storage)?;
-        let mut catalog = Catalog::clone(&stored.catalog);
-        let mut transaction = Transaction::default();
-        let answer = change(&mut catalog, &mut transaction)?;
-        catalog.version += 1;
-        let demanded = transaction.conditions.len();
-        let next = replace_catalog(&mut transaction, &stored, catalog);
-        match storage.transact_blocking(transaction)? {
-            Outcome::Committed => {
-                note_catalog(storage, &next);
-                return Ok((next.catalog, answer));
-            }
-            // What is demanded beside the catalog is a lease, and what is gone does not come back.
-            Outcome::ConditionFailed { condition, .. } if condition < demanded => {
-                return Err(LoadError::LeaseLost);
-            }
-            Outcome::ConditionFailed { .. } => {}
+    change_among(&Writers::default(), storage, &mut change)
+}
+
+/// Changes the catalog as [`change_catalog`] does, in one transaction with other loads of this process. `change` must
+/// not rely on stored keys that these write.
+pub(crate) fn change_together<T>(
+    storage: &Storage,
+    mut change: impl FnMut(&mut Catalog, &mut Transaction) -> Result<T, LoadError>,
+) -> Result<(Arc<Catalog>, T), LoadError> {
+    change_among(&storage.companion::<Writers>(), storage, &mut change)
+}
+
+fn change_among<T>(
+    writers: &Writers,
+    storage: &Storage,
+    change: &mut Change<'_, T>,
+) -> Result<(Arc<Catalog>, T), LoadError> {
+    for attempt in 0..ATTEMPTS_MAX {
+        if let Some(changed) = writers.attempt(storage, change)? {
+            return Ok(changed);
         }
+        // Writers that try again at the same moment would meet again.
+        thread::sleep(Duration::from_micros(random() % (1000 << attempt.min(7))));
     }
     Err(LoadError::CatalogBusy { attempts: ATTEMPTS_MAX })
 }
@@ -112,9 +122,13 @@ pub(crate) fn source_numbered(catalog: &Catalog, table: TableId, source: SourceI
 pub fn replace_catalog(
     transaction: &mut Transaction,
     stored: &StoredCatalog,
-    next: Catalog,
+    mut next: Catalog,
 ) -> StoredCatalog {
-    let is_less = names(&next) < names(&stored.catalog);
+    history::record(&mut transaction.batch, &stored.catalog, &mut next);
+    swap(transaction, stored, next)
+}
+
+fn swap(transaction: &mut Transaction, stored: &StoredCatalog, next: Catalog) -> StoredCatalog {
     let change = stored.replaced_by(next);
     for (key, value) in change.puts {
         transaction.batch.put(key.to_bytes(), value);
@@ -122,21 +136,12 @@ pub fn replace_catalog(
     for key in change.deletes {
         transaction.batch.delete(key.to_bytes());
     }
-    if is_less {
-        transaction.batch.for_deleting();
-    }
     let root = Bytes::from(Key::Catalog.to_bytes());
     transaction.conditions.push(match &stored.root {
         Some(value) => Condition::Equals(root, value.clone()),
         None => Condition::Absent(root),
     });
     change.stored
-}
-
-/// How much a catalog names: less after a drop.
-fn names(catalog: &Catalog) -> usize {
-    let sources: usize = catalog.tables.iter().map(|table| table.sources.len()).sum();
-    catalog.datasets.len() + catalog.tables.len() + catalog.views.len() + sources
 }
 
 fn read(storage: &Storage) -> Result<StoredCatalog, LoadError> {

@@ -9,7 +9,6 @@ use genomdb_layout::{
     index::{IndexLine, IndexPageBuilder, IndexRoot},
     key::Key,
 };
-use genomdb_storage::WriteBatch;
 
 use crate::{
     fields::{self, FieldsSeen},
@@ -44,9 +43,7 @@ pub(crate) struct Collector<'a> {
 }
 
 impl<'a> Collector<'a> {
-    /// Gives each write of about `write_bytes` to `send`.
-    pub(crate) fn new(target: &'a Target, write_bytes: usize, send: &'a mut dyn FnMut(WriteBatch)) -> Self {
-        let writer = JournaledWriter::new(target.table, target.source, write_bytes, send);
+    pub(crate) fn new(target: &'a Target, writer: JournaledWriter<'a>) -> Self {
         Self { target, writer, page: IndexPageBuilder::default(), written: Written::default() }
     }
 

@@ -244,12 +244,22 @@ pub enum LoadError {
         /// The structure to which the value belongs.
         what: String,
     },
+    /// The history, an archive or a backup cannot do what was asked.
+    #[error("{reason}")]
+    Refused {
+        /// The reason.
+        reason: String,
+    },
     /// The load was cancelled.
     #[error("cancelled")]
     Cancelled,
 }
 
 impl LoadError {
+    pub(crate) fn refused(reason: impl Into<String>) -> Self {
+        Self::Refused { reason: reason.into() }
+    }
+
     /// Tells whether the file would load if bad records were set aside.
     pub fn is_of_bad_record(&self) -> bool {
         use FormatError::{Container, Record, Truncated};

@@ -1,12 +1,8 @@
 //! Writes record batches into a table of rows: all of them at once, or nothing.
 
+mod compact;
 mod cut;
 mod publish;
-
-use std::{
-    sync::{Arc, mpsc},
-    thread,
-};
 
 use arrow_array::RecordBatch;
 use arrow_schema::SchemaRef;
@@ -18,20 +14,19 @@ use genomdb_layout::{
     key::{Key, SourceId, TableId},
     rows::{Zone, check_schema, index_to_bytes},
 };
-use genomdb_storage::{Storage, Transaction, WriteBatch};
-use parking_lot::Mutex;
+use genomdb_storage::{Storage, Transaction};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::{
     CancelToken, Config, Garbage, LoadError, OtherKind,
     columns::check_columns,
     journal::JournaledWriter,
-    lease::Lease,
     leftovers,
-    pipeline::{Failure, Stop, write_batches},
+    pipeline::write_source,
     replace::Replaced,
     reserve::{Reservation, take_numbers},
 };
+pub use compact::{compact, small_sources};
 use cut::RowCutter;
 
 /// The treatment of a table that exists, and of one that does not.
@@ -121,10 +116,7 @@ pub fn ingest(
     next: &mut dyn FnMut() -> Result<Option<RecordBatch>, LoadError>,
     cancel: &CancelToken,
 ) -> Result<IngestReport, LoadError> {
-    if let Err(error) = leftovers::collect_leftovers(storage) {
-        // Leftovers do not hinder the ingest; even a full disk may have room for it.
-        tracing::warn!(%error, "leftovers were not collected");
-    }
+    leftovers::tidy(storage);
     let rows = write(storage, request, next, cancel)?;
     let report = cancel.check().and_then(|()| rows.publish(request.name.as_deref(), None, None));
     if let Err(error) = &report {
@@ -182,9 +174,7 @@ impl Unpublished<'_> {
         catalog: &mut Catalog,
         transaction: &mut Transaction,
     ) -> Result<(), LoadError> {
-        // LOAD-3: data that others have collected must not become visible.
-        transaction.conditions.extend(self.job.reservation.live.lease().map(Lease::is_held));
-        self.job.add_to(catalog, transaction, (&self.written, None), &[]).map(drop)
+        self.job.add_to(catalog, transaction, (&self.written, None)).map(drop)
     }
 
     /// Removes what was written, because the change failed with `error`.
@@ -268,39 +258,23 @@ impl<'a> Job<'a> {
     /// Writes all blocks and their index; every write is durable on return.
     fn write(&self, next: &mut NextRows<'_>, cancel: &CancelToken) -> Result<Written, LoadError> {
         let config = self.request.config.clone().bounded();
-        let failure = &Failure::default();
-        let (write, writes) = mpsc::sync_channel(1);
-        let written = thread::scope(move |scope| {
-            let writes = Arc::new(Mutex::new(writes));
-            for _ in 0..config.writes_in_flight {
-                let writes = Arc::clone(&writes);
-                scope.spawn(move || write_batches(&writes, self.storage, failure));
-            }
-            // From here on only the threads hold the receiver: when they leave, the channel closes.
-            drop(writes);
-            let mut send = |batch| {
-                let _sent = write.send(batch);
-            };
-            let mut writer = BlockWriter::new(&self.reservation, config.write_bytes, &mut send);
+        let ids = (self.reservation.table, self.reservation.source);
+        write_source(self.storage, ids, &config, |writer| {
+            let mut writer = BlockWriter::new(&self.reservation, writer.archiving(self.storage)?);
             let mut cutter = RowCutter::new(self.schema.clone(), config.chunk_bytes);
             while let Some(batch) = next()? {
                 cancel.check()?;
                 let fitting = crate::columns::fit(&batch, &self.schema);
                 let fitting = fitting.map_err(|mismatch| self.request.columns(mismatch))?;
                 cutter.push(fitting, &mut |block| writer.push(block))?;
-                if failure.is_set() {
+                if writer.writer.has_failed() {
                     // The writer that failed has set the error.
                     return Ok(Written::default());
                 }
             }
             cutter.finish(&mut |block| writer.push(block))?;
             Ok(writer.finish())
-        });
-        match failure.take() {
-            Some(Stop::Failed(error)) => Err(error),
-            Some(Stop::OutOfOrder) => unreachable!("rows have no order to be out of"),
-            None => written,
-        }
+        })
     }
 }
 
@@ -315,9 +289,8 @@ struct BlockWriter<'a> {
 }
 
 impl<'a> BlockWriter<'a> {
-    fn new(to: &Reservation, write_bytes: usize, send: &'a mut dyn FnMut(WriteBatch)) -> Self {
+    fn new(to: &Reservation, writer: JournaledWriter<'a>) -> Self {
         let Reservation { table, source, .. } = *to;
-        let writer = JournaledWriter::new(table, source, write_bytes, send);
         Self { table, source, writer, entries: Vec::new(), zones: Vec::new(), checksum: 0 }
     }
 

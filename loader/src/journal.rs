@@ -1,19 +1,26 @@
 //! Writes of a load that name their keys in the journal, so that a crash leaves no unknown keys.
 
+use std::sync::mpsc::SyncSender;
+
 use bytes::Bytes;
 use genomdb_layout::{
     block::EncodedBlock,
     catalog::JournalEntry,
     key::{Key, SourceId, TableId},
 };
-use genomdb_storage::WriteBatch;
+use genomdb_storage::{Storage, StorageError, WriteBatch};
+
+use crate::{archive::DirectUpload, pipeline::Failure};
 
 /// Gathers puts into writes; each write names its keys in a journal entry.
 pub(crate) struct JournaledWriter<'a> {
     table: TableId,
     source: SourceId,
     write_bytes: u64,
-    send: &'a mut dyn FnMut(WriteBatch),
+    writes: &'a SyncSender<WriteBatch>,
+    failure: &'a Failure,
+    /// The archive that takes the blocks, if any does.
+    upload: Option<DirectUpload>,
     batch: WriteBatch,
     prefixes: Vec<Vec<u8>>,
     next_part: u32,
@@ -21,18 +28,20 @@ pub(crate) struct JournaledWriter<'a> {
 }
 
 impl<'a> JournaledWriter<'a> {
-    /// Gives each write of about `write_bytes` to `send`.
+    /// Gives each write of about `write_bytes` to `writes`, and errors to `failure`.
     pub(crate) fn new(
-        table: TableId,
-        source: SourceId,
+        (table, source): (TableId, SourceId),
         write_bytes: usize,
-        send: &'a mut dyn FnMut(WriteBatch),
+        writes: &'a SyncSender<WriteBatch>,
+        failure: &'a Failure,
     ) -> Self {
         Self {
             table,
             source,
             write_bytes: write_bytes as u64,
-            send,
+            writes,
+            failure,
+            upload: None,
             batch: WriteBatch::new(),
             prefixes: Vec::new(),
             next_part: 0,
@@ -40,9 +49,22 @@ impl<'a> JournaledWriter<'a> {
         }
     }
 
+    /// Sends blocks straight into the archive of the table, if its rule asks for that.
+    pub(crate) fn archiving(self, storage: &Storage) -> Result<Self, StorageError> {
+        let upload = DirectUpload::begin(storage, self.table, self.source)?;
+        Ok(Self { next_part: u32::from(upload.is_some()), upload, ..self })
+    }
+
+    /// Whether a write has failed, so that further values are in vain.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.failure.is_set()
+    }
+
     /// Begins a group of keys that one prefix names.
     fn begin(&mut self, prefix: Vec<u8>) {
-        self.prefixes.push(prefix);
+        if self.prefixes.last() != Some(&prefix) {
+            self.prefixes.push(prefix);
+        }
     }
 
     fn put(&mut self, key: Key, value: Bytes) {
@@ -57,13 +79,17 @@ impl<'a> JournaledWriter<'a> {
     }
 
     pub(crate) fn put_block(&mut self, block: &EncodedBlock) {
+        if let Some(upload) = &mut self.upload {
+            self.value_bytes += block.byte_count();
+            return upload.push(block).unwrap_or_else(|error| self.failure.set(error.into()));
+        }
         self.begin(block.entry.prefix(self.table, self.source));
         block.values(self.table, self.source).for_each(|(key, value)| self.put(key, value));
     }
 
     pub(crate) fn put_pieces(&mut self, pieces: impl IntoIterator<Item = (Key, Bytes)>) {
         for (key, value) in pieces {
-            self.begin(key.to_bytes());
+            self.begin(key.journal_name());
             self.put(key, value);
         }
     }
@@ -71,6 +97,11 @@ impl<'a> JournaledWriter<'a> {
     /// Sends the last write; returns the bytes of all values, and the number of journal entries.
     pub(crate) fn finish(mut self) -> (u64, u32) {
         self.flush();
+        match self.upload.take().map(DirectUpload::finish) {
+            Some(Ok(batch)) => self.send(batch),
+            Some(Err(error)) => self.failure.set(error.into()),
+            None => {}
+        }
         (self.value_bytes, self.next_part)
     }
 
@@ -87,6 +118,11 @@ impl<'a> JournaledWriter<'a> {
         batch.put(key.to_bytes(), JournalEntry { prefixes }.to_bytes());
         batch.append(puts);
         self.next_part += 1;
-        (self.send)(batch);
+        self.send(batch);
+    }
+
+    fn send(&self, batch: WriteBatch) {
+        // A closed channel means that a write has failed, and said so.
+        let _sent = self.writes.send(batch);
     }
 }

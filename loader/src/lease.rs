@@ -25,7 +25,7 @@ use genomdb_storage::{
 use crate::LoadError;
 
 /// The lifetime of a lease that nobody renews, by the time of the cluster.
-const LIFETIME: Duration = Duration::from_secs(60);
+pub(crate) const LIFETIME: Duration = Duration::from_secs(60);
 /// The time between two renewals of a lease.
 pub(crate) const RENEW_EVERY: Duration = Duration::from_secs(15);
 /// The lifetime of a new lease, which is renewed at once. If clocks differ so much that a later renewal would
@@ -34,6 +34,12 @@ const FIRST_LIFETIME: Duration = LIFETIME.saturating_sub(RENEW_EVERY);
 /// The most leases that one write takes, renews, gives back or buries. If one of them is gone, each takes a
 /// write of its own, so they are few.
 pub(crate) const TOGETHER_MAX: usize = 256;
+
+/// Returns a random number.
+pub(crate) fn random() -> u64 {
+    // The keys of this hasher are random, and so are its hashes.
+    RandomState::new().hash_one(std::process::id())
+}
 
 /// The lease of a source, held by this process.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,9 +51,7 @@ pub(crate) struct Lease {
 impl Lease {
     /// A lease that nobody has yet; `makes` is the table that the load makes.
     pub(crate) fn new(table: TableId, source: SourceId, makes: Option<(String, String)>) -> Self {
-        // The keys of this hasher are random, and so are its hashes.
-        let holder = RandomState::new().hash_one(std::process::id());
-        let value = LeaseEntry { holder, makes }.to_bytes().into();
+        let value = LeaseEntry { holder: random(), makes }.to_bytes().into();
         Self { key: key(&(table, source)), value }
     }
 

@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use genomdb_layout::{
     catalog::{Catalog, JournalEntry},
-    key::{Key, SourceId, TableId, journal_prefix, journals_prefix, table_prefixes},
+    key::{Key, SourceId, TableId, archive_key, journal_prefix, journals_prefix, table_prefixes},
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage, StorageError, WriteBatch};
 
 use crate::{
-    LoadError,
+    LoadError, archive,
     catalog::{change_catalog, source_numbered},
+    history::expire_history,
     lease,
     live::Running,
 };
@@ -32,15 +33,22 @@ pub fn collect_leftovers(storage: &Storage) -> Result<usize, LoadError> {
     if left.is_empty() { Ok(0) } else { collect(storage, left) }
 }
 
+/// Removes leftovers and expired history before a load. Neither hinders it: even a full disk may have room for it.
+pub(crate) fn tidy(storage: &Storage) {
+    if Running::of(storage).is_tidying_due()
+        && let Err(error) = collect_leftovers(storage).and_then(|_| expire_history(storage))
+    {
+        tracing::warn!(%error, "leftovers were not collected");
+    }
+}
+
 /// Removes the keys that dead journals name; of a source that is in use, only the journal.
 fn collect(storage: &Storage, journals: Journals) -> Result<usize, LoadError> {
     // A load that ran when the journals were read may have ended and be visible by now: the catalog, read
     // after them, shows it. The catalog is changed, not just read: a change whose answer was lost may still
     // be on its way, and takes effect before this one or never.
     let (catalog, ()) = change_catalog(storage, |catalog, transaction| {
-        // The journals of sources in the catalog are of drops that never took effect. A new drop may be
-        // writing the same journal, so one transaction reads the catalog and deletes the journal, and the new
-        // drop takes effect only if its journal is there.
+        // The journals of sources in the catalog are of drops by an earlier release that never took effect.
         for (_, keys) in journals.iter().filter(|(source, _)| is_known(catalog, source)) {
             keys.iter().for_each(|key| _ = transaction.batch.delete(key.clone()));
         }
@@ -49,7 +57,7 @@ fn collect(storage: &Storage, journals: Journals) -> Result<usize, LoadError> {
     })?;
     let (forgotten, gone): (Journals, Journals) =
         journals.into_iter().partition(|(source, _)| is_known(&catalog, source));
-    // A source that was dropped meanwhile stays until its readers are done.
+    // Another sweep may have begun to erase one of them.
     let gone = dead(storage, gone)?;
     for &(table, source) in gone.keys() {
         erase(storage, [(table, source)])?;
@@ -121,6 +129,12 @@ pub(crate) fn erase(
             let page = storage.scan_blocking(&range, limit)?;
             for (key, value) in page.entries {
                 for prefix in JournalEntry::from_bytes(&value)?.prefixes {
+                    if prefix == archive_key(table, source) {
+                        archive::discard(storage, table, &[source])?
+                            .pop()
+                            .map_or(Ok(()), |(_, error)| Err(error))?;
+                        continue;
+                    }
                     check_prefix(table, &prefix)?;
                     named.delete_range(KeyRange::prefix(prefix));
                 }
@@ -154,16 +168,10 @@ mod tests {
     use genomdb_storage::{Config, testing::SimulatedDisk};
 
     use super::*;
-    use crate::{
-        CancelToken, IngestMode, IngestRequest,
-        catalog::read_catalog,
-        drop::{Marked, conditions, drop_source, mark},
-        ingest,
-    };
+    use crate::{CancelToken, IngestMode, IngestRequest, check_source, ingest, mark::mark, read_catalog};
 
-    /// A store with one source of rows, marked by a drop that failed; the journal of the drop is taken for
-    /// dead.
-    fn after_a_failed_drop() -> (Storage, Journals) {
+    #[test]
+    fn the_journal_of_a_failed_drop_by_an_earlier_release_is_forgotten() {
         let disk = Arc::new(SimulatedDisk::new());
         let storage = Storage::open("/data", Config { disk, ..Config::default() }).unwrap();
         let numbers: ArrayRef = Arc::new(Int64Array::from(vec![1, 2, 3]));
@@ -179,62 +187,10 @@ mod tests {
         };
         let mut batches = vec![batch];
         ingest(&storage, &request, &mut || Ok(batches.pop()), &CancelToken::new()).unwrap();
-        drop(mark_it(&storage));
-        let journals = dead(&storage, journals(&storage).unwrap()).unwrap();
-        assert_eq!(journals.len(), 1);
-        (storage, journals)
-    }
-
-    fn mark_it(storage: &Storage) -> Marked {
-        let catalog = read_catalog(storage).unwrap();
-        let table = catalog.table("main", "rows").unwrap();
-        mark(storage, table, &[&table.sources[0]]).unwrap().remove(0)
-    }
-
-    fn keys(storage: &Storage) -> usize {
-        storage.scan_keys_blocking(&KeyRange::all(), ScanLimit::default()).unwrap().entries.len()
-    }
-
-    /// LOAD-3: the new drop must not take effect without a journal.
-    #[test]
-    fn a_drop_that_marks_what_is_being_collected() {
-        let (storage, journals) = after_a_failed_drop();
-        let marked = mark_it(&storage);
-        assert_eq!(collect(&storage, journals).unwrap(), 1);
-        let dropped = change_catalog(&storage, |catalog, transaction| {
-            transaction.conditions.extend(marked.conditions());
-            catalog.tables.clear();
-            Ok(())
-        });
-        assert!(matches!(dropped, Err(LoadError::LeaseLost)), "{dropped:?}");
-        drop(marked);
-        drop_source(&storage, "main", "rows", "ingest-1").unwrap().collect().unwrap();
-        assert_eq!(keys(&storage), 2, "the catalog's root and its page");
-    }
-
-    /// Of two drops of a source, the later one must not fail because the other was done with it.
-    #[test]
-    fn a_source_that_went_meanwhile_is_demanded_no_more() {
-        let (storage, _) = after_a_failed_drop();
-        let marked = [mark_it(&storage)];
-        let demanded = |storage: &Storage| {
-            let catalog = read_catalog(storage).unwrap();
-            conditions(&marked, &catalog.table("main", "rows").unwrap().sources).len()
-        };
-        assert_ne!(demanded(&storage), 0);
-        drop_source(&storage, "main", "rows", "ingest-1").unwrap().collect().unwrap();
-        assert_eq!(demanded(&storage), 0);
-    }
-
-    #[test]
-    fn a_drop_that_takes_effect_before_what_it_marked_is_collected() {
-        let (storage, journals) = after_a_failed_drop();
-        let garbage = drop_source(&storage, "main", "rows", "ingest-1").unwrap();
-        let before = keys(&storage);
-        assert_eq!(collect(&storage, journals).unwrap(), 0);
-        // Readers may still use the dropped source.
-        assert_eq!(keys(&storage), before);
-        garbage.collect().unwrap();
-        assert_eq!(keys(&storage), 2, "the catalog's root and its page");
+        let table = Arc::clone(&read_catalog(&storage).unwrap().tables[0]);
+        drop(mark(&storage, &table).unwrap());
+        assert_eq!(collect_leftovers(&storage).unwrap(), 1);
+        assert!(journals(&storage).unwrap().is_empty());
+        check_source(&storage, &table, &table.sources[0]).unwrap();
     }
 }

@@ -7,10 +7,15 @@
 //! [`ingest()`] does the same with record batches, for tables of rows. Records that a load sets aside go into
 //! such a table, and appear with the load.
 //!
+//! Every change of the catalog is recorded, and dropped data is erased when its history expires ([`expire_history`]).
+//! [`backup()`] and [`archive()`] write sources as packs.
+//!
 //! [`FileTable`] reads files for queries, and stores nothing of them.
 //!
 //! Everything here blocks: an async caller runs it on a thread that may.
 
+mod archive;
+mod backup;
 mod batch;
 mod cancel;
 mod catalog;
@@ -26,6 +31,7 @@ mod encode;
 mod error;
 mod export;
 mod fields;
+mod history;
 mod in_place;
 mod ingest;
 mod input;
@@ -36,6 +42,8 @@ mod lease;
 mod leftovers;
 mod live;
 mod load;
+mod mark;
+mod packs;
 mod pipeline;
 mod progress;
 mod publish;
@@ -51,6 +59,12 @@ mod sort;
 mod stored;
 mod target;
 
+pub use archive::{
+    Sources, TieredStore, apply_archive_rules, archive, archives, configure_archives, unarchive,
+};
+pub use backup::{
+    BackupInfo, Pruned, RestoreRequest, Watch, backup, check_backups, list_backups, prune_backups, restore,
+};
 pub use cancel::CancelToken;
 pub use catalog::{change_catalog, latest_catalog, note_catalog, read_catalog, replace_catalog};
 pub use columns::ColumnMismatch;
@@ -61,14 +75,19 @@ pub use error::{LoadError, OtherKind};
 pub use export::{
     Export, ExportError, SourceForm, Written, indexed, lines_of, named_header, used_names, write_source,
 };
+pub use history::{
+    Expired, Holder, Kept, VersionPin, catalog_at_time, catalog_at_version, create_snapshot, drop_snapshot,
+    expire_history, history_since, purge_history, read_snapshot, undrop_source, undrop_table, undrop_view,
+};
 pub use in_place::{
     DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, OnWarning, Place, Stopped,
 };
-pub use ingest::{IngestMode, IngestReport, IngestRequest, RowsFile, ingest};
+pub use ingest::{IngestMode, IngestReport, IngestRequest, RowsFile, compact, ingest, small_sources};
 pub use leftovers::collect_leftovers;
 pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
+pub use packs::{ObjectInfo, Objects, OpenUrl, Target};
 pub use progress::{Phase, Progress};
 pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};
 pub use request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
-pub use stored::count_blocks;
+pub use stored::{check_source, count_blocks, summarize_indexes};

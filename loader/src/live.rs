@@ -29,6 +29,8 @@ struct List {
     entries: Vec<Entry>,
     /// Whether the thread that renews leases runs.
     is_keeping: bool,
+    /// The time at which a load last collected leftovers.
+    tidied: Option<std::time::Instant>,
 }
 
 #[derive(Debug)]
@@ -186,6 +188,16 @@ impl Running {
             }
         }
         list.entries.push(Entry { table, source, makes, lease });
+    }
+
+    /// Tells whether a load should collect leftovers first: of many that overlap, one in each second does.
+    pub(crate) fn is_tidying_due(&self) -> bool {
+        let mut list = self.list.lock();
+        let is_due = list.entries.is_empty() || list.tidied.is_none_or(|then| then.elapsed().as_secs() > 0);
+        if is_due {
+            list.tidied = Some(std::time::Instant::now());
+        }
+        is_due
     }
 
     /// Tells whether somebody in this process works on a source.

@@ -78,10 +78,7 @@ pub fn load_with(
     cancel: &CancelToken,
 ) -> Result<(LoadReport, Option<Garbage>), LoadError> {
     let started = Instant::now();
-    if let Err(error) = leftovers::collect_leftovers(storage) {
-        // Leftovers do not hinder the load; even a full disk may have room for it.
-        tracing::warn!(%error, "leftovers were not collected");
-    }
+    leftovers::tidy(storage);
     let LoadRequest { source, dataset, table, name, force, sample, reference, assembly, .. } = request;
     let (mut read, tolerance, mut config) = (read, request.tolerance, request.config.bounded());
     read.header = read.header.or(request.header);
@@ -284,7 +281,7 @@ impl<'a, K: Kind> Job<'a, K> {
         }
         self.reporter.report(content.progress(Phase::Publishing, content.records));
         self.cancel.check()?;
-        self.wish.mark_replaced(&self.target.storage)?;
+        self.wish.find_replaced(&self.target.storage)?;
         let (name, set_aside) = self.publish(&written, &mut content)?;
         content.slips.extend(self.wish.warning_of_name(&self.input, &name));
         Ok(LoadReport {

@@ -18,7 +18,10 @@ use std::{
     thread,
 };
 
-use genomdb_layout::block::{BlockConfig, EncodedBlock};
+use genomdb_layout::{
+    block::{BlockConfig, EncodedBlock},
+    key::{SourceId, TableId},
+};
 use genomdb_storage::{Storage, WriteBatch};
 use parking_lot::Mutex;
 
@@ -28,6 +31,8 @@ use crate::{
     collect::{Collector, Written},
     cut::{Cut, Cutter},
     encode::encode,
+    history::write_reclaiming,
+    journal::JournaledWriter,
     kind::Encoder,
     records::Sortable,
     target::Target,
@@ -157,10 +162,11 @@ fn collect(
     config: &Config,
     failure: &Failure,
 ) -> Written {
-    let mut send = |batch| {
-        let _sent = writes.send(batch);
+    let writer = JournaledWriter::new((target.table, target.source), config.write_bytes, writes, failure);
+    let Ok(writer) = writer.archiving(&target.storage).map_err(|error| failure.set(error.into())) else {
+        return Written::default();
     };
-    let mut collector = Collector::new(target, config.write_bytes, &mut send);
+    let mut collector = Collector::new(target, writer);
     let mut early = BTreeMap::new();
     let mut next = 0;
     while let Ok(Some(block)) = blocks.recv() {
@@ -179,10 +185,36 @@ fn collect(
     if failure.is_set() { Written::default() } else { collector.finish() }
 }
 
+/// Runs a function with a writer for the values of a source; every write is durable on return.
+pub(crate) fn write_source<T>(
+    storage: &Storage,
+    ids: (TableId, SourceId),
+    config: &Config,
+    fill: impl FnOnce(JournaledWriter<'_>) -> Result<T, LoadError>,
+) -> Result<T, LoadError> {
+    let failure = &Failure::default();
+    let (write, writes) = mpsc::sync_channel(1);
+    let filled = thread::scope(move |scope| {
+        let writes = Arc::new(Mutex::new(writes));
+        for _ in 0..config.writes_in_flight.max(1) {
+            let writes = Arc::clone(&writes);
+            scope.spawn(move || write_batches(&writes, storage, failure));
+        }
+        // From here on only the threads hold the receiver: when they leave, the channel closes.
+        drop(writes);
+        fill(JournaledWriter::new(ids, config.write_bytes, &write, failure))
+    });
+    match failure.take() {
+        Some(Stop::Failed(error)) => Err(error),
+        Some(Stop::OutOfOrder) => unreachable!("values have no order to be out of"),
+        None => filled,
+    }
+}
+
 /// Writes the batches of a channel until it closes or anything fails.
-pub(crate) fn write_batches(writes: &Mutex<Receiver<WriteBatch>>, storage: &Storage, failure: &Failure) {
+fn write_batches(writes: &Mutex<Receiver<WriteBatch>>, storage: &Storage, failure: &Failure) {
     while let Some(batch) = receive(writes, failure) {
-        if let Err(error) = storage.write_blocking(batch) {
+        if let Err(error) = write_reclaiming(storage, batch) {
             return failure.set(error.into());
         }
     }

@@ -17,7 +17,7 @@ use genomdb_storage::{Storage, Transaction};
 
 use crate::{
     LoadError,
-    catalog::{change_catalog, settled, source_numbered},
+    catalog::{change_together, settled, source_numbered},
     collect::Written,
     fields,
     ingest::Unpublished,
@@ -56,12 +56,12 @@ pub(crate) fn publish(
     set_aside: Option<&Unpublished<'_>>,
 ) -> Result<String, LoadError> {
     let Reservation { table, source, .. } = *load.reservation;
-    let changed = change_catalog(storage, |catalog, transaction| {
+    let changed = change_together(storage, |catalog, transaction| {
         if let Some(rows) = set_aside {
             rows.add_to(catalog, transaction)?;
         }
         if let Some(replaced) = load.replaced {
-            replaced.remove(catalog, transaction);
+            replaced.remove(catalog);
         }
         load.add_to(catalog, transaction)
     });
@@ -161,6 +161,7 @@ impl Finished<'_> {
             );
         }
         table.sources.push(self.summary(&name));
+        catalog.note_index(self.reservation.source, self.written.index.summary());
         Ok(name)
     }
 

@@ -1,61 +1,49 @@
 //! A load that takes the place of the source with its name, in the transaction that makes it visible.
 
 use genomdb_formats::{Place, Slip};
-use genomdb_layout::catalog::Catalog;
-use genomdb_storage::{Storage, Transaction};
+use genomdb_layout::{
+    catalog::Catalog,
+    key::{SourceId, TableId},
+};
+use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
-use crate::{
-    Garbage, LoadError,
-    catalog::read_catalog,
-    drop::{Marked, conditions, mark},
-    input::Input,
-    load::Wish,
-};
+use crate::{Garbage, LoadError, catalog::read_catalog, input::Input, load::Wish};
 
 /// The kind of the warning for a file whose name another source has.
 pub(crate) const NAME_TAKEN: &str = "name of the source";
 
-/// The source that a load replaces, once it is marked.
+/// The source that a load replaces, once it is found.
 #[derive(Debug)]
 pub(crate) struct Replaced {
-    marked: Mutex<Vec<Marked>>,
+    old: Mutex<Option<(TableId, SourceId)>>,
     /// Whether the user has named the source.
     is_named: bool,
 }
 
 impl Replaced {
     pub(crate) fn new(is_named: bool) -> Self {
-        Self { marked: Mutex::default(), is_named }
+        Self { old: Mutex::default(), is_named }
     }
 
     /// Removes the source in the transaction that publishes its successor.
-    pub(crate) fn remove(&self, catalog: &mut Catalog, transaction: &mut Transaction) {
-        let marked = self.marked.lock();
-        for old in marked.iter() {
-            let table = catalog.tables.iter().find(|table| table.id == old.table);
-            let Some((dataset, name)) = table.map(|table| (table.dataset.clone(), table.name.clone())) else {
-                continue;
-            };
-            if let Some(table) = catalog.table_mut(&dataset, &name) {
-                transaction.conditions.extend(conditions(std::slice::from_ref(old), &table.sources));
-                table.remove_source(old.source);
-            }
+    pub(crate) fn remove(&self, catalog: &mut Catalog) {
+        if let Some((table, source)) = *self.old.lock()
+            && let Some(table) = catalog.tables.iter_mut().find(|known| known.id == table)
+        {
+            std::sync::Arc::make_mut(table).remove_source(source);
         }
     }
 
     /// Returns the data of the source after the load has become visible.
     pub(crate) fn garbage(&self, storage: &Storage) -> Option<Garbage> {
-        let marked = std::mem::take(&mut *self.marked.lock());
-        // A later version only keeps the data for longer.
-        let version = || read_catalog(storage).map_or(u64::MAX, |catalog| catalog.version);
-        (!marked.is_empty()).then(|| Garbage::new(storage, version(), marked))
+        self.old.lock().map(|_| Garbage::new(storage, crate::latest_catalog(storage).catalog.version))
     }
 }
 
 impl Wish {
-    /// Marks the source that the load replaces, if the table has one of its name.
-    pub(crate) fn mark_replaced(&self, storage: &Storage) -> Result<(), LoadError> {
+    /// Finds the source that the load replaces, if the table has one of its name.
+    pub(crate) fn find_replaced(&self, storage: &Storage) -> Result<(), LoadError> {
         let Some((replaced, name)) = self.replaced.as_ref().zip(self.name.as_ref()) else { return Ok(()) };
         let catalog = read_catalog(storage)?;
         if let Some(table) = catalog.table(&self.dataset, &self.table) {
@@ -63,8 +51,8 @@ impl Wish {
             if !replaced.is_named && table.sources.iter().any(|source| source.name.starts_with(&numbered)) {
                 return Err(LoadError::SeveralOfName { name: name.clone() });
             }
-            let old: Vec<_> = table.sources.iter().filter(|source| source.name == *name).collect();
-            *replaced.marked.lock() = mark(storage, table, &old)?;
+            let old = table.sources.iter().find(|source| source.name == *name);
+            *replaced.old.lock() = old.map(|old| (table.id, old.id));
         }
         Ok(())
     }

@@ -5,11 +5,11 @@ use genomdb_layout::{
     catalog::{Catalog, MergedContigs, TableEntry, TableKind},
     key::{SourceId, TableId},
 };
-use genomdb_storage::Storage;
+use genomdb_storage::{Storage, Transaction};
 
 use crate::{
     LoadError,
-    catalog::change_catalog,
+    catalog::{change_together, latest_catalog},
     contigs::reconcile,
     error::OtherKind,
     lease::Lease,
@@ -61,9 +61,11 @@ pub(crate) fn take_numbers<T>(
     check: impl Fn(&Catalog) -> Result<(Option<TableId>, T), LoadError>,
 ) -> Result<(Reservation, T), LoadError> {
     let running = Running::of(storage);
-    let _reserving = running.reserving();
-    let (_, reserved) = change_catalog(storage, |catalog, transaction| {
+    let take = |catalog: &mut Catalog, transaction: &mut Transaction, may_make: bool| {
         let (known, checked) = check(catalog)?;
+        if known.is_none() && !may_make {
+            return Ok(None);
+        }
         let in_the_making = match known {
             None => running.table_in_the_making(storage, dataset, table)?,
             Some(_) => None,
@@ -79,8 +81,17 @@ pub(crate) fn take_numbers<T>(
         if let Some(lease) = &lease {
             lease.put_first(storage, &mut transaction.batch);
         }
-        Ok(((id, source, makes, lease), known.is_some(), checked))
-    })?;
+        Ok(Some(((id, source, makes, lease), known.is_some(), checked)))
+    };
+    // Loads that make a table take turns, as each has to see the lease of the one before.
+    let mut turn =
+        latest_catalog(storage).catalog.table(dataset, table).is_none().then(|| running.reserving());
+    let reserved = loop {
+        match change_together(storage, |catalog, transaction| take(catalog, transaction, turn.is_some()))?.1 {
+            Some(reserved) => break reserved,
+            None => turn = Some(running.reserving()),
+        }
+    };
     let ((table, source, makes, lease), table_exists, checked) = reserved;
     let live = Live::load(storage, table, source, makes, lease);
     // A wrong clock is found here, not when hours of work are to be published.

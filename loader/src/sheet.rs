@@ -206,7 +206,7 @@ fn publish(
     load: Incomplete<'_>,
     set_aside: &mut Log,
 ) -> Result<(IngestReport, Option<SetAsideRows>), LoadError> {
-    wish.mark_replaced(load.storage)?;
+    wish.find_replaced(load.storage)?;
     let replaced = wish.replaced.as_deref();
     if set_aside.records() == 0 {
         return Ok((written.publish(request.name.as_deref(), None, replaced)?, None));

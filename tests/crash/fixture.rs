@@ -93,7 +93,8 @@ pub(crate) fn key_count(storage: &Storage) -> usize {
     let mut next = Some(KeyRange::all());
     while let Some(range) = next {
         let page = storage.scan_keys_blocking(&range, ScanLimit::default()).unwrap();
-        count += page.entries.len();
+        // The history of the catalog expires by itself.
+        count += page.entries.iter().filter(|key| key.first() != Some(&12)).count();
         next = page.next;
     }
     count

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow_schema::{DataType, Field, FieldRef, Fields, Schema};
 
-pub use super::variant_fields::{field_id, fields, merged, with_source, without_source};
+pub use super::variant_fields::{field_id, fields, merged, renumbered, with_source, without_source};
 use super::{Column, column, dictionary, text};
 use crate::variant::Section;
 

@@ -126,6 +126,19 @@ pub fn merged<'a>(known: &Schema, new: impl IntoIterator<Item = &'a VariantField
     with_source(known, u32::MAX - differing as u32, new)
 }
 
+/// Gives sources other numbers, each pair an old and a new one.
+pub fn renumbered(known: &Schema, numbers: &std::collections::HashMap<u32, u32>) -> Schema {
+    let renamed = |key: &String| Some(numbers.get(&key.parse().ok()?)?.to_string());
+    changed(known, |_, fields| {
+        for field in fields {
+            let shapes = field.metadata().iter();
+            let shapes =
+                shapes.map(|(key, shape)| (renamed(key).unwrap_or_else(|| key.clone()), shape.clone()));
+            *field = field.clone().with_metadata(shapes.collect::<arrow_schema::Metadata>());
+        }
+    })
+}
+
 /// Forgets the types that only a dropped source needed; `remaining` are the other sources, in the order of their loads.
 pub fn without_source(known: &Schema, source: u32, remaining: &[u32]) -> Schema {
     changed(known, |_, fields| {

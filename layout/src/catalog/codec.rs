@@ -7,11 +7,13 @@ use genomdb_genome::{
     alignment::tag::{TagKey, TagType},
 };
 
-use super::{Catalog, ReadGroupEntry, SourceSummary, TableEntry, TableKind, ViewEntry};
+use super::{Catalog, Lifecycle, ReadGroupEntry, SourceSummary, TableEntry, TableKind, ViewEntry};
 use crate::{
     LayoutError,
     block::{TagColumn, put_tag_column, tag_column},
     cursor::{Cursor, put_bytes, put_varint},
+    envelope,
+    index::IndexSummary,
     key::{SourceId, TableId},
     rows::{put_schema, read_schema},
 };
@@ -22,7 +24,7 @@ pub(super) enum Part<'c> {
     Dataset(&'c str),
     Table(&'c TableEntry),
     Contigs(&'c [Contig]),
-    Source(&'c SourceSummary),
+    Source(&'c SourceSummary, Option<&'c IndexSummary>),
     View(&'c ViewEntry),
 }
 
@@ -32,6 +34,7 @@ const CONTIGS: u8 = 2;
 const SOURCE: u8 = 3;
 const VIEW: u8 = 4;
 const REFERENCE: u8 = 5;
+const INDEX: u8 = 6;
 
 impl Part<'_> {
     /// Appends the part.
@@ -53,22 +56,24 @@ impl Part<'_> {
                 out.push(CONTIGS);
                 put_list(out, contigs, put_contig);
             }
-            Self::Source(source) => {
+            Self::Source(source, index) => {
                 out.push(SOURCE);
                 put_source(out, source);
+                if let Some(index) = index {
+                    out.push(INDEX);
+                    index.put(out);
+                }
             }
             Self::View(view) => {
                 out.push(VIEW);
-                [&view.dataset, &view.name, &view.text]
-                    .into_iter()
-                    .for_each(|text| put_bytes(out, text.as_bytes()));
+                put_view(out, view);
             }
         }
     }
 }
 
 /// Reads the next part, and adds it to a catalog.
-pub(super) fn read_part(cursor: &mut Cursor<'_>, catalog: &mut Catalog) -> Result<(), LayoutError> {
+fn read_part(cursor: &mut Cursor<'_>, catalog: &mut Catalog) -> Result<(), LayoutError> {
     let lost = cursor.corrupt("a part belongs to no table");
     match cursor.u8()? {
         DATASET => catalog.datasets.push(read_text(cursor)?),
@@ -87,10 +92,73 @@ pub(super) fn read_part(cursor: &mut Cursor<'_>, catalog: &mut Catalog) -> Resul
             let table = Arc::make_mut(catalog.tables.last_mut().ok_or(lost)?);
             table.reference = Some(TableId(cursor.number(u32::MAX)?));
         }
+        INDEX => {
+            let source = catalog.tables.last().and_then(|table| table.sources.last()).ok_or(lost)?.id;
+            catalog.note_index(source, IndexSummary::read(cursor)?);
+        }
         VIEW => catalog.views.push(read_view(cursor)?),
         _ => return Err(cursor.corrupt("a part is of an unknown kind")),
     }
     Ok(())
+}
+
+impl Catalog {
+    /// Returns the whole catalog as one value, for a snapshot or a backup.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        self.put_head(&mut out);
+        self.lifecycle.put(&mut out);
+        out.extend(super::page::pages(self).concat());
+        envelope::seal(&out)
+    }
+
+    /// Reads such a value back.
+    ///
+    /// # Errors
+    ///
+    /// If the bytes are damaged or of a later version.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, LayoutError> {
+        envelope::read("catalog", bytes, |cursor| {
+            let mut catalog = Self::read_head(cursor)?;
+            catalog.lifecycle = Lifecycle::read(cursor)?;
+            read_parts(cursor, &mut catalog).map(|()| catalog)
+        })
+    }
+
+    /// Writes the counters.
+    pub(super) fn put_head(&self, out: &mut Vec<u8>) {
+        [self.version, self.next_table.into(), self.next_source.into()]
+            .into_iter()
+            .for_each(|number| put_varint(out, number));
+    }
+
+    /// Reads the counters, as a catalog without parts and without history.
+    pub(super) fn read_head(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
+        let (version, next_table, next_source) =
+            (cursor.varint()?, cursor.number(u32::MAX)?, cursor.number(u32::MAX)?);
+        let lifecycle = Lifecycle::beginning_at(version);
+        Ok(Self { version, next_table, next_source, datasets: Vec::new(), lifecycle, ..Self::default() })
+    }
+}
+
+/// Reads all remaining parts.
+pub(super) fn read_parts(cursor: &mut Cursor<'_>, catalog: &mut Catalog) -> Result<(), LayoutError> {
+    while !cursor.is_empty() {
+        read_part(cursor, catalog)?;
+    }
+    Ok(())
+}
+
+/// Writes tables with their contigs and sources.
+pub(crate) fn put_tables(out: &mut Vec<u8>, tables: &[Arc<TableEntry>]) {
+    let catalog = Catalog { tables: tables.to_vec(), datasets: Vec::new(), ..Catalog::default() };
+    put_bytes(out, &super::page::pages(&catalog).concat());
+}
+
+pub(crate) fn read_tables(cursor: &mut Cursor<'_>) -> Result<Vec<Arc<TableEntry>>, LayoutError> {
+    let mut catalog = Catalog::default();
+    read_parts(&mut Cursor::new("list of tables", cursor.bytes()?), &mut catalog)?;
+    Ok(catalog.tables)
 }
 
 /// Writes a table without its contigs and sources.
@@ -132,13 +200,12 @@ fn read_tags(cursor: &mut Cursor<'_>) -> Result<Vec<(TagKey, TagType)>, LayoutEr
 
 /// Reads the root of a catalog of layout 1 to 3, which held all tables, or all but those that lay apart.
 pub(super) fn read_old_root(cursor: &mut Cursor<'_>) -> Result<Catalog, LayoutError> {
+    let head = Catalog::read_head(cursor)?;
     Ok(Catalog {
-        version: cursor.varint()?,
-        next_table: cursor.number(u32::MAX)?,
-        next_source: cursor.number(u32::MAX)?,
         datasets: read_list(cursor, |cursor| read_text(cursor))?,
         tables: read_list(cursor, |cursor| read_old_table(cursor).map(Arc::new))?,
         views: read_list(cursor, read_view)?,
+        ..head
     })
 }
 
@@ -170,11 +237,15 @@ fn read_contig(cursor: &mut Cursor<'_>) -> Result<Contig, LayoutError> {
     })
 }
 
-fn read_view(cursor: &mut Cursor<'_>) -> Result<ViewEntry, LayoutError> {
+pub(crate) fn put_view(out: &mut Vec<u8>, view: &ViewEntry) {
+    [&view.dataset, &view.name, &view.text].into_iter().for_each(|text| put_bytes(out, text.as_bytes()));
+}
+
+pub(crate) fn read_view(cursor: &mut Cursor<'_>) -> Result<ViewEntry, LayoutError> {
     Ok(ViewEntry { dataset: read_text(cursor)?, name: read_text(cursor)?, text: read_text(cursor)? })
 }
 
-fn put_source(out: &mut Vec<u8>, source: &SourceSummary) {
+pub(crate) fn put_source(out: &mut Vec<u8>, source: &SourceSummary) {
     put_varint(out, source.id.0.into());
     put_bytes(out, source.name.as_bytes());
     put_bytes(out, source.format.as_bytes());
@@ -191,7 +262,7 @@ fn put_source(out: &mut Vec<u8>, source: &SourceSummary) {
     });
 }
 
-fn read_source(cursor: &mut Cursor<'_>) -> Result<SourceSummary, LayoutError> {
+pub(crate) fn read_source(cursor: &mut Cursor<'_>) -> Result<SourceSummary, LayoutError> {
     Ok(SourceSummary {
         id: SourceId(cursor.number(u32::MAX)?),
         name: read_text(cursor)?,
@@ -212,13 +283,13 @@ fn read_source(cursor: &mut Cursor<'_>) -> Result<SourceSummary, LayoutError> {
     })
 }
 
-pub(super) fn put_list<T>(out: &mut Vec<u8>, items: &[T], mut put: impl FnMut(&mut Vec<u8>, &T)) {
+pub(crate) fn put_list<T>(out: &mut Vec<u8>, items: &[T], mut put: impl FnMut(&mut Vec<u8>, &T)) {
     put_varint(out, items.len() as u64);
     items.iter().for_each(|item| put(out, item));
 }
 
 /// Reads a list, each item of which takes a byte at least.
-pub(super) fn read_list<'a, T>(
+pub(crate) fn read_list<'a, T>(
     cursor: &mut Cursor<'a>,
     mut read: impl FnMut(&mut Cursor<'a>) -> Result<T, LayoutError>,
 ) -> Result<Vec<T>, LayoutError> {
@@ -244,6 +315,6 @@ fn read_option<'a, T>(
     }
 }
 
-fn read_text(cursor: &mut Cursor<'_>) -> Result<String, LayoutError> {
+pub(crate) fn read_text(cursor: &mut Cursor<'_>) -> Result<String, LayoutError> {
     cursor.text().map(str::to_owned)
 }

@@ -76,7 +76,7 @@ pub(super) fn pages(catalog: &Catalog) -> Vec<Vec<u8>> {
             pages.push(number + count, Part::Contigs(contigs));
         }
         for source in &table.sources {
-            pages.push(source.id.0.into(), Part::Source(source));
+            pages.push(source.id.0.into(), Part::Source(source, catalog.indexes.get(&source.id)));
         }
     }
     for view in &catalog.views {

@@ -9,14 +9,14 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::{
-    Catalog,
-    codec::{put_list, read_list, read_old_root, read_old_table, read_part},
+    Catalog, Lifecycle,
+    codec::{put_list, read_list, read_old_root, read_old_table, read_parts},
     page::{PagePlace, pages},
 };
 use crate::{
     LayoutError,
     block::cut,
-    cursor::{Cursor, put_varint},
+    cursor::Cursor,
     envelope,
     key::{Key, TableId},
 };
@@ -81,6 +81,7 @@ impl StoredCatalog {
     pub fn replaced_by(&self, next: Catalog) -> CatalogChange {
         let is_same = |old: &Catalog| {
             (&old.datasets, &old.tables, &old.views) == (&next.datasets, &next.tables, &next.views)
+                && old.indexes == next.indexes
         };
         // Giving out numbers changes the root alone.
         let (order, pages, mut puts) = match self.has_pages() && is_same(&self.catalog) {
@@ -88,10 +89,9 @@ impl StoredCatalog {
             false => self.new_pages(&next),
         };
         let mut root = Vec::new();
-        put_varint(&mut root, next.version);
-        put_varint(&mut root, next.next_table.into());
-        put_varint(&mut root, next.next_source.into());
+        next.put_head(&mut root);
         put_list(&mut root, &order, |out, place| place.put(out));
+        next.lifecycle.put(&mut root);
         let root = Bytes::from(envelope::seal(&root));
         puts.insert(0, (Key::Catalog, root.clone()));
         let old = self.pages.values().map(|(place, _)| *place);
@@ -227,15 +227,12 @@ struct Root {
 
 impl Root {
     fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
-        let catalog = Catalog {
-            version: cursor.varint()?,
-            next_table: cursor.number(u32::MAX)?,
-            next_source: cursor.number(u32::MAX)?,
-            datasets: Vec::new(),
-            tables: Vec::new(),
-            views: Vec::new(),
-        };
-        Ok(Self { catalog, places: read_list(cursor, PagePlace::read)?, old: Vec::new() })
+        let (mut catalog, places) = (Catalog::read_head(cursor)?, read_list(cursor, PagePlace::read)?);
+        // Before layout 10, the root ends here.
+        if !cursor.is_empty() {
+            catalog.lifecycle = Lifecycle::read(cursor)?;
+        }
+        Ok(Self { catalog, places, old: Vec::new() })
     }
 
     /// Reads a root of layout 1 to 3; from 3 on, large tables lay apart.
@@ -261,11 +258,7 @@ impl Root {
                     return Err(cursor.corrupt("a table has no location"));
                 }
                 Some(at) => catalog.tables.insert(at, Arc::new(read_old_table(&mut cursor)?)),
-                None => {
-                    while !cursor.is_empty() {
-                        read_part(&mut cursor, &mut catalog)?;
-                    }
-                }
+                None => read_parts(&mut cursor, &mut catalog)?,
             }
             cursor.finish()?;
         }

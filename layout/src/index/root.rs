@@ -49,6 +49,37 @@ pub struct IndexLine {
     pub flag_or: u16,
 }
 
+/// What the catalog knows of a source's index, so that a scan need not read the root.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct IndexSummary {
+    /// The contig and the start of the first block.
+    pub first: (Option<ContigId>, i64),
+    /// The number of index pages that the root names.
+    pub pages: u32,
+    /// The number of blocks.
+    pub blocks: u32,
+}
+
+impl IndexSummary {
+    /// Describes the index of a source of a plain table, which has no root.
+    pub const fn of_rows(blocks: u32) -> Self {
+        Self { first: (None, -1), pages: 0, blocks }
+    }
+
+    pub(crate) fn put(&self, out: &mut Vec<u8>) {
+        put_signed(out, self.first.1);
+        [contig_number(self.first.0), self.pages, self.blocks]
+            .into_iter()
+            .for_each(|number| put_varint(out, number.into()));
+    }
+
+    pub(crate) fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
+        let (start, contig) = (cursor.signed()?, cursor.number(u32::MAX)?);
+        let first = ((contig != u32::MAX).then_some(ContigId(contig)), start);
+        Ok(Self { first, pages: cursor.number(u32::MAX)?, blocks: cursor.number(u32::MAX)? })
+    }
+}
+
 impl IndexLine {
     /// Describes an index page, which is the source's page number `page` and has `page_bytes` bytes.
     pub fn new(index: &IndexPage, page: u32, page_bytes: usize) -> Self {
@@ -100,6 +131,13 @@ impl IndexRoot {
     /// Returns the lines whose pages may name a block with a record overlapping `regions` (IX-1).
     pub fn overlap<'a>(&'a self, regions: &'a RegionSet) -> impl Iterator<Item = &'a IndexLine> + 'a {
         self.lines.iter().filter(|line| line.overlaps(regions))
+    }
+
+    /// Returns the summary for the catalog.
+    pub fn summary(&self) -> IndexSummary {
+        let first = self.lines.first().map_or((None, -1), |line| (line.contig, line.start));
+        // Blocks are numbered by a u32.
+        IndexSummary { first, pages: self.lines.len() as u32, blocks: self.blocks() as u32 }
     }
 
     /// Returns the number of records.

@@ -2,6 +2,7 @@
 
 use genomdb_layout::{
     catalog::{Catalog, JournalEntry, SourceSummary, TableEntry, TableKind},
+    index::IndexSummary,
     key::SourceId,
 };
 use genomdb_storage::Transaction;
@@ -9,8 +10,7 @@ use genomdb_storage::Transaction;
 use super::{IngestMode, Job, Unpublished, Written};
 use crate::{
     Garbage, LoadError,
-    catalog::{change_catalog, read_catalog, settled, source_numbered},
-    drop::{Marked, conditions, mark, without},
+    catalog::{change_together, settled, source_numbered},
     lease::Lease,
     publish::{free_name, now_ms},
     replace::Replaced,
@@ -28,44 +28,29 @@ pub(super) fn publish(
     others: Option<&Unpublished<'_>>,
     replaced: Option<&Replaced>,
 ) -> Result<(Option<String>, Option<Garbage>), LoadError> {
-    let mut marked: Vec<Marked> = Vec::new();
-    loop {
-        if job.request.mode == IngestMode::Replace {
-            let catalog = read_catalog(job.storage)?;
-            if let Some(known) = job.request.find(&catalog)? {
-                marked.extend(mark(job.storage, known, &without(&known.sources, &marked))?);
-            }
+    let changed = change_together(job.storage, |catalog, transaction| {
+        if let Some(others) = others {
+            others.add_to(catalog, transaction)?;
         }
-        let changed = change_catalog(job.storage, |catalog, transaction| {
-            // LOAD-3: data that others have collected must not become visible.
-            transaction.conditions.extend(job.reservation.live.lease().map(Lease::is_held));
-            if let Some(others) = others {
-                others.add_to(catalog, transaction)?;
-            }
-            if let Some(replaced) = replaced {
-                replaced.remove(catalog, transaction);
-            }
-            job.add_to(catalog, transaction, (written, name), &marked)
-        });
-        let find = |catalog: &Catalog| job.added_to(catalog, written, &marked).map(Some);
-        let (catalog, published) = settled(job.storage, changed, find)?;
-        // Rows that came into the table meanwhile are marked in the next round.
-        if let Some(name) = published {
-            let garbage = Garbage::new(job.storage, catalog.version, marked);
-            return Ok((name, (job.request.mode == IngestMode::Replace).then_some(garbage)));
+        if let Some(replaced) = replaced {
+            replaced.remove(catalog);
         }
-    }
+        job.add_to(catalog, transaction, (written, name))
+    });
+    let (catalog, name) = settled(job.storage, changed, |catalog| job.added_to(catalog, written))?;
+    Ok((name, (job.request.mode == IngestMode::Replace).then(|| Garbage::new(job.storage, catalog.version))))
 }
 
 impl Job<'_> {
-    /// Returns the name of the new source, if there is one; `None` while some replaced source is not marked.
+    /// Returns the name of the new source, if there is one.
     pub(super) fn add_to(
         &self,
         catalog: &mut Catalog,
         transaction: &mut Transaction,
         (written, source_name): (&Written, Option<&str>),
-        marked: &[Marked],
-    ) -> Result<Option<Option<String>>, LoadError> {
+    ) -> Result<Option<String>, LoadError> {
+        // LOAD-3: data that others have collected must not become visible.
+        transaction.conditions.extend(self.reservation.live.lease().map(Lease::is_held));
         let (dataset, name) = (&self.request.dataset, &self.request.table);
         let known = self.request.find(catalog)?;
         let same_table = match known {
@@ -97,11 +82,6 @@ impl Job<'_> {
             return Err(LoadError::Duplicate { file, dataset, table, existing: same.name.clone() });
         }
         if self.request.mode == IngestMode::Replace {
-            let is_marked = |known: &SourceSummary| marked.iter().any(|marked| marked.source == known.id);
-            if !table.sources.iter().all(is_marked) {
-                return Ok(None);
-            }
-            transaction.conditions.extend(conditions(marked, &table.sources));
             *table = TableEntry::new(table.id, dataset, name, TableKind::Rows);
         }
         table.schema = self.schema.clone();
@@ -110,16 +90,17 @@ impl Job<'_> {
             transaction.batch.delete(JournalEntry::key(id, source, part).to_bytes());
         }
         if written.rows == 0 {
-            return Ok(Some(None));
+            return Ok(None);
         }
         let source = self.summary(written, source_name, table);
         let name = source.name.clone();
         table.sources.push(source);
-        Ok(Some(Some(name)))
+        catalog.note_index(self.reservation.source, IndexSummary::of_rows(written.blocks));
+        Ok(Some(name))
     }
 
     /// Returns the result of `add_to` if the catalog shows that the change took effect.
-    fn added_to(&self, catalog: &Catalog, written: &Written, marked: &[Marked]) -> Option<Option<String>> {
+    fn added_to(&self, catalog: &Catalog, written: &Written) -> Option<Option<String>> {
         let Reservation { table, source, .. } = self.reservation;
         if written.rows > 0 {
             return Some(Some(source_numbered(catalog, table, source)?.name.clone()));
@@ -127,8 +108,9 @@ impl Job<'_> {
         // Without rows there is no source to find: the table must have the new columns, and no replaced
         // source.
         let table = catalog.tables.iter().find(|known| known.id == table)?;
-        let is_marked = |known: &SourceSummary| marked.iter().any(|marked| marked.source == known.id);
-        (table.schema == self.schema && !table.sources.iter().any(is_marked)).then_some(None)
+        let is_replaced =
+            self.request.mode != IngestMode::Replace || table.sources.iter().all(|known| known.id > source);
+        (table.schema == self.schema && is_replaced).then_some(None)
     }
 
     fn summary(&self, written: &Written, name: Option<&str>, table: &TableEntry) -> SourceSummary {

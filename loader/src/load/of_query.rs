@@ -7,14 +7,13 @@ use genomdb_layout::{
     catalog::{Catalog, TableEntry, TableKind},
     key::{SourceId, TableId},
 };
-use genomdb_storage::{Storage, Transaction};
+use genomdb_storage::Storage;
 
 use super::{Job, Wish};
 use crate::{
     CancelToken, Config, Garbage, IngestMode, LoadError,
-    catalog::{change_catalog, read_catalog, settled, source_numbered},
+    catalog::{change_together, settled, source_numbered},
     collect::Written,
-    drop::{Marked, conditions, mark, without},
     input::Input,
     intake::Content,
     kind::Kind,
@@ -129,60 +128,42 @@ impl QueryRecords {
         loads: &[Finished<'_>],
     ) -> Result<Option<Garbage>, LoadError> {
         let Destination { dataset, table: name, .. } = first.to;
-        let mut marked = Vec::new();
-        loop {
-            if self.mode == IngestMode::Replace
-                && let Some(old) =
-                    read_catalog(storage)?.table(dataset, name).filter(|old| old.is_replaceable())
+        let changed = change_together(storage, |catalog, transaction| {
+            let replaces = self.make_table(catalog, first)?;
+            loads.iter().try_for_each(|load| load.add_to(catalog, transaction).map(drop))?;
+            // A field keeps its type and its place, whichever sources and records the query selected.
+            if let Some(table) = catalog.table_mut(dataset, name).filter(|_| self.mode != IngestMode::Append)
             {
-                marked.extend(mark(storage, old, &without(&old.sources, &marked))?);
+                table.schema = Arc::clone(&self.table.schema);
             }
-            let changed = change_catalog(storage, |catalog, transaction| {
-                if !self.make_table(catalog, transaction, first, &marked)? {
-                    return Ok(false);
-                }
-                loads.iter().try_for_each(|load| load.add_to(catalog, transaction).map(drop))?;
-                // A field keeps its type and its place, whichever sources and records the query selected.
-                if let Some(table) =
-                    catalog.table_mut(dataset, name).filter(|_| self.mode != IngestMode::Append)
-                {
-                    table.schema = Arc::clone(&self.table.schema);
-                }
-                Ok(true)
-            });
-            let (table, source) = (first.reservation.table, first.reservation.source);
-            let find = |catalog: &Catalog| source_numbered(catalog, table, source).map(|_| true);
-            // Sources that came into the table meanwhile are marked in the next round.
-            if let (catalog, true) = settled(storage, changed, find)? {
-                return Ok((!marked.is_empty()).then(|| Garbage::new(storage, catalog.version, marked)));
-            }
-        }
+            Ok(replaces)
+        });
+        let (table, source) = (first.reservation.table, first.reservation.source);
+        let find = |catalog: &Catalog| {
+            source_numbered(catalog, table, source).map(|_| self.mode == IngestMode::Replace)
+        };
+        let (catalog, replaces) = settled(storage, changed, find)?;
+        Ok(replaces.then(|| Garbage::new(storage, catalog.version)))
     }
 
-    /// Makes the table ready for the sources; returns false while a source that it replaces is not marked.
+    /// Makes the table ready for the sources; returns whether they replace others.
     fn make_table(
         &self,
         catalog: &mut Catalog,
-        transaction: &mut Transaction,
         Finished { to, reservation, .. }: &Finished<'_>,
-        marked: &[Marked],
     ) -> Result<bool, LoadError> {
         let (dataset, table) = (to.dataset.to_owned(), to.table.to_owned());
-        let new = TableEntry { id: reservation.table, sources: Vec::new(), ..self.table.clone() };
+        let new = TableEntry { id: reservation.table, ..self.table.without_sources() };
         match (catalog.table_mut(to.dataset, to.table), self.mode) {
             (Some(old), IngestMode::Append) if old.id == self.table.id => {}
             (None, IngestMode::Append) => return Err(LoadError::UnknownTable { dataset, table }),
             (None, _) if !reservation.table_exists => catalog.tables.push(new.into()),
             (Some(old), IngestMode::Replace) if old.id == new.id && old.is_replaceable() => {
-                if !without(&old.sources, marked).is_empty() {
-                    return Ok(false);
-                }
-                transaction.conditions.extend(conditions(marked, &old.sources));
-                *old = new;
+                return Ok(!std::mem::replace(old, new).sources.is_empty());
             }
             (Some(_), IngestMode::Create) => return Err(LoadError::TableExists { dataset, table }),
             _ => return Err(LoadError::TableChanged { dataset, table }),
         }
-        Ok(true)
+        Ok(false)
     }
 }

@@ -30,15 +30,16 @@ fn a_source_goes_and_leaves_the_others() {
 }
 
 #[test]
-fn garbage_that_nobody_collects_is_a_leftover() {
+fn garbage_that_nobody_collects_stays_in_the_history() {
     let storage = open(&SimulatedDisk::new());
     load_text(&storage, &sam(300, Lie::Sorted, 1), "a").unwrap();
     let alone = keys(&storage);
     load_text(&storage, &sam(300, Lie::Sorted, 2), "b").unwrap();
     drop(drop_source(&storage, "main", "reads", "b").unwrap());
-    assert_eq!(collect_leftovers(&storage).unwrap(), 1);
-    assert_eq!(keys(&storage), alone);
     assert_eq!(collect_leftovers(&storage).unwrap(), 0);
+    assert_eq!(genomdb_loader::expire_history(&storage).unwrap().erased, 0);
+    assert_eq!(genomdb_loader::purge_history(&storage).unwrap().erased, 1);
+    assert_eq!(keys(&storage), alone);
 }
 
 #[test]

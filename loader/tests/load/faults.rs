@@ -134,6 +134,7 @@ fn a_crash_while_a_source_is_dropped() {
 
         let storage = open(&cut);
         collect_leftovers(&storage).unwrap();
+        genomdb_loader::purge_history(&storage).unwrap();
         check_dump(&storage, "kept", &kept);
         if shown(&storage) == "reads: kept" {
             assert_eq!(keys(&storage), alone, "crash at {crash_at}");

@@ -120,13 +120,13 @@ pub(crate) fn dump(storage: &Storage, source: &str) -> String {
     String::from_utf8(writer.into_inner()).unwrap()
 }
 
-/// Returns every key but the catalog's, whose counters move.
+/// Returns every key but those of the catalog and its history.
 pub(crate) fn keys(storage: &Storage) -> Vec<Vec<u8>> {
     let mut keys = Vec::new();
     let mut next = Some(KeyRange::all());
     while let Some(range) = next {
         let page = storage.scan_keys_blocking(&range, ScanLimit::default()).unwrap();
-        keys.extend(page.entries.iter().map(|key| key.to_vec()).filter(|key| !matches!(key[0], 1 | 11)));
+        keys.extend(page.entries.iter().map(|key| key.to_vec()).filter(|key| !matches!(key[0], 1 | 11 | 12)));
         next = page.next;
     }
     keys

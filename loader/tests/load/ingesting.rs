@@ -300,6 +300,7 @@ fn a_crash_at_any_moment_of_an_ingest() {
 
             let storage = open(&cut);
             collect_leftovers(&storage).unwrap();
+            genomdb_loader::purge_history(&storage).unwrap();
             let context = format!("{mode:?}, crash at {crash_at}");
             let sources = read_catalog(&storage).unwrap().table("main", "samples").unwrap().sources.len();
             let is_old = sources == 1

@@ -57,6 +57,7 @@ fn class(error: &LoadError) -> (StatusCode, &'static str) {
         | LoadError::WrongKind { .. }
         | LoadError::SeveralSamples { .. }
         | LoadError::SourceBusy { .. }
+        | LoadError::Refused { .. }
         | LoadError::TableChanged { .. } => (StatusCode::CONFLICT, "conflict"),
         LoadError::UnknownDataset { .. }
         | LoadError::UnknownTable { .. }

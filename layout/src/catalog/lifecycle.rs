@@ -1,0 +1,101 @@
+//! The parts of a catalog that govern how long data is kept, and where.
+
+use super::codec::{put_list, read_list, read_text};
+use crate::{
+    LayoutError,
+    cursor::{Cursor, put_bytes, put_varint},
+    key::TableId,
+};
+
+/// The retention of a new database: one day.
+const RETENTION_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// The history that is kept, the snapshots, and the rules for archiving. Times are in ms since 1970.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Lifecycle {
+    /// The oldest version that can be read.
+    pub oldest: u64,
+    /// The time from which on all versions can be read; `u64::MAX` before the first change of an older layout.
+    pub oldest_ms: u64,
+    /// The time of the last change; it never decreases.
+    pub changed_ms: u64,
+    /// The time for which a version is kept after the next one has replaced it.
+    pub retention_ms: u64,
+    /// The snapshots, in order of their creation.
+    pub snapshots: Vec<SnapshotEntry>,
+    /// The tables whose sources are archived by age.
+    pub archive_rules: Vec<ArchiveRule>,
+}
+
+/// A named version, which is kept until it is dropped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SnapshotEntry {
+    /// The name.
+    pub name: String,
+    /// The version.
+    pub version: u64,
+    /// The time of its creation.
+    pub created_ms: u64,
+}
+
+/// A table whose sources are archived when they reach an age.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ArchiveRule {
+    /// The table.
+    pub table: TableId,
+    /// The path or URL of the archive.
+    pub target: String,
+    /// The age; with 0, loads write straight into the archive.
+    pub after_ms: u64,
+}
+
+impl Default for Lifecycle {
+    fn default() -> Self {
+        let (snapshots, archive_rules) = (Vec::new(), Vec::new());
+        Self { oldest: 0, oldest_ms: 0, changed_ms: 0, retention_ms: RETENTION_MS, snapshots, archive_rules }
+    }
+}
+
+impl Lifecycle {
+    /// Returns that of a catalog which a layout before 10 stored, without history.
+    pub(super) fn beginning_at(version: u64) -> Self {
+        Self { oldest: version, oldest_ms: u64::MAX, ..Self::default() }
+    }
+
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
+        for number in [self.oldest, self.oldest_ms, self.changed_ms, self.retention_ms] {
+            put_varint(out, number);
+        }
+        put_list(out, &self.snapshots, |out, snapshot| {
+            put_bytes(out, snapshot.name.as_bytes());
+            put_varint(out, snapshot.version);
+            put_varint(out, snapshot.created_ms);
+        });
+        put_list(out, &self.archive_rules, |out, rule| {
+            put_varint(out, rule.table.0.into());
+            put_bytes(out, rule.target.as_bytes());
+            put_varint(out, rule.after_ms);
+        });
+    }
+
+    pub(super) fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
+        Ok(Self {
+            oldest: cursor.varint()?,
+            oldest_ms: cursor.varint()?,
+            changed_ms: cursor.varint()?,
+            retention_ms: cursor.varint()?,
+            snapshots: read_list(cursor, |cursor| {
+                Ok(SnapshotEntry {
+                    name: read_text(cursor)?,
+                    version: cursor.varint()?,
+                    created_ms: cursor.varint()?,
+                })
+            })?,
+            archive_rules: read_list(cursor, |cursor| {
+                let table = TableId(cursor.number(u32::MAX)?);
+                Ok(ArchiveRule { table, target: read_text(cursor)?, after_ms: cursor.varint()? })
+            })?,
+        })
+    }
+}

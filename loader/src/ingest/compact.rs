@@ -1,0 +1,107 @@
+//! Merging the many small sources that INSERTs leave in a plain table.
+
+use std::sync::Arc;
+
+use arrow_array::RecordBatch;
+use genomdb_layout::{
+    block::RowRanges,
+    catalog::{SourceSummary, TableEntry, TableKind},
+    history::compacted_name,
+};
+use genomdb_storage::Storage;
+
+use super::{IngestMode, IngestRequest, write};
+use crate::{
+    CancelToken, Config, LoadError,
+    catalog::{change_together, read_catalog, settled, source_numbered},
+    stored::Stored,
+};
+
+/// The fewest and the most adjacent small sources that are merged.
+const SOURCES_MIN: usize = 64;
+const SOURCES_MAX: usize = 1024;
+/// The size from which a source is not small.
+const SMALL_BYTES: u64 = 256 << 10;
+
+/// Whether a source is small, and nobody chose its name.
+fn is_mergeable(source: &SourceSummary) -> bool {
+    let is_own = |numbers: &str| numbers == source.id.0.to_string() || numbers.contains("..");
+    source.bytes < SMALL_BYTES
+        && source.format == "Arrow"
+        && source.name.strip_prefix("ingest-").is_some_and(is_own)
+}
+
+/// Returns the first sources of a table that are worth merging.
+pub fn small_sources(table: &TableEntry) -> Option<&[SourceSummary]> {
+    let mut runs = table.sources.split(|source| !is_mergeable(source));
+    runs.find(|run| table.kind == TableKind::Rows && run.len() >= SOURCES_MIN)?.chunks(SOURCES_MAX).next()
+}
+
+/// Merges small sources in all tables; the rows keep their order. Blocks.
+///
+/// # Errors
+///
+/// If the storage fails, or a table changes meanwhile; it is then as it was.
+pub fn compact(storage: &Storage, config: &Config, cancel: &CancelToken) -> Result<(), LoadError> {
+    loop {
+        let catalog = read_catalog(storage)?;
+        let Some((table, run)) = catalog.tables.iter().find_map(|table| Some((table, small_sources(table)?)))
+        else {
+            return Ok(());
+        };
+        merge(storage, table, run, config, cancel)?;
+    }
+}
+
+fn merge(
+    storage: &Storage,
+    table: &TableEntry,
+    run: &[SourceSummary],
+    config: &Config,
+    cancel: &CancelToken,
+) -> Result<(), LoadError> {
+    let (Some(first), Some(last)) = (run.first(), run.last()) else { return Ok(()) };
+    let (dataset, name, schema) = (table.dataset.clone(), table.name.clone(), Arc::clone(&table.schema));
+    let changed = || LoadError::TableChanged { dataset: table.dataset.clone(), table: table.name.clone() };
+    let (mode, config) = (IngestMode::Append, config.clone());
+    let request = IngestRequest { dataset, table: name, mode, schema, name: None, file: None, config };
+    let (mut sources, mut batches) = (run.iter(), Vec::new().into_iter());
+    let mut next = || loop {
+        match batches.next().ok_or_else(|| sources.next()) {
+            Ok(batch) => return Ok(Some(batch)),
+            Err(Some(source)) => batches = read(storage, table, source)?.into_iter(),
+            Err(None) => return Ok(None),
+        }
+    };
+    let rows = write(storage, &request, &mut next, cancel)?;
+    let (id, source) = (rows.job.reservation.table, rows.job.reservation.source);
+    let published = change_together(storage, |catalog, transaction| {
+        rows.add_to(catalog, transaction)?;
+        let sources = &mut catalog.table_mut(&table.dataset, &table.name).ok_or_else(changed)?.sources;
+        let merged = sources.pop().filter(|merged| merged.id == source).ok_or_else(changed)?;
+        let start = sources.iter().position(|known| known.id == first.id).ok_or_else(changed)?;
+        let place = Some(start..start + run.len()).filter(|place| sources.get(place.clone()) == Some(run));
+        let (name, loaded_at_ms) = (compacted_name(&first.name, &last.name), last.loaded_at_ms);
+        sources.splice(place.ok_or_else(changed)?, [SourceSummary { name, loaded_at_ms, ..merged }]);
+        Ok(())
+    });
+    let published = settled(storage, published, |catalog| source_numbered(catalog, id, source).map(drop));
+    published.map(drop).inspect_err(|error| rows.undo(error))
+}
+
+fn read(
+    storage: &Storage,
+    table: &TableEntry,
+    source: &SourceSummary,
+) -> Result<Vec<RecordBatch>, LoadError> {
+    let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
+    let batch = |entry| {
+        let reader = stored.block(entry)?;
+        let rows = RowRanges::all(reader.rows());
+        let columns =
+            (0..).zip(table.schema.fields()).map(|(place, field)| reader.value(place, field, &rows));
+        let batch = RecordBatch::try_new(Arc::clone(&table.schema), columns.collect::<Result<_, _>>()?);
+        batch.map_err(|error| LoadError::refused(error.to_string()))
+    };
+    stored.index_of_rows(source)?.entries().map(batch).collect()
+}
