@@ -31,11 +31,18 @@ pub(crate) fn contig_names(
 
 /// Reads the headers of a table's sources; that of a source that came without one is empty. Blocks.
 pub(crate) fn headers(table: &TableEntry, storage: &Storage) -> Result<Vec<Vec<u8>>> {
-    let header = |source: &SourceSummary| match source.entry_bytes {
-        0 => Ok(Vec::new()),
-        _ => Ok(read(storage, &source.entry_keys(table.id), "the catalog", SourceEntry::from_bytes)?.header),
+    /// The most headers of one get.
+    const HEADERS_MAX: usize = 64;
+    let keys = |source: &SourceSummary| source.entry_keys(table.id);
+    let header = |_: &SourceSummary, bytes: &[u8]| match bytes {
+        [] => Ok(Vec::new()),
+        _ => SourceEntry::from_bytes(bytes).map(|entry| entry.header),
     };
-    table.sources.iter().map(header).collect()
+    let mut headers = Vec::with_capacity(table.sources.len());
+    for sources in table.sources.chunks(HEADERS_MAX) {
+        headers.extend(read(storage, sources, (keys, "the catalog"), header)?);
+    }
+    Ok(headers)
 }
 
 /// Lets functions of regions know the contigs of the tables that an optimised plan reads, and checks its comparisons

@@ -1,7 +1,7 @@
 //! A table as a query sees it: pinned to one catalog version, with the store and the index for reading it.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, OnceLock},
 };
 
@@ -10,21 +10,21 @@ use datafusion::{common::Result, logical_expr::Expr};
 use genomdb_layout::{
     block::{BlockEntry, Field, SampleParts},
     catalog::{SourceSummary, TableEntry, TableKind},
-    index::IndexPage,
+    index::{IndexPage, IndexSummary},
+    key::SourceId,
 };
 use genomdb_planner::{
     BlockGet, ColumnMetadata, ContigNames, FilteredTable, GetCounts, Pruning, TableMetadata, pruning,
 };
-use genomdb_storage::Storage;
 
 use crate::{
-    cache::Cache,
     columns::{Columns, View},
     contig_names::contig_names,
-    error::ExecutorError,
-    files::{FileTable, LinesOf},
+    files::FileTable,
+    index_cache::IndexReader,
     samples::Samples,
     scan::{ReadColumns, Wanted},
+    store::Store,
 };
 
 /// A table of one catalog version.
@@ -33,8 +33,8 @@ pub(crate) struct Dataset {
     pub(crate) entry: Arc<TableEntry>,
     pub(crate) columns: Columns,
     view: View,
-    pub(crate) storage: Storage,
-    pub(crate) cache: Arc<Cache>,
+    pub(crate) store: Store,
+    indexes: Arc<BTreeMap<SourceId, IndexSummary>>,
     /// The names of the contigs: the values of the dictionaries of `chrom` and `mate_chrom`.
     pub(crate) contig_names: ArrayRef,
     /// The names of the sources: the values of the dictionary of `source`.
@@ -43,7 +43,6 @@ pub(crate) struct Dataset {
     pub(crate) contigs: Arc<ContigNames>,
     samples: OnceLock<Samples>,
     metadata: OnceLock<TableMetadata>,
-    pub(crate) lines: LinesOf,
     /// The files, if the rows are not stored but read where they lie.
     pub(crate) files: Option<Arc<dyn FileTable>>,
 }
@@ -52,7 +51,7 @@ impl Dataset {
     /// Creates the dataset of a table, with the reference that the table names.
     pub(crate) fn new(
         (entry, reference): (Arc<TableEntry>, Option<Arc<TableEntry>>),
-        (storage, cache, lines): (Storage, Arc<Cache>, LinesOf),
+        (store, indexes): (Store, Arc<BTreeMap<SourceId, IndexSummary>>),
         view: View,
         files: Option<Arc<dyn FileTable>>,
     ) -> Self {
@@ -65,21 +64,20 @@ impl Dataset {
             source_names: Arc::new(sources),
             contigs: Arc::new(match files.clone() {
                 Some(files) => ContigNames::new(Arc::clone(&entry), Box::new(move || Ok(files.headers()))),
-                None => contig_names(&entry, reference, &storage),
+                None => contig_names(&entry, reference, &store.storage),
             }),
             samples: OnceLock::new(),
             metadata: OnceLock::new(),
-            lines,
             files,
             entry,
-            storage,
-            cache,
+            store,
+            indexes,
         }
     }
 
     /// Returns the same records with the columns from which files are written again; `None` for calls.
     pub(crate) fn with_lines(&self) -> Option<Self> {
-        let store = (self.storage.clone(), Arc::clone(&self.cache), self.lines);
+        let store = (self.store.clone(), Arc::clone(&self.indexes));
         let new = || Self::new((Arc::clone(&self.entry), None), store, View::Raw, self.files.clone());
         (!self.has_calls()).then(|| Self { contigs: Arc::clone(&self.contigs), ..new() })
     }
@@ -102,15 +100,19 @@ impl Dataset {
 
     /// Returns the number of rows.
     pub(crate) fn rows(&self) -> u64 {
-        let rows = |source: &SourceSummary| match self.has_calls() {
+        (0..self.entry.sources.len()).map(|source| self.rows_of(source)).sum()
+    }
+
+    /// Returns the number of rows of a source.
+    pub(crate) fn rows_of(&self, source: usize) -> u64 {
+        self.source(source).map_or(0, |source| match self.has_calls() {
             true => source.records * source.samples.len() as u64,
             false => source.records,
-        };
-        self.entry.sources.iter().map(rows).sum()
+        })
     }
 
     /// Divides a block of variants into the parts of its samples.
-    fn calls(&self, block: BlockGet) -> impl Iterator<Item = BlockGet> + use<> {
+    pub(crate) fn calls(&self, block: BlockGet) -> impl Iterator<Item = BlockGet> + use<> {
         let parts = self.source(block.source).map_or(SampleParts::new(0), parts);
         (0..parts.count()).map(move |part| BlockGet {
             part: Some(part as u16),
@@ -202,41 +204,37 @@ impl Dataset {
         }
     }
 
-    /// Returns the blocks that must be read, in order of their places, from the index.
-    ///
-    /// Blocks on the store for index pages that are not in the cache.
-    pub(crate) fn select(&self, pruning: &Pruning) -> Result<(Vec<BlockGet>, GetCounts), ExecutorError> {
-        let mut blocks = Vec::new();
+    /// Returns the reader of the table's indexes, which may keep them in the node's cache.
+    pub(crate) fn index(&self, is_caching: bool) -> IndexReader<'_> {
+        IndexReader {
+            cache: &self.store.cache.index,
+            storage: &self.store.storage,
+            table: self.entry.id,
+            is_caching,
+        }
+    }
+
+    /// Returns the catalog's summary of a source's index.
+    pub(crate) fn index_of(&self, source: usize) -> Option<&IndexSummary> {
+        self.indexes.get(&self.source(source)?.id)
+    }
+
+    /// Counts the rows of sources, and their pages and blocks as far as the catalog knows them.
+    pub(crate) fn counts_of(&self, sources: impl Iterator<Item = usize>) -> GetCounts {
         let mut counts = GetCounts::default();
-        if self.files.is_some() {
-            return Ok((blocks, counts));
-        }
-        let table = self.entry.id;
-        for (source, summary) in self.entry.sources.iter().enumerate() {
-            if !self.has_places() {
-                let page = self.cache.index.index_of_rows(&self.storage, table, summary)?;
-                counts.blocks_known += page.len() as u64;
-                blocks.extend(pruning.blocks(&page, source));
-                continue;
-            }
-            let root = self.cache.index.root(&self.storage, table, summary)?;
-            counts.index_pages_known += root.lines.len();
-            counts.blocks_known += root.blocks();
-            for line in pruning.lines(&root) {
-                counts.index_pages += 1;
-                let page = self.cache.index.page(&self.storage, (table, summary.id), line)?;
-                blocks.extend(pruning.blocks(&page, source));
+        for source in sources {
+            counts.records += self.rows_of(source);
+            if let Some(index) = self.index_of(source) {
+                let parts = self
+                    .source(source)
+                    .filter(|_| self.has_calls())
+                    .map_or(1, |source| parts(source).count());
+                counts.index_pages_known += index.pages as usize;
+                counts.blocks_known += u64::from(index.blocks);
+                counts.blocks += index.blocks as usize * parts;
             }
         }
-        if self.entry.sources.len() > 1 {
-            blocks.sort_by_key(BlockGet::order);
-        }
-        if self.has_calls() {
-            blocks = blocks.into_iter().flat_map(|block| self.calls(block)).collect();
-        }
-        counts.blocks = blocks.len();
-        counts.records = blocks.iter().map(|block| u64::from(block.records)).sum();
-        Ok((blocks, counts))
+        counts
     }
 }
 

@@ -19,7 +19,7 @@ use genomdb_planner::{
     Bound, ColumnDefinition, ContigNumberRule, Query, RecordPlan, TableMetadata, Warnings, explain_call,
     know_contigs, stored_metadata,
 };
-use genomdb_storage::Storage;
+use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
 
 use crate::{
@@ -34,6 +34,7 @@ use crate::{
     session::{self, Setting},
     setting_bounds,
     snapshot::{Snapshot, SnapshotTables},
+    store::Store,
     table::StoredTable,
     usage::RunOptions,
 };
@@ -44,14 +45,12 @@ type Latest = (Arc<Catalog>, Arc<Snapshot>);
 /// Plans and runs the queries of a node; cheap to clone.
 #[derive(Clone)]
 pub struct Executor {
-    storage: Storage,
+    store: Store,
     config: Config,
-    cache: Arc<Cache>,
     state: Arc<SessionState>,
     memory: Arc<NodeMemory>,
     system: Arc<Vec<SystemTable>>,
     files: Arc<dyn Files>,
-    lines: LinesOf,
     /// The warnings of the statement for which [`Executor::plan`] plans, if anybody reads them.
     warnings: Option<Warnings>,
     /// The newest catalog version that a query named, with the data read of its tables.
@@ -100,14 +99,12 @@ impl Executor {
         let state = Arc::new(session::state(&config, &memory)?);
         let (system, files, latest) = (Arc::default(), Arc::new(NoFiles), Arc::default());
         Ok(Self {
-            storage,
+            store: Store { blocks: Arc::new(storage.clone()), storage, cache, lines: no_lines },
             config,
-            cache,
             state,
             memory,
             system,
             files,
-            lines: no_lines,
             warnings: None,
             latest,
         })
@@ -146,7 +143,13 @@ impl Executor {
     /// The same executor for queries whose rows become files of variants or features again.
     #[must_use]
     pub fn with_lines(&self, lines: LinesOf) -> Self {
-        Self { lines, latest: Arc::default(), ..self.clone() }
+        Self { store: Store { lines, ..self.store.clone() }, latest: Arc::default(), ..self.clone() }
+    }
+
+    /// The same executor for tables whose blocks are read from here, such as the store with its archives.
+    #[must_use]
+    pub fn with_blocks(&self, blocks: Arc<dyn ValueStore>) -> Self {
+        Self { store: Store { blocks, ..self.store.clone() }, latest: Arc::default(), ..self.clone() }
     }
 
     /// Opens files that queries read where they lie. Blocks.
@@ -362,11 +365,7 @@ impl Executor {
         match &*latest {
             Some((known, snapshot)) if Arc::ptr_eq(known, catalog) => Arc::clone(snapshot),
             _ => {
-                let snapshot = Snapshot::new(
-                    Arc::clone(catalog),
-                    (self.storage.clone(), Arc::clone(&self.cache), self.lines),
-                );
-                let snapshot = Arc::new(snapshot);
+                let snapshot = Arc::new(Snapshot::new(Arc::clone(catalog), self.store.clone()));
                 *latest = Some((Arc::clone(catalog), Arc::clone(&snapshot)));
                 snapshot
             }

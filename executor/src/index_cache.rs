@@ -47,62 +47,86 @@ impl IndexCache {
     pub(crate) fn new(bytes_max: usize) -> Self {
         Self { bytes_max, kept: Mutex::default() }
     }
+}
 
-    /// Returns the root of a source's index.
-    pub(crate) fn root(
+/// Reads the indexes of a table; all that the cache lacks of one call comes in one get. All methods block.
+pub(crate) struct IndexReader<'a> {
+    pub(crate) cache: &'a IndexCache,
+    pub(crate) storage: &'a Storage,
+    pub(crate) table: TableId,
+    /// Whether the cache keeps what was read.
+    pub(crate) is_caching: bool,
+}
+
+impl IndexReader<'_> {
+    /// Returns the roots of sources.
+    pub(crate) fn roots<'s>(
         &self,
-        storage: &Storage,
-        table: TableId,
-        source: &SourceSummary,
-    ) -> Result<Arc<IndexRoot>, ExecutorError> {
-        if let Some(root) = self.kept.lock().roots.get(&source.id) {
-            return Ok(Arc::clone(root));
+        sources: impl Iterator<Item = &'s SourceSummary>,
+    ) -> Result<Vec<Arc<IndexRoot>>, ExecutorError> {
+        let sources: Vec<_> = sources.collect();
+        let known = |kept: &Kept, source: &&SourceSummary| kept.roots.get(&source.id).cloned();
+        let keep = |kept: &mut Kept, source: &&SourceSummary, root: &Arc<IndexRoot>| {
+            kept.roots.insert(source.id, Arc::clone(root));
+            (Name::Root(source.id), root.lines.len() * size_of::<IndexLine>())
+        };
+        let keys = |source: &&SourceSummary| source.index_root_keys(self.table);
+        self.all(&sources, (known, keep), (keys, "the catalog"), |_, bytes| IndexRoot::from_bytes(bytes))
+    }
+
+    /// Returns pages, each by its line in the root; without a line, the only page of a source of rows.
+    pub(crate) fn pages<'s>(
+        &self,
+        pages: impl Iterator<Item = (&'s SourceSummary, Option<IndexLine>)>,
+    ) -> Result<Vec<Arc<IndexPage>>, ExecutorError> {
+        type Page<'s> = (&'s SourceSummary, Option<IndexLine>);
+        let pages: Vec<_> = pages.collect();
+        let name = |(source, line): &Page<'_>| (source.id, line.map_or(0, |line| line.page));
+        let known = |kept: &Kept, page: &Page<'_>| kept.pages.get(&name(page)).cloned();
+        let keep = |kept: &mut Kept, wanted: &Page<'_>, page: &Arc<IndexPage>| {
+            let (source, number) = name(wanted);
+            kept.pages.insert((source, number), Arc::clone(page));
+            (Name::Page(source, number), page.memory_bytes())
+        };
+        let keys = |(source, line): &Page<'_>| {
+            line.map_or_else(|| source.index_root_keys(self.table), |line| line.keys(self.table, source.id))
+        };
+        let named_by =
+            if pages.iter().any(|(_, line)| line.is_some()) { "an index root" } else { "the catalog" };
+        self.all(&pages, (known, keep), (keys, named_by), |(_, line), bytes| match line {
+            Some(_) => IndexPage::from_bytes(bytes),
+            None => index_from_bytes(bytes),
+        })
+    }
+
+    fn all<W, T>(
+        &self,
+        wanted: &[W],
+        (known, keep): (
+            impl Fn(&Kept, &W) -> Option<Arc<T>>,
+            impl Fn(&mut Kept, &W, &Arc<T>) -> (Name, usize),
+        ),
+        (keys, named_by): (impl Fn(&W) -> Vec<Key>, &'static str),
+        decode: impl Fn(&W, &[u8]) -> Result<T, LayoutError>,
+    ) -> Result<Vec<Arc<T>>, ExecutorError> {
+        let mut found: Vec<_> = {
+            let kept = self.cache.kept.lock();
+            wanted.iter().map(|wanted| known(&kept, wanted)).collect()
+        };
+        let (missing, places): (Vec<&W>, Vec<_>) =
+            wanted.iter().zip(&mut found).filter(|(_, found)| found.is_none()).unzip();
+        let values = read(self.storage, &missing, (|wanted| keys(wanted), named_by), |wanted, bytes| {
+            decode(wanted, bytes)
+        })?;
+        for ((wanted, place), value) in missing.into_iter().zip(places).zip(values) {
+            let value = place.insert(Arc::new(value));
+            if self.is_caching {
+                let mut kept = self.cache.kept.lock();
+                let (name, bytes) = keep(&mut kept, wanted, value);
+                kept.remember(name, bytes, self.cache.bytes_max);
+            }
         }
-        let keys = source.index_root_keys(table);
-        let root = Arc::new(read(storage, &keys, "the catalog", IndexRoot::from_bytes)?);
-        let mut kept = self.kept.lock();
-        kept.roots.insert(source.id, Arc::clone(&root));
-        let bytes = root.lines.len() * size_of::<IndexLine>();
-        kept.remember(Name::Root(source.id), bytes, self.bytes_max);
-        Ok(root)
-    }
-
-    /// Returns the index of a source of rows, which is one page without a root.
-    pub(crate) fn index_of_rows(
-        &self,
-        storage: &Storage,
-        table: TableId,
-        source: &SourceSummary,
-    ) -> Result<Arc<IndexPage>, ExecutorError> {
-        let read = || read(storage, &source.index_root_keys(table), "the catalog", index_from_bytes);
-        self.kept_page((source.id, 0), read)
-    }
-
-    /// Returns a page of a source's index.
-    pub(crate) fn page(
-        &self,
-        storage: &Storage,
-        (table, source): (TableId, SourceId),
-        line: &IndexLine,
-    ) -> Result<Arc<IndexPage>, ExecutorError> {
-        let read = || read(storage, &line.keys(table, source), "an index root", IndexPage::from_bytes);
-        self.kept_page((source, line.page), read)
-    }
-
-    /// Returns a page by its source and its number there, read if it is not kept.
-    fn kept_page(
-        &self,
-        name: (SourceId, u32),
-        read: impl FnOnce() -> Result<IndexPage, ExecutorError>,
-    ) -> Result<Arc<IndexPage>, ExecutorError> {
-        if let Some(page) = self.kept.lock().pages.get(&name) {
-            return Ok(Arc::clone(page));
-        }
-        let page = Arc::new(read()?);
-        let mut kept = self.kept.lock();
-        kept.pages.insert(name, Arc::clone(&page));
-        kept.remember(Name::Page(name.0, name.1), page.memory_bytes(), self.bytes_max);
-        Ok(page)
+        Ok(found.into_iter().flatten().collect())
     }
 }
 
@@ -122,19 +146,27 @@ impl Kept {
     }
 }
 
-/// Reads the pieces of a stored structure and joins them.
-pub(crate) fn read<T>(
+/// Reads stored structures in one get, each from the pieces under its keys.
+pub(crate) fn read<W, T>(
     storage: &Storage,
-    keys: &[Key],
-    named_by: &'static str,
-    decode: impl FnOnce(&[u8]) -> Result<T, LayoutError>,
-) -> Result<T, ExecutorError> {
-    let keys: Vec<Bytes> = keys.iter().map(|key| key.to_bytes().into()).collect();
-    let mut joined = Vec::new();
-    for (key, value) in keys.iter().zip(storage.batch_get_blocking(&keys)?) {
-        let missing = || ExecutorError::Missing { key: HexKey(key.to_vec()), named_by };
-        joined.extend_from_slice(&value.ok_or_else(missing)?);
-    }
-    let key = HexKey(keys.first().map(|key| key.to_vec()).unwrap_or_default());
-    decode(&joined).map_err(|source| ExecutorError::Corrupt { key, source })
+    wanted: &[W],
+    (keys, named_by): (impl Fn(&W) -> Vec<Key>, &'static str),
+    decode: impl Fn(&W, &[u8]) -> Result<T, LayoutError>,
+) -> Result<Vec<T>, ExecutorError> {
+    let keys: Vec<Vec<Bytes>> = wanted
+        .iter()
+        .map(|wanted| keys(wanted).into_iter().map(|key| key.to_bytes().into()).collect())
+        .collect();
+    let all = keys.concat();
+    let mut values = if all.is_empty() { Vec::new() } else { storage.batch_get_blocking(&all)? }.into_iter();
+    let one = |(wanted, keys): (&W, &Vec<Bytes>)| {
+        let mut joined = Vec::new();
+        for key in keys {
+            let missing = || ExecutorError::Missing { key: HexKey(key.to_vec()), named_by };
+            joined.extend_from_slice(&values.next().flatten().ok_or_else(missing)?);
+        }
+        let key = HexKey(keys.first().map(|key| key.to_vec()).unwrap_or_default());
+        decode(wanted, &joined).map_err(|source| ExecutorError::Corrupt { key, source })
+    };
+    wanted.iter().zip(&keys).map(one).collect()
 }

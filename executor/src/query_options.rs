@@ -177,6 +177,7 @@ impl FromStr for Timeout {
             "s" | "" => 1_000,
             "min" | "m" => 60_000,
             "h" => 3_600_000,
+            "d" => 86_400_000,
             _ => return Err(wrong()),
         };
         let number: u64 = number.parse().map_err(|_| wrong())?;

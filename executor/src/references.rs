@@ -17,6 +17,7 @@ use crate::{
     error::{ExecutorError, HexKey},
     files::{Files, Sequences},
     reactor::off_the_reactor,
+    selection::{BlockCursor, Selection},
     snapshot::Snapshot,
 };
 
@@ -151,7 +152,11 @@ impl SnapshotReferences {
         let Ok(rest) = Interval::new(next, wanted.end()) else { return Ok(found) };
         off_the_reactor(|| {
             let regions = Some(RegionSet::from_iter([(contig, rest)]));
-            let (blocks, _) = dataset.select(&Pruning { regions, ..Pruning::default() })?;
+            let selection = Selection::new(Arc::clone(dataset), Pruning { regions, ..Pruning::default() });
+            let (mut cursor, mut blocks) = (BlockCursor::by_place(selection).caching(), Vec::new());
+            while let Some(more) = cursor.next_blocks()? {
+                blocks.extend(more);
+            }
             for block in blocks {
                 let letters = letters(dataset, &block)?;
                 // A block of a reference begins with its first letter.
@@ -187,7 +192,7 @@ fn letters(dataset: &Dataset, block: &BlockGet) -> Result<Arc<str>, ExecutorErro
     let pieces = entry.pieces([Field::Value(0)]);
     let keys = pieces.iter().map(|piece| entry.key(dataset.entry.id, source.id, *piece).to_bytes().into());
     let keys: Vec<bytes::Bytes> = keys.collect();
-    for ((piece, key), value) in pieces.iter().zip(&keys).zip(dataset.storage.batch_get_blocking(&keys)?) {
+    for ((piece, key), value) in pieces.iter().zip(&keys).zip(dataset.store.blocks.values(&keys)?) {
         let missing = || ExecutorError::Missing { key: HexKey(key.to_vec()), named_by: "an index page" };
         reader.insert(*piece, value.ok_or_else(missing)?);
     }

@@ -47,11 +47,6 @@ impl Samples {
         Self { names: Arc::new(StringArray::from_iter_values(names)), sources }
     }
 
-    /// Returns each name once.
-    pub(crate) fn names(&self) -> &ArrayRef {
-        &self.names
-    }
-
     /// The samples of the rows of a source, by their places in the names that come with them.
     pub(crate) fn of_groups(
         &self,

@@ -2,11 +2,13 @@
 
 mod calls;
 mod decode;
+mod display;
 mod dynamic_regions;
 mod feature;
 mod files;
 mod genotypes;
 mod merge;
+mod narrowing;
 mod read;
 mod read_columns;
 mod read_metrics;
@@ -15,7 +17,7 @@ mod sorted;
 mod stream;
 mod zones;
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use datafusion::{
     common::{
@@ -26,7 +28,7 @@ use datafusion::{
     execution::{SendableRecordBatchStream, TaskContext},
     physical_expr::{EquivalenceProperties, PhysicalExpr, ScalarFunctionExpr, expressions::Column},
     physical_plan::{
-        DisplayAs, DisplayFormatType, ExecutionPlan, Partitioning, PlanProperties,
+        ExecutionPlan, Partitioning, PlanProperties,
         execution_plan::{Boundedness, EmissionType, SchedulingType, apply_expression_roots},
         metrics::{ExecutionPlanMetricsSet, MetricsSet},
         projection::{ProjectionExec, ProjectionExpr},
@@ -34,16 +36,22 @@ use datafusion::{
     },
 };
 use genomdb_layout::block::Field;
-use genomdb_planner::{BlockGet, GetCounts, Pruning, count_gets, functions::PLACE_OF_CONTIG};
+use genomdb_planner::{BlockGet, Pruning, count_gets, functions::PLACE_OF_CONTIG};
 
-use crate::{columns::Origin, dataset::Dataset, usage::Usage};
-pub(crate) use calls::retain_samples;
+use crate::{
+    columns::Origin,
+    dataset::Dataset,
+    join_names::JoinNames,
+    selection::{Selection, Survey},
+    usage::Usage,
+};
 pub(crate) use dynamic_regions::DynamicRegions;
 pub(crate) use genotypes::Wanted;
+pub(crate) use narrowing::narrowed_below;
 use read::{ReadPlan, Stage};
 pub(crate) use read_columns::ReadColumns;
 pub(crate) use samples::of_one_picked;
-pub(crate) use zones::retain_zones;
+pub(crate) use zones::{retain_zones, zone_predicate};
 
 /// Below this many blocks a scan is not worth dividing.
 const PARTITION_BLOCKS_MIN: usize = 8;
@@ -56,10 +64,8 @@ const SAMPLED_BLOCKS: usize = 4;
 #[derive(Clone, Debug)]
 pub struct TableScanExec {
     dataset: Arc<Dataset>,
-    pruning: Pruning,
-    /// The blocks that are left, of which [`TableScanExec::blocks`] are read.
-    blocks: Arc<Vec<BlockGet>>,
-    counts: GetCounts,
+    selection: Selection,
+    survey: Arc<Survey>,
     /// Conditions on a row, over the table's schema; all of them hold for every row that is shown.
     filters: Vec<Arc<dyn PhysicalExpr>>,
     /// The number of leading filters that cannot fail. Each of the others sees only rows that passed those before it.
@@ -72,19 +78,21 @@ pub struct TableScanExec {
     ordered: bool,
     target_partitions: usize,
     dynamic: Option<DynamicRegions>,
+    /// The columns of which joins above need only some names.
+    join_names: Vec<(Origin, JoinNames)>,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
 }
 
 impl TableScanExec {
-    /// Plans the reading of `blocks`, which `pruning` left.
+    /// Plans the reading of a selection.
     pub(crate) fn try_new(
-        dataset: Arc<Dataset>,
-        (pruning, blocks, counts): (Pruning, Vec<BlockGet>, GetCounts),
+        (selection, survey): (Selection, Survey),
         (filters, safe_filters): (Vec<Arc<dyn PhysicalExpr>>, usize),
         projection: Option<&[usize]>,
         (limit, target_partitions): (Option<usize>, usize),
     ) -> Result<Self> {
+        let dataset = Arc::clone(&selection.dataset);
         let all: Vec<usize> = (0..dataset.columns.schema.fields().len()).collect();
         let schema = Arc::new(dataset.columns.schema.project(projection.unwrap_or(&all))?);
         let output = projection.unwrap_or(&all).iter().map(|&index| {
@@ -94,15 +102,15 @@ impl TableScanExec {
         let mut scan = Self {
             output: output.collect(),
             dataset,
-            pruning,
-            blocks: Arc::new(blocks),
-            counts,
+            selection,
+            survey: Arc::new(survey),
             filters,
             safe_filters,
             limit,
             ordered: false,
             target_partitions,
             dynamic: None,
+            join_names: Vec::new(),
             properties: Arc::new(properties(EquivalenceProperties::new(schema), 1)),
             metrics: ExecutionPlanMetricsSet::new(),
         };
@@ -110,17 +118,44 @@ impl TableScanExec {
         Ok(scan)
     }
 
-    /// Returns the blocks that are read: up to the limit, if every row of them is shown in their order.
+    /// Whether [`TableScanExec::blocks`] are all that are read.
+    fn is_listed(&self) -> bool {
+        self.survey.is_complete
+    }
+
+    /// Whether the running query may narrow the selection.
+    fn is_dynamic(&self) -> bool {
+        self.dynamic.is_some() || !self.join_names.is_empty()
+    }
+
+    /// Returns the number of blocks that are read, or an estimate.
+    fn block_count(&self) -> usize {
+        let all = self.survey.counts.blocks;
+        match self.limit {
+            _ if self.is_listed() => self.blocks().len(),
+            Some(limit) if self.filters.is_empty() && !self.is_dynamic() => {
+                let rows = (self.survey.counts.records / all.max(1) as u64).max(1) as usize;
+                all.min(limit.div_ceil(rows).saturating_add(if self.merges() {
+                    self.selection.source_count()
+                } else {
+                    0
+                }))
+            }
+            _ => all,
+        }
+    }
+
+    /// Returns the listed blocks that are read: up to the limit, if every row of them is shown in their order.
     fn blocks(&self) -> &[BlockGet] {
-        let is_whole = self.filters.is_empty() && self.dynamic.is_none() && !self.merges();
-        let Some(limit) = self.limit.filter(|_| is_whole) else { return &self.blocks };
+        let is_whole = self.filters.is_empty() && !self.is_dynamic() && !self.merges();
+        let Some(limit) = self.limit.filter(|_| is_whole) else { return &self.survey.blocks };
         let mut before = 0;
-        let wanted = self.blocks.iter().take_while(|block| {
+        let wanted = self.survey.blocks.iter().take_while(|block| {
             let is_wanted = before < limit;
             before += block.records as usize;
             is_wanted
         });
-        self.blocks.get(..wanted.count()).unwrap_or_default()
+        self.survey.blocks.get(..wanted.count()).unwrap_or_default()
     }
 
     /// Whether the rows of several blocks are merged into one order of places.
@@ -146,16 +181,21 @@ impl TableScanExec {
         if self.dataset.files.is_some() {
             return Ok(self.dataset.entry.sources.iter().map(|source| source.bytes).sum());
         }
-        Ok(self.block_bytes()?.saturating_mul(self.blocks().len() as u64))
+        Ok(self.block_bytes()?.saturating_mul(self.block_count() as u64))
     }
 
     /// Returns the number of rows that the scan reads.
     pub(crate) fn rows(&self) -> u64 {
-        self.blocks().iter().map(|block| u64::from(block.records)).sum()
+        let listed: u64 = self.blocks().iter().map(|block| u64::from(block.records)).sum();
+        if self.is_listed() {
+            listed
+        } else {
+            (listed / self.blocks().len().max(1) as u64).saturating_mul(self.block_count() as u64)
+        }
     }
 
     fn set_partitions(&mut self) {
-        let worthwhile = self.blocks().len() / PARTITION_BLOCKS_MIN;
+        let worthwhile = self.block_count() / PARTITION_BLOCKS_MIN;
         let partitions = if self.ordered { 1 } else { worthwhile.clamp(1, self.target_partitions.max(1)) };
         self.properties = Arc::new(properties(self.properties.eq_properties.clone(), partitions));
     }
@@ -193,6 +233,17 @@ impl TableScanExec {
         let mut scan = self.fresh();
         scan.dynamic = Some(regions);
         scan
+    }
+
+    /// The same scan for only the sources in which a column may have a name that a join finds; `None` if there is
+    /// nothing to leave out.
+    pub(crate) fn with_join_names(&self, column: &Origin, names: &JoinNames) -> Option<Self> {
+        let has_choice = self.selection.source_count() > 1 || self.dataset.has_calls();
+        (has_choice && self.dataset.files.is_none()).then(|| {
+            let mut scan = self.fresh();
+            scan.join_names.push((column.clone(), names.clone()));
+            scan
+        })
     }
 
     fn fresh(&self) -> Self {
@@ -259,7 +310,7 @@ impl TableScanExec {
         let stages = stages.chain(guarded.iter().map(|filter| vec![Arc::clone(filter)]));
         let output: Vec<_> = self.output.iter().map(|output| Arc::clone(&output.expr)).collect();
         let block_bytes = self.block_bytes()?;
-        let selective = self.pruning.regions.is_some() || self.filters.is_empty();
+        let selective = self.selection.pruning.regions.is_some() || self.filters.is_empty();
         Ok(ReadPlan {
             dataset: Arc::clone(&self.dataset),
             stages: stages.map(|filters| self.stage(&filters)).collect::<Result<_>>()?,
@@ -282,42 +333,6 @@ fn properties(equivalences: EquivalenceProperties, partitions: usize) -> PlanPro
         Boundedness::Bounded,
     )
     .with_scheduling_type(SchedulingType::Cooperative)
-}
-
-impl DisplayAs for TableScanExec {
-    fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let GetCounts { index_pages, index_pages_known, blocks_known, .. } = self.counts;
-        let columns = self.read_columns().map_err(|_| fmt::Error)?;
-        let (gets, bytes) = self.count_gets(self.blocks(), &columns);
-        write!(f, "TableScanExec: table={}", self.dataset.entry.name)?;
-        if let Some(files) = &self.dataset.files {
-            write!(f, ", read={}", files.access(self.pruning.regions.as_ref()))?;
-        }
-        if let Some(regions) = &self.pruning.regions {
-            write!(f, ", regions=[{}]", crate::explain::regions(regions, &self.dataset.entry.contigs))?;
-        }
-        let is_stored = self.dataset.files.is_none();
-        if is_stored && self.has_places() {
-            write!(f, ", index_pages={index_pages} of {index_pages_known}")?;
-        }
-        if is_stored {
-            write!(f, ", blocks={} of {blocks_known}, gets={gets}, bytes={bytes}", self.blocks().len())?;
-        }
-        write!(f, ", columns=[{}]", columns.names(&self.dataset.columns).join(", "))?;
-        let output: Vec<_> = self.output.iter().map(ToString::to_string).collect();
-        write!(f, ", output=[{}]", output.join(", "))?;
-        if !self.filters.is_empty() {
-            let filters: Vec<_> = self.filters.iter().map(ToString::to_string).collect();
-            write!(f, ", filters=[{}]", filters.join(" AND "))?;
-        }
-        if let Some(limit) = self.limit {
-            write!(f, ", limit={limit}")?;
-        }
-        if self.dynamic.is_some() {
-            write!(f, ", regions_from_join=true")?;
-        }
-        if self.ordered && is_stored && self.has_places() { write!(f, ", order=genome") } else { Ok(()) }
-    }
 }
 
 impl ExecutionPlan for TableScanExec {
@@ -349,8 +364,8 @@ impl ExecutionPlan for TableScanExec {
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
         if partition == 0 {
-            let known = self.counts.blocks_known;
-            Usage::of(&context).plan_blocks(self.blocks().len() as u64, known);
+            let known = self.survey.counts.blocks_known;
+            Usage::of(&context).plan_blocks(self.block_count() as u64, known);
         }
         match &self.dataset.files {
             Some(files) => files::execute(self, files, &context),
@@ -371,13 +386,13 @@ impl ExecutionPlan for TableScanExec {
         if self.dataset.files.is_some() {
             return Ok(Arc::new(statistics));
         }
-        let rows = usize::try_from(self.counts.records).unwrap_or(usize::MAX);
+        let rows = usize::try_from(self.survey.counts.records).unwrap_or(usize::MAX);
         let rows = self.limit.map_or(rows, |limit| rows.min(limit));
         let partitions = self.properties.partitioning.partition_count();
         let whole = args.partition().is_none() || partitions == 1;
-        // Every block was kept, and nothing in it is left out: the index root knows the count.
-        statistics.num_rows = match self.filters.is_empty() && self.dynamic.is_none() && whole {
-            true if self.pruning == Pruning::default() => Precision::Exact(rows),
+        // Every block was kept, and nothing in it is left out: the catalog knows the count.
+        statistics.num_rows = match self.filters.is_empty() && !self.is_dynamic() && whole {
+            true if self.selection.pruning == Pruning::default() => Precision::Exact(rows),
             _ => Precision::Inexact(if whole { rows } else { rows / partitions }),
         };
         Ok(Arc::new(statistics))

@@ -34,6 +34,7 @@ use crate::{
     genome_order::GenomeOrderRule,
     interval_join::IntervalJoinRule,
     interval_operator::IntervalPlanner,
+    join_names::JoinNamesRule,
     large_limit::LargeLimitRule,
     memory::{NodeMemory, QueryMemory},
     projection_pushdown::GuardedProjectionPushdown,
@@ -266,6 +267,7 @@ fn rules() -> Vec<Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule 
     // The interval join comes before streams are divided among the operators, so that it takes part in that.
     let place = rules.iter().position(|rule| rule.name() == "join_selection").map_or(0, |place| place + 1);
     rules.insert(place, Arc::new(IntervalJoinRule));
+    rules.insert(place + 1, Arc::new(JoinNamesRule));
     let guarded: Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule + Send + Sync> =
         Arc::new(GuardedProjectionPushdown::default());
     rules.iter_mut().filter(|rule| rule.name() == guarded.name()).for_each(|rule| *rule = guarded.clone());

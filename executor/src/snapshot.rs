@@ -12,19 +12,18 @@ use genomdb_layout::{
     key::TableId,
 };
 use genomdb_planner::{FILES, HeaderTable, References, TableMetadata, TableName, Tables};
-use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
 use crate::{
     SYSTEM_DATASET, SystemTable,
-    cache::Cache,
     columns::View,
     contig_names::headers,
     dataset::Dataset,
-    files::{LinesOf, OpenedFile, QueryFiles},
+    files::{OpenedFile, QueryFiles},
     header_table::header_table,
     information_schema,
     references::SnapshotReferences,
+    store::Store,
     table::StoredTable,
 };
 
@@ -32,24 +31,15 @@ use crate::{
 #[derive(Debug)]
 pub(crate) struct Snapshot {
     catalog: Arc<Catalog>,
-    storage: Storage,
-    cache: Arc<Cache>,
-    lines: LinesOf,
-    /// The datasets, by table and by the form in which a query sees it.
-    datasets: Mutex<HashMap<(TableId, View), Arc<Dataset>>>,
+    store: Store,
+    /// The datasets, by table and by the form in which a query sees it. Earlier versions of a table are in datasets of
+    /// the catalog with other names.
+    datasets: Mutex<HashMap<(String, TableId, View), Arc<Dataset>>>,
 }
 
 impl Snapshot {
-    pub(crate) fn new(
-        catalog: Arc<Catalog>,
-        (storage, cache, lines): (Storage, Arc<Cache>, LinesOf),
-    ) -> Self {
-        Self { catalog, storage, cache, lines, datasets: Mutex::default() }
-    }
-
-    /// Returns the store, and what reading it takes.
-    fn store(&self) -> (Storage, Arc<Cache>, LinesOf) {
-        (self.storage.clone(), Arc::clone(&self.cache), self.lines)
+    pub(crate) fn new(catalog: Arc<Catalog>, store: Store) -> Self {
+        Self { catalog, store, datasets: Mutex::default() }
     }
 
     pub(crate) fn catalog(&self) -> &Catalog {
@@ -58,16 +48,19 @@ impl Snapshot {
 
     pub(crate) fn dataset(&self, entry: &TableEntry, view: View) -> Arc<Dataset> {
         let mut datasets = self.datasets.lock();
-        let dataset = datasets.entry((entry.id, view)).or_insert_with(|| {
+        let dataset = datasets.entry((entry.dataset.clone(), entry.id, view)).or_insert_with(|| {
             let reference = self.catalog.reference_of(entry).cloned();
-            Arc::new(Dataset::new((Arc::new(entry.clone()), reference), self.store(), view, None))
+            let shared = self.catalog.tables.iter().find(|table| std::ptr::eq(&***table, entry)).cloned();
+            let entry = shared.unwrap_or_else(|| Arc::new(entry.clone()));
+            let store = (self.store.clone(), Arc::clone(&self.catalog.indexes));
+            Arc::new(Dataset::new((entry, reference), store, view, None))
         });
         Arc::clone(dataset)
     }
 
     /// Returns the dataset of files that are read where they lie.
     fn of_files(&self, OpenedFile { table, entry, .. }: OpenedFile, view: View) -> Arc<Dataset> {
-        Arc::new(Dataset::new((entry, None), self.store(), view, Some(table)))
+        Arc::new(Dataset::new((entry, None), (self.store.clone(), Arc::default()), view, Some(table)))
     }
 }
 
@@ -125,7 +118,9 @@ impl Tables for SnapshotTables<'_> {
             let headers = match header {
                 // The catalog itself has the samples.
                 HeaderTable::Samples => Vec::new(),
-                HeaderTable::ReadGroups | HeaderTable::Programs => headers(&entry, &self.snapshot.storage)?,
+                HeaderTable::ReadGroups | HeaderTable::Programs => {
+                    headers(&entry, &self.snapshot.store.storage)?
+                }
             };
             (entry, headers)
         };

@@ -15,10 +15,7 @@ use datafusion::{
 use genomdb_layout::catalog::TableKind;
 use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, TableName, can_fail};
 
-use crate::{
-    dataset::Dataset,
-    scan::{TableScanExec, retain_samples, retain_zones},
-};
+use crate::{dataset::Dataset, scan::TableScanExec, selection::Selection};
 
 /// A table of one catalog version.
 #[derive(Debug)]
@@ -109,27 +106,13 @@ impl TableProvider for StoredTable {
             self.dataset.columns.reading_less(state.create_physical_expr(filter.clone(), &schema)?)
         });
         let filters = filters.collect::<Result<Vec<_>>>()?;
-        let (dataset, selecting) = (Arc::clone(&self.dataset), pruning.clone());
+        let selection = Selection::new(Arc::clone(&self.dataset), pruning).filtered(&filters, safe.len())?;
         // The first query of a table reads index pages.
-        let selected = SpawnedTask::spawn_blocking(move || dataset.select(&selecting)).await;
-        let (mut blocks, mut counts) = selected.map_err(|error| exec_datafusion_err!("{error}"))??;
-        if self.dataset.has_calls() {
-            retain_samples(&self.dataset, filters.get(..safe.len()).unwrap_or_default(), &mut blocks)?;
-        }
-        if self.pushdown {
-            retain_zones(&self.dataset.columns.schema, &filters, &mut blocks)?;
-        }
-        counts.blocks = blocks.len();
-        counts.records = blocks.iter().map(|block| u64::from(block.records)).sum();
+        let surveyed =
+            SpawnedTask::spawn_blocking(move || selection.survey().map(|survey| (selection, survey))).await;
+        let surveyed = surveyed.map_err(|error| exec_datafusion_err!("{error}"))??;
         let partitions = state.config().target_partitions();
-        let dataset = Arc::clone(&self.dataset);
-        let scan = TableScanExec::try_new(
-            dataset,
-            (pruning, blocks, counts),
-            (filters, safe.len()),
-            projection,
-            (limit, partitions),
-        )?;
+        let scan = TableScanExec::try_new(surveyed, (filters, safe.len()), projection, (limit, partitions))?;
         Ok(Arc::new(scan))
     }
 }

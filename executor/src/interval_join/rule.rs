@@ -13,11 +13,8 @@ use datafusion::{
     physical_plan::{
         ExecutionPlan,
         aggregates::AggregateExec,
-        coop::CooperativeExec,
-        filter::FilterExec,
         joins::HashJoinExec,
         projection::ProjectionExec,
-        repartition::RepartitionExec,
         statistics::{StatisticsArgs, StatisticsContext},
     },
 };
@@ -31,7 +28,7 @@ use super::{
 };
 use crate::{
     columns::Origin,
-    scan::{DynamicRegions, TableScanExec},
+    scan::{DynamicRegions, TableScanExec, narrowed_below},
     session::pushdown,
 };
 
@@ -180,45 +177,11 @@ fn narrowed(
     let [contig] = place.keys.as_slice() else { return Ok(None) };
     match [contig, &place.start, &place.end].map(column) {
         [Some(chrom), Some(start), Some(end)] if place.end_add == 0 => {
-            descend(plan, [chrom, start, end], regions)
+            let interval = [Origin::Contig, Origin::Stored(Field::Start), Origin::Stored(Field::End)];
+            narrowed_below(plan, [chrom, start, end], column, &|scan, origins| {
+                (origins == interval.each_ref()).then(|| scan.with_dynamic_regions(regions.clone()))
+            })
         }
         _ => Ok(None),
-    }
-}
-
-fn descend(
-    plan: &Arc<dyn ExecutionPlan>,
-    columns: [usize; 3],
-    regions: &DynamicRegions,
-) -> Result<Option<Arc<dyn ExecutionPlan>>> {
-    if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
-        let place = [Origin::Contig, Origin::Stored(Field::Start), Origin::Stored(Field::End)];
-        let is_interval = columns.map(|index| scan.origin(index)) == place.each_ref().map(Some);
-        // A limit counts rows before the join.
-        return Ok((is_interval && scan.fetch().is_none())
-            .then(|| Arc::new(scan.with_dynamic_regions(regions.clone())) as Arc<dyn ExecutionPlan>));
-    }
-    let below = if let Some(projection) = plan.downcast_ref::<ProjectionExec>() {
-        columns.map(|index| projection.expr().get(index).and_then(|expr| column(&expr.expr)))
-    } else if plan.is::<CooperativeExec>() || plan.is::<RepartitionExec>() {
-        columns.map(Some)
-    } else if let Some(filter) = plan.downcast_ref::<FilterExec>() {
-        if filter.fetch().is_some() {
-            return Ok(None);
-        }
-        columns.map(|index| match filter.projection() {
-            Some(projection) => projection.get(index).copied(),
-            None => Some(index),
-        })
-    } else {
-        return Ok(None);
-    };
-    let inputs = plan.children();
-    let ([Some(chrom), Some(start), Some(end)], [input]) = (below, inputs.as_slice()) else {
-        return Ok(None);
-    };
-    match descend(input, [chrom, start, end], regions)? {
-        Some(input) => Ok(Some(crate::genome_order::with_input(plan, input)?)),
-        None => Ok(None),
     }
 }

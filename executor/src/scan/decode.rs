@@ -42,7 +42,7 @@ pub(super) fn column(
             let Some(summary) = dataset.source(source) else {
                 return Ok(internal_err!("a row has no source")?);
             };
-            return Ok(Arc::new((dataset.lines)(&dataset.entry, summary, reader, rows)?));
+            return Ok(Arc::new((dataset.store.lines)(&dataset.entry, summary, reader, rows)?));
         }
         Some(Origin::Source) => {
             return constant(i32::try_from(source).ok(), rows.len(), &dataset.source_names);
@@ -111,7 +111,7 @@ fn kept(
     let Some(name) = source.map(|source| (source.id, reader.entry().number, field)) else {
         return decode(rows);
     };
-    let cache = &dataset.cache.columns;
+    let cache = &dataset.store.cache.columns;
     if let Some(whole) = cache.get(&name) {
         if rows.is_all() {
             return Ok(whole);

@@ -87,8 +87,8 @@ async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>, warnings: Warning
         fields.insert(Field::Ordinal);
     }
     let wanted = match &regions {
-        Some(regions) => scan.pruning.narrowed(regions.clone()).regions,
-        None => scan.pruning.regions.clone(),
+        Some(regions) => scan.selection.pruning.narrowed(regions.clone()).regions,
+        None => scan.selection.pruning.regions.clone(),
     };
     let filters = scan.filters.get(..scan.safe_filters).filter(|_| !scan.has_places()).unwrap_or_default();
     let keep = keep_blocks(&scan.dataset.columns.schema, filters)?;

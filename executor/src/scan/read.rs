@@ -120,8 +120,7 @@ impl ReadPlan {
     ) -> Result<Vec<BlockRows>> {
         let _timer = metrics.time.timer();
         let blocks = gets.iter().map(|get| self.begin(get)).collect::<Result<Vec<_>>>()?;
-        let storage = &self.dataset.storage;
-        let get = |keys: &[Bytes]| Ok(storage.batch_get_blocking(keys).map_err(ExecutorError::from)?);
+        let get = |keys: &[Bytes]| Ok(self.dataset.store.blocks.values(keys).map_err(ExecutorError::from)?);
         self.read_blocks(blocks, &get, regions, metrics)
     }
 

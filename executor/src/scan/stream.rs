@@ -21,7 +21,7 @@ use datafusion::{
         stream::RecordBatchStreamAdapter,
     },
 };
-use futures::{Stream, StreamExt, TryStreamExt};
+use futures::{Stream, StreamExt, TryStreamExt, stream::BoxStream};
 use genomdb_genome::RegionSet;
 use genomdb_planner::BlockGet;
 
@@ -31,7 +31,10 @@ use super::{
     read::{BlockRows, ReadPlan},
     read_metrics::ReadMetrics,
 };
-use crate::usage::Usage;
+use crate::{
+    selection::{BlockCursor, Selection},
+    usage::Usage,
+};
 
 /// The most blocks of a unit of work.
 const UNIT_BLOCKS_MAX: usize = 16;
@@ -43,18 +46,14 @@ const DECODED_FACTOR: usize = 4;
 /// Blocks that are read ahead may take one part in this many of the memory.
 const AHEAD_PART: usize = 4;
 
-/// Some blocks that are read in one go.
+/// Some blocks that are read in one go, and the regions to which their rows are narrowed.
 struct Unit {
-    blocks: Range<usize>,
-    bytes: u64,
-}
-
-/// The blocks that a partition reads, and the regions to which its rows are narrowed.
-struct Work {
-    blocks: Arc<Vec<BlockGet>>,
-    units: Vec<Unit>,
+    blocks: Vec<BlockGet>,
     regions: Option<Arc<RegionSet>>,
 }
+
+/// The blocks of a partition, some at a time.
+type Blocks = BoxStream<'static, Result<Vec<BlockGet>>>;
 
 pub(super) fn execute(
     scan: &TableScanExec,
@@ -76,14 +75,13 @@ pub(super) fn execute(
         }
         _ => depth,
     };
-    let partitions = scan.properties().output_partitioning().partition_count();
-    let work = {
-        let (scan, block_bytes) = (scan.clone(), plan.block_bytes);
-        async move { work(scan, partition, partitions, block_bytes).await }
-    };
+    let fitting = usize::try_from(UNIT_BYTES_MAX / plan.block_bytes.max(1)).unwrap_or(UNIT_BLOCKS_MAX);
+    let unit_blocks = if scan.limit.is_some() { 1 } else { fitting.clamp(1, UNIT_BLOCKS_MAX) };
+    let units =
+        futures::stream::once(units(scan.clone(), partition, unit_blocks, memory.new_empty())).try_flatten();
     let reading = Reading { plan: Arc::clone(&plan), metrics, memory: Arc::new(memory) };
     let is_merged = plan.keys.is_some();
-    let blocks = futures::stream::once(work).map_ok(move |work| reading.units(work, depth)).try_flatten();
+    let blocks = reading.read(units, depth);
     let schema = scan.schema();
     let rows = if is_merged {
         merged(schema, blocks.boxed(), scan.limit, Arc::clone(context)).boxed()
@@ -111,25 +109,60 @@ pub(super) fn limited(
     }
 }
 
-/// Decides which blocks a partition reads. This happens at the first poll, when a join above has set its
-/// regions.
-async fn work(scan: TableScanExec, partition: usize, partitions: usize, block_bytes: u64) -> Result<Work> {
+/// Decides which blocks a partition reads. This happens at the first poll, when joins above have set their regions and
+/// names.
+async fn units(
+    scan: TableScanExec,
+    partition: usize,
+    unit_blocks: usize,
+    memory: MemoryReservation,
+) -> Result<impl Stream<Item = Result<Unit>> + Send> {
+    let partitions = scan.properties().output_partitioning().partition_count();
     let regions = scan.dynamic.as_ref().and_then(|regions| regions.regions(&scan.dataset.entry.contigs));
-    let blocks = match &regions {
-        None => {
-            let share = share(scan.blocks(), partition, partitions);
-            let units = units(share, block_bytes, scan.limit.is_some());
-            return Ok(Work { blocks: Arc::clone(&scan.blocks), units, regions: None });
-        }
-        Some(regions) => {
-            let (dataset, pruning) = (Arc::clone(&scan.dataset), scan.pruning.narrowed(regions.clone()));
-            let selected = SpawnedTask::spawn_blocking(move || dataset.select(&pruning)).await;
-            Arc::new(selected.map_err(|error| exec_datafusion_err!("{error}"))??.0)
-        }
+    let mut selection = regions.iter().cloned().fold(scan.selection.clone(), Selection::within);
+    for (column, names) in &scan.join_names {
+        selection = names.get().iter().fold(selection, |selection, names| selection.named(column, names));
+    }
+    let listed = |blocks: &[BlockGet]| {
+        let own = blocks.get(share(blocks, partition, partitions)).unwrap_or_default();
+        futures::stream::iter([Ok(own.to_vec())]).boxed()
     };
-    let share = share(&blocks, partition, partitions);
-    let units = units(share, block_bytes, scan.limit.is_some());
-    Ok(Work { blocks, units, regions: regions.map(Arc::new) })
+    let streamed = |selection| match scan.merges() {
+        true => streamed(BlockCursor::by_place(selection), memory),
+        false => streamed(BlockCursor::by_source(selection, (partition, partitions)), memory),
+    };
+    // Partitions may see the names or not, so that only a cursor divides the blocks alike for all of them.
+    let blocks = if !scan.join_names.is_empty() {
+        streamed(selection)
+    } else if regions.is_some() {
+        let surveyed =
+            SpawnedTask::spawn_blocking(move || selection.survey().map(|survey| (survey, selection))).await;
+        let (survey, selection) = surveyed.map_err(|error| exec_datafusion_err!("{error}"))??;
+        if survey.is_complete { listed(&survey.blocks) } else { streamed(selection) }
+    } else if scan.is_listed() {
+        listed(scan.blocks())
+    } else {
+        streamed(selection)
+    };
+    let regions = regions.map(Arc::new);
+    let units = blocks.map_ok(move |blocks| {
+        let units = blocks
+            .chunks(unit_blocks)
+            .map(|blocks| Ok(Unit { blocks: blocks.to_vec(), regions: regions.clone() }));
+        futures::stream::iter(units.collect::<Vec<_>>())
+    });
+    Ok(units.try_flatten())
+}
+
+/// Reads the index off the reactor, as far as blocks are asked for.
+fn streamed(cursor: BlockCursor, memory: MemoryReservation) -> Blocks {
+    let blocks = futures::stream::try_unfold((cursor, memory), |(mut cursor, memory)| async move {
+        let next = SpawnedTask::spawn_blocking(move || (cursor.next_blocks(), cursor)).await;
+        let (blocks, cursor) = next.map_err(|error| exec_datafusion_err!("{error}"))?;
+        memory.resize(cursor.memory_bytes());
+        Ok(blocks?.map(|blocks| (blocks, (cursor, memory))))
+    });
+    blocks.boxed()
 }
 
 /// The blocks of a partition: a stretch of the genome with about as many records as any other's.
@@ -150,17 +183,6 @@ fn share(blocks: &[BlockGet], partition: usize, partitions: usize) -> Range<usiz
     first.unwrap_or(0)..end
 }
 
-fn units(share: Range<usize>, block_bytes: u64, limited: bool) -> Vec<Unit> {
-    let fitting = usize::try_from(UNIT_BYTES_MAX / block_bytes.max(1)).unwrap_or(UNIT_BLOCKS_MAX);
-    let size = if limited { 1 } else { fitting.clamp(1, UNIT_BLOCKS_MAX) };
-    let starts = share.clone().step_by(size);
-    let unit = |start: usize| {
-        let blocks = start..share.end.min(start + size);
-        Unit { bytes: block_bytes * blocks.len() as u64, blocks }
-    };
-    starts.map(unit).collect()
-}
-
 struct Reading {
     plan: Arc<ReadPlan>,
     metrics: ReadMetrics,
@@ -174,23 +196,22 @@ pub(super) struct UnitRows {
 }
 
 impl Reading {
-    fn units(
-        &self,
-        work: Work,
+    fn read(
+        self,
+        units: impl Stream<Item = Result<Unit>> + Send + 'static,
         depth: usize,
-    ) -> impl Stream<Item = Result<UnitRows>> + Send + 'static + use<> {
-        let (plan, metrics, memory) =
-            (Arc::clone(&self.plan), self.metrics.clone(), Arc::clone(&self.memory));
-        let Work { blocks, units, regions } = work;
-        let tasks = futures::stream::iter(units).map(move |unit| {
-            let (plan, metrics, regions) = (Arc::clone(&plan), metrics.clone(), regions.clone());
-            let (blocks, memory) = (Arc::clone(&blocks), memory.new_empty());
+    ) -> impl Stream<Item = Result<UnitRows>> + Send + 'static {
+        let Self { plan, metrics, memory } = self;
+        let tasks = units.map(move |unit| {
+            let (plan, metrics, memory) = (Arc::clone(&plan), metrics.clone(), memory.new_empty());
             async move {
+                let Unit { blocks, regions } = unit?;
+                let bytes =
+                    usize::try_from(plan.block_bytes).unwrap_or(usize::MAX).saturating_mul(blocks.len());
                 // The query cannot go on without this memory: operators that spill give way.
-                memory.grow(usize::try_from(unit.bytes).unwrap_or(usize::MAX).saturating_mul(DECODED_FACTOR));
+                memory.grow(bytes.saturating_mul(DECODED_FACTOR));
                 let task = SpawnedTask::spawn_blocking(move || {
-                    let gets = blocks.get(unit.blocks).unwrap_or_default();
-                    let rows = plan.read(gets, regions.as_deref(), &metrics)?;
+                    let rows = plan.read(&blocks, regions.as_deref(), &metrics)?;
                     memory.resize(rows.iter().map(|rows| rows.batch.get_array_memory_size()).sum());
                     Ok(UnitRows { blocks: rows, memory })
                 });

@@ -21,40 +21,19 @@ use genomdb_layout::{
 };
 use genomdb_planner::{BlockGet, FloatGuard};
 
-/// Keeps the blocks that may hold a row which passes all filters (PLAN-1: the rows are still tested).
+/// Keeps the blocks of a page that may hold a row which passes (PLAN-1: the rows are still tested).
 pub(crate) fn retain_zones(
     schema: &SchemaRef,
-    filters: &[Arc<dyn PhysicalExpr>],
+    predicate: &PruningPredicate,
+    page: &IndexPage,
     blocks: &mut Vec<BlockGet>,
 ) -> Result<()> {
-    if filters.is_empty() || blocks.iter().all(|block| block.page.zones().is_empty()) {
-        return Ok(());
+    if !page.zones().is_empty() {
+        let summaries = (0..page.len()).filter_map(|number| page.summary(number));
+        let rows: Vec<_> = summaries.map(|summary| summary.records.into()).collect();
+        let may_hold = predicate.prune(&Zones { schema, zones: page.zones(), rows: &rows })?;
+        blocks.retain(|block| may_hold.get(block.index).copied().unwrap_or(true));
     }
-    let Some(predicate) = predicate(schema, filters)? else { return Ok(()) };
-    let mut latest: Option<(Arc<IndexPage>, Vec<bool>)> = None;
-    let mut kept = Vec::with_capacity(blocks.len());
-    for block in blocks.drain(..) {
-        let may_hold = match &latest {
-            Some((page, may_hold)) if Arc::ptr_eq(page, &block.page) => may_hold.get(block.index).copied(),
-            _ => {
-                let may_hold = match block.page.zones().is_empty() {
-                    true => Vec::new(),
-                    false => {
-                        let summaries = (0..block.page.len()).filter_map(|number| block.page.summary(number));
-                        let rows: Vec<_> = summaries.map(|summary| summary.records.into()).collect();
-                        predicate.prune(&Zones { schema, zones: block.page.zones(), rows: &rows })?
-                    }
-                };
-                let found = may_hold.get(block.index).copied();
-                latest = Some((Arc::clone(&block.page), may_hold));
-                found
-            }
-        };
-        if may_hold.unwrap_or(true) {
-            kept.push(block);
-        }
-    }
-    *blocks = kept;
     Ok(())
 }
 
@@ -63,7 +42,7 @@ pub(crate) fn keep_blocks(
     schema: &SchemaRef,
     filters: &[Arc<dyn PhysicalExpr>],
 ) -> Result<Option<KeepBlocks>> {
-    let Some(predicate) = predicate(schema, filters)? else { return Ok(None) };
+    let Some(predicate) = zone_predicate(schema, filters)? else { return Ok(None) };
     let schema = Arc::clone(schema);
     Ok(Some(Arc::new(move |zones, rows| {
         // An expression may fail for a bound, although it is evaluated for no such row.
@@ -71,7 +50,11 @@ pub(crate) fn keep_blocks(
     })))
 }
 
-fn predicate(schema: &SchemaRef, filters: &[Arc<dyn PhysicalExpr>]) -> Result<Option<PruningPredicate>> {
+/// Returns the test of zones for all filters; `None` if it would keep all blocks.
+pub(crate) fn zone_predicate(
+    schema: &SchemaRef,
+    filters: &[Arc<dyn PhysicalExpr>],
+) -> Result<Option<PruningPredicate>> {
     let predicate = PruningPredicateBuilder::new()
         .with_file_schema(Arc::clone(schema))
         .try_build(comparing_nan(conjunction(filters.iter().cloned()))?)?;

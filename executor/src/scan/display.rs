@@ -1,0 +1,61 @@
+//! A scan in EXPLAIN.
+
+use std::fmt;
+
+use datafusion::physical_plan::{DisplayAs, DisplayFormatType};
+use genomdb_planner::GetCounts;
+
+use super::TableScanExec;
+
+impl DisplayAs for TableScanExec {
+    fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let GetCounts { index_pages, index_pages_known, blocks_known, .. } = self.survey.counts;
+        let columns = self.read_columns().map_err(|_| fmt::Error)?;
+        let (gets, bytes) = self.count_gets(self.blocks(), &columns);
+        write!(f, "TableScanExec: table={}", self.dataset.entry.name)?;
+        if let Some(files) = &self.dataset.files {
+            write!(f, ", read={}", files.access(self.selection.pruning.regions.as_ref()))?;
+        }
+        if let Some(regions) = &self.selection.pruning.regions {
+            write!(f, ", regions=[{}]", crate::explain::regions(regions, &self.dataset.entry.contigs))?;
+        }
+        let is_stored = self.dataset.files.is_none();
+        let (sources, sources_known) = (self.selection.source_count(), self.dataset.entry.sources.len());
+        if sources < sources_known {
+            write!(f, ", sources={sources} of {sources_known}")?;
+        }
+        if is_stored && self.has_places() {
+            write!(f, ", index_pages={index_pages} of {index_pages_known}")?;
+        }
+        if is_stored {
+            let blocks = self.block_count();
+            let scaled = |count: u64| u128::from(count) * blocks as u128 / self.blocks().len().max(1) as u128;
+            write!(
+                f,
+                ", blocks={blocks} of {blocks_known}, gets={}, bytes={}",
+                scaled(gets as u64),
+                scaled(bytes)
+            )?;
+        }
+        if !self.is_listed() {
+            write!(f, ", estimated=true")?;
+        }
+        write!(f, ", columns=[{}]", columns.names(&self.dataset.columns).join(", "))?;
+        let output: Vec<_> = self.output.iter().map(ToString::to_string).collect();
+        write!(f, ", output=[{}]", output.join(", "))?;
+        if !self.filters.is_empty() {
+            let filters: Vec<_> = self.filters.iter().map(ToString::to_string).collect();
+            write!(f, ", filters=[{}]", filters.join(" AND "))?;
+        }
+        if let Some(limit) = self.limit {
+            write!(f, ", limit={limit}")?;
+        }
+        if !self.join_names.is_empty() {
+            write!(f, ", sources_from_join=true")?;
+        }
+        if self.dynamic.is_some() {
+            write!(f, ", regions_from_join=true")?;
+        }
+        if self.ordered && is_stored && self.has_places() { write!(f, ", order=genome") } else { Ok(()) }
+    }
+}

@@ -1,0 +1,55 @@
+//! Finds the scan that the key columns of a join come from.
+
+use std::sync::Arc;
+
+use datafusion::{
+    common::Result,
+    physical_expr::PhysicalExpr,
+    physical_plan::{
+        ExecutionPlan, coop::CooperativeExec, filter::FilterExec, projection::ProjectionExec,
+        repartition::RepartitionExec,
+    },
+};
+
+use super::TableScanExec;
+use crate::{columns::Origin, genome_order::with_input};
+
+/// A function that returns a scan which reads less, given the origins of some of its columns.
+type Narrow<'a, const N: usize> = dyn Fn(&TableScanExec, [&Origin; N]) -> Option<TableScanExec> + 'a;
+
+/// Returns the plan with a narrowed scan, if the `columns` of its output come from one unchanged.
+///
+/// `column` returns the column that a projected expression leaves unchanged.
+pub(crate) fn narrowed_below<const N: usize>(
+    plan: &Arc<dyn ExecutionPlan>,
+    columns: [usize; N],
+    column: fn(&Arc<dyn PhysicalExpr>) -> Option<usize>,
+    narrow: &Narrow<'_, N>,
+) -> Result<Option<Arc<dyn ExecutionPlan>>> {
+    // A limit counts rows before the join.
+    if plan.fetch().is_some() {
+        return Ok(None);
+    }
+    if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
+        let narrowed = all(columns.map(|index| scan.origin(index))).and_then(|origins| narrow(scan, origins));
+        return Ok(narrowed.map(|scan| Arc::new(scan) as _));
+    }
+    let below = if let Some(projection) = plan.downcast_ref::<ProjectionExec>() {
+        columns.map(|index| projection.expr().get(index).and_then(|expr| column(&expr.expr)))
+    } else if plan.is::<CooperativeExec>() || plan.is::<RepartitionExec>() {
+        columns.map(Some)
+    } else if let Some(filter) = plan.downcast_ref::<FilterExec>() {
+        columns.map(|index| {
+            filter.projection().as_ref().map_or(Some(index), |projection| projection.get(index).copied())
+        })
+    } else {
+        return Ok(None);
+    };
+    let inputs = plan.children();
+    let (Some(below), [input]) = (all(below), inputs.as_slice()) else { return Ok(None) };
+    narrowed_below(input, below, column, narrow)?.map(|input| with_input(plan, input)).transpose()
+}
+
+fn all<T, const N: usize>(items: [Option<T>; N]) -> Option<[T; N]> {
+    items.into_iter().collect::<Option<Vec<T>>>()?.try_into().ok()
+}

@@ -1,0 +1,140 @@
+//! The blocks that a scan reads. Few are listed when the query is planned; many are found as the scan advances.
+
+mod cursor;
+mod sources;
+
+use std::{collections::HashSet, sync::Arc};
+
+pub(crate) use cursor::BlockCursor;
+use datafusion::{
+    common::Result, physical_optimizer::pruning::PruningPredicate, physical_plan::PhysicalExpr,
+};
+use genomdb_genome::RegionSet;
+use genomdb_planner::{BlockGet, GetCounts, Pruning};
+
+use crate::{columns::Origin, dataset::Dataset, scan::zone_predicate};
+
+/// The most blocks that are listed.
+const LISTED_MAX: usize = 4096;
+
+/// The conditions on the blocks of a table.
+#[derive(Clone, Debug)]
+pub(crate) struct Selection {
+    pub(crate) dataset: Arc<Dataset>,
+    pub(crate) pruning: Pruning,
+    /// The sources that may have rows, by their places in the table.
+    sources: Arc<[usize]>,
+    /// The samples whose calls may be rows, if not all.
+    samples: Option<Arc<HashSet<String>>>,
+    zones: Option<Arc<PruningPredicate>>,
+}
+
+/// The blocks of a selection, as far as planning reads the index.
+#[derive(Debug, Default)]
+pub(crate) struct Survey {
+    /// All blocks in order of their places, or else some of them.
+    pub(crate) blocks: Vec<BlockGet>,
+    /// Whether these are all.
+    pub(crate) is_complete: bool,
+    /// Estimates, unless the list is complete or nothing is pruned.
+    pub(crate) counts: GetCounts,
+}
+
+impl Selection {
+    /// Selects the blocks that `pruning` leaves.
+    pub(crate) fn new(dataset: Arc<Dataset>, pruning: Pruning) -> Self {
+        let sources = (0..dataset.entry.sources.len()).collect();
+        Self { dataset, pruning, sources, samples: None, zones: None }
+    }
+
+    /// Also leaves out the sources, samples and zones in which no row passes the filters; the first `safe` ones cannot
+    /// fail. PLAN-1: the remaining rows are still tested.
+    pub(crate) fn filtered(mut self, filters: &[Arc<dyn PhysicalExpr>], safe: usize) -> Result<Self> {
+        if self.dataset.files.is_some() || filters.is_empty() {
+            return Ok(self);
+        }
+        if !self.dataset.has_places() {
+            self.zones = zone_predicate(&self.dataset.columns.schema, filters)?.map(Arc::new);
+        } else if let Some(passing) =
+            sources::passing(&self.dataset, filters.get(..safe).unwrap_or_default())?
+        {
+            self.sources = passing.sources.into();
+            self.samples = self.dataset.has_calls().then(|| Arc::new(passing.samples));
+        }
+        Ok(self)
+    }
+
+    /// Narrows to rows that also overlap `regions`.
+    pub(crate) fn within(self, regions: RegionSet) -> Self {
+        Self { pruning: self.pruning.narrowed(regions), ..self }
+    }
+
+    /// Narrows to the sources in which a column of source or sample names may have one of the `names`.
+    pub(crate) fn named(mut self, column: &Origin, names: &HashSet<String>) -> Self {
+        let has_name = |place: &usize| {
+            self.dataset.source(*place).is_some_and(|source| match column {
+                Origin::Source => names.contains(&source.name),
+                _ => source.samples.iter().any(|sample| names.contains(sample)),
+            })
+        };
+        self.sources = self.sources.iter().copied().filter(has_name).collect();
+        if *column == Origin::SampleOfCall {
+            let is_wanted =
+                |name: &&String| self.samples.as_ref().is_none_or(|wanted| wanted.contains(*name));
+            self.samples = Some(Arc::new(names.iter().filter(is_wanted).cloned().collect()));
+        }
+        self
+    }
+
+    /// Returns the number of sources that are read.
+    pub(crate) fn source_count(&self) -> usize {
+        self.sources.len()
+    }
+
+    /// Reads the index until all blocks are listed, or they turn out to be many. Blocks.
+    pub(crate) fn survey(&self) -> Result<Survey> {
+        let mut survey = Survey { is_complete: true, ..Survey::default() };
+        if self.dataset.files.is_some() {
+            return Ok(survey);
+        }
+        let mut all = self.dataset.counts_of(self.sources.iter().copied());
+        let is_whole = self.pruning == Pruning::default() && self.zones.is_none() && self.samples.is_none();
+        let enough = if is_whole && all.blocks > LISTED_MAX { 0 } else { LISTED_MAX };
+        let mut cursor = BlockCursor::by_source(self.clone(), (0, 1)).caching();
+        while survey.is_complete
+            && let Some(blocks) = cursor.next_blocks()?
+        {
+            survey.blocks.extend(blocks);
+            survey.is_complete = survey.blocks.len() <= enough;
+        }
+        let seen = cursor.counts();
+        let known = self.dataset.counts_of(0..self.dataset.entry.sources.len());
+        let records: u64 = survey.blocks.iter().map(|block| u64::from(block.records)).sum();
+        let found =
+            GetCounts { index_pages: seen.index_pages, blocks: survey.blocks.len(), records, ..known };
+        all.blocks += seen.blocks_unsummarized as usize;
+        survey.counts = match survey.is_complete {
+            true => found,
+            false if is_whole => GetCounts {
+                index_pages: all.index_pages_known,
+                blocks: all.blocks,
+                records: all.records,
+                ..known
+            },
+            false => scaled(found, all.records as f64 / seen.rows_passed.max(1) as f64),
+        };
+        survey.counts.index_pages_known += seen.pages_unsummarized;
+        survey.counts.blocks_known += seen.blocks_unsummarized;
+        if self.sources.len() > 1 {
+            survey.blocks.sort_by_key(BlockGet::order);
+        }
+        Ok(survey)
+    }
+}
+
+fn scaled(counts: GetCounts, factor: f64) -> GetCounts {
+    let scale = |count: u64| (count as f64 * factor.max(1.0)) as u64;
+    let (index_pages, blocks) =
+        (scale(counts.index_pages as u64) as usize, scale(counts.blocks as u64) as usize);
+    GetCounts { index_pages, blocks, records: scale(counts.records), ..counts }
+}

@@ -1,0 +1,18 @@
+//! The store as queries read it.
+
+use std::sync::Arc;
+
+use genomdb_storage::{Storage, ValueStore};
+
+use crate::{cache::Cache, files::LinesOf};
+
+/// The store, with all that reading its tables takes.
+#[derive(Clone, Debug)]
+pub(crate) struct Store {
+    /// Has the catalog, the indexes and the headers.
+    pub(crate) storage: Storage,
+    /// Has the blocks, wherever they are.
+    pub(crate) blocks: Arc<dyn ValueStore>,
+    pub(crate) cache: Arc<Cache>,
+    pub(crate) lines: LinesOf,
+}
