@@ -9,3 +9,11 @@ pub(crate) async fn ended<T>(work: JoinHandle<T>) -> Option<T> {
         Err(failure) => failure.try_into_panic().map_or(None, |panic| std::panic::resume_unwind(panic)),
     }
 }
+
+/// Runs work that blocks on a thread for it.
+pub(crate) async fn off_reactor<T: Send + 'static, E: Into<crate::QueryError> + Send + 'static>(
+    work: impl FnOnce() -> Result<T, E> + Send + 'static,
+) -> Result<T, crate::QueryError> {
+    let done = ended(tokio::task::spawn_blocking(work)).await;
+    done.ok_or_else(|| crate::QueryError::invalid("the node is shutting down"))?.map_err(Into::into)
+}

@@ -5,8 +5,10 @@ pub(crate) mod copy_to;
 pub(crate) mod create;
 pub(crate) mod describe;
 pub(crate) mod drop;
+mod history;
 pub(crate) mod insert;
 pub(crate) mod kill;
+pub(crate) mod maintain;
 pub(crate) mod set;
 pub(crate) mod show;
 
@@ -33,6 +35,7 @@ pub fn told(statement: &Statement, session: &Session, catalog: &Catalog) -> Stri
         ast::Statement::Insert(insert) => ("INSERT", rows(&insert.table)),
         ast::Statement::Create(create) => (create::done(&create.kind), rows(&create.name)),
         ast::Statement::Drop(drop) => (drop::done(&drop.kind), None),
+        ast::Statement::Maintain(maintain) => (maintain::done(&maintain.kind), None),
         _ => ("DONE", None),
     };
     rows.map_or_else(|| done.to_owned(), |rows| format!("{done} {rows}"))

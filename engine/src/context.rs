@@ -8,14 +8,13 @@ use genomdb_executor::{Prepared, QueryOptions};
 use genomdb_grammar::ast::Query;
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, QueryRecords};
 use genomdb_planner::Parameters;
+use genomdb_storage::Storage;
 
 use crate::{
     Answer, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
     Statement, absent,
     admission::{Lane, Permit},
-    blocking::ended,
-    catalog::Pin,
-    load::CancelOnDrop,
+    catalog::{Pin, retain},
     query,
 };
 
@@ -73,6 +72,11 @@ impl<'a> Context<'a> {
             return Err(error);
         }
         query::run(self).await.map_err(|error| absent::explain(storage, statement.error(error)))
+    }
+
+    /// Pins the catalog that the statement reads.
+    pub(crate) async fn pin(&self) -> Result<Pin, QueryError> {
+        self.node.pin_catalog(self.statement).await
     }
 
     /// Plans a query of the statement.
@@ -139,23 +143,20 @@ impl<'a> Context<'a> {
     /// Loads the records that a query wrote, unless the statement is stopped.
     pub(crate) async fn load_records(&self, records: QueryRecords) -> Result<(), QueryError> {
         self.session.require(Role::Writer, "an ingest")?;
+        self.write(move |storage, cancel| {
+            genomdb_loader::load_records(storage, records, cancel)?.into_iter().for_each(retain);
+            Ok(())
+        })
+        .await
+    }
+
+    /// Runs work that writes and blocks, unless the statement is stopped.
+    pub(crate) async fn write<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Storage, &CancelToken) -> Result<T, LoadError> + Send + 'static,
+    ) -> Result<T, QueryError> {
         let cancel = CancelToken::new();
-        let load = async {
-            let running = self.node.begin_load(&cancel).await?;
-            let stop_when_dropped = CancelOnDrop::new(&cancel);
-            let (storage, catalogs, watched) =
-                (self.node.storage().clone(), self.node.catalogs_shared(), cancel.clone());
-            let work = tokio::task::spawn_blocking(move || {
-                let _running = running;
-                let replaced = genomdb_loader::load_records(&storage, records, &watched)?;
-                replaced.into_iter().for_each(|garbage| catalogs.delete_when_unread(garbage));
-                Ok(())
-            });
-            let loaded = ended(work).await.unwrap_or(Err(LoadError::Cancelled));
-            stop_when_dropped.ended();
-            loaded
-        };
-        self.registration.write(&cancel, load).await
+        self.registration.write(&cancel, self.node.run_writer(&cancel, work)).await
     }
 
     /// Loads a file, unless the statement is stopped.

@@ -1,5 +1,6 @@
 //! Files that statements name: who may read which, and those that are open.
 
+mod bucket;
 mod credentials;
 mod download;
 mod listing;
@@ -35,6 +36,7 @@ use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
 use crate::{Interruption, QueryError, Registration};
+pub(crate) use bucket::open_bucket;
 use remote_url::RemoteUrl;
 pub(crate) use remote_url::{escaped, is_url, redacted};
 pub(crate) use upload::Upload;

@@ -60,12 +60,12 @@ impl Node {
             genomdb_loader::IngestRequest { dataset, table, mode, schema, name, file: None, config };
         // `None` is the end; a channel that closes without it belongs to a future that was dropped.
         let (sender, mut receiver) = mpsc::channel(BATCHES_WAITING_MAX);
-        let (storage, catalogs, watched) = (self.storage().clone(), self.catalogs_shared(), cancel.clone());
+        let (storage, watched) = (self.storage().clone(), cancel.clone());
         let work = tokio::task::spawn_blocking(move || {
             let _running = running;
             let mut next = || receiver.blocking_recv().unwrap_or(Err(LoadError::Cancelled));
             let mut report = genomdb_loader::ingest(&storage, &request, &mut next, &watched)?;
-            report.garbage.take().into_iter().for_each(|garbage| catalogs.delete_when_unread(garbage));
+            report.garbage.take().into_iter().for_each(crate::catalog::retain);
             Ok(report)
         });
         let failed = tokio::select! {
@@ -75,6 +75,7 @@ impl Node {
         };
         let result: Result<IngestReport, LoadError> = ended(work).await.unwrap_or(Err(LoadError::Cancelled));
         stop_when_dropped.ended();
+        self.compact_if_due();
         match (failed, result) {
             (Some(error), Err(LoadError::Cancelled)) => Err(error.into()),
             // The same request was sent twice at the same time, and the other one was faster.

@@ -10,6 +10,7 @@ mod absent;
 mod accounts;
 mod admission;
 mod answer;
+pub mod backup;
 mod blocking;
 mod catalog;
 mod command;
@@ -37,6 +38,7 @@ mod session;
 mod statement;
 mod system;
 mod token;
+mod upkeep;
 
 pub use accounts::{Account, AccountError, Accounts, REVOKED_WITHIN};
 pub use admission::{AdmissionConfig, Busy};
@@ -47,7 +49,7 @@ pub use context::Context;
 pub use error::{ErrorClass, Existence, OpenError, QueryError, QueryErrorKind};
 pub use export::ExportRequest;
 pub use files::file_within;
-pub use genomdb_executor::Config as ExecutorConfig;
+pub use genomdb_executor::{ByteCount, Config as ExecutorConfig};
 /// Words, spans and carets, for programs that show a text to its writer.
 pub use genomdb_grammar as grammar;
 pub use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Phase as LoadPhase, Progress};

@@ -128,20 +128,15 @@ pub(crate) async fn run_with(
     };
     let load = request.to_loader(source, node.loader_config());
     let label = request.label();
-    let (storage, observer, watched) = (node.storage().clone(), observer.clone(), cancel.clone());
-    let (metrics, catalogs) = (node.queries().metrics(), node.catalogs_shared());
+    let (observer, metrics) = (observer.clone(), node.queries().metrics());
     let (_counted, began) = (metrics.load_begins(), Instant::now());
-    let running = node.begin_load(cancel).await?;
-    let stop_when_dropped = CancelOnDrop::new(cancel);
-    let work = tokio::task::spawn_blocking(move || {
-        let _running = running;
+    let work = node.run_writer(cancel, move |storage, cancel| {
         let report = |progress| observer.loading(&label, &progress);
-        let (report, replaced) = genomdb_loader::load_with(&storage, load, options, &report, &watched)?;
-        replaced.into_iter().for_each(|garbage| catalogs.delete_when_unread(garbage));
+        let (report, replaced) = genomdb_loader::load_with(storage, load, options, &report, cancel)?;
+        replaced.into_iter().for_each(crate::catalog::retain);
         Ok(report)
     });
-    let result = ended(work).await.unwrap_or(Err(LoadError::Cancelled));
-    stop_when_dropped.ended();
+    let result = work.await;
     metrics.load_ended(began.elapsed(), &result);
     result
 }

@@ -12,7 +12,7 @@ use datafusion::scalar::ScalarValue;
 use genomdb_executor::Executor;
 use genomdb_formats::Source;
 use genomdb_layout::catalog::{Catalog, SourceSummary};
-use genomdb_loader::{CancelToken, Garbage, LoadError, LoadOptions, LoadReport};
+use genomdb_loader::{CancelToken, Garbage, LoadError, LoadOptions, LoadReport, TieredStore, VersionPin};
 use genomdb_planner::Parameters;
 use genomdb_storage::{ClusterNode, Freshness, Storage, StorageError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -21,13 +21,14 @@ use crate::{
     Accounts, Answer, Config, Context, LoadRequest, Observer, OpenError, Prepared, QueryError, Session,
     Statement, absent,
     admission::Admission,
-    blocking::ended,
-    catalog::{CatalogStore, Pin},
-    files::{DataFiles, lines_of},
+    blocking::off_reactor,
+    catalog::{CatalogStore, Pin, retain},
+    files::{DataFiles, lines_of, open_bucket},
     heavy::HeavyThreads,
     load,
     queries::Queries,
     query,
+    upkeep::Upkeep,
 };
 
 /// How many loads may run at once; more wait.
@@ -59,7 +60,8 @@ const LOADS_MAX: u32 = 16;
 #[derive(Debug)]
 pub struct Node {
     storage: Storage,
-    catalogs: Arc<CatalogStore>,
+    catalogs: CatalogStore,
+    pub(crate) upkeep: Upkeep,
     /// With the settings that sessions begin with.
     executor: Executor,
     loader: genomdb_loader::Config,
@@ -162,17 +164,24 @@ impl Node {
         let mut queries = config.executor.clone();
         // A question leaves nothing in a folder that is not there, or belongs to somebody else.
         let is_there = loader.spill_folder.parent().is_some_and(|data| data.try_exists().unwrap_or(false));
+        let mut cache = None;
         if is_there && !storage.is_looking_on() {
             queries.spill_folder.clone_from(&loader.spill_folder);
+            // Only in a data directory does VACUUM find the cache.
+            cache = (loader.spill_folder != config.loader.spill_folder)
+                .then(|| loader.spill_folder.with_file_name("cache"));
         }
-        let executor = Executor::new(scanned, queries).map_err(OpenError::Session)?.with_lines(lines_of);
+        genomdb_loader::configure_archives(&storage, open_bucket, cache);
+        let executor = Executor::new(scanned.clone(), queries).map_err(OpenError::Session)?;
+        let executor = executor.with_lines(lines_of).with_blocks(Arc::new(TieredStore(scanned)));
         let executor = with_settings(executor, &config.settings)?;
         let users = config.users.iter().map(|(user, settings)| {
             Ok::<_, OpenError>((user.clone(), with_settings(executor.clone(), settings)?))
         });
         let users = users.collect::<Result<_, _>>()?;
         Ok(Self {
-            catalogs: Arc::new(CatalogStore::new(storage.clone())),
+            catalogs: CatalogStore::new(storage.clone()),
+            upkeep: Upkeep::default(),
             executor,
             loads: Arc::new(Semaphore::new(LOADS_MAX as usize)),
             load_folders: config.load_folders.clone(),
@@ -296,12 +305,10 @@ impl Node {
     /// the same.
     pub async fn close(&self) -> Result<(), OpenError> {
         // Nobody closes the semaphore, so every permit comes back.
+        self.upkeep.stop();
         let _all = self.loads.acquire_many(LOADS_MAX).await;
-        let catalogs = self.catalogs.clone();
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || catalogs.collect()).await {
-            // It lies in nobody's way, and the next load looks for it.
-            tracing::warn!(%error, "dropped rows were not deleted");
-        }
+        let storage = self.storage.clone();
+        let _released = tokio::task::spawn_blocking(move || VersionPin::release(&storage)).await;
         Ok(self.storage.close().await?)
     }
 
@@ -361,17 +368,12 @@ impl Node {
         self.storage.batch_get(vec![key.into()]).await.map(drop)
     }
 
-    pub(crate) async fn pin_catalog(&self) -> Result<Pin, QueryError> {
-        self.catalogs.pin().await
+    pub(crate) async fn pin_catalog(&self, statement: &Statement) -> Result<Pin, QueryError> {
+        self.catalogs.pin(statement).await
     }
 
     pub(crate) fn catalogs(&self) -> &CatalogStore {
         &self.catalogs
-    }
-
-    /// The same, for work that outlives the statement.
-    pub(crate) fn catalogs_shared(&self) -> Arc<CatalogStore> {
-        Arc::clone(&self.catalogs)
     }
 
     /// Returns the executor with the settings that the sessions of a user begin with.
@@ -416,15 +418,35 @@ impl Node {
         }
     }
 
-    /// Runs a drop off the reactor, and deletes what it left as soon as nobody reads it.
+    /// Runs a drop off the reactor, and leaves its data to the retention time.
     pub(crate) async fn drop_rows(
         &self,
         drop: impl FnOnce(&Storage) -> Result<Garbage, LoadError> + Send + 'static,
     ) -> Result<(), QueryError> {
         let storage = self.storage.clone();
-        let catalogs = self.catalogs.clone();
-        let work = move || drop(&storage).map(|garbage| catalogs.delete_when_unread(garbage));
-        let dropped = ended(tokio::task::spawn_blocking(work)).await;
-        Ok(dropped.ok_or_else(|| QueryError::invalid("the node is shutting down"))??)
+        off_reactor(move || drop(&storage).map(retain)).await
+    }
+
+    /// Runs work that writes, when its turn comes; dropping the future cancels it.
+    pub(crate) async fn run_writer<T: Send + 'static>(
+        &self,
+        cancel: &CancelToken,
+        work: impl FnOnce(&Storage, &CancelToken) -> Result<T, LoadError> + Send + 'static,
+    ) -> Result<T, LoadError> {
+        let running = self.begin_load(cancel).await?;
+        let stop_when_dropped = load::CancelOnDrop::new(cancel);
+        let (storage, watched) = (self.storage.clone(), cancel.clone());
+        let work = tokio::task::spawn_blocking(move || {
+            let _running = running;
+            work(&storage, &watched)
+        });
+        let done = crate::blocking::ended(work).await.unwrap_or(Err(LoadError::Cancelled));
+        stop_when_dropped.ended();
+        done
+    }
+
+    /// Returns a turn to write if one is free now.
+    pub(crate) fn try_begin_load(&self) -> Option<OwnedSemaphorePermit> {
+        self.loads.clone().try_acquire_owned().ok()
     }
 }

@@ -70,6 +70,7 @@ async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
         ast::Statement::Set(set) => command::set::set(context.session, set),
         ast::Statement::Reset(reset) => command::set::reset(context.session, reset),
         ast::Statement::Kill(kill) => command::kill::run(context, kill),
+        ast::Statement::Maintain(maintain) => command::maintain::run(context, maintain).await,
     };
     answer.map(Begun::Answer)
 }
@@ -79,7 +80,7 @@ async fn rows(context: &mut Context<'_>, query: &ast::Query) -> Result<Begun, Qu
     if let Some(timeout) = context.session.query_options().timeout.limit() {
         context.registration.set_timeout(timeout);
     }
-    let pin = context.node.pin_catalog().await?;
+    let pin = context.pin().await?;
     let prepared = context.prepare(&pin, query)?;
     Ok(Begun::Rows(context.start_once(&prepared, pin).await?))
 }
@@ -129,8 +130,8 @@ pub async fn prepare(node: &Node, session: &Session, statement: &Statement) -> R
     let ast::Statement::Query(query) = &statement.ast else {
         return Err(QueryError::at(statement.ast.at().0, "only a query can be prepared"));
     };
-    let catalog = node.catalog().await?;
-    let plan = session.executor().prepare(&catalog, query, &statement.text)?;
+    let pin = node.pin_catalog(statement).await?;
+    let plan = session.executor().prepare(pin.catalog(), query, &statement.text)?;
     Ok(Prepared { statement: statement.clone(), plan })
 }
 
@@ -214,7 +215,7 @@ impl Prepared {
         context: &mut Context<'_>,
         parameters: Option<ParamValues>,
     ) -> Result<Started, QueryError> {
-        let pin = context.node.pin_catalog().await?;
+        let pin = context.pin().await?;
         let renewed;
         let prepared = if pin.catalog().version == self.plan.catalog().version {
             self
@@ -241,7 +242,7 @@ async fn explain(context: &mut Context<'_>, explain: &ast::Explain) -> Result<Be
         verbose: explain.verbose,
         format: explain.format.as_ref().map(explain_format).transpose()?,
     };
-    let pin = context.node.pin_catalog().await?;
+    let pin = context.pin().await?;
     let text = &context.statement.text;
     let prepared =
         context.session.executor_for(&context.registration).explain(pin.catalog(), query, text, &request)?;

@@ -252,6 +252,7 @@ fn needed(statement: &ast::Statement) -> Role {
         // The owner of the query is checked later.
         | ast::Statement::Kill(_) => Role::Reader,
         ast::Statement::Create(_) | ast::Statement::Drop(_) | ast::Statement::Insert(_) => Role::Writer,
+        ast::Statement::Maintain(maintain) => crate::command::maintain::role(&maintain.kind),
         ast::Statement::Copy(_) => Role::Admin,
     }
 }

@@ -143,6 +143,7 @@ impl Statement {
                     | ast::Statement::Insert(_)
                     | ast::Statement::Drop(_)
                     | ast::Statement::Copy(_)
+                    | ast::Statement::Maintain(_)
             )
     }
 

@@ -4,6 +4,7 @@ mod call;
 mod data_type;
 mod expression;
 mod literal;
+mod maintain;
 mod operators;
 mod pipe;
 mod query;

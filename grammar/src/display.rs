@@ -1,6 +1,7 @@
 //! Writes the canonical text of a tree, which parses to the same tree.
 
 mod expression;
+mod maintain;
 mod query;
 mod statement;
 

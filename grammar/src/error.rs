@@ -195,8 +195,25 @@ const FOREIGN: &[(&str, &str)] = &[
 ];
 
 const STATEMENTS: &[&str] = &[
-    "SELECT", "WITH", "VALUES", "FROM", "TABLE", "CREATE", "DROP", "INSERT", "COPY", "SHOW", "DESCRIBE",
-    "EXPLAIN", "SET", "RESET", "KILL",
+    "SELECT",
+    "WITH",
+    "VALUES",
+    "FROM",
+    "TABLE",
+    "CREATE",
+    "DROP",
+    "INSERT",
+    "COPY",
+    "SHOW",
+    "DESCRIBE",
+    "EXPLAIN",
+    "SET",
+    "RESET",
+    "KILL",
+    "VACUUM",
+    "UNDROP",
+    "ARCHIVE",
+    "UNARCHIVE",
 ];
 
 fn not_a_statement(text: &str, found: Option<String>, span: Span) -> ParseError {

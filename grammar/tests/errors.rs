@@ -88,7 +88,7 @@ fn misspelt_words_are_guessed() {
     check(
         "CREATE TABEL t TYPE READS",
         expect![[r#"
-        error: unexpected `TABEL`, expected DATASET, EXTERNAL, OR or REFERENCE
+        error: unexpected `TABEL`, expected DATASET, EXTERNAL, OR, REFERENCE or SNAPSHOT
          --> line 1, column 8
           |
         1 | CREATE TABEL t TYPE READS

@@ -8,7 +8,7 @@ use datafusion::{
     datasource::{ViewTable, cte_worktable::CteWorkTable, provider_as_source},
     execution::SessionState,
     logical_expr::{
-        AggregateUDF, HigherOrderUDF, LogicalPlan, ScalarUDF, TableSource, WindowUDF,
+        AggregateUDF, HigherOrderUDF, LogicalPlan, LogicalPlanBuilder, ScalarUDF, TableSource, WindowUDF,
         planner::{ContextProvider, ExprPlanner, RelationPlanner, TypePlanner},
         simplify::SimplifyContext,
     },
@@ -20,7 +20,7 @@ use datafusion::{
 };
 
 use genomdb_grammar::{
-    ast::{ColumnDefinition, Query, Statement},
+    ast::{ColumnDefinition, Moment, Query, Statement},
     suggest,
 };
 
@@ -189,6 +189,8 @@ struct Context<'a> {
     tables: &'a dyn Tables,
     /// The number of views around the query.
     depth: usize,
+    /// The moment of the view around the query, at which it reads its tables.
+    moment: Option<Moment>,
     naming: Naming,
     binder: Arc<Binder>,
     operators: Arc<[Arc<dyn ExprPlanner>]>,
@@ -203,7 +205,7 @@ impl<'a> Context<'a> {
         let own: [Arc<dyn RelationPlanner>; 2] =
             [Arc::new(Sampling), Arc::new(BoundTableFunctions::new(Arc::clone(&binder)))];
         let relations = own.into_iter().chain(state.relation_planners().iter().cloned()).collect();
-        Self { state, tables, depth: 0, naming, binder, operators, relations }
+        Self { state, tables, depth: 0, moment: None, naming, binder, operators, relations }
     }
 }
 
@@ -238,7 +240,7 @@ impl Context<'_> {
             return Vec::new();
         }
         let tables = TableName::all_of(query, text).into_iter().filter(|table| table.dataset != FILES);
-        let sources = tables.filter_map(|table| self.tables.table(&table));
+        let sources = tables.filter_map(|table| self.tables.table(&self.current(table)));
         let schemas: Vec<SchemaRef> = sources.map(|source| source.schema()).collect();
         let has = |name: &str| schemas.iter().any(|schema| schema.index_of(name).is_ok());
         names.into_iter().filter(|(name, place)| has(name) && !has(place)).map(|(name, _)| name).collect()
@@ -265,7 +267,22 @@ impl Context<'_> {
         Ok(self.binder.annotate(&name.written(), table, &metadata))
     }
 
-    fn view(&self, text: &str) -> Result<Arc<dyn TableSource>> {
+    /// Returns the name of a table at the moment of the query.
+    fn current(&self, name: TableName) -> TableName {
+        match &self.moment {
+            Some(moment) => name.as_of(moment),
+            None => name,
+        }
+    }
+
+    /// Returns the table of an earlier view's query as a scan under the name of that version.
+    fn earlier(&self, name: TableName) -> Result<Arc<dyn TableSource>> {
+        let name = TableReference::partial(name.dataset, name.name);
+        let scan = LogicalPlanBuilder::scan(name.clone(), self.get_table_source(name)?, None)?.build()?;
+        Ok(provider_as_source(Arc::new(ViewTable::new(scan, None))))
+    }
+
+    fn view(&self, name: &TableName, text: &str) -> Result<Arc<dyn TableSource>> {
         if self.depth == VIEW_DEPTH_MAX {
             return plan_err!("views are nested more than {VIEW_DEPTH_MAX} deep");
         }
@@ -275,6 +292,7 @@ impl Context<'_> {
         let (operators, relations) = (Arc::clone(&self.operators), Arc::clone(&self.relations));
         let inner = Context {
             depth: self.depth + 1,
+            moment: name.moment().map(|(_, moment)| moment),
             binder: Arc::clone(&self.binder),
             operators,
             relations,
@@ -308,7 +326,7 @@ fn external(error: impl std::error::Error + Send + Sync + 'static) -> DataFusion
 impl ContextProvider for Context<'_> {
     fn get_table_source(&self, name: TableReference) -> Result<Arc<dyn TableSource>> {
         if let Some(header) = name.catalog().and_then(HeaderTable::of_catalog) {
-            let wanted = TableName::new(name.schema(), name.table());
+            let wanted = self.current(TableName::new(name.schema(), name.table()));
             if let Some(table) = self.tables.header(header, &wanted)? {
                 return Ok(table);
             }
@@ -326,14 +344,17 @@ impl ContextProvider for Context<'_> {
             return self.annotated(&wanted, self.tables.file(name.table())?);
         }
         if name.catalog().is_none_or(|catalog| catalog == CATALOG) {
+            if self.moment.is_some() && wanted.moment().is_none() {
+                return self.earlier(self.current(wanted));
+            }
             if let Some(table) = self.tables.table(&wanted) {
                 return self.annotated(&wanted, table);
             }
             if let Some(text) = self.tables.view(&wanted) {
-                return self.view(&text);
+                return self.view(&wanted, &text);
             }
         }
-        let written = name.to_string();
+        let written = if wanted.moment().is_some() { wanted.to_string() } else { name.to_string() };
         let known = self.tables.names();
         let shown: Vec<String> = known.iter().map(TableName::to_string).collect();
         let near = suggest(&written, shown.iter().map(String::as_str));

@@ -7,7 +7,7 @@ use std::fmt;
 
 use datafusion::sql::{parser, resolve::resolve_table_references};
 use genomdb_grammar::{
-    ast::{Name, Query},
+    ast::{Moment, Name, Query},
     is_reserved,
 };
 
@@ -21,6 +21,9 @@ pub const CATALOG: &str = "genomdb";
 
 /// The dataset to which files belong that are read where they lie; their names are their addresses.
 pub const FILES: &str = "file:";
+
+/// Stands between a dataset and a moment. The earlier version of a table is in the dataset of both.
+const AS_OF: &str = "\u{a0}AS OF ";
 
 /// Returns the name by which a query knows the columns of a file: `sample` for `runs/sample.sorted.bam`.
 pub(crate) fn name_of_file(address: &str) -> String {
@@ -53,8 +56,36 @@ impl TableName {
         }
     }
 
+    /// Returns the name of the table's version at a moment. Files, and names with a moment, stay as they are.
+    #[must_use]
+    pub fn as_of(self, moment: &Moment) -> Self {
+        if self.dataset == FILES || self.moment().is_some() {
+            return self;
+        }
+        let moment = match moment {
+            Moment::Version(version) => format!("VERSION {version}"),
+            Moment::Timestamp(time) => format!("TIMESTAMP {time}"),
+            Moment::Snapshot(name) => format!("SNAPSHOT {name}"),
+        };
+        Self { dataset: format!("{}{AS_OF}{moment}", self.dataset), name: self.name }
+    }
+
+    /// Splits the name of an earlier version into the plain name and the moment.
+    pub fn moment(&self) -> Option<(Self, Moment)> {
+        let (dataset, moment) = self.dataset.split_once(AS_OF)?;
+        let moment = match moment.split_once(' ')? {
+            ("VERSION", version) => Moment::Version(version.parse().ok()?),
+            ("TIMESTAMP", time) => Moment::Timestamp(time.to_owned()),
+            (_, name) => Moment::Snapshot(name.to_owned()),
+        };
+        Some((Self::new(Some(dataset), &self.name), moment))
+    }
+
     /// The name as a statement has to write it.
     pub fn written(&self) -> String {
+        if let Some((plain, moment)) = self.moment() {
+            return format!("{} AS OF {moment}", plain.written());
+        }
         if self.dataset == FILES {
             return format!("'{}'", self.name.replace('\'', "''"));
         }
@@ -73,15 +104,23 @@ impl TableName {
 
     /// Returns the tables that a query reads, also through views.
     pub fn read_by(catalog: &Catalog, query: &Query, text: &str) -> BTreeSet<Self> {
+        Self::through_views(catalog, Self::all_of(query, text))
+    }
+
+    /// Replaces the names of views by those of the tables that they read.
+    pub fn through_views(catalog: &Catalog, mut waiting: Vec<Self>) -> BTreeSet<Self> {
         let (mut tables, mut views) = (BTreeSet::new(), BTreeSet::new());
-        let mut waiting = Self::all_of(query, text);
         while let Some(name) = waiting.pop() {
             match catalog.view(&name.dataset, &name.name) {
                 Some(view) if views.insert(name.clone()) => {
                     if let Ok(genomdb_grammar::ast::Statement::Query(query)) =
                         genomdb_grammar::parse(&view.text)
                     {
-                        waiting.extend(Self::all_of(&query, &view.text));
+                        let read = Self::all_of(&query, &view.text).into_iter();
+                        match name.moment() {
+                            Some((_, moment)) => waiting.extend(read.map(|read| read.as_of(&moment))),
+                            None => waiting.extend(read),
+                        }
                     }
                 }
                 Some(_) => {}
@@ -117,7 +156,9 @@ pub fn did_you_mean(written: &str) -> String {
 impl fmt::Display for TableName {
     /// Writes the name alone for the default dataset, as people do.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.dataset == DEFAULT_DATASET || self.dataset == FILES {
+        if let Some((plain, moment)) = self.moment() {
+            write!(f, "{plain} AS OF {moment}")
+        } else if self.dataset == DEFAULT_DATASET || self.dataset == FILES {
             f.write_str(&self.name)
         } else {
             write!(f, "{}.{}", self.dataset, self.name)

@@ -7,6 +7,7 @@ pub mod report;
 
 pub use genomdb_storage::{
     Admin, ClusterNode, Config as StorageConfig, Key, KeyRange, NodeConfig, NodeId, RangeDescriptor, RangeId,
-    ReplicaChecksum, Space, StorageError,
+    RecoveredRange, ReplicaChecksum, Space, StorageError,
     placement::{NodeState, NodeStatus, OperatorStatus, RangeStatus, Reason, Settings, Status},
+    recover,
 };

@@ -150,6 +150,8 @@ impl Server {
         let write_timeout = options.limits.write_timeout;
         let scheme = if options.tls.is_some() { "https" } else { "http" };
         let (queries_on, traffic) = (queries.handle().clone(), Traffic::default());
+        let kept = Arc::clone(&node);
+        drop(queries.spawn(async move { kept.keep_up().await }));
         let app = App {
             node,
             queries: queries_on,

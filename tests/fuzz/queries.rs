@@ -34,6 +34,10 @@ const TEXTS: &[&str] = &[
     "DESCRIBE reads",
     "SET fetch_bytes_max = '64 MiB'",
     "DROP SOURCE 'a.bam' FROM reads",
+    "SELECT NOT!a.i~b FROM a AS OF VERSION 3 a, b AS OF SNAPSHOT s, d.c AS OF TIMESTAMP '2026-01-01'",
+    "UNDROP TABLE t; UNDROP VIEW v; UNDROP SOURCE 'a.bam' FROM t; ALTER DATABASE SET retention = '7d'; VACUUM",
+    "CREATE SNAPSHOT IF NOT EXISTS \"S\"; DROP SNAPSHOT IF EXISTS s; SHOW HISTORY FROM t",
+    "ARCHIVE TABLE t TO 'cold' AFTER 0; UNARCHIVE SOURCE 'a.bam' FROM d.t",
 ];
 
 /// Cuts a text into words, numbers, blanks and signs.

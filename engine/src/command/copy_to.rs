@@ -168,7 +168,7 @@ impl<'a> Subject<'a> {
             }
             CopySource::Table(name) => name,
         };
-        let pin = context.node.pin_catalog().await?;
+        let pin = context.pin().await?;
         let (dataset, view) = qualified(name)?;
         let catalog = pin.catalog();
         let is_view = catalog.table(&dataset, &view).is_none()

@@ -27,8 +27,7 @@ use genomdb_planner::{distinguish, written};
 
 use super::{copy_to, qualified, table};
 use crate::{
-    Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, Node, QueryError,
-    catalog::Pin,
+    Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError, catalog::Pin,
 };
 
 /// Creates the table, view or dataset of the statement.
@@ -49,7 +48,7 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
         }
         CreateKind::View(columns, query) => {
             // A view that cannot be planned is refused now, not when it is read.
-            let plan = executor.plan(&node.catalog().await?, query, text)?;
+            let plan = executor.plan(context.pin().await?.catalog(), query, text)?;
             let known = plan.schema().fields().iter().map(|field| field.name().as_str());
             let text = view_text(create, columns, query, &known.collect::<Vec<_>>())?;
             node.catalogs().update(|catalog| create_view(catalog, create, &text)).await?;
@@ -61,7 +60,7 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
             return create_from(context, create, query).await;
         }
         CreateKind::Table(TableDefinition::Columns(columns)) => {
-            if let Some((pin, request)) = new_rows(node, create).await? {
+            if let Some((pin, request)) = new_rows(context, create).await? {
                 let schema = executor.columns(pin.catalog(), columns, text)?;
                 // The pin would keep the rows that OR REPLACE replaces from being deleted.
                 drop(pin);
@@ -134,7 +133,7 @@ async fn create_from(
         return Ok(Answer::wrote(done, rows));
     }
     // A wrong name is refused before the query runs.
-    let Some((pin, request)) = new_rows(context.node, create).await? else { return Ok(Answer::done(done)) };
+    let Some((pin, request)) = new_rows(context, create).await? else { return Ok(Answer::done(done)) };
     let prepared = context.prepare(&pin, query)?;
     let mut warnings = Vec::new();
     if let Some(kind) = copy_to::table::kind_of(prepared.schema()) {
@@ -187,9 +186,12 @@ async fn create_reference(
 }
 
 /// Returns the request that fills a new table; `None` if the table exists and that is no error.
-async fn new_rows(node: &Node, create: &Create) -> Result<Option<(Pin, IngestRequest)>, QueryError> {
+async fn new_rows(
+    context: &Context<'_>,
+    create: &Create,
+) -> Result<Option<(Pin, IngestRequest)>, QueryError> {
     let (dataset, table) = qualified(&create.name)?;
-    let pin = node.pin_catalog().await?;
+    let pin = context.pin().await?;
     if !create.or_replace && !is_free(pin.catalog(), create, &dataset, &table)? {
         return Ok(None);
     }

@@ -14,8 +14,8 @@ use crate::{Answer, Context, QueryError, QueryErrorKind};
 
 /// Describes the table, view or query of the statement.
 pub(crate) async fn run(context: &Context<'_>, describe: &Describe) -> Result<Answer, QueryError> {
-    let Context { node, session, statement, .. } = context;
-    let catalog = node.catalog().await?;
+    let Context { session, statement, .. } = context;
+    let catalog = Arc::clone(context.pin().await?.catalog());
     match &describe.target {
         DescribeTarget::Query(query) => {
             schema(session.executor().plan(&catalog, query, &statement.text)?.schema().as_arrow())

@@ -1,5 +1,7 @@
 //! `INSERT INTO table query`: the rows of a query become rows of a table.
 
+use std::sync::Arc;
+
 use genomdb_grammar::ast::Insert;
 use genomdb_layout::catalog::TableKind;
 use genomdb_planner::{check_insert, fit_insert, types_of_cells};
@@ -11,7 +13,7 @@ use crate::{
 
 /// Adds the rows of the query to the table, all of them or none.
 pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<Answer, QueryError> {
-    let pin = context.node.pin_catalog().await?;
+    let pin = context.pin().await?;
     let entry = table(pin.catalog(), &insert.table)?;
     check_insert(entry, insert)?;
     if entry.kind != TableKind::Rows {
@@ -40,7 +42,7 @@ pub(crate) async fn parameters(
     statement: &Statement,
     insert: &Insert,
 ) -> Result<ParameterTypes, QueryError> {
-    let catalog = node.catalog().await?;
+    let catalog = Arc::clone(node.pin_catalog(statement).await?.catalog());
     let entry = table(&catalog, &insert.table)?;
     check_insert(entry, insert)?;
     let executor = session.executor();

@@ -15,7 +15,7 @@ use genomdb_grammar::{
 use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind};
 use genomdb_planner::{did_you_mean, functions, table_functions, written};
 
-use super::tables;
+use super::{history, tables};
 use crate::{
     Answer, Context, Existence, Node, QueryError, Session, milliseconds, queries::is_of,
     session::unknown_setting,
@@ -51,7 +51,14 @@ async fn show_objects(
     object: ShowObject,
     from: Option<&Name>,
 ) -> Result<Answer, QueryError> {
-    let is_of_all = matches!(object, ShowObject::Datasets | ShowObject::Functions | ShowObject::Queries);
+    let is_of_all = matches!(
+        object,
+        ShowObject::Datasets
+            | ShowObject::Functions
+            | ShowObject::Queries
+            | ShowObject::Snapshots
+            | ShowObject::Retention
+    );
     if let Some(from) = from.filter(|_| is_of_all) {
         return Err(QueryError::at(from.at.0, "these belong to no table; leave FROM out"));
     }
@@ -71,14 +78,19 @@ async fn show_objects(
         ShowObject::Functions => show_functions(),
         ShowObject::Queries => show_queries(context),
         ShowObject::References => show_references(&tables(catalog, from)?),
+        ShowObject::History => history::show_history(context.node, from).await,
+        ShowObject::Snapshots => history::show_snapshots(catalog),
+        ShowObject::Archives => history::show_archives(context.node, catalog, &tables(catalog, from)?).await,
+        ShowObject::Retention => history::show_retention(catalog),
     }
 }
 
 /// Returns the column that LIKE compares.
 const fn name_column(object: ShowObject) -> &'static str {
     match object {
-        ShowObject::Tables | ShowObject::References => "name",
-        ShowObject::Sources => "source",
+        ShowObject::Tables | ShowObject::References | ShowObject::History | ShowObject::Snapshots => "name",
+        ShowObject::Retention => "retention",
+        ShowObject::Sources | ShowObject::Archives => "source",
         ShowObject::Samples => "sample",
         ShowObject::Contigs => "contig",
         ShowObject::Header => "line",
@@ -292,7 +304,7 @@ fn show_functions() -> Result<Answer, QueryError> {
     ])
 }
 
-fn strings<S: AsRef<str>>(values: impl IntoIterator<Item = S>) -> ArrayRef {
+pub(super) fn strings<S: AsRef<str>>(values: impl IntoIterator<Item = S>) -> ArrayRef {
     // `from_iter_values` needs the number of values, which a flattened iterator does not know.
     Arc::new(values.into_iter().map(Some).collect::<StringArray>())
 }

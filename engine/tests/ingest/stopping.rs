@@ -48,7 +48,7 @@ async fn an_insert_that_is_stopped_or_too_late_adds_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dropped_table_is_deleted_when_its_last_reader_ends() {
+async fn a_dropped_table_is_erased_only_after_its_last_reader() {
     let test = TestNode::new();
     test.ingest("samples", IngestMode::Create, [samples(&[("a", Some(1))])]).await.unwrap();
     let table = test.node.catalog().await.unwrap().table("main", "samples").unwrap().id;
@@ -66,11 +66,10 @@ async fn a_dropped_table_is_deleted_when_its_last_reader_ends() {
     let Answer::Rows(rows) = answer else { panic!("a SELECT returns rows") };
 
     assert_eq!(test.ask("DROP TABLE samples").await.unwrap(), "DROP TABLE");
+    assert!(test.ask("VACUUM").await.unwrap().contains("is still running"));
     assert_ne!(stored().await, 0);
     let read: Vec<_> = rows.try_collect().await.unwrap();
     assert_eq!(read, [samples(&[("a", Some(1))])]);
-    let begun = Instant::now();
-    while stored().await > 0 {
-        assert!(begun.elapsed() < PATIENCE, "it stays");
-    }
+    assert_eq!(test.ask("VACUUM").await.unwrap(), "VACUUM");
+    assert_eq!(stored().await, 0);
 }

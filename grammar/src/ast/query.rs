@@ -321,6 +321,8 @@ pub enum TableKind {
     Nested(Box<TableWithJoins>),
     /// `'sample.bam'`, a file that is read where it lies.
     File(Text),
+    /// `reads AS OF VERSION 12`: a table or view as it was.
+    AsOf(Name, super::Moment),
 }
 
 /// The name that a table goes by.

@@ -1,6 +1,6 @@
 //! Statements.
 
-use super::{DataType, Ident, Name, Query};
+use super::{DataType, Ident, Maintain, Name, Query};
 use crate::span::At;
 
 /// A statement.
@@ -28,6 +28,8 @@ pub enum Statement {
     Reset(Reset),
     /// `KILL QUERY …`
     Kill(Kill),
+    /// `VACUUM`, `UNDROP …`, `ARCHIVE …`, and the statements of snapshots and retention.
+    Maintain(Maintain),
 }
 
 impl Statement {
@@ -45,6 +47,7 @@ impl Statement {
             Statement::Set(set) => set.at,
             Statement::Reset(reset) => reset.at,
             Statement::Kill(kill) => kill.at,
+            Statement::Maintain(maintain) => maintain.at,
         }
     }
 
@@ -305,6 +308,14 @@ pub enum ShowObject {
     Queries,
     /// `SHOW REFERENCES`
     References,
+    /// `SHOW HISTORY`
+    History,
+    /// `SHOW SNAPSHOTS`
+    Snapshots,
+    /// `SHOW ARCHIVES`
+    Archives,
+    /// `SHOW RETENTION`
+    Retention,
 }
 
 /// `DESCRIBE …`

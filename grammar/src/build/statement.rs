@@ -35,11 +35,11 @@ impl Build<'_> {
                     None => self.confused(&node),
                 }
             }
-            _ => self.confused(&node),
+            _ => self.maintain(&node).map(Statement::Maintain),
         }
     }
 
-    fn text_or_word(&self, node: &Node<'_>) -> Result<Text> {
+    pub(super) fn text_or_word(&self, node: &Node<'_>) -> Result<Text> {
         match node.as_rule() {
             Rule::word | Rule::quoted => {
                 let ident = self.ident(node);
@@ -361,11 +361,11 @@ impl Build<'_> {
     }
 }
 
-fn is_text(rule: Rule) -> bool {
+pub(super) fn is_text(rule: Rule) -> bool {
     matches!(rule, Rule::string | Rule::escape_string | Rule::dollar_string | Rule::unicode_string)
 }
 
-fn is_name(rule: Rule) -> bool {
+pub(super) fn is_name(rule: Rule) -> bool {
     matches!(rule, Rule::word | Rule::quoted)
 }
 
@@ -381,6 +381,10 @@ fn show_object(rule: Rule) -> Option<ShowObject> {
         Rule::kw_datasets => ShowObject::Datasets,
         Rule::kw_queries => ShowObject::Queries,
         Rule::kw_references => ShowObject::References,
+        Rule::kw_history => ShowObject::History,
+        Rule::kw_snapshots => ShowObject::Snapshots,
+        Rule::kw_archives => ShowObject::Archives,
+        Rule::kw_retention => ShowObject::Retention,
         _ => return None,
     })
 }

@@ -108,6 +108,9 @@ impl Build<'_> {
         for kid in node.clone().into_inner() {
             match kid.as_rule() {
                 Rule::name => name = Some(self.name(kid)),
+                Rule::as_of if let Some(name) = name.take() => {
+                    return Ok(TableKind::AsOf(name, self.moment(&kid)?));
+                }
                 Rule::table_arguments => {
                     let list = kid.into_inner().map(|kid| self.argument(kid)).collect::<Result<_>>()?;
                     arguments = Some(list);

@@ -256,6 +256,7 @@ impl Display for TableFactor {
         f.write_str(if self.lateral { "LATERAL " } else { "" })?;
         let ordinality = |on: bool| if on { " WITH ORDINALITY" } else { "" };
         match &self.kind {
+            TableKind::AsOf(name, moment) => write!(f, "{name} AS OF {moment}")?,
             TableKind::Table(name, on) => write!(f, "{name}{}", ordinality(*on))?,
             TableKind::Function(name, arguments, on) => {
                 name.fmt(f)?;

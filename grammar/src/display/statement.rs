@@ -23,6 +23,7 @@ impl Display for Statement {
             Statement::Set(set) => set.fmt(f),
             Statement::Reset(reset) => reset.fmt(f),
             Statement::Kill(kill) => kill.fmt(f),
+            Statement::Maintain(maintain) => maintain.fmt(f),
         }
     }
 }
@@ -188,6 +189,10 @@ impl Display for ShowObject {
             ShowObject::Datasets => "DATASETS",
             ShowObject::Queries => "QUERIES",
             ShowObject::References => "REFERENCES",
+            ShowObject::History => "HISTORY",
+            ShowObject::Snapshots => "SNAPSHOTS",
+            ShowObject::Archives => "ARCHIVES",
+            ShowObject::Retention => "RETENTION",
         })
     }
 }

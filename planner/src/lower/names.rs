@@ -93,7 +93,9 @@ impl Names {
             alias.columns.iter().for_each(|(name, _)| self.column(name));
         }
         match &factor.kind {
-            TableKind::Table(name, _) => self.tables.extend(name.last().map(Ident::folded)),
+            TableKind::Table(name, _) | TableKind::AsOf(name, _) => {
+                self.tables.extend(name.last().map(Ident::folded))
+            }
             TableKind::Query(query) => self.query(query),
             TableKind::Nested(table) => self.joined(table),
             TableKind::File(file) => {

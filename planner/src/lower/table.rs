@@ -4,12 +4,12 @@ use std::slice;
 
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::ast::{
-    Join, JoinConstraint, JoinKind, Name, TableAlias, TableFactor, TableKind, TableWithJoins,
+    Join, JoinConstraint, JoinKind, Moment, Name, TableAlias, TableFactor, TableKind, TableWithJoins,
 };
 
 use super::{Lower, LowerError, Result, column_name::all_columns};
 use crate::{
-    FileCall,
+    FileCall, TableName,
     header_table::{HeaderTable, table_of},
     table_functions::NEAREST,
 };
@@ -72,7 +72,11 @@ impl Lower<'_> {
 
     /// A table with its alias, and whatever stands between them, but without its sample.
     pub(super) fn factor(&self, factor: &TableFactor) -> Result<sql::TableFactor> {
-        let own = if let TableKind::Table(name, _) = &factor.kind { name.last() } else { None };
+        let own = if let TableKind::Table(name, _) | TableKind::AsOf(name, _) = &factor.kind {
+            name.last()
+        } else {
+            None
+        };
         let name = factor.alias.as_ref().map(|alias| &alias.name).or(own);
         self.tables.borrow_mut().extend(name.map(|name| name.folded()));
         if let (false, Some(scope)) = (factor.samples.is_empty(), &self.scope) {
@@ -94,6 +98,7 @@ impl Lower<'_> {
                 return Err(LowerError::unsupported(what, factor.at.0));
             }
             TableKind::Table(name, false) if !lateral => with_alias(self.plain_table(name), alias),
+            TableKind::AsOf(name, moment) if !lateral => self.earlier_table(name, moment, alias)?,
             TableKind::Function(name, arguments, false) if let Some(function) = self.table_function(name) => {
                 self.call_of_tables(function, (name, arguments), lateral, alias)?
             }
@@ -159,13 +164,29 @@ impl Lower<'_> {
                 alias,
             },
             TableKind::Nested(table) if !lateral => self.parenthesised(table, alias, factor)?,
-            TableKind::Table(..) | TableKind::Nested(_) | TableKind::File(_) => {
+            TableKind::Table(..) | TableKind::AsOf(..) | TableKind::Nested(_) | TableKind::File(_) => {
                 return Err(LowerError::unsupported(
                     "LATERAL before anything but a query or a function",
                     factor.at.0,
                 ));
             }
         })
+    }
+
+    /// A table as it was at a moment.
+    fn earlier_table(
+        &self,
+        name: &Name,
+        moment: &Moment,
+        alias: Option<sql::TableAlias>,
+    ) -> Result<sql::TableFactor> {
+        let span = name.at.0;
+        let table =
+            TableName::resolve(name).ok_or_else(|| LowerError::unsupported("AS OF after this name", span))?;
+        let TableName { dataset, name } = table.as_of(moment);
+        let table =
+            table_named(sql::ObjectName::from(vec![self.made(&dataset, span), self.made(&name, span)]));
+        Ok(with_alias(table, Some(alias.unwrap_or_else(|| self.alias_of(&name, span)))))
     }
 
     /// A table by its name.

@@ -34,7 +34,7 @@ pub(super) async fn begin(
     options: &Options,
     target: &Target,
 ) -> Result<Working, QueryError> {
-    let pin = context.node.pin_catalog().await?;
+    let pin = context.pin().await?;
     let planner = Planner { context, pin: &pin, query, options, target };
     let records = match target.records()?.zip(target.kind) {
         Some((format, FileKind { kind, .. })) => {

@@ -81,7 +81,7 @@ pub(in crate::command) async fn create(
     kind: TableKind,
     IngestRequest { dataset, table: name, mode }: IngestRequest,
 ) -> Result<Option<u64>, QueryError> {
-    let (pin, text) = (context.node.pin_catalog().await?, Arc::clone(&context.statement.text));
+    let (pin, text) = (context.pin().await?, Arc::clone(&context.statement.text));
     let plan = executor(context, kind)?.plan_records(pin.catalog(), (query, &text), kind, Ok)?;
     // A request that can be repeated is recognized by the name of its one source.
     if !plan.is_selection() || context.session.source_name().is_some() {

@@ -18,7 +18,7 @@ pub(super) async fn begin(
     source: &str,
     (options, target): (&Options, &Target),
 ) -> Result<Working, QueryError> {
-    let pin = context.node.pin_catalog().await?;
+    let pin = context.pin().await?;
     let entry = table(pin.catalog(), name)?;
     let source = named_source(entry, name.at.0, source)?;
     let (dataset, table) = qualified(name)?;

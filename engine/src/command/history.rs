@@ -1,0 +1,115 @@
+//! `SHOW HISTORY`, `SNAPSHOTS`, `RETENTION` and `ARCHIVES`.
+
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, StringArray, TimestampMillisecondArray, UInt64Array};
+use genomdb_grammar::ast::Name;
+use genomdb_layout::{
+    catalog::{Catalog, TableEntry},
+    pack::ArchiveState,
+};
+use genomdb_loader::{archives, history_since};
+
+use super::{qualified, show::strings};
+use crate::{Answer, Node, QueryError, blocking::off_reactor};
+
+/// Lists the changes that are kept, oldest first; of one table or view if it is named, which may be dropped.
+pub(super) async fn show_history(node: &Node, of: Option<&Name>) -> Result<Answer, QueryError> {
+    let (of, catalog, storage) =
+        (of.map(qualified).transpose()?, node.catalog().await?, node.storage().clone());
+    let entries = off_reactor(move || history_since(&storage, &catalog, catalog.lifecycle.oldest)).await?;
+    let mut rows: Vec<_> =
+        entries.iter().flat_map(|entry| entry.changes.iter().map(move |change| (entry, change))).collect();
+    rows.retain(|(_, change)| {
+        of.as_ref().is_none_or(|(dataset, name)| change.dataset == *dataset && change.name == *name)
+    });
+    let changes = || rows.iter().map(|(_, change)| change);
+    Answer::from_columns([
+        ("version", numbers(rows.iter().map(|(entry, _)| entry.version))),
+        ("time", times(rows.iter().map(|(entry, _)| entry.time_ms))),
+        ("action", strings(changes().map(|change| change.action.name()))),
+        ("dataset", strings(changes().map(|change| &change.dataset))),
+        ("name", strings(changes().map(|change| &change.name))),
+        (
+            "source",
+            Arc::new(changes().map(|change| change.source.as_ref()).collect::<StringArray>()) as ArrayRef,
+        ),
+        ("records_added", numbers(changes().map(|change| change.added))),
+        ("records_removed", numbers(changes().map(|change| change.removed))),
+    ])
+}
+
+pub(super) fn show_snapshots(catalog: &Catalog) -> Result<Answer, QueryError> {
+    let snapshots = || catalog.lifecycle.snapshots.iter();
+    Answer::from_columns([
+        ("name", strings(snapshots().map(|snapshot| &snapshot.name))),
+        ("version", numbers(snapshots().map(|snapshot| snapshot.version))),
+        ("created", times(snapshots().map(|snapshot| snapshot.created_ms))),
+    ])
+}
+
+pub(super) fn show_retention(catalog: &Catalog) -> Result<Answer, QueryError> {
+    Answer::from_columns([
+        ("retention", strings([duration(catalog.lifecycle.retention_ms)].iter())),
+        ("oldest_version", numbers([catalog.lifecycle.oldest])),
+        ("newest_version", numbers([catalog.version])),
+    ])
+}
+
+/// Lists the sources that are archived, being moved, or waiting for the age of their table's rule.
+pub(super) async fn show_archives(
+    node: &Node,
+    catalog: &Catalog,
+    tables: &[&TableEntry],
+) -> Result<Answer, QueryError> {
+    let mut rows = Vec::new();
+    for table in tables {
+        let (storage, id) = (node.storage().clone(), table.id);
+        let mut entries = off_reactor(move || archives(&storage, id)).await?;
+        let rule = catalog.lifecycle.archive_rules.iter().find(|rule| rule.table == id);
+        for source in &table.sources {
+            let (state, target) = match (entries.remove(&source.id), rule) {
+                (Some(entry), _) => (state_name(entry.state), entry.target),
+                (None, Some(rule)) => ("waiting", rule.target.clone()),
+                (None, None) => continue,
+            };
+            rows.push((table, source, state, target, rule.map(|rule| duration(rule.after_ms))));
+        }
+    }
+    Answer::from_columns([
+        ("dataset", strings(rows.iter().map(|(table, ..)| &table.dataset))),
+        ("table", strings(rows.iter().map(|(table, ..)| &table.name))),
+        ("source", strings(rows.iter().map(|(_, source, ..)| &source.name))),
+        ("state", strings(rows.iter().map(|(_, _, state, ..)| state))),
+        ("bytes", numbers(rows.iter().map(|(_, source, ..)| source.bytes))),
+        ("target", strings(rows.iter().map(|(.., target, _)| target))),
+        (
+            "after",
+            Arc::new(rows.iter().map(|(.., after)| after.as_ref()).collect::<StringArray>()) as ArrayRef,
+        ),
+    ])
+}
+
+const fn state_name(state: ArchiveState) -> &'static str {
+    match state {
+        ArchiveState::Uploading | ArchiveState::Uploaded => "archiving",
+        ArchiveState::Archived => "archived",
+        ArchiveState::Restoring | ArchiveState::Restored => "unarchiving",
+    }
+}
+
+/// Writes a duration in the largest unit that divides it.
+fn duration(ms: u64) -> String {
+    let units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1_000, "s"), (1, "ms")];
+    let unit = units.into_iter().find(|(length, _)| ms > 0 && ms.is_multiple_of(*length));
+    unit.map_or_else(|| "0".to_owned(), |(length, name)| format!("{}{name}", ms / length))
+}
+
+fn numbers(values: impl IntoIterator<Item = u64>) -> ArrayRef {
+    Arc::new(UInt64Array::from_iter_values(values))
+}
+
+fn times(values: impl Iterator<Item = u64>) -> ArrayRef {
+    let values = values.map(|ms| i64::try_from(ms).unwrap_or(i64::MAX));
+    Arc::new(TimestampMillisecondArray::from_iter_values(values).with_timezone("UTC"))
+}

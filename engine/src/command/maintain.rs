@@ -1,0 +1,204 @@
+//! `VACUUM`, `UNDROP`, snapshots, the retention time, and archives.
+
+use genomdb_executor::Timeout;
+use genomdb_grammar::ast::{Maintain, MaintainKind, TableOrSource, Text};
+use genomdb_layout::catalog::ArchiveRule;
+use genomdb_loader::{self as loader, Holder, Kept, Sources};
+
+use super::{qualified, table};
+use crate::{
+    Answer, Context, Existence, QueryError, Role,
+    files::{is_url, open_bucket},
+    milliseconds, upkeep,
+};
+
+/// Returns the lowest role that may run a statement: only an administrator erases history, or names paths of the server.
+pub(crate) const fn role(kind: &MaintainKind) -> Role {
+    match kind {
+        MaintainKind::Undrop(_)
+        | MaintainKind::UndropView(_)
+        | MaintainKind::CreateSnapshot(..)
+        | MaintainKind::DropSnapshot(..) => Role::Writer,
+        MaintainKind::Vacuum
+        | MaintainKind::SetRetention(_)
+        | MaintainKind::Archive { .. }
+        | MaintainKind::Unarchive(_) => Role::Admin,
+    }
+}
+
+/// Returns the message of a statement that took effect.
+pub(super) const fn done(kind: &MaintainKind) -> &'static str {
+    match kind {
+        MaintainKind::Vacuum => "VACUUM",
+        MaintainKind::Undrop(TableOrSource { source: None, .. }) => "UNDROP TABLE",
+        MaintainKind::Undrop(_) => "UNDROP SOURCE",
+        MaintainKind::UndropView(_) => "UNDROP VIEW",
+        MaintainKind::CreateSnapshot(..) => "CREATE SNAPSHOT",
+        MaintainKind::DropSnapshot(..) => "DROP SNAPSHOT",
+        MaintainKind::SetRetention(_) => "ALTER DATABASE",
+        MaintainKind::Archive { .. } => "ARCHIVE",
+        MaintainKind::Unarchive(_) => "UNARCHIVE",
+    }
+}
+
+pub(crate) async fn run(
+    context: &Context<'_>,
+    Maintain { kind, .. }: &Maintain,
+) -> Result<Answer, QueryError> {
+    if !matches!(kind, MaintainKind::SetRetention(_)) {
+        context.node.storage().expect_folder()?;
+    }
+    match kind {
+        MaintainKind::Vacuum => return Ok(Answer::done(done(kind)).with_warnings(vacuum(context).await?)),
+        MaintainKind::Archive { what, target, after } => {
+            return Ok(Answer::wrote(done(kind), archive(context, what, target, after.as_ref()).await?));
+        }
+        MaintainKind::Unarchive(what) => return unarchive(context, what, done(kind)).await,
+        MaintainKind::Undrop(what) => {
+            let Sources { dataset, table, source } = sources(what)?;
+            let undrop = move |storage: &_, _: &_| match source {
+                Some(source) => loader::undrop_source(storage, &dataset, &table, &source),
+                None => loader::undrop_table(storage, &dataset, &table),
+            };
+            context.write(undrop).await?;
+        }
+        MaintainKind::UndropView(name) => {
+            let (dataset, view) = qualified(name)?;
+            context.write(move |storage, _| loader::undrop_view(storage, &dataset, &view)).await?;
+        }
+        MaintainKind::CreateSnapshot(Text { value, at }, if_not_exists) => {
+            let name = value.clone();
+            if !context.write(move |storage, _| loader::create_snapshot(storage, &name)).await?
+                && !if_not_exists
+            {
+                return Err(QueryError::of_name(
+                    at.0,
+                    Existence::Taken,
+                    format!("snapshot `{value}` exists already"),
+                ));
+            }
+        }
+        MaintainKind::DropSnapshot(Text { value, at }, if_exists) => {
+            let name = value.clone();
+            if !context.write(move |storage, _| loader::drop_snapshot(storage, &name)).await? && !if_exists {
+                return Err(QueryError::of_name(
+                    at.0,
+                    Existence::Missing,
+                    format!("unknown snapshot `{value}`"),
+                ));
+            }
+            context.write(|storage, _| loader::expire_history(storage)).await?;
+        }
+        MaintainKind::SetRetention(time) => {
+            let retention_ms = duration_ms(time)?;
+            let set = context.node.catalogs().update(|catalog| {
+                catalog.lifecycle.retention_ms = retention_ms;
+                Ok(())
+            });
+            set.await?;
+            context.write(|storage, _| loader::expire_history(storage)).await?;
+        }
+    }
+    Ok(Answer::done(done(kind)))
+}
+
+/// Erases dropped data; returns a warning for each place that still holds some.
+async fn vacuum(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
+    let config = context.node.loader_config();
+    let purge = move |storage: &_, cancel: &_| {
+        // On a full disk, only the erasure can succeed.
+        if let Err(error) = upkeep::tidy(storage, &config, cancel) {
+            tracing::debug!(%error, "tables were not compacted");
+        }
+        loader::collect_leftovers(storage)?;
+        loader::purge_history(storage)
+    };
+    let kept = context.write(purge).await?.kept.into_iter().map(|Kept { table, source, holder }| {
+        let reason = match holder {
+            Holder::Snapshot(name) => format!("snapshot `{name}` has it"),
+            Holder::Reader => "a query or backup that began before the drop is still running".to_owned(),
+            Holder::Archive(error) => format!("its archive was not deleted: {error}"),
+        };
+        format!("source '{source}' of `{table}` is not erased: {reason}")
+    });
+    let nodes = context.write(|storage, _| Ok(storage.block_on(storage.vacuum())?)).await?.into_iter();
+    let failed = nodes.filter_map(|done| {
+        Some(format!("node {} may still hold dropped data: {}", done.node, done.bytes.err()?))
+    });
+    Ok(kept.chain(failed).collect())
+}
+
+async fn archive(
+    context: &Context<'_>,
+    what: &TableOrSource,
+    target: &Text,
+    after: Option<&Text>,
+) -> Result<u64, QueryError> {
+    let (sources, address) = (sources(what)?, address(target)?);
+    table(&*context.node.catalog().await?, &what.table)?;
+    let Some(after) = after else {
+        return context
+            .write(move |storage, cancel| loader::archive(storage, &sources, &address, cancel))
+            .await;
+    };
+    if what.source.is_some() {
+        return Err(QueryError::at(after.at.0, "AFTER is a rule of a table, not of one source"));
+    }
+    set_rule(context, what, Some((address, duration_ms(after)?))).await?;
+    context.write(loader::apply_archive_rules).await
+}
+
+async fn unarchive(context: &Context<'_>, what: &TableOrSource, done: &str) -> Result<Answer, QueryError> {
+    if what.source.is_none() {
+        set_rule(context, what, None).await?;
+    }
+    let (sources, catalog) = (sources(what)?, context.node.catalog().await?);
+    let id = table(&catalog, &what.table)?.id;
+    let count = context.write(move |storage, cancel| loader::unarchive(storage, &sources, cancel)).await?;
+    let rule = catalog.lifecycle.archive_rules.iter().find(|rule| rule.table == id);
+    let warning = rule
+        .map(|_| "the table's rule will archive the source again; UNARCHIVE TABLE ends the rule".to_owned());
+    Ok(Answer::wrote(done, count).with_warnings(warning))
+}
+
+/// Replaces the rule of a table by a target and an age, or by none.
+async fn set_rule(
+    context: &Context<'_>,
+    what: &TableOrSource,
+    rule: Option<(String, u64)>,
+) -> Result<(), QueryError> {
+    let set = context.node.catalogs().update(|catalog| {
+        let table = table(catalog, &what.table)?.id;
+        let rules = &mut catalog.lifecycle.archive_rules;
+        rules.retain(|rule| rule.table != table);
+        rules.extend(rule.clone().map(|(target, after_ms)| ArchiveRule { table, target, after_ms }));
+        Ok(())
+    });
+    set.await
+}
+
+fn sources(what: &TableOrSource) -> Result<Sources, QueryError> {
+    let (dataset, table) = qualified(&what.table)?;
+    Ok(Sources { dataset, table, source: what.source.as_ref().map(|source| source.value.clone()) })
+}
+
+/// Returns the address of a target as every process finds it.
+fn address(Text { value, at }: &Text) -> Result<String, QueryError> {
+    let address = match is_url(value) {
+        true => open_bucket(value).map(|_| value.clone()),
+        false => std::path::absolute(value).map(|path| path.to_string_lossy().into_owned()),
+    };
+    let address =
+        address.map_err(|error| QueryError::at(at.0, format!("cannot use this target: {error}")))?;
+    Ok(if address == "/" { address } else { address.trim_end_matches('/').to_owned() })
+}
+
+fn duration_ms(Text { value, at }: &Text) -> Result<u64, QueryError> {
+    // A number alone would be seconds, where days are likely meant.
+    let has_unit = value.trim() == "0" || value.ends_with(|last: char| last.is_ascii_alphabetic());
+    let time = value.parse().ok().filter(|_| has_unit).map(|Timeout(time)| milliseconds::of(time));
+    time.ok_or_else(|| {
+        QueryError::at(at.0, format!("invalid duration '{value}'"))
+            .with_hint("write 0, '30min', '12h' or '7d'")
+    })
+}

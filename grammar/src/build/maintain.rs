@@ -1,0 +1,69 @@
+//! Builds the statements about history, erasure and archives, and `AS OF`.
+
+use super::{
+    Build, Result, has,
+    statement::{is_name, is_text},
+};
+use crate::ast::{Maintain, MaintainKind, Moment, TableOrSource, Text};
+use crate::parser::{Node, Rule};
+
+impl Build<'_> {
+    /// Builds one of the rules of `maintain`.
+    pub(super) fn maintain(&self, node: &Node<'_>) -> Result<Maintain> {
+        let kids = node.clone().into_inner();
+        let mut values = self.values_of(node)?.into_iter();
+        let kind = match (node.as_rule(), self.table_or_source(node)?, values.next()) {
+            (Rule::vacuum, ..) => MaintainKind::Vacuum,
+            (Rule::undrop, Some(what), _) => MaintainKind::Undrop(what),
+            (Rule::undrop, None, _) if let Some(name) = kids.clone().next_back() => {
+                MaintainKind::UndropView(self.name(name))
+            }
+            (Rule::create_snapshot, _, Some(name)) => {
+                MaintainKind::CreateSnapshot(name, has(&kids, Rule::if_not_exists))
+            }
+            (Rule::drop_snapshot, _, Some(name)) => {
+                MaintainKind::DropSnapshot(name, has(&kids, Rule::if_exists))
+            }
+            (Rule::set_retention, _, Some(time)) => MaintainKind::SetRetention(time),
+            (Rule::archive, Some(what), Some(target)) => {
+                MaintainKind::Archive { what, target, after: values.next() }
+            }
+            (Rule::unarchive, Some(what), _) => MaintainKind::Unarchive(what),
+            _ => return self.confused(node),
+        };
+        Ok(Maintain { kind, at: self.at(node) })
+    }
+
+    /// Builds the rule `as_of`.
+    pub(super) fn moment(&self, node: &Node<'_>) -> Result<Moment> {
+        let Some(Text { value, at }) = self.values_of(node)?.pop() else { return self.confused(node) };
+        let kids = node.clone().into_inner();
+        if has(&kids, Rule::kw_version) {
+            return value
+                .parse()
+                .map(Moment::Version)
+                .or_else(|_| self.invalid(at.0, "a version is a whole number"));
+        }
+        Ok(if has(&kids, Rule::kw_snapshot) { Moment::Snapshot(value) } else { Moment::Timestamp(value) })
+    }
+
+    fn table_or_source(&self, parent: &Node<'_>) -> Result<Option<TableOrSource>> {
+        let Some(node) = parent.clone().into_inner().find(|kid| kid.as_rule() == Rule::table_or_source)
+        else {
+            return Ok(None);
+        };
+        let source = node.clone().into_inner().find(|kid| is_text(kid.as_rule()) || is_name(kid.as_rule()));
+        let source = source.map(|source| self.text_or_word(&source)).transpose()?;
+        Ok(node.into_inner().next_back().map(|table| TableOrSource { table: self.name(table), source }))
+    }
+
+    /// Returns the strings, numbers and names directly below a node.
+    fn values_of(&self, node: &Node<'_>) -> Result<Vec<Text>> {
+        let value = |kid: Node<'_>| match kid.as_rule() {
+            Rule::number => Some(Ok(Text { value: kid.as_str().to_owned(), at: self.at(&kid) })),
+            rule if is_name(rule) => Some(Ok(Text { value: self.ident(&kid).folded(), at: self.at(&kid) })),
+            rule => is_text(rule).then(|| self.text(&kid)),
+        };
+        node.clone().into_inner().filter_map(value).collect()
+    }
+}

@@ -1,0 +1,45 @@
+//! The text of the statements about history, erasure and archives.
+
+use std::fmt::{self, Display, Formatter};
+
+use super::Quoted;
+use crate::ast::{Maintain, MaintainKind, Moment, TableOrSource};
+
+impl Display for Moment {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Moment::Version(version) => write!(f, "VERSION {version}"),
+            Moment::Timestamp(time) => write!(f, "TIMESTAMP {}", Quoted(time, '\'')),
+            Moment::Snapshot(name) => write!(f, "SNAPSHOT {}", Quoted(name, '\'')),
+        }
+    }
+}
+
+impl Display for Maintain {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match &self.kind {
+            MaintainKind::Vacuum => f.write_str("VACUUM"),
+            MaintainKind::Undrop(what) => write!(f, "UNDROP {what}"),
+            MaintainKind::UndropView(name) => write!(f, "UNDROP VIEW {name}"),
+            MaintainKind::CreateSnapshot(name, false) => write!(f, "CREATE SNAPSHOT {name}"),
+            MaintainKind::CreateSnapshot(name, true) => write!(f, "CREATE SNAPSHOT IF NOT EXISTS {name}"),
+            MaintainKind::DropSnapshot(name, false) => write!(f, "DROP SNAPSHOT {name}"),
+            MaintainKind::DropSnapshot(name, true) => write!(f, "DROP SNAPSHOT IF EXISTS {name}"),
+            MaintainKind::SetRetention(time) => write!(f, "ALTER DATABASE SET retention = {time}"),
+            MaintainKind::Archive { what, target, after } => {
+                write!(f, "ARCHIVE {what} TO {target}")?;
+                after.iter().try_for_each(|age| write!(f, " AFTER {age}"))
+            }
+            MaintainKind::Unarchive(what) => write!(f, "UNARCHIVE {what}"),
+        }
+    }
+}
+
+impl Display for TableOrSource {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match &self.source {
+            Some(source) => write!(f, "SOURCE {source} FROM {}", self.table),
+            None => write!(f, "TABLE {}", self.table),
+        }
+    }
+}
