@@ -1,5 +1,6 @@
 //! The command lines of `genomdb` and `gql`, as types for clap.
 
+pub mod backup;
 pub mod cluster;
 mod export;
 pub mod kv;
@@ -68,6 +69,12 @@ pub enum Command {
     /// Creates, lists and revokes tokens, which identify the users of a server.
     #[command(after_help = token::EXAMPLES)]
     Token(token::Token),
+    /// Copies tables, views, tokens and keys to a directory or an object store; only new data is sent.
+    #[command(after_help = backup::EXAMPLES)]
+    Backup(backup::Backup),
+    /// Restores a backup, or one table of it, into a data directory or a cluster.
+    #[command(after_help = backup::EXAMPLES)]
+    Restore(backup::Restore),
 }
 
 const QUERY_EXAMPLES: &str = "\

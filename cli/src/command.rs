@@ -1,5 +1,6 @@
 //! The commands, one file each.
 
+pub mod backup;
 pub mod cluster;
 pub mod export;
 pub mod kv;

@@ -1,6 +1,9 @@
 //! The command line of `genomdb cluster`.
 
+use std::{path::PathBuf, time::Duration};
+
 use clap::{Args, Subcommand};
+use genomdb_engine::ByteCount;
 
 /// `genomdb cluster`.
 #[derive(Args, Clone, Debug)]
@@ -48,7 +51,45 @@ pub enum Action {
     TransferLeader(TransferLeader),
     /// Compares the replicas of ranges; exits with code 1 if they differ.
     Check(Check),
+    /// Shows the settings of placement, and changes those that are given; the ranges follow in the background.
+    Settings(Settings),
+    /// Makes a new cluster of the directories that survive a lost majority.
+    #[command(after_help = RECOVER)]
+    Recover(Recover),
 }
+
+/// `genomdb cluster settings`.
+#[derive(Args, Clone, Debug)]
+pub struct Settings {
+    /// Number of replicas of each range: 1, 3, 5, 7 or 9.
+    #[arg(long, value_name = "COUNT")]
+    pub replicas: Option<usize>,
+    /// Size at which a range is split: `512MiB`, `8GiB`.
+    #[arg(long, value_name = "SIZE")]
+    pub range_size: Option<ByteCount>,
+    /// Repair rate: the number of replicas whose copy may begin in a minute.
+    #[arg(long, value_name = "COUNT")]
+    pub moves_per_minute: Option<usize>,
+    /// Number of replicas that are copied to or from one node at the same time.
+    #[arg(long, value_name = "COUNT")]
+    pub moves_per_node: Option<usize>,
+    /// Time after which the replicas of a silent node are replaced: `30m`.
+    #[arg(long, value_name = "TIME", value_parser = super::parse_duration)]
+    pub down_after: Option<Duration>,
+}
+
+/// `genomdb cluster recover`.
+#[derive(Args, Clone, Debug)]
+pub struct Recover {
+    /// The data directories of all surviving nodes, which must be stopped; the first one receives the data.
+    #[arg(value_name = "DIR", required = true)]
+    pub directories: Vec<PathBuf>,
+}
+
+const RECOVER: &str = "\
+The first directory becomes the only node of a new cluster, with the newest replica of each range that any of the
+directories has; it needs room for a copy of all data. The others are emptied, and can join it. Nodes of the old
+cluster are refused from then on. The old files stay in `damaged-*` until VACUUM.";
 
 /// `genomdb cluster status`.
 #[derive(Args, Clone, Debug)]
@@ -144,6 +185,8 @@ Examples:
   genomdb cluster split 2 --at '\\x06\\x00\\x00\\x00\\x02'
   genomdb cluster transfer-leader 2 3
   genomdb cluster check --all
+  genomdb cluster settings --replicas 5 --moves-per-minute 60
+  genomdb cluster recover /data/node1    after a majority is lost for good
 
 Exit codes: 0 done, 1 refused, timed out, or replicas differ, 2 wrong usage, 3 the cluster does not respond,
 130 interrupted.";

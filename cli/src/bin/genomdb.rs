@@ -25,5 +25,7 @@ fn main() -> ExitCode {
         Command::Kv(arguments) => command::kv::run(&arguments),
         Command::Cluster(arguments) => command::cluster::run(&arguments),
         Command::Token(arguments) => command::token::run(&arguments),
+        Command::Backup(arguments) => command::backup::run(&arguments),
+        Command::Restore(arguments) => command::backup::restore(&arguments),
     }
 }

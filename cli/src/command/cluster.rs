@@ -1,5 +1,6 @@
 //! `genomdb cluster`: shows the state of a cluster, and changes it for an operator.
 
+mod recover;
 mod show;
 
 use std::{
@@ -16,7 +17,7 @@ use genomdb_server::cluster::{
 use serde_json::{Value, json};
 
 use crate::{
-    args::cluster::{Action, Check, Cluster, Drain, Join, Split},
+    args::cluster::{Action, Check, Cluster, Drain, Join, Settings, Split},
     command::serve::remembered,
     exit,
 };
@@ -62,8 +63,10 @@ impl ClusterError {
 
 /// Runs `genomdb cluster`.
 pub fn run(arguments: &Cluster) -> ExitCode {
-    if let Action::Init(data) = &arguments.action {
-        return found(&data.data);
+    match &arguments.action {
+        Action::Init(data) => return found(&data.data),
+        Action::Recover(options) => return recover::run(options, Say { json: arguments.json }),
+        _ => {}
     }
     let addresses = super::present(&arguments.connect);
     if addresses.is_empty() {
@@ -104,7 +107,8 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
     let say = Say { json: arguments.json };
     match &arguments.action {
         // `run` founds a cluster without asking one.
-        Action::Init(_) => Ok(()),
+        Action::Init(_) | Action::Recover(_) => Ok(()),
+        Action::Settings(options) => settings(admin, options, say),
         Action::Status(options) => {
             let status = match options.wait {
                 Some(seconds) => wait(admin, seconds, "every range has all its replicas", is_settled)?,
@@ -226,6 +230,26 @@ fn drain(admin: &Admin, options: &Drain, say: Say) -> Result<(), ClusterError> {
     };
     wait(admin, seconds, &format!("node {id} holds nothing"), is_empty)?;
     say.done(&format!("node {id} holds nothing"));
+    Ok(())
+}
+
+fn settings(admin: &Admin, options: &Settings, say: Say) -> Result<(), ClusterError> {
+    let before = admin.settings()?;
+    let mut after = before.clone();
+    after.replicas = options.replicas.unwrap_or(before.replicas);
+    after.range_bytes_max = options.range_size.map_or(before.range_bytes_max, |size| size.0);
+    after.moves_per_minute_max = options.moves_per_minute.unwrap_or(before.moves_per_minute_max);
+    after.snapshots_per_node_max = options.moves_per_node.unwrap_or(before.snapshots_per_node_max);
+    after.down_after = options.down_after.unwrap_or(before.down_after);
+    if after != before {
+        admin.set_settings(&after)?;
+    }
+    let (replicas, size, seconds) = (after.replicas, after.range_bytes_max, after.down_after.as_secs_f64());
+    let (per_minute, per_node) = (after.moves_per_minute_max, after.snapshots_per_node_max);
+    say.both(
+        || format!("replicas          {replicas}\nrange-size        {}\nmoves-per-minute  {per_minute}\nmoves-per-node    {per_node}\ndown-after        {seconds}s\n", genomdb_engine::ByteCount(size)),
+        || json!({ "replicas": replicas, "range_bytes": size, "moves_per_minute": per_minute, "moves_per_node": per_node, "down_after_seconds": seconds }),
+    );
     Ok(())
 }
 

@@ -27,8 +27,8 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     ),
     (
         "SHOW",
-        "SHOW TABLES [FROM dataset]\nSHOW {DATASETS | FUNCTIONS | QUERIES | ALL}\n\
-         SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | COLUMNS} [FROM table]\nSHOW … LIKE 'pattern'\nSHOW setting\n\n\
+        "SHOW TABLES [FROM dataset]\nSHOW {DATASETS | FUNCTIONS | QUERIES | SNAPSHOTS | RETENTION | ALL}\n\
+         SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | COLUMNS | HISTORY | ARCHIVES} [FROM table]\nSHOW … LIKE 'pattern'\nSHOW setting\n\n\
          A table that is listed with capitals is written in quotes: SELECT * FROM \"WGS\"",
     ),
     ("DESCRIBE", "DESCRIBE {table | query}"),
@@ -36,6 +36,16 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     ("SET", "SET setting = value"),
     ("RESET", "RESET {setting | ALL}"),
     ("KILL QUERY", "KILL QUERY 'id'"),
+    ("AS OF", "SELECT … FROM table AS OF {VERSION n | TIMESTAMP 'time' | SNAPSHOT name}"),
+    ("UNDROP", "UNDROP {TABLE | VIEW} name\nUNDROP SOURCE 'source' FROM table"),
+    ("CREATE SNAPSHOT", "CREATE SNAPSHOT [IF NOT EXISTS] name\nDROP SNAPSHOT [IF EXISTS] name"),
+    ("ALTER DATABASE", "ALTER DATABASE SET retention = '7d'"),
+    ("VACUUM", "VACUUM\n\nErases the history and all dropped data, and returns their space."),
+    (
+        "ARCHIVE",
+        "ARCHIVE TABLE table TO 'path or URL' [AFTER '30d']\nARCHIVE SOURCE 'source' FROM table TO 'path or URL'",
+    ),
+    ("UNARCHIVE", "UNARCHIVE {TABLE table | SOURCE 'source' FROM table}"),
 ];
 
 /// Returns the text that `\h` prints.
@@ -68,7 +78,7 @@ mod tests {
     fn statements_by_the_beginning_of_their_names() {
         assert!(help("").unwrap().contains("CREATE VIEW"));
         assert!(help("select").unwrap().starts_with("[WITH"));
-        assert_eq!(help("create").unwrap().matches("CREATE").count(), 3);
+        assert_eq!(help("create").unwrap().matches("CREATE").count(), 4);
         assert!(help(" kill  query;").unwrap().starts_with("KILL"));
         assert!(help("SELCT").unwrap_err().contains("did you mean SELECT?"));
         assert!(help("frobnicate").unwrap_err().contains("\\h lists them"));

@@ -2,12 +2,18 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod backups;
 mod cluster_load;
+mod database;
 mod deploy;
+mod history;
 mod lifecycle;
 mod loads;
+mod object_store;
 mod ports;
 mod process;
+mod pruning;
+mod recovery;
 mod security;
 mod serving;
 mod settings;

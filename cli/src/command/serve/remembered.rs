@@ -48,7 +48,11 @@ pub(crate) fn check(folder: &Path) -> Result<(), Emptied> {
 /// Removes the note about a folder, so that a cluster can be founded there.
 pub(crate) fn forget(folder: &Path) -> io::Result<()> {
     match note(folder).map(fs::remove_file) {
-        Some(Err(error)) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        Some(Err(error))
+            if !matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) =>
+        {
+            Err(error)
+        }
         _ => Ok(()),
     }
 }

@@ -1,0 +1,134 @@
+//! `genomdb backup` and `genomdb restore`.
+
+use std::process::ExitCode;
+
+use genomdb_engine::{
+    CancelToken, LoadError, Node,
+    backup::{BackupInfo, RestoreRequest, Watch, check_backups, list_backups, prune_backups, target},
+};
+use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
+
+use crate::{
+    args::{
+        Data,
+        backup::{Action, Backup, Restore},
+    },
+    command, exit,
+};
+
+/// Runs `genomdb backup`.
+pub fn run(arguments: &Backup) -> ExitCode {
+    if let Some(action) = &arguments.action {
+        return match inspect(action) {
+            Ok(faults) if faults.is_empty() => ExitCode::from(exit::DONE),
+            Ok(faults) => {
+                faults.iter().for_each(|fault| eprintln!("error: {fault}"));
+                eprintln!(
+                    "hint: `genomdb backup --verify` writes the files again that the database still has"
+                );
+                ExitCode::from(exit::FAILED)
+            }
+            Err(error) => exit::fail(exit::FAILED, &error),
+        };
+    }
+    copy(&arguments.data, |node, watch| {
+        let target = target(arguments.target.as_deref().unwrap_or_default())?;
+        let (info, written) = node.backup(&target, arguments.verify, watch)?;
+        Ok(format!("backup {}; {} written", summary(&info), HumanBytes(written)))
+    })
+}
+
+/// Runs `genomdb restore`.
+pub fn restore(arguments: &Restore) -> ExitCode {
+    let split = |name: &String| {
+        let (dataset, table) = name.split_once('.').unwrap_or(("main", name));
+        (dataset.to_owned(), table.to_owned())
+    };
+    let mut request = RestoreRequest::default();
+    request.backup.clone_from(&arguments.backup);
+    (request.table, request.rename) =
+        (arguments.table.as_ref().map(split), arguments.rename.as_ref().map(split));
+    copy(&arguments.data, |node, watch| {
+        Ok(format!("restored {}", summary(&node.restore(&target(&arguments.target)?, &request, watch)?)))
+    })
+}
+
+/// Opens the database, runs a copy that Ctrl-C stops, and prints its summary.
+fn copy(data: &Data, work: impl FnOnce(&Node, Watch<'_>) -> Result<String, LoadError>) -> ExitCode {
+    let (runtime, node) = match command::open(data) {
+        Ok(opened) => opened,
+        Err(code) => return code,
+    };
+    let cancel = CancelToken::new();
+    let stop = cancel.clone();
+    drop(runtime.spawn(async move { tokio::signal::ctrl_c().await.map(|()| stop.cancel()) }));
+    let done = with_progress(&cancel, |watch| work(&node, watch));
+    match (done, runtime.block_on(node.close())) {
+        (Err(_), _) if cancel.is_cancelled() => {
+            eprintln!("interrupted: the same command continues");
+            ExitCode::from(exit::INTERRUPTED)
+        }
+        (Err(LoadError::Storage(error)), _) if error.is_out_of_reach() => {
+            exit::fail(exit::UNREACHABLE, &error)
+        }
+        (Err(error), _) => exit::fail(exit::FAILED, &error),
+        (Ok(_), Err(error)) => exit::fail(exit::FAILED, &error),
+        (Ok(summary), Ok(())) => {
+            println!("{summary}");
+            ExitCode::from(exit::DONE)
+        }
+    }
+}
+
+/// Shows the progress of a copy on a terminal.
+fn with_progress<T>(cancel: &CancelToken, work: impl FnOnce(Watch<'_>) -> T) -> T {
+    let style =
+        ProgressStyle::with_template("{bar:30} {bytes} of {total_bytes}, {bytes_per_sec}, {eta} left");
+    let bar = ProgressBar::no_length().with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
+    let progress = |done, total| {
+        bar.set_length(total);
+        bar.set_position(done);
+    };
+    let done = work(Watch { progress: &progress, cancel });
+    bar.finish_and_clear();
+    done
+}
+
+/// Runs a command that needs no database; returns the faults that it found.
+fn inspect(action: &Action) -> Result<Vec<String>, LoadError> {
+    let mut faults = Vec::new();
+    match action {
+        Action::List { target: address } => {
+            for backup in list_backups(&*target(address)?)? {
+                match backup {
+                    Ok(info) => println!("{}", summary(&info)),
+                    Err(error) => faults.push(exit::chain(&error)),
+                }
+            }
+        }
+        Action::Check { target: address, backup } => {
+            let target = target(address)?;
+            faults =
+                with_progress(&CancelToken::new(), |watch| check_backups(&target, backup.as_deref(), watch))?;
+            if faults.is_empty() {
+                println!("all files are complete");
+            }
+        }
+        Action::Prune { target: address, keep } => {
+            let pruned = prune_backups(&target(address)?, *keep as usize)?;
+            pruned.backups.iter().for_each(|name| println!("deleted {name}"));
+            println!("{} freed", HumanBytes(pruned.bytes));
+        }
+    }
+    Ok(faults)
+}
+
+fn summary(BackupInfo { name, version, tables, sources, bytes }: &BackupInfo) -> String {
+    let counted = |count: u64, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
+    format!(
+        "{name}: version {version}, {}, {}, {}",
+        counted(*tables, "table"),
+        counted(*sources, "source"),
+        HumanBytes(*bytes)
+    )
+}

@@ -1,0 +1,64 @@
+//! `genomdb cluster recover`: a new cluster of surviving directories, and a report of what may be missing.
+
+use std::{error::Error, path::PathBuf, process::ExitCode};
+
+use genomdb_engine::{Config, Node};
+use genomdb_server::cluster::{RecoveredRange, StorageConfig, key_text, recover};
+use serde_json::json;
+
+use super::Say;
+use crate::{args::cluster::Recover, command::serve::remembered, exit};
+
+pub(super) fn run(Recover { directories }: &Recover, say: Say) -> ExitCode {
+    let (ranges, sources) = match recover_and_check(directories) {
+        Ok(found) => found,
+        Err(error) => return exit::fail(exit::FAILED, error.as_ref()),
+    };
+    let keys = |range: &RecoveredRange| {
+        let end = range
+            .keys
+            .end
+            .as_deref()
+            .map_or_else(|| "the end".to_owned(), |end| format!("'{}'", key_text::write(end)));
+        format!("keys from '{}' to {end}", key_text::write(&range.keys.start))
+    };
+    let lost: Vec<_> = ranges.iter().filter(|range| range.origin.is_none()).map(keys).collect();
+    let stale = ranges.iter().filter(|range| range.origin.is_some() && !range.is_complete).count();
+    let text = || {
+        let first = directories.first().cloned().unwrap_or_default();
+        let mut lines = vec![format!(
+            "recovered {} of {} ranges into `{}`",
+            ranges.len() - lost.len(),
+            ranges.len(),
+            first.display()
+        )];
+        if stale > 0 {
+            lines.push(format!("may be missing: the last writes to {stale} of them, if only the lost nodes had received these"));
+        }
+        lines.extend(lost.iter().map(|keys| format!("missing: {keys}")));
+        lines.extend(sources.iter().map(|source| format!("incomplete: {source}")));
+        lines.push(match sources.is_empty() {
+            true => "every source in the catalog is complete".to_owned(),
+            false => "drop the incomplete sources, and restore or load them again".to_owned(),
+        });
+        lines.push(format!(
+            "`genomdb serve --data {}` starts the new cluster; other nodes join it with empty directories\n",
+            first.display()
+        ));
+        lines.join("\n")
+    };
+    say.both(text, || json!({ "ranges": ranges.len(), "possibly_stale_ranges": stale, "missing_keys": lost, "incomplete_sources": sources }));
+    ExitCode::from(exit::DONE)
+}
+
+/// Returns the ranges of the new cluster, and a line for each source that lacks values.
+fn recover_and_check(directories: &[PathBuf]) -> Result<(Vec<RecoveredRange>, Vec<String>), Box<dyn Error>> {
+    let ranges = recover(directories, &StorageConfig::default())?;
+    directories.iter().try_for_each(|directory| remembered::forget(directory))?;
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+    let _entered = runtime.enter();
+    let node = Node::open(directories.first().ok_or("no directory is given")?, &Config::default())?;
+    let sources = node.incomplete_sources().unwrap_or_else(|error| vec![format!("the catalog: {error}")]);
+    runtime.block_on(node.close())?;
+    Ok((ranges, sources))
+}
