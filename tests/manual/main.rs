@@ -27,7 +27,14 @@ use std::path::{Path, PathBuf};
 use self::{commands::Commands, folder::Folder, page::Language, statements::Statements};
 
 /// The pages that are run, by their paths from the root of the repository.
-const PAGES: &[&str] = &["README.md", "docs/query-language.md", "docs/recipes.md", "docs/warnings.md"];
+const PAGES: &[&str] = &[
+    "README.md",
+    "docs/backup.md",
+    "docs/history.md",
+    "docs/query-language.md",
+    "docs/recipes.md",
+    "docs/warnings.md",
+];
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
