@@ -7,6 +7,7 @@ mod neighbours;
 mod orders;
 mod peers;
 mod reporter;
+mod scrub;
 mod start;
 #[cfg(test)]
 mod tests;

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use super::{NodeConfig, neighbours::Neighbours, start::Current};
+use super::{NodeConfig, neighbours::Neighbours, scrub::Scrub, start::Current};
 use crate::{
     block_on::block_on,
     client::Client,
@@ -24,6 +24,8 @@ use crate::{
 
 /// The time between two checks of a running node for damage.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// The time in which a node reads all its values once.
+const SCRUB_PERIOD: Duration = Duration::from_hours(7 * 24);
 /// The time for which a running node asks whether it may give up its data; the next check asks again.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 /// The message to the operator of a node that may not.
@@ -56,8 +58,9 @@ impl Watcher {
 }
 
 fn watch(current: &Current, stopped: &mpsc::Receiver<()>) {
-    let mut told = false;
+    let (mut told, mut scrub) = (false, Scrub::new(SCRUB_PERIOD));
     while stopped.recv_timeout(LOOK_EVERY) == Err(mpsc::RecvTimeoutError::Timeout) {
+        current.running().into_iter().for_each(|running| scrub.step(running.node.store()));
         look(current, &mut told);
     }
 }
