@@ -11,7 +11,7 @@ from server import Server
 from tables import TABLES, Table
 
 FILE_FORMS = ("file", "indexed")
-FORMS = ("view", "cte", "subquery", "copy", "plain", "inserted", *FILE_FORMS)
+FORMS = ("view", "cte", "subquery", "copy", "plain", "inserted", "earlier", "archived", *FILE_FORMS)
 KINDS: dict[FileFormat | None, str] = {BAM: "ALIGNMENTS", VCF: "VARIANTS", BED: "FEATURES", GFF3: "FEATURES"}
 
 
@@ -26,7 +26,8 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
         if table.file_format is VCF:
             rows = [row | {"oracle_split": split_alleles(row)} for row in rows]
         oracle.create(table, rows)
-    for name in [*TABLES, "variants_calls"]:
+    names = [*TABLES, "variants_calls"]
+    for name in names:
         server.execute(f"CREATE VIEW {name}_view AS SELECT * FROM {name}")
         server.execute(f"CREATE TABLE {name}_copy AS SELECT * FROM {name}")
         # A union of whole records makes a plain table.
@@ -36,6 +37,12 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
         else:
             server.execute(f"CREATE TABLE {name}_inserted AS FROM {name} WHERE FALSE")
         server.execute(f"INSERT INTO {name}_inserted FROM {name}_view")
+        server.execute(f"CREATE TABLE {name}_archived AS FROM {name}")
+        server.execute(f"CREATE VIEW {name}_earlier AS FROM {name}")
+    changes = (
+        f"DROP VIEW {name}_earlier; ARCHIVE TABLE {name}_archived TO '{directory}/cold'" for name in names
+    )
+    server.execute_locally("; ".join(["CREATE SNAPSHOT earlier", *changes]))
     fasta = directory / "genome.fa"
     fasta.write_text("".join(f">{name}\n{SEQUENCE}\n" for name in UCSC))
     server.load(fasta, table="genome", as_reference="true")
@@ -45,6 +52,8 @@ def table_as(form: str, name: str, directory: Path) -> str:
     """Returns a table in one of `FORMS`. A table without files is its own file form."""
     if form == "subquery":
         return f"(SELECT * FROM {name})"
+    if form == "earlier":
+        return f"(FROM {name}_earlier AS OF SNAPSHOT earlier)"
     if form not in FILE_FORMS:
         return f"{name}_{form}"
     stem, calls, _ = name.partition("_calls")

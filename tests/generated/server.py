@@ -23,8 +23,9 @@ class ServerLost(Exception):
 
 
 class Server:
-    def __init__(self, connection: HTTPConnection) -> None:
+    def __init__(self, connection: HTTPConnection, query_command: list[str | Path]) -> None:
         self._connection = connection
+        self._query_command = query_command
         self.url = f"http://{connection.host}:{connection.port}"
 
     def query(self, sql: str, settings: Settings | None = None) -> Rows:
@@ -39,6 +40,10 @@ class Server:
 
     def execute(self, sql: str) -> None:
         self._post("/v1/query", {"query": sql})
+
+    def execute_locally(self, sql: str) -> None:
+        """Runs statements that HTTP refuses, on the server's data directory."""
+        subprocess.run([*self._query_command, sql], check=True, stdout=subprocess.DEVNULL)
 
     def download(self, sql: str, format_: str | None = None) -> bytes:
         return self._post("/v1/query", {"query": sql} | ({"format": format_} if format_ else {}))
@@ -82,7 +87,7 @@ def serve(genomdb: Path, directory: Path) -> Iterator[Server]:
             if address is None:
                 raise ServerLost("the server ended before it printed its address")
             with closing(HTTPConnection("127.0.0.1", int(address[1]), timeout=2 * TIMEOUT_S)) as connection:
-                yield Server(connection)
+                yield Server(connection, [genomdb, "query", "--data", directory / "data"])
         except ServerLost as error:
             raise ServerLost(f"{error}\n{log_path.read_text()[-1000:]}") from error
         finally:
