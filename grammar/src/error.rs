@@ -242,6 +242,19 @@ fn hint(text: &str, statement: Span, span: Span, found: Option<&str>, positives:
             .or_else(|| if word.len() > 3 { suggest(word, KEYWORDS.iter().copied()) } else { None })?;
         (!nearest.eq_ignore_ascii_case(word)).then(|| format!("did you mean {nearest}?"))
     };
+    let rest = text.get(span.range().start..statement.range().end).unwrap_or_default();
+    let last = text.get(..span.range().start).and_then(|before| before.split_whitespace().next_back());
+    let mut next = rest.split_whitespace().take(2).chain(last);
+    if statement.text(text).to_lowercase().contains("as of")
+        && next.any(|word| word.eq_ignore_ascii_case("of"))
+    {
+        return Some("write table AS OF {VERSION n | TIMESTAMP '…' | SNAPSHOT name} alias; in a function, (FROM table AS OF …)".to_owned());
+    }
+    if statement.text(text).get(..6).is_some_and(|first| first.eq_ignore_ascii_case("undrop")) {
+        return Some(
+            "write UNDROP TABLE name, UNDROP VIEW name, or UNDROP SOURCE 'name' FROM table".to_owned(),
+        );
+    }
     if let Some(meant) = found.and_then(mean) {
         return Some(meant);
     }

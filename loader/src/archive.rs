@@ -39,6 +39,9 @@ const DELETES_MAX: usize = 1024;
 /// The bytes of one write that brings blocks back.
 const WRITE_BYTES: u64 = 4 << 20;
 
+/// The file that tells a target from the empty directory of a volume that is not mounted.
+const MARKER: &str = "archive/GENOMDB";
+
 /// A table, or one source of it.
 #[derive(Clone, Debug)]
 pub struct Sources {
@@ -61,7 +64,20 @@ pub fn archive(
     target: &str,
     cancel: &CancelToken,
 ) -> Result<u64, LoadError> {
+    create_archive(storage, target)?;
     each(storage, sources, cancel, |step| step.archive(target))
+}
+
+/// Makes a path or URL a target of archives. Blocks.
+///
+/// # Errors
+///
+/// If it cannot be written.
+pub fn create_archive(storage: &Storage, target: &str) -> Result<(), StorageError> {
+    storage
+        .companion::<Tiers>()
+        .target(target)?
+        .put(MARKER, "This directory holds the only copy of archived rows.\n")
 }
 
 /// Brings archived sources back and deletes their packs; returns their number. Blocks.
@@ -97,7 +113,7 @@ pub fn apply_archive_rules(storage: &Storage, cancel: &CancelToken) -> Result<u6
                 source: Some(source.name.clone()),
             };
             let target = entries.get(&source.id).map_or(&rule.target, |entry| &entry.target);
-            count += archive(storage, &sources, target, cancel)?;
+            count += each(storage, &sources, cancel, |step| step.archive(target))?;
         }
     }
     Ok(count)
@@ -131,7 +147,8 @@ pub(crate) fn discard(
     let (mut failed, mut batch) = (Vec::new(), WriteBatch::new());
     for ((source, key), value) in sources.iter().zip(&keys).zip(storage.batch_get_blocking(&keys)?) {
         let Some(value) = value else { continue };
-        match folder_of(storage, &ArchiveEntry::from_bytes(&value)?).and_then(|folder| folder.clear()) {
+        match folder_to_change(storage, &ArchiveEntry::from_bytes(&value)?).and_then(|folder| folder.clear())
+        {
             Ok(()) => drop(batch.delete(key.clone())),
             Err(error) => failed.push((*source, error)),
         }
@@ -142,6 +159,12 @@ pub(crate) fn discard(
 
 fn folder_of(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
     Ok(PackFolder { target: storage.companion::<Tiers>().target(&entry.target)?, path: entry.path() })
+}
+
+/// Returns the folder of an entry if its target is there: in an absent one, writes and deletes would seem to succeed.
+fn folder_to_change(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
+    let folder = folder_of(storage, entry)?;
+    folder.target.get(MARKER, None).map(|_| folder)
 }
 
 fn new_entry(target: &str) -> ArchiveEntry {
@@ -201,7 +224,7 @@ impl Step<'_> {
         };
         let stored = Stored { storage: self.storage.clone(), table: self.table.id, source: self.source.id };
         if entry.state == ArchiveState::Uploading {
-            let mut writer = PackWriter::begin(folder_of(self.storage, &entry)?, true)?;
+            let mut writer = PackWriter::begin(folder_to_change(self.storage, &entry)?, true)?;
             self.advance(&mut entry, ArchiveState::Uploading)?;
             stored.copy_blocks(self.table.kind, self.source, &mut |key, value| {
                 self.cancel.check()?;
@@ -225,7 +248,7 @@ impl Step<'_> {
 
     fn unarchive(&mut self) -> Result<bool, LoadError> {
         let Some(mut entry) = self.entry()? else { return Ok(false) };
-        let folder = folder_of(self.storage, &entry)?;
+        let folder = folder_to_change(self.storage, &entry)?;
         if entry.state.needs_packs() {
             self.advance(&mut entry, ArchiveState::Restoring)?;
             let mut batch = WriteBatch::new();

@@ -88,6 +88,7 @@ pub fn backup(
     lock::holding(target, lock::BACKUP, || {
         let time_ms = now_ms();
         let (_pin, catalog) = VersionPin::newest(storage)?;
+        inspect::check_owner(target, &catalog)?;
         let files = || {
             Ok::<_, StorageError>(
                 target.list("sources")?.into_iter().map(|file| (file.name, file.bytes)).collect(),

@@ -28,6 +28,9 @@ use crate::{LoadError, catalog::read_catalog, publish::now_ms};
 pub(crate) fn record(batch: &mut WriteBatch, before: &Catalog, next: &mut Catalog) {
     let now = now_ms().max(before.lifecycle.changed_ms);
     let Some((entry, retired)) = HistoryEntry::between(before, next, now) else { return };
+    if next.lifecycle.database == 0 {
+        next.lifecycle.database = crate::lease::random();
+    }
     next.lifecycle.changed_ms = now;
     next.lifecycle.oldest_ms = next.lifecycle.oldest_ms.min(now);
     records::put(batch, Record::History, next.version, entry.to_bytes());

@@ -60,7 +60,8 @@ mod stored;
 mod target;
 
 pub use archive::{
-    Sources, TieredStore, apply_archive_rules, archive, archives, configure_archives, unarchive,
+    Sources, TieredStore, apply_archive_rules, archive, archives, configure_archives, create_archive,
+    unarchive,
 };
 pub use backup::{
     BackupInfo, Pruned, RestoreRequest, Watch, backup, check_backups, list_backups, prune_backups, restore,

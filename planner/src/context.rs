@@ -354,7 +354,10 @@ impl ContextProvider for Context<'_> {
                 return self.view(&wanted, &text);
             }
         }
-        let written = if wanted.moment().is_some() { wanted.to_string() } else { name.to_string() };
+        if wanted.moment().is_some() {
+            return Err(PlanError::UnknownTable { name: wanted.to_string(), suggestion: None }.into());
+        }
+        let written = name.to_string();
         let known = self.tables.names();
         let shown: Vec<String> = known.iter().map(TableName::to_string).collect();
         let near = suggest(&written, shown.iter().map(String::as_str));

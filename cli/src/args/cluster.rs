@@ -64,10 +64,10 @@ pub struct Settings {
     /// Number of replicas of each range: 1, 3, 5, 7 or 9.
     #[arg(long, value_name = "COUNT")]
     pub replicas: Option<usize>,
-    /// Size at which a range is split: `512MiB`, `8GiB`.
+    /// Size at which a range is split: `512MiB`, `8GiB`; at least `64KiB`.
     #[arg(long, value_name = "SIZE")]
     pub range_size: Option<ByteCount>,
-    /// Repair rate: the number of replicas whose copy may begin in a minute.
+    /// Repair rate: the number of replicas whose copy may begin in a minute; at least 1.
     #[arg(long, value_name = "COUNT")]
     pub moves_per_minute: Option<usize>,
     /// Number of replicas that are copied to or from one node at the same time.

@@ -76,6 +76,29 @@ fn backups_are_incremental_checked_and_pruned() {
 }
 
 #[test]
+fn a_restored_database_reuses_no_name_and_no_version() {
+    let folder = tempfile::tempdir().unwrap();
+    let [old, new, other] =
+        ["old", "new", "other"].map(|name| Database::in_directory(&folder.path().join(name)));
+    let target = folder.path().join("backup");
+    old.sql("CREATE TABLE gone AS VALUES (0); DROP TABLE gone; CREATE TABLE t AS VALUES ('a'); INSERT INTO t VALUES ('b'); INSERT INTO t VALUES ('c')");
+    let newest: u64 = old.rows("SHOW RETENTION").rsplit(' ').next().unwrap().parse().unwrap();
+    old.run(&["backup", text(&target)]);
+    new.run(&["restore", text(&target)]);
+    new.sql("INSERT INTO t VALUES ('d')");
+    let sources = new.sql("SHOW SOURCES");
+    let names: std::collections::HashSet<_> =
+        sources.split('\t').filter(|cell| cell.starts_with("ingest-")).collect();
+    assert_eq!(names.len(), 4, "{sources}");
+    for version in 0..=newest {
+        new.fails(&["query", &format!("FROM t AS OF VERSION {version}")], "no longer kept");
+    }
+    new.run(&["backup", text(&target)]);
+    other.sql("CREATE TABLE t AS VALUES (1)");
+    other.fails(&["backup", text(&target)], "another database");
+}
+
+#[test]
 fn a_killed_or_damaged_copy_continues() {
     let folder = tempfile::tempdir().unwrap();
     let [data, target, new] = ["data", "backup", "new"].map(|name| folder.path().join(name));
@@ -133,8 +156,18 @@ fn archived_tables_give_the_same_results_and_come_back() {
     database.sql("UNARCHIVE TABLE reads; UNARCHIVE SOURCE 'calls.vcf' FROM calls; UNARCHIVE TABLE genes");
     assert!(database.contents() == contents);
     assert_eq!(packs(&cold).len(), 1);
-    database.sql("DROP TABLE lab.notes; VACUUM");
-    assert_eq!(files(&cold).len(), 0);
+
+    // The volume of the archive is not mounted.
+    let away = folder.path().join("away");
+    std::fs::rename(&cold, &away).unwrap();
+    assert!(database.sql("DROP TABLE lab.notes; VACUUM").contains("its archive was not deleted"));
+    std::fs::rename(&away, &cold).unwrap();
+    assert_eq!(database.sql("VACUUM"), "VACUUM\n");
+    assert_eq!(files(&cold), [cold.join("archive/GENOMDB")]);
+    database.fails(
+        &["query", &format!("ARCHIVE TABLE reads TO '{}/cache'", text(&data))],
+        "outside the data directory",
+    );
 }
 
 #[test]
@@ -171,5 +204,5 @@ fn a_killed_move_loses_nothing() {
         assert_eq!(database.rows(checksum), expected);
     }
     database.sql("UNARCHIVE TABLE wide");
-    assert_eq!((database.rows(checksum), files(&cold).len()), (expected, 0));
+    assert_eq!((database.rows(checksum), packs(&cold).len()), (expected, 0));
 }

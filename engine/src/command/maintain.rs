@@ -144,7 +144,9 @@ async fn archive(
     if what.source.is_some() {
         return Err(QueryError::at(after.at.0, "AFTER is a rule of a table, not of one source"));
     }
-    set_rule(context, what, Some((address, duration_ms(after)?))).await?;
+    let rule = (address.clone(), duration_ms(after)?);
+    context.write(move |storage, _| Ok(loader::create_archive(storage, &address)?)).await?;
+    set_rule(context, what, Some(rule)).await?;
     context.write(loader::apply_archive_rules).await
 }
 
@@ -194,8 +196,8 @@ fn address(Text { value, at }: &Text) -> Result<String, QueryError> {
 }
 
 fn duration_ms(Text { value, at }: &Text) -> Result<u64, QueryError> {
-    // A number alone would be seconds, where days are likely meant.
-    let has_unit = value.trim() == "0" || value.ends_with(|last: char| last.is_ascii_alphabetic());
+    // A number alone would be seconds and `m` minutes, where days and months may be meant.
+    let has_unit = value.trim() == "0" || ["s", "min", "h", "d"].iter().any(|unit| value.ends_with(unit));
     let time = value.parse().ok().filter(|_| has_unit).map(|Timeout(time)| milliseconds::of(time));
     time.ok_or_else(|| {
         QueryError::at(at.0, format!("invalid duration '{value}'"))

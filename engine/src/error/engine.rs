@@ -61,7 +61,12 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
             match source.downcast_ref::<PlanError>()? {
                 PlanError::UnknownTable { name, suggestion } => {
                     let hint = suggestion.as_ref().map(|near| did_you_mean(near));
-                    let hint = hint.or_else(|| Some("SHOW TABLES lists the tables".to_owned()));
+                    let list = if name.contains(" AS OF ") {
+                        "SHOW HISTORY lists when tables existed"
+                    } else {
+                        "SHOW TABLES lists the tables"
+                    };
+                    let hint = hint.or_else(|| Some(list.to_owned()));
                     let last = name.rsplit('.').next().unwrap_or(name);
                     let span = place.or_else(|| find_word(own, last));
                     wrong(format!("unknown table `{name}`"), span, hint, Some(Existence::Missing))

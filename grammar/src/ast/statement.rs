@@ -56,6 +56,7 @@ impl Statement {
         match self {
             Statement::Copy(copy) => copy.target != CopyTarget::ToClient,
             Statement::Create(create) => matches!(create.kind, CreateKind::Reference(..)),
+            Statement::Maintain(maintain) => matches!(maintain.kind, super::MaintainKind::Archive { .. }),
             _ => false,
         }
     }

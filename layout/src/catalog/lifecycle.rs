@@ -14,6 +14,8 @@ const RETENTION_MS: u64 = 24 * 60 * 60 * 1000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Lifecycle {
+    /// A random number that tells the backups of databases apart; 0 before the first change.
+    pub database: u64,
     /// The oldest version that can be read.
     pub oldest: u64,
     /// The time from which on all versions can be read; `u64::MAX` before the first change of an older layout.
@@ -53,7 +55,15 @@ pub struct ArchiveRule {
 impl Default for Lifecycle {
     fn default() -> Self {
         let (snapshots, archive_rules) = (Vec::new(), Vec::new());
-        Self { oldest: 0, oldest_ms: 0, changed_ms: 0, retention_ms: RETENTION_MS, snapshots, archive_rules }
+        Self {
+            database: 0,
+            oldest: 0,
+            oldest_ms: 0,
+            changed_ms: 0,
+            retention_ms: RETENTION_MS,
+            snapshots,
+            archive_rules,
+        }
     }
 }
 
@@ -64,7 +74,7 @@ impl Lifecycle {
     }
 
     pub(super) fn put(&self, out: &mut Vec<u8>) {
-        for number in [self.oldest, self.oldest_ms, self.changed_ms, self.retention_ms] {
+        for number in [self.database, self.oldest, self.oldest_ms, self.changed_ms, self.retention_ms] {
             put_varint(out, number);
         }
         put_list(out, &self.snapshots, |out, snapshot| {
@@ -81,6 +91,7 @@ impl Lifecycle {
 
     pub(super) fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
         Ok(Self {
+            database: cursor.varint()?,
             oldest: cursor.varint()?,
             oldest_ms: cursor.varint()?,
             changed_ms: cursor.varint()?,

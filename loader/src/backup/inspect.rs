@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use genomdb_layout::pack::BackupManifest;
+use genomdb_layout::{catalog::Catalog, pack::BackupManifest};
 use genomdb_storage::StorageError;
 
 use super::{Meter, Watch, each, folder_of, items, lock, read_packs, sources};
@@ -73,6 +73,18 @@ pub(super) fn choose(target: &Target, name: Option<&str>) -> Result<String, Load
 
 pub(super) fn read(target: &Target, name: &str) -> Result<BackupManifest, StorageError> {
     target.decode(&format!("backups/{name}"), BackupManifest::from_bytes)
+}
+
+/// Refuses a target whose newest backup is of another database: a prune would delete the backups of one of them.
+pub(super) fn check_owner(target: &Target, catalog: &Catalog) -> Result<(), LoadError> {
+    let newest = choose(target, None).ok().and_then(|name| read(target, &name).ok());
+    match newest.map(|backup| backup.catalog.lifecycle.database) {
+        Some(owner @ 1..) if owner != catalog.lifecycle.database => Err(LoadError::refused(format!(
+            "{} has the backups of another database; use another target",
+            target.address()
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// Lists the backups, oldest first; an error stands for one that cannot be read. Blocks.

@@ -52,7 +52,9 @@ pub fn restore(
         Some((dataset, table)) => {
             manifest.catalog.tables.retain(|known| known.dataset == *dataset && known.name == *table);
             if manifest.catalog.tables.is_empty() {
-                return Err(LoadError::refused(format!("backup `{name}` has no table `{dataset}.{table}`")));
+                return Err(LoadError::refused(format!(
+                    "backup `{name}` has no table `{dataset}.{table}`; views come only with the whole backup"
+                )));
             }
         }
         None => begin_all(storage, &name)?,
@@ -76,7 +78,11 @@ pub fn restore(
             let views: Vec<_> =
                 saved.views.iter().filter(|view| is_free(&view.dataset, &view.name)).cloned().collect();
             catalog.views.extend(views);
-            catalog.lifecycle.retention_ms = saved.lifecycle.retention_ms;
+            // No version number of the backup's history gets another meaning.
+            catalog.version = catalog.version.max(saved.version);
+            let own = &mut catalog.lifecycle;
+            (own.oldest, own.oldest_ms) = (catalog.version + 1, crate::publish::now_ms());
+            (own.database, own.retention_ms) = (saved.lifecycle.database, saved.lifecycle.retention_ms);
             transaction.batch.delete(restore_key());
             Ok(())
         })?;
@@ -155,6 +161,8 @@ impl Job<'_> {
                     Err(exists(&staging))
                 };
             }
+            // Later sources are named by their numbers, and must not get the name of a restored one.
+            catalog.next_source = catalog.next_source.max(self.saved.next_source);
             let table = catalog.add_table(dataset, &staging, saved.kind);
             (table.contigs, table.tags, table.schema) =
                 (saved.contigs.clone(), saved.tags.clone(), Arc::clone(&saved.schema));

@@ -55,7 +55,7 @@ impl Target {
     /// If the URL cannot be used.
     pub fn open(address: &str, open_url: Option<OpenUrl>) -> Result<Self, StorageError> {
         let objects = match open_url {
-            _ if !address.contains("://") => Ok(Box::new(Directory(address.into())) as Box<dyn Objects>),
+            _ if !address.contains("://") => Directory::open(Path::new(address)),
             Some(open) => open(address),
             None => Err(io::ErrorKind::Unsupported.into()),
         };
@@ -104,6 +104,21 @@ impl Target {
 
 #[derive(Debug)]
 struct Directory(PathBuf);
+
+impl Directory {
+    fn open(path: &Path) -> io::Result<Box<dyn Objects>> {
+        let is_data = |directory: &Path| {
+            fs::read(directory.join("FORMAT")).is_ok_and(|text| text.starts_with(b"genomdb"))
+        };
+        if std::path::absolute(path)?.ancestors().any(is_data) {
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidInput,
+                "a target must be outside the data directory",
+            ));
+        }
+        Ok(Box::new(Self(path.to_owned())))
+    }
+}
 
 impl Objects for Directory {
     fn put(&self, name: &str, bytes: Bytes) -> io::Result<()> {

@@ -30,7 +30,7 @@ pub(super) fn parse(text: &str, caller: &Caller) -> Result<Statement, Status> {
              rows",
         )),
         statement if statement.reads_files() => Err(Status::permission_denied(
-            "CREATE REFERENCE reads a file of the server, which clients may not do",
+            "CREATE REFERENCE and ARCHIVE access files of the server, which clients may not do",
         )),
         ast::Statement::Set(_) | ast::Statement::Reset(_) if caller.session.is_none() => {
             Err(Status::failed_precondition(

@@ -339,9 +339,9 @@ fn allow(statement: &ast::Statement, only_reads: bool) -> Result<(), Problem> {
         ast::Statement::Copy(_) => {
             Err(Problem::forbidden("COPY reads and writes files of the server, which requests may not do"))
         }
-        _ if statement.reads_files() => {
-            Err(Problem::forbidden("CREATE REFERENCE reads a file of the server, which requests may not do"))
-        }
+        _ if statement.reads_files() => Err(Problem::forbidden(
+            "CREATE REFERENCE and ARCHIVE access files of the server, which requests may not do",
+        )),
         _ if only_reads => {
             Err(Problem::forbidden("a GET request must be read-only")
                 .with_hint("send the statement with POST"))
