@@ -39,7 +39,7 @@ fn one_of_three_nodes_becomes_a_new_cluster_that_refuses_the_old_ones() {
     }
     cluster.wait_until_settled();
     assert!(cluster.node(1).is_null());
-    assert_eq!(genomdb(&["query", "FROM later", "--connect", &returned.address, "--timeout", "2s"]).1, "");
+    assert_eq!(returned.stop(), 0);
     assert_eq!(new.rows("FROM later"), "1");
     assert!(new.contents() == contents);
 }

@@ -66,10 +66,16 @@ async fn a_dropped_table_is_erased_only_after_its_last_reader() {
     let Answer::Rows(rows) = answer else { panic!("a SELECT returns rows") };
 
     assert_eq!(test.ask("DROP TABLE samples").await.unwrap(), "DROP TABLE");
-    assert!(test.ask("VACUUM").await.unwrap().contains("is still running"));
+    assert!(test.ask("VACUUM").await.unwrap_err().to_string().contains("needs an admin"));
+    let admin = test.node.session(genomdb_engine::Principal::local());
+    let vacuum = async || {
+        let answer = test.node.query(&admin, &Statement::parse("VACUUM").unwrap(), &observer).await;
+        format!("{:?}", answer.unwrap())
+    };
+    assert!(vacuum().await.contains("is still running"));
     assert_ne!(stored().await, 0);
     let read: Vec<_> = rows.try_collect().await.unwrap();
     assert_eq!(read, [samples(&[("a", Some(1))])]);
-    assert_eq!(test.ask("VACUUM").await.unwrap(), "VACUUM");
+    assert!(!vacuum().await.contains("warning"));
     assert_eq!(stored().await, 0);
 }

@@ -86,19 +86,20 @@ fn damage_that_a_read_meets_is_healed_by_the_others() {
 #[test]
 fn damage_that_nobody_reads_is_found_by_the_scrub() {
     let folder = tempfile::tempdir().unwrap();
-    let config = NodeConfig::new(folder.path());
-    let node = ClusterNode::start(config.clone()).unwrap();
+    let mut config = NodeConfig::new(folder.path());
+    config.storage.cache_bytes = 1 << 20;
+    let node = ClusterNode::start(config).unwrap();
     let storage = node.storage();
     for number in 0..200 {
-        let value = if number == 170 { b'!' } else { b'.' };
+        let value = if number == 100 { b'!' } else { b'.' };
         storage.block_on(storage.put(format!("key {number:03}"), vec![value; 60_000])).unwrap();
     }
-    node.stop().unwrap();
+    storage.block_on(storage.checkpoint()).unwrap();
     let state = folder.path().join("state/0.redb");
     let pages = fs::read(&state).unwrap();
     let pages = (0..).zip(pages.chunks(4096)).filter(|(_, page)| *page == [b'!'; 4096]);
     pages.for_each(|(number, _)| flip(&state, number * 4096));
-    let (node, mut scrub) = (ClusterNode::start(config).unwrap(), Scrub::new(Duration::ZERO));
+    let mut scrub = Scrub::new(Duration::ZERO);
     let mut step = || scrub.step(node.current.running().unwrap().node.store());
     step();
     assert!(node.damage().is_none(), "a step reads only a part");
