@@ -84,7 +84,13 @@ impl Health {
 
     /// The error that every write gets, if the node or its log stopped.
     pub(crate) fn stopped(&self, log: &Log) -> Option<StorageError> {
-        self.poisoned().or_else(|| log.stopped().map(|error| self.poison(&error)))
+        self.poisoned().or_else(|| match log.stopped()? {
+            // A write that comes while the node stops must not make the stop fail.
+            closed @ StorageError::Closed => {
+                Some(StorageError::Poisoned { reason: closed.to_string().into() })
+            }
+            error => Some(self.poison(&error)),
+        })
     }
 
     /// Whether the disk was full when it was last asked for space.
