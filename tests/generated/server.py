@@ -43,7 +43,9 @@ class Server:
 
     def execute_locally(self, sql: str) -> None:
         """Runs statements that HTTP refuses, on the server's data directory."""
-        subprocess.run([*self._query_command, sql], check=True, stdout=subprocess.DEVNULL)
+        done = subprocess.run([*self._query_command, sql], check=False, capture_output=True, text=True)
+        if done.returncode:
+            raise QueryError(done.stderr)
 
     def download(self, sql: str, format_: str | None = None) -> bytes:
         return self._post("/v1/query", {"query": sql} | ({"format": format_} if format_ else {}))
