@@ -117,6 +117,8 @@ fn changed_payloads_of_a_catalog() {
     let payloads = [parts(&catalog), old_root(), payload(&journal.to_bytes()), payload(&token.to_bytes())];
     // The frames that the tests make equal those of the crate.
     catalog = Catalog { next_table: 0, next_source: 0, ..catalog };
+    // Their root has no lifecycle, like one of layout 9.
+    catalog.lifecycle.oldest_ms = u64::MAX;
     assert_eq!(targets::read_catalog(&payloads[0]), Ok(Arc::new(catalog)));
     assert_eq!(targets::read_old_catalog(&payloads[1]).unwrap().tables.len(), 2);
     check(1500, targets::catalog, |random| mutated(&payloads, random));
