@@ -33,7 +33,7 @@ impl Pin {
 /// Leaves dropped data to the retention time. Blocks.
 pub(crate) fn retain(garbage: Garbage) {
     if let Err(error) = garbage.retain() {
-        // It is dropped all the same; the next drop or VACUUM goes on.
+        // The drop has taken effect; the next drop or VACUUM deletes the rest.
         tracing::warn!(%error, "expired rows were not deleted");
     }
 }

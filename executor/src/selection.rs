@@ -22,7 +22,7 @@ const LISTED_MAX: usize = 4096;
 pub(crate) struct Selection {
     pub(crate) dataset: Arc<Dataset>,
     pub(crate) pruning: Pruning,
-    /// The sources that may have rows, by their places in the table.
+    /// The sources that may have rows, by their indexes in the table.
     sources: Arc<[usize]>,
     /// The samples whose calls may be rows, if not all.
     samples: Option<Arc<HashSet<String>>>,
@@ -32,7 +32,7 @@ pub(crate) struct Selection {
 /// The blocks of a selection, as far as planning reads the index.
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
-    /// All blocks in order of their places, or else some of them.
+    /// All blocks in coordinate order, or else some of them.
     pub(crate) blocks: Vec<BlockGet>,
     /// Whether these are all.
     pub(crate) is_complete: bool,

@@ -35,7 +35,7 @@ pub(crate) struct BlockCursor {
     selection: Selection,
     /// The sources with blocks to come, each under a key that none of these precedes.
     queue: BTreeMap<Order, Source>,
-    /// Whether blocks come in order of their places, and not source by source.
+    /// Whether blocks come in coordinate order, and not source by source.
     is_by_place: bool,
     partition: (usize, usize),
     is_caching: bool,
@@ -74,7 +74,7 @@ impl BlockCursor {
         Self::new(selection, false, partition)
     }
 
-    /// Returns all blocks in order of their places.
+    /// Returns all blocks in coordinate order.
     pub(crate) fn by_place(selection: Selection) -> Self {
         Self::new(selection, true, (0, 1))
     }

@@ -13,7 +13,7 @@ use datafusion::{
 
 use crate::{columns::Origin, dataset::Dataset, scan::ReadColumns};
 
-/// The sources, by their places, and the samples of which rows may pass.
+/// The sources, by their indexes in the table, and the samples of which rows may pass.
 pub(super) struct Passing {
     pub(super) sources: Vec<usize>,
     pub(super) samples: HashSet<String>,

@@ -49,7 +49,7 @@ pub struct IndexLine {
     pub flag_or: u16,
 }
 
-/// What the catalog knows of a source's index, so that a scan need not read the root.
+/// The catalog's summary of a source's index, so that a scan need not read the root.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IndexSummary {
     /// The contig and the start of the first block.

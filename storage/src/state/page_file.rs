@@ -148,7 +148,7 @@ impl PageFile {
         if let (Mode::Attached, Ok(length)) = (&*mode, self.file.len()) {
             *mode = Mode::Detached(Overlay::new(length), Detachment::Failed(StorageError::Closed));
         }
-        // They compare the header after each read.
+        // Readers in other processes compare the header after each read.
         let _untold = self.file.write_all_at(&[0; HEADER_BYTES], 0);
     }
 
