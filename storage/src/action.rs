@@ -2,6 +2,8 @@
 
 mod codec;
 
+use bytes::Bytes;
+
 use crate::{
     kv::{Key, Timestamp, Transaction, Value},
     range::{RangeDescriptor, RangeId},
@@ -54,6 +56,24 @@ pub(crate) enum Action {
     Split { at: Key, child: RangeId },
     /// Computes a checksum of the range as it is after this entry, to compare replicas.
     Verify,
+    /// First step of a merge, in the range that ends at `at`: notes that `right` begins there.
+    Expect { at: Key, right: RangeId },
+    /// Second step, in the range on the right, if it is small: it serves nothing any more.
+    Freeze,
+    /// Last step: takes over the keys of the frozen range, if it is still expected.
+    Merge(FrozenRange),
+}
+
+/// All that is in a frozen range.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct FrozenRange {
+    pub(crate) descriptor: RangeDescriptor,
+    /// The range that it expects in turn.
+    pub(crate) expects: Option<RangeId>,
+    /// Index of an entry after which it has no changes for watchers.
+    pub(crate) last_change: u64,
+    /// Its encoded rows.
+    pub(crate) rows: Bytes,
 }
 
 /// The outcome of an entry; every replica computes the same one.
@@ -71,6 +91,8 @@ pub(crate) enum Response {
     Decided { committed: bool },
     /// The replica computes a checksum of its state as of this entry.
     Verified,
+    /// The range has absorbed the one on its right.
+    Merged,
 }
 
 /// The result of an operation that computes one.

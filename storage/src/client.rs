@@ -6,6 +6,7 @@
 
 mod call;
 mod discover;
+mod merge;
 mod read;
 mod routes;
 mod sweep;

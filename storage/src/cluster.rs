@@ -24,7 +24,7 @@ use self::{
 };
 #[cfg(all(test, simulation))]
 pub(crate) use self::{
-    healing::open,
+    healing::{Diagnosis, Repair, open},
     neighbours::Neighbours,
     peers::PeersFile,
     start::{identity, join, take_part},
@@ -85,7 +85,7 @@ impl NodeConfig {
 
 /// A running node of a cluster.
 ///
-/// When stored bytes turn out to be damaged, it sets its files aside and starts again without a replica, to
+/// When stored bytes turn out to be damaged, it starts again without the damaged replicas, to
 /// be given new ones, if the other nodes can do without its data. If not, it goes on with what is whole.
 #[derive(Debug)]
 pub struct ClusterNode {
@@ -219,8 +219,8 @@ impl ClusterNode {
         }
     }
 
-    /// Returns the last damage to stored bytes that was found since the start. The files are set aside, or
-    /// about to be, or the other nodes cannot do without them.
+    /// Returns the last damage to stored bytes that was found since the start. They are given up, or about
+    /// to be, or the other nodes cannot do without them.
     pub fn damage(&self) -> Option<StorageError> {
         let damage = self.current.running().and_then(|running| running.node.damage());
         damage.or_else(|| self.current.healed())

@@ -15,8 +15,10 @@ use crate::{
     error::{CREATE_FOLDER, StorageError},
 };
 
-/// Format of the folder that this version writes.
-pub(crate) const FORMAT_VERSION: u32 = 2;
+/// Format of the folders that this version creates.
+const FORMAT_VERSION: u32 = 2;
+/// Format of a folder whose ranges may take part in merges.
+const MERGES_VERSION: u32 = 3;
 /// The oldest format that this version reads; opening such a folder upgrades it.
 const OLDEST_VERSION: u32 = 1;
 
@@ -107,13 +109,7 @@ impl DataFolder {
 
     /// Writes the present format into `FORMAT`, if it names an older one.
     pub(crate) fn write_format(&self, disk: &dyn Disk) -> Result<(), StorageError> {
-        let path = self.path.join("FORMAT");
-        let failed = |error| StorageError::io("write", &path, error);
-        let file = disk.open(&path, false).map_err(failed)?;
-        if read_text(file.as_ref()).map_err(failed)? == format_text() {
-            return Ok(());
-        }
-        write_format(&self.path, &path, disk).map_err(failed)
+        raise_format(&self.path, FORMAT_VERSION, disk)
     }
 
     /// File of the only state store.
@@ -191,42 +187,49 @@ fn holder() -> String {
     format!("{}\n{since}\n{program}\n", std::process::id())
 }
 
+/// Marks a folder as one that versions without merges cannot open.
+pub(crate) fn allow_merges(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    raise_format(folder, MERGES_VERSION, disk)
+}
+
+fn raise_format(folder: &Path, version: u32, disk: &dyn Disk) -> Result<(), StorageError> {
+    if check_format(folder, disk)? < version { write_format(folder, version, disk) } else { Ok(()) }
+}
+
 /// Reads `FORMAT`, or writes it if the folder is new.
-fn check_format(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+fn check_format(folder: &Path, disk: &dyn Disk) -> Result<u32, StorageError> {
     let path = folder.join("FORMAT");
     let failed = |error| StorageError::io("read", &path, error);
     let text = match disk.open(&path, false) {
         Ok(file) => read_text(file.as_ref()).map_err(failed)?,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            return write_format(folder, &path, disk)
-                .map_err(|error| StorageError::io("write", &path, error));
+            return write_format(folder, FORMAT_VERSION, disk).map(|()| FORMAT_VERSION);
         }
         Err(error) => return Err(failed(error)),
     };
     let version = text.strip_prefix("genomdb data folder, format ").map(str::trim_end);
     match version.map(str::parse::<u32>) {
-        Some(Ok(OLDEST_VERSION..=FORMAT_VERSION)) => Ok(()),
+        Some(Ok(version @ OLDEST_VERSION..=MERGES_VERSION)) => Ok(version),
         _ => Err(StorageError::UnknownFormat {
             path,
             found: version.unwrap_or(text.trim_end()).to_owned(),
-            known: FORMAT_VERSION,
+            known: MERGES_VERSION,
         }),
     }
 }
 
-fn format_text() -> String {
-    format!("genomdb data folder, format {FORMAT_VERSION}\n")
-}
-
-fn write_format(folder: &Path, path: &Path, disk: &dyn Disk) -> io::Result<()> {
+fn write_format(folder: &Path, version: u32, disk: &dyn Disk) -> Result<(), StorageError> {
     // Renamed when complete: a crash leaves either no FORMAT or a whole one.
-    let draft = folder.join("FORMAT.new");
-    let file = disk.open(&draft, true)?;
-    file.set_len(0)?;
-    file.write_all_at(format_text().as_bytes(), 0)?;
-    file.sync_data()?;
-    disk.rename(&draft, path)?;
-    disk.sync_dir(folder)
+    let (path, draft) = (folder.join("FORMAT"), folder.join("FORMAT.new"));
+    let written = (|| {
+        let file = disk.open(&draft, true)?;
+        file.set_len(0)?;
+        file.write_all_at(format!("genomdb data folder, format {version}\n").as_bytes(), 0)?;
+        file.sync_data()?;
+        disk.rename(&draft, &path)?;
+        disk.sync_dir(folder)
+    })();
+    written.map_err(|error| StorageError::io("write", &path, error))
 }
 
 fn read_text(file: &dyn DiskFile) -> io::Result<String> {

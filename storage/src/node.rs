@@ -3,7 +3,7 @@
 //! ```text
 //! open    lock the folder, state at its last checkpoint, log scanned; nothing runs yet
 //!         alone: all durable entries of the log are committed, so they are applied at once
-//! start   log thread, state thread, a Raft group for each replica
+//! start   log thread, state thread, a Raft group for each replica that is awake
 //! handle  requests of clients and nodes → group → answer
 //! stop    groups, state (last checkpoint), log
 //! ```
@@ -16,15 +16,17 @@ mod heartbeats;
 mod identity;
 mod open;
 mod read;
+mod replicas;
 mod run;
 mod service;
+mod sleep;
 #[cfg(test)]
 mod tests;
 mod upkeep;
 mod vacuum;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     sync::{
         Arc, Weak,
         atomic::{AtomicBool, AtomicU64},
@@ -39,7 +41,11 @@ use tokio::sync::mpsc;
 pub use figures::Figures;
 pub(crate) use identity::NodeIdentity;
 pub(crate) use open::{Opened, sole_group};
+pub(crate) use replicas::Listed;
 pub(crate) use service::NodeHandler;
+pub(crate) use sleep::WAKES_MAX;
+
+use self::replicas::Replicas;
 
 use crate::{
     clock::ClusterClock,
@@ -47,13 +53,13 @@ use crate::{
     error::StorageError,
     network::Transport,
     raft::{
-        group::{Group, Members, Shared},
+        group::{Members, Shared},
         state_machine::Event,
     },
     range::{NodeId, RangeId},
     rpc::{Failure, Route},
     runtime::Runtime,
-    state::{Phase, Store},
+    state::{self, Store},
 };
 
 /// The time between two checks whether a full disk still holds something up.
@@ -67,9 +73,10 @@ pub(crate) struct Node {
     /// The clock for all work of this node.
     pub(crate) clock: Arc<ClusterClock>,
     pub(crate) shared: Shared,
-    groups: RwLock<BTreeMap<RangeId, Arc<Group>>>,
-    /// Ranges whose group is being started or removed.
-    changing: Mutex<BTreeSet<RangeId>>,
+    replicas: RwLock<Replicas>,
+    changing: replicas::Changing,
+    /// Whether idle replicas fall asleep: only while a placement driver watches over them.
+    pub(crate) may_sleep: AtomicBool,
     /// Set once the node stops: then no group is started any more.
     stopping: AtomicBool,
     folder: Mutex<Option<DataFolder>>,
@@ -141,24 +148,10 @@ impl Node {
         &self.shared.transport
     }
 
-    /// The running replica of a range.
-    pub(crate) fn group(&self, range: RangeId) -> Result<Arc<Group>, Failure> {
-        self.groups.read().get(&range).cloned().ok_or(Failure::NotHere { range })
-    }
-
-    /// All running replicas, by range.
-    pub(crate) fn groups(&self) -> Vec<Arc<Group>> {
-        self.groups.read().values().cloned().collect()
-    }
-
     /// Returns the descriptor that this node has of a range.
     #[cfg(all(test, simulation))]
-    pub(crate) fn descriptor(&self, range: RangeId) -> Result<crate::range::RangeDescriptor, Failure> {
-        let group = self.store().group(range).map_err(|error| self.failure(error))?;
-        group
-            .filter(|group| group.phase == Phase::Live)
-            .map(|group| group.descriptor)
-            .ok_or(Failure::NotHere { range })
+    pub(crate) fn descriptor(&self, range: RangeId) -> Option<crate::range::RangeDescriptor> {
+        self.store().group(range).ok()?.filter(state::Group::is_serving).map(|group| group.descriptor)
     }
 
     /// Whether the replica of a range is still empty.
@@ -185,14 +178,18 @@ impl Node {
     /// Returns the ranges of this node, with their nodes and leaders as far as it knows them.
     pub(crate) fn routes(&self) -> Result<Vec<Route>, Failure> {
         let groups = self.store().groups().map_err(|error| Failure::Broken(error.to_string()))?;
-        let running = self.groups.read();
+        let replicas = self.replicas.read();
         Ok(groups
             .into_iter()
-            .filter(|group| group.phase == Phase::Live && !group.is_empty())
+            .filter(state::Group::is_serving)
             .map(|group| {
-                let replica = running.get(&group.descriptor.id);
-                let Members { voters, .. } = replica.map(|replica| replica.members()).unwrap_or_default();
-                let leader = replica.and_then(|replica| replica.leader());
+                let (Members { voters, .. }, leader) = match replicas.running.get(&group.descriptor.id) {
+                    Some(replica) => (replica.members(), replica.leader()),
+                    None => {
+                        let sleeper = replicas.asleep.get(&group.descriptor.id);
+                        (Members::applied(&group), sleeper.and_then(|sleeper| sleeper.leader))
+                    }
+                };
                 let nodes = if voters.is_empty() { vec![self.id()] } else { voters.into_iter().collect() };
                 Route { descriptor: group.descriptor, nodes, leader }
             })

@@ -1,4 +1,4 @@
-//! The placement driver: it decides where the replicas and leaders of ranges are, and when ranges split.
+//! The placement driver: it decides where the replicas and leaders of ranges are, and when ranges split and merge.
 //!
 //! ```text
 //! node, each second → NodeReport ─▶ Driver::report ─▶ orders for that node, in the answer
@@ -21,6 +21,7 @@ mod choice;
 mod codec;
 mod error;
 mod memory;
+mod merge;
 mod operator;
 mod order;
 mod record;
@@ -29,6 +30,7 @@ mod report;
 mod schedule;
 mod settings;
 mod status;
+mod supervision;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -38,14 +40,15 @@ pub use error::PlacementError;
 pub use order::{Knowledge, Order, may_drop, quorum, voters_are_safe};
 pub use record::{ClusterId, NodeRecord, NodeState, RangeRecord};
 pub use registry::Change;
+pub(crate) use report::Update;
 pub use report::{Follower, NodeReport, RangeReport, ReplicaPhase, ReplicaReport};
 pub use settings::Settings;
 pub use status::{Lag, NodeStatus, OperatorStatus, RangeStatus, Reason, Status};
+pub(crate) use supervision::Supervision;
 
 use self::{
     memory::{Memory, since},
     operator::{Operator, Progress, Task, finish_joint},
-    order::drop_replica,
     registry::Registry,
 };
 use crate::{
@@ -68,6 +71,8 @@ pub struct Driver {
     failed: BTreeMap<(RangeId, Reason), Timestamp>,
     /// The last time at which building a replica on a node failed.
     failed_builds: BTreeMap<(RangeId, NodeId), Timestamp>,
+    /// The last time at which all ranges were checked for tasks, and whether any were under way afterwards.
+    scheduled: (Timestamp, bool),
 }
 
 impl Driver {
@@ -103,6 +108,7 @@ impl Driver {
             moves: VecDeque::new(),
             failed: BTreeMap::new(),
             failed_builds: BTreeMap::new(),
+            scheduled: (Timestamp(0), true),
         })
     }
 
@@ -112,7 +118,34 @@ impl Driver {
     ///
     /// If the node is no member or comes with an older data folder, or if the report is older than its last.
     pub fn report(&mut self, report: NodeReport, now: Timestamp) -> Result<Vec<Order>, PlacementError> {
-        let node = report.node;
+        let update =
+            Update { report, base: None, asleep: Vec::new(), removed: Vec::new(), descriptors: Vec::new() };
+        self.take(update, false, now).map(|(orders, _)| orders)
+    }
+
+    /// As [`Self::report`], from a node whose replicas may sleep and merge; `None` if the update builds on a report
+    /// that this driver lacks.
+    pub(crate) fn update(
+        &mut self,
+        update: Update,
+        now: Timestamp,
+    ) -> Result<Option<(Vec<Order>, Supervision)>, PlacementError> {
+        let last = self.memory.nodes.get(&update.report.node).filter(|memory| memory.sends_updates);
+        let has_base = |base| {
+            last.is_some_and(|last| {
+                last.report.sequence >= base && last.report.incarnation == update.report.incarnation
+            })
+        };
+        if update.base.is_none_or(has_base) { self.take(update, true, now).map(Some) } else { Ok(None) }
+    }
+
+    fn take(
+        &mut self,
+        mut update: Update,
+        sends_updates: bool,
+        now: Timestamp,
+    ) -> Result<(Vec<Order>, Supervision), PlacementError> {
+        let (report, node) = (&update.report, update.report.node);
         let known = self.registry.nodes.get(&node).ok_or(PlacementError::UnknownNode { node })?;
         if known.state == NodeState::Removed {
             return Err(PlacementError::NodeRemoved { node });
@@ -129,22 +162,35 @@ impl Driver {
         let (address, labels) = (report.address.clone(), report.labels.clone());
         let record = NodeRecord { address, labels, incarnation: report.incarnation, ..known.clone() };
         self.registry.set_node(record);
-        let mut led = Vec::new();
-        for range in &report.led {
-            if self.registry.observe(node, range) {
-                led.push(range.descriptor.id);
-                self.memory.observe_range(node, range.clone(), &self.registry.settings, now);
+        self.memory.forget_sleep(&update);
+        let (mut led, asleep) = (Vec::new(), BTreeSet::from_iter(update.asleep.iter().copied()));
+        for range in std::mem::take(&mut update.report.led) {
+            let id = range.descriptor.id;
+            if self.registry.observe(node, &range) {
+                led.push(id);
+                self.memory.observe_range(node, range, asleep.contains(&id), &self.registry.settings, now);
             }
         }
-        self.memory.observe_node(report, emptied, &self.registry, now);
+        for absorbed in self.registry.take_absorbed() {
+            self.memory.ranges.remove(&absorbed);
+            self.operators.remove(&absorbed);
+        }
+        let absorbed = self.absorbed(&update.descriptors);
+        // The replicas that the update leaves out sleep, and are looked at only now and then.
+        let mut replicas: Vec<RangeId> = update.report.replicas.keys().copied().collect();
+        let is_surveyed = self.memory.observe_node(update, (emptied, sends_updates), &self.registry, now);
+        if let Some(memory) = self.memory.nodes.get(&node).filter(|_| is_surveyed) {
+            replicas = memory.report.replicas.keys().copied().collect();
+        }
         self.settle(now);
-        let orders = self.orders(node, &led, now);
+        let orders = self.orders(node, &led, &replicas, now);
+        let supervision = self.supervise(node, is_surveyed, absorbed, now);
         for order in &orders {
             if let Order::ChangeVoters { range, voters, .. } = order {
                 self.ordered.insert((*range, voters.clone()), now);
             }
         }
-        Ok(orders)
+        Ok((orders, supervision))
     }
 
     /// Ends operators that are done or late, and starts new ones; to be called about each second.
@@ -163,8 +209,12 @@ impl Driver {
                 *child = self.registry.allocate();
             }
         }
-        if self.saved_number() > 0 && self.is_warm(now) {
+        // With many ranges, the rules are applied less often; more often while there is work.
+        let (scheduled, is_busy) = self.scheduled;
+        let pause = self.registry.survey_pause() / if is_busy { 8 } else { 1 };
+        if self.saved_number() > 0 && self.is_warm(now) && since(now, scheduled) >= pause {
             self.schedule(now);
+            self.scheduled = (now, !self.operators.is_empty());
         }
     }
 
@@ -232,8 +282,8 @@ impl Driver {
         }
     }
 
-    /// Returns the orders for `node`, which has just reported the ranges `led`.
-    fn orders(&self, node: NodeId, led: &[RangeId], now: Timestamp) -> Vec<Order> {
+    /// Returns the orders for `node`, which has just reported the ranges `led`, and has these `replicas`.
+    fn orders(&self, node: NodeId, led: &[RangeId], replicas: &[RangeId], now: Timestamp) -> Vec<Order> {
         let settings = &self.registry.settings;
         let mut orders = Vec::new();
         if self.saved_number() == 0 {
@@ -249,18 +299,19 @@ impl Driver {
             let joint = joint.filter(|range| range.report.is_joint() && !range.report.changing);
             orders.extend(joint.and_then(|range| finish_joint(range, settings)).map(|(_, order)| order));
         }
-        let memory = self.memory.nodes.get(&node);
-        for (id, replica) in memory.into_iter().flat_map(|memory| &memory.report.replicas) {
-            let Some(range) = self.memory.fresh(*id, settings, now) else { continue };
-            let report = &range.report;
+        let Some(memory) = self.memory.nodes.get(&node) else { return orders };
+        for id in replicas {
+            let Some(range) = self.memory.fresh(*id, settings, now).filter(|range| !range.report.names(node))
+            else {
+                continue;
+            };
+            let (report, Some(replica)) = (&range.report, memory.report.replicas.get(id)) else { continue };
             let wanted = self.operators.get(id).is_some_and(|operator| operator.wants(node));
             if !wanted
                 && !report.changing
-                && !report.names(node)
                 && (replica.configuration <= report.configuration || replica.term < report.settled_term())
             {
-                let incarnation = memory.map_or(0, |memory| memory.report.incarnation);
-                orders.push(drop_replica(report, incarnation));
+                orders.push(order::drop_replica(report, memory.report.incarnation));
             }
         }
         orders

@@ -41,7 +41,7 @@ pub enum Space {
     Placement = 1,
 }
 
-/// The keys of a range, and their version, which grows by one with each split.
+/// The keys of a range, and their version, which grows with each split and merge.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RangeDescriptor {
     /// The number of the range.
@@ -52,4 +52,26 @@ pub struct RangeDescriptor {
     pub keys: KeyRange,
     /// The version of its keys; a request that names another one is refused.
     pub version: u64,
+}
+
+impl RangeDescriptor {
+    /// Returns whether the two ranges have keys in common.
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
+        let (ours, theirs) = (&self.keys, &other.keys);
+        self.space == other.space
+            && !ours.is_empty()
+            && !theirs.is_empty()
+            && (ours.contains(&theirs.start) || theirs.contains(&ours.start))
+    }
+
+    /// Returns whether this descriptor proves that `other` was merged away.
+    ///
+    /// RANGE-2: a range keeps its first key for as long as it exists, and each later owner of a key has a higher
+    /// version.
+    pub(crate) fn has_absorbed(&self, other: &Self) -> bool {
+        self.id != other.id
+            && self.space == other.space
+            && self.version > other.version
+            && self.keys.contains(&other.keys.start)
+    }
 }

@@ -6,6 +6,7 @@ mod failure;
 mod hello;
 mod placement;
 mod request;
+mod update;
 mod vacuum;
 
 pub(crate) use answer::{Answer, Identity, Peer};
@@ -16,7 +17,8 @@ pub(crate) use placement::{
     Joined, Orders, decode_join, decode_joined, decode_lags, decode_orders, decode_report, decode_status,
     encode_join, encode_joined, encode_lags, encode_orders, encode_report, encode_status,
 };
-pub(crate) use request::{Admin, Query, ReadMode, Request};
+pub(crate) use request::{Admin, Query, ReadMode, Request, is_unknown_request};
+pub(crate) use update::{decode_reply, decode_update, encode_reply, encode_update};
 pub use vacuum::NodeVacuum;
 pub(crate) use vacuum::{decode_vacuums, encode_vacuums};
 
@@ -26,7 +28,7 @@ use crate::{
     action::TransactionId,
     fields::{Reader, Reason, Writer},
     kv::{Key, KeyRange, Timestamp},
-    range::{NodeId, RangeDescriptor},
+    range::{NodeId, RangeDescriptor, RangeId},
 };
 
 /// A lock that a read met.
@@ -120,4 +122,14 @@ pub(crate) fn decode_result(bytes: Bytes) -> Result<Result<Answer, Failure>, Rea
         _ => return Err("neither a response nor a failure"),
     };
     reader.finish(result)
+}
+
+fn write_ranges(writer: &mut Writer, ranges: &[RangeId]) {
+    writer.list(ranges.iter(), |writer, range| {
+        writer.u64(range.0);
+    });
+}
+
+fn read_ranges(reader: &mut Reader) -> Result<Vec<RangeId>, Reason> {
+    reader.list(|reader| reader.u64().map(RangeId))
 }

@@ -11,6 +11,7 @@
 //! end, and the cluster must recover within bounded time. The same seed gives the same run, event by event.
 //! Compiled with `RUSTFLAGS="--cfg simulation"` only; `cargo xtask simulate-cluster` does that.
 
+mod ballast;
 mod callers;
 mod clock;
 mod heal;

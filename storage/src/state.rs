@@ -4,7 +4,9 @@
 //! durably. The id of a group's last applied entry is written in the same transaction.
 
 mod draft;
+mod due;
 mod events;
+mod excise;
 mod execute;
 mod fault;
 mod group;
@@ -12,10 +14,12 @@ mod header;
 mod held_file;
 mod install;
 mod listing;
+mod merge;
 mod old_format;
 mod overlay;
 mod page_checksums;
 mod page_file;
+mod patched_file;
 mod rewrite;
 mod rows;
 mod sessions;
@@ -33,8 +37,10 @@ mod view;
 
 pub(crate) use self::{
     events::{Change, Event, Events},
-    group::{Group, GroupEntries, Membership, Payload, Phase},
+    excise::{Excision, Loss},
+    group::{Group, GroupEntries, Membership, Merging, Payload, Phase},
     listing::Listing,
+    merge::FROZEN_BYTES_MAX,
     page_file::Detachment,
     rewrite::Rewrite,
     snapshot::SnapshotReader,

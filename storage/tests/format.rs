@@ -8,6 +8,9 @@ use genomdb_storage::{Config, KeyRange, ScanLimit, Storage, WriteBatch};
 
 /// A folder that the last version of format 1 wrote and closed: 20 keys, of which one was deleted.
 const FORMAT_1: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format1");
+/// The same keys, on a node that was killed after one merge and within another: the range from `key05` on is expected in
+/// the state, and frozen in the log.
+const FORMAT_3: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format3");
 
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
@@ -47,4 +50,18 @@ fn a_folder_of_format_1_becomes_one_of_format_2() {
     let storage = Storage::open(folder.path(), Config::default()).unwrap();
     let page = storage.scan_blocking(&KeyRange::all(), ScanLimit::default()).unwrap();
     assert_eq!(page.entries.len(), 20);
+}
+
+#[test]
+fn a_folder_of_format_3_finishes_its_merge() {
+    let folder = tempfile::tempdir().unwrap();
+    copy(Path::new(FORMAT_3), folder.path());
+    let storage = Storage::open(folder.path(), Config::default()).unwrap();
+    expect_all(&storage);
+    let mut batch = WriteBatch::new();
+    batch.put("key07", "in the frozen range").delete("key07");
+    storage.write_blocking(batch).unwrap();
+    storage.close_blocking().unwrap();
+    drop(storage);
+    expect_all(&Storage::open(folder.path(), Config::default()).unwrap());
 }

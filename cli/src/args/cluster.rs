@@ -47,6 +47,8 @@ pub enum Action {
     Undrain(Node),
     /// Splits a range in two.
     Split(Split),
+    /// Merges a range of at most 16 MiB into the one before it.
+    Merge(Merge),
     /// Makes another node the leader of a range.
     TransferLeader(TransferLeader),
     /// Compares the replicas of ranges; exits with code 1 if they differ.
@@ -148,6 +150,13 @@ pub struct Split {
     /// range.
     #[arg(long, value_name = "KEY")]
     pub at: Option<String>,
+}
+
+/// `genomdb cluster merge`.
+#[derive(Args, Clone, Debug)]
+pub struct Merge {
+    /// The id of the range.
+    pub range: u64,
 }
 
 /// `genomdb cluster transfer-leader`.

@@ -140,6 +140,11 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
             Ok(())
         }
         Action::Split(options) => split(admin, options, say),
+        Action::Merge(options) => {
+            admin.merge(RangeId(options.range))?;
+            say.done(&format!("range {} is being merged", options.range));
+            Ok(())
+        }
         Action::TransferLeader(options) => {
             let (range, node) = (RangeId(options.range), NodeId(options.node));
             admin.transfer_leader(range, node)?;
@@ -267,7 +272,11 @@ fn check(admin: &Admin, options: &Check, say: Say) -> Result<(), ClusterError> {
     };
     let mut checked = Vec::new();
     for range in ranges {
-        checked.push((range, admin.check(range)?));
+        match admin.check(range) {
+            // The range was merged meanwhile.
+            Err(StorageError::RangeAbsent { .. }) if options.all => {}
+            replicas => checked.push((range, replicas?)),
+        }
     }
     say.both(|| show::checks(&checked), || json!(report::Checks::from(checked.as_slice())));
     let of = |is_so: fn(&[ReplicaChecksum]) -> bool| {

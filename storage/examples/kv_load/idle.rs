@@ -1,10 +1,19 @@
 //! What ranges cost that nobody asks anything of.
 
-use std::{path::Path, thread, time::Duration};
+use std::{
+    path::Path,
+    thread,
+    time::{Duration, Instant},
+};
 
 use genomdb_storage::{Admin, Config, RangeId, Space, Storage, WriteBatch, placement::Status};
 
 use crate::cluster::Cluster;
+
+/// The number of ranges that are split at a time.
+const LANES: usize = 60;
+/// A time in which idle ranges fall asleep.
+const ASLEEP_AFTER: Duration = Duration::from_secs(30);
 
 /// What a process has used.
 struct Usage {
@@ -24,27 +33,25 @@ pub(crate) fn run(ranges: usize, seconds: u64, folder: &Path) {
     thread::sleep(Duration::from_secs(3));
     let few = measure(&cluster, seconds);
     print("2 ranges", &few);
-    let mut made = user_ranges(&admin.status().unwrap()).len();
-    while made < ranges {
-        let status = admin.status().unwrap();
-        // Each in two, so that the number doubles.
-        for (number, (range, start)) in user_ranges(&status).into_iter().enumerate() {
-            if made + number >= ranges {
-                break;
-            }
-            let at = middle(&start, ranges, &status, range);
-            if let Some(at) = at {
-                let _again = admin.split(range, Some(at.into()));
-            }
-        }
-        thread::sleep(Duration::from_millis(1500));
-        made = user_ranges(&admin.status().unwrap()).len();
-        eprintln!("{made} ranges");
-    }
-    cluster.settle();
-    thread::sleep(Duration::from_secs(5));
+    let mut settings = admin.settings().unwrap();
+    // The ranges are empty, and would be merged.
+    settings.load_split_after = Duration::from_hours(24);
+    admin.set_settings(&settings).unwrap();
+    let made = split(&cluster, &admin, ranges);
+    thread::sleep(ASLEEP_AFTER);
     let many = measure(&cluster, seconds);
     print(&format!("{made} ranges"), &many);
+    let read = |key: String| {
+        let begun = Instant::now();
+        storage.block_on(storage.get(key)).unwrap();
+        begun.elapsed().as_secs_f64() * 1000.0
+    };
+    let reads = || {
+        let mut times: Vec<f64> = (0..LANES.min(ranges)).map(|lane| read(format!("k{lane:03}-"))).collect();
+        times.sort_by(f64::total_cmp);
+        times[times.len() / 2]
+    };
+    println!("a read that wakes its range: {:.2} ms; the next one: {:.2} ms", reads(), reads());
     for (few, many) in few.iter().zip(&many) {
         println!(
             "an idle replica: {:.1} KiB, {:.4} % of a core",
@@ -54,20 +61,33 @@ pub(crate) fn run(ranges: usize, seconds: u64, folder: &Path) {
     }
 }
 
-/// The key in the middle between the beginnings of a range and of the next one.
-fn middle(start: &[u8], ranges: usize, status: &Status, range: RangeId) -> Option<String> {
-    let number =
-        |key: &[u8]| String::from_utf8_lossy(key).trim_start_matches('k').parse::<u64>().unwrap_or(0);
-    let descriptor = &status.ranges.iter().find(|found| found.descriptor.id == range)?.descriptor;
-    let first = number(start);
-    let last = descriptor.keys.end.as_ref().map_or(1024 * ranges as u64, |end| number(end));
-    let at = first.midpoint(last);
-    (first < at).then(|| format!("k{at:06}"))
+/// Makes ranges by cutting a few of them shorter again and again; returns their number.
+fn split(cluster: &Cluster, admin: &Admin, ranges: usize) -> usize {
+    let key = |lane: usize, number: usize| Some(format!("k{lane:03}-{number:06}").into());
+    let lanes = LANES.min(ranges);
+    for lane in (1..lanes).rev() {
+        while user_ranges(&admin.status().unwrap()).len() <= lanes - lane {
+            let _busy = admin.split(RangeId::FIRST_USER, key(lane, 0));
+            thread::sleep(Duration::from_millis(100));
+        }
+    }
+    // A child is led by the leader of its parent, so the leaders are spread first.
+    cluster.settle();
+    let parents = user_ranges(&admin.status().unwrap());
+    let mut left = vec![ranges.div_ceil(lanes) - 1; lanes];
+    while left.iter().any(|left| *left > 0) {
+        for (lane, left) in left.iter_mut().enumerate().filter(|(_, left)| **left > 0) {
+            *left -= usize::from(admin.split(parents[lane], key(lane, *left)).is_ok());
+        }
+        thread::sleep(Duration::from_millis(250));
+    }
+    cluster.settle();
+    user_ranges(&admin.status().unwrap()).len()
 }
 
-fn user_ranges(status: &Status) -> Vec<(RangeId, Vec<u8>)> {
+fn user_ranges(status: &Status) -> Vec<RangeId> {
     let user = status.ranges.iter().filter(|range| range.descriptor.space == Space::User);
-    user.map(|range| (range.descriptor.id, range.descriptor.keys.start.to_vec())).collect()
+    user.map(|range| range.descriptor.id).collect()
 }
 
 /// CPU time within the seconds; memory and threads at their end.

@@ -6,14 +6,16 @@
 //!            3 decide: id, primary, commit u8    4 resolve: id, commit u8, keys
 //!            5 forget: id, primary       6 expire: count u32, each key, u64
 //!            7 split: at, child u64      8 verify
+//!            9 expect: at, right u64     10 freeze
+//!            11 merge: descriptor, expected range u64 (0: none), last change u64, rows
 //! response   tag u8, fields: 1 done: results   2 condition failed: number u32, value option
-//!            3 refused: refusal   4 split: two descriptors   5 decided: u8   6 verified
+//!            3 refused: refusal   4 split: two descriptors   5 decided: u8   6 verified   7 merged
 //! ```
 //! Ids are u128; the rest is as in [`fields`] and [`command`].
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 
-use super::{Action, OperationResult, Proposal, Refusal, Response, Session, TransactionId};
+use super::{Action, FrozenRange, OperationResult, Proposal, Refusal, Response, Session, TransactionId};
 use crate::{
     command,
     fields::{
@@ -122,6 +124,19 @@ fn put_action(out: &mut BytesMut, action: &Action) {
             out.put_u64_le(child.0);
         }
         Action::Verify => out.put_u8(VERIFY),
+        Action::Expect { at, right } => {
+            out.put_u8(9);
+            put_bytes(out, at);
+            out.put_u64_le(right.0);
+        }
+        Action::Freeze => out.put_u8(10),
+        Action::Merge(FrozenRange { descriptor, expects, last_change, rows }) => {
+            out.put_u8(11);
+            put_descriptor(out, descriptor);
+            out.put_u64_le(expects.map_or(0, |range| range.0));
+            out.put_u64_le(*last_change);
+            put_bytes(out, rows);
+        }
     }
 }
 
@@ -157,6 +172,14 @@ fn take_action(rest: &mut Bytes) -> Result<Action, Reason> {
         }
         7 => Action::Split { at: take_bytes(rest)?, child: RangeId(take_u64(rest)?) },
         VERIFY => Action::Verify,
+        9 => Action::Expect { at: take_bytes(rest)?, right: RangeId(take_u64(rest)?) },
+        10 => Action::Freeze,
+        11 => Action::Merge(FrozenRange {
+            descriptor: take_descriptor(rest)?,
+            expects: Some(RangeId(take_u64(rest)?)).filter(|range| range.0 > 0),
+            last_change: take_u64(rest)?,
+            rows: take_bytes(rest)?,
+        }),
         _ => return Err("unknown action"),
     })
 }
@@ -187,6 +210,7 @@ impl Response {
             }
             Self::Decided { committed } => out.put_slice(&[5, u8::from(*committed)]),
             Self::Verified => out.put_u8(6),
+            Self::Merged => out.put_u8(7),
         }
         out.freeze()
     }
@@ -217,6 +241,7 @@ fn take_response(rest: &mut Bytes) -> Result<Response, Reason> {
         4 => Response::Split { parent: take_descriptor(rest)?, child: take_descriptor(rest)? },
         5 => Response::Decided { committed: take_bool(rest)? },
         6 => Response::Verified,
+        7 => Response::Merged,
         _ => return Err("unknown response"),
     })
 }
@@ -320,6 +345,13 @@ mod tests {
                 .prop_map(|entries| Action::Expire { entries }),
             (key(), any::<u64>()).prop_map(|(at, child)| Action::Split { at, child: RangeId(child) }),
             Just(Action::Verify),
+            (key(), any::<u64>()).prop_map(|(at, right)| Action::Expect { at, right: RangeId(right) }),
+            Just(Action::Freeze),
+            (descriptor(), prop::option::of((1..u64::MAX).prop_map(RangeId)), any::<u64>(), key()).prop_map(
+                |(descriptor, expects, last_change, rows)| {
+                    Action::Merge(FrozenRange { descriptor, expects, last_change, rows })
+                }
+            ),
         ]
     }
 
@@ -367,6 +399,7 @@ mod tests {
             (descriptor(), descriptor()).prop_map(|(parent, child)| Response::Split { parent, child }),
             any::<bool>().prop_map(|committed| Response::Decided { committed }),
             Just(Response::Verified),
+            Just(Response::Merged),
         ]
     }
 

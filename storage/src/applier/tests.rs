@@ -25,7 +25,13 @@ fn new(interval: Duration, checkpoint_bytes: u64) -> (SimulatedDisk, Applier, Wo
     let disk = SimulatedDisk::new();
     let descriptor = RangeDescriptor { id: RANGE, space: Space::User, keys: KeyRange::all(), version: 1 };
     let membership = Membership { id: LogId::BIRTH, bytes: Bytes::new() };
-    let group = Group { descriptor, applied: LogId::BIRTH, membership, phase: Phase::Live };
+    let group = Group {
+        descriptor,
+        applied: LogId::BIRTH,
+        membership,
+        phase: Phase::Live,
+        merging: Default::default(),
+    };
     Store::create(Path::new(PATH), &disk, &[group]).unwrap();
     let store = Store::open(PATH.into(), Arc::new(disk.clone()), 1 << 20).unwrap().unwrap();
     store.attach().unwrap();

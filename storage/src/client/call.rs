@@ -158,7 +158,7 @@ impl Client {
                 let mut known = self.routes.write();
                 known.forget(range);
                 routes.into_iter().for_each(|route| known.learn(route));
-                Attempt::Split(format!("range {range} was split"))
+                Attempt::Split(format!("range {range} was split or merged"))
             }
             Failure::TooStale { range } => {
                 self.routes.write().leader(range, None);

@@ -125,16 +125,9 @@ impl Client {
 
     /// Learns the route of `key`; the error says why not.
     pub(super) async fn discover(&self, space: Space, key: &[u8], left: Duration) -> Result<(), String> {
-        if let Some(local) = &self.local {
-            let routes = local.routes().map_err(|failure| format!("{failure:?}"))?;
-            let mut known = self.routes.write();
-            // A node that left the placement driver's range may remember a membership of long ago.
-            let current =
-                |route: &Route| route.descriptor.space == Space::User || route.leader == Some(local.id());
-            routes.into_iter().filter(current).for_each(|route| known.learn(route));
-            if known.find(space, key).is_some() {
-                return Ok(());
-            }
+        self.learn_local()?;
+        if self.routes.read().find(space, key).is_some() {
+            return Ok(());
         }
         if self.routes.read().find(Space::Placement, b"").is_none() {
             self.find_placement(left).await?;
@@ -147,6 +140,18 @@ impl Client {
             Some(_) => Ok(()),
             None => Err("no range is known that has the key".into()),
         }
+    }
+
+    /// Learns the routes that the node of this process knows.
+    pub(super) fn learn_local(&self) -> Result<(), String> {
+        let Some(local) = &self.local else { return Ok(()) };
+        let routes = local.routes().map_err(|failure| format!("{failure:?}"))?;
+        let mut known = self.routes.write();
+        // A node that left the placement driver's range may remember a membership of long ago.
+        let current =
+            |route: &Route| route.descriptor.space == Space::User || route.leader == Some(local.id());
+        routes.into_iter().filter(current).for_each(|route| known.learn(route));
+        Ok(())
     }
 
     /// Asks for the nodes of the cluster again and again, for as long as there is a client.

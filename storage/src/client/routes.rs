@@ -6,7 +6,7 @@ use std::{
 };
 
 use crate::{
-    kv::{Key, KeyRange},
+    kv::Key,
     range::{NodeId, RangeId, Space},
     rpc::Route,
 };
@@ -15,13 +15,10 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct Routes {
     routes: BTreeMap<(Space, Key), Route>,
+    /// The place of each range in `routes`.
+    starts: BTreeMap<RangeId, (Space, Key)>,
     /// Ranges whose replicas may be on other nodes by now.
     doubted: BTreeSet<RangeId>,
-}
-
-fn overlaps(a: &KeyRange, b: &KeyRange) -> bool {
-    let before = |end: &Option<Key>, start: &Key| end.as_ref().is_some_and(|end| end <= start);
-    !before(&a.end, &b.start) && !before(&b.end, &a.start)
 }
 
 impl Routes {
@@ -34,12 +31,21 @@ impl Routes {
 
     /// Returns the range of this number.
     pub(super) fn by_id(&self, range: RangeId) -> Option<Route> {
-        self.routes.values().find(|route| route.descriptor.id == range).cloned()
+        self.routes.get(self.starts.get(&range)?).cloned()
+    }
+
+    /// Returns the last range that begins before `key`.
+    pub(super) fn before(&self, space: Space, key: &Key) -> Option<&Route> {
+        let ((of, _), route) = self.routes.range(..(space, key.clone())).next_back()?;
+        (*of == space).then_some(route)
     }
 
     /// Learns of a range, which replaces the known ranges of its keys, unless one of them is newer.
     pub(super) fn learn(&mut self, route: Route) {
         let space = route.descriptor.space;
+        if route.descriptor.keys.is_empty() {
+            return;
+        }
         // Known ranges do not overlap: only one can begin before this range and reach into it.
         let start = (space, route.descriptor.keys.start.clone());
         let before = self.routes.range(..start.clone()).next_back();
@@ -49,9 +55,7 @@ impl Routes {
         let overlapping: Vec<(Space, Key)> = before
             .into_iter()
             .chain(behind)
-            .filter(|((of, _), known)| {
-                *of == space && overlaps(&known.descriptor.keys, &route.descriptor.keys)
-            })
+            .filter(|(_, known)| known.descriptor.overlaps(&route.descriptor))
             .map(|(key, _)| key.clone())
             .collect();
         let newer = overlapping
@@ -63,19 +67,20 @@ impl Routes {
         }
         let mut route = route;
         for key in overlapping {
-            if let Some(known) = self.routes.remove(&key)
-                && known.descriptor == route.descriptor
-                && route.leader.is_none()
-            {
+            let Some(known) = self.routes.remove(&key) else { continue };
+            self.starts.remove(&known.descriptor.id);
+            if known.descriptor == route.descriptor && route.leader.is_none() {
                 route.leader = known.leader;
             }
         }
-        self.routes.insert((space, route.descriptor.keys.start.clone()), route);
+        let start = (space, route.descriptor.keys.start.clone());
+        self.starts.insert(route.descriptor.id, start.clone());
+        self.routes.insert(start, route);
     }
 
     /// Sets the leader of a range.
     pub(super) fn leader(&mut self, range: RangeId, leader: Option<NodeId>) {
-        if let Some(route) = self.routes.values_mut().find(|route| route.descriptor.id == range) {
+        if let Some(route) = self.starts.get(&range).and_then(|start| self.routes.get_mut(start)) {
             route.leader = leader;
         }
     }
@@ -90,8 +95,10 @@ impl Routes {
         self.doubted.remove(&range)
     }
 
-    /// Forgets a range that has moved or was split.
+    /// Forgets a range that has moved, or was split or merged.
     pub(super) fn forget(&mut self, range: RangeId) {
-        self.routes.retain(|_, route| route.descriptor.id != range);
+        if let Some(start) = self.starts.remove(&range) {
+            self.routes.remove(&start);
+        }
     }
 }

@@ -164,7 +164,7 @@ impl Client {
         };
         lease.into_iter().for_each(Lease::answered);
         match said {
-            Said::Moved => Ok(Some(Outcome::Again("a range was split".into()))),
+            Said::Moved => Ok(Some(Outcome::Again("a range was split or merged".into()))),
             Said::Response(Response::Done(_)) => Ok(None),
             Said::Response(Response::ConditionFailed { condition, found }) => {
                 let condition = part.conditions.get(condition).copied().unwrap_or(condition);

@@ -8,10 +8,11 @@ use super::{Client, Instant, Patience, call::Attempt};
 use crate::{
     error::StorageError,
     kv::{End, Key, KeyRange, Value},
+    log_id::LogId,
     range::{RangeDescriptor, RangeId, Space},
     rpc::{Answer, Query, ReadMode, Request, Route, decode_events},
     runtime::Runtime,
-    state::Change,
+    state::{Change, Events},
 };
 
 /// The position up to which the changes of one range are known.
@@ -136,8 +137,15 @@ impl Client {
             let left = wait.saturating_sub(begun.elapsed());
             // One range waits for a change itself; its answer has to come while the attempt lasts.
             let there = if alone { left.min(self.config.attempt_timeout / 2) } else { Duration::ZERO };
-            for position in positions {
-                self.watch_range(position, there, &mut page).await?;
+            let starts = || positions.iter().map(|position| &position.keys.start);
+            let (first, last) = (starts().min(), starts().max());
+            for position in &positions {
+                let KeyRange { start, end } = position.keys.clone();
+                let own = KeyRange {
+                    end: end.filter(|_| Some(&start) != last),
+                    start: if Some(&start) == first { Key::new() } else { start },
+                };
+                add_events(&mut page, position, &own, self.events_at(position, there).await?);
             }
             let left = wait.saturating_sub(begun.elapsed());
             if !page.events.is_empty() || left.is_zero() {
@@ -149,78 +157,92 @@ impl Client {
         }
     }
 
-    async fn watch_range(
-        &self,
-        position: Position,
-        wait: Duration,
-        page: &mut WatchPage,
-    ) -> Result<(), StorageError> {
-        let mut patience = self.patience();
+    /// Returns the next events of a position.
+    async fn events_at(&self, position: &Position, wait: Duration) -> Result<Events, StorageError> {
+        let (range, mut patience) = (position.range, self.patience());
         loop {
-            let range = position.range;
             let known = self.routes.read().by_id(range);
             let found = match known {
                 Some(route) => route,
                 None => self.locate(Space::User, &position.keys.start, &mut patience).await?,
             };
-            // A range that was just split off, or has shrunk, is on the nodes of its other half.
+            // A range that was just split off, or has shrunk, is on the nodes of its other half. One that was absorbed
+            // is known to the nodes of the range that has its keys.
             let (found_id, nodes, leader) = (found.descriptor.id, found.nodes, found.leader);
             let descriptor = RangeDescriptor { id: range, ..found.descriptor };
             let route = Route { descriptor, nodes, leader };
             let (keys, after) = (position.keys.clone(), position.index);
             let request = Request::Watch { range, keys, after, wait };
-            let events = match self.attempt(&route, request, patience.left() + wait).await {
-                Attempt::Answered(Answer::Bytes(bytes)) => decode_events(bytes).map_err(|reason| {
-                    StorageError::Refused { reason: format!("malformed events: {reason}").into() }
-                })?,
-                Attempt::Answered(_) => {
-                    return Err(StorageError::other_answer());
+            let (is_absent, reason) = match self.attempt(&route, request, patience.left() + wait).await {
+                Attempt::Answered(Answer::Bytes(bytes)) => {
+                    let malformed = |reason| StorageError::Refused {
+                        reason: format!("malformed events: {reason}").into(),
+                    };
+                    return decode_events(bytes).map_err(malformed);
                 }
+                Attempt::Answered(_) => return Err(StorageError::other_answer()),
                 Attempt::Failed(error) => return Err(error),
-                Attempt::Split(reason)
-                | Attempt::Moved(reason)
-                | Attempt::Again(reason)
-                | Attempt::Unknown(reason) => {
-                    if found_id != range {
-                        // The answer tells nothing about the route that was found, which may be of long ago.
-                        self.routes.write().forget(found_id);
-                    }
-                    patience.wait(reason).await?;
-                    continue;
-                }
+                Attempt::Moved(reason) => (found_id != range, reason),
+                Attempt::Split(reason) | Attempt::Again(reason) | Attempt::Unknown(reason) => (false, reason),
             };
-            let mut keys = position.keys.clone();
-            for event in events.events {
-                match event.change {
-                    Change::Put(value) => page.events.push(WatchEvent::Put { key: event.key, value }),
-                    Change::Deleted => page.events.push(WatchEvent::Deleted { key: event.key }),
-                    Change::DeletedRange(end) => {
-                        let keys = KeyRange { start: event.key, end };
-                        page.events.push(WatchEvent::DeletedRange { keys });
-                    }
-                    Change::Pushed(end, value) => {
-                        page.events.push(WatchEvent::Pushed { key: event.key, end, value });
-                    }
-                    Change::Popped(end) => page.events.push(WatchEvent::Popped { key: event.key, end }),
-                    Change::Split { child, .. } if child.id != position.range => {
-                        // The rest of the keys goes on in the child, from its first entry.
-                        let at = child.keys.start;
-                        if keys.end.as_ref().is_none_or(|end| at < *end) {
-                            // The child gets no more keys than were watched.
-                            let at = at.max(keys.start.clone());
-                            let child_keys = KeyRange { start: at.clone(), end: keys.end.take() };
-                            let index = crate::log_id::LogId::BIRTH.index;
-                            page.positions.push(Position { range: child.id, keys: child_keys, index });
-                            keys.end = Some(at);
-                        }
-                    }
-                    Change::Split { .. } => {}
+            if found_id != range {
+                // The answer tells nothing about the route that was found, which may be of long ago.
+                self.routes.write().forget(found_id);
+            }
+            if let Err(expired) = patience.wait(reason).await {
+                self.refresh(Space::User, self.config.attempt_timeout).await;
+                // The range was merged, and the nodes have forgotten where its watchers go on.
+                let is_gone = is_absent && self.routes.read().by_id(range).is_none();
+                return Err(if is_gone {
+                    StorageError::Compacted { range, oldest: after + 1 }
+                } else {
+                    expired
+                });
+            }
+        }
+    }
+}
+
+/// Adds the events of a position to a page, and the positions that follow. `own` are the keys of which no other
+/// position tells.
+fn add_events(page: &mut WatchPage, position: &Position, own: &KeyRange, events: Events) {
+    let (mut range, mut keys) = (position.range, position.keys.clone());
+    for event in events.events {
+        if !event.concerns(&keys) {
+            // The keys were split off, and have come back in a merge.
+            continue;
+        }
+        match event.change {
+            Change::Put(value) => page.events.push(WatchEvent::Put { key: event.key, value }),
+            Change::Deleted => page.events.push(WatchEvent::Deleted { key: event.key }),
+            Change::DeletedRange(end) => {
+                // After a merge, several positions meet the same event.
+                let limit = if keys.end == position.keys.end { &own.end } else { &keys.end };
+                let (keys, _) = KeyRange { start: event.key.max(own.start.clone()), end }.cut(limit.as_ref());
+                page.events.push(WatchEvent::DeletedRange { keys });
+            }
+            Change::Pushed(end, value) => page.events.push(WatchEvent::Pushed { key: event.key, end, value }),
+            Change::Popped(end) => page.events.push(WatchEvent::Popped { key: event.key, end }),
+            Change::Split { child, .. } if child.id != range => {
+                // The rest of the keys goes on in the child, from its first entry.
+                let at = child.keys.start;
+                if keys.end.as_ref().is_none_or(|end| at < *end) && !keys.is_empty() {
+                    // The child gets no more keys than were watched.
+                    let at = at.max(keys.start.clone());
+                    let child_keys = KeyRange { start: at.clone(), end: keys.end.take() };
+                    page.positions.push(Position {
+                        range: child.id,
+                        keys: child_keys,
+                        index: LogId::BIRTH.index,
+                    });
+                    keys.end = Some(at);
                 }
             }
-            if !keys.is_empty() || page.positions.is_empty() {
-                page.positions.push(Position { range: position.range, keys, index: events.through });
-            }
-            return Ok(());
+            Change::Split { .. } => {}
+            Change::Merged { into } => range = into,
         }
+    }
+    if !keys.is_empty() || page.positions.is_empty() {
+        page.positions.push(Position { range, keys, index: events.through });
     }
 }

@@ -194,7 +194,9 @@ impl Client {
     ) -> Result<(u64, Response), StorageError> {
         match self.propose_once(route, action, &mut Sent::new(None), patience).await? {
             (index, Said::Response(response)) => Ok((index, response)),
-            (_, Said::Moved) => Err(StorageError::Unavailable { reason: "the range was split".into() }),
+            (_, Said::Moved) => {
+                Err(StorageError::Unavailable { reason: "the range was split or merged".into() })
+            }
         }
     }
 
@@ -228,7 +230,7 @@ impl Client {
         };
         let mut is_full = false;
         let proposal: Bytes = Proposal { version, session, now: Timestamp(0), action }.encode();
-        let mut route = route.clone();
+        let (first, mut route) = (route, route.clone());
         loop {
             let (range, proposal) = (route.descriptor.id, proposal.clone());
             // `ProposeToDelete` only where it matters: nodes of older versions do not know it.
@@ -265,17 +267,21 @@ impl Client {
                 }
             };
             let next = match patience.wait(reason).await {
-                Ok(()) => self.again(&route, patience).await,
+                Ok(()) => self.again(first, patience).await,
                 Err(expired) => Err(expired),
             };
             route = next.map_err(|error| sent.given_up(error))?;
         }
     }
 
-    /// Returns the present route of the same range.
+    /// Returns the present route of the same range, or of the one that has absorbed it.
     async fn again(&self, route: &Route, patience: &mut Patience) -> Result<Route, StorageError> {
         let (space, id) = (route.descriptor.space, route.descriptor.id);
         let found = self.locate(space, &route.descriptor.keys.start, patience).await?;
+        if found.descriptor.has_absorbed(&route.descriptor) {
+            // It has the sessions of the absorbed range, and refuses the old version of a request that they lack.
+            return Ok(found);
+        }
         // A retry must go to the range of the first attempt, under the same version; a range that has shrunk
         // still begins with the same key and knows its sessions.
         let descriptor = route.descriptor.clone();

@@ -11,7 +11,7 @@ use crate::{
     error::StorageError,
     fields::Reason,
     kv::Key,
-    placement::{Lag, Settings, Status},
+    placement::{Lag, PlacementError, Settings, Status},
     range::{NodeId, RangeId},
     rpc::{self, Answer, Request, decode_lags, decode_status},
     runtime::InRuntime,
@@ -79,7 +79,10 @@ impl Admin {
 
     /// Replaces the settings of placement; the ranges follow them in the background.
     pub fn set_settings(&self, settings: &Settings) -> Result<(), StorageError> {
-        settings.check().map_err(|error| StorageError::Refused { reason: error.to_string().into() })?;
+        if let Some((field, bounds)) = settings.violation() {
+            let reason = format!("{}: it must be {bounds}", PlacementError::Setting { field });
+            return Err(StorageError::Refused { reason: reason.into() });
+        }
         self.tell(rpc::Admin::Settings(Some(settings.encode())))
     }
 
@@ -96,6 +99,11 @@ impl Admin {
     /// Cuts a range in two, at a key or in the middle.
     pub fn split(&self, range: RangeId, at: Option<Key>) -> Result<(), StorageError> {
         self.tell(rpc::Admin::Split { range, at })
+    }
+
+    /// Merges a range of at most 16 MiB into the one before it.
+    pub fn merge(&self, range: RangeId) -> Result<(), StorageError> {
+        self.tell(rpc::Admin::Merge { range })
     }
 
     /// Lets another voter lead a range.

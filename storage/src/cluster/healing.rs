@@ -1,5 +1,5 @@
 //! Healing a node whose stored bytes are damaged: it never serves them, and the other nodes repair it, if
-//! they have the data that it gives up for that.
+//! they have the data that it gives up for that: the ranges of damaged values, or else everything.
 
 use std::{
     sync::{Arc, mpsc},
@@ -17,9 +17,10 @@ use crate::{
     network::Transport,
     node::{Node, NodeIdentity, Opened},
     range::NodeId,
-    rpc::Request,
+    rpc::{Request, is_unknown_request},
     runtime::InRuntime,
     set_aside::SetAside,
+    state::{Excision, Loss},
 };
 
 /// The time between two checks of a running node for damage.
@@ -30,7 +31,7 @@ const SCRUB_PERIOD: Duration = Duration::from_hours(7 * 24);
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 /// The message to the operator of a node that may not.
 const NEEDED: &str = "\
-    damaged, but nothing is quarantined, as the cluster needs what this node has: start the nodes that are \
+    damaged, but nothing is given up, as the cluster needs what this node has: start the nodes that are \
     down; if none is, save what can still be read";
 
 /// Watches a node for damage.
@@ -58,15 +59,79 @@ impl Watcher {
 }
 
 fn watch(current: &Current, stopped: &mpsc::Receiver<()>) {
-    let (mut told, mut scrub) = (false, Scrub::new(SCRUB_PERIOD));
+    let (mut diagnosis, mut scrub) = (Diagnosis::default(), Scrub::new(SCRUB_PERIOD));
     while stopped.recv_timeout(LOOK_EVERY) == Err(mpsc::RecvTimeoutError::Timeout) {
         current.running().into_iter().for_each(|running| scrub.step(running.node.store()));
-        look(current, &mut told);
+        look(current, &mut diagnosis);
     }
 }
 
-/// Heals the node if it has met damage; `told` says that its operator was told why it cannot be healed.
-pub(super) fn look(current: &Current, told: &mut bool) {
+/// The data that a damaged node has to give up.
+#[derive(Clone, Debug)]
+pub(crate) enum Repair {
+    /// Some replicas.
+    Ranges(Loss),
+    /// Its log and state.
+    Node,
+}
+
+/// What is known about the damage of a running node.
+#[derive(Debug, Default)]
+pub(crate) struct Diagnosis {
+    repair: Option<Repair>,
+    /// Whether the operator was told why it cannot be repaired.
+    pub(super) is_told: bool,
+}
+
+impl Diagnosis {
+    /// Returns the repair of a damaged node, once the placement driver permits it.
+    pub(crate) async fn permitted(&mut self, node: &Node, client: &Client) -> Result<Repair, StorageError> {
+        // A damaged node can no longer report on ranges that it leads, and the driver needs these reports.
+        node.hand_over().await;
+        let repair = self.repair.get_or_insert_with(|| {
+            let (path, disk) = (node.store().pages().path().to_owned(), &node.shared.config.disk);
+            let near = node.store().damage_near().filter(|_| node.shared.log.damage().is_none());
+            near.and_then(|near| Excision::plan(&path, disk, &near, &node.ranges()))
+                .map_or(Repair::Node, Repair::Ranges)
+        });
+        if let Repair::Ranges(loss) = repair {
+            let request =
+                Request::GiveUpRanges { node: node.id(), ranges: loss.ranges.keys().copied().collect() };
+            match client.ask_placement(request, ASK_TIMEOUT).await {
+                Err(error) if is_unknown_request(&error) => *repair = Repair::Node,
+                permitted => return permitted.map(|_| repair.clone()),
+            }
+        }
+        is_spared(client, node.id(), ASK_TIMEOUT).await.map(|()| Repair::Node)
+    }
+}
+
+impl Repair {
+    /// Gives up the data of a node that does not run; its next start removes or quarantines it.
+    pub(crate) fn begin(
+        &self,
+        config: &NodeConfig,
+        damage: &StorageError,
+    ) -> Result<DataFolder, StorageError> {
+        let Config { disk, clock, .. } = &config.storage;
+        let folder = DataFolder::open(&config.folder, disk.as_ref())?;
+        match self {
+            Self::Ranges(loss) => {
+                Excision::carry_out(&folder.state(), disk, loss)?;
+                let ranges: Vec<u64> = loss.ranges.keys().map(|range| range.0).collect();
+                tracing::error!(%damage, ?ranges, "damaged: the node starts again, without its replicas of these ranges");
+            }
+            Self::Node => {
+                let kept = SetAside::begin(folder.path(), clock.wall(), disk.as_ref())?.target(folder.path());
+                tracing::error!(%damage, kept = %kept.display(), "damaged: the node starts again, without a replica");
+            }
+        }
+        Ok(folder)
+    }
+}
+
+/// Heals the node if it has met damage.
+pub(super) fn look(current: &Current, diagnosis: &mut Diagnosis) {
     let Some(running) = current.running() else {
         // The node could not start again: the reason may be gone by now.
         if let Err(error) = current.start() {
@@ -75,23 +140,22 @@ pub(super) fn look(current: &Current, told: &mut bool) {
         return;
     };
     let Some(damage) = running.node.damage() else { return };
-    let spared = async {
-        // A damaged node can no longer report on ranges that it leads, and the driver needs these reports.
-        running.node.hand_over().await;
-        is_spared(&running.client, running.node.id(), ASK_TIMEOUT).await
-    };
-    if let Err(reason) = block_on(InRuntime::new(current.threads.handle(), spared)) {
-        if !std::mem::replace(told, true) {
-            tracing::error!(%damage, %reason, "{NEEDED}");
+    let permitted = diagnosis.permitted(&running.node, &running.client);
+    let repair = match block_on(InRuntime::new(current.threads.handle(), permitted)) {
+        Ok(repair) => repair,
+        Err(reason) => {
+            if !std::mem::replace(&mut diagnosis.is_told, true) {
+                tracing::error!(%damage, %reason, "{NEEDED}");
+            }
+            return;
         }
-        return;
-    }
-    *told = false;
+    };
+    *diagnosis = Diagnosis::default();
     drop(running);
     if let Err(error) = current.end() {
         tracing::warn!(%error, "the damaged node did not stop cleanly");
     }
-    if let Err(error) = set_aside(current, &damage).map(drop).and_then(|()| current.start()) {
+    if let Err(error) = begin(current, &repair, &damage).map(drop).and_then(|()| current.start()) {
         tracing::error!(%error, "the node does not start again");
     }
 }
@@ -102,15 +166,8 @@ async fn is_spared(client: &Client, node: NodeId, timeout: Duration) -> Result<(
     client.ask_placement(Request::GiveUp { node }, timeout).await.map(drop)
 }
 
-/// Begins to set the files of the node aside; the next opening moves them.
-fn set_aside(current: &Current, damage: &StorageError) -> Result<DataFolder, StorageError> {
-    let storage = &current.config.storage;
-    let folder = DataFolder::open(&current.config.folder, storage.disk.as_ref())?;
-    let begun = SetAside::begin(folder.path(), storage.clock.wall(), storage.disk.as_ref())?;
-    let kept = begun.target(folder.path());
-    tracing::error!(%damage, kept = %kept.display(), "damaged: the node starts again, without a replica");
-    current.set_healed(damage.clone());
-    Ok(folder)
+fn begin(current: &Current, repair: &Repair, damage: &StorageError) -> Result<DataFolder, StorageError> {
+    repair.begin(&current.config, damage).inspect(|_| current.set_healed(damage.clone()))
 }
 
 /// Sets aside the files of a node that does not run, if it may give them up; else the damage is the error.
@@ -130,7 +187,7 @@ async fn give_up(
         tracing::error!(%damage, %reason, "{NEEDED}");
         return Err(damage);
     }
-    set_aside(current, &damage)
+    begin(current, &Repair::Node, &damage)
 }
 
 /// Opens the folder of a node that is about to take part, and checks that it has all that others know of it.

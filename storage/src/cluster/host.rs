@@ -19,11 +19,11 @@ use crate::{
     clock::Clock as _,
     kv::{Condition, KeyRange, ScanLimit, Timestamp, Transaction, WriteBatch},
     node::{Node, PlacementService},
-    placement::{ClusterId, Driver, NodeRecord, NodeState, PlacementError, RangeRecord, Settings},
+    placement::{ClusterId, Driver, NodeRecord, NodeState, Order, PlacementError, RangeRecord, Settings},
     range::{NodeId, RangeId, Space},
     rpc::{
         Admin, Answer, Failure, Hello, Joined, Orders, Peer, ReadMode, Request, Welcome, decode_join,
-        decode_report, encode_joined, encode_lags, encode_orders, encode_status,
+        decode_report, decode_update, encode_joined, encode_lags, encode_orders, encode_reply, encode_status,
     },
     runtime::Runtime,
 };
@@ -209,10 +209,17 @@ impl Host {
                 let report = decode_report(report).map_err(malformed)?;
                 let orders = self.with(&node, |Running { driver, .. }| {
                     let orders = driver.report(report, now).map_err(|error| refused(&error))?;
-                    let (lag_max, silent_max) = (driver.settings().lag_max, driver.settings().suspect_after);
-                    Ok(Orders { orders, peers: peers(driver), lag_max, silent_max })
+                    Ok(with_limits(orders, driver))
                 })?;
                 Ok(Answer::Bytes(encode_orders(&orders)))
+            }
+            Request::Update(update) => {
+                let update = decode_update(update).map_err(malformed)?;
+                let reply = self.with(&node, |Running { driver, .. }| {
+                    let reply = driver.update(update, now).map_err(|error| refused(&error))?;
+                    Ok(reply.map(|(orders, supervision)| (with_limits(orders, driver), supervision)))
+                })?;
+                Ok(Answer::Bytes(encode_reply(reply)))
             }
             Request::Join(join) => {
                 let join = decode_join(join).map_err(malformed)?;
@@ -225,17 +232,29 @@ impl Host {
                 Ok(Answer::Bytes(encode_joined(&joined)))
             }
             Request::GiveUp { node: damaged } => {
-                // A driver that was replaced may think that all is well.
-                node.group(RangeId::PLACEMENT)?.barrier().await?;
-                // The nodes that are needed may be starting.
-                let not_now = |error: PlacementError| Failure::Busy(error.to_string());
-                self.with(&node, |running| running.driver.give_up(damaged, now).map_err(not_now))?;
-                Ok(Answer::Done)
+                self.permit(&node, |driver| driver.give_up(damaged, now)).await
+            }
+            Request::GiveUpRanges { node: damaged, ranges } => {
+                self.permit(&node, |driver| driver.give_up_ranges(damaged, &ranges, now)).await
             }
             Request::Hello(hello) => Ok(Answer::Bytes(self.welcome(&node, &hello).encode())),
             Request::Admin(admin) => self.admin(&node, admin).await,
             other => Err(Failure::Invalid(format!("not a request to the placement driver: {other:?}"))),
         }
+    }
+
+    /// Lets the driver decide whether a damaged node may give up replicas.
+    async fn permit(
+        &self,
+        node: &Node,
+        decide: impl FnOnce(&mut Driver) -> Result<(), PlacementError>,
+    ) -> Result<Answer, Failure> {
+        // A driver that was replaced may think that all is well.
+        node.group(RangeId::PLACEMENT)?.barrier().await?;
+        // The nodes that are needed may be starting.
+        let not_now = |error: PlacementError| Failure::Busy(error.to_string());
+        self.with(node, |running| decide(&mut running.driver).map_err(not_now))?;
+        Ok(Answer::Done)
     }
 
     /// Returns the answer to the greeting of another node.
@@ -260,6 +279,9 @@ impl Host {
                 Admin::Drain { node, on: false } => driver.activate(node),
                 Admin::Remove { node, force } => driver.remove(node, force, now),
                 Admin::Split { range, at } => driver.split(range, at, now).map(|()| 0),
+                Admin::Merge { range } => {
+                    driver.merge(range, now).map(|()| Ok(0)).map_err(Failure::Invalid)?
+                }
                 Admin::TransferLeader { range, to } => driver.transfer_leader(range, to, now).map(|()| 0),
             };
             done.map(|number| Ok::<_, Bytes>((*load, number))).map_err(|error| refused(&error))
@@ -296,6 +318,11 @@ fn leads(node: &Node) -> Option<u64> {
         return None;
     }
     group.lead().map(|lead| lead.term)
+}
+
+fn with_limits(orders: Vec<Order>, driver: &Driver) -> Orders {
+    let (lag_max, silent_max) = (driver.settings().lag_max, driver.settings().suspect_after);
+    Orders { orders, peers: peers(driver), lag_max, silent_max }
 }
 
 fn peers(driver: &Driver) -> Vec<Peer> {

@@ -1,6 +1,10 @@
 //! Carrying out the orders of the placement driver, except those that do not fit what the node knows.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use openraft::{AsyncRuntime as _, Instant as _};
 use parking_lot::Mutex;
@@ -8,33 +12,70 @@ use parking_lot::Mutex;
 use super::reporter::range_report;
 use crate::{
     action::{Action, Proposal},
+    client::Client,
     node::Node,
-    placement::{Knowledge, Order, may_drop, voters_are_safe},
+    placement::{Knowledge, Order, Supervision, may_drop, voters_are_safe},
     range::{NodeId, RangeDescriptor, RangeId},
     rpc::{Failure, Orders, Peer},
     runtime::{self, Runtime},
     state::{self, Phase},
 };
 
+/// The ranges for which an order is being carried out.
+#[derive(Clone, Default)]
+pub(super) struct Busy(Arc<Mutex<BTreeSet<RangeId>>>);
+
+impl Busy {
+    /// Carries out an order in the background, unless its range has another one.
+    fn spawn(
+        &self,
+        (node, range): (NodeId, RangeId),
+        order: String,
+        work: impl Future<Output = Result<(), Failure>> + Send + 'static,
+    ) {
+        if !self.0.lock().insert(range) {
+            return;
+        }
+        let busy = self.clone();
+        drop(Runtime::spawn(async move {
+            match work.await {
+                Ok(()) => tracing::info!(%node, order, "done"),
+                Err(failure) => tracing::debug!(%node, order, ?failure, "not done"),
+            }
+            busy.0.lock().remove(&range);
+        }));
+    }
+}
+
 /// Carries out orders in the background, one at a time for each range.
-pub(crate) fn carry_out(node: &Arc<Node>, orders: Orders, busy: &Arc<Mutex<BTreeSet<RangeId>>>) {
+pub(super) fn carry_out(node: &Arc<Node>, orders: Orders, busy: &Busy) {
     let Orders { orders, lag_max, silent_max, .. } = orders;
     for order in orders {
-        let range = order.range();
-        if !busy.lock().insert(range) {
-            continue;
-        }
-        let (node, busy) = (Arc::downgrade(node), Arc::clone(busy));
-        drop(Runtime::spawn(async move {
-            if let Some(node) = node.upgrade() {
-                let text = format!("{order:?}");
-                match carry(&node, order, lag_max, silent_max).await {
-                    Ok(()) => tracing::info!(node = %node.id(), order = text, "done"),
-                    Err(failure) => tracing::debug!(node = %node.id(), order = text, ?failure, "not done"),
-                }
-            }
-            busy.lock().remove(&range);
-        }));
+        let node = Arc::clone(node);
+        busy.spawn((node.id(), order.range()), format!("{order:?}"), async move {
+            carry(&node, order, lag_max, silent_max).await
+        });
+    }
+}
+
+/// As [`carry_out`], for the orders about sleep and merges.
+pub(super) fn supervise(node: &Arc<Node>, client: &Arc<Client>, supervision: Supervision, busy: &Busy) {
+    let Supervision { may_sleep, wake, merge, absorbed, .. } = supervision;
+    node.may_sleep.store(may_sleep, Ordering::Relaxed);
+    let (waking, wake) = (Arc::clone(node), if may_sleep { wake } else { node.sleepers(|_| true) });
+    drop(Runtime::spawn(async move { waking.wake_all(wake).await }));
+    for range in merge {
+        let client = Arc::clone(client);
+        busy.spawn((node.id(), range), format!("merge range {range}"), async move {
+            client.merge(range).await.map_err(|error| no(&error.to_string()))
+        });
+    }
+    for (range, by) in absorbed {
+        let node = Arc::clone(node);
+        busy.spawn((node.id(), range), format!("drop the absorbed range {range}"), async move {
+            let forgotten = node.forget_if(range, |replica| by.has_absorbed(&replica.descriptor)).await;
+            forgotten.map_err(|error| node.failure(error))
+        });
     }
 }
 
@@ -54,7 +95,7 @@ async fn carry(node: &Arc<Node>, order: Order, lag_max: u64, silent_max: Duratio
             if incarnation != node.identity.incarnation {
                 return Err(no("the order is for another data directory"));
             }
-            let group = node.group(range)?;
+            let group = node.use_group(range).await?;
             let replica = Knowledge {
                 configuration: group.members().configuration,
                 made_under: node.made_under(range)?,
@@ -67,13 +108,13 @@ async fn carry(node: &Arc<Node>, order: Order, lag_max: u64, silent_max: Duratio
             node.forget(range).await.map_err(|error| node.failure(error))
         }
         Order::AddLearner { range, configuration, node: learner, address } => {
-            let group = node.group(range)?;
+            let group = node.use_group(range).await?;
             group.expect(configuration)?;
             node.transport().learn(&[Peer { node: learner, address }]);
             group.add_learner(learner).await
         }
         Order::RemoveLearner { range, configuration, node: learner } => {
-            let group = node.group(range)?;
+            let group = node.use_group(range).await?;
             group.expect(configuration)?;
             group.remove_learner(learner).await
         }
@@ -81,14 +122,14 @@ async fn carry(node: &Arc<Node>, order: Order, lag_max: u64, silent_max: Duratio
             change_voters(node, range, configuration, &voters, lag_max, silent_max).await
         }
         Order::TransferLeader { range, term, to } => {
-            let group = node.group(range)?;
+            let group = node.use_group(range).await?;
             match group.lead() {
                 Some(lead) if lead.term == term => group.transfer(to).await,
                 _ => Err(no("another term")),
             }
         }
         Order::Split { range, version, at, child } => {
-            let group = node.group(range)?;
+            let group = node.use_group(range).await?;
             if !group.leads() {
                 return Err(no("this node does not lead the range"));
             }
@@ -109,7 +150,7 @@ async fn carry(node: &Arc<Node>, order: Order, lag_max: u64, silent_max: Duratio
 
 async fn create(node: &Arc<Node>, descriptor: RangeDescriptor, configuration: u64) -> Result<(), Failure> {
     let range = descriptor.id;
-    let is_there = node.group(range).is_ok();
+    let is_there = node.has_replica(range);
     if is_there && (!node.is_empty_replica(range)? || node.made_under(range)? >= configuration) {
         return Ok(());
     }
@@ -136,7 +177,7 @@ async fn change_voters(
 ) -> Result<(), Failure> {
     /// Heartbeats within which a healthy follower answers.
     const HEARTBEATS: u32 = 4;
-    let group = node.group(range)?;
+    let group = node.use_group(range).await?;
     group.expect(configuration)?;
     let heartbeat = node.shared.config.raft.heartbeat_interval;
     // A follower that was heard before the order may be gone. A change that needs it would never end, and if

@@ -2,21 +2,30 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Weak, atomic::Ordering},
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
-use parking_lot::Mutex;
-
-use super::{orders, peers::PeersFile};
+use super::{
+    orders::{self, Busy},
+    peers::PeersFile,
+};
 use crate::{
     client::Client,
     clock::Clock as _,
-    node::Node,
-    placement::{Follower, NodeReport, RangeReport, ReplicaPhase, ReplicaReport},
-    raft::group::{Group, Lead},
+    data_folder,
+    error::StorageError,
+    node::{Listed, Node},
+    placement::{Follower, NodeReport, RangeReport, ReplicaPhase, ReplicaReport, Supervision, Update},
+    raft::group::{Group, Lead, Members, Sleeper},
     range::RangeId,
-    rpc::{Answer, Request, decode_orders, encode_report},
+    rpc::{
+        Answer, Orders, Request, decode_orders, decode_reply, encode_report, encode_update,
+        is_unknown_request,
+    },
     state::{self, Phase},
 };
 
@@ -30,75 +39,134 @@ pub(crate) struct Reporter {
     pub(crate) address: String,
     pub(crate) labels: BTreeMap<String, String>,
     pub(crate) every: Duration,
-    /// Ranges for which an order is being carried out.
-    pub(crate) busy: Arc<Mutex<BTreeSet<RangeId>>>,
+    pub(super) busy: Busy,
     pub(super) peers: Arc<PeersFile>,
+}
+
+/// What the placement driver knows of this node.
+#[derive(Default)]
+struct Told {
+    /// The sequence number of the last update that it has taken.
+    base: Option<u64>,
+    /// The replicas that fell asleep or were removed since.
+    changed: BTreeSet<RangeId>,
 }
 
 impl Reporter {
     /// Reports until the node is gone.
     pub(crate) async fn run(self) {
+        let (mut told, mut allows_merges) = (Told::default(), false);
         while let Some(node) = Node::next_turn(&self.node, self.every).await {
-            let report = self.report(&node, self.peers.next_report(node.clock.wall()));
-            let request = Request::Report(encode_report(&report));
-            match self.client.ask_placement(request, self.every * 2).await {
-                Ok(Answer::Bytes(bytes)) => match decode_orders(bytes) {
-                    Ok(orders) => {
-                        node.transport().learn(&orders.peers);
-                        if let Err(error) = self.peers.keep(&orders.peers) {
-                            tracing::warn!(%error, "the addresses of the other nodes are not saved");
-                        }
-                        orders::carry_out(&node, orders, &self.busy);
-                    }
-                    Err(reason) => tracing::warn!(reason, "the placement driver's orders are malformed"),
-                },
-                Ok(_) => tracing::warn!("the placement driver sent an unexpected response"),
-                Err(error) => tracing::debug!(%error, "the placement driver does not respond"),
+            let (orders, supervision) = match self.exchange(&node, &mut told).await {
+                Ok(Some(reply)) => reply,
+                Ok(None) => continue,
+                Err(error) => {
+                    tracing::debug!(%error, "the placement driver does not respond");
+                    continue;
+                }
+            };
+            node.transport().learn(&orders.peers);
+            if let Err(error) = self.peers.keep(&orders.peers) {
+                tracing::warn!(%error, "the addresses of the other nodes are not saved");
             }
+            if supervision.may_merge && !allows_merges {
+                // A full disk takes part in no merge, and is tried again.
+                allows_merges =
+                    data_folder::allow_merges(self.peers.folder(), node.shared.config.disk.as_ref()).is_ok();
+            }
+            orders::carry_out(&node, orders, &self.busy);
+            orders::supervise(&node, &self.client, supervision, &self.busy);
         }
     }
 
-    fn report(&self, node: &Arc<Node>, sequence: u64) -> NodeReport {
-        let groups = node.groups();
+    /// Sends an update; `None` if the driver needs a complete one.
+    async fn exchange(
+        &self,
+        node: &Node,
+        told: &mut Told,
+    ) -> Result<Option<(Orders, Supervision)>, StorageError> {
+        let ask = async |request| match self.client.ask_placement(request, self.every * 2).await? {
+            Answer::Bytes(bytes) => Ok(bytes),
+            _ => Err(StorageError::other_answer()),
+        };
+        let malformed = |reason| {
+            tracing::warn!(reason, "the placement driver's orders are malformed");
+            StorageError::other_answer()
+        };
+        let mut update = self.update(node, told);
+        match ask(Request::Update(encode_update(&update))).await {
+            Ok(reply) => {
+                let reply = decode_reply(reply).map_err(malformed)?;
+                *told =
+                    Told { base: reply.as_ref().map(|_| update.report.sequence), changed: BTreeSet::new() };
+                Ok(reply)
+            }
+            // The driver is of an older version, which wakes nothing.
+            Err(error) if is_unknown_request(&error) && told.base.take().is_none() => {
+                let asleep = BTreeSet::from_iter(update.asleep);
+                update.report.led.retain(|range| !asleep.contains(&range.descriptor.id));
+                let orders = decode_orders(ask(Request::Report(encode_report(&update.report))).await?);
+                Ok(Some((orders.map_err(malformed)?, Supervision::default())))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn update(&self, node: &Node, told: &mut Told) -> Update {
+        let Listed { running, asleep, removed } = node.list_replicas(&mut told.changed, told.base.is_none());
+        let (mut report, mut descriptors) = (self.report(node), Vec::new());
         // One view of the state for all groups, opened after they are listed, so that it has each of them.
-        let rows = node.store().view().and_then(|view| view.groups_and_bytes()).unwrap_or_default();
+        let view = node.store().view();
+        let per_second = |count: &AtomicU64| {
+            count.swap(0, Ordering::Relaxed) * 1000
+                / u64::try_from(self.every.as_millis()).unwrap_or(1).max(1)
+        };
+        for group in running {
+            let row = view.as_ref().ok().and_then(|view| view.group_and_bytes(group.range).ok()?);
+            let (configuration, phase) = match &row {
+                Some((row, _)) if row.is_empty() => (row.made_under(), ReplicaPhase::Empty),
+                _ => (group.members().configuration, ReplicaPhase::Live),
+            };
+            report.replicas.insert(group.range, ReplicaReport { configuration, term: group.term(), phase });
+            descriptors.extend(row.as_ref().map(|(row, _)| row.descriptor.clone()));
+            report.led.extend(row.and_then(|row| led(&group, row)).map(|range| RangeReport {
+                writes_per_second: per_second(&group.load.writes),
+                reads_per_second: per_second(&group.load.reads),
+                ..range
+            }));
+        }
+        for sleeper in &asleep {
+            let Sleeper { row, bytes, term, lead, .. } = sleeper.as_ref();
+            let replica = ReplicaReport {
+                configuration: row.membership.id.index,
+                term: *term,
+                phase: ReplicaPhase::Live,
+            };
+            report.replicas.insert(row.descriptor.id, replica);
+            report.led.extend(
+                lead.clone().map(|lead| range_report_of(row.clone(), *bytes, Members::applied(row), lead)),
+            );
+        }
+        let asleep = asleep.iter().map(|sleeper| sleeper.row.descriptor.id).collect();
+        Update { report, base: told.base, asleep, removed, descriptors }
+    }
+
+    /// Returns a report without replicas.
+    fn report(&self, node: &Node) -> NodeReport {
         let (disk, folder) = (node.shared.config.disk.as_ref(), node.shared.health.folder());
         let capacity_bytes = disk.total_bytes(folder).unwrap_or(0);
         let free = disk.free_bytes(folder).unwrap_or(0).min(capacity_bytes);
-        // Space that is left when writes are refused is of no use.
-        let free_bytes = if node.is_full() { 0 } else { free };
         NodeReport {
             node: node.id(),
             incarnation: node.identity.incarnation,
-            sequence,
+            sequence: self.peers.next_report(node.clock.wall()),
             address: self.address.clone(),
             labels: self.labels.clone(),
             capacity_bytes,
-            free_bytes,
-            replicas: groups
-                .iter()
-                .map(|group| {
-                    let row = rows.get(&group.range);
-                    let empty = row.is_none_or(|(group, _)| group.is_empty());
-                    let (configuration, phase) = if empty {
-                        (row.map_or(0, |(group, _)| group.made_under()), ReplicaPhase::Empty)
-                    } else {
-                        (group.members().configuration, ReplicaPhase::Live)
-                    };
-                    (group.range, ReplicaReport { configuration, term: group.term(), phase })
-                })
-                .collect(),
-            led: groups
-                .iter()
-                .filter_map(|group| {
-                    let mut report = led(group, rows.get(&group.range)?.clone())?;
-                    let per_second =
-                        |count: u64| count * 1000 / u64::try_from(self.every.as_millis()).unwrap_or(1).max(1);
-                    report.writes_per_second = per_second(group.load.writes.swap(0, Ordering::Relaxed));
-                    report.reads_per_second = per_second(group.load.reads.swap(0, Ordering::Relaxed));
-                    Some(report)
-                })
-                .collect(),
+            // Space that is left when writes are refused is of no use.
+            free_bytes: if node.is_full() { 0 } else { free },
+            replicas: BTreeMap::new(),
+            led: Vec::new(),
         }
     }
 }
@@ -112,16 +180,20 @@ pub(crate) fn range_report(node: &Node, group: &Group) -> Option<RangeReport> {
 
 /// As [`range_report`], with the group and the bytes that the state has for the range.
 fn led(group: &Group, (row, bytes): (state::Group, u64)) -> Option<RangeReport> {
-    let Lead { term, established, last_index, followers } = group.lead()?;
-    let state::Group { descriptor, phase: Phase::Live, .. } = row else { return None };
-    let members = group.committed_members();
-    Some(RangeReport {
-        descriptor,
+    let lead = group.lead().filter(|_| row.phase == Phase::Live)?;
+    let report = range_report_of(row, bytes, group.committed_members(), lead);
+    Some(RangeReport { changing: group.members().configuration != report.configuration, ..report })
+}
+
+fn range_report_of(row: state::Group, bytes: u64, members: Members, lead: Lead) -> RangeReport {
+    let Lead { term, established, last_index, followers } = lead;
+    RangeReport {
+        descriptor: row.descriptor,
         voters: members.voters,
         outgoing: members.outgoing,
         learners: members.learners,
         configuration: members.configuration,
-        changing: group.members().configuration != members.configuration,
+        changing: false,
         term,
         established,
         last_index,
@@ -132,5 +204,5 @@ fn led(group: &Group, (row, bytes): (state::Group, u64)) -> Option<RangeReport> 
             .into_iter()
             .map(|(node, progress)| (node, Follower { matched: progress.matched, silent: progress.silent }))
             .collect(),
-    })
+    }
 }

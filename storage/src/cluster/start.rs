@@ -1,7 +1,6 @@
 //! Starting and stopping a node, which may happen several times in one process.
 
 use std::{
-    collections::BTreeSet,
     net::{SocketAddr, TcpListener},
     sync::{Arc, Weak},
 };
@@ -257,7 +256,7 @@ pub(crate) fn take_part(node: &Arc<Node>, client: &Arc<Client>, config: &NodeCon
         address,
         labels: config.labels.clone(),
         every: config.report_every,
-        busy: Arc::new(Mutex::new(BTreeSet::new())),
+        busy: Default::default(),
         peers,
     };
     drop(Runtime::spawn(reporter.run()));

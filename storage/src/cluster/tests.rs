@@ -4,6 +4,8 @@ mod checks;
 mod damage;
 mod first_start;
 mod full_disk;
+mod merges;
+mod sleep;
 
 use std::{
     path::{Path, PathBuf},
@@ -100,6 +102,25 @@ impl Cluster {
         Admin::connect(&running.map(|node| node.address().to_string()).collect::<Vec<_>>()).unwrap()
     }
 
+    fn running(&self, number: usize) -> Arc<crate::node::Node> {
+        Arc::clone(&self.node(number).current.running().unwrap().node)
+    }
+
+    /// Splits the keys before each of these numbers; returns the new ranges.
+    fn split(&self, numbers: impl IntoIterator<Item = u32>) -> Vec<RangeId> {
+        let admin = self.admin();
+        let split = |at: Key| {
+            wait_for("a split", || {
+                let mut ranges = admin.status().ok()?.ranges.into_iter().map(|range| range.descriptor);
+                let range =
+                    ranges.find(|range| range.id != RangeId::PLACEMENT && range.keys.contains(&at))?;
+                let _busy = admin.split(range.id, Some(at.clone()));
+                (range.keys.start == at).then_some(range.id)
+            })
+        };
+        numbers.into_iter().map(key).map(split).collect()
+    }
+
     /// Waits until every range has three healthy voters with equal replicas.
     fn wait_healthy(&self) {
         let (admin, begun) = (self.admin(), Instant::now());
@@ -121,6 +142,19 @@ impl Cluster {
             }
             assert!(begun.elapsed() < PATIENCE, "{status:?}");
         }
+    }
+}
+
+/// Asks until there is an answer.
+#[track_caller]
+fn wait_for<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
+    let begun = Instant::now();
+    loop {
+        if let Some(answer) = ask() {
+            return answer;
+        }
+        assert!(begun.elapsed() < PATIENCE, "waiting for {what}");
+        std::thread::park_timeout(Duration::from_millis(10));
     }
 }
 

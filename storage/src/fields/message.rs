@@ -6,7 +6,7 @@ use super::{
     Reason, finish, put_bytes, put_descriptor, put_length, take_bool, take_bytes, take_descriptor, take_u8,
     take_u32, take_u64, take_u128,
 };
-use crate::range::RangeDescriptor;
+use crate::{range::RangeDescriptor, state::Merging};
 
 /// Appends fields.
 #[derive(Debug, Default)]
@@ -73,6 +73,12 @@ impl Writer {
         self
     }
 
+    /// Writes the last field of a message.
+    pub(crate) fn merging(&mut self, merging: Merging) -> &mut Self {
+        merging.put_last(&mut self.0);
+        self
+    }
+
     pub(crate) fn finish(self) -> Bytes {
         self.0.freeze()
     }
@@ -113,6 +119,11 @@ impl Reader {
 
     pub(crate) fn descriptor(&mut self) -> Result<RangeDescriptor, Reason> {
         take_descriptor(&mut self.0)
+    }
+
+    /// Reads the last field of a message.
+    pub(crate) fn merging(&mut self) -> Result<Merging, Reason> {
+        Merging::take_last(&mut self.0)
     }
 
     pub(crate) fn text(&mut self) -> Result<String, Reason> {

@@ -7,7 +7,7 @@ use tokio::sync::{Notify, watch};
 
 use super::{
     Done, Entry, LogEnd, LogOptions, LogState, Vote, Worker,
-    memory::{Group, Memory, Request},
+    memory::{Memory, Request},
     open::{Found, open},
     read,
 };
@@ -97,6 +97,11 @@ impl Log {
         self.holders_before((self.end().segment + 1).saturating_sub(self.0.0.options.segments_kept))
     }
 
+    /// The groups that have live entries.
+    pub(crate) fn holders(&self) -> Vec<RangeId> {
+        self.holders_before(u64::MAX)
+    }
+
     /// Has the worker begin a segment in a new file, and delete earlier ones once they hold no live entries.
     pub(crate) fn renew(&self) {
         self.memory().lock().renew_before = u64::MAX;
@@ -142,7 +147,7 @@ impl Log {
 
     /// Bytes of entries that the state does not hold durably: the state will take as many, and more.
     pub(crate) fn unflushed_bytes(&self) -> u64 {
-        self.memory().lock().groups.values().map(Group::unflushed_bytes).sum()
+        self.memory().lock().unflushed_bytes()
     }
 
     /// Notes that the state holds the entries of a range up to `index` durably.

@@ -266,6 +266,8 @@ pub(super) struct Memory {
     inbox: Vec<Request>,
     /// Groups whose committed id changed since it was last put into the inbox.
     committed: BTreeSet<RangeId>,
+    /// Groups that may have entries which the state does not hold durably.
+    unflushed: BTreeSet<RangeId>,
     cached: VecDeque<Cached>,
     cached_bytes: u64,
     cache_bytes_max: u64,
@@ -294,6 +296,7 @@ impl Memory {
     pub(super) fn new(groups: BTreeMap<RangeId, Group>, segments: Segments, cache_bytes_max: u64) -> Self {
         let next_birth = groups.values().map(|group| group.birth + 1).max().unwrap_or(0);
         Self {
+            unflushed: groups.keys().copied().collect(),
             groups,
             segments,
             inbox: Vec::new(),
@@ -349,11 +352,23 @@ impl Memory {
         birth
     }
 
+    /// Returns the bytes of all entries that the state does not hold durably.
+    pub(super) fn unflushed_bytes(&mut self) -> u64 {
+        let mut sum = 0;
+        self.unflushed.retain(|range| {
+            let bytes = self.groups.get(range).map_or(0, Group::unflushed_bytes);
+            sum += bytes;
+            bytes > 0
+        });
+        sum
+    }
+
     /// Makes entries readable, and leaves them for the worker.
     pub(super) fn append(&mut self, range: RangeId, entries: Vec<Entry>, done: Done) {
         let sequence = self.next_sequence;
         self.next_sequence += entries.len() as u64;
         let Some(group) = self.groups.get_mut(&range) else { return };
+        self.unflushed.insert(range);
         for (entry, sequence) in entries.iter().zip(sequence..) {
             let next = group.next_index();
             // Any other index would be read back as a log with a hole, or with two entries in a place.

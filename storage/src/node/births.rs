@@ -17,6 +17,10 @@ impl Node {
                 let Some(node) = node.upgrade() else { return };
                 let (parent, child) = match event {
                     Event::Born { parent, child } => (parent, child),
+                    Event::Merged => {
+                        node.remove_absorbed();
+                        continue;
+                    }
                     Event::Verified { range, index, checksum } => {
                         node.checksums.lock().insert(range, (index, checksum));
                         continue;
@@ -24,8 +28,8 @@ impl Node {
                 };
                 match node.start_group(child).await {
                     Ok(()) => {}
-                    // The child was dropped since, or another task starts it.
-                    Err(Failure::NotHere { .. } | Failure::Busy(_)) => continue,
+                    // The child was dropped since.
+                    Err(Failure::NotHere { .. }) => continue,
                     Err(failure) => {
                         tracing::error!(range = %child, ?failure, "the child of a split does not start");
                         continue;

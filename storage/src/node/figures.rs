@@ -32,8 +32,8 @@ impl Node {
         });
         let (log_syncs, log_sync_time) = self.shared.log.syncs();
         Figures {
-            replicas: groups.len(),
-            led: leads.len(),
+            replicas: groups.len() + self.sleepers(|_| true).len(),
+            led: leads.len() + self.sleepers(|sleeper| sleeper.lead.is_some()).len(),
             follower_lag: lags.max().unwrap_or(0),
             leader_changes: self.leader_changes.load(Ordering::Relaxed),
             log_syncs,
@@ -45,9 +45,7 @@ impl Node {
     /// Counts the replicas whose leader has changed since the last call.
     pub(super) fn count_leader_changes(&self) {
         let mut known = self.leaders.lock();
-        let groups = self.groups();
-        known.retain(|range, _| groups.iter().any(|group| group.range == *range));
-        for group in groups {
+        for group in self.groups() {
             let Some(leader) = group.leader() else { continue };
             if known.insert(group.range, leader).is_some_and(|before| before != leader) {
                 self.leader_changes.fetch_add(1, Ordering::Relaxed);

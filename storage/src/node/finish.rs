@@ -37,7 +37,9 @@ impl Node {
             match group.phase {
                 Phase::Live => return self.run_group(range).await,
                 Phase::Installing => self.install_again(group).await?,
-                Phase::Removing => self.remove(range).await?,
+                Phase::Removing => {
+                    self.stop_and_remove(range, |group| group.phase == Phase::Removing).await?
+                }
             }
         }
         Ok(())
@@ -64,15 +66,48 @@ impl Node {
     ///
     /// After an error, and after a crash in the middle, the node finishes the removal by itself.
     pub(crate) async fn forget(self: &Arc<Self>, range: RangeId) -> Result<(), StorageError> {
-        let group = self.groups.write().remove(&range);
+        self.forget_if(range, |_| true).await
+    }
+
+    /// As [`Node::forget`], if the replica passes a test once nothing else starts or removes it.
+    pub(crate) async fn forget_if(
+        self: &Arc<Self>,
+        range: RangeId,
+        is_obsolete: impl FnOnce(&Group) -> bool,
+    ) -> Result<(), StorageError> {
+        self.stop_and_remove(range, is_obsolete).await.inspect_err(|_| self.finish_change(range))
+    }
+
+    async fn stop_and_remove(
+        &self,
+        range: RangeId,
+        is_obsolete: impl FnOnce(&Group) -> bool,
+    ) -> Result<(), StorageError> {
+        let _change = self.changing.begin(range).await;
+        if self.store().group(range)?.is_some_and(|group| !is_obsolete(&group)) {
+            return Ok(());
+        }
+        let group = self.replicas.write().remove(range);
         if let Some(group) = group {
             group.stop().await;
         }
-        self.remove(range).await.inspect_err(|_| self.finish_change(range))
+        self.remove(range).await
+    }
+
+    /// Removes the replicas that a merge has taken out of use, in the background.
+    pub(super) fn remove_absorbed(self: &Arc<Self>) {
+        // If the state cannot be read, the next start removes them.
+        for group in self.store().groups().unwrap_or_default() {
+            if group.phase == Phase::Removing {
+                self.finish_change(group.descriptor.id);
+            }
+        }
     }
 
     /// Removes a replica whose group does not run.
     async fn remove(&self, range: RangeId) -> Result<(), StorageError> {
+        self.leaders.lock().remove(&range);
+        self.checksums.lock().remove(&range);
         self.shared.applier.run(move |store| store.condemn_group(range)).await?;
         // The state is durable before the log forgets the range: otherwise the replay of an old split could
         // bring an old replica back.

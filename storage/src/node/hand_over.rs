@@ -16,8 +16,14 @@ use crate::{
 const SILENT_TIMEOUTS_MAX: u32 = 2;
 
 impl Node {
-    /// Hands over the ranges that this node leads, as far as other nodes can lead them.
+    /// Hands over the ranges that this node leads, as far as other nodes can lead them. Of those that sleep, it wakes
+    /// some; the others elect a leader when they are needed.
     pub(crate) async fn hand_over(&self) {
+        self.wake_all(self.sleepers(|sleeper| sleeper.lead.is_some())).await;
+        self.hand_over_awake().await;
+    }
+
+    pub(super) async fn hand_over_awake(&self) {
         /// The time that one range may take.
         const TIMEOUT: Duration = Duration::from_secs(2);
         const LOOK_EVERY: Duration = Duration::from_millis(10);
@@ -27,6 +33,7 @@ impl Node {
             // A vote counts only once it is durable, which needs space.
             let own_vote = self.shared.log.full().is_none().then_some(self.id());
             let Some(to) = successor(&lead, &group.members(), own_vote, silent_max) else { continue };
+            group.note_use();
             if group.transfer(to).await.is_err() {
                 continue;
             }

@@ -3,7 +3,10 @@
 //! The node wakes once for many of them. Each group by itself would wake many times a heartbeat, and with
 //! hundreds of idle ranges that is most of what they cost.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use openraft::AsyncRuntime as _;
 
@@ -25,7 +28,8 @@ impl Node {
     async fn beat(&self, interval: Duration) {
         for group in self.groups() {
             // A group that hangs does not silence the others.
-            let _hangs = Runtime::timeout(interval / 8, group.beat()).await;
+            let _hangs =
+                Runtime::timeout(interval / 8, group.beat(self.may_sleep.load(Ordering::Relaxed))).await;
         }
     }
 }

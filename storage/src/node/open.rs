@@ -36,7 +36,7 @@ use crate::{
     },
     range::{NodeId, RangeDescriptor, RangeId, Space},
     set_aside::SetAside,
-    state::{Detachment, Group, GroupEntries, Membership, Payload, Phase, Store},
+    state::{Detachment, Group, GroupEntries, Membership, Merging, Payload, Phase, Store},
 };
 
 /// Bytes of entries that are applied in one transaction.
@@ -70,6 +70,7 @@ pub(crate) fn sole_group(node: NodeId, id: RangeId, space: Space, keys: KeyRange
         applied: LogId::BIRTH,
         membership: Membership { id: LogId::BIRTH, bytes },
         phase: Phase::Live,
+        merging: Merging::default(),
     }
 }
 
@@ -188,8 +189,9 @@ impl Opened {
             identity: self.identity,
             clock: self.clock,
             shared,
-            groups: RwLock::default(),
-            changing: Mutex::default(),
+            replicas: RwLock::default(),
+            changing: Default::default(),
+            may_sleep: AtomicBool::new(false),
             stopping: AtomicBool::new(false),
             folder: Mutex::new(Some(self.folder)),
             workers: Mutex::default(),
@@ -329,7 +331,8 @@ fn open_store(
 
 /// Whether a state has every range, and the only replica of each.
 fn has_all_alone(store: &Store, node: NodeId) -> Result<bool, StorageError> {
-    let groups = store.groups()?;
+    let mut groups = store.groups()?;
+    groups.retain(|group| !group.descriptor.keys.is_empty());
     let is_own = |group: &Group| group.phase == Phase::Live && is_only(node, &group.membership.bytes);
     Ok(is_everything(groups.iter().map(|group| &group.descriptor)) && groups.iter().all(is_own))
 }

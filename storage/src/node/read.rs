@@ -145,7 +145,13 @@ impl Node {
     ) -> Result<Answer, Failure> {
         /// The time between two looks at the ring of events.
         const LOOK_EVERY: Duration = Duration::from_millis(20);
-        let group = self.group(range)?;
+        let compacted = |oldest| Failure::Compacted { range, oldest };
+        if !self.has_replica(range)
+            && let Some(events) = self.store().events_after_merge(range, after)
+        {
+            return Ok(Answer::Bytes(encode_events(&events.map_err(|missed| compacted(missed.floor))?)));
+        }
+        let group = self.use_group(range).await?;
         // Only the leader answers: another replica may have applied less, and a watcher that moves between
         // replicas must not go back.
         group.barrier().await?;
@@ -154,7 +160,8 @@ impl Node {
         loop {
             let mut events = match self.store().events_since(range, after) {
                 Ok(Ok(events)) => events,
-                Ok(Err(compacted)) => return Err(Failure::Compacted { range, oldest: compacted.floor }),
+                Ok(Err(missed)) => return Err(compacted(missed.floor)),
+                Err(StorageError::RangeAbsent { .. }) => return Err(Failure::NotHere { range }),
                 Err(error) => return Err(self.failure(error)),
             };
             events.events.retain(|event| event.concerns(keys));

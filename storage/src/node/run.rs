@@ -7,12 +7,13 @@ use openraft::AsyncRuntime as _;
 #[cfg(simulation)]
 use tokio::sync::oneshot;
 
-use super::{LOOK_EVERY, Node, Opened};
+use super::{LOOK_EVERY, Node, Opened, WAKES_MAX};
 use crate::{
     applier,
     error::StorageError,
     log,
     network::Transport,
+    raft::group::Sleeper,
     range::RangeId,
     rpc::Failure,
     runtime::Runtime,
@@ -85,7 +86,7 @@ impl Node {
         Ok(node)
     }
 
-    /// Starts the workers and a group for every replica. After an error the state can be read, until
+    /// Starts the workers and the replicas. After an error the state can be read, until
     /// [`Node::stop`].
     pub(crate) async fn run(
         self: &Arc<Self>,
@@ -123,7 +124,7 @@ impl Node {
             let (live, others): (Vec<_>, Vec<_>) =
                 new.into_iter().partition(|group| group.phase == Phase::Live);
             others.iter().for_each(|group| self.finish_change(group.descriptor.id));
-            let mut running = stream::iter(live)
+            let mut running = stream::iter(self.leave_asleep(live)?)
                 .map(|group| self.run_group(group.descriptor.id))
                 .buffer_unordered(STARTING_MAX);
             while let Some(run) = running.next().await {
@@ -133,10 +134,31 @@ impl Node {
         }
     }
 
+    /// Lets all but a few of the replicas of a node that starts sleep; returns those that have to run.
+    fn leave_asleep(&self, mut groups: Vec<Group>) -> Result<Vec<Group>, StorageError> {
+        let view = self.store().view()?;
+        for group in groups.split_off(WAKES_MAX.min(groups.len())) {
+            let (range, log) =
+                (group.descriptor.id, self.shared.log.group(group.descriptor.id, floor(&group)));
+            let Some(_change) = self.changing.try_begin(range).filter(|_| !self.has_replica(range)) else {
+                continue;
+            };
+            match view.group_and_bytes(range)?.and_then(|row| Sleeper::new(self.id(), row, &log)) {
+                Some(sleeper) => self.replicas.write().put_to_sleep(Arc::new(sleeper)),
+                None => groups.push(group),
+            }
+        }
+        Ok(groups)
+    }
+
     /// As [`Node::start_group`], for a replica that has to run.
     pub(super) async fn run_group(self: &Arc<Self>, range: RangeId) -> Result<(), StorageError> {
         let started = self.start_group(range).await;
-        started.map_err(|failure| StorageError::Poisoned { reason: format!("{failure:?}").into() })
+        match started {
+            // A merge has removed the replica meanwhile.
+            Ok(()) | Err(Failure::NotHere { .. }) => Ok(()),
+            Err(failure) => Err(StorageError::Poisoned { reason: format!("{failure:?}").into() }),
+        }
     }
 
     /// Waits until a node that is alone leads its ranges, unless its disk is full: then it cannot vote.
@@ -163,20 +185,22 @@ impl Node {
 
     /// Starts the group of a replica that is in the state; does nothing if it runs.
     pub(crate) async fn start_group(self: &Arc<Self>, range: RangeId) -> Result<(), Failure> {
-        if !self.changing.lock().insert(range) {
-            return Err(Failure::Busy(format!("range {range} is being started or removed")));
-        }
-        let started = self.start_group_alone(range).await;
-        self.changing.lock().remove(&range);
-        started
+        let _change = self.changing.begin(range).await;
+        let slept = self.replicas.read().asleep.get(&range).cloned();
+        self.start_changing(range, slept.as_deref()).await
     }
 
-    async fn start_group_alone(self: &Arc<Self>, range: RangeId) -> Result<(), Failure> {
-        if self.is_stopping() || self.groups.read().contains_key(&range) {
+    /// As [`Node::start_group`], for a caller that has the right to change the replica.
+    pub(super) async fn start_changing(
+        &self,
+        range: RangeId,
+        slept: Option<&Sleeper>,
+    ) -> Result<(), Failure> {
+        if self.is_stopping() || self.group(range).is_ok() {
             return Ok(());
         }
         let group = self.store().group(range).map_err(|error| self.failure(error))?;
-        let Some(group) = group else { return Err(Failure::NotHere { range }) };
+        let group = group.filter(|group| group.phase == Phase::Live).ok_or(Failure::NotHere { range })?;
         let log = self.shared.log.group(range, floor(&group));
         let applied = group.applied;
         if log.state().last.is_some_and(|last| last < applied && last.index >= applied.index) {
@@ -184,16 +208,17 @@ impl Node {
             let kept = applied.index.checked_sub(1);
             log.truncate_after(kept).map_err(|error| self.failure(error))?;
         }
-        let group = crate::raft::group::Group::start(range, log, self.shared.clone()).await?;
+        let group =
+            crate::raft::group::Group::start(&group.descriptor, log, self.shared.clone(), slept).await?;
         if group.is_alone().await {
             // No other node could lead: there is nothing to wait for.
             group.elect(false).await;
         }
         {
-            let mut groups = self.groups.write();
-            // Stopping first sets `stopping`, and then stops all groups in this map.
+            let mut replicas = self.replicas.write();
+            // Stopping first sets `stopping`, and then stops all running groups.
             if !self.is_stopping() {
-                groups.insert(range, group);
+                replicas.run(group);
                 return Ok(());
             }
         }
@@ -209,7 +234,7 @@ impl Node {
         self.shared.applier.give_up();
         // A vacuum ends at its next step; until then it writes to the folder.
         let _ended = self.vacuums.running.lock().await;
-        let groups: Vec<_> = std::mem::take(&mut *self.groups.write()).into_values().collect();
+        let groups: Vec<_> = std::mem::take(&mut *self.replicas.write()).running.into_values().collect();
         for group in &groups {
             let mut stopped = std::pin::pin!(group.stop());
             while Runtime::timeout(LOOK_EVERY, &mut stopped).await.is_err() {

@@ -1,6 +1,7 @@
 //! Answering requests of clients and of other nodes.
 
 use std::{
+    collections::BTreeMap,
     sync::{Weak, atomic::Ordering},
     time::Duration,
 };
@@ -17,12 +18,13 @@ use crate::{
     kv::Operation,
     network::{Handler, Lane},
     raft::{
-        group::Shared,
+        group::{Group, Shared},
         message::{RaftReply, RaftRequest},
     },
     range::RangeId,
     rpc::{Answer, Failure, Identity, ReadMode, Request, encode_result},
     runtime::Runtime,
+    state,
 };
 
 /// The time that a replica may take to apply the entries that a read must see.
@@ -51,7 +53,7 @@ impl Node {
     async fn receive(&self, request: Bytes) -> RaftReply {
         match RaftRequest::decode(request) {
             Err(reason) => RaftReply::Refused(format!("a malformed message: {reason}")),
-            Ok((range, request)) => match self.group(range) {
+            Ok((range, request)) => match self.wake(range).await {
                 Ok(group) => group.receive(request).await,
                 Err(_) => RaftReply::Refused(format!("range {range} is not here")),
             },
@@ -64,9 +66,9 @@ impl Node {
         if let Request::Propose { proposal, .. } | Request::ProposeToDelete { proposal, .. } = &request {
             // Checked before it is in the log: every replica would stop at an entry that it cannot apply.
             let proposal = Proposal::decode(proposal.clone()).map_err(malformed)?;
-            if matches!(proposal.action, Action::Split { .. } | Action::Expire { .. }) {
+            if matches!(proposal.action, Action::Split { .. } | Action::Freeze | Action::Expire { .. }) {
                 return Err(Failure::Invalid(
-                    "only the nodes themselves split ranges and expire keys".into(),
+                    "only the nodes themselves split or freeze ranges and expire keys".into(),
                 ));
             }
         }
@@ -86,24 +88,26 @@ impl Node {
                 Ok(Answer::Response { index, response: response.encode() })
             }
             Request::Read { range, version, mode, query } => {
-                let group = self.group(range)?;
+                let group = self.use_group(range).await?;
                 group.load.reads.fetch_add(1, Ordering::Relaxed);
-                self.wait_for(range, mode).await?;
+                self.wait_for(&group, mode).await?;
                 self.query(range, version, query).await
             }
             Request::ReadIndex { range } => {
-                let group = self.group(range)?;
-                Ok(Answer::Index(group.read_index().await?))
+                Ok(Answer::Index(self.use_group(range).await?.read_index().await?))
             }
             Request::Watch { range, keys, after, wait } => self.watch(range, &keys, after, wait).await,
             Request::Checksum { range, index } => {
-                self.group(range)?.wait_applied(index, APPLY_TIMEOUT).await?;
+                self.use_group(range).await?.wait_applied(index, APPLY_TIMEOUT).await?;
                 self.checksum(range, index).await
             }
             Request::Vacuum { ticket, everywhere } => self.vacuum_of(ticket, everywhere),
+            Request::Persist { range, version } => self.persist(range, version).await,
             Request::Report(_)
+            | Request::Update(_)
             | Request::Join(_)
             | Request::GiveUp { .. }
+            | Request::GiveUpRanges { .. }
             | Request::Hello(_)
             | Request::Admin(_) => {
                 let placement = self.placement.read().as_ref().map(Weak::upgrade);
@@ -114,6 +118,20 @@ impl Node {
                 }
             }
         }
+    }
+
+    /// Makes sure that the state durably has a range in this version or a later one.
+    async fn persist(&self, range: RangeId, version: u64) -> Result<Answer, Failure> {
+        let has_it = |groups: &BTreeMap<RangeId, state::Group>| {
+            groups.get(&range).is_some_and(|group| group.descriptor.version >= version)
+        };
+        let applier = &self.shared.applier;
+        if applier.spaced().is_some_and(|groups| has_it(&groups))
+            || has_it(&applier.checkpoint().await.map_err(|error| self.failure(error))?)
+        {
+            return Ok(Answer::Done);
+        }
+        Err(Failure::Busy(format!("node {} does not have version {version} of range {range}", self.id())))
     }
 
     /// The checksum that this replica computed when it applied `index`.
@@ -133,7 +151,7 @@ impl Node {
         Err(Failure::Busy(format!("no checksum as of entry {index} of range {range}")))
     }
 
-    /// Returns the identity of this node, and the nodes and ranges that it knows.
+    /// Returns the identity of this node, and the nodes that it knows.
     fn identify(&self) -> Identity {
         let placement = self.group(RangeId::PLACEMENT).ok();
         Identity {
@@ -143,7 +161,6 @@ impl Node {
             placement_leader: placement.as_ref().and_then(|group| group.leader()),
             placement_nodes: placement
                 .map_or_else(Vec::new, |group| group.members().voters.into_iter().collect()),
-            ranges: self.groups.read().keys().copied().collect(),
         }
     }
 
@@ -175,7 +192,7 @@ impl Node {
         range: RangeId,
         proposal: Bytes,
     ) -> Result<(u64, Response), Failure> {
-        let group = self.group(range)?;
+        let group = self.use_group(range).await?;
         let bytes = proposal.len() as u64;
         let bytes_max = self.shared.config.proposal_bytes_max();
         if bytes > bytes_max {
@@ -231,8 +248,8 @@ impl Node {
     }
 
     /// Returns when a read of this mode may look at the state.
-    pub(super) async fn wait_for(&self, range: RangeId, mode: ReadMode) -> Result<(), Failure> {
-        let group = self.group(range)?;
+    pub(super) async fn wait_for(&self, group: &Group, mode: ReadMode) -> Result<(), Failure> {
+        let range = group.range;
         match mode {
             ReadMode::Linearizable => group.barrier().await,
             // A leader that was cut off believes for a while that it still leads.
@@ -257,7 +274,7 @@ impl Node {
     }
 }
 
-/// Whether a proposal only deletes, or finishes a transaction.
+/// Whether a proposal only deletes, or finishes a transaction or a merge.
 fn deletes(proposal: &Bytes) -> bool {
     let is_delete =
         |operation: &Operation| matches!(operation, Operation::Delete(_) | Operation::DeleteRange(_));
@@ -265,7 +282,11 @@ fn deletes(proposal: &Bytes) -> bool {
         Ok(Action::Transact(transaction)) => transaction.batch.operations().iter().all(is_delete),
         Ok(action) => matches!(
             action,
-            Action::Decide { .. } | Action::Resolve { .. } | Action::Forget { .. } | Action::Expire { .. }
+            Action::Decide { .. }
+                | Action::Resolve { .. }
+                | Action::Forget { .. }
+                | Action::Expire { .. }
+                | Action::Merge(_)
         ),
         Err(_) => false,
     }

@@ -86,8 +86,17 @@ async fn alone(disk: &SimulatedDisk) -> Arc<Node> {
     let node = start(disk).await;
     let members = RaftMembership::new_with_defaults(vec![[4].into()], []);
     let membership = Membership { id: LogId::BIRTH, bytes: encode_membership(&members) };
-    make(&node, Group { descriptor: descriptor(), applied: LogId::BIRTH, membership, phase: Phase::Live })
-        .await;
+    make(
+        &node,
+        Group {
+            descriptor: descriptor(),
+            applied: LogId::BIRTH,
+            membership,
+            phase: Phase::Live,
+            merging: Default::default(),
+        },
+    )
+    .await;
     assert!(node.group(RANGE).unwrap().wait_leads(Duration::from_secs(10)).await);
     node
 }
@@ -200,7 +209,17 @@ async fn with_replica(disk: &SimulatedDisk) -> Arc<Node> {
     let applied = LogId { term: 2, index: 11 };
     let members = RaftMembership::new_with_defaults(vec![[2, 3, 4].into()], []);
     let membership = Membership { id: applied, bytes: encode_membership(&members) };
-    make(&node, Group { descriptor: descriptor(), applied, membership, phase: Phase::Live }).await;
+    make(
+        &node,
+        Group {
+            descriptor: descriptor(),
+            applied,
+            membership,
+            phase: Phase::Live,
+            merging: Default::default(),
+        },
+    )
+    .await;
     node
 }
 
@@ -244,7 +263,8 @@ async fn send_snapshot(node: &Arc<Node>, store: &Store, transfer: u64) -> RaftRe
     let (group, mut reader) = store.snapshot(RANGE).unwrap();
     let (applied, members) = (LogId { term: 3, index: 40 }, vec![[2, 3, 4].into()]);
     let membership = encode_membership(&RaftMembership::new_with_defaults(members, []));
-    let meta = SnapshotMeta { applied, membership_id: Some(applied), membership };
+    let meta =
+        SnapshotMeta { merging: Default::default(), applied, membership_id: Some(applied), membership };
     let replica = node.group(RANGE).unwrap();
     let begin = RaftRequest::SnapshotBegin { transfer, descriptor: group.descriptor, meta };
     let mut reply = replica.receive(begin).await;

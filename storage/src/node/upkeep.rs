@@ -1,4 +1,4 @@
-//! The upkeep that a node does by itself: it shortens its logs, removes expired values, and lets others lead
+//! The upkeep that a node does by itself: it shortens its logs, removes expired values, lets idle replicas sleep, and lets others lead
 //! while its disk is full.
 
 use std::{sync::Arc, time::Duration};
@@ -9,7 +9,9 @@ use super::Node;
 use crate::{
     action::{Action, Proposal},
     health::Purpose,
+    kv::{Key, KeyRange},
     raft::group::{Group, Shared},
+    range::Space,
     runtime::{self, Runtime},
 };
 
@@ -29,6 +31,7 @@ impl Node {
             while let Some(node) = Self::next_turn(&node, EVERY).await {
                 node.upkeep().await;
                 node.count_leader_changes();
+                node.put_idle_to_sleep();
                 if node.is_full() {
                     if node.shared.applier.spaced().is_some() {
                         // Entries that wait for a checkpoint count against the free space.
@@ -36,7 +39,7 @@ impl Node {
                     }
                     // Other nodes may have space; if they have none, the lead does not go round too fast.
                     if full_turns.is_multiple_of(FULL_TURNS) {
-                        node.hand_over().await;
+                        node.hand_over_awake().await;
                     }
                     full_turns = full_turns.saturating_add(1);
                 } else {
@@ -64,9 +67,12 @@ impl Node {
         while more && !self.is_stopping() {
             more = false;
             let (pinned, is_full) = (self.shared.log.pinned(), self.shared.log.full().is_some());
-            let expiring = self.is_anything_due().await;
+            let due = self.due_keys().await;
+            let expiring = !due.is_empty();
+            self.wake_leaders_of(due).await;
+            self.purge_sleepers(if is_full { self.shared.log.holders() } else { pinned.clone() }).await;
             for group in self.groups() {
-                group.shorten_log(is_full || pinned.contains(&group.range)).await;
+                group.shorten_log(is_full || pinned.binary_search(&group.range).is_ok()).await;
                 if expiring && group.leads() {
                     more |= self.expire(&group).await;
                 }
@@ -86,6 +92,7 @@ impl Node {
             }
             // Entries that the state does not have durably stay in the log.
             let _not_durable = self.shared.applier.checkpoint().await;
+            self.purge_sleepers(log.holders()).await;
             for group in self.groups() {
                 group.shorten_log(true).await;
             }
@@ -93,11 +100,14 @@ impl Node {
         }
     }
 
-    /// Whether any range may have expired values. One look for all ranges keeps many idle ranges cheap.
-    async fn is_anything_due(&self) -> bool {
+    /// Returns some keys whose values have expired. One look for all ranges keeps many idle ranges cheap.
+    async fn due_keys(&self) -> Vec<Key> {
         let (store, now) = (Arc::clone(self.store()), self.shared.config.clock.wall());
-        // An error counts as yes: the search in each range meets it again.
-        runtime::blocking(move || store.view()?.is_anything_due(now)).await.unwrap_or(true)
+        let due =
+            runtime::blocking(move || store.view()?.due(Space::User, &KeyRange::all(), now, EXPIRE_MAX))
+                .await;
+        // Reads meet an error too, and report it.
+        due.unwrap_or_default().into_iter().map(|(key, _)| key).collect()
     }
 
     /// Removes expired values of a range, which reads do not see anyway; returns whether there may be more.
@@ -107,7 +117,10 @@ impl Node {
         let found = runtime::blocking(move || {
             let view = store.view()?;
             let Some(group) = view.group(range)? else { return Ok(None) };
-            Ok(Some((group.descriptor.version, view.due(&group.descriptor, now, EXPIRE_MAX)?)))
+            Ok(Some((
+                group.descriptor.version,
+                view.due(group.descriptor.space, &group.descriptor.keys, now, EXPIRE_MAX)?,
+            )))
         })
         .await;
         let Ok(Some((version, entries))) = found else { return false };

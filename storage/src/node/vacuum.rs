@@ -2,11 +2,11 @@
 
 use std::{collections::VecDeque, io, path::Path, sync::Arc, time::Duration};
 
-use futures_util::{StreamExt as _, TryStreamExt as _, future::join_all, stream};
+use futures_util::future::{join_all, try_join_all};
 use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::Mutex;
 
-use super::Node;
+use super::{Node, WAKES_MAX};
 use crate::{
     disk::Disk,
     error::StorageError,
@@ -104,8 +104,14 @@ impl Node {
         let bytes =
             || Ok::<_, StorageError>(self.store().pages().allocated_bytes()? + self.shared.log.bytes());
         let before = bytes()?;
-        let ranges = self.groups().into_iter().map(|group| self.catch_up(group.range));
-        stream::iter(ranges.collect::<Vec<_>>()).buffer_unordered(64).try_collect::<()>().await?;
+        let ranges: Vec<RangeId> = self.ranges().into_keys().collect();
+        for (number, ranges) in ranges.chunks(WAKES_MAX).enumerate() {
+            if number > 0 {
+                // The replicas that were woken stay awake for a while.
+                Runtime::sleep(self.shared.config.raft.heartbeat_interval * 2).await;
+            }
+            try_join_all(ranges.iter().map(|range| self.catch_up(*range))).await?;
+        }
         let (disk, folder) = (Arc::clone(&self.shared.config.disk), self.shared.health.folder().to_owned());
         runtime::blocking(move || {
             set_aside::remove_quarantined(&folder, disk.as_ref())?;
@@ -128,8 +134,8 @@ impl Node {
     /// Waits until a replica has applied all acknowledged writes, or is gone.
     async fn catch_up(&self, range: RangeId) -> Result<(), StorageError> {
         let (begun, timeout) = (Instant::now(), self.shared.config.request_timeout);
-        while let Ok(group) = self.group(range) {
-            if let Ok(Ok(())) = Runtime::timeout(timeout, self.wait_for(range, ReadMode::Follower)).await {
+        while let Ok(group) = self.use_group(range).await {
+            if let Ok(Ok(())) = Runtime::timeout(timeout, self.wait_for(&group, ReadMode::Follower)).await {
                 group.discard_partial_snapshot();
                 break;
             }
@@ -154,6 +160,7 @@ impl Node {
             for group in holders.iter().filter_map(|range| self.group(*range).ok()) {
                 group.shorten_log(true).await;
             }
+            self.purge_sleepers(holders.clone()).await;
             log.retried().await;
             self.check_running()?;
             if begun.elapsed() > timeout {

@@ -147,12 +147,40 @@ impl Driver {
     /// If a range that names the node would not keep a quorum of voters that are heard and up to date
     /// (HEAL-2), a range has not reported, or the driver has only just begun.
     pub fn give_up(&mut self, node: NodeId, now: Timestamp) -> Result<(), PlacementError> {
+        self.check_spared(node, self.registry.ranges.keys(), now)?;
+        // From now on no replica is built on the node, and the other nodes that its ranges need must stay.
+        self.memory.observe_loss(node, now);
+        Ok(())
+    }
+
+    /// As [`Self::give_up`], for some replicas.
+    pub(crate) fn give_up_ranges(
+        &mut self,
+        node: NodeId,
+        ranges: &[RangeId],
+        now: Timestamp,
+    ) -> Result<(), PlacementError> {
+        match ranges.iter().all(|range| self.registry.ranges.contains_key(range)) {
+            true => self.check_spared(node, ranges.iter(), now)?,
+            // Any range may have the keys of one that was absorbed, or is new.
+            false => self.check_spared(node, self.registry.ranges.keys(), now)?,
+        }
+        self.memory.observe_lost_replicas(node, ranges, now);
+        Ok(())
+    }
+
+    fn check_spared<'r>(
+        &self,
+        node: NodeId,
+        ranges: impl Iterator<Item = &'r RangeId>,
+        now: Timestamp,
+    ) -> Result<(), PlacementError> {
         let (registry, memory) = (&self.registry, &self.memory);
         // Reports may not yet show the orders of the driver before, and the nodes that it let give up.
         if since(now, memory.started) <= registry.settings.shown_after() {
             return Err(PlacementError::JustBegun);
         }
-        for id in registry.ranges.keys() {
+        for id in ranges {
             // The registry's record of a range may be older than the last report to the driver before.
             let range = memory.fresh(*id, &registry.settings, now);
             let range = range.ok_or(PlacementError::NoLeader { range: *id })?;
@@ -169,8 +197,6 @@ impl Driver {
                 return Err(PlacementError::Needed { node, range: *id });
             }
         }
-        // From now on no replica is built on the node, and the other nodes that its ranges need must stay.
-        self.memory.observe_loss(node, now);
         Ok(())
     }
 
@@ -237,7 +263,7 @@ impl Driver {
         Ok(())
     }
 
-    fn ready(&self, id: RangeId, now: Timestamp) -> Result<&RangeMemory, PlacementError> {
+    pub(super) fn ready(&self, id: RangeId, now: Timestamp) -> Result<&RangeMemory, PlacementError> {
         if !self.registry.ranges.contains_key(&id) {
             return Err(PlacementError::UnknownRange { range: id });
         }

@@ -38,6 +38,8 @@ pub(crate) enum Task {
     Leader { from: NodeId, to: NodeId },
     /// The range is cut in two; the id of the child is known once its reservation is durable.
     Split { version: u64, at: Option<Key>, child: Option<RangeId> },
+    /// The range on its left absorbs it; the operator ends with the range.
+    Merge { into: RangeId },
 }
 
 /// The progress of an operator.
@@ -55,7 +57,9 @@ impl Operator {
     pub(crate) const fn timeout(&self, settings: &Settings) -> Duration {
         match self.task {
             Task::Voters(_) => settings.move_timeout,
-            Task::Tidy(_) | Task::Leader { .. } | Task::Split { .. } => settings.step_timeout,
+            Task::Tidy(_) | Task::Leader { .. } | Task::Split { .. } | Task::Merge { .. } => {
+                settings.step_timeout
+            }
         }
     }
 
@@ -75,6 +79,7 @@ impl Operator {
             Task::Leader { from, to } => format!("node {to} leads in place of node {from}"),
             Task::Split { at: Some(at), .. } => format!("split at `{}`", at.escape_ascii()),
             Task::Split { at: None, .. } => "split in half".to_owned(),
+            Task::Merge { into } => format!("merge into range {into}"),
         }
     }
 
@@ -95,6 +100,7 @@ impl Operator {
             Task::Tidy(node) => !report.learners.contains(node),
             Task::Leader { from, .. } => range.leader != *from,
             Task::Split { version, .. } => report.descriptor.version != *version,
+            Task::Merge { .. } => false,
         };
         if done {
             return Progress::Done;
@@ -110,7 +116,7 @@ impl Operator {
                     })
             }
             Task::Leader { to, .. } => memory.health(range, *to, registry, now) != Health::Current,
-            Task::Tidy(_) | Task::Split { .. } => false,
+            Task::Tidy(_) | Task::Split { .. } | Task::Merge { .. } => false,
         };
         if void { Progress::Void } else { otherwise }
     }
@@ -146,7 +152,8 @@ impl Operator {
                 let (version, at, child) = (*version, at.clone(), *child);
                 vec![(leader, Order::Split { range: id, version, at, child })]
             }
-            Task::Leader { .. } | Task::Split { child: None, .. } => Vec::new(),
+            // The order to merge is part of the supervision, which older nodes do not get.
+            Task::Leader { .. } | Task::Split { child: None, .. } | Task::Merge { .. } => Vec::new(),
         }
     }
 }

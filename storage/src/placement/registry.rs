@@ -4,7 +4,10 @@
 //! conditional on the mark before it. So a driver that has been replaced can write nothing any more. If it
 //! still wrote after its successor had read, the first change of the successor fails.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use super::{
     codec::{self, Mark},
@@ -15,7 +18,7 @@ use super::{
 };
 use crate::{
     kv::{Condition, Key, Transaction, Value, WriteBatch},
-    range::{NodeId, RangeId},
+    range::{NodeId, RangeDescriptor, RangeId, Space},
 };
 
 /// Range ids reserved by one write; ids that are unused when the driver changes are left out for ever.
@@ -47,6 +50,10 @@ pub(crate) struct Registry {
     pub(crate) settings: Settings,
     pub(crate) nodes: BTreeMap<NodeId, NodeRecord>,
     pub(crate) ranges: BTreeMap<RangeId, RangeRecord>,
+    /// The ranges by their first keys, which never change. Their records do not overlap.
+    starts: BTreeSet<(Space, Key, RangeId)>,
+    /// Ranges that were found to be absorbed, until the driver has forgotten them.
+    absorbed: Vec<RangeId>,
     /// The value of the driver's key that a change must find.
     found: Option<Value>,
     /// The mark that the next change writes at that key.
@@ -97,6 +104,8 @@ impl Registry {
             cluster,
             settings,
             nodes,
+            starts: ranges.values().map(|range: &RangeRecord| start_of(&range.descriptor)).collect(),
+            absorbed: Vec::new(),
             ranges,
             found,
             mark: Mark { term, change },
@@ -250,53 +259,83 @@ impl Registry {
             // Most reports bring no change. The other ranges were compared when this record was new.
             return true;
         }
-        // A parent keeps its id and its first keys, and no range ever grows. So if two ranges overlap, the
-        // common keys belong to the one with the greater id, which was cut out of the other.
-        for newer in self.ranges.range((std::ops::Bound::Excluded(id), std::ops::Bound::Unbounded)) {
-            shrink(&mut record, newer.1);
+        if self.absorber_of(&record.descriptor).is_some() {
+            return false;
         }
-        let older: Vec<RangeId> = self.ranges.range(..id).map(|(id, _)| *id).collect();
-        for older in older {
-            if let Some(range) = self.ranges.get_mut(&older)
-                && shrink(range, &record)
-            {
-                self.dirty.insert(Entry::Range(older));
-            }
-        }
+        self.resolve_overlaps(&mut record.descriptor);
         if self.ranges.get(&id) != Some(&record) {
             self.dirty.insert(Entry::Range(id));
+            self.starts.insert(start_of(&record.descriptor));
             self.ranges.insert(id, record);
         }
         true
     }
 
+    /// Gives each key that a reported range shares with another one to the one with the higher version (RANGE-2).
+    fn resolve_overlaps(&mut self, reported: &mut RangeDescriptor) {
+        let start = start_of(reported);
+        let before = self.starts.range(..&start).next_back();
+        let within = self
+            .starts
+            .range(&start..)
+            .take_while(|(space, key, _)| *space == reported.space && reported.keys.contains(key));
+        let others: Vec<RangeId> = before.into_iter().chain(within).map(|(_, _, id)| *id).collect();
+        for id in others {
+            let Some(RangeRecord { descriptor: known, .. }) = self.ranges.get_mut(&id) else { continue };
+            if id == reported.id || !known.overlaps(reported) {
+                continue;
+            }
+            if reported.has_absorbed(known) {
+                self.starts.remove(&start_of(known));
+                self.ranges.remove(&id);
+                self.absorbed.push(id);
+            } else if known.keys.start < reported.keys.start {
+                known.keys.end = Some(reported.keys.start.clone());
+            } else {
+                reported.keys.end = Some(known.keys.start.clone());
+                continue;
+            }
+            self.dirty.insert(Entry::Range(id));
+        }
+    }
+
+    /// Returns the last range that begins at or before a key.
+    fn at_or_before(&self, space: Space, key: &Key, id_max: RangeId) -> Option<&RangeDescriptor> {
+        let (_, _, id) = self.starts.range(..=(space, key.clone(), id_max)).next_back()?;
+        self.ranges.get(id).map(|range| &range.descriptor)
+    }
+
+    /// Returns the range that has the first key of another one now, if that proves the other to be absorbed.
+    pub(crate) fn absorber_of(&self, range: &RangeDescriptor) -> Option<&RangeDescriptor> {
+        self.at_or_before(range.space, &range.keys.start, RangeId(u64::MAX))
+            .filter(|owner| owner.has_absorbed(range))
+    }
+
+    /// Returns the range that ends where another one begins.
+    pub(crate) fn left_of(&self, range: &RangeDescriptor) -> Option<RangeId> {
+        let left = self.at_or_before(range.space, &range.keys.start, RangeId(0))?;
+        (left.space == range.space && left.keys.end.as_ref() == Some(&range.keys.start)).then_some(left.id)
+    }
+
+    /// Returns the ranges that were found to be absorbed since the last call.
+    pub(crate) fn take_absorbed(&mut self) -> Vec<RangeId> {
+        std::mem::take(&mut self.absorbed)
+    }
+
+    /// Returns the time between two looks at all ranges, so that these take a small share of a core.
+    pub(crate) fn survey_pause(&self) -> Duration {
+        const RANGES_PER_SECOND: usize = 2000;
+        Duration::from_secs((self.ranges.len() / RANGES_PER_SECOND) as u64)
+    }
+
     /// Ranges by space and first key.
     pub(crate) fn by_keys(&self) -> Vec<&RangeRecord> {
-        let mut ranges: Vec<_> = self.ranges.values().collect();
-        ranges.sort_by(|a, b| {
-            let (a, b) = (&a.descriptor, &b.descriptor);
-            (a.space, &a.keys.start, a.id).cmp(&(b.space, &b.keys.start, b.id))
-        });
-        ranges
+        self.starts.iter().filter_map(|(_, _, id)| self.ranges.get(id)).collect()
     }
 }
 
-/// Cuts off the keys that `newer` has; returns whether there were any.
-fn shrink(range: &mut RangeRecord, newer: &RangeRecord) -> bool {
-    let (keys, newer_keys) = (&mut range.descriptor.keys, &newer.descriptor.keys);
-    let ends_after = keys.end.as_ref().is_none_or(|end| *end > newer_keys.start);
-    let begins_before = newer_keys.end.as_ref().is_none_or(|end| keys.start < *end);
-    if range.descriptor.space != newer.descriptor.space
-        || !ends_after
-        || !begins_before
-        || newer_keys.is_empty()
-        || keys.is_empty()
-    {
-        return false;
-    }
-    // A parent begins before its child. A range that does not is an old record without keys of its own.
-    keys.end = Some(newer_keys.start.clone().max(keys.start.clone()));
-    true
+fn start_of(range: &RangeDescriptor) -> (Space, Key, RangeId) {
+    (range.space, range.keys.start.clone(), range.id)
 }
 
 #[cfg(test)]

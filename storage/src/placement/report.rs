@@ -32,6 +32,20 @@ pub struct NodeReport {
     pub led: Vec<RangeReport>,
 }
 
+/// A report that leaves out the replicas which have slept since an earlier one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Update {
+    pub(crate) report: NodeReport,
+    /// The sequence number of that earlier report; `None` if nothing is left out.
+    pub(crate) base: Option<u64>,
+    /// The replicas of the report that sleep. What it says of them holds until a later one names them.
+    pub(crate) asleep: Vec<RangeId>,
+    /// The replicas that were removed since the earlier report.
+    pub(crate) removed: Vec<RangeId>,
+    /// The descriptors that the running replicas have.
+    pub(crate) descriptors: Vec<RangeDescriptor>,
+}
+
 /// One replica on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicaReport {

@@ -22,25 +22,29 @@ type Rule = fn(&Driver, &RangeMemory, &BTreeMap<NodeId, Load>, Timestamp) -> Opt
 impl Driver {
     /// Starts the tasks that are needed, as far as the limits allow.
     pub(crate) fn schedule(&mut self, now: Timestamp) {
-        let rules: [(Reason, Rule); 6] = [
+        let rules: [(Reason, Rule); 7] = [
             (Reason::Repair, Self::repair),
             (Reason::Drain, Self::drain_leader),
             (Reason::Drain, Self::drain_replica),
             (Reason::Repair, Self::tidy),
             (Reason::Domains, Self::spread),
             (Reason::Split, Self::split_by_need),
+            (Reason::Balance, Self::merge_by_need),
         ];
+        let ranges: Vec<RangeId> = self.memory.ranges.keys().copied().collect();
+        let mut loads = self.loads();
         for (reason, rule) in rules {
-            let ranges: Vec<RangeId> = self.memory.ranges.keys().copied().collect();
-            let mut loads = self.loads();
-            for id in ranges {
+            for id in ranges.iter().copied() {
                 let Some(range) = self.idle(id, now) else { continue };
                 if self.backs_off(id, reason, now) {
                     continue;
                 }
                 if let Some(task) = rule(self, range, &loads, now) {
+                    let moves_load = matches!(task, Task::Voters(_) | Task::Leader { .. });
                     self.start(id, Operator { task, reason, started: now });
-                    loads = self.loads();
+                    if moves_load {
+                        loads = self.loads();
+                    }
                 }
             }
         }
@@ -67,6 +71,10 @@ impl Driver {
         if let (Task::Voters(goal), Some(memory)) = (&operator.task, self.memory.ranges.get(&range)) {
             let added = goal.difference(&memory.report.voters).count();
             self.moves.extend(std::iter::repeat_n(operator.started, added));
+        }
+        if matches!(operator.task, Task::Merge { .. }) {
+            // Removing its replicas costs each node checkpoints, as a move does.
+            self.moves.push_back(operator.started);
         }
         debug_assert!(!self.operators.contains_key(&range), "one operator at a time");
         self.operators.insert(range, operator);
@@ -206,6 +214,9 @@ impl Driver {
     /// Moves a voter if that spreads the range over more failure domains.
     fn spread(&self, range: &RangeMemory, loads: &BTreeMap<NodeId, Load>, now: Timestamp) -> Option<Task> {
         let voters = &range.report.voters;
+        if self.registry.nodes.len() <= voters.len() {
+            return None;
+        }
         let conflicts = self.conflicts(voters.iter().copied());
         if conflicts.iter().all(|pairs| *pairs == 0) || !self.all_healthy(range, voters, now) {
             return None;

@@ -33,7 +33,8 @@ pub struct Settings {
     ///
     /// Default: 50,000. Bounds: at least 1.
     pub split_reads_per_second: u64,
-    /// Time for which a range must be under load to be split.
+    /// Time for which a range must be under load to be split. A small range is merged after ten times as long without
+    /// a split or a write.
     ///
     /// Default: 60 s.
     pub load_split_after: Duration,
@@ -127,25 +128,30 @@ impl Settings {
     ///
     /// The error names the first field that is out of bounds.
     pub fn check(&self) -> Result<(), PlacementError> {
-        let millisecond = Duration::from_millis(1);
-        let checks = [
-            ("replicas", REPLICAS.contains(&self.replicas) && self.replicas % 2 == 1),
-            ("domains", self.domains.len() <= 8),
-            ("range_bytes_max", self.range_bytes_max >= 64 << 10),
-            ("split_writes_per_second", self.split_writes_per_second >= 1),
-            ("split_reads_per_second", self.split_reads_per_second >= 1),
-            ("suspect_after", self.suspect_after >= millisecond),
-            ("down_after", self.down_after >= self.suspect_after),
-            ("snapshots_per_node_max", self.snapshots_per_node_max >= 1),
-            ("moves_per_minute_max", self.moves_per_minute_max >= 1),
-            ("transfers_max", self.transfers_max >= 1),
-            ("disk_used_percent_max", (1..=99).contains(&self.disk_used_percent_max)),
-            ("move_timeout", self.move_timeout >= millisecond),
-            ("step_timeout", self.step_timeout >= millisecond),
-        ];
-        match checks.into_iter().find(|(_, within)| !within) {
+        match self.violation() {
             Some((field, _)) => Err(PlacementError::Setting { field }),
             None => Ok(()),
         }
+    }
+
+    /// Returns the first field that is out of bounds, and these bounds.
+    pub(crate) fn violation(&self) -> Option<(&'static str, &'static str)> {
+        let millisecond = Duration::from_millis(1);
+        let checks = [
+            ("replicas", "1, 3, 5, 7 or 9", REPLICAS.contains(&self.replicas) && self.replicas % 2 == 1),
+            ("domains", "at most 8 keys", self.domains.len() <= 8),
+            ("range_bytes_max", "at least 64 KiB", self.range_bytes_max >= 64 << 10),
+            ("split_writes_per_second", "at least 1", self.split_writes_per_second >= 1),
+            ("split_reads_per_second", "at least 1", self.split_reads_per_second >= 1),
+            ("suspect_after", "at least 1 ms", self.suspect_after >= millisecond),
+            ("down_after", "at least `suspect_after`", self.down_after >= self.suspect_after),
+            ("snapshots_per_node_max", "at least 1", self.snapshots_per_node_max >= 1),
+            ("moves_per_minute_max", "at least 1", self.moves_per_minute_max >= 1),
+            ("transfers_max", "at least 1", self.transfers_max >= 1),
+            ("disk_used_percent_max", "1 to 99", (1..=99).contains(&self.disk_used_percent_max)),
+            ("move_timeout", "at least 1 ms", self.move_timeout >= millisecond),
+            ("step_timeout", "at least 1 ms", self.step_timeout >= millisecond),
+        ];
+        checks.into_iter().find(|(_, _, within)| !within).map(|(field, bounds, _)| (field, bounds))
     }
 }

@@ -116,7 +116,7 @@ pub enum Reason {
     Split,
     /// A node leads more ranges than another.
     Leaders,
-    /// A node holds more data than another.
+    /// A node holds more data than another, or a range is so small that it is merged.
     Balance,
     /// A node serves more operations than another.
     Hot,

@@ -3,10 +3,15 @@
 mod freshness;
 mod members;
 mod receive;
+mod sleep;
 #[cfg(all(test, not(simulation)))]
 mod tests;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 use bytes::Bytes;
 use openraft::{
@@ -19,8 +24,11 @@ use tokio::sync::{mpsc, watch};
 
 #[cfg(test)]
 pub(crate) use self::members::Progress;
-pub(crate) use self::members::{Lead, Members};
-use self::{freshness::Freshness, receive::Arrival};
+use self::{freshness::Freshness, receive::Arrival, sleep::Activity};
+pub(crate) use self::{
+    members::{Lead, Members},
+    sleep::{InUse, Sleeper},
+};
 use super::{
     log_store::LogStore,
     message::Confirmed,
@@ -33,10 +41,10 @@ use crate::{
     applier::Applier,
     config::{Config, RaftConfig},
     health::Health,
-    kv::Timestamp,
+    kv::{Key, Timestamp},
     log::{GroupLog, Log},
     network::Transport,
-    range::{NodeId, RangeId},
+    range::{NodeId, RangeDescriptor, RangeId},
     rpc::Failure,
     runtime::Runtime,
     state::{self, Store},
@@ -63,12 +71,17 @@ pub(crate) struct Shared {
 /// A running group.
 pub(crate) struct Group {
     pub(crate) range: RangeId,
+    /// The first key of the range, which never changes.
+    pub(crate) start: Key,
     raft: Raft<TypeConfig, Machine>,
     log: GroupLog,
     shared: Shared,
     /// Closed when the state machine is gone.
     machine: watch::Sender<()>,
-    freshness: Freshness,
+    /// Has strong references for as long as Raft uses the log, or entries wait for the disk.
+    log_activity: Weak<()>,
+    freshness: Arc<Freshness>,
+    activity: Activity,
     /// The confirmation of its lead that followers are told, if this replica leads.
     confirmed: Arc<Mutex<Option<Confirmed>>>,
     /// The replicas that take a snapshot from this one, if it leads.
@@ -86,7 +99,7 @@ pub(crate) struct Load {
     pub(crate) writes: std::sync::atomic::AtomicU64,
 }
 
-fn raft_config(range: RangeId, config: &RaftConfig) -> openraft::Config {
+fn raft_config(range: RangeId, config: &RaftConfig, resumes_lead: bool) -> openraft::Config {
     let ms = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     openraft::Config {
         cluster_name: format!("range {range}"),
@@ -107,23 +120,25 @@ fn raft_config(range: RangeId, config: &RaftConfig) -> openraft::Config {
         max_in_snapshot_log_to_keep: u64::MAX,
         purge_batch_size: 1,
         enable_pre_vote: Some(true),
-        // With an asynchronous state a restored leader could be stale.
-        enable_leader_restore: Some(false),
+        // After a crash, a restored leader could lack entries that it has applied. Not so after a sleep (SLEEP-1).
+        enable_leader_restore: Some(resumes_lead),
         quorum_loss_probe_interval: Some(ms(config.election_timeout) * 4),
         ..openraft::Config::default()
     }
 }
 
 impl Group {
-    /// Starts the replica of a range, whose group is in the state.
+    /// Starts the replica of a range, whose group is in the state; one that has slept goes on where it was.
     pub(crate) async fn start(
-        range: RangeId,
+        descriptor: &RangeDescriptor,
         log: GroupLog,
         mut shared: Shared,
+        slept: Option<&Sleeper>,
     ) -> Result<Arc<Self>, Failure> {
+        let (range, lead) = (descriptor.id, slept.and_then(|slept| slept.lead.clone()));
         shared.applier = shared.applier.for_group();
         let (machine_runs, running) = watch::channel(());
-        let config = raft_config(range, &shared.config.raft);
+        let config = raft_config(range, &shared.config.raft, lead.is_some());
         let config = config.validate().map_err(|error| Failure::Invalid(error.to_string()))?;
         let machine = Machine {
             range,
@@ -132,6 +147,7 @@ impl Group {
             applier: shared.applier.clone(),
             events: shared.events.clone(),
             built: false,
+            has_slept: slept.is_some(),
             running,
         };
         let (confirmed, receivers) = (Arc::default(), Receivers::default());
@@ -143,14 +159,18 @@ impl Group {
             append_timeout: shared.config.raft.heartbeat_interval,
         };
         let log_store = LogStore::new(log.clone());
+        let log_activity = log_store.activity();
         let raft = Raft::new(shared.node.0, Arc::new(config), network, log_store, machine)
             .await
             .map_err(|error| Failure::Broken(error.to_string()))?;
         Ok(Arc::new(Self {
             range,
+            start: descriptor.keys.start.clone(),
             raft,
             log,
-            freshness: Freshness::default(),
+            log_activity,
+            freshness: slept.map(|slept| Arc::clone(&slept.freshness)).unwrap_or_default(),
+            activity: Activity::new(slept.is_none() || lead.is_some(), lead),
             machine: machine_runs,
             confirmed,
             receivers,
@@ -160,11 +180,12 @@ impl Group {
         }))
     }
 
-    /// Tells the followers that this replica leads, if it does.
-    pub(crate) async fn beat(&self) {
+    /// Tells the followers that this replica leads, if it does. `may_sleep` says whether idle ranges sleep.
+    pub(crate) async fn beat(&self, may_sleep: bool) {
         let leads = self.leads();
-        // A leader waits for no other leader, so its election clock stands still.
-        self.raft.runtime_config().tick(!leads);
+        // A leader waits for no other leader, so its election clock stands still. So does that of an idle follower,
+        // whose leader may have fallen asleep.
+        self.raft.runtime_config().tick(!(leads || (may_sleep && self.is_idle())));
         if leads {
             *self.confirmed.lock() = self.confirmed();
             // A group that stopped has no followers.

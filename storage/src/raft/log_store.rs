@@ -8,6 +8,7 @@ use std::{
     fmt::Debug,
     io,
     ops::{Bound, RangeBounds, RangeInclusive},
+    sync::{Arc, Weak},
 };
 
 use bytes::Bytes;
@@ -45,12 +46,21 @@ pub(crate) const MEMBERSHIP: u8 = 2;
 
 /// The log of a group; clones are the same log.
 #[derive(Clone, Debug)]
-pub(crate) struct LogStore(GroupLog);
+pub(crate) struct LogStore {
+    log: GroupLog,
+    /// Also held by each append until it is durable.
+    appending: Arc<()>,
+}
 
 impl LogStore {
     /// openraft's view of a log.
     pub(crate) fn new(log: GroupLog) -> Self {
-        Self(log)
+        Self { log, appending: Arc::default() }
+    }
+
+    /// Returns a handle that has no strong references once the log store is gone and all its appends have ended.
+    pub(crate) fn activity(&self) -> Weak<()> {
+        Arc::downgrade(&self.appending)
     }
 }
 
@@ -148,7 +158,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        let entries = Entries::new(&self.0, &range);
+        let entries = Entries::new(&self.log, &range);
         stream::unfold(Some(entries), move |entries| async move {
             let mut entries = entries?;
             let next = entries.next();
@@ -170,7 +180,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        let mut entries = Entries::new(&self.0, &range);
+        let mut entries = Entries::new(&self.log, &range);
         stream::iter(std::iter::from_fn(move || entries.next()))
     }
 
@@ -179,15 +189,15 @@ impl RaftLogReader<TypeConfig> for LogStore {
         range: RB,
     ) -> Result<Vec<RaftEntry>, io::Error> {
         let (from, to) = bounds(&range);
-        read(&self.0, from, to, u64::MAX)
+        read(&self.log, from, to, u64::MAX)
     }
 
     async fn read_vote(&mut self) -> Result<Option<RaftVote>, io::Error> {
-        Ok(self.0.state().vote.map(to_raft_vote))
+        Ok(self.log.state().vote.map(to_raft_vote))
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<RaftEntry>, io::Error> {
-        read(&self.0, start, end, REQUEST_BYTES_MAX)
+        read(&self.log, start, end, REQUEST_BYTES_MAX)
     }
 
     async fn get_key_log_ids(
@@ -197,7 +207,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         let (first, last) = (from_raft_log_id(range.start()), from_raft_log_id(range.end()));
         // The first entry may be purged: then only `range` has its id.
         let mut ids = vec![first];
-        for id in self.0.last_of_each_term(first.index + 1, last.index + 1) {
+        for id in self.log.last_of_each_term(first.index + 1, last.index + 1) {
             match ids.last_mut() {
                 Some(before) if before.term == id.term => *before = id,
                 _ => ids.push(id),
@@ -211,7 +221,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, io::Error> {
-        let state = self.0.state();
+        let state = self.log.state();
         Ok(LogState {
             last_purged_log_id: state.purged.map(to_raft_log_id),
             last_log_id: state.last.map(to_raft_log_id),
@@ -219,24 +229,25 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn get_log_reader(&mut self) -> Self {
-        self.clone()
+        // Readers may outlive their Raft for a while, and are no activity.
+        Self::new(self.log.clone())
     }
 
     async fn save_vote(&mut self, vote: &RaftVote) -> Result<(), io::Error> {
         let (sender, saved) = oneshot::channel();
-        self.0.save_vote(from_raft_vote(vote), Box::new(move |result| _ = sender.send(result)));
+        self.log.save_vote(from_raft_vote(vote), Box::new(move |result| _ = sender.send(result)));
         saved.await.map_err(|_| failed(StorageError::Closed))?.map_err(failed)
     }
 
     async fn save_committed(&mut self, committed: Option<RaftLogId>) -> Result<(), io::Error> {
         if let Some(committed) = committed {
-            self.0.save_committed(from_raft_log_id(&committed));
+            self.log.save_committed(from_raft_log_id(&committed));
         }
         Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<RaftLogId>, io::Error> {
-        Ok(self.0.state().committed.map(to_raft_log_id))
+        Ok(self.log.state().committed.map(to_raft_log_id))
     }
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> Result<(), io::Error>
@@ -245,15 +256,20 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I::IntoIter: OptionalSend,
     {
         let entries = entries.into_iter().map(encode_entry).collect();
-        self.0.append(entries, Box::new(move |result| callback.io_completed(result.map_err(failed))));
+        let appending = Arc::clone(&self.appending);
+        let done = move |result: Result<(), StorageError>| {
+            callback.io_completed(result.map_err(failed));
+            drop(appending);
+        };
+        self.log.append(entries, Box::new(done));
         Ok(())
     }
 
     async fn truncate_after(&mut self, last: Option<RaftLogId>) -> Result<(), io::Error> {
-        self.0.truncate_after(last.map(|last| last.index())).map_err(failed)
+        self.log.truncate_after(last.map(|last| last.index())).map_err(failed)
     }
 
     async fn purge(&mut self, id: RaftLogId) -> Result<(), io::Error> {
-        self.0.purge(from_raft_log_id(&id)).map_err(failed)
+        self.log.purge(from_raft_log_id(&id)).map_err(failed)
     }
 }

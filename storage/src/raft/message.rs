@@ -19,6 +19,7 @@ use crate::{
     log,
     log_id::LogId,
     range::{NodeId, RangeDescriptor, RangeId},
+    state::Merging,
 };
 
 /// A message to a replica.
@@ -68,6 +69,7 @@ pub(crate) struct SnapshotMeta {
     pub(crate) applied: LogId,
     pub(crate) membership_id: Option<LogId>,
     pub(crate) membership: Bytes,
+    pub(crate) merging: Merging,
 }
 
 /// The answer of a replica.
@@ -173,7 +175,7 @@ impl RaftRequest {
                 writer.u8(4).u64(*transfer);
                 writer.descriptor(descriptor);
                 write_log_id(&mut writer, meta.applied);
-                writer.option(meta.membership_id, write_log_id).bytes(&meta.membership);
+                writer.option(meta.membership_id, write_log_id).bytes(&meta.membership).merging(meta.merging);
             }
             Self::SnapshotChunk { transfer, number, chunk } => {
                 writer.u8(5).u64(*transfer).u64(*number).bytes(chunk);
@@ -210,6 +212,7 @@ impl RaftRequest {
                     applied: read_log_id(&mut reader)?,
                     membership_id: reader.option(read_log_id)?,
                     membership: reader.bytes()?,
+                    merging: reader.merging()?,
                 },
             },
             5 => {

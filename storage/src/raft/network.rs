@@ -125,6 +125,7 @@ impl Connection {
             applied,
             membership_id: meta.last_membership.log_id().as_ref().map(from_raft_log_id),
             membership: encode_membership(meta.last_membership.membership()),
+            merging: reader.merging(),
         };
         let begin = RaftRequest::SnapshotBegin { transfer, descriptor, meta };
         self.expect_more(self.call(Lane::Snapshot, &begin, timeout).await?)?;

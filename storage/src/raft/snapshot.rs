@@ -17,7 +17,7 @@ use crate::{
     fields::{Reason, take_u64},
     range::{RangeDescriptor, RangeId},
     runtime,
-    state::{Group, Membership, Phase, SnapshotReader, Store},
+    state::{Group, Membership, Merging, Phase, SnapshotReader, Store},
 };
 
 /// The content of a snapshot.
@@ -43,6 +43,10 @@ impl std::fmt::Debug for Outgoing {
 impl Outgoing {
     pub(crate) const fn new(reader: SnapshotReader) -> Self {
         Self(reader)
+    }
+
+    pub(crate) const fn merging(&self) -> Merging {
+        self.0.group.merging
     }
 
     /// Returns the next piece, `None` behind the last one, and the snapshot for the pieces after it.
@@ -226,12 +230,13 @@ impl Incoming {
 
     /// Returns the row of the replica's group once the snapshot is installed.
     fn group(&self) -> Group {
-        let SnapshotMeta { applied, membership_id, membership } = self.meta.clone();
+        let SnapshotMeta { applied, membership_id, membership, merging } = self.meta.clone();
         Group {
             descriptor: self.descriptor.clone(),
             applied,
             membership: Membership { id: membership_id.unwrap_or_default(), bytes: membership },
             phase: Phase::Live,
+            merging,
         }
     }
 

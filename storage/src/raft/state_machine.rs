@@ -38,6 +38,8 @@ const APPLY_ENTRIES: usize = 1024;
 pub(crate) enum Event {
     /// A range was split: its child waits to be started.
     Born { parent: RangeId, child: RangeId },
+    /// A range has absorbed another: the replicas that it took out of use wait to be removed.
+    Merged,
     /// The checksum of a range as of an entry is known.
     Verified { range: RangeId, index: u64, checksum: u64 },
 }
@@ -51,6 +53,8 @@ pub(crate) struct Machine {
     pub(crate) events: mpsc::UnboundedSender<Event>,
     /// Whether a snapshot is known to exist: only then is the log purged.
     pub(crate) built: bool,
+    /// Whether the replica has slept: it is durable in the state, and starts without a checkpoint.
+    pub(crate) has_slept: bool,
     /// The receiver that is dropped with the state machine: its group waits for that.
     #[expect(dead_code, reason = "what counts is that it is there")]
     pub(crate) running: watch::Receiver<()>,
@@ -66,6 +70,7 @@ pub(crate) struct Builder {
     purged: Option<LogId>,
     /// The last purged entry as of the creation of the builder.
     floor: Option<LogId>,
+    has_slept: bool,
     applier: Applier,
 }
 
@@ -101,6 +106,9 @@ impl Machine {
             if let Some(Response::Split { parent, child }) = response {
                 // No task receives this while the node is being opened or closed: opening starts all groups.
                 let _told = self.events.send(Event::Born { parent: parent.id, child: child.id });
+            }
+            if response == &Some(Response::Merged) {
+                let _told = self.events.send(Event::Merged);
             }
         }
         Ok(responses.into_iter().map(Applied).collect())
@@ -180,6 +188,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
             group: self.group(),
             purged: None,
             floor: self.log.state().purged,
+            has_slept: self.has_slept,
             applier: self.applier.clone(),
         }
     }
@@ -239,7 +248,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
         // the group for good.
         match self.purged {
             _ if durable.is_some() => {}
-            Some(purged) if spaced.is_some() => last_log_id = Some(to_raft_log_id(purged)),
+            Some(purged) if spaced.is_some() || self.has_slept => last_log_id = Some(to_raft_log_id(purged)),
             None => drop(self.applier.checkpoint_when_space().await.map_err(other)?),
             Some(purged) => match self.applier.checkpoint().await {
                 // The purged entries are durable, and no more are purged before there is another snapshot.

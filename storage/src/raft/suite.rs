@@ -75,6 +75,7 @@ impl Whole<Machine> {
             applied: LogId::default(),
             membership: Membership { id: LogId::default(), bytes },
             phase: Phase::Live,
+            merging: Default::default(),
         };
         let path = Path::new("/data/state/0.redb");
         Store::create(path, &disk, &[group]).unwrap();
@@ -89,6 +90,7 @@ impl Whole<Machine> {
             unreachable!("only what is read from the state is sent")
         };
         let meta = SnapshotMeta {
+            merging: Default::default(),
             applied: from_raft_log_id(&meta.last_log_id.unwrap()),
             membership_id: meta.last_membership.log_id().as_ref().map(from_raft_log_id),
             membership: encode_membership(meta.last_membership.membership()),
@@ -210,6 +212,7 @@ impl StoreBuilder<TypeConfig, LogStore, Whole<Machine>, Workers> for Stores {
             applier: applier.clone(),
             events,
             built: false,
+            has_slept: false,
             running,
         };
         Ok((Workers { _log: log, applier, worker: Some(worker) }, log_store, Whole(machine)))

@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 
-use super::{Lock, read_key_range, write_key_range};
+use super::{Lock, read_key_range, read_ranges, write_key_range, write_ranges};
 use crate::{
     fields::{Reader, Reason, Writer},
     kv::{Key, ScanPage, Timestamp, Value},
-    range::{NodeId, RangeId},
+    range::NodeId,
 };
 
 /// The answer of a node to a request.
@@ -47,7 +47,7 @@ pub(crate) enum Answer {
     Bytes(Bytes),
 }
 
-/// The identity of a node, and the nodes and ranges that it knows.
+/// The identity of a node, and the nodes that it knows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Identity {
     pub(crate) cluster: u64,
@@ -58,8 +58,6 @@ pub(crate) struct Identity {
     pub(crate) placement_leader: Option<NodeId>,
     /// The voters of that range, if it has a replica itself.
     pub(crate) placement_nodes: Vec<NodeId>,
-    /// Ranges that it has a replica of.
-    pub(crate) ranges: Vec<RangeId>,
 }
 
 /// A node and its address.
@@ -204,20 +202,19 @@ impl Identity {
         writer.list(self.placement_nodes.iter(), |writer, node| {
             writer.u64(node.0);
         });
-        writer.list(self.ranges.iter(), |writer, range| {
-            writer.u64(range.0);
-        });
+        // A list of ranges, which older versions expect and do not use.
+        write_ranges(writer, &[]);
     }
 
     fn read(reader: &mut Reader) -> Result<Self, Reason> {
         let node = |reader: &mut Reader| reader.u64().map(NodeId);
-        Ok(Self {
+        let identity = Self {
             cluster: reader.u64()?,
             node: node(reader)?,
             peers: reader.list(|reader| Ok(Peer { node: node(reader)?, address: reader.text()? }))?,
             placement_leader: reader.option(node)?,
             placement_nodes: reader.list(node)?,
-            ranges: reader.list(|reader| reader.u64().map(RangeId))?,
-        })
+        };
+        read_ranges(reader).map(|_| identity)
     }
 }

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use crate::{
     fields::{Reader, Reason, Writer},
     kv::{End, Value},
+    range::RangeId,
     state::{Change, Event, Events},
 };
 
@@ -29,6 +30,9 @@ fn write_change(writer: &mut Writer, change: &Change) {
             writer.u8(5).descriptor(parent);
             writer.descriptor(child);
         }
+        Change::Merged { into } => {
+            writer.u8(6).u64(into.0);
+        }
     }
 }
 
@@ -44,6 +48,7 @@ fn read_change(reader: &mut Reader) -> Result<Change, Reason> {
         3 => Change::Pushed(read_end(reader)?, reader.option(Reader::bytes)?),
         4 => Change::Popped(read_end(reader)?),
         5 => Change::Split { parent: reader.descriptor()?, child: reader.descriptor()? },
+        6 => Change::Merged { into: RangeId(reader.u64()?) },
         _ => return Err("unknown change"),
     })
 }

@@ -4,14 +4,23 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Hello, read_key_range, write_key_range};
+use super::{Hello, read_key_range, read_ranges, write_key_range, write_ranges};
 use crate::{
     action::TransactionId,
+    error::StorageError,
     fields::{Reader, Reason, Writer},
     kv::{Key, KeyRange, ScanLimit},
     range::{NodeId, RangeId},
     state::Listing,
 };
+
+/// The reason for which a node refuses a request that a later version has added.
+const UNKNOWN_REQUEST: Reason = "unknown request";
+
+/// Returns whether a request was refused by a node of a version that does not know it.
+pub(crate) fn is_unknown_request(error: &StorageError) -> bool {
+    matches!(error, StorageError::Refused { reason } if reason.ends_with(UNKNOWN_REQUEST))
+}
 
 /// A request to a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,10 +41,16 @@ pub(crate) enum Request {
     Checksum { range: RangeId, index: u64 },
     /// A node's report to the placement driver.
     Report(Bytes),
+    /// As [`Request::Report`], without the sleeping replicas that the driver knows.
+    Update(Bytes),
+    /// Make sure that the state durably has this version of a range, or a later one.
+    Persist { range: RangeId, version: u64 },
     /// A node asks to become a member.
     Join(Bytes),
     /// A node asks whether it may give up all that it has, because it is damaged.
     GiveUp { node: NodeId },
+    /// A node asks whether it may give up some replicas, because they are damaged.
+    GiveUpRanges { node: NodeId, ranges: Vec<RangeId> },
     /// The greeting of a node to the others, each second.
     Hello(Hello),
     /// A request of an operator.
@@ -98,6 +113,9 @@ pub(crate) enum Admin {
         to: NodeId,
     },
     Lags,
+    Merge {
+        range: RangeId,
+    },
     /// Replace the settings of placement with these encoded ones; without any, return them.
     Settings(Option<Bytes>),
 }
@@ -143,6 +161,13 @@ impl Request {
             Self::Vacuum { ticket, everywhere } => {
                 writer.u8(12).u64(*ticket).flag(*everywhere);
             }
+            Self::Update(update) => {
+                writer.u8(13).bytes(update);
+            }
+            Self::Persist { range, version } => {
+                writer.u8(14).u64(range.0).u64(*version);
+            }
+            Self::GiveUpRanges { node, ranges } => write_ranges(writer.u8(15).u64(node.0), ranges),
             Self::Hello(hello) => hello.write(writer.u8(10)),
             Self::Admin(admin) => {
                 writer.u8(7);
@@ -177,7 +202,10 @@ impl Request {
             10 => Self::Hello(Hello::read(&mut reader)?),
             11 => Self::ProposeToDelete { range: RangeId(reader.u64()?), proposal: reader.bytes()? },
             12 => Self::Vacuum { ticket: reader.u64()?, everywhere: reader.flag()? },
-            _ => return Err("unknown request"),
+            13 => Self::Update(reader.bytes()?),
+            14 => Self::Persist { range: RangeId(reader.u64()?), version: reader.u64()? },
+            15 => Self::GiveUpRanges { node: NodeId(reader.u64()?), ranges: read_ranges(&mut reader)? },
+            _ => return Err(UNKNOWN_REQUEST),
         };
         reader.finish(request)
     }
@@ -272,6 +300,7 @@ impl Admin {
             }),
             Self::TransferLeader { range, to } => writer.u8(4).u64(range.0).u64(to.0),
             Self::Lags => writer.u8(5),
+            Self::Merge { range } => writer.u8(7).u64(range.0),
             Self::Settings(new) => writer.u8(6).option(new.as_ref(), |writer, new| {
                 writer.bytes(new);
             }),
@@ -287,6 +316,7 @@ impl Admin {
             4 => Self::TransferLeader { range: RangeId(reader.u64()?), to: NodeId(reader.u64()?) },
             5 => Self::Lags,
             6 => Self::Settings(reader.option(Reader::bytes)?),
+            7 => Self::Merge { range: RangeId(reader.u64()?) },
             _ => return Err("unknown operation"),
         })
     }

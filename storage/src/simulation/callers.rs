@@ -72,8 +72,11 @@ impl Home {
         Self { machine, outside, forever: Arc::new(Semaphore::new(0)) }
     }
 
-    /// Returns the client to use now; `None` while the machine's process is down.
+    /// Returns the client to use now; `None` during a lull, and while the machine's process is down.
     fn seat(&self, world: &World) -> Option<Seat> {
+        if super::trace::now() < *world.lull_until.lock() {
+            return None;
+        }
         let Some(machine) = self.machine else {
             return Some(Seat { client: Arc::clone(&self.outside), dead: Arc::clone(&self.forever) });
         };

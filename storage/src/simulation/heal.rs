@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use openraft::AsyncRuntime as _;
 use rand::Rng as _;
 
-use super::{callers::PROCESSES, network::Rules, trace::now, world::World};
+use super::{callers::PROCESSES, machine::Running, network::Rules, trace::now, world::World};
 use crate::{
     kv::Key,
     placement::{NodeState, Status},
@@ -72,6 +72,9 @@ fn trouble(world: &World, status: &Status) -> Option<String> {
     if let Some(down) = world.machines.iter().find(|machine| !machine.is_up()) {
         return Some(format!("node {} is down", down.node));
     }
+    if let Some(damaged) = world.machines.iter().find(|machine| !machine.is_well()) {
+        return Some(format!("node {} is damaged", damaged.node));
+    }
     if status.nodes.len() != world.options.nodes {
         return Some(format!("{} nodes", status.nodes.len()));
     }
@@ -89,7 +92,7 @@ fn trouble(world: &World, status: &Status) -> Option<String> {
         let having: BTreeSet<NodeId> = world
             .running()
             .iter()
-            .filter(|running| running.node.group(id).is_ok())
+            .filter(|running| running.node.has_replica(id))
             .map(|running| running.node.id())
             .collect();
         if having != range.voters {
@@ -113,7 +116,8 @@ pub(super) async fn split_first(world: &Arc<World>) -> Result<(), String> {
         let found = world.descriptors().into_iter();
         let mut found = found.filter(|range| range.space == Space::User && range.keys.contains(&at));
         let Some(range) = found.next() else { continue };
-        world.ask(Admin::Split { range: range.id, at: Some(at) }, Duration::from_secs(5)).await?;
+        // The range may be in a merge.
+        let _busy = world.ask(Admin::Split { range: range.id, at: Some(at) }, Duration::from_secs(5)).await;
         wait_well(world, Duration::from_secs(30)).await?;
     }
     Ok(())
@@ -138,6 +142,9 @@ fn describe(world: &World) -> String {
                 running.node.descriptor(group.range),
                 group.lead(),
             );
+        }
+        for sleeper in running.node.asleep() {
+            text += &format!("node {} asleep: {:?}, {:?}\n", running.node.id(), sleeper.row, sleeper.lead);
         }
         let poisoned = running.node.shared.health.poisoned();
         text += &format!(
@@ -172,6 +179,22 @@ pub(super) async fn demand_progress(world: &Arc<World>) -> Result<(), String> {
     }
 }
 
+/// Waits until all replicas sleep but those of the placement driver, and checks that the cluster is well all the same.
+pub(super) async fn demand_sleep(world: &Arc<World>) -> Result<(), String> {
+    const WITHIN: Duration = Duration::from_secs(120);
+    let end = now() + WITHIN;
+    let is_awake =
+        |running: &Running| running.node.groups().iter().any(|group| group.range != RangeId::PLACEMENT);
+    while world.running().iter().any(is_awake) {
+        world.check_broken()?;
+        if now() > end {
+            return Err(format!("idle ranges are awake after {WITHIN:?}\n{}", describe(world)));
+        }
+        Runtime::sleep(LOOK_EVERY).await;
+    }
+    wait_well(world, WITHIN).await
+}
+
 /// Compares the replicas of every range, and returns how many ranges there are.
 pub(super) async fn compare(world: &Arc<World>) -> Result<usize, String> {
     const ATTEMPTS: u32 = 20;
@@ -193,6 +216,8 @@ pub(super) async fn compare(world: &Arc<World>) -> Result<usize, String> {
                     return Err(format!("replicas of range {} differ: {checksums:?}", range.id));
                 }
                 Ok(checksums) => format!("{checksums:?}"),
+                // The range was merged meanwhile.
+                Err(_) if !world.ranges().contains(&range.id) => break,
                 Err(error) => error.to_string(),
             };
             attempt += 1;

@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::{
+    ballast,
     clock::SimulatedClock,
     network::{OUTSIDE, SimulatedNetwork, address_of},
     options::Options,
@@ -14,12 +15,13 @@ use super::{
 };
 use crate::{
     client::{Client, sweep},
-    cluster::{self, Neighbours, NodeConfig, PeersFile},
+    cluster::{self, Diagnosis, Neighbours, NodeConfig, PeersFile, Repair},
     config::Config,
     error::StorageError,
+    kv::Timestamp,
     network::Transport,
     node::{Node, NodeHandler},
-    range::NodeId,
+    range::{NodeId, Space},
     rpc::Peer,
     runtime::Runtime,
     testing::{Fault, SimulatedDisk},
@@ -50,6 +52,8 @@ struct State {
     lost: bool,
     /// Whether the power is being cut: the disk takes no writes any more, now or soon.
     dying: bool,
+    /// Whether its state file is damaged.
+    damaged: bool,
 }
 
 /// A running process.
@@ -105,6 +109,7 @@ impl Machine {
                 busy: false,
                 lost: false,
                 dying: false,
+                damaged: false,
             }),
             network: Arc::clone(network),
             options: options.clone(),
@@ -252,10 +257,31 @@ impl Machine {
         state.disk.inject(Fault::Crash(operations));
     }
 
-    /// Returns whether the process runs and its power is not being cut.
+    /// Returns whether the process runs and its power is not being cut, nor its state damaged.
     pub(super) fn is_well(&self) -> bool {
         let state = self.state.lock();
-        state.running.is_some() && !state.dying
+        state.running.is_some() && !state.dying && !state.damaged
+    }
+
+    pub(super) fn set_damaged(&self, damaged: bool) {
+        self.state.lock().damaged = damaged;
+    }
+
+    /// Reads all values; returns their damage, if there is any, once its repair is permitted.
+    pub(super) async fn diagnose(&self) -> Option<(Repair, StorageError)> {
+        let Running { node, client, .. } = self.running()?;
+        for key in ballast::KEYS {
+            let _damaged =
+                node.store().view().and_then(|view| view.batch_get(Space::User, &[key.into()], Timestamp(0)));
+        }
+        let (damage, mut diagnosis) = (node.damage()?, Diagnosis::default());
+        loop {
+            match diagnosis.permitted(&node, &client).await {
+                Ok(repair) => return Some((repair, damage)),
+                Err(reason) => self.trace.event(format_args!("node {} stays damaged: {reason}", self.node)),
+            }
+            Runtime::sleep(Duration::from_millis(100)).await;
+        }
     }
 
     /// Ends the process at once.
@@ -285,6 +311,11 @@ impl Machine {
 
     /// Stops the process as an operator would.
     pub(super) async fn stop(&self) {
+        self.stop_and(|_, _| ()).await;
+    }
+
+    /// Stops the process, and changes its disk before any other one starts.
+    pub(super) async fn stop_and(&self, change: impl FnOnce(&SimulatedDisk, &NodeConfig)) {
         let Some(running) = self.running() else { return };
         running.node.hand_over().await;
         let running = {
@@ -298,6 +329,7 @@ impl Machine {
         self.network.close(self.node);
         let stopped = running.node.stop().await;
         self.trace.event(format_args!("node {} stopped: {stopped:?}", self.node));
+        change(&self.disk(), &self.config(self.disk()));
         self.state.lock().busy = false;
     }
 

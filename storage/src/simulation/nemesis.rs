@@ -8,8 +8,8 @@ use std::{sync::Arc, time::Duration};
 use openraft::AsyncRuntime;
 use rand::{Rng as _, seq::IndexedRandom as _};
 
-use super::{machine::Death, options::Fault, trace::now, world::World};
-use crate::{range::NodeId, runtime::Runtime};
+use super::{ballast, machine::Death, options::Fault, trace::now, world::World};
+use crate::{cluster::Repair, range::NodeId, runtime::Runtime};
 
 /// The source of all faults in a world.
 pub(super) struct Nemesis {
@@ -36,10 +36,11 @@ impl Nemesis {
                 && self.strike(fault).await
             {
                 world.trace.event(format_args!("nemesis: {fault:?}"));
-                *world.faults.lock().entry(name(fault)).or_default() += 1;
+                world.count(name(fault));
             }
         }
         self.undo().await;
+        *world.lull_until.lock() = Duration::ZERO;
         world.check_broken()
     }
 
@@ -83,6 +84,10 @@ impl Nemesis {
             Fault::Skew => self.skew(),
             Fault::Step => self.step().await,
             Fault::Split => self.split(),
+            Fault::Merge => self.merge(),
+            Fault::Sleep => self.sleep(),
+            Fault::Lull => self.lull(),
+            Fault::Damage => self.damage(),
             Fault::Drain => self.drain(),
             Fault::Transfer => self.transfer(),
         }
@@ -167,6 +172,35 @@ impl Nemesis {
         true
     }
 
+    /// Damages a value on one node, under the same conditions as [`Self::lose_disk`].
+    fn damage(&mut self) -> bool {
+        let (node, key) = (self.any_node(), self.world.draw(|random| ballast::KEYS.choose(random).copied()));
+        if self.lost_disk || !self.may_die(node) || !self.world.every_range_is_whole() {
+            return false;
+        }
+        self.lost_disk = true;
+        let (world, Some(key)) = (Arc::clone(&self.world), key) else { return false };
+        let Some(machine) = world.machine(node).cloned() else { return false };
+        machine.set_damaged(true);
+        // The cluster may permit the repair only later, perhaps after all faults have ended.
+        drop(Runtime::spawn(async move {
+            machine.stop_and(|disk, _| ballast::damage(disk, key)).await;
+            loop {
+                world.start(node).await;
+                let Some((repair, damage)) = machine.diagnose().await else { break };
+                world.count(if matches!(repair, Repair::Node) {
+                    "repair of a node"
+                } else {
+                    "repair of ranges"
+                });
+                // On a full disk the damage stays, and is found again.
+                machine.stop_and(|_, config| drop(repair.begin(config, &damage))).await;
+            }
+            machine.set_damaged(false);
+        }));
+        true
+    }
+
     fn fill_disk(&mut self) -> bool {
         let (node, left) = (self.any_node(), self.world.draw(|random| random.random_range(0..96 << 10)));
         let (world, until) = (Arc::clone(&self.world), self.time(500, 5000));
@@ -229,6 +263,10 @@ const fn name(fault: Fault) -> &'static str {
         Fault::Skew => "skew",
         Fault::Step => "step",
         Fault::Split => "split",
+        Fault::Merge => "merge",
+        Fault::Sleep => "sleep",
+        Fault::Lull => "lull",
+        Fault::Damage => "damage",
         Fault::Drain => "drain",
         Fault::Transfer => "transfer",
     }

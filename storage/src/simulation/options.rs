@@ -34,6 +34,8 @@ pub(crate) struct Options {
     pub(crate) sabotage: Sabotage,
     /// Whether the placement driver repairs and moves; if not, it has an hour's patience.
     pub(crate) hasty: bool,
+    /// Whether small ranges are merged after some seconds without a write.
+    pub(crate) merges: bool,
     /// Prints every event.
     pub(crate) print: bool,
 }
@@ -71,6 +73,14 @@ pub(crate) enum Fault {
     Step,
     /// A range is split.
     Split,
+    /// A range is merged into the one before it.
+    Merge,
+    /// Replicas fall asleep in the midst of requests.
+    Sleep,
+    /// The callers pause for so long that ranges fall asleep.
+    Lull,
+    /// A page of values is damaged on one node.
+    Damage,
     /// A node is drained, and used again later.
     Drain,
     /// A range gets another leader.
@@ -83,7 +93,7 @@ impl Options {
         use Fault::*;
         Self {
             nodes,
-            faults_for: Duration::from_secs(25),
+            faults_for: Duration::from_secs(30),
             heal_within: Duration::from_secs(180),
             faults: vec![
                 Isolate,
@@ -109,6 +119,15 @@ impl Options {
                 Split,
                 Split,
                 Split,
+                Split,
+                Merge,
+                Merge,
+                Merge,
+                Merge,
+                Sleep,
+                Sleep,
+                Lull,
+                Damage,
                 Drain,
                 Transfer,
                 Transfer,
@@ -117,6 +136,7 @@ impl Options {
             duplicates: 0.03,
             sabotage: Sabotage::default(),
             hasty: true,
+            merges: false,
             print: false,
         }
     }
@@ -151,6 +171,7 @@ impl Options {
             suspect_after: Duration::from_millis(1500),
             down_after: if self.hasty { Duration::from_secs(8) } else { hour },
             missing_after: if self.hasty { Duration::from_secs(6) } else { hour },
+            load_split_after: if self.merges { Duration::from_millis(600) } else { hour },
             move_timeout: Duration::from_secs(20),
             step_timeout: Duration::from_secs(5),
             moves_per_minute_max: 600,

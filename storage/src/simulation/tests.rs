@@ -16,7 +16,7 @@ fn options(seed: u64) -> Options {
     let usual = Options::new(nodes);
     // In half of the runs no request is delivered twice: a refused request then stays undone.
     let duplicates = if (seed / 2).is_multiple_of(2) { usual.duplicates } else { 0.0 };
-    Options { print, duplicates, ..usual }
+    Options { print, duplicates, merges: (seed / 4).is_multiple_of(2), ..usual }
 }
 
 fn tell(failure: &Failure) -> String {

@@ -1,13 +1,17 @@
 //! A cluster with its callers and its faults.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use openraft::AsyncRuntime as _;
 use parking_lot::Mutex;
 use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
 
 use super::{
-    Report, callers, heal, judge,
+    Report, ballast, callers, heal, judge,
     machine::{Machine, Running},
     nemesis::Nemesis,
     network::{OUTSIDE, SimulatedNetwork, address_of},
@@ -19,6 +23,7 @@ use crate::{
     client::Client,
     config::Config,
     placement::Status,
+    raft::group::Members,
     range::{NodeId, RangeDescriptor, RangeId},
     rpc::{Admin, Answer, Request, decode_status},
     runtime::Runtime,
@@ -36,6 +41,8 @@ pub(super) struct World {
     /// The failure that ends the run early.
     broken: Mutex<Option<String>>,
     pub(super) faults: Mutex<BTreeMap<&'static str, u32>>,
+    /// The time until which the callers make no calls.
+    pub(super) lull_until: Mutex<Duration>,
     /// The client of operators.
     pub(super) operator: Client,
 }
@@ -54,6 +61,7 @@ impl World {
             random: Mutex::new(SmallRng::seed_from_u64(seed)),
             broken: Mutex::default(),
             faults: Mutex::default(),
+            lull_until: Mutex::default(),
             operator,
             network,
             options,
@@ -125,50 +133,54 @@ impl World {
 
     /// Every range that a living node has.
     pub(super) fn ranges(&self) -> Vec<RangeId> {
-        let mut ranges: Vec<RangeId> = self
-            .running()
-            .iter()
-            .flat_map(|running| running.node.groups())
-            .map(|group| group.range)
-            .collect();
-        ranges.sort();
-        ranges.dedup();
-        ranges
+        let ranges: BTreeSet<_> =
+            self.running().iter().flat_map(|running| running.node.ranges().into_keys()).collect();
+        ranges.into_iter().collect()
+    }
+
+    /// Returns every range that a living node leads, as that node has it, with its members unless they change.
+    fn led(&self) -> BTreeMap<RangeId, (RangeDescriptor, Option<Members>)> {
+        let mut found = BTreeMap::new();
+        for Running { node, .. } in self.running() {
+            for sleeper in node.asleep().into_iter().filter(|sleeper| sleeper.lead.is_some()) {
+                let members = Some(Members::applied(&sleeper.row));
+                found.entry(sleeper.row.descriptor.id).or_insert((sleeper.row.descriptor.clone(), members));
+            }
+            for group in node.groups().into_iter().filter(|group| group.leads()) {
+                let members = Some(group.members()).filter(|members| *members == group.committed_members());
+                found.extend(
+                    node.descriptor(group.range).map(|descriptor| (group.range, (descriptor, members))),
+                );
+            }
+        }
+        found
     }
 
     /// Returns the descriptor of every range that a living node leads, as that node has it.
     pub(super) fn descriptors(&self) -> Vec<RangeDescriptor> {
-        let mut found = BTreeMap::new();
-        for running in self.running() {
-            for group in running.node.groups() {
-                if group.leads()
-                    && let Ok(descriptor) = running.node.descriptor(group.range)
-                {
-                    found.insert(group.range, descriptor);
-                }
-            }
-        }
-        found.into_values().collect()
+        self.led().into_values().map(|(descriptor, _)| descriptor).collect()
     }
 
     /// Whether every range has three voters that all have it, and none is being changed.
     pub(super) fn every_range_is_whole(&self) -> bool {
-        let running = self.running();
+        let (running, led) = (self.running(), self.led());
         let having = |node: &NodeId, range| {
             let node = running.iter().find(|running| running.node.id() == *node);
             node.is_some_and(|running| running.node.is_empty_replica(range) == Ok(false))
         };
         running.len() == self.options.nodes
             && self.ranges().into_iter().all(|range| {
-                running.iter().filter_map(|running| running.node.group(range).ok()).any(|group| {
-                    let (members, committed) = (group.members(), group.committed_members());
-                    group.leads()
-                        && members == committed
-                        && members.voters.len() == 3
+                led.get(&range).and_then(|(_, members)| members.as_ref()).is_some_and(|members| {
+                    members.voters.len() == 3
                         && members.outgoing.is_empty()
                         && members.voters.iter().all(|node| having(node, range))
                 })
             })
+    }
+
+    /// Counts a fault, or an effect of one.
+    pub(super) fn count(&self, what: &'static str) {
+        *self.faults.lock().entry(what).or_default() += 1;
     }
 
     /// Runs everything, from the start of the first node to the last judgement.
@@ -181,6 +193,7 @@ impl World {
         heal::split_first(self).await?;
         self.trace.event(format_args!("the cluster stands"));
         callers::open_bank(self).await?;
+        ballast::write(self).await?;
         let watcher = callers::begin_watch(self).await?;
         let tasks = callers::spawn(self, watcher);
         let mut nemesis = Nemesis::new(Arc::clone(self));
@@ -191,7 +204,9 @@ impl World {
         for stop in tasks {
             stop.stop().await;
         }
+        heal::demand_sleep(self).await?;
         let ranges = heal::compare(self).await?;
+        ballast::check(self).await?;
         let last = callers::read_all(self).await?;
         self.check_broken()?;
         let mut report = judge::judge(self, &last)?;

@@ -16,6 +16,8 @@ const EVENTS_MAX: usize = 4096;
 const EVENT_BYTES_MAX: usize = 1 << 20;
 /// Largest value that an event has; watchers read longer ones.
 const VALUE_BYTES_MAX: usize = 4096;
+/// Merges after which a watcher can go on.
+const MERGES_MAX: usize = 4096;
 /// Bytes that an event takes beside its key and value.
 const EVENT_BYTES: usize = 96;
 
@@ -31,14 +33,14 @@ pub(crate) struct Event {
 }
 
 impl Event {
-    /// Returns whether the event is about one of `keys`; a split concerns all watchers.
+    /// Returns whether the event is about one of `keys`; a split or merge concerns all watchers.
     pub(crate) fn concerns(&self, keys: &KeyRange) -> bool {
         match &self.change {
             Change::DeletedRange(end) => {
                 keys.end.as_ref().is_none_or(|limit| self.key < *limit)
                     && end.as_ref().is_none_or(|end| *end > keys.start)
             }
-            Change::Split { .. } => true,
+            Change::Split { .. } | Change::Merged { .. } => true,
             _ => keys.contains(&self.key),
         }
     }
@@ -64,6 +66,8 @@ pub(crate) enum Change {
         /// The range with the others.
         child: RangeDescriptor,
     },
+    /// The range was absorbed by another one, in whose log the index of the event counts.
+    Merged { into: RangeId },
 }
 
 /// Events of a range, in order.
@@ -84,7 +88,21 @@ pub(crate) struct Compacted {
 
 /// The rings of all ranges.
 #[derive(Debug, Default)]
-pub(super) struct EventRings(Mutex<BTreeMap<RangeId, Ring>>);
+pub(super) struct EventRings {
+    rings: Mutex<BTreeMap<RangeId, Ring>>,
+    /// The last merges, the oldest first.
+    merges: Mutex<VecDeque<Merge>>,
+}
+
+/// The end of a range's events.
+#[derive(Clone, Copy, Debug)]
+struct Merge {
+    range: RangeId,
+    /// Index of an entry after which it has no events.
+    last_change: u64,
+    /// The range that absorbed it, and the index of that entry.
+    into: (RangeId, u64),
+}
 
 #[derive(Debug, Default)]
 struct Ring {
@@ -104,13 +122,14 @@ pub(super) struct NewEvents {
     start: u64,
     index: u64,
     ring: Ring,
+    merges: Vec<Merge>,
 }
 
 impl NewEvents {
     /// Begins behind the entry `applied`.
     pub(super) fn new(range: RangeId, applied: u64) -> Self {
         let ring = Ring { floor: applied, through: applied, ..Ring::default() };
-        Self { range, start: applied, index: applied, ring }
+        Self { range, start: applied, index: applied, ring, merges: Vec::new() }
     }
 
     /// Goes on to the next entry.
@@ -122,6 +141,11 @@ impl NewEvents {
     /// Notes a change. Key and value are copied: a part of an entry would keep all of it in memory.
     pub(super) fn push(&mut self, key: &[u8], change: Change) {
         self.ring.push(Event { index: self.index, key: Key::copy_from_slice(key), change });
+    }
+
+    /// Notes that the present entry has absorbed a range.
+    pub(super) fn absorbed(&mut self, range: RangeId, last_change: u64) {
+        self.merges.push(Merge { range, last_change, into: (self.range, self.index) });
     }
 
     /// Returns as many of the last operations as there is space for; events of earlier ones are dropped.
@@ -173,7 +197,7 @@ impl Event {
         let more = match &self.change {
             Change::Put(value) | Change::Pushed(_, value) => value.as_ref().map_or(0, Value::len),
             Change::DeletedRange(end) => end.as_ref().map_or(0, Key::len),
-            Change::Deleted | Change::Popped(_) | Change::Split { .. } => 0,
+            Change::Deleted | Change::Popped(_) | Change::Split { .. } | Change::Merged { .. } => 0,
         };
         EVENT_BYTES + self.key.len() + more
     }
@@ -182,8 +206,15 @@ impl Event {
 impl EventRings {
     /// Adds the events of a transaction, once its changes can be read.
     pub(super) fn add(&self, new: Vec<NewEvents>) {
-        let mut rings = self.0.lock();
-        for NewEvents { range, start, ring: new, .. } in new {
+        let mut rings = self.rings.lock();
+        for NewEvents { range, start, ring: new, merges, .. } in new {
+            for merge in merges {
+                let mut known = self.merges.lock();
+                if known.len() == MERGES_MAX {
+                    known.pop_front();
+                }
+                known.push_back(merge);
+            }
             match rings.get_mut(&range) {
                 // Otherwise events are missing in between, and the older ones are of no use.
                 Some(ring) if ring.through == start && new.floor == start => {
@@ -197,12 +228,29 @@ impl EventRings {
 
     /// Forgets the events of a range whose rows came or went in another way than by entries.
     pub(super) fn forget(&self, range: RangeId) {
-        self.0.lock().remove(&range);
+        self.rings.lock().remove(&range);
+    }
+
+    /// Returns the index of an entry after which the range has no events, if any was applied since opening.
+    pub(super) fn last_change(&self, range: RangeId) -> Option<u64> {
+        let rings = self.rings.lock();
+        rings.get(&range).map(|ring| ring.events.back().map_or(ring.floor, |event| event.index))
+    }
+
+    /// Returns the last event of a range that was absorbed, for a watcher that has those up to the entry `index`.
+    pub(super) fn after_merge(&self, range: RangeId, index: u64) -> Option<Result<Events, Compacted>> {
+        let merge = *self.merges.lock().iter().find(|merge| merge.range == range)?;
+        if index < merge.last_change {
+            return Some(Err(Compacted { floor: merge.last_change }));
+        }
+        let (into, through) = merge.into;
+        let event = Event { index: through, key: Key::new(), change: Change::Merged { into } };
+        Some(Ok(Events { events: vec![event], through }))
     }
 
     /// Returns the events of `range` after the entry `index`; `applied` is the last entry that the state has.
     pub(super) fn since(&self, range: RangeId, index: u64, applied: u64) -> Result<Events, Compacted> {
-        match self.0.lock().get(&range) {
+        match self.rings.lock().get(&range) {
             Some(ring) => ring.since(index),
             // Nothing was applied since opening.
             None if index >= applied => Ok(Events { events: Vec::new(), through: index }),

@@ -46,7 +46,7 @@ impl Store {
     /// # Errors
     ///
     /// [`StorageError::UnknownEntry`] names an entry that is no proposal; [`StorageError::RangeAbsent`] a
-    /// group that is not live here.
+    /// group that is absent or being installed. The entries of a group that is being removed are skipped.
     ///
     /// # Panics
     ///
@@ -71,8 +71,7 @@ fn apply_groups(
     let (mut user, mut placement) = (None, None);
     let (mut responses, mut events) = (Vec::with_capacity(batch.len()), Vec::new());
     for GroupEntries { range, entries } in batch {
-        let row = find_group(&groups, *range)?;
-        let row = row.filter(|row| row.group.phase == Phase::Live);
+        let row = find_group(&groups, *range)?.filter(|row| row.group.phase != Phase::Installing);
         let row = row.ok_or(StorageError::RangeAbsent { range: *range })?;
         let space = row.group.descriptor.space;
         let tables = match space {
@@ -92,9 +91,9 @@ fn apply_groups(
             unchecked,
             born: Vec::new(),
         };
-        responses.push(
-            entries.iter().map(|(id, payload)| applying.entry(*id, payload)).collect::<Result<_, _>>()?,
-        );
+        let applied: Result<_, _> =
+            entries.iter().map(|(id, payload)| applying.entry(*id, payload)).collect();
+        responses.push(applied.map_err(|fault| fault.near(&applying.row.group.descriptor.keys.start))?);
         applying.finish(&mut events)?;
     }
     Ok((responses, events))
@@ -111,6 +110,10 @@ pub(super) fn find_group(
 
 impl Applying<'_, '_> {
     fn entry(&mut self, id: LogId, payload: &Payload) -> Result<Option<Response>, Fault> {
+        if self.row.group.phase == Phase::Removing {
+            // A merge has taken the replica out of use, and its Raft group is about to be stopped.
+            return Ok(None);
+        }
         let applied = &mut self.row.group.applied;
         // STATE-1: the place in the log changes with the data, so nothing is applied twice or left out.
         assert!(applied.index + 1 == id.index && applied.term <= id.term, "STATE-1");
@@ -142,8 +145,8 @@ impl Applying<'_, '_> {
         {
             return Ok(response);
         }
-        // RANGE-1: the request was meant for an earlier version of the range.
-        if proposal.version != descriptor.version && !self.unchecked {
+        // RANGE-1: the request was meant for an earlier version of the range, or the keys are being handed over.
+        if (proposal.version != descriptor.version && !self.unchecked) || self.row.group.merging.is_frozen {
             return Ok(Response::Refused(Refusal::Version(descriptor.clone())));
         }
         let response = self.action(&proposal.action, proposal.now)?;
@@ -168,6 +171,9 @@ impl Applying<'_, '_> {
             Action::Split { at, child } => self.split(at, *child),
             // Each replica computes the checksum from a view as of this entry.
             Action::Verify => Ok(Response::Verified),
+            Action::Expect { at, right } => Ok(self.expect(at, *right)),
+            Action::Freeze => self.freeze(),
+            Action::Merge(right) => self.merge(right),
         }
     }
 
@@ -208,6 +214,8 @@ impl Applying<'_, '_> {
         self.row.bytes -= row.bytes;
         self.groups.insert(child.id.0, row.encode().as_ref())?;
         sessions::copy(self.sessions, id, child.id)?;
+        // The child has the end of the range now, and its neighbour.
+        self.row.group.merging.expects = None;
         let parent = &mut self.row.group.descriptor;
         parent.version = version;
         parent.keys.end = Some(at.clone());
@@ -243,13 +251,19 @@ impl Applying<'_, '_> {
         Some(Refusal::NotInRange { key: operation.key().clone() })
     }
 
-    fn take_growth(&mut self) {
+    pub(super) fn take_growth(&mut self) {
         let growth = std::mem::take(&mut self.tables.data_growth);
         self.row.bytes = self.row.bytes.saturating_add_signed(growth);
     }
 
     fn finish(mut self, events: &mut Vec<NewEvents>) -> Result<(), Fault> {
+        /// The loss of bytes after which a range may be nearly empty.
+        const SHRUNK_BYTES: i64 = 4096;
+        let has_shrunk = self.tables.data_growth <= -SHRUNK_BYTES;
         self.take_growth();
+        if has_shrunk {
+            self.recount()?;
+        }
         let range = self.row.group.descriptor.id;
         self.groups.insert(range.0, self.row.encode().as_ref())?;
         events.push(self.events);

@@ -1,10 +1,14 @@
 //! Errors between redb and the state, before the path of the file is added to them.
 
+use crate::kv::Key;
+
 /// A failure while the tables are read or changed.
 #[derive(Debug)]
 pub(super) enum Fault {
     /// An error of redb.
     Redb(Box<redb::Error>),
+    /// A page could not be read, while keys from this one on were read or changed.
+    Unreadable(Box<redb::Error>, Key),
     /// A damaged row or entry.
     Corrupt(String),
     /// An error that the caller gets as it is.
@@ -39,6 +43,16 @@ impl From<crate::error::StorageError> for Fault {
 }
 
 impl Fault {
+    /// Adds to a failed read of the file where its search can begin. Later calls get another error from redb.
+    pub(super) fn near(self, key: &[u8]) -> Self {
+        match self {
+            Self::Redb(error) if matches!(*error, redb::Error::Io(_)) => {
+                Self::Unreadable(error, Key::copy_from_slice(key))
+            }
+            other => other,
+        }
+    }
+
     /// A row that does not decode.
     pub(super) fn row(table: &'static str) -> impl Fn(&'static str) -> Self {
         move |reason| Self::Corrupt(format!("a row of `{table}`: {reason}"))

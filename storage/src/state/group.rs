@@ -4,8 +4,8 @@ use bytes::{BufMut as _, Bytes, BytesMut};
 
 use crate::{
     fields::{
-        self, Reason, put_bytes, put_descriptor, put_log_id, take_bytes, take_descriptor, take_log_id,
-        take_u8, take_u64,
+        self, Reason, put_bytes, put_descriptor, put_log_id, take_bool, take_bytes, take_descriptor,
+        take_log_id, take_u8, take_u64,
     },
     log_id::LogId,
     range::{RangeDescriptor, RangeId},
@@ -22,6 +22,36 @@ pub(crate) struct Group {
     pub(crate) membership: Membership,
     /// Whether the group can be used.
     pub(crate) phase: Phase,
+    /// Its part in merges.
+    pub(crate) merging: Merging,
+}
+
+/// The part of a range in merges; replicated like its rows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Merging {
+    /// Whether the range serves nothing any more, and waits to be absorbed by the one on its left.
+    pub(crate) is_frozen: bool,
+    /// The range on its right, if this one may absorb it.
+    pub(crate) expects: Option<RangeId>,
+}
+
+impl Merging {
+    /// Appends the fields, unless they have their defaults: until then, older versions can read what they end.
+    pub(crate) fn put_last(self, out: &mut BytesMut) {
+        if self != Self::default() {
+            out.put_u8(u8::from(self.is_frozen));
+            out.put_u64_le(self.expects.map_or(0, |range| range.0));
+        }
+    }
+
+    /// Takes what [`Merging::put_last`] has appended.
+    pub(crate) fn take_last(rest: &mut Bytes) -> Result<Self, Reason> {
+        if rest.is_empty() {
+            return Ok(Self::default());
+        }
+        let (is_frozen, expects) = (take_bool(rest)?, RangeId(take_u64(rest)?));
+        Ok(Self { is_frozen, expects: (expects.0 > 0).then_some(expects) })
+    }
 }
 
 /// The members of a group, in bytes that only the layer above reads.
@@ -77,7 +107,19 @@ impl Group {
             applied: LogId::default(),
             membership: Membership { id, bytes: Bytes::new() },
             phase: Phase::Live,
+            merging: Merging::default(),
         }
+    }
+
+    /// Returns whether the replica answers requests for its keys.
+    pub(crate) fn is_serving(&self) -> bool {
+        self.phase == Phase::Live && !self.is_empty() && !self.merging.is_frozen
+    }
+
+    /// Marks the group for removal, without any keys: its rows are gone, or belong to another group.
+    pub(super) fn disown(&mut self) {
+        self.descriptor.keys.end = Some(self.descriptor.keys.start.clone());
+        self.phase = Phase::Removing;
     }
 
     /// Returns whether the replica still has no data.
@@ -111,7 +153,7 @@ pub(super) struct GroupRow {
 
 impl GroupRow {
     pub(super) fn encode(&self) -> Bytes {
-        let Group { descriptor, applied, membership, phase } = &self.group;
+        let Group { descriptor, applied, membership, phase, merging } = &self.group;
         let mut out = BytesMut::new();
         put_descriptor(&mut out, descriptor);
         put_log_id(&mut out, *applied);
@@ -119,6 +161,7 @@ impl GroupRow {
         put_bytes(&mut out, &membership.bytes);
         out.put_u8(*phase as u8);
         out.put_u64_le(self.bytes);
+        merging.put_last(&mut out);
         out.freeze()
     }
 
@@ -133,7 +176,10 @@ impl GroupRow {
             2 => Phase::Removing,
             _ => return Err("unknown phase of a group"),
         };
-        let bytes = take_u64(&mut rest)?;
-        fields::finish(&rest, Self { group: Group { descriptor, applied, membership, phase }, bytes })
+        let (bytes, merging) = (take_u64(&mut rest)?, Merging::take_last(&mut rest)?);
+        fields::finish(
+            &rest,
+            Self { group: Group { descriptor, applied, membership, phase, merging }, bytes },
+        )
     }
 }

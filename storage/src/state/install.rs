@@ -13,7 +13,7 @@ use super::{
     rows::{Row, take_row},
     snapshot::{Chunk, decode_chunk},
     store::Store,
-    tables::{GROUPS, SESSIONS, SpaceTables},
+    tables::{GROUPS, SESSIONS, SessionsTable, SpaceTables},
     values::{decision_bounds, element_bounds},
 };
 use crate::{
@@ -135,13 +135,13 @@ fn mark(transaction: &WriteTransaction, group: &Group) -> Result<RangeDescriptor
     check_overlap(&groups, new)?;
     let mut descriptor = new.clone();
     if let Some(row) = find_group(&groups, new.id)? {
-        // A range only ever shrinks, so the keys that it had on this node cover the new ones.
         let old = row.group.descriptor;
-        if old.space != new.space || hull(&old.keys, &new.keys) != old.keys {
-            let reason = "its keys are not within those that the range had here";
+        if old.space != new.space || old.keys.start != new.keys.start {
+            let reason = "it does not begin where the range does";
             return Err(StorageError::Snapshot { range: new.id, reason }.into());
         }
-        descriptor.keys = old.keys;
+        // Splits and merges have moved the end.
+        descriptor.keys.end = old.keys.end.zip(descriptor.keys.end).map(|(old, new)| old.max(new));
     }
     let marked = Group { descriptor: descriptor.clone(), phase: Phase::Installing, ..group.clone() };
     groups.insert(new.id.0, GroupRow { group: marked, bytes: 0 }.encode().as_ref())?;
@@ -153,36 +153,44 @@ fn check_overlap(
     groups: &impl ReadableTable<u64, &'static [u8]>,
     new: &RangeDescriptor,
 ) -> Result<(), Fault> {
+    match overlapping(groups, new)?.first() {
+        Some(other) => {
+            Err(StorageError::RangeOverlap { range: new.id, other: other.group.descriptor.id }.into())
+        }
+        None => Ok(()),
+    }
+}
+
+/// Returns the other groups that have some of the keys of a range.
+pub(super) fn overlapping(
+    groups: &impl ReadableTable<u64, &'static [u8]>,
+    range: &RangeDescriptor,
+) -> Result<Vec<GroupRow>, Fault> {
+    let mut found = Vec::new();
     for row in groups.iter()? {
-        let (_, row) = row?;
-        let GroupRow { group: other, .. } = GroupRow::decode(row.value()).map_err(Fault::row("groups"))?;
-        let other = other.descriptor;
-        if other.id != new.id && other.space == new.space && overlap(&other.keys, &new.keys) {
-            return Err(StorageError::RangeOverlap { range: new.id, other: other.id }.into());
+        let row = GroupRow::decode(row?.1.value()).map_err(Fault::row("groups"))?;
+        if row.group.descriptor.id != range.id && row.group.descriptor.overlaps(range) {
+            found.push(row);
         }
     }
-    Ok(())
-}
-
-fn overlap(a: &KeyRange, b: &KeyRange) -> bool {
-    let before = |a: &KeyRange, b: &KeyRange| a.end.as_ref().is_some_and(|end| *end <= b.start);
-    !before(a, b) && !before(b, a)
-}
-
-/// Returns the smallest span that contains both.
-fn hull(a: &KeyRange, b: &KeyRange) -> KeyRange {
-    let end = match (&a.end, &b.end) {
-        (Some(a), Some(b)) => Some(a.max(b).clone()),
-        _ => None,
-    };
-    KeyRange { start: a.start.clone().min(b.start.clone()), end }
+    Ok(found)
 }
 
 /// Removes some of the rows of a range; returns true when none is left.
 pub(super) fn clear_piece(transaction: &WriteTransaction, range: &RangeDescriptor) -> Result<bool, Fault> {
-    let mut tables = SpaceTables::open(transaction, range.space)?;
+    let (mut tables, mut sessions) =
+        (SpaceTables::open(transaction, range.space)?, transaction.open_table(SESSIONS)?);
+    clear_rows(&mut tables, &mut sessions, range).map_err(|fault| fault.near(&range.keys.start))
+}
+
+/// As [`clear_piece`], in tables that are open.
+pub(super) fn clear_rows(
+    tables: &mut SpaceTables<'_>,
+    sessions: &mut SessionsTable<'_>,
+    range: &RangeDescriptor,
+) -> Result<bool, Fault> {
     let keys = &range.keys;
-    if let Some(end) = piece_end(&tables, keys)? {
+    if let Some(end) = piece_end(tables, keys)? {
         tables.data.retain_in::<&[u8], _>(
             KeyRange { start: keys.start.clone(), end: Some(end) }.bounds(),
             |_, _| false,
@@ -203,7 +211,7 @@ pub(super) fn clear_piece(transaction: &WriteTransaction, range: &RangeDescripto
     tables.locks.retain_in::<&[u8], _>(keys.bounds(), |_, _| false)?;
     tables.decisions.retain_in(decision_bounds(keys), |_, _| false)?;
     let clients = (range.id.0, 0)..=(range.id.0, u64::MAX);
-    transaction.open_table(SESSIONS)?.retain_in(clients, |_, _| false)?;
+    sessions.retain_in(clients, |_, _| false)?;
     Ok(true)
 }
 
@@ -302,8 +310,20 @@ pub(super) fn write_rows(
     range: &RangeDescriptor,
     rows: Vec<Row<Bytes>>,
 ) -> Result<i64, Fault> {
-    let mut tables = SpaceTables::open(transaction, range.space)?;
-    let mut sessions = transaction.open_table(SESSIONS)?;
+    let (mut tables, mut sessions) =
+        (SpaceTables::open(transaction, range.space)?, transaction.open_table(SESSIONS)?);
+    insert_rows(&mut tables, &mut sessions, range.id, &rows)
+        .map_err(|fault| fault.near(&range.keys.start))?;
+    Ok(tables.data_growth)
+}
+
+/// As [`write_rows`], in tables that are open.
+pub(super) fn insert_rows(
+    tables: &mut SpaceTables<'_>,
+    sessions: &mut SessionsTable<'_>,
+    range: RangeId,
+    rows: &[Row<Bytes>],
+) -> Result<(), Fault> {
     let values = rows.iter().map_while(|row| match row {
         Row::Value(key, value) => Some((key, value)),
         _ => None,
@@ -326,9 +346,9 @@ pub(super) fn write_rows(
                 tables.decisions.insert((key.as_ref(), *id), decision.as_ref())?;
             }
             Row::Session(client, session) => {
-                sessions.insert((range.id.0, *client), session.as_ref())?;
+                sessions.insert((range.0, *client), session.as_ref())?;
             }
         }
     }
-    Ok(tables.data_growth)
+    Ok(())
 }

@@ -96,6 +96,16 @@ pub(super) fn visit(
     after: Option<&Place>,
     visit: &mut impl FnMut(Row<&[u8]>) -> ControlFlow<()>,
 ) -> Result<ControlFlow<()>, Fault> {
+    visit_tables(tables, sessions, range, after, visit).map_err(|fault| fault.near(&range.keys.start))
+}
+
+fn visit_tables(
+    tables: &impl Tables,
+    sessions: &impl ReadableTable<(u64, u64), Slice>,
+    range: &RangeDescriptor,
+    after: Option<&Place>,
+    visit: &mut impl FnMut(Row<&[u8]>) -> ControlFlow<()>,
+) -> Result<ControlFlow<()>, Fault> {
     let (start, end) = range.keys.bounds();
     let from = after.map_or(1, Place::table);
     macro_rules! rows {

@@ -80,3 +80,15 @@ pub(super) fn copy(table: &mut SessionsTable<'_>, parent: RangeId, child: RangeI
     }
     Ok(())
 }
+
+/// Returns whether the encoded session of an absorbed range is of a later request than the one that `range` has.
+pub(super) fn is_later(
+    table: &SessionsTable<'_>,
+    range: RangeId,
+    client: u64,
+    theirs: &[u8],
+) -> Result<bool, Fault> {
+    let Ok(theirs) = SessionRow::decode(theirs) else { return Ok(false) };
+    let Some(ours) = table.get((range.0, client))? else { return Ok(true) };
+    Ok(SessionRow::decode(ours.value()).map_err(Fault::row("sessions"))?.sequence < theirs.sequence)
+}

@@ -31,7 +31,7 @@ const CHUNK_BYTES: usize = 1 << 20;
 /// As long as the reader lives, the file keeps pages that are freed meanwhile.
 pub(crate) struct SnapshotReader {
     view: View,
-    group: Group,
+    pub(crate) group: Group,
     sequence: u32,
     after: Option<Place>,
     done: bool,

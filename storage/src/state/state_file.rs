@@ -2,18 +2,18 @@
 
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::Arc,
+    sync::{Arc, OnceLock},
 };
 
 use parking_lot::{MappedRwLockReadGuard, RwLock, RwLockReadGuard};
-use redb::{Database, Durability, ReadTransaction, ReadableDatabase as _, WriteTransaction};
+use redb::{Database, Durability, ReadTransaction, ReadableDatabase as _, StorageBackend, WriteTransaction};
 
 use super::{
     fault::Fault,
     header::Header,
     page_file::{Backend, PageFile},
 };
-use crate::error::StorageError;
+use crate::{error::StorageError, kv::Key};
 
 /// An open state file.
 #[derive(Debug)]
@@ -21,15 +21,27 @@ pub(super) struct StateFile {
     pub(super) pages: Arc<PageFile>,
     /// The database, locked for reading to begin a transaction, for writing to compact and to close.
     database: RwLock<Option<Database>>,
+    /// A key at or before the first page that could not be read.
+    pub(super) unreadable_near: OnceLock<Key>,
 }
 
 impl StateFile {
     /// Opens the database in `pages`, and repairs it if a crash made that necessary.
     pub(super) fn open(pages: Arc<PageFile>, cache_bytes: u64) -> Result<Self, StorageError> {
-        let file = Self { pages: Arc::clone(&pages), database: RwLock::new(None) };
+        Self::open_through(Backend(Arc::clone(&pages)), &pages, cache_bytes)
+    }
+
+    /// As [`StateFile::open`], with the backend through which redb reads and writes `pages`.
+    pub(super) fn open_through(
+        backend: impl StorageBackend,
+        pages: &Arc<PageFile>,
+        cache_bytes: u64,
+    ) -> Result<Self, StorageError> {
+        let file =
+            Self { pages: Arc::clone(pages), database: RwLock::new(None), unreadable_near: OnceLock::new() };
         let header = pages.header()?;
         // Damage that no checksum shows, as in the allocator's own tables, may make redb panic.
-        let opened = catch_unwind(AssertUnwindSafe(|| open_database(&pages, cache_bytes, header)));
+        let opened = catch_unwind(AssertUnwindSafe(|| open_database(backend, pages, cache_bytes, header)));
         let database = match opened {
             Ok(opened) => opened.map_err(|fault| file.error(fault))?,
             Err(_) => {
@@ -95,13 +107,22 @@ impl StateFile {
                 path: self.pages.path().to_owned(),
                 source: Arc::from(source),
             }),
+            Fault::Unreadable(source, key) => {
+                self.unreadable_near.get_or_init(|| key);
+                self.error(Fault::Redb(source))
+            }
             Fault::Corrupt(reason) => StorageError::corrupt(self.pages.path(), 0, reason),
             Fault::Other(error) => error,
         }
     }
 }
 
-fn open_database(pages: &Arc<PageFile>, cache_bytes: u64, header: Option<Header>) -> Result<Database, Fault> {
+fn open_database(
+    backend: impl StorageBackend,
+    pages: &Arc<PageFile>,
+    cache_bytes: u64,
+    header: Option<Header>,
+) -> Result<Database, Fault> {
     let repaired = Arc::clone(pages);
     let mut database = redb::Builder::new()
         .set_cache_size(usize::try_from(cache_bytes).unwrap_or(usize::MAX))
@@ -110,7 +131,7 @@ fn open_database(pages: &Arc<PageFile>, cache_bytes: u64, header: Option<Header>
             tracing::warn!(path = %repaired.path().display(), progress, "repairing the state file");
             repaired.set_repairing(true);
         })
-        .create_with_backend(Backend(Arc::clone(pages)))?;
+        .create_with_backend(backend)?;
     // A file to which another process writes is not checked: it is often in the midst of a commit.
     if header.is_some_and(|header| header.is_doubtful) && !pages.is_watched() {
         let _whole = database.check_integrity()?;

@@ -31,7 +31,7 @@ use super::{
     tables::{GROUPS, SESSIONS, SPACES, SpaceTables},
     view::View,
 };
-use crate::{disk::Disk, error::StorageError, range::RangeId};
+use crate::{disk::Disk, error::StorageError, kv::Key, range::RangeId};
 
 /// The state of a node.
 #[derive(Debug)]
@@ -96,6 +96,11 @@ impl Store {
     /// Returns the state file under the database.
     pub(crate) fn pages(&self) -> Arc<PageFile> {
         Arc::clone(&self.file.read().pages)
+    }
+
+    /// Returns a key from which the damaged page of this store can be searched, if a read of keys has met it.
+    pub(crate) fn damage_near(&self) -> Option<Key> {
+        self.file().unreadable_near.get().cloned()
     }
 
     /// Returns the groups of this node, by range, as of the last applied entries.
@@ -187,6 +192,11 @@ impl Store {
         let group = self.view()?.group(range)?.filter(|group| group.phase == Phase::Live);
         let applied = group.ok_or(StorageError::RangeAbsent { range })?.applied;
         Ok(self.events.since(range, index, applied.index))
+    }
+
+    /// As [`Store::events_since`], for a range that this process has seen absorbed: where its watchers go on.
+    pub(crate) fn events_after_merge(&self, range: RangeId, index: u64) -> Option<Result<Events, Compacted>> {
+        self.events.after_merge(range, index)
     }
 
     /// Rewrites the file to be as small as possible. Waits for writers.

@@ -108,7 +108,6 @@ impl<'t> SpaceTables<'t> {
 pub(super) struct SpaceReads {
     pub(super) data: ReadOnlyTable<Bytes_, Bytes_>,
     pub(super) expiries: ReadOnlyTable<Bytes_, u64>,
-    pub(super) expiry_queue: ReadOnlyTable<(u64, Bytes_), ()>,
     pub(super) deques: ReadOnlyTable<Bytes_, (i64, i64)>,
     pub(super) elements: ReadOnlyTable<(Bytes_, i64), Bytes_>,
     pub(super) locks: ReadOnlyTable<Bytes_, Bytes_>,
@@ -122,7 +121,6 @@ impl SpaceReads {
         Ok(Self {
             data: transaction.open_table(tables.data)?,
             expiries: transaction.open_table(tables.expiries)?,
-            expiry_queue: transaction.open_table(tables.expiry_queue)?,
             deques: transaction.open_table(tables.deques)?,
             elements: transaction.open_table(tables.elements)?,
             locks: transaction.open_table(tables.locks)?,

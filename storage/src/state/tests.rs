@@ -1,6 +1,8 @@
 //! Tests of the state machine, and their common helpers.
 
 mod crash;
+mod excise;
+mod merges;
 mod model;
 mod old;
 mod snapshots;
@@ -29,6 +31,7 @@ pub(super) fn group(range: RangeId, space: Space) -> Group {
         applied: LogId::BIRTH,
         membership: Membership { id: LogId::BIRTH, bytes: Bytes::from_static(b"node 1") },
         phase: Phase::Live,
+        merging: Default::default(),
     }
 }
 

@@ -9,7 +9,7 @@ use super::{
     fault::Fault,
     group::{Group, GroupRow, Phase},
     state_file::StateFile,
-    tables::{Decision, GROUPS, Lock, SPACES, SpaceReads, definition},
+    tables::{Decision, GROUPS, Lock, SpaceReads, definition},
 };
 use crate::{
     action::{Refusal, TransactionId},
@@ -108,8 +108,8 @@ impl View {
         version: u64,
     ) -> Result<Result<RangeDescriptor, Refusal>, StorageError> {
         match self.group(range)? {
-            Some(Group { descriptor, phase: Phase::Live, .. }) if descriptor.version == version => {
-                Ok(Ok(descriptor))
+            Some(group) if group.is_serving() && group.descriptor.version == version => {
+                Ok(Ok(group.descriptor))
             }
             Some(Group { descriptor, phase: Phase::Live, .. }) => Ok(Err(Refusal::Version(descriptor))),
             Some(_) | None => Err(StorageError::RangeAbsent { range }),
@@ -177,7 +177,8 @@ impl View {
             }
             // The value is copied: a page kept by a caller would keep its whole read transaction alive, and
             // with it every page that is freed meanwhile.
-            *value = data.get(key.as_ref())?.map(|found| Value::copy_from_slice(found.value()));
+            let found = data.get(key.as_ref()).map_err(|error| Fault::from(error).near(key))?;
+            *value = found.map(|found| Value::copy_from_slice(found.value()));
         }
         locks.dedup_by(|a, b| a.key == b.key);
         Ok(Read { found, locks })
@@ -195,7 +196,7 @@ impl View {
         now: Timestamp,
         entry: impl Fn(&[u8], &[u8]) -> (E, usize),
     ) -> Result<Read<ScanPage<E>>, StorageError> {
-        self.try_scan(space, keys, limit, now, entry).map_err(|fault| self.error(fault))
+        self.try_scan(space, keys, limit, now, entry).map_err(|fault| self.error(fault.near(&keys.start)))
     }
 
     fn try_scan<E>(
@@ -321,62 +322,6 @@ impl View {
         Ok(decision.map(|decision| decision.committed))
     }
 
-    /// Returns the locks of a range whose deadline is past, for its leader to resolve.
-    ///
-    /// Reads every lock before the returned ones too.
-    pub(crate) fn overdue_locks(
-        &self,
-        range: &RangeDescriptor,
-        now: Timestamp,
-        limit: usize,
-    ) -> Result<Vec<LockFound>, StorageError> {
-        let tables = self.reads(range.space)?;
-        find_locks(&tables, &range.keys, limit, |lock| lock.deadline <= now)
-            .map_err(|fault| self.error(fault))
-    }
-
-    /// Returns whether any value has expired, in any range.
-    pub(crate) fn is_anything_due(&self, now: Timestamp) -> Result<bool, StorageError> {
-        let look = || {
-            for space in SPACES {
-                let queue = self.transaction.open_table(definition(space).expiry_queue)?;
-                if queue.first()?.is_some_and(|(row, _)| row.value().0 <= now.0) {
-                    return Ok(true);
-                }
-            }
-            Ok::<_, Fault>(false)
-        };
-        look().map_err(|fault| self.error(fault))
-    }
-
-    /// Returns the expired entries of a range, the oldest first, for its leader to remove.
-    ///
-    /// Reads the expired entries of the node's other ranges too, so the cost grows with their number.
-    pub(crate) fn due(
-        &self,
-        range: &RangeDescriptor,
-        now: Timestamp,
-        limit: usize,
-    ) -> Result<Vec<(Key, Timestamp)>, StorageError> {
-        let find = || {
-            let tables = SpaceReads::open(&self.transaction, range.space)?;
-            let mut due = Vec::new();
-            let end = now.0.saturating_add(1);
-            for row in tables.expiry_queue.range((0, [].as_slice())..(end, [].as_slice()))? {
-                if due.len() >= limit {
-                    break;
-                }
-                let (row, _) = row?;
-                let (until, key) = row.value();
-                if range.keys.contains(key) {
-                    due.push((Key::copy_from_slice(key), Timestamp(until)));
-                }
-            }
-            Ok::<_, Fault>(due)
-        };
-        find().map_err(|fault| self.error(fault))
-    }
-
     /// Returns a key with about half of the bytes of a range before it, where the range can be split; `None`
     /// with fewer than two keys.
     ///
@@ -396,7 +341,8 @@ impl View {
             }
             Ok::<_, Fault>((bytes, None))
         };
-        let (bytes, middle) = find(row.bytes / 2).map_err(|fault| self.error(fault))?;
+        let (bytes, middle) =
+            find(row.bytes / 2).map_err(|fault| self.error(fault.near(&descriptor.keys.start)))?;
         match middle {
             Some(middle) => Ok(Some(middle)),
             // The estimate was too large; the first pass counted the true number of bytes.

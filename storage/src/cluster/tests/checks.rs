@@ -29,7 +29,7 @@ fn locks(node: &ClusterNode, now: Timestamp) -> usize {
     let view = running.node.store().view().unwrap();
     let range = view.group(RangeId(2)).unwrap().unwrap().descriptor;
     assert_eq!(range.space, Space::User);
-    view.overdue_locks(&range, now, 10).unwrap().len()
+    view.overdue_locks(crate::range::Space::User, &range.keys, now, 10).unwrap().len()
 }
 
 #[test]
@@ -53,4 +53,14 @@ fn replicas_with_everything_are_equal_and_what_is_left_is_settled() {
     let replicas = cluster.admin().check(RangeId(2)).unwrap();
     assert_eq!(replicas.len(), 3, "{replicas:?}");
     assert!((1..=3).all(|number| locks(cluster.node(number), Timestamp(u64::MAX)) == 1));
+}
+
+#[test]
+fn a_write_that_meets_a_closed_log_does_not_make_the_stop_fail() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = ClusterNode::start(NodeConfig::new(folder.path())).unwrap();
+    let running = Arc::clone(&node.current.running().unwrap().node);
+    node.stop().unwrap();
+    assert!(running.shared.health.stopped(&running.shared.log).is_some());
+    assert!(running.shared.health.poisoned().is_none());
 }

@@ -83,6 +83,35 @@ fn damage_that_a_read_meets_is_healed_by_the_others() {
     expect_healed(&cluster, 2, "0.redb");
 }
 
+/// HEAL-4.
+#[test]
+fn a_damaged_value_costs_one_replica() {
+    let mut cluster = Cluster::start();
+    let ranges = cluster.split([50, 100]);
+    fill(&cluster.node(1).storage(), 0..KEYS);
+    cluster.wait_healthy();
+    let members =
+        |cluster: &Cluster, range| cluster.running(3).store().group(range).unwrap().unwrap().membership.id;
+    let before: Vec<_> = ranges.iter().map(|range| members(&cluster, *range)).collect();
+    cluster.restart(2, |folder| {
+        let (path, wanted) = (folder.join("state/0.redb"), [key(75), value(75)].concat());
+        let bytes = fs::read(&path).unwrap();
+        let pages = (0..)
+            .zip(bytes.chunks(4096))
+            .filter(|(_, page)| page.windows(99).take(64).any(|bytes| wanted.starts_with(bytes)));
+        pages.for_each(|(number, _)| flip(&path, number * 4096 + 2000));
+    });
+    let mut scrub = Scrub::new(Duration::ZERO);
+    wait_for("the scrub", || {
+        cluster.node(2).current.running().into_iter().for_each(|running| scrub.step(running.node.store()));
+        cluster.node(2).damage()
+    });
+    wait_for("a new replica", || (members(&cluster, ranges[0]) != before[0]).then_some(()));
+    cluster.wait_healthy();
+    assert_eq!((aside(&cluster.path(2)), members(&cluster, ranges[1])), (Vec::new(), before[1]));
+    read_all(&cluster.node(2).storage().with_freshness(Freshness::Stale(PATIENCE)), KEYS).unwrap();
+}
+
 #[test]
 fn damage_that_nobody_reads_is_found_by_the_scrub() {
     let folder = tempfile::tempdir().unwrap();
@@ -164,9 +193,9 @@ fn what_no_other_node_has_is_not_set_aside() {
         let _error_or_all = read_all(&node.storage(), KEYS);
     }
     let life = Arc::downgrade(&node.current.running().unwrap());
-    let mut told = false;
-    healing::look(&node.current, &mut told);
-    assert!(told && node.current.healed().is_none() && life.strong_count() > 0);
+    let mut diagnosis = healing::Diagnosis::default();
+    healing::look(&node.current, &mut diagnosis);
+    assert!(diagnosis.is_told && node.current.healed().is_none() && life.strong_count() > 0);
     assert_eq!(aside(&cluster.path(1)), [] as [PathBuf; 0]);
 }
 

@@ -96,6 +96,27 @@ fn the_parent_shrinks_whoever_reports_first() {
     assert_eq!(map(&registry), whole);
 }
 
+/// RANGE-2.
+#[test]
+fn an_absorbed_range_is_forgotten_whoever_reports_first() {
+    let (left, right) = (report(2, "", Some("m"), (2, 5, 1)), report(3, "m", None, (2, 5, 1)));
+    // Range 2 has absorbed range 3, and was then split at the same key or another.
+    for (at, child) in [("m", report(4, "m", None, (4, 5, 1))), ("g", report(4, "g", None, (4, 5, 1)))] {
+        for is_merge_seen in [true, false] {
+            let mut registry = loaded(&first(), 1);
+            assert!(registry.observe(NodeId(1), &left) && registry.observe(NodeId(1), &right));
+            if is_merge_seen {
+                registry.observe(NodeId(1), &report(2, "", None, (3, 5, 1)));
+                assert_eq!(map(&registry), [(2, "", None)]);
+            }
+            registry.observe(NodeId(1), &child);
+            assert!(!registry.observe(NodeId(1), &right));
+            assert_eq!(map(&registry), [(2, "", Some(at)), (4, at, None)]);
+            assert_eq!(registry.take_absorbed(), [RangeId(3)]);
+        }
+    }
+}
+
 #[test]
 fn what_was_written_is_loaded() {
     let mut store = first();

@@ -10,10 +10,14 @@ use openraft::{
 
 use super::Group;
 use crate::{
-    raft::types::{RaftStoredMembership, TypeConfig},
+    raft::{
+        membership::decode_membership,
+        types::{RaftStoredMembership, TypeConfig, to_raft_log_id},
+    },
     range::NodeId,
     rpc::Failure,
     runtime::Runtime,
+    state,
 };
 
 /// Longest time that a change of members may take before it is asked for anew.
@@ -28,6 +32,14 @@ pub(crate) struct Members {
     pub(crate) learners: BTreeSet<NodeId>,
     /// Index of the entry that set these members.
     pub(crate) configuration: u64,
+}
+
+impl Members {
+    /// Returns the members of a group as of its last applied entry; none for an empty replica.
+    pub(crate) fn applied(group: &state::Group) -> Self {
+        let membership = decode_membership(&group.membership.bytes).unwrap_or_default();
+        members(&RaftStoredMembership::new(Some(to_raft_log_id(group.membership.id)), membership))
+    }
 }
 
 fn members(stored: &RaftStoredMembership) -> Members {
@@ -103,9 +115,16 @@ impl Group {
             .filter(|(node, _)| **node != self.shared.node.0)
             .map(|(node, matched)| {
                 let answered = heartbeat.and_then(|heartbeat| heartbeat.get(node).cloned().flatten());
+                let before = self.activity.progress_before_sleep(NodeId(*node));
                 let progress = Progress {
-                    matched: matched.as_ref().map_or(0, |id| id.index()),
-                    silent: answered.map(|at| at.into_inner().elapsed()),
+                    matched: matched
+                        .as_ref()
+                        .map(|id| id.index())
+                        .or(before.map(|before| before.matched))
+                        .unwrap_or(0),
+                    silent: answered
+                        .map(|at| at.into_inner().elapsed())
+                        .or(before.and_then(|before| before.silent)),
                 };
                 (NodeId(*node), progress)
             })

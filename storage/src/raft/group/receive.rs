@@ -45,6 +45,7 @@ fn refuse(reason: &dyn std::fmt::Display) -> RaftReply {
 impl Group {
     /// Answers a message of another replica.
     pub(crate) async fn receive(&self, request: RaftRequest) -> RaftReply {
+        self.note_message(&request);
         match request {
             RaftRequest::Vote(_) | RaftRequest::PreVote(_) if self.is_empty() => {
                 refuse(&"an empty replica does not vote")

@@ -84,6 +84,7 @@ async fn an_empty_replica_does_not_vote_and_takes_no_snapshot_from_before_it_was
     let members = RaftMembership::new_with_defaults(vec![[2].into()], [4]);
     let begin = async |index| {
         let meta = SnapshotMeta {
+            merging: Default::default(),
             applied: LogId { term: 4, index },
             membership_id: None,
             membership: encode_membership(&members),

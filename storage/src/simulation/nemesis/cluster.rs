@@ -1,4 +1,4 @@
-//! The actions of operators during faults: splits, moves, changes of leaders.
+//! The actions of operators during faults: splits, merges, sleep, moves, changes of leaders.
 
 use std::{sync::Arc, time::Duration};
 
@@ -11,7 +11,7 @@ use crate::{
     range::{RangeDescriptor, RangeId, Space},
     rpc::Admin,
     runtime::Runtime,
-    simulation::world::World,
+    simulation::{trace::now, world::World},
 };
 
 /// Time that an operator waits for an answer.
@@ -19,10 +19,12 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// Largest number of ranges: each costs time.
 const RANGES_MAX: usize = 7;
 
-async fn ask(world: &World, admin: Admin) {
+/// Returns whether the driver has accepted the request.
+async fn ask(world: &World, admin: Admin) -> bool {
     let text = format!("{admin:?}");
     let asked = world.ask(admin, PATIENCE).await;
     world.trace.event(format_args!("operator: {text}: {asked:?}"));
+    asked.is_ok()
 }
 
 impl Nemesis {
@@ -45,14 +47,56 @@ impl Nemesis {
             return false;
         }
         let world = Arc::clone(&self.world);
-        self.spawn(async move { ask(&world, Admin::Split { range, at: Some(at) }).await });
+        self.spawn(async move { _ = ask(&world, Admin::Split { range, at: Some(at) }).await });
+        true
+    }
+
+    pub(super) fn merge(&mut self) -> bool {
+        let mut ranges = self.world.descriptors();
+        ranges.retain(|range| !range.keys.start.is_empty());
+        let Some(range) = self.world.draw(|random| ranges.choose(random).map(|range| range.id)) else {
+            return false;
+        };
+        let world = Arc::clone(&self.world);
+        self.spawn(async move {
+            // The driver refuses while a replica is unwell.
+            for _ in 0..8 {
+                if ask(&world, Admin::Merge { range }).await {
+                    return world.count("merge begun");
+                }
+                Runtime::sleep(Duration::from_millis(400)).await;
+            }
+        });
+        true
+    }
+
+    /// Lets replicas fall asleep again and again for a while, however busy they are.
+    pub(super) fn sleep(&mut self) -> bool {
+        let world = Arc::clone(&self.world);
+        self.spawn(async move {
+            for _ in 0..20 {
+                for running in world.running() {
+                    for group in
+                        running.node.groups().into_iter().filter(|_| world.draw(|random| random.random()))
+                    {
+                        drop(Runtime::spawn(Arc::clone(&running.node).put_to_sleep(group)));
+                    }
+                }
+                Runtime::sleep(world.draw_time(Duration::from_millis(200))).await;
+            }
+        });
+        true
+    }
+
+    pub(super) fn lull(&mut self) -> bool {
+        *self.world.lull_until.lock() = now() + self.time(7000, 12_000);
         true
     }
 
     pub(super) fn transfer(&mut self) -> bool {
         let (Some(range), to) = (self.any_range(), self.any_node()) else { return false };
         let world = Arc::clone(&self.world);
-        self.spawn(async move { ask(&world, Admin::TransferLeader { range, to }).await });
+        self.spawn(async move { _ = ask(&world, Admin::TransferLeader { range, to }).await });
         true
     }
 

@@ -65,7 +65,12 @@ fn an_installed_range_equals_its_source() {
     }
     for bench in [&source, &target] {
         // The queue of expiries came along, the lock can be resolved, the session is known.
-        let due = bench.store.view().unwrap().due(&bench.group(USER).descriptor, Timestamp(9000), 9).unwrap();
+        let due = bench
+            .store
+            .view()
+            .unwrap()
+            .due(crate::range::Space::User, &bench.group(USER).descriptor.keys, Timestamp(9000), 9)
+            .unwrap();
         assert_eq!(due, [(k("auntil"), Timestamp(9000))]);
         let decide = Action::Decide { id: TransactionId(1), primary: k("alock"), commit: true };
         assert_eq!(bench.act(decide), Response::Decided { committed: true });
@@ -119,8 +124,12 @@ fn keys_of_another_range_are_not_taken() {
     assert_eq!(target.group(USER).phase, Phase::Live);
     let (group, _) = chunks(&target.store, USER);
     source.store.remove_group(RangeId(9)).unwrap();
-    // A range never grows.
-    assert!(matches!(source.store.installer(&group), Err(StorageError::Snapshot { .. })));
+    let mut moved = group.clone();
+    moved.descriptor.keys.start = k("b");
+    assert!(matches!(source.store.installer(&moved), Err(StorageError::Snapshot { .. })));
+    // The range may have absorbed the other one.
+    install(&source.store, &group, &chunks(&target.store, USER).1);
+    assert_eq!(checksum(&source.store, USER), checksum(&target.store, USER));
 }
 
 #[test]

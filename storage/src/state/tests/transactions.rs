@@ -72,7 +72,14 @@ fn an_expired_value_is_absent_and_removed_only_at_its_time() {
     let absent = Action::Transact(transaction([Condition::Absent(k("a"))], [put("b", "2")]));
     assert_eq!(bench.act(absent), DONE);
     let user = bench.group(USER).descriptor;
-    let due = || bench.store.view().unwrap().due(&user, Timestamp(bench.now), 10).unwrap();
+    let due = || {
+        bench
+            .store
+            .view()
+            .unwrap()
+            .due(crate::range::Space::User, &user.keys, Timestamp(bench.now), 10)
+            .unwrap()
+    };
     assert_eq!(due(), [(k("a"), until)]);
     bench.act(expire());
     assert_eq!((due(), bench.get("b")), (vec![], Some("2".into())));

@@ -38,7 +38,8 @@ fn already(committed: bool) -> Response {
 fn locks(bench: &Bench) -> Vec<String> {
     let view = bench.store.view().unwrap();
     let user = view.group(USER).unwrap().unwrap().descriptor;
-    let locks = view.overdue_locks(&user, Timestamp(u64::MAX), usize::MAX).unwrap();
+    let locks =
+        view.overdue_locks(crate::range::Space::User, &user.keys, Timestamp(u64::MAX), usize::MAX).unwrap();
     locks.into_iter().map(|lock| String::from_utf8(lock.key.to_vec()).unwrap()).collect()
 }
 

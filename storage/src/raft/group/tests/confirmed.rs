@@ -13,7 +13,8 @@ async fn candidate(
     let members = RaftMembership::new_with_defaults(vec![[1, 2, 3, 4, 5].into()], []);
     let membership = state::Membership { id: LogId::BIRTH, bytes: encode_membership(&members) };
     let (descriptor, applied) = (descriptor(), LogId::BIRTH);
-    let born = state::Group { descriptor, applied, membership, phase: Phase::Live };
+    let born =
+        state::Group { descriptor, applied, membership, phase: Phase::Live, merging: Default::default() };
     let raft = RaftConfig {
         heartbeat_interval: Duration::from_millis(10),
         election_timeout: Duration::from_millis(50),

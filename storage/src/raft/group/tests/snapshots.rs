@@ -15,7 +15,13 @@ use crate::raft::{
 fn snapshot(applied: LogId) -> RaftSnapshot {
     let members = RaftMembership::new_with_defaults(vec![[2].into()], [4]);
     let membership = state::Membership { id: applied, bytes: encode_membership(&members) };
-    let group = state::Group { descriptor: descriptor(), applied, membership, phase: Phase::Live };
+    let group = state::Group {
+        descriptor: descriptor(),
+        applied,
+        membership,
+        phase: Phase::Live,
+        merging: Default::default(),
+    };
     let (path, disk) = (Path::new("/leader/0.redb"), SimulatedDisk::new());
     Store::create(path, &disk, &[group]).unwrap();
     let store = Store::open(path.into(), Arc::new(disk), 1 << 20).unwrap().unwrap();
@@ -77,7 +83,12 @@ async fn a_snapshot_is_installed_once_however_long_that_takes() {
         // The replica answers no heartbeats while it installs, and needs the log behind the snapshot.
         assert!(receivers.is_heard(NodeId(4), TIMEOUT * 10));
         // Another leader would begin a new snapshot, and so would this one if it had given up.
-        let meta = SnapshotMeta { applied, membership_id: None, membership: Bytes::new() };
+        let meta = SnapshotMeta {
+            merging: Default::default(),
+            applied,
+            membership_id: None,
+            membership: Bytes::new(),
+        };
         let begin = RaftRequest::SnapshotBegin { transfer: 2, descriptor: descriptor(), meta };
         let reply = group.receive(begin).await;
         release.send(()).unwrap();

@@ -1,0 +1,111 @@
+//! Merging a range into the one on its left, by its leader; `state/merge.rs` has the entries.
+
+use std::{sync::Arc, time::Duration};
+
+use futures_util::future::try_join_all;
+
+use super::{Client, Patience, write::Said};
+use crate::{
+    action::{Action, Proposal, Response},
+    error::StorageError,
+    node::Node,
+    range::{NodeId, RangeDescriptor, RangeId},
+    rpc::{Request, Route},
+    runtime,
+    state::Group,
+};
+
+fn refused(reason: impl std::fmt::Display) -> StorageError {
+    StorageError::Refused { reason: reason.to_string().into() }
+}
+
+fn stored(node: &Node, range: RangeId) -> Result<Group, StorageError> {
+    node.store().group(range)?.ok_or(StorageError::RangeAbsent { range })
+}
+
+impl Client {
+    /// Merges a range that the node of this process leads.
+    pub(crate) async fn merge(&self, range: RangeId) -> Result<(), StorageError> {
+        let (node, mut patience) = (self.node()?, self.patience());
+        let failed = |failure| refused(format_args!("{failure:?}"));
+        let group = node.use_group(range).await.map_err(failed)?;
+        let Some(left) = self.left_of(&stored(node, range)?.descriptor, &mut patience).await? else {
+            return Ok(());
+        };
+        // RANGE-3: if the range is not frozen after `left` was read, that version of `left` is from before the merge.
+        group.barrier().await.map_err(failed)?;
+        let Group { descriptor, merging, .. } = stored(node, range)?;
+        if !merging.is_frozen {
+            let members = group.members();
+            let nodes = members.voters.iter().chain(&members.outgoing).chain(&members.learners);
+            // The merge removes replicas as they are. One that is behind may still owe its node the child of a split.
+            try_join_all(nodes.map(|node| self.persist_on(*node, &descriptor, patience.left()))).await?;
+            let expect = Action::Expect { at: descriptor.keys.start.clone(), right: range };
+            let (_, expected) = self.propose_at(&left, expect, &mut patience).await?;
+            if !matches!(expected, Response::Done(_)) {
+                return Err(refused(format_args!(
+                    "range {} does not end where range {range} begins",
+                    left.descriptor.id
+                )));
+            }
+            let (version, now) = (descriptor.version, self.config.clock.wall());
+            let freeze = Proposal { version, session: None, now, action: Action::Freeze };
+            node.propose(range, freeze.encode()).await.map_err(failed)?;
+        }
+        self.finish_merge(range).await
+    }
+
+    async fn persist_on(
+        &self,
+        node: NodeId,
+        range: &RangeDescriptor,
+        timeout: Duration,
+    ) -> Result<(), StorageError> {
+        let request = Request::Persist { range: range.id, version: range.version };
+        let answer =
+            self.ask(node, request, timeout.min(self.config.attempt_timeout)).await.map_err(refused)?;
+        answer.map(drop).map_err(|failure| refused(format_args!("{failure:?}")))
+    }
+
+    /// Sends the rows of a range to the one on its left, if it is frozen.
+    pub(super) async fn finish_merge(&self, range: RangeId) -> Result<(), StorageError> {
+        let (store, mut patience) = (Arc::clone(self.node()?.store()), self.patience());
+        if store.group(range)?.is_none_or(|group| !group.merging.is_frozen) {
+            return Ok(());
+        }
+        let Some(frozen) = runtime::blocking(move || store.frozen(range)).await? else { return Ok(()) };
+        while let Some(left) = self.left_of(&frozen.descriptor, &mut patience).await? {
+            match self.propose(&left, Action::Merge(frozen.clone()), &mut patience).await? {
+                // A refusal says that an earlier attempt has succeeded.
+                Said::Response(_) => break,
+                Said::Moved => patience.wait("the range on the left has changed").await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the range that ends where `right` begins; `None` if `right` is known to be absorbed.
+    async fn left_of(
+        &self,
+        right: &RangeDescriptor,
+        patience: &mut Patience,
+    ) -> Result<Option<Route>, StorageError> {
+        let mut is_refreshed = false;
+        loop {
+            match self.routes.read().before(right.space, &right.keys.start) {
+                Some(left) if left.descriptor.has_absorbed(right) => return Ok(None),
+                Some(left) if left.descriptor.keys.end.as_ref() == Some(&right.keys.start) => {
+                    return Ok(Some(left.clone()));
+                }
+                _ => {}
+            }
+            if std::mem::replace(&mut is_refreshed, true) {
+                patience.wait(format!("the range before range {} is not known", right.id)).await?;
+            }
+            if let Err(reason) = self.learn_local() {
+                patience.wait(reason).await?;
+            }
+            self.refresh(right.space, patience.left()).await;
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! Ranges that sleep: what wakes them, and what does not.
+
+use super::*;
+
+const KEYS: u32 = 12;
+
+fn wait_asleep(cluster: &Cluster, numbers: &[usize]) {
+    let is_asleep = |number: &usize| cluster.running(*number).groups().len() == 1;
+    wait_for("sleep", || numbers.iter().all(is_asleep).then_some(()));
+}
+
+fn wait_replicas(cluster: &Cluster, healthy: usize) {
+    let admin = cluster.admin();
+    let is_well = |range: &crate::placement::RangeStatus| range.available && range.healthy == healthy;
+    wait_for("healthy replicas", || admin.status().ok()?.ranges.iter().all(is_well).then_some(()));
+}
+
+/// SLEEP-1.
+#[test]
+fn a_range_that_sleeps_is_healthy_and_wakes_without_a_write() {
+    let cluster = Cluster::start();
+    cluster.split([3, 6, 9]);
+    fill(&cluster.node(1).storage(), 0..KEYS);
+    wait_asleep(&cluster, &[1, 2, 3]);
+    wait_replicas(&cluster, 3);
+    assert_eq!(cluster.running(2).figures().replicas, 5);
+    let applied = || {
+        let groups = cluster.running(1).store().groups().unwrap();
+        groups.into_iter().skip(1).map(|group| group.applied).collect::<Vec<_>>()
+    };
+    let before = applied();
+    read_all(&cluster.node(2).storage(), KEYS).unwrap();
+    assert_eq!(applied(), before, "there was an election");
+    fill(&cluster.node(3).storage(), KEYS..KEYS + 1);
+    read_all(&cluster.node(1).storage(), KEYS + 1).unwrap();
+}
+
+#[test]
+fn the_driver_wakes_ranges_when_a_node_goes_and_comes_back() {
+    let mut cluster = Cluster::start();
+    cluster.split([3, 6, 9]);
+    wait_asleep(&cluster, &[1, 2, 3]);
+    let gone = leader(&cluster);
+    let others: Vec<usize> = (1..=3).filter(|number| *number != gone).collect();
+    let node = cluster.nodes[gone - 1].take().unwrap();
+    let listen = node.address().to_string();
+    drop(node);
+    // Nobody asks for the ranges that it led.
+    wait_replicas(&cluster, 2);
+    fill(&cluster.node(others[0]).storage(), 0..KEYS);
+    wait_asleep(&cluster, &others);
+    let config = NodeConfig { listen, join: Vec::new(), ..cluster.config(gone) };
+    cluster.nodes[gone - 1] = Some(ClusterNode::start(config).unwrap());
+    let keys = || cluster.running(gone).store().view().unwrap().keys(crate::Space::User).unwrap();
+    wait_for("the missed writes", || (keys() == u64::from(KEYS)).then_some(()));
+    wait_replicas(&cluster, 3);
+}
+
+#[test]
+fn values_expire_in_a_range_that_sleeps() {
+    let cluster = Cluster::start();
+    let (storage, node) = (cluster.node(1).storage(), cluster.running(1));
+    let mut batch = WriteBatch::new();
+    batch.put_until("brief", "value", crate::Timestamp(node.shared.config.clock.wall().0 + 9000));
+    storage.write_blocking(batch).unwrap();
+    wait_asleep(&cluster, &[1, 2, 3]);
+    wait_for("the removal", || {
+        (node.store().view().unwrap().keys(crate::Space::User).unwrap() == 0).then_some(())
+    });
+}

@@ -1,0 +1,285 @@
+//! Removing damaged leaves of the table of values from a state file, together with the ranges that had keys in them.
+//!
+//! redb cannot delete what it cannot read. So it is shown a substitute with one key for each damaged leaf, and deleting
+//! that key frees the leaf. The pages that a lookup reads tell which keys belong to a leaf. Any other damage is not
+//! repaired here.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    panic::{AssertUnwindSafe, catch_unwind},
+    path::Path,
+    sync::Arc,
+};
+
+use parking_lot::Mutex;
+use redb::{Durability, ReadOnlyTable, WriteTransaction};
+
+use super::{
+    execute::find_group,
+    fault::Fault,
+    group::{Group, GroupRow, Phase},
+    page_file::{Backend, PageFile},
+    patched_file::{PatchedFile, Patches, UNPLACED},
+    state_file::StateFile,
+    tables::{GROUPS, definition},
+    view::View,
+};
+use crate::{
+    disk::Disk,
+    error::StorageError,
+    kv::{Key, KeyRange},
+    range::{RangeDescriptor, RangeId, Space},
+};
+
+/// The most leaves that are removed at once; a disk with more damage is not to be trusted.
+const LEAVES_MAX: usize = 64;
+/// The bytes that are searched beyond the range in which a read failed: it may have gone on to later ranges.
+const BEYOND_BYTES: usize = 16 << 20;
+/// The most lookups in the search for a key of one leaf.
+const LOOKUPS_MAX: usize = 4096;
+
+/// The damaged leaves of a state file, and the ranges that are lost with them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Loss {
+    /// The offset of each leaf, with a key that belongs to it.
+    leaves: BTreeMap<u64, Key>,
+    /// The ranges, each with its first key.
+    pub(crate) ranges: BTreeMap<RangeId, Key>,
+}
+
+/// A state file as of its last checkpoint, opened for the removal of damaged leaves.
+pub(crate) struct Excision {
+    file: Arc<StateFile>,
+    patches: Arc<Mutex<Patches>>,
+}
+
+impl Excision {
+    /// Finds the damaged leaves from about the key `near` on, and tries their removal in memory. `replicas` are the
+    /// first keys of all replicas of the node: those that were split off since the checkpoint are lost with their parents.
+    ///
+    /// Returns `None` if the damage is of another kind. Nothing else may write to the file.
+    pub(crate) fn plan(
+        path: &Path,
+        disk: &Arc<dyn Disk>,
+        near: &Key,
+        replicas: &BTreeMap<RangeId, Key>,
+    ) -> Option<Loss> {
+        let plan = || {
+            let excision = Self::open(path, disk)?;
+            let Some(loss) = excision.search(near, replicas)? else { return Ok(None) };
+            excision.remove(&loss).map(|()| Some(loss))
+        };
+        // A page that is no leaf of values may make redb panic at the substitute.
+        match catch_unwind(AssertUnwindSafe(plan)) {
+            Ok(Ok(loss)) => loss,
+            Ok(Err(error)) => {
+                tracing::warn!(%error, "the damage is not confined to some values");
+                None
+            }
+            Err(_) => None,
+        }
+    }
+
+    /// Removes the leaves and marks their ranges for removal, in one durable commit (HEAL-4).
+    pub(crate) fn carry_out(path: &Path, disk: &Arc<dyn Disk>, loss: &Loss) -> Result<(), StorageError> {
+        let excision = Self::open(path, disk)?;
+        let attach = || excision.file.pages.attach().map_err(|why| why.into_error(path));
+        attach()?;
+        excision.remove(loss)?;
+        attach()
+    }
+
+    fn open(path: &Path, disk: &Arc<dyn Disk>) -> Result<Self, StorageError> {
+        let pages = PageFile::open(path.to_owned(), Arc::clone(disk))?;
+        let pages =
+            Arc::new(pages.ok_or_else(|| StorageError::corrupt(path, 0, "the state file is missing"))?);
+        let patches = Arc::<Mutex<Patches>>::default();
+        let backend = PatchedFile { file: Backend(Arc::clone(&pages)), patches: Arc::clone(&patches) };
+        // Without a cache, each lookup reads its whole path.
+        Ok(Self { file: Arc::new(StateFile::open_through(backend, &pages, 0)?), patches })
+    }
+
+    fn search(&self, near: &Key, replicas: &BTreeMap<RangeId, Key>) -> Result<Option<Loss>, StorageError> {
+        let view = View::new(Arc::clone(&self.file))?;
+        let mut ranges: Vec<_> = view.groups()?.into_iter().map(|group| group.descriptor).collect();
+        let stored: BTreeSet<RangeId> = ranges.iter().map(|range| range.id).collect();
+        ranges.retain(|range| range.space == Space::User && !range.keys.is_empty());
+        ranges.sort_by(|a, b| a.keys.start.cmp(&b.keys.start));
+        let tree = Tree { values: view.reads(Space::User)?.data, patches: &self.patches };
+        self.patches.lock().is_searching = true;
+        let found = tree.damaged(&ranges, near).map_err(|fault| view.error(fault));
+        self.patches.lock().is_searching = false;
+        let Some((leaves, lost)) = found? else { return Ok(None) };
+        let is_born_of_lost = |(id, start): &(&RangeId, &Key)| {
+            !stored.contains(id) && lost.iter().any(|range| range.keys.contains(start))
+        };
+        let born = replicas.iter().filter(is_born_of_lost).map(|(id, start)| (*id, start.clone()));
+        let ranges = lost.iter().map(|range| (range.id, range.keys.start.clone())).chain(born).collect();
+        Ok(Some(Loss { leaves, ranges }))
+    }
+
+    fn remove(&self, loss: &Loss) -> Result<(), StorageError> {
+        self.patches.lock().placed.clone_from(&loss.leaves);
+        self.file.write(Durability::Immediate, |transaction| {
+            let mut values = transaction.open_table(definition(Space::User).data)?;
+            for (offset, key) in &loss.leaves {
+                if values.remove(key.as_ref())?.is_none_or(|value| value.value() != offset.to_le_bytes()) {
+                    return Err(Fault::Corrupt(format!("the damaged page at {offset} cannot be removed")));
+                }
+            }
+            loss.ranges.iter().try_for_each(|(range, start)| condemn(transaction, *range, start))
+        })
+    }
+}
+
+/// Marks a group for removal. One that has only a log gets a row for that.
+fn condemn(transaction: &WriteTransaction, id: RangeId, start: &Key) -> Result<(), Fault> {
+    let mut groups = transaction.open_table(GROUPS)?;
+    let mut row = find_group(&groups, id)?.unwrap_or_else(|| {
+        let keys = KeyRange::new(start.clone(), start.clone());
+        GroupRow {
+            group: Group::empty(&RangeDescriptor { id, space: Space::User, keys, version: 0 }, 0),
+            bytes: 0,
+        }
+    });
+    row.group.phase = Phase::Removing;
+    groups.insert(id.0, row.encode().as_ref())?;
+    Ok(())
+}
+
+/// The table of values, with substitutes for its damaged pages.
+struct Tree<'p> {
+    values: ReadOnlyTable<&'static [u8], &'static [u8]>,
+    patches: &'p Mutex<Patches>,
+}
+
+/// Damaged pages that follow each other, between two keys.
+struct Gap {
+    after: Key,
+    pages: Vec<u64>,
+    /// `None` at the end of the table.
+    before: Option<Key>,
+}
+
+type Damaged = (BTreeMap<u64, Key>, Vec<RangeDescriptor>);
+
+impl Tree<'_> {
+    /// Returns the damaged leaves near a key and the ranges that reach into them; `ranges` are in the order of keys.
+    fn damaged(&self, ranges: &[RangeDescriptor], near: &Key) -> Result<Option<Damaged>, Fault> {
+        let behind = ranges.partition_point(|range| range.keys.start <= near);
+        // A change at the beginning of a range may read the leaf before it.
+        let start =
+            ranges.get(behind.saturating_sub(2)).map_or_else(Key::new, |range| range.keys.start.clone());
+        let end = ranges.get(behind).map(|range| range.keys.start.clone());
+        let (gaps, Some(intact)) = self.gaps(&KeyRange { start, end })? else { return Ok(None) };
+        if !(1..=LEAVES_MAX).contains(&gaps.iter().map(|gap| gap.pages.len()).sum()) {
+            return Ok(None);
+        }
+        let (depth, mut leaves, mut lost) = (self.path(&intact)?.len(), BTreeMap::new(), Vec::new());
+        for gap in &gaps {
+            for (place, page) in gap.pages.iter().enumerate() {
+                let Some(key) = self.key_in(gap, place)? else { return Ok(None) };
+                if self.path(&key)?.len() != depth {
+                    // The page is a branch.
+                    return Ok(None);
+                }
+                lost.extend(self.reaching_into(*page, &key, ranges)?);
+                leaves.insert(*page, key);
+            }
+        }
+        Ok(Some((leaves, lost)))
+    }
+
+    /// Reads the keys of a span and some more; returns the gaps among them, and one of the keys.
+    fn gaps(&self, keys: &KeyRange) -> Result<(Vec<Gap>, Option<Key>), Fault> {
+        let (mut gaps, mut pages, mut last, mut beyond) = (Vec::new(), Vec::new(), None::<Key>, 0);
+        for row in self.values.range(keys.start.as_ref()..)? {
+            let (key, value) = row?;
+            self.patches.lock().reads.clear();
+            if key.value() == UNPLACED {
+                pages.extend(value.value().first_chunk().copied().map(u64::from_le_bytes));
+                continue;
+            }
+            let key = Key::copy_from_slice(key.value());
+            beyond += if keys.contains(&key) { 0 } else { key.len() + value.value().len() };
+            let after = last.replace(key.clone()).unwrap_or_else(|| keys.start.clone());
+            if !pages.is_empty() {
+                gaps.push(Gap { after, pages: std::mem::take(&mut pages), before: Some(key) });
+            }
+            if beyond > BEYOND_BYTES {
+                break;
+            }
+        }
+        if !pages.is_empty() {
+            gaps.push(Gap { after: last.clone().unwrap_or_else(|| keys.start.clone()), pages, before: None });
+        }
+        Ok((gaps, last))
+    }
+
+    /// Returns the pages that the lookup of a key reads, down to its leaf.
+    fn path(&self, key: &[u8]) -> Result<Vec<u64>, Fault> {
+        self.patches.lock().reads.clear();
+        self.values.get(key)?;
+        Ok(std::mem::take(&mut self.patches.lock().reads))
+    }
+
+    fn leaf(&self, key: &[u8]) -> Result<Option<u64>, Fault> {
+        Ok(self.path(key)?.pop())
+    }
+
+    /// Searches by bisection for a key that belongs to the page at this place of a gap.
+    fn key_in(&self, gap: &Gap, place: usize) -> Result<Option<Key>, Fault> {
+        let mut low = gap.after.clone();
+        let mut high = gap.before.clone().unwrap_or_else(|| Key::from_static(&UNPLACED));
+        let (first, mut key) = (self.leaf(&low)?, low.clone());
+        for _ in 0..LOOKUPS_MAX {
+            let leaf = self.leaf(&key)?;
+            match gap.pages.iter().position(|page| Some(*page) == leaf) {
+                Some(found) if found == place => return Ok(Some(key)),
+                Some(found) if found < place => low = key,
+                None if leaf == first => low = key,
+                _ => high = key,
+            }
+            key = midpoint(&low, &high);
+        }
+        Ok(None)
+    }
+
+    /// Returns the ranges whose keys may be in a leaf, to which `key` belongs.
+    fn reaching_into(
+        &self,
+        leaf: u64,
+        key: &Key,
+        ranges: &[RangeDescriptor],
+    ) -> Result<Vec<RangeDescriptor>, Fault> {
+        let (left, right) = ranges.split_at(ranges.partition_point(|range| range.keys.start <= key));
+        let mut found = Vec::new();
+        for range in left.iter().rev() {
+            match &range.keys.end {
+                Some(end) if end <= key && self.leaf(end)? != Some(leaf) => break,
+                _ => found.push(range.clone()),
+            }
+        }
+        for range in right {
+            if self.leaf(&range.keys.start)? != Some(leaf) {
+                break;
+            }
+            found.push(range.clone());
+        }
+        Ok(found)
+    }
+}
+
+/// Returns the mean of two keys, read as fractions in base 256.
+fn midpoint(low: &[u8], high: &[u8]) -> Key {
+    let digit = |key: &[u8], place: usize| u16::from(key.get(place).copied().unwrap_or(0));
+    let (mut mean, mut carry) = (vec![0_u8; low.len().max(high.len()) + 1], 0);
+    for (place, sum) in mean.iter_mut().enumerate().rev() {
+        [carry, *sum] = (digit(low, place) + digit(high, place) + u16::from(carry)).to_be_bytes();
+    }
+    for sum in &mut mean {
+        (carry, *sum) = (*sum & 1, carry << 7 | *sum >> 1);
+    }
+    while mean.pop_if(|digit| *digit == 0).is_some() {}
+    mean.into()
+}

@@ -1,0 +1,76 @@
+//! The removal of damaged leaves, for each page of a state file.
+
+use std::collections::BTreeMap;
+
+use super::*;
+use crate::{disk::Disk, state::Excision};
+
+const KEYS: u64 = 240;
+const KEYS_OF_A_RANGE: u64 = 30;
+
+fn key(number: u64) -> Key {
+    format!("a long common prefix {number:05}").into()
+}
+
+/// Most values share their leaf with others, also across ranges; some fill several pages.
+fn value(number: u64) -> Value {
+    vec![number as u8; if number.is_multiple_of(17) { 9000 } else { 500 }].into()
+}
+
+fn range_of(number: u64) -> RangeId {
+    RangeId(USER.0 + number / KEYS_OF_A_RANGE)
+}
+
+fn filled() -> SimulatedDisk {
+    let disk = SimulatedDisk::new();
+    let bench = Bench { store: new_store(&disk), now: 0 };
+    bench.write((0..KEYS).map(|number| Operation::Put(key(number), value(number))));
+    for number in (KEYS_OF_A_RANGE..KEYS).step_by(KEYS_OF_A_RANGE as usize) {
+        bench.send(range_of(number - 1), None, Action::Split { at: key(number), child: range_of(number) });
+    }
+    bench.store.checkpoint().unwrap();
+    bench.store.compact().unwrap();
+    bench.store.close();
+    disk
+}
+
+fn read(store: &Store, number: u64) -> Result<Option<Value>, crate::StorageError> {
+    Ok(store.view()?.batch_get(Space::User, &[key(number)], Timestamp(0))?.found.remove(0))
+}
+
+/// Damages pages, and repairs them if the damage is confined; returns the number of lost ranges.
+fn damage_and_repair(filled: &SimulatedDisk, pages: &[u64]) -> Option<usize> {
+    let (simulated, path) = (filled.after_kill(), Path::new(PATH));
+    pages.iter().for_each(|page| _ = simulated.flip(path, page * 4096 + 2, 1));
+    let disk: Arc<dyn Disk> = Arc::new(simulated.clone());
+    let store = Store::open(PATH.into(), Arc::clone(&disk), 1 << 20).ok()??;
+    let first = (0..KEYS).find(|number| read(&store, *number).is_err())?;
+    let loss = Excision::plan(path, &disk, &store.damage_near()?, &BTreeMap::new())?;
+    Excision::carry_out(path, &disk, &loss).unwrap();
+    let store = open(&simulated.after_power_cut(first));
+    for range in loss.ranges.keys() {
+        assert_eq!(store.group(*range).unwrap().unwrap().phase, Phase::Removing);
+        store.remove_group(*range).unwrap();
+    }
+    assert!(loss.ranges.contains_key(&range_of(first)));
+    for number in 0..KEYS {
+        let expected = (!loss.ranges.contains_key(&range_of(number))).then(|| value(number));
+        assert_eq!(read(&store, number).unwrap(), expected, "key {number}, pages {pages:?}");
+    }
+    Some(loss.ranges.len())
+}
+
+/// HEAL-4: a range that stays has all its keys.
+#[test]
+fn a_damaged_leaf_costs_only_the_ranges_that_reach_into_it() {
+    let disk = filled();
+    let bytes = disk.open(Path::new(PATH), false).unwrap().len().unwrap();
+    let lost: BTreeMap<u64, usize> =
+        (1..bytes / 4096).filter_map(|page| Some((page, damage_and_repair(&disk, &[page])?))).collect();
+    assert!(lost.len() as u64 > KEYS / 8, "{lost:?}");
+    assert!(lost.values().all(|ranges| (1..=2).contains(ranges)) && lost.values().any(|ranges| *ranges == 2));
+    // Leaves that follow each other, as under bad sectors.
+    let pages: Vec<u64> = lost.keys().copied().collect();
+    let runs = pages.chunks(5).filter_map(|pages| damage_and_repair(&disk, pages)).count();
+    assert!(runs > pages.len() / 10, "{runs}");
+}
