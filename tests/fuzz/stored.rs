@@ -18,8 +18,10 @@ use genomdb_layout::{
         Catalog, JournalEntry, ReadGroupEntry, SourceEntry, SourceSummary, StoredCatalog, TableKind,
         TokenEntry, ViewEntry,
     },
+    history::HistoryEntry,
     index::{IndexLine, IndexPage, IndexPageBuilder, IndexRoot},
     key::{ChunkKey, Key, SourceId, TableId},
+    pack::{ArchiveEntry, ArchiveState, BackupManifest, ClientItem, PackBuilder, PackManifest},
     rows::{encode_rows, index_to_bytes},
 };
 
@@ -87,8 +89,8 @@ fn blocks(records: &Records, records_max: usize) -> Vec<EncodedBlock> {
     blocks
 }
 
-#[test]
-fn changed_payloads_of_a_catalog() {
+/// Returns a catalog with a table of two sources, and a view.
+fn example_catalog() -> Catalog {
     let (contigs, _) = reads();
     let mut catalog = Catalog::default();
     let id = catalog.take_source_id();
@@ -111,6 +113,39 @@ fn changed_payloads_of_a_catalog() {
     table.sources = vec![source.clone(), SourceSummary { id: SourceId(9), ..source }];
     let view = |text: &str| ViewEntry { dataset: "main".into(), name: "v".into(), text: text.into() };
     catalog.views.push(view("SELECT 1"));
+    catalog
+}
+
+#[test]
+fn changed_payloads_of_history_archives_and_backups() {
+    let (before, mut after) = (example_catalog(), example_catalog());
+    Arc::make_mut(&mut after.tables[0]).sources.remove(0);
+    after.views.clear();
+    after.add_table("main", "calls", TableKind::Variants);
+    let (entry, retired) = HistoryEntry::between(&before, &after, 1_763_617_000_000).unwrap();
+    let mut pack = PackBuilder::default();
+    for (key, value) in blocks(&reads().1, 200)[0].values(TableId(1), SourceId(1)) {
+        pack.push(key, value.clone());
+    }
+    let packs = PackManifest(vec![pack.finish().unwrap().0]);
+    let (target, state) = ("s3://cold".to_owned(), ArchiveState::Archived);
+    let items =
+        [ClientItem::Value("a".into(), "b".into(), Some(9)), ClientItem::Element("q".into(), 1, "c".into())];
+    let payloads = [
+        entry.to_bytes(),
+        retired.to_bytes(),
+        packs.to_bytes(),
+        ArchiveEntry { target, directory: 7, token: 8, state, packs }.to_bytes(),
+        BackupManifest { time_ms: 1, catalog: before, item_files: vec![7 << 90] }.to_bytes(),
+        ClientItem::to_bytes(&items),
+    ];
+    let payloads = payloads.map(|bytes| payload(&bytes));
+    check(3000, targets::history, |random| mutated(&payloads, random));
+}
+
+#[test]
+fn changed_payloads_of_a_catalog() {
+    let mut catalog = example_catalog();
     let journal = JournalEntry { prefixes: vec![b"\x06ab".to_vec(), b"\x06cd".to_vec()] };
     let (name, role) = ("pipeline".to_owned(), "writer".to_owned());
     let token = TokenEntry { name, role, hash: [7; 32], created_ms: 1_763_617_000_000, expires_ms: Some(1) };

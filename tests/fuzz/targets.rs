@@ -24,8 +24,10 @@ use genomdb_layout::{
     FORMAT_VERSION, LayoutError,
     block::{BlockEntry, BlockReader, ColumnGroup, PageDirectory, RowRanges, cut},
     catalog::{Catalog, CatalogReader, JournalEntry, LeaseEntry, SourceEntry, StoredCatalog, TokenEntry},
+    history::{HistoryEntry, Retired},
     index::{IndexLine, IndexPage, IndexRoot, overlap},
     key::{Key, SourceId, TableId},
+    pack::{ArchiveEntry, BackupManifest, ClientItem, PackManifest},
     rows::{index_from_bytes, index_to_bytes},
 };
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -99,6 +101,26 @@ pub(crate) fn catalog(payload: &[u8]) {
     if let Ok(token) = TokenEntry::from_bytes(&bytes) {
         assert_eq!(TokenEntry::from_bytes(&token.to_bytes()), Ok(token));
     }
+}
+
+/// Checks that an entry of the history, of an archive or of a backup that can be read can be written and read again.
+pub(crate) fn history(payload: &[u8]) {
+    fn round_trip<T: PartialEq + std::fmt::Debug>(
+        bytes: &[u8],
+        read: fn(&[u8]) -> Result<T, LayoutError>,
+        write: impl Fn(&T) -> Vec<u8>,
+    ) {
+        if let Ok(value) = read(bytes) {
+            assert_eq!(read(&write(&value)), Ok(value));
+        }
+    }
+    let bytes = sealed(payload);
+    round_trip(&bytes, HistoryEntry::from_bytes, HistoryEntry::to_bytes);
+    round_trip(&bytes, Retired::from_bytes, Retired::to_bytes);
+    round_trip(&bytes, PackManifest::from_bytes, PackManifest::to_bytes);
+    round_trip(&bytes, ArchiveEntry::from_bytes, ArchiveEntry::to_bytes);
+    round_trip(&bytes, BackupManifest::from_bytes, BackupManifest::to_bytes);
+    round_trip(&bytes, ClientItem::from_bytes, |items| ClientItem::to_bytes(items));
 }
 
 /// Checks that a source entry that can be read can be written and read again.
