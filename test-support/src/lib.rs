@@ -3,6 +3,8 @@
 //! A skip is visible even though its test passes. With `GENOMDB_ORACLES=required`, as in the gate, a missing
 //! oracle fails the test instead. An oracle that is installed but fails is never a reason to skip.
 
+mod small_disk;
+
 use std::{
     env,
     io::{self, Write as _},
@@ -10,6 +12,8 @@ use std::{
     process::Command,
     thread,
 };
+
+pub use small_disk::SmallDisk;
 
 /// The kind of prerequisite that a test lacks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

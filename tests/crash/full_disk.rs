@@ -1,53 +1,16 @@
-//! A disk of a few megabytes: a file system in memory, where the system lets us mount one.
+//! Loads into a disk of a few megabytes.
 
-use std::{
-    io::Cursor,
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::io::Cursor;
 
 use genomdb_loader::collect_leftovers;
-use genomdb_test_support::{Missing, skip};
+use genomdb_test_support::SmallDisk;
 
 use crate::fixture::{dump, key_count, load_from, load_text, open, sam, sources};
 
-/// A small disk; unmounted when dropped.
-struct SmallDisk {
-    path: PathBuf,
-    _folder: tempfile::TempDir,
-}
-
-impl SmallDisk {
-    fn mount(mebibytes: u32) -> Option<Self> {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().to_owned();
-        let options = format!("size={mebibytes}m");
-        let mounted = run(Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs"]).arg(&path));
-        if !mounted {
-            skip(Missing::Resource, "mounting a small disk is not permitted");
-        }
-        mounted.then_some(Self { path, _folder: folder })
-    }
-
-    fn resize(&self, mebibytes: u32) {
-        let options = format!("remount,size={mebibytes}m");
-        assert!(run(Command::new("mount").args(["-o", &options]).arg(&self.path)));
-    }
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        run(Command::new("umount").arg(&self.path));
-    }
-}
-
-fn run(command: &mut Command) -> bool {
-    command.output().is_ok_and(|output| output.status.success())
-}
-
 fn check(sorted: bool) {
-    let Some(disk) = SmallDisk::mount(6) else { return };
-    let folder: &Path = &disk.path;
+    let directory = tempfile::tempdir().unwrap();
+    let folder = directory.path();
+    let Some(disk) = SmallDisk::mount(folder, 6) else { return };
     let storage = open(folder);
     let (earlier, late) = (sam(300, true, 1), sam(20_000, sorted, 2));
     load_text(&storage, folder, &earlier, "earlier");

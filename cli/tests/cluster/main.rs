@@ -6,6 +6,7 @@ mod backups;
 mod cluster_load;
 mod database;
 mod deploy;
+mod full_disk;
 mod history;
 mod lifecycle;
 mod loads;
