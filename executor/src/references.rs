@@ -153,7 +153,8 @@ impl SnapshotReferences {
         off_the_reactor(|| {
             let regions = Some(RegionSet::from_iter([(contig, rest)]));
             let selection = Selection::new(Arc::clone(dataset), Pruning { regions, ..Pruning::default() });
-            let (mut cursor, mut blocks) = (BlockCursor::by_place(selection).caching(), Vec::new());
+            let (mut cursor, mut blocks) =
+                (BlockCursor::in_coordinate_order(selection).caching(), Vec::new());
             while let Some(more) = cursor.next_blocks()? {
                 blocks.extend(more);
             }

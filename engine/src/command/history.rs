@@ -14,9 +14,12 @@ use super::{qualified, show::strings};
 use crate::{Answer, Node, QueryError, blocking::off_reactor};
 
 /// Lists the changes that are kept, oldest first; of one table or view if it is named, which may be dropped.
-pub(super) async fn show_history(node: &Node, of: Option<&Name>) -> Result<Answer, QueryError> {
-    let (of, catalog, storage) =
-        (of.map(qualified).transpose()?, node.catalog().await?, node.storage().clone());
+pub(super) async fn show_history(
+    node: &Node,
+    catalog: &Catalog,
+    of: Option<&Name>,
+) -> Result<Answer, QueryError> {
+    let (of, catalog, storage) = (of.map(qualified).transpose()?, catalog.clone(), node.storage().clone());
     let entries = off_reactor(move || history_since(&storage, &catalog, catalog.lifecycle.oldest)).await?;
     let mut rows: Vec<_> =
         entries.iter().flat_map(|entry| entry.changes.iter().map(move |change| (entry, change))).collect();
@@ -109,7 +112,7 @@ fn numbers(values: impl IntoIterator<Item = u64>) -> ArrayRef {
     Arc::new(UInt64Array::from_iter_values(values))
 }
 
-fn times(values: impl Iterator<Item = u64>) -> ArrayRef {
+pub(super) fn times(values: impl Iterator<Item = u64>) -> ArrayRef {
     let values = values.map(|ms| i64::try_from(ms).unwrap_or(i64::MAX));
     Arc::new(TimestampMillisecondArray::from_iter_values(values).with_timezone("UTC"))
 }

@@ -3,7 +3,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use arrow::{
-    array::{ArrayRef, Int64Array, StringArray, TimestampMillisecondArray, UInt32Array, UInt64Array},
+    array::{ArrayRef, Int64Array, StringArray, UInt32Array, UInt64Array},
     compute::{filter_record_batch, kernels::comparison::ilike},
 };
 use datafusion::{error::DataFusionError, physical_plan::stream::RecordBatchStreamAdapter};
@@ -78,7 +78,7 @@ async fn show_objects(
         ShowObject::Functions => show_functions(),
         ShowObject::Queries => show_queries(context),
         ShowObject::References => show_references(&tables(catalog, from)?),
-        ShowObject::History => history::show_history(context.node, from).await,
+        ShowObject::History => history::show_history(context.node, catalog, from).await,
         ShowObject::Snapshots => history::show_snapshots(catalog),
         ShowObject::Archives => history::show_archives(context.node, catalog, &tables(catalog, from)?).await,
         ShowObject::Retention => history::show_retention(catalog),
@@ -120,13 +120,10 @@ fn show_queries(context: &Context<'_>) -> Result<Answer, QueryError> {
     let (own, user) = (context.registration.id(), context.session.principal());
     let mut queries = context.node.queries().list();
     queries.retain(|query| query.id != own && is_of(query, user));
-    let began =
-        queries.iter().map(|query| i64::try_from(milliseconds::since_1970(query.began)).unwrap_or(i64::MAX));
     let elapsed = queries.iter().map(|query| milliseconds::of(query.elapsed()));
-    let began = TimestampMillisecondArray::from_iter_values(began).with_timezone("UTC");
     Answer::from_columns([
         ("id", strings(queries.iter().map(|query| query.id.to_string()))),
-        ("began", Arc::new(began) as ArrayRef),
+        ("began", history::times(queries.iter().map(|query| milliseconds::since_1970(query.began)))),
         ("elapsed_ms", Arc::new(UInt64Array::from_iter_values(elapsed))),
         ("rows", Arc::new(UInt64Array::from_iter_values(queries.iter().map(|query| query.rows())))),
         ("user", strings(queries.iter().map(|query| &query.principal.name))),
@@ -196,7 +193,6 @@ fn sources<'c>(
 
 fn show_sources(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
     let all = || sources(tables);
-    let loaded = all().map(|(_, source)| i64::try_from(source.loaded_at_ms).unwrap_or(i64::MAX));
     let checksums = all().map(|(_, source)| format!("{:032x}", source.checksum));
     Answer::from_columns([
         ("table", strings(all().map(|(table, _)| table.name.as_str()))),
@@ -205,7 +201,7 @@ fn show_sources(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
         ("records", Arc::new(all().map(|(_, source)| Some(source.records)).collect::<UInt64Array>())),
         ("bytes", Arc::new(all().map(|(_, source)| Some(source.bytes)).collect::<UInt64Array>())),
         ("samples", strings(all().map(|(_, source)| source.samples.join(",")))),
-        ("loaded_at", Arc::new(loaded.map(Some).collect::<TimestampMillisecondArray>().with_timezone("UTC"))),
+        ("loaded_at", history::times(all().map(|(_, source)| source.loaded_at_ms))),
         ("checksum", strings(checksums)),
     ])
 }

@@ -128,7 +128,7 @@ async fn units(
         futures::stream::iter([Ok(own.to_vec())]).boxed()
     };
     let streamed = |selection| match scan.merges() {
-        true => streamed(BlockCursor::by_place(selection), memory),
+        true => streamed(BlockCursor::in_coordinate_order(selection), memory),
         false => streamed(BlockCursor::by_source(selection, (partition, partitions)), memory),
     };
     // Partitions may see the names or not, so that only a cursor divides the blocks alike for all of them.

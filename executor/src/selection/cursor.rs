@@ -36,7 +36,7 @@ pub(crate) struct BlockCursor {
     /// The sources with blocks to come, each under a key that none of these precedes.
     queue: BTreeMap<Order, Source>,
     /// Whether blocks come in coordinate order, and not source by source.
-    is_by_place: bool,
+    is_ordered: bool,
     partition: (usize, usize),
     is_caching: bool,
     /// Doubles with each read, so that a query with a limit reads little.
@@ -75,13 +75,13 @@ impl BlockCursor {
     }
 
     /// Returns all blocks in coordinate order.
-    pub(crate) fn by_place(selection: Selection) -> Self {
+    pub(crate) fn in_coordinate_order(selection: Selection) -> Self {
         Self::new(selection, true, (0, 1))
     }
 
-    fn new(selection: Selection, is_by_place: bool, partition: (usize, usize)) -> Self {
+    fn new(selection: Selection, is_ordered: bool, partition: (usize, usize)) -> Self {
         let queue = selection.sources.iter().map(|&place| {
-            let first = selection.dataset.index_of(place).filter(|_| is_by_place).map(|index| index.first);
+            let first = selection.dataset.index_of(place).filter(|_| is_ordered).map(|index| index.first);
             let key = first.map_or((false, None, i64::MIN, place), |(contig, start)| {
                 (contig.is_none(), contig, start, place)
             });
@@ -90,7 +90,7 @@ impl BlockCursor {
         Self {
             queue: queue.collect(),
             selection,
-            is_by_place,
+            is_ordered,
             partition,
             is_caching: false,
             appetite: 1,
@@ -119,10 +119,10 @@ impl BlockCursor {
         while let Some((key, mut source)) = self.queue.pop_first() {
             let rows = self.selection.dataset.rows_of(source.place);
             self.counts.rows_passed += (rows as f64 * std::mem::take(&mut source.share)) as u64;
-            let bound = self.queue.first_key_value().map(|(bound, _)| *bound).filter(|_| self.is_by_place);
+            let bound = self.queue.first_key_value().map(|(bound, _)| *bound).filter(|_| self.is_ordered);
             let mut key = key;
             while let Some(first) = source.entries.front() {
-                key = if self.is_by_place { first.order() } else { key };
+                key = if self.is_ordered { first.order() } else { key };
                 if bound.is_some_and(|bound| bound < key) {
                     break;
                 }
@@ -157,7 +157,7 @@ impl BlockCursor {
 
     /// Reads more entries for the first source, and for some behind it that have none, in two gets.
     fn read(&mut self) -> Result<()> {
-        let waiting = if self.is_by_place { self.queue.len() } else { self.queue.len().min(SOURCES_MAX) };
+        let waiting = if self.is_ordered { self.queue.len() } else { self.queue.len().min(SOURCES_MAX) };
         let quota = (ENTRIES_MAX / waiting.max(1)).max(ENTRIES_MIN).min(64 * self.appetite);
         let window = self.appetite.min(SOURCES_MAX);
         self.appetite = (self.appetite * 2).min(SOURCES_MAX);
