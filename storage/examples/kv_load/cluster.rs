@@ -11,7 +11,7 @@ use std::{
 
 use genomdb_storage::{Admin, RangeId, placement::Status};
 
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(600);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// Three processes; they end with it.
@@ -113,11 +113,14 @@ impl Cluster {
         let begin = Instant::now();
         let mut quiet = 0;
         while quiet < 10 {
+            let asked = Instant::now();
             let status = admin.status();
-            assert!(begin.elapsed() < SETTLE_TIMEOUT, "the cluster does not settle: {status:?}");
+            let summary = status.as_ref().map(|status| (status.under_replicated, &status.operators));
+            assert!(begin.elapsed() < SETTLE_TIMEOUT, "the cluster does not settle: {summary:?}");
             let settled = status.is_ok_and(|status| is_settled(&status));
             quiet = if settled { quiet + 1 } else { 0 };
-            thread::sleep(LOOK_EVERY);
+            // The status of many ranges is work for the nodes.
+            thread::sleep(LOOK_EVERY + asked.elapsed() * 10);
         }
     }
 

@@ -74,12 +74,16 @@ fn split(cluster: &Cluster, admin: &Admin, ranges: usize) -> usize {
     // A child is led by the leader of its parent, so the leaders are spread first.
     cluster.settle();
     let parents = user_ranges(&admin.status().unwrap());
-    let mut left = vec![ranges.div_ceil(lanes) - 1; lanes];
-    while left.iter().any(|left| *left > 0) {
-        for (lane, left) in left.iter_mut().enumerate().filter(|(_, left)| **left > 0) {
-            *left -= usize::from(admin.split(parents[lane], key(lane, *left)).is_ok());
+    // A split that was taken may be given up, so the ranges are counted.
+    let (mut made, mut next) = (lanes, vec![999_999; lanes]);
+    while made < ranges {
+        for _ in 0..(ranges - made).div_ceil(lanes).min(10) {
+            for (lane, next) in next.iter_mut().enumerate() {
+                *next -= usize::from(admin.split(parents[lane], key(lane, *next)).is_ok());
+            }
+            thread::sleep(Duration::from_millis(250));
         }
-        thread::sleep(Duration::from_millis(250));
+        made = admin.status().map_or(made, |status| user_ranges(&status).len());
     }
     cluster.settle();
     user_ranges(&admin.status().unwrap()).len()

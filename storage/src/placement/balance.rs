@@ -17,6 +17,8 @@ use crate::{
 
 /// Operations each second by which two nodes must differ before load moves.
 const HOT_MIN: u64 = 1_000;
+/// The most ranges of a cluster in which the leaders of sleeping ones are evened out too.
+const WOKEN_RANGES_MAX: usize = 500;
 
 impl Driver {
     /// Starts tasks that make the nodes more even, as far as the limits allow.
@@ -77,11 +79,24 @@ impl Driver {
     /// back.
     fn move_leaders(&self, now: Timestamp) -> Vec<(RangeId, Task)> {
         let loads = self.loads();
-        let leaders = |node: &NodeId| loads.get(node).map_or(0, |load| load.leaders);
+        let mut led: BTreeMap<NodeId, usize> =
+            loads.iter().map(|(node, load)| (*node, load.leaders)).collect();
+        // A leader that sleeps is no load. Where ranges are many, waking them for evenness would take hours.
+        let is_left_out =
+            |range: &RangeMemory| range.is_asleep && self.memory.ranges.len() > WOKEN_RANGES_MAX;
+        for (id, range) in &self.memory.ranges {
+            if is_left_out(range) && !self.operators.contains_key(id) {
+                led.entry(range.leader).and_modify(|count| *count = count.saturating_sub(1));
+            }
+        }
+        let leaders = |node: &NodeId| led.get(node).copied().unwrap_or(0);
         let mut edges = BTreeMap::<NodeId, BTreeMap<NodeId, RangeId>>::new();
-        for (id, range) in self.idle_ranges(Reason::Leaders, now) {
+        for (id, range) in
+            self.idle_ranges(Reason::Leaders, now).into_iter().filter(|(_, range)| !is_left_out(range))
+        {
+            // The last range wins: moving the first one would replace this driver.
             for heir in self.heirs(range, now) {
-                edges.entry(range.leader).or_default().entry(heir).or_insert(id);
+                edges.entry(range.leader).or_default().insert(heir, id);
             }
         }
         let mut nodes = self.balanced(now);
