@@ -1,4 +1,4 @@
-//! A full disk under backup, restore, archive and VACUUM: a clear error, nothing lost, and a rerun completes.
+//! A full disk under backup, restore, archive and VACUUM: a clear message, nothing lost, and a rerun completes.
 
 use genomdb_test_support::SmallDisk;
 
@@ -42,9 +42,10 @@ fn restore_and_vacuum_continue_when_the_data_directory_has_space() {
     assert!(std::fs::write(&filler, vec![0; 300 << 20]).is_err());
     let file = std::fs::File::options().write(true).open(&filler).unwrap();
     file.set_len(file.metadata().unwrap().len() - (20 << 20)).unwrap();
-    restored.fails(&["query", "VACUUM"], "full");
+    let said = restored.sql("VACUUM");
+    assert!(said.contains("node 1 may still hold dropped data") && said.contains("is full"), "{said}");
     assert_eq!(restored.rows(checksum), database.rows(checksum));
     file.set_len(0).unwrap();
-    restored.sql("VACUUM");
+    assert_eq!(restored.sql("VACUUM").matches("warning").count(), 0);
     assert_eq!(restored.rows(checksum), database.rows(checksum));
 }
