@@ -32,7 +32,7 @@ enum ClusterError {
     #[error(transparent)]
     Storage(#[from] StorageError),
     /// The cluster did not reach the awaited state in time.
-    #[error("timed out after {} s: {what}", limit.as_secs())]
+    #[error("timed out after {} s of waiting until {what}", limit.as_secs())]
     NotInTime { what: String, limit: Duration },
     /// Replicas of a range have different contents.
     #[error(

@@ -88,7 +88,7 @@ pub(super) fn ranges(status: &Status) -> String {
 pub(super) fn checks(checked: &[(RangeId, Vec<ReplicaChecksum>)]) -> String {
     let mut rows = vec![row(["range", "node", "checksum", ""])];
     for (range, replicas) in checked {
-        let verdict = if report::are_equal(replicas) { "" } else { "DIFFERS" };
+        let verdict = if super::differ(replicas) { "DIFFERS" } else { "" };
         rows.extend(replicas.iter().map(|replica| {
             [
                 range.to_string(),
