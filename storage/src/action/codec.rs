@@ -29,6 +29,10 @@ use crate::{
 const FORMAT: u8 = 1;
 /// Tag of [`Action::Verify`].
 const VERIFY: u8 = 8;
+/// Tags of the steps of a merge.
+const EXPECT: u8 = 9;
+const FREEZE: u8 = 10;
+const MERGE: u8 = 11;
 
 impl Proposal {
     /// Encodes the proposal, in one piece.
@@ -48,9 +52,7 @@ impl Proposal {
 
     /// Writes the leader's time into an encoded proposal; bytes that are too short for one stay as they are.
     pub(crate) fn stamp(bytes: Bytes, now: Timestamp) -> Bytes {
-        const WITHOUT_SESSION: usize = 10;
-        const WITH_SESSION: usize = 26;
-        let at = if bytes.get(WITHOUT_SESSION - 1) == Some(&1) { WITH_SESSION } else { WITHOUT_SESSION };
+        let at = time_offset(&bytes);
         let mut bytes = bytes.try_into_mut().unwrap_or_else(|bytes| BytesMut::from(bytes.as_ref()));
         if let Some(place) = bytes.get_mut(at..at + size_of::<u64>()) {
             place.copy_from_slice(&now.0.to_le_bytes());
@@ -63,6 +65,11 @@ impl Proposal {
         /// The length of an encoded [`Action::Verify`], which has no session.
         const VERIFY_BYTES: usize = 19;
         bytes.len() == VERIFY_BYTES && bytes.last() == Some(&VERIFY)
+    }
+
+    /// Whether an encoded proposal is a step of a merge, which is no load on its range.
+    pub(crate) fn is_merge_step(bytes: &[u8]) -> bool {
+        bytes.get(time_offset(bytes) + size_of::<u64>()).is_some_and(|tag| (EXPECT..=MERGE).contains(tag))
     }
 
     /// Decodes a proposal; its keys and values share the memory of `bytes`.
@@ -85,6 +92,13 @@ impl Proposal {
         let action = take_action(&mut rest)?;
         fields::finish(&rest, Self { version, session, now, action })
     }
+}
+
+/// Returns the offset of the time in an encoded proposal; the tag follows it.
+fn time_offset(bytes: &[u8]) -> usize {
+    const WITHOUT_SESSION: usize = 10;
+    const WITH_SESSION: usize = 26;
+    if bytes.get(WITHOUT_SESSION - 1) == Some(&1) { WITH_SESSION } else { WITHOUT_SESSION }
 }
 
 fn put_action(out: &mut BytesMut, action: &Action) {
@@ -125,13 +139,13 @@ fn put_action(out: &mut BytesMut, action: &Action) {
         }
         Action::Verify => out.put_u8(VERIFY),
         Action::Expect { at, right } => {
-            out.put_u8(9);
+            out.put_u8(EXPECT);
             put_bytes(out, at);
             out.put_u64_le(right.0);
         }
-        Action::Freeze => out.put_u8(10),
+        Action::Freeze => out.put_u8(FREEZE),
         Action::Merge(FrozenRange { descriptor, expects, last_change, rows }) => {
-            out.put_u8(11);
+            out.put_u8(MERGE);
             put_descriptor(out, descriptor);
             out.put_u64_le(expects.map_or(0, |range| range.0));
             out.put_u64_le(*last_change);
@@ -172,9 +186,9 @@ fn take_action(rest: &mut Bytes) -> Result<Action, Reason> {
         }
         7 => Action::Split { at: take_bytes(rest)?, child: RangeId(take_u64(rest)?) },
         VERIFY => Action::Verify,
-        9 => Action::Expect { at: take_bytes(rest)?, right: RangeId(take_u64(rest)?) },
-        10 => Action::Freeze,
-        11 => Action::Merge(FrozenRange {
+        EXPECT => Action::Expect { at: take_bytes(rest)?, right: RangeId(take_u64(rest)?) },
+        FREEZE => Action::Freeze,
+        MERGE => Action::Merge(FrozenRange {
             descriptor: take_descriptor(rest)?,
             expects: Some(RangeId(take_u64(rest)?)).filter(|range| range.0 > 0),
             last_change: take_u64(rest)?,
@@ -406,6 +420,8 @@ mod tests {
     proptest! {
         #[test]
         fn decode_inverts_encode(proposal in proposal(), response in response()) {
+            let is_merge_step = matches!(proposal.action, Action::Expect { .. } | Action::Freeze | Action::Merge(_));
+            prop_assert_eq!(Proposal::is_merge_step(&proposal.encode()), is_merge_step);
             prop_assert_eq!(Proposal::decode(proposal.encode()), Ok(proposal));
             prop_assert_eq!(Response::decode(response.encode()), Ok(response));
         }

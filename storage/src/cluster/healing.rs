@@ -31,8 +31,8 @@ const SCRUB_PERIOD: Duration = Duration::from_hours(7 * 24);
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 /// The message to the operator of a node that may not.
 const NEEDED: &str = "\
-    damaged, but nothing is given up, as the cluster needs what this node has: start the nodes that are \
-    down; if none is, save what can still be read";
+    damaged; the repair waits until the cluster can do without the damaged data. If that lasts, start the nodes \
+    that are down; if none is, save what can still be read";
 
 /// Watches a node for damage.
 #[derive(Debug)]
@@ -123,7 +123,7 @@ impl Repair {
             }
             Self::Node => {
                 let kept = SetAside::begin(folder.path(), clock.wall(), disk.as_ref())?.target(folder.path());
-                tracing::error!(%damage, kept = %kept.display(), "damaged: the node starts again, without a replica");
+                tracing::error!(%damage, kept = %kept.display(), "damaged: the node starts again, and gets all its replicas anew");
             }
         }
         Ok(folder)

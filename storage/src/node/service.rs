@@ -200,7 +200,7 @@ impl Node {
             let reason = format!("a write of {bytes} bytes; node {} takes {bytes_max}", self.id());
             return Err(Failure::Invalid(reason));
         }
-        group.load.writes.fetch_add(1, Ordering::Relaxed);
+        group.load.writes.fetch_add(u64::from(!Proposal::is_merge_step(&proposal)), Ordering::Relaxed);
         if self.shared.log.full().is_some() {
             // There may be space by now.
             self.shared.log.retried().await;

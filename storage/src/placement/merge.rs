@@ -83,7 +83,8 @@ impl Driver {
         let is_in_the_way = |operator: &Operator| {
             operator.reason <= Reason::Domains || operator.task == Task::Merge { into: id }
         };
-        let fits = left.report.bytes.saturating_add(right.report.bytes) <= settings.range_bytes_max / 4 * 3;
+        let fits = right.report.bytes == 0
+            || left.report.bytes.saturating_add(right.report.bytes) <= settings.range_bytes_max / 4 * 3;
         (fits && is_past(left.calm_since) && !self.operators.values().any(is_in_the_way))
             .then_some(Task::Merge { into: left.report.descriptor.id })
     }

@@ -107,7 +107,7 @@ impl Connection {
         })
     }
 
-    /// Sends a snapshot and waits until it is installed.
+    /// Sends a snapshot and waits until it is installed, unless the replica has its last entry.
     async fn send_snapshot(
         &self,
         vote: RaftVote,
@@ -121,6 +121,17 @@ impl Connection {
         let Some(applied) = meta.last_log_id.as_ref().map(from_raft_log_id) else {
             return Err(StreamingError::Closed(ReplicationClosed::new("a snapshot of nothing")));
         };
+        // A leader that wakes with an empty log has no entry to probe with, and takes every follower for far behind.
+        let last = meta.last_log_id;
+        let request =
+            AppendEntriesRequest { vote, prev_log_id: last, entries: Vec::new(), leader_commit: last };
+        match self.call(Lane::Raft, &RaftRequest::Append { confirmed: None, request }, timeout).await? {
+            RaftReply::Append(AppendEntriesResponse::Success) => return Ok(SnapshotResponse::new(vote)),
+            RaftReply::Append(AppendEntriesResponse::HigherVote(higher)) => {
+                return Ok(SnapshotResponse::new(higher));
+            }
+            _ => {}
+        }
         let meta = SnapshotMeta {
             applied,
             membership_id: meta.last_membership.log_id().as_ref().map(from_raft_log_id),

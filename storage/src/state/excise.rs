@@ -5,6 +5,7 @@
 //! repaired here.
 
 use std::{
+    cmp::Ordering,
     collections::{BTreeMap, BTreeSet},
     panic::{AssertUnwindSafe, catch_unwind},
     path::Path,
@@ -35,8 +36,8 @@ use crate::{
 const LEAVES_MAX: usize = 64;
 /// The bytes that are searched beyond the range in which a read failed: it may have gone on to later ranges.
 const BEYOND_BYTES: usize = 16 << 20;
-/// The most lookups in the search for a key of one leaf.
-const LOOKUPS_MAX: usize = 4096;
+/// The longest key that a store can have.
+const KEY_BYTES_MAX: usize = 32 << 10;
 
 /// The damaged leaves of a state file, and the ranges that are lost with them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -153,12 +154,10 @@ struct Tree<'p> {
     patches: &'p Mutex<Patches>,
 }
 
-/// Damaged pages that follow each other, between two keys.
+/// Damaged pages that follow each other, and a key before them or in the first.
 struct Gap {
     after: Key,
     pages: Vec<u64>,
-    /// `None` at the end of the table.
-    before: Option<Key>,
 }
 
 type Damaged = (BTreeMap<u64, Key>, Vec<RangeDescriptor>);
@@ -202,16 +201,16 @@ impl Tree<'_> {
             }
             let key = Key::copy_from_slice(key.value());
             beyond += if keys.contains(&key) { 0 } else { key.len() + value.value().len() };
-            let after = last.replace(key.clone()).unwrap_or_else(|| keys.start.clone());
+            let after = last.replace(key).unwrap_or_else(|| keys.start.clone());
             if !pages.is_empty() {
-                gaps.push(Gap { after, pages: std::mem::take(&mut pages), before: Some(key) });
+                gaps.push(Gap { after, pages: std::mem::take(&mut pages) });
             }
             if beyond > BEYOND_BYTES {
                 break;
             }
         }
         if !pages.is_empty() {
-            gaps.push(Gap { after: last.clone().unwrap_or_else(|| keys.start.clone()), pages, before: None });
+            gaps.push(Gap { after: last.clone().unwrap_or_else(|| keys.start.clone()), pages });
         }
         Ok((gaps, last))
     }
@@ -227,20 +226,40 @@ impl Tree<'_> {
         Ok(self.path(key)?.pop())
     }
 
-    /// Searches by bisection for a key that belongs to the page at this place of a gap.
+    /// Searches for a key that belongs to the page at this place of a gap.
+    ///
+    /// Byte by byte, it builds the greatest key that belongs to an earlier leaf; with a zero after it, that is the first
+    /// key of the page. Most searches meet the page sooner.
     fn key_in(&self, gap: &Gap, place: usize) -> Result<Option<Key>, Fault> {
-        let mut low = gap.after.clone();
-        let mut high = gap.before.clone().unwrap_or_else(|| Key::from_static(&UNPLACED));
-        let (first, mut key) = (self.leaf(&low)?, low.clone());
-        for _ in 0..LOOKUPS_MAX {
-            let leaf = self.leaf(&key)?;
-            match gap.pages.iter().position(|page| Some(*page) == leaf) {
-                Some(found) if found == place => return Ok(Some(key)),
-                Some(found) if found < place => low = key,
-                None if leaf == first => low = key,
-                _ => high = key,
+        let first = self.leaf(&gap.after)?;
+        let compare = |key: &[u8]| -> Result<Ordering, Fault> {
+            if key < gap.after.as_ref() {
+                return Ok(Ordering::Less);
             }
-            key = midpoint(&low, &high);
+            let leaf = self.leaf(key)?;
+            Ok(match gap.pages.iter().position(|page| Some(*page) == leaf) {
+                Some(found) => found.cmp(&place),
+                None if leaf == first => Ordering::Less,
+                None => Ordering::Greater,
+            })
+        };
+        if compare(&gap.after)? == Ordering::Equal {
+            return Ok(Some(gap.after.clone()));
+        }
+        let mut earlier = Vec::new();
+        while earlier.len() <= KEY_BYTES_MAX {
+            let (mut low, mut high) = (0_u16, 256);
+            while low < high {
+                let byte = low.midpoint(high);
+                let key = [earlier.as_slice(), &[byte as u8]].concat();
+                match compare(&key)? {
+                    Ordering::Less => low = byte + 1,
+                    Ordering::Equal => return Ok(Some(key.into())),
+                    Ordering::Greater => high = byte,
+                }
+            }
+            let Some(byte) = low.checked_sub(1) else { break };
+            earlier.push(byte as u8);
         }
         Ok(None)
     }
@@ -268,18 +287,4 @@ impl Tree<'_> {
         }
         Ok(found)
     }
-}
-
-/// Returns the mean of two keys, read as fractions in base 256.
-fn midpoint(low: &[u8], high: &[u8]) -> Key {
-    let digit = |key: &[u8], place: usize| u16::from(key.get(place).copied().unwrap_or(0));
-    let (mut mean, mut carry) = (vec![0_u8; low.len().max(high.len()) + 1], 0);
-    for (place, sum) in mean.iter_mut().enumerate().rev() {
-        [carry, *sum] = (digit(low, place) + digit(high, place) + u16::from(carry)).to_be_bytes();
-    }
-    for sum in &mut mean {
-        (carry, *sum) = (*sum & 1, carry << 7 | *sum >> 1);
-    }
-    while mean.pop_if(|digit| *digit == 0).is_some() {}
-    mean.into()
 }

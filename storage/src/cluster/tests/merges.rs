@@ -67,6 +67,8 @@ fn a_watcher_sees_each_change_once_or_is_told_that_it_missed_some() {
     fill(&storage, 6..7);
     let mut positions = storage.block_on(storage.watch_from_now(KeyRange::all())).unwrap();
     merge(&cluster, right);
+    // The client learns of the merge, and does not cut the span.
+    storage.scan_blocking(&KeyRange::all(), ScanLimit::default()).unwrap();
     let mut batch = WriteBatch::new();
     batch.delete_range(KeyRange::new(key(1), key(9))).put(key(2), "a").put(key(8), "b");
     storage.write_blocking(batch).unwrap();

@@ -36,6 +36,22 @@ fn a_range_that_sleeps_is_healthy_and_wakes_without_a_write() {
 }
 
 #[test]
+fn a_range_whose_log_is_empty_wakes_without_a_snapshot() {
+    let cluster = Cluster::start();
+    let storage = cluster.node(1).storage();
+    fill(&storage, 0..KEYS);
+    storage.block_on(storage.vacuum()).unwrap();
+    wait_asleep(&cluster, &[1, 2, 3]);
+    let incoming =
+        |number| std::fs::metadata(cluster.path(number).join("incoming")).unwrap().modified().unwrap();
+    let before = [1, 2, 3].map(incoming);
+    read_all(&storage, KEYS).unwrap();
+    fill(&storage, KEYS..KEYS + 1);
+    cluster.wait_healthy();
+    assert_eq!([1, 2, 3].map(incoming), before);
+}
+
+#[test]
 fn the_driver_wakes_ranges_when_a_node_goes_and_comes_back() {
     let mut cluster = Cluster::start();
     cluster.split([3, 6, 9]);

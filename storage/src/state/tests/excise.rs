@@ -5,16 +5,19 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::{disk::Disk, state::Excision};
 
+/// The first byte of an inner page.
+const BRANCH: u8 = 2;
 const KEYS: u64 = 240;
 const KEYS_OF_A_RANGE: u64 = 30;
 
+/// As those of blocks, keys end in zeros, or differ only in their last byte.
 fn key(number: u64) -> Key {
-    format!("a long common prefix {number:05}").into()
+    [b"a long common prefix".as_slice(), &[number as u8 / 2, 0, 0, number as u8 % 2]].concat().into()
 }
 
 /// Most values share their leaf with others, also across ranges; some fill several pages.
 fn value(number: u64) -> Value {
-    vec![number as u8; if number.is_multiple_of(17) { 9000 } else { 500 }].into()
+    vec![number as u8; if number % 17 < 3 { 9000 } else { 500 }].into()
 }
 
 fn range_of(number: u64) -> RangeId {
@@ -45,7 +48,11 @@ fn damage_and_repair(filled: &SimulatedDisk, pages: &[u64]) -> Option<usize> {
     let disk: Arc<dyn Disk> = Arc::new(simulated.clone());
     let store = Store::open(PATH.into(), Arc::clone(&disk), 1 << 20).ok()??;
     let first = (0..KEYS).find(|number| read(&store, *number).is_err())?;
-    let loss = Excision::plan(path, &disk, &store.damage_near()?, &BTreeMap::new())?;
+    let loss = Excision::plan(path, &disk, &store.damage_near()?, &BTreeMap::new());
+    let mut kind = [0];
+    filled.open(path, false).unwrap().read_exact_at(&mut kind, pages[0] * 4096).unwrap();
+    assert!(loss.is_some() || pages.len() > 1 || kind == [BRANCH], "page {pages:?}");
+    let loss = loss?;
     Excision::carry_out(path, &disk, &loss).unwrap();
     let store = open(&simulated.after_power_cut(first));
     for range in loss.ranges.keys() {
