@@ -29,7 +29,7 @@ const IDS_RESERVED: u64 = 64;
 pub struct Change {
     /// Number of the change, for [`Driver::saved`](super::Driver::saved).
     pub number: u64,
-    /// The transaction to run in [`Space::Placement`](crate::Space::Placement), in range 1. If its condition
+    /// The transaction to run in [`Space::Placement`], in range 1. If its condition
     /// fails, another driver runs: this driver must be dropped, or loaded anew if range 1 is led here.
     pub transaction: Transaction,
 }
