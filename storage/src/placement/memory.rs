@@ -234,7 +234,7 @@ impl Memory {
         let calm_since =
             known.filter(|known| !is_split(known) && !is_loaded(4)).map_or(now, |known| known.calm_since);
         let written = known.filter(|_| report.writes_per_second == 0).map_or(now, |known| known.written);
-        let same_term = self.ranges.get(&id).filter(|memory| memory.report.term == report.term);
+        let same_term = known.filter(|memory| memory.report.term == report.term);
         let led_since = same_term.map_or(now, |memory| memory.led_since);
         self.ranges.insert(
             id,
