@@ -279,7 +279,7 @@ impl Client {
         let (space, id) = (route.descriptor.space, route.descriptor.id);
         let found = self.locate(space, &route.descriptor.keys.start, patience).await?;
         if found.descriptor.has_absorbed(&route.descriptor) {
-            // It has the sessions of the absorbed range, and refuses the old version of a request that they lack.
+            // The absorbing range has the sessions of both, and refuses the old version of a request that they lack.
             return Ok(found);
         }
         // A retry must go to the range of the first attempt, under the same version; a range that has shrunk

@@ -75,7 +75,7 @@ pub(crate) enum Repair {
     Node,
 }
 
-/// What is known about the damage of a running node.
+/// The planned repair of a running node that is damaged.
 #[derive(Debug, Default)]
 pub(crate) struct Diagnosis {
     repair: Option<Repair>,

@@ -43,7 +43,7 @@ pub(crate) struct Reporter {
     pub(super) peers: Arc<PeersFile>,
 }
 
-/// What the placement driver knows of this node.
+/// The base of this node's next update to the placement driver.
 #[derive(Default)]
 struct Told {
     /// The sequence number of the last update that it has taken.

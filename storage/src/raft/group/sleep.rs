@@ -40,7 +40,7 @@ pub(super) struct Activity {
     /// The last message of another replica.
     heard: Mutex<Instant>,
     users: AtomicUsize,
-    /// What the replica knew as the leader when it fell asleep.
+    /// The leader's state from before its sleep, if this replica led.
     lead: Option<Lead>,
 }
 
