@@ -191,10 +191,7 @@ pub(super) fn clear_rows(
 ) -> Result<bool, Fault> {
     let keys = &range.keys;
     if let Some(end) = piece_end(tables, keys)? {
-        tables.data.retain_in::<&[u8], _>(
-            KeyRange { start: keys.start.clone(), end: Some(end) }.bounds(),
-            |_, _| false,
-        )?;
+        tables.remove_values(&KeyRange { start: keys.start.clone(), end: Some(end) })?;
         return Ok(false);
     }
     let elements = element_bounds(keys);

@@ -52,10 +52,63 @@ impl SpaceTables<'_> {
     /// Removes a value.
     pub(super) fn remove_value(&mut self, key: &[u8]) -> Result<(), Fault> {
         self.set_expiry(key, None)?;
+        if self.rebuild_without((Bound::Included(key), Bound::Included(key)))? {
+            return Ok(());
+        }
         if let Some(before) = self.data.remove(key)? {
             self.data_growth -= (key.len() + before.value().len()) as i64;
         }
         Ok(())
+    }
+
+    /// Removes the values of a span, without their expiries.
+    pub(super) fn remove_values(&mut self, keys: &KeyRange) -> Result<(), Fault> {
+        if !self.rebuild_without(keys.bounds())? {
+            self.retain_none(keys.bounds())?;
+        }
+        Ok(())
+    }
+
+    fn retain_none(&mut self, keys: Span<&[u8]>) -> Result<(), Fault> {
+        let growth = &mut self.data_growth;
+        Ok(self.data.retain_in::<&[u8], _>(keys, |key, value| {
+            *growth -= (key.len() + value.len()) as i64;
+            false
+        })?)
+    }
+
+    /// If hardly any values are outside `keys`, empties the table, inserts them again, and returns true.
+    ///
+    /// redb still counts the keys of a leaf that a repair has cut out. It asserts on its count when a removal leaves
+    /// less than a third of a page in the whole table, but starts from zero when the table is emptied.
+    fn rebuild_without(&mut self, (start, end): Span<&[u8]>) -> Result<bool, Fault> {
+        const REST_BYTES_MAX: usize = 4096 / 3;
+        /// The two offsets that a leaf has for each entry.
+        const ENTRY_BYTES: usize = 8;
+        let beyond = |bound| match bound {
+            Bound::Included(key) => Some(Bound::Excluded(key)),
+            Bound::Excluded(key) => Some(Bound::Included(key)),
+            Bound::Unbounded => None,
+        };
+        let after = beyond(end).map(|from| self.data.range::<&[u8]>((from, Bound::Unbounded))).transpose()?;
+        let before = beyond(start).map(|to| self.data.range::<&[u8]>((Bound::Unbounded, to))).transpose()?;
+        let (mut rest, mut bytes) = (Vec::new(), 0);
+        for row in after.into_iter().flatten().chain(before.into_iter().flatten().rev()) {
+            let (key, value) = row?;
+            bytes += key.value().len() + value.value().len() + ENTRY_BYTES;
+            if bytes > REST_BYTES_MAX {
+                return Ok(false);
+            }
+            rest.push((key, value));
+        }
+        let rest: Vec<_> =
+            rest.into_iter().map(|(key, value)| (key.value().to_vec(), value.value().to_vec())).collect();
+        self.retain_none((Bound::Unbounded, Bound::Unbounded))?;
+        for (key, value) in rest {
+            self.data.insert(key.as_slice(), value.as_slice())?;
+            self.data_growth += (key.len() + value.len()) as i64;
+        }
+        Ok(true)
     }
 
     /// Removes a deque.
@@ -71,11 +124,7 @@ impl SpaceTables<'_> {
         if keys.is_empty() {
             return Ok(());
         }
-        let growth = &mut self.data_growth;
-        self.data.retain_in::<&[u8], _>(keys.bounds(), |key, value| {
-            *growth -= (key.len() + value.len()) as i64;
-            false
-        })?;
+        self.remove_values(keys)?;
         if !self.expiries.is_empty()? {
             let mut queued = Vec::new();
             self.expiries.retain_in::<&[u8], _>(keys.bounds(), |key, until| {

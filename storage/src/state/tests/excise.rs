@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::{disk::Disk, state::Excision};
+use crate::{
+    disk::Disk,
+    state::{Excision, Loss},
+};
 
 /// The first byte of an inner page.
 const BRANCH: u8 = 2;
@@ -64,7 +67,26 @@ fn damage_and_repair(filled: &SimulatedDisk, pages: &[u64]) -> Option<usize> {
         let expected = (!loss.ranges.contains_key(&range_of(number))).then(|| value(number));
         assert_eq!(read(&store, number).unwrap(), expected, "key {number}, pages {pages:?}");
     }
+    shrink(store, &loss, first);
     Some(loss.ranges.len())
+}
+
+/// Removes all values but one, by spans or by keys: redb checks its count of keys only in a table of one leaf.
+fn shrink(store: Store, loss: &Loss, seed: u64) {
+    let bench = Bench { store, now: 0 };
+    let numbers: Vec<u64> =
+        (0..KEYS).filter(|number| !loss.ranges.contains_key(&range_of(*number))).collect();
+    let last = numbers[numbers.len() - 1];
+    for of_range in numbers[..numbers.len() - 1].chunks(KEYS_OF_A_RANGE as usize) {
+        let (first, end) = (of_range[0], of_range[of_range.len() - 1]);
+        let operations: Vec<_> = match seed % 2 {
+            0 => of_range.iter().map(|number| Operation::Delete(key(*number))).collect(),
+            _ => vec![Operation::DeleteRange(KeyRange::new(key(first), key(end + 1)))],
+        };
+        bench.send(range_of(first), None, Action::Transact(transaction([], operations)));
+    }
+    assert_eq!(read(&bench.store, last).unwrap(), Some(value(last)));
+    assert_eq!(bench.store.view().unwrap().keys(Space::User).unwrap(), 1);
 }
 
 /// HEAL-4: a range that stays has all its keys.
