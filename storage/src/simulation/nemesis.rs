@@ -16,12 +16,13 @@ pub(super) struct Nemesis {
     world: Arc<World>,
     /// Tasks that end the faults which are still going on.
     tasks: Vec<<Runtime as AsyncRuntime>::JoinHandle<()>>,
-    lost_disk: bool,
+    /// Whether a disk may still be lost or damaged.
+    may_lose_data: bool,
 }
 
 impl Nemesis {
     pub(super) const fn new(world: Arc<World>) -> Self {
-        Self { world, tasks: Vec::new(), lost_disk: false }
+        Self { world, tasks: Vec::new(), may_lose_data: true }
     }
 
     /// Causes faults for a while, and returns when the last one is over.
@@ -157,10 +158,10 @@ impl Nemesis {
     /// disks lost, data is lost.
     fn lose_disk(&mut self) -> bool {
         let node = self.any_node();
-        if self.lost_disk || !self.may_die(node) || !self.world.every_range_is_whole() {
+        if !self.may_lose_data || !self.may_die(node) || !self.world.every_range_is_whole() {
             return false;
         }
-        self.lost_disk = true;
+        self.may_lose_data = false;
         let (world, down) = (Arc::clone(&self.world), self.time(50, 4000));
         let Some(machine) = world.machine(node).cloned() else { return false };
         machine.die(Death::LostDisk);
@@ -175,10 +176,10 @@ impl Nemesis {
     /// Damages a value on one node, under the same conditions as [`Self::lose_disk`].
     fn damage(&mut self) -> bool {
         let (node, key) = (self.any_node(), self.world.draw(|random| ballast::KEYS.choose(random).copied()));
-        if self.lost_disk || !self.may_die(node) || !self.world.every_range_is_whole() {
+        if !self.may_lose_data || !self.may_die(node) || !self.world.every_range_is_whole() {
             return false;
         }
-        self.lost_disk = true;
+        self.may_lose_data = false;
         let (world, Some(key)) = (Arc::clone(&self.world), key) else { return false };
         let Some(machine) = world.machine(node).cloned() else { return false };
         machine.set_damaged(true);

@@ -101,6 +101,13 @@ impl Nemesis {
     }
 
     pub(super) fn drain(&mut self) -> bool {
+        if self.world.options.nodes <= 3 {
+            if !self.all_are_well() {
+                return false;
+            }
+            // The two voters that remain must both keep their data, and the order may arrive at any later time.
+            self.may_lose_data = false;
+        }
         let (node, until) = (self.any_node(), self.time(1000, 6000));
         let world = Arc::clone(&self.world);
         let others = world.draw(|random| random.random_range(0..3_u32));
