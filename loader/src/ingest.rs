@@ -3,6 +3,7 @@
 mod compact;
 mod cut;
 mod publish;
+mod small;
 
 use arrow_array::RecordBatch;
 use arrow_schema::SchemaRef;
@@ -14,7 +15,7 @@ use genomdb_layout::{
     key::{Key, SourceId, TableId},
     rows::{Zone, check_schema, index_to_bytes},
 };
-use genomdb_storage::{Storage, Transaction};
+use genomdb_storage::{Storage, Transaction, WriteBatch};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::{
@@ -117,7 +118,11 @@ pub fn ingest(
     cancel: &CancelToken,
 ) -> Result<IngestReport, LoadError> {
     leftovers::tidy(storage);
-    let rows = write(storage, request, next, cancel)?;
+    let mut head = small::Head::read(storage, request, next)?;
+    if let Some(report) = head.ingest(storage, request, cancel)? {
+        return Ok(report);
+    }
+    let rows = write(storage, request, &mut || head.next_or(next), cancel)?;
     let report = cancel.check().and_then(|()| rows.publish(request.name.as_deref(), None, None));
     if let Err(error) = &report {
         rows.undo(error);
@@ -238,6 +243,8 @@ struct Written {
     checksum: u128,
     index_bytes: usize,
     journal_parts: u32,
+    /// The values that were not written yet, but go with the change of the catalog.
+    pending: WriteBatch,
 }
 
 impl<'a> Job<'a> {
@@ -260,21 +267,32 @@ impl<'a> Job<'a> {
         let config = self.request.config.clone().bounded();
         let ids = (self.reservation.table, self.reservation.source);
         write_source(self.storage, ids, &config, |writer| {
-            let mut writer = BlockWriter::new(&self.reservation, writer.archiving(self.storage)?);
-            let mut cutter = RowCutter::new(self.schema.clone(), config.chunk_bytes);
-            while let Some(batch) = next()? {
-                cancel.check()?;
-                let fitting = crate::columns::fit(&batch, &self.schema);
-                let fitting = fitting.map_err(|mismatch| self.request.columns(mismatch))?;
-                cutter.push(fitting, &mut |block| writer.push(block))?;
-                if writer.writer.has_failed() {
-                    // The writer that failed has set the error.
-                    return Ok(Written::default());
-                }
-            }
-            cutter.finish(&mut |block| writer.push(block))?;
-            Ok(writer.finish())
+            self.fill(writer.archiving(self.storage)?, next, cancel)
         })
+    }
+
+    /// Gives all blocks and their index to a writer.
+    fn fill(
+        &self,
+        writer: JournaledWriter<'_>,
+        next: &mut NextRows<'_>,
+        cancel: &CancelToken,
+    ) -> Result<Written, LoadError> {
+        let mut writer = BlockWriter::new(&self.reservation, writer);
+        let mut cutter =
+            RowCutter::new(self.schema.clone(), self.request.config.clone().bounded().chunk_bytes);
+        while let Some(batch) = next()? {
+            cancel.check()?;
+            let fitting = crate::columns::fit(&batch, &self.schema);
+            let fitting = fitting.map_err(|mismatch| self.request.columns(mismatch))?;
+            cutter.push(fitting, &mut |block| writer.push(block))?;
+            if writer.writer.has_failed() {
+                // The writer that failed has set the error.
+                return Ok(Written::default());
+            }
+        }
+        cutter.finish(&mut |block| writer.push(block))?;
+        Ok(writer.finish())
     }
 }
 
@@ -316,6 +334,7 @@ impl<'a> BlockWriter<'a> {
         let (_, journal_parts) = self.writer.finish();
         // Blocks are numbered by a u32.
         let blocks = index.len() as u32;
-        Written { rows: index.rows(), blocks, bytes, checksum: self.checksum, index_bytes, journal_parts }
+        let (rows, checksum, pending) = (index.rows(), self.checksum, WriteBatch::new());
+        Written { rows, blocks, bytes, checksum, index_bytes, journal_parts, pending }
     }
 }

@@ -1,7 +1,5 @@
 //! Writes of a load that name their keys in the journal, so that a crash leaves no unknown keys.
 
-use std::sync::mpsc::SyncSender;
-
 use bytes::Bytes;
 use genomdb_layout::{
     block::EncodedBlock,
@@ -17,7 +15,7 @@ pub(crate) struct JournaledWriter<'a> {
     table: TableId,
     source: SourceId,
     write_bytes: u64,
-    writes: &'a SyncSender<WriteBatch>,
+    writes: &'a dyn Fn(WriteBatch),
     failure: &'a Failure,
     /// The archive that takes the blocks, if any does.
     upload: Option<DirectUpload>,
@@ -32,7 +30,7 @@ impl<'a> JournaledWriter<'a> {
     pub(crate) fn new(
         (table, source): (TableId, SourceId),
         write_bytes: usize,
-        writes: &'a SyncSender<WriteBatch>,
+        writes: &'a dyn Fn(WriteBatch),
         failure: &'a Failure,
     ) -> Self {
         Self {
@@ -98,7 +96,7 @@ impl<'a> JournaledWriter<'a> {
     pub(crate) fn finish(mut self) -> (u64, u32) {
         self.flush();
         match self.upload.take().map(DirectUpload::finish) {
-            Some(Ok(batch)) => self.send(batch),
+            Some(Ok(batch)) => (self.writes)(batch),
             Some(Err(error)) => self.failure.set(error.into()),
             None => {}
         }
@@ -118,11 +116,6 @@ impl<'a> JournaledWriter<'a> {
         batch.put(key.to_bytes(), JournalEntry { prefixes }.to_bytes());
         batch.append(puts);
         self.next_part += 1;
-        self.send(batch);
-    }
-
-    fn send(&self, batch: WriteBatch) {
-        // A closed channel means that a write has failed, and said so.
-        let _sent = self.writes.send(batch);
+        (self.writes)(batch);
     }
 }

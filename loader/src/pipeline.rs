@@ -162,7 +162,8 @@ fn collect(
     config: &Config,
     failure: &Failure,
 ) -> Written {
-    let writer = JournaledWriter::new((target.table, target.source), config.write_bytes, writes, failure);
+    let send = sending(writes);
+    let writer = JournaledWriter::new((target.table, target.source), config.write_bytes, &send, failure);
     let Ok(writer) = writer.archiving(&target.storage).map_err(|error| failure.set(error.into())) else {
         return Written::default();
     };
@@ -202,13 +203,18 @@ pub(crate) fn write_source<T>(
         }
         // From here on only the threads hold the receiver: when they leave, the channel closes.
         drop(writes);
-        fill(JournaledWriter::new(ids, config.write_bytes, &write, failure))
+        fill(JournaledWriter::new(ids, config.write_bytes, &sending(&write), failure))
     });
     match failure.take() {
         Some(Stop::Failed(error)) => Err(error),
         Some(Stop::OutOfOrder) => unreachable!("values have no order to be out of"),
         None => filled,
     }
+}
+
+fn sending(writes: &SyncSender<WriteBatch>) -> impl Fn(WriteBatch) {
+    // A closed channel means that a write has failed, and said so.
+    |batch| drop(writes.send(batch))
 }
 
 /// Writes the batches of a channel until it closes or anything fails.

@@ -31,6 +31,11 @@ fn is_mergeable(source: &SourceSummary) -> bool {
         && source.name.strip_prefix("ingest-").is_some_and(is_own)
 }
 
+/// Whether a source is the result of a merge.
+pub(super) fn is_merged(source: &SourceSummary) -> bool {
+    source.name.starts_with("ingest-") && source.name.contains("..")
+}
+
 /// Returns the first sources of a table that are worth merging.
 pub fn small_sources(table: &TableEntry) -> Option<&[SourceSummary]> {
     let mut runs = table.sources.split(|source| !is_mergeable(source));

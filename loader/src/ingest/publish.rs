@@ -5,9 +5,9 @@ use genomdb_layout::{
     index::IndexSummary,
     key::SourceId,
 };
-use genomdb_storage::Transaction;
+use genomdb_storage::{StorageError, Transaction};
 
-use super::{IngestMode, Job, Unpublished, Written};
+use super::{IngestMode, Job, Unpublished, Written, compact::is_merged};
 use crate::{
     Garbage, LoadError,
     catalog::{change_together, settled, source_numbered},
@@ -37,7 +37,16 @@ pub(super) fn publish(
         }
         job.add_to(catalog, transaction, (written, name))
     });
-    let (catalog, name) = settled(job.storage, changed, |catalog| job.added_to(catalog, written))?;
+    let unknown = match &changed {
+        Err(LoadError::Storage(error @ StorageError::Unknown { .. })) => Some(error.clone()),
+        _ => None,
+    };
+    let find = |catalog: &Catalog| match job.added_to(catalog, written) {
+        None if job.may_be_merged(catalog) => unknown.map(Err),
+        found => found.map(Ok),
+    };
+    let (catalog, name) = settled(job.storage, changed.map(|(catalog, name)| (catalog, Ok(name))), find)?;
+    let name = name?;
     Ok((name, (job.request.mode == IngestMode::Replace).then(|| Garbage::new(job.storage, catalog.version))))
 }
 
@@ -86,6 +95,7 @@ impl Job<'_> {
         }
         table.schema = self.schema.clone();
         let (id, source) = (self.reservation.table, self.reservation.source);
+        transaction.batch.append(written.pending.clone());
         for part in 0..written.journal_parts {
             transaction.batch.delete(JournalEntry::key(id, source, part).to_bytes());
         }
@@ -111,6 +121,14 @@ impl Job<'_> {
         let is_replaced =
             self.request.mode != IngestMode::Replace || table.sources.iter().all(|known| known.id > source);
         (table.schema == self.schema && is_replaced).then_some(None)
+    }
+
+    /// Returns whether small sources of the table have been merged since the ingest began; its own may be among them.
+    fn may_be_merged(&self, catalog: &Catalog) -> bool {
+        let Reservation { table, source, .. } = self.reservation;
+        let mut sources =
+            catalog.tables.iter().filter(|known| known.id == table).flat_map(|known| &known.sources);
+        sources.any(|known| known.id > source && is_merged(known))
     }
 
     fn summary(&self, written: &Written, name: Option<&str>, table: &TableEntry) -> SourceSummary {
