@@ -105,11 +105,16 @@ impl QueryError {
         Self::new(QueryErrorKind::Invalid { message, span: None, hint: None, existence: None })
     }
 
+    /// Makes an error of a class that no other kind has.
+    pub(crate) fn of_class(class: ErrorClass, message: String) -> Self {
+        DataFusionError::External(Box::new(Classified(class, message))).into()
+    }
+
     /// Makes the error of a file that cannot be written. An error of the system among its causes gives it its class.
     pub(crate) fn of_output(error: &(dyn std::error::Error + 'static)) -> Self {
         let mut causes = std::iter::successors(Some(error), |error| error.source());
         match causes.find_map(|cause| ErrorClass::of_io(cause.downcast_ref()?)) {
-            Some(class) => DataFusionError::External(Box::new(Classified(class, error.to_string()))).into(),
+            Some(class) => Self::of_class(class, error.to_string()),
             None => Self::invalid(error.to_string()),
         }
     }

@@ -160,7 +160,7 @@ fn archived_tables_give_the_same_results_and_come_back() {
     // The volume of the archive is not mounted.
     let away = folder.path().join("away");
     std::fs::rename(&cold, &away).unwrap();
-    assert!(database.sql("DROP TABLE lab.notes; VACUUM").contains("its archive was not deleted"));
+    database.fails(&["query", "DROP TABLE lab.notes; VACUUM"], "its archive was not deleted");
     std::fs::rename(&away, &cold).unwrap();
     assert_eq!(database.sql("VACUUM"), "VACUUM\n");
     assert_eq!(files(&cold), [cold.join("archive/GENOMDB")]);

@@ -38,11 +38,12 @@ impl Database {
         out + &err
     }
 
-    /// Runs a command that must fail with a message that has `cause`.
+    /// Runs a command that must fail with a message that has `cause`; returns the message.
     #[track_caller]
-    pub(crate) fn fails(&self, arguments: &[&str], cause: &str) {
+    pub(crate) fn fails(&self, arguments: &[&str], cause: &str) -> String {
         let (code, out, err) = parts(self.command(arguments).output().unwrap());
         assert!(code == 1 && err.contains(cause), "{arguments:?}: {code} {out}{err}");
+        err
     }
 
     #[track_caller]

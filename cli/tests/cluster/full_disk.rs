@@ -42,8 +42,8 @@ fn restore_and_vacuum_continue_when_the_data_directory_has_space() {
     assert!(std::fs::write(&filler, vec![0; 300 << 20]).is_err());
     let file = std::fs::File::options().write(true).open(&filler).unwrap();
     file.set_len(file.metadata().unwrap().len() - (20 << 20)).unwrap();
-    let said = restored.sql("VACUUM");
-    assert!(said.contains("node 1 may still hold dropped data") && said.contains("is full"), "{said}");
+    let said = restored.fails(&["query", "VACUUM"], "node 1 may still hold dropped data");
+    assert!(said.contains("is full"), "{said}");
     assert_eq!(restored.rows(checksum), database.rows(checksum));
     file.set_len(0).unwrap();
     assert_eq!(restored.sql("VACUUM").matches("warning").count(), 0);

@@ -66,7 +66,7 @@ fn every_version_keeps_its_rows_and_views() {
         let query = format!("SELECT * FROM t AS OF {moment} ORDER BY x");
         match moment.starts_with("SNAPSHOT") {
             true => assert_eq!(database.rows(&query), *of_table),
-            false => database.fails(&["query", &query], "no longer kept"),
+            false => drop(database.fails(&["query", &query], "no longer kept")),
         }
     }
 }
@@ -166,8 +166,8 @@ fn vacuum_erases_on_every_node_and_names_one_that_is_down() {
     let third = cluster.nodes.pop().unwrap();
     let (folder, address) = (third.folder.clone(), third.address.clone());
     assert_eq!(third.stop(), 0);
-    let said = database.sql("DROP TABLE donors; VACUUM");
-    assert!(said.contains("node 3 may still hold dropped data") && !said.contains("node 2"), "{said}");
+    let said = database.fails(&["query", "DROP TABLE donors; VACUUM"], "node 3 may still hold dropped data");
+    assert!(!said.contains("node 2"), "{said}");
     assert!(holders(cluster.folder.path(), SECRET).iter().all(|file| file.starts_with(&folder)));
     cluster.nodes.push(crate::process::Node::start(&folder, &["--listen", &address]));
     cluster.wait_until_settled();

@@ -177,8 +177,8 @@ fn backups_and_archives_in_s3_outlive_its_failures() {
     let mut impatient = database.clone();
     impatient.variables.push(("GENOMDB_FILES_TIMEOUT", "300ms".to_owned()));
     budget.store(0, Ordering::SeqCst);
-    let said = impatient.sql("DROP TABLE reads; VACUUM");
-    assert!(said.contains("its archive was not deleted") && said.contains("503"), "{said}");
+    let said = impatient.fails(&["query", "DROP TABLE reads; VACUUM"], "its archive was not deleted");
+    assert!(said.contains("503"), "{said}");
     budget.store(i64::MAX, Ordering::SeqCst);
     assert_eq!(database.sql("VACUUM"), "VACUUM\n");
 }

@@ -7,7 +7,7 @@ use genomdb_loader::{self as loader, Holder, Kept, Sources};
 
 use super::{qualified, table};
 use crate::{
-    Answer, Context, Existence, QueryError, Role,
+    Answer, Context, ErrorClass, Existence, QueryError, Role,
     files::{is_url, open_bucket},
     milliseconds, upkeep,
 };
@@ -102,7 +102,9 @@ pub(crate) async fn run(
     Ok(Answer::done(done(kind)))
 }
 
-/// Erases dropped data; returns a warning for each place that still holds some.
+/// Erases dropped data; returns a warning for each source that is kept on purpose.
+///
+/// If a node or an archive cannot be erased, all others are, and the error names each place that holds dropped data.
 async fn vacuum(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
     let config = context.node.loader_config();
     let purge = move |storage: &_, cancel: &_| {
@@ -113,19 +115,26 @@ async fn vacuum(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
         loader::collect_leftovers(storage)?;
         loader::purge_history(storage)
     };
-    let kept = context.write(purge).await?.kept.into_iter().map(|Kept { table, source, holder }| {
-        let reason = match holder {
-            Holder::Snapshot(name) => format!("snapshot `{name}` has it"),
-            Holder::Reader => "a query or backup that began before the drop is still running".to_owned(),
-            Holder::Archive(error) => format!("its archive was not deleted: {error}"),
+    let (mut failures, mut warnings) = (Vec::new(), Vec::new());
+    for Kept { table, source, holder } in context.write(purge).await?.kept {
+        let (list, reason) = match holder {
+            Holder::Snapshot(name) => (&mut warnings, format!("snapshot `{name}` has it")),
+            Holder::Reader => {
+                (&mut warnings, "a query or backup that began before the drop is still running".to_owned())
+            }
+            Holder::Archive(error) => (&mut failures, format!("its archive was not deleted: {error}")),
         };
-        format!("source '{source}' of `{table}` is not erased: {reason}")
-    });
-    let nodes = context.write(|storage, _| Ok(storage.block_on(storage.vacuum())?)).await?.into_iter();
-    let failed = nodes.filter_map(|done| {
+        list.push(format!("source '{source}' of `{table}` is not erased: {reason}"));
+    }
+    let nodes = context.write(|storage, _| Ok(storage.block_on(storage.vacuum())?)).await?;
+    failures.extend(nodes.into_iter().filter_map(|done| {
         Some(format!("node {} may still hold dropped data: {}", done.node, done.bytes.err()?))
-    });
-    Ok(kept.chain(failed).collect())
+    }));
+    if failures.is_empty() {
+        return Ok(warnings);
+    }
+    let places = [failures, warnings].concat().join("; ");
+    Err(QueryError::of_class(ErrorClass::Storage, format!("VACUUM is incomplete: {places}")))
 }
 
 async fn archive(
