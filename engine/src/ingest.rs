@@ -12,6 +12,8 @@ use crate::{Node, QueryError, Role, Session, blocking::ended, command::DEFAULT_D
 
 /// The most batches that wait between the stream and the store.
 const BATCHES_WAITING_MAX: usize = 1;
+/// The most bytes of an ingest that does not wait for a turn among the loads.
+const SMALL_BYTES_MAX: usize = 256 << 10;
 
 /// The destination of rows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +52,7 @@ impl Node {
         {
             return Ok(rows);
         }
-        let running = self.begin_load(cancel).await?;
+        let running = self.begin_ingest(cancel).await?;
         let stop_when_dropped = CancelOnDrop::new(cancel);
         let wanted = request.clone();
         let IngestRequest { dataset, table, mode } = request;
@@ -68,12 +70,15 @@ impl Node {
             report.garbage.take().into_iter().for_each(crate::catalog::retain);
             Ok(report)
         });
+        let mut load = None;
+        let as_load = async { load = self.begin_load(cancel).await.ok() };
         let failed = tokio::select! {
             biased;
             () = cancel.cancelled() => None,
-            failed = feed(batches, sender) => failed,
+            failed = feed(batches, sender, as_load) => failed,
         };
         let result: Result<IngestReport, LoadError> = ended(work).await.unwrap_or(Err(LoadError::Cancelled));
+        drop(load);
         stop_when_dropped.ended();
         self.compact_if_due();
         match (failed, result) {
@@ -99,8 +104,13 @@ impl Node {
 /// A message from the stream to the store; `None` is the end.
 type Item = Result<Option<RecordBatch>, LoadError>;
 
-/// Sends the batches of a stream; returns the error that ended it.
-async fn feed(mut batches: SendableRecordBatchStream, sender: mpsc::Sender<Item>) -> Option<DataFusionError> {
+/// Sends the batches of a stream, of many rows only after `as_load`; returns the error that ended it.
+async fn feed(
+    mut batches: SendableRecordBatchStream,
+    sender: mpsc::Sender<Item>,
+    as_load: impl Future<Output = ()>,
+) -> Option<DataFusionError> {
+    let (mut as_load, mut bytes) = (Some(as_load), 0);
     loop {
         let batch = tokio::select! {
             biased;
@@ -109,7 +119,13 @@ async fn feed(mut batches: SendableRecordBatchStream, sender: mpsc::Sender<Item>
             batch = batches.next() => batch,
         };
         match batch.transpose() {
-            Ok(Some(batch)) => drop(sender.send(Ok(Some(batch))).await),
+            Ok(Some(batch)) => {
+                bytes += batch.get_array_memory_size();
+                if let Some(turn) = as_load.take_if(|_| bytes > SMALL_BYTES_MAX) {
+                    turn.await;
+                }
+                drop(sender.send(Ok(Some(batch))).await);
+            }
             Ok(None) => {
                 // The stream may keep rows that the new ones replace from being deleted.
                 drop(batches);

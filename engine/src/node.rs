@@ -33,6 +33,8 @@ use crate::{
 
 /// How many loads may run at once; more wait.
 const LOADS_MAX: u32 = 16;
+/// How many ingests may run at once; one with more than a few rows also counts as a load.
+const INGESTS_MAX: u32 = 64;
 
 /// A data folder that is open in this process, or a way to a cluster.
 ///
@@ -66,6 +68,7 @@ pub struct Node {
     executor: Executor,
     loader: genomdb_loader::Config,
     loads: Arc<Semaphore>,
+    ingests: Arc<Semaphore>,
     load_folders: Vec<PathBuf>,
     files: DataFiles,
     queries: Queries,
@@ -80,6 +83,15 @@ pub struct Node {
 fn with_settings(executor: Executor, settings: &BTreeMap<String, String>) -> Result<Executor, OpenError> {
     let set = |executor: Executor, (name, value): (&String, &String)| executor.with_setting(name, value);
     settings.iter().try_fold(executor, set).map_err(OpenError::Session)
+}
+
+async fn turn_among(turns: &Arc<Semaphore>, cancel: &CancelToken) -> Result<OwnedSemaphorePermit, LoadError> {
+    tokio::select! {
+        biased;
+        () = cancel.cancelled() => Err(LoadError::Cancelled),
+        // Nobody closes the semaphore.
+        turn = Arc::clone(turns).acquire_owned() => turn.map_err(|_| LoadError::Cancelled),
+    }
 }
 
 fn collect_leftovers(storage: &Storage) {
@@ -184,6 +196,7 @@ impl Node {
             upkeep: Upkeep::default(),
             executor,
             loads: Arc::new(Semaphore::new(LOADS_MAX as usize)),
+            ingests: Arc::new(Semaphore::new(INGESTS_MAX as usize)),
             load_folders: config.load_folders.clone(),
             files: DataFiles::new(storage.clone(), loader.clone()),
             queries: Queries::default(),
@@ -306,6 +319,7 @@ impl Node {
     pub async fn close(&self) -> Result<(), OpenError> {
         // Nobody closes the semaphore, so every permit comes back.
         self.upkeep.stop();
+        let _ingests = self.ingests.acquire_many(INGESTS_MAX).await;
         let _all = self.loads.acquire_many(LOADS_MAX).await;
         let storage = self.storage.clone();
         let _released = tokio::task::spawn_blocking(move || VersionPin::release(&storage)).await;
@@ -410,12 +424,12 @@ impl Node {
 
     /// Waits for its turn, unless it is cancelled; the load runs until the permit is dropped.
     pub(crate) async fn begin_load(&self, cancel: &CancelToken) -> Result<OwnedSemaphorePermit, LoadError> {
-        tokio::select! {
-            biased;
-            () = cancel.cancelled() => Err(LoadError::Cancelled),
-            // Nobody closes the semaphore.
-            turn = self.loads.clone().acquire_owned() => turn.map_err(|_| LoadError::Cancelled),
-        }
+        turn_among(&self.loads, cancel).await
+    }
+
+    /// As [`Node::begin_load`], for an ingest whose size is not known yet.
+    pub(crate) async fn begin_ingest(&self, cancel: &CancelToken) -> Result<OwnedSemaphorePermit, LoadError> {
+        turn_among(&self.ingests, cancel).await
     }
 
     /// Runs a drop off the reactor, and leaves its data to the retention time.

@@ -2,7 +2,7 @@
 
 mod round;
 
-use std::{sync::Arc, thread, time::Duration};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use genomdb_layout::{
@@ -13,7 +13,7 @@ use genomdb_storage::{Condition, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
 use self::round::Writers;
-use crate::{LoadError, history, lease::random};
+use crate::{LoadError, history};
 
 /// A change is tried again so often when somebody else was faster.
 const ATTEMPTS_MAX: u32 = 100;
@@ -75,12 +75,10 @@ fn change_among<T>(
     storage: &Storage,
     change: &mut Change<'_, T>,
 ) -> Result<(Arc<Catalog>, T), LoadError> {
-    for attempt in 0..ATTEMPTS_MAX {
+    for _ in 0..ATTEMPTS_MAX {
         if let Some(changed) = writers.attempt(storage, change)? {
             return Ok(changed);
         }
-        // Writers that try again at the same moment would meet again.
-        thread::sleep(Duration::from_micros(random() % (1000 << attempt.min(7))));
     }
     Err(LoadError::CatalogBusy { attempts: ATTEMPTS_MAX })
 }

@@ -7,6 +7,8 @@ use std::{
     ops::Range,
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     sync::Arc,
+    thread,
+    time::Duration,
 };
 
 use genomdb_layout::catalog::{Catalog, StoredCatalog};
@@ -14,7 +16,7 @@ use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 use parking_lot::{Condvar, Mutex};
 
 use super::{Change, note_catalog, read, swap};
-use crate::{LoadError, history};
+use crate::{LoadError, history, lease::random};
 
 /// The most changes of one transaction.
 const MEMBERS_MAX: usize = 64;
@@ -24,7 +26,8 @@ const MEMBERS_MAX: usize = 64;
 pub(super) struct Writers {
     /// The round that still takes members.
     open: Mutex<Option<Arc<Round>>>,
-    turn: Mutex<()>,
+    /// Held by the leader of a round; counts the rounds in a row that another writer came before.
+    turn: Mutex<u32>,
 }
 
 #[derive(Default)]
@@ -67,11 +70,16 @@ impl Writers {
         change: &mut Change<'_, T>,
     ) -> Result<Option<(Arc<Catalog>, T)>, LoadError> {
         let (round, leads) = self.join();
-        let turn = leads.then(|| self.turn.lock());
+        let mut turn = leads.then(|| self.turn.lock());
+        if let Some(refusals @ 1..) = turn.as_deref() {
+            // Writers that try again at the same moment would meet again. The members wait together.
+            thread::sleep(Duration::from_micros(random() % (1000 << (refusals / 4).min(7))));
+        }
         let stored = leads.then(|| self.begin(storage, &round)).transpose()?;
         let made = round.make(change);
-        if let Some(stored) = stored {
+        if let Some((stored, refusals)) = stored.zip(turn.as_deref_mut()) {
             round.commit(storage, &stored);
+            *refusals = if matches!(round.wait(), End::Refused(_)) { refusals.saturating_add(1) } else { 0 };
         }
         drop(turn);
         match (round.wait(), made.transpose().unwrap_or_else(|panic| resume_unwind(panic))) {
@@ -121,7 +129,7 @@ impl Writers {
 
 impl Round {
     /// Adds a member's change to the draft; `None` if the round has ended without one.
-    fn make<T>(&self, change: &mut Change<'_, T>) -> Option<std::thread::Result<Result<Made<T>, LoadError>>> {
+    fn make<T>(&self, change: &mut Change<'_, T>) -> Option<thread::Result<Result<Made<T>, LoadError>>> {
         let mut state = self.state.lock();
         self.changed.wait_while(&mut state, |state| state.draft.is_none() && state.end.is_none());
         let made = state.draft.as_mut().map(|draft| catch_unwind(AssertUnwindSafe(|| draft.add(change))));
