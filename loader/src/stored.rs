@@ -209,13 +209,26 @@ impl Stored {
     }
 
     fn values(&self, keys: &[Key], what: &str) -> Result<Vec<Bytes>, LoadError> {
-        let bytes: Vec<Bytes> = keys.iter().map(|key| key.to_bytes().into()).collect();
-        let values = TieredStore(self.storage.clone()).values(&bytes)?;
+        Ok(values_of_sources(&[(self.clone(), keys.to_vec())], what)?.concat())
+    }
+}
+
+/// Reads values of several sources of one storage in one request.
+pub(crate) fn values_of_sources(
+    wanted: &[(Stored, Vec<Key>)],
+    what: &str,
+) -> Result<Vec<Vec<Bytes>>, LoadError> {
+    let Some((first, _)) = wanted.first() else { return Ok(Vec::new()) };
+    let keys: Vec<Bytes> =
+        wanted.iter().flat_map(|(_, keys)| keys).map(|key| key.to_bytes().into()).collect();
+    let mut values = TieredStore(first.storage.clone()).values(&keys)?.into_iter();
+    let of_source = |(stored, keys): &(Stored, Vec<Key>)| {
         let missing = || LoadError::MissingValue {
-            table_id: self.table.0,
-            source_id: self.source.0,
+            table_id: stored.table.0,
+            source_id: stored.source.0,
             what: what.to_owned(),
         };
-        values.into_iter().map(|value| value.ok_or_else(missing)).collect()
-    }
+        values.by_ref().take(keys.len()).map(|value| value.ok_or_else(missing)).collect()
+    };
+    wanted.iter().map(of_source).collect()
 }

@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use arrow_array::RecordBatch;
+use bytes::Bytes;
 use genomdb_layout::{
-    block::RowRanges,
+    block::{BlockEntry, BlockReader, RowRanges},
     catalog::{SourceSummary, TableEntry, TableKind},
     history::compacted_name,
+    rows::index_from_bytes,
 };
 use genomdb_storage::Storage;
 
@@ -14,12 +16,14 @@ use super::{IngestMode, IngestRequest, write};
 use crate::{
     CancelToken, Config, LoadError,
     catalog::{change_together, read_catalog, settled, source_numbered},
-    stored::Stored,
+    stored::{Stored, values_of_sources},
 };
 
 /// The fewest and the most adjacent small sources that are merged.
 const SOURCES_MIN: usize = 64;
 const SOURCES_MAX: usize = 1024;
+/// How many sources are read at once.
+const SOURCES_PER_READ: usize = 64;
 /// The size from which a source is not small.
 const SMALL_BYTES: u64 = 256 << 10;
 
@@ -70,11 +74,11 @@ fn merge(
     let changed = || LoadError::TableChanged { dataset: table.dataset.clone(), table: table.name.clone() };
     let (mode, config) = (IngestMode::Append, config.clone());
     let request = IngestRequest { dataset, table: name, mode, schema, name: None, file: None, config };
-    let (mut sources, mut batches) = (run.iter(), Vec::new().into_iter());
+    let (mut sources, mut batches) = (run.chunks(SOURCES_PER_READ), Vec::new().into_iter());
     let mut next = || loop {
         match batches.next().ok_or_else(|| sources.next()) {
             Ok(batch) => return Ok(Some(batch)),
-            Err(Some(source)) => batches = read(storage, table, source)?.into_iter(),
+            Err(Some(sources)) => batches = read(storage, table, sources)?.into_iter(),
             Err(None) => return Ok(None),
         }
     };
@@ -94,19 +98,31 @@ fn merge(
     published.map(drop).inspect_err(|error| rows.undo(error))
 }
 
+/// Reads the rows of sources, with one request for their indexes and one for their blocks.
 fn read(
     storage: &Storage,
     table: &TableEntry,
-    source: &SourceSummary,
+    sources: &[SourceSummary],
 ) -> Result<Vec<RecordBatch>, LoadError> {
-    let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
-    let batch = |entry| {
-        let reader = stored.block(entry)?;
+    let stored =
+        |source: &SourceSummary| Stored { storage: storage.clone(), table: table.id, source: source.id };
+    let wanted: Vec<_> =
+        sources.iter().map(|source| (stored(source), source.index_root_keys(table.id))).collect();
+    let mut blocks = Vec::new();
+    for (source, parts) in sources.iter().zip(values_of_sources(&wanted, "the index")?) {
+        blocks.extend(index_from_bytes(&parts.concat())?.entries().map(|entry| (stored(source), entry)));
+    }
+    let wanted: Vec<_> =
+        blocks.iter().map(|(stored, entry)| (stored.clone(), stored.keys_of(entry).collect())).collect();
+    let batch = |((_, entry), values): ((Stored, BlockEntry), Vec<Bytes>)| {
+        let pieces = entry.directory.all_pieces();
+        let mut reader = BlockReader::new(entry);
+        pieces.into_iter().zip(values).for_each(|(piece, value)| reader.insert(piece, value));
         let rows = RowRanges::all(reader.rows());
         let columns =
             (0..).zip(table.schema.fields()).map(|(place, field)| reader.value(place, field, &rows));
         let batch = RecordBatch::try_new(Arc::clone(&table.schema), columns.collect::<Result<_, _>>()?);
         batch.map_err(|error| LoadError::refused(error.to_string()))
     };
-    stored.index_of_rows(source)?.entries().map(batch).collect()
+    blocks.into_iter().zip(values_of_sources(&wanted, "a block")?).map(batch).collect()
 }
