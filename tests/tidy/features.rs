@@ -16,7 +16,8 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 #[test]
 fn datafusion_is_compiled_once() {
     let name = |line: &str| line.split('[').next().unwrap().to_owned();
-    let below: BTreeSet<_> = packages(&["--package", "datafusion"]).iter().map(|line| name(line)).collect();
+    let below: BTreeSet<_> =
+        packages(&["--package", "datafusion@56"]).iter().map(|line| name(line)).collect();
     let workspace = packages(&["--workspace"]);
     for package in ["planner", "executor", "engine", "server", "cli", "tests"] {
         let own = packages(&["--package", &format!("genomdb-{package}")]);

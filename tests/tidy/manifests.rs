@@ -68,8 +68,8 @@ const OWNED: &[(&str, &[&str])] = &[
     ("axum", &["server"]),
     ("arrow-flight", &["server"]),
     // The transport between nodes, and to clients.
-    ("tonic", &["storage", "server"]),
-    ("hyper", &["client", "server"]),
+    ("tonic", &["storage", "engine", "server"]),
+    ("hyper", &["storage", "client", "server"]),
     ("clap", &["cli", "xtask"]),
     ("reedline", &["cli"]),
     ("object_store", &["engine"]),

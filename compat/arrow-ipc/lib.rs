@@ -1,0 +1,3 @@
+//! arrow-ipc 60, under the version that `datafusion-distributed` asks for.
+
+pub use current::*;
