@@ -14,6 +14,7 @@ mod sweep;
 mod tests;
 mod transaction;
 mod vacuum;
+mod versions;
 mod watch;
 mod write;
 

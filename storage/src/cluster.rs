@@ -34,7 +34,7 @@ use crate::{
     client::Client,
     config::Config,
     error::StorageError,
-    network::{self, AddressBook, NetworkOptions, TcpTransport},
+    network::{self, AddressBook, ClusterTls, Extension, NetworkOptions, TcpTransport},
     placement::Settings,
     range::{NodeId, RangeId, Space},
     runtime::{InRuntime, Threads},
@@ -83,6 +83,22 @@ impl NodeConfig {
     }
 }
 
+/// Further settings of a node.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct NodeOptions {
+    /// The certificates for mutual TLS. Default: none.
+    pub tls: Option<ClusterTls>,
+    /// The version that [`Admin::versions`] shows. Default: that of this crate.
+    pub version: String,
+}
+
+impl Default for NodeOptions {
+    fn default() -> Self {
+        Self { tls: None, version: env!("CARGO_PKG_VERSION").to_owned() }
+    }
+}
+
 /// A running node of a cluster.
 ///
 /// When stored bytes turn out to be damaged, it starts again without the damaged replicas, to
@@ -99,7 +115,7 @@ pub struct ClusterNode {
 #[derive(Clone)]
 pub(crate) enum Door {
     /// A client of this process alone.
-    Own { client: Arc<Client>, threads: Arc<Threads> },
+    Own { client: Arc<Client>, threads: Arc<Threads>, network: Arc<NetworkOptions> },
     /// The client of a node of this process, also after the node has started again.
     Node(Arc<Current>),
 }
@@ -113,12 +129,22 @@ impl std::fmt::Debug for Door {
 impl Door {
     pub(crate) fn client(&self) -> Result<(Arc<Client>, tokio::runtime::Handle), StorageError> {
         match self {
-            Self::Own { client, threads } => Ok((Arc::clone(client), threads.handle())),
+            Self::Own { client, threads, .. } => Ok((Arc::clone(client), threads.handle())),
             Self::Node(current) => {
                 let running = current.running().ok_or(StorageError::Closed)?;
                 Ok((Arc::clone(&running.client), current.threads.handle()))
             }
         }
+    }
+
+    fn channel(&self, address: &str) -> tonic::transport::Channel {
+        let (threads, options) = match self {
+            Self::Own { threads, network, .. } => (threads, network.as_ref()),
+            Self::Node(current) => (&current.threads, &current.network),
+        };
+        let runtime = threads.handle();
+        let _entered = runtime.enter();
+        network::channel(address, options)
     }
 
     pub(crate) fn stats(&self) -> Result<Stats, StorageError> {
@@ -141,16 +167,17 @@ impl Door {
 }
 
 /// Returns a door to the cluster that has a node at one of these addresses.
-fn door(addresses: &[String], config: &Config) -> Result<Door, StorageError> {
+fn door(addresses: &[String], config: &Config, tls: Option<ClusterTls>) -> Result<Door, StorageError> {
     config.validate()?;
     let threads = Arc::new(Threads::start("storage")?);
     let identity = network::Identity::new(NodeId(0), 0);
-    let (book, options) = (AddressBook::new(), NetworkOptions::of(config));
+    let (book, options) = (AddressBook::new(), NetworkOptions { tls, ..NetworkOptions::of(config) });
+    let network = Arc::new(options.clone());
     let transport = Arc::new(TcpTransport::new(book, identity, options, threads.handle()));
     let client = Arc::new(Client::new(None, transport, addresses.to_vec(), config.clone()));
     let acquainted = Client::stay_acquainted(Arc::downgrade(&client));
     drop(threads.handle().spawn(acquainted));
-    Ok(Door::Own { client, threads })
+    Ok(Door::Own { client, threads, network })
 }
 
 impl Storage {
@@ -158,7 +185,16 @@ impl Storage {
     ///
     /// No node is asked yet: a cluster that does not answer is an error of the first request.
     pub fn connect(addresses: &[String], config: Config) -> Result<Self, StorageError> {
-        let door = door(addresses, &config)?;
+        Self::connect_with(addresses, config, None)
+    }
+
+    /// As [`Storage::connect`], with the certificates that the nodes require.
+    pub fn connect_with(
+        addresses: &[String],
+        config: Config,
+        tls: Option<ClusterTls>,
+    ) -> Result<Self, StorageError> {
+        let door = door(addresses, &config, tls)?;
         Ok(Self::of_cluster(config, door))
     }
 }
@@ -174,10 +210,15 @@ impl ClusterNode {
     /// error only if the other nodes cannot do without them, or do not answer within
     /// [`Config::request_timeout`]: else the node is healed.
     pub fn start(config: NodeConfig) -> Result<Self, StorageError> {
+        Self::start_with(config, NodeOptions::default())
+    }
+
+    /// As [`ClusterNode::start`], with further settings.
+    pub fn start_with(config: NodeConfig, options: NodeOptions) -> Result<Self, StorageError> {
         config.storage.validate()?;
         let (listener, address) = listen(&config.listen)?;
         let storage = config.storage.clone();
-        let current = Arc::new(Current::new(config, listener, address)?);
+        let current = Arc::new(Current::new(config, options, listener, address)?);
         if let Err(error) = current.start() {
             current.threads.stop();
             return Err(error);
@@ -210,6 +251,11 @@ impl ClusterNode {
     /// Returns the store of the cluster; requests to ranges that this node leads stay in this process.
     pub fn storage(&self) -> Storage {
         Storage::of_cluster(self.config.clone(), Door::Node(Arc::clone(&self.current)))
+    }
+
+    /// Has `extension` answer the other gRPC methods at the node's address, until the node stops.
+    pub fn extend(&self, extension: Extension) {
+        *self.current.extension.write() = Some(extension);
     }
 
     /// Hands the lead of ranges over to others, so that no request waits for an election when the node stops.

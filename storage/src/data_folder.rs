@@ -192,6 +192,11 @@ pub(crate) fn allow_merges(folder: &Path, disk: &dyn Disk) -> Result<(), Storage
     raise_format(folder, MERGES_VERSION, disk)
 }
 
+/// Returns whether [`allow_merges`] has marked a folder.
+pub(crate) fn allows_merges(folder: &Path, disk: &dyn Disk) -> bool {
+    check_format(folder, disk).is_ok_and(|version| version >= MERGES_VERSION)
+}
+
 fn raise_format(folder: &Path, version: u32, disk: &dyn Disk) -> Result<(), StorageError> {
     if check_format(folder, disk)? < version { write_format(folder, version, disk) } else { Ok(()) }
 }

@@ -51,7 +51,7 @@ mod value_store;
 pub use action::{OperationResult, Session, TransactionId};
 pub use client::{Position, WatchEvent, WatchPage};
 pub use clock::{Clock, SystemClock};
-pub use cluster::{Admin, ClusterNode, NodeConfig, ReplicaChecksum};
+pub use cluster::{Admin, ClusterNode, NodeConfig, NodeOptions, ReplicaChecksum};
 pub use config::{Config, RaftConfig, Sabotage};
 pub use disk::{Disk, DiskFile, LocalDisk};
 pub use error::StorageError;
@@ -60,6 +60,7 @@ pub use kv::{
     WriteBatch,
 };
 pub use log_id::LogId;
+pub use network::{ClusterTls, Extension};
 pub use node::Figures;
 pub use range::{NodeId, RangeDescriptor, RangeId, Space};
 pub use recovery::{RecoveredRange, recover};

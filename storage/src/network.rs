@@ -12,6 +12,8 @@ mod call_error;
 mod calls;
 mod client;
 mod connection;
+mod connector;
+mod extension;
 mod frame;
 mod greeting;
 mod link;
@@ -22,6 +24,7 @@ mod played;
 mod server;
 #[cfg(test)]
 mod tests;
+mod tls;
 
 use std::time::Duration;
 
@@ -31,15 +34,24 @@ use futures_util::future::BoxFuture;
 pub(crate) use address_book::AddressBook;
 pub(crate) use call_error::CallError;
 pub(crate) use client::TcpTransport;
+pub use extension::Extension;
+pub(crate) use extension::{ExtensionSlot, channel};
 pub(crate) use options::{Identity, NetworkOptions};
 #[cfg(all(test, not(simulation)))]
 pub(crate) use played::Played;
 pub(crate) use server::Server;
+pub use tls::ClusterTls;
+use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::{range::NodeId, rpc::Peer};
 
 /// The one method of the one service, as gRPC names it.
 const SERVICE_PATH: &str = "/genomdb.storage.Peer/Exchange";
+
+/// A connection: TCP with or without TLS, or a socket in the folder.
+trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
 /// The kind of a request; each lane of a peer has its own connection, so that none waits behind another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -70,6 +70,8 @@ pub(crate) struct Node {
     this: Weak<Self>,
     vacuums: vacuum::Vacuums,
     pub(crate) identity: NodeIdentity,
+    /// The version of the program, if that has one of its own.
+    pub(crate) version: std::sync::OnceLock<String>,
     /// The clock for all work of this node.
     pub(crate) clock: Arc<ClusterClock>,
     pub(crate) shared: Shared,

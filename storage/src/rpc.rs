@@ -8,6 +8,9 @@ mod placement;
 mod request;
 mod update;
 mod vacuum;
+mod version;
+
+pub(crate) use version::Version;
 
 pub(crate) use answer::{Answer, Identity, Peer};
 pub(crate) use events::{decode_events, encode_events};

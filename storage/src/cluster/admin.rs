@@ -1,6 +1,6 @@
 //! The requests of an operator to a cluster.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
 
@@ -11,6 +11,7 @@ use crate::{
     error::StorageError,
     fields::Reason,
     kv::Key,
+    network::ClusterTls,
     placement::{Lag, PlacementError, Settings, Status},
     range::{NodeId, RangeId},
     rpc::{self, Answer, Request, decode_lags, decode_status},
@@ -21,7 +22,7 @@ use crate::{
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A door for operators. All its calls block.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Admin(Door);
 
 /// The state of a replica, as one number.
@@ -36,7 +37,12 @@ pub struct ReplicaChecksum {
 impl Admin {
     /// Returns a door to the cluster that has a node at one of `addresses` ("host:port").
     pub fn connect(addresses: &[String]) -> Result<Self, StorageError> {
-        Ok(Self(door(addresses, &Config::default())?))
+        Self::connect_with(addresses, None)
+    }
+
+    /// As [`Admin::connect`], with the certificates that the nodes require.
+    pub fn connect_with(addresses: &[String], tls: Option<ClusterTls>) -> Result<Self, StorageError> {
+        Ok(Self(door(addresses, &Config::default(), tls)?))
     }
 
     /// Returns the operators' door of a process that has a door already.
@@ -65,6 +71,34 @@ impl Admin {
     /// Returns the status of the cluster.
     pub fn status(&self) -> Result<Status, StorageError> {
         self.read(rpc::Admin::Status, decode_status)
+    }
+
+    /// Returns the status once the placement driver has begun the tasks that are due.
+    pub fn survey(&self) -> Result<Status, StorageError> {
+        match self.read(rpc::Admin::Survey, decode_status) {
+            // The driver is of an older version.
+            Err(StorageError::Refused { .. }) => self.status(),
+            surveyed => surveyed,
+        }
+    }
+
+    /// Asks nodes for the versions of their programs; a node that does not respond is left out.
+    pub fn versions(&self, nodes: &[NodeId]) -> Result<BTreeMap<NodeId, String>, StorageError> {
+        let (client, runtime) = self.0.client()?;
+        let versions = block_on(InRuntime::new(runtime, client.versions(nodes))).into_iter();
+        Ok(versions.filter_map(|(node, version)| Some((node, version?.text))).collect())
+    }
+
+    /// Returns whether a node may run release 0.1.0 without a build id, which reads no newer stored format.
+    pub fn may_have_old_node(&self) -> Result<bool, StorageError> {
+        let (client, runtime) = self.0.client()?;
+        Ok(block_on(InRuntime::new(runtime, client.may_have_old_node())))
+    }
+
+    /// Returns a channel to the [extension](super::ClusterNode::extend) of the node at an address. It connects when it is
+    /// used, and does not block.
+    pub fn channel(&self, address: &str) -> tonic::transport::Channel {
+        self.0.channel(address)
     }
 
     /// Returns the replicas that are behind their leaders.

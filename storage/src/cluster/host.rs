@@ -271,6 +271,10 @@ impl Host {
         let change = self.with(node, |Running { driver, load, .. }| {
             let done = match admin {
                 Admin::Status => return Ok(Err(encode_status(&driver.status(now)))),
+                Admin::Survey => {
+                    driver.tick(now);
+                    return Ok(Err(encode_status(&driver.status(now))));
+                }
                 Admin::Lags => return Ok(Err(encode_lags(&driver.lags(now)))),
                 Admin::Settings(None) => return Ok(Err(driver.settings().encode())),
                 Admin::Settings(Some(new)) => driver

@@ -9,13 +9,16 @@ use openraft::AsyncRuntime as _;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::oneshot;
 
-use super::{NodeConfig, healing, host::Host, neighbours::Neighbours, peers::PeersFile, reporter::Reporter};
+use super::{
+    NodeConfig, NodeOptions, healing, host::Host, neighbours::Neighbours, peers::PeersFile,
+    reporter::Reporter,
+};
 use crate::{
     block_on::block_on,
     client::{Client, sweep},
     data_folder::DataFolder,
     error::StorageError,
-    network::{self, AddressBook, NetworkOptions, Server, TcpTransport, Transport},
+    network::{self, AddressBook, ExtensionSlot, NetworkOptions, Server, TcpTransport, Transport},
     node::{Node, NodeHandler, NodeIdentity, PlacementService},
     placement::{Join, NodeRecord, NodeState},
     range::NodeId,
@@ -27,6 +30,9 @@ use crate::{
 pub(crate) struct Current {
     pub(super) config: NodeConfig,
     pub(super) threads: Arc<Threads>,
+    pub(super) network: NetworkOptions,
+    pub(super) extension: ExtensionSlot,
+    version: String,
     /// Stays open between two lives, so that no other process takes the port.
     listener: Mutex<Option<TcpListener>>,
     /// The address that other nodes are told.
@@ -70,11 +76,15 @@ pub(super) fn listen(at: &str) -> Result<(TcpListener, SocketAddr), StorageError
 impl Current {
     pub(super) fn new(
         config: NodeConfig,
+        NodeOptions { tls, version }: NodeOptions,
         listener: TcpListener,
         address: SocketAddr,
     ) -> Result<Self, StorageError> {
         let advertised = config.advertise.clone().unwrap_or_else(|| address.to_string());
         Ok(Self {
+            network: NetworkOptions { tls, ..NetworkOptions::of(&config.storage) },
+            extension: Arc::default(),
+            version,
             config,
             threads: Arc::new(Threads::start("storage")?),
             listener: Mutex::new(Some(listener)),
@@ -126,6 +136,8 @@ impl Current {
     pub(super) fn stop(&self) -> Result<(), StorageError> {
         let stopped = self.end();
         drop(self.listener.lock().take());
+        // The extension may hold a handle of this node.
+        drop(self.extension.write().take());
         stopped
     }
 
@@ -136,7 +148,7 @@ impl Current {
         let book = AddressBook::new();
         let mut peers = PeersFile::open(&path, who.node, &config.storage.disk)?;
         peers.known().iter().for_each(|peer| book.set(peer.node, &peer.address));
-        let options = NetworkOptions::of(&config.storage);
+        let options = self.network.clone();
         if who.cluster == 0 {
             let stranger = network::Identity::new(NodeId(0), 0);
             let runtime = tokio::runtime::Handle::current();
@@ -161,12 +173,13 @@ impl Current {
         let listener = self.listener.lock().as_ref().map(TcpListener::try_clone);
         let listener = listener.ok_or(StorageError::Closed)?.map_err(failed)?;
         let node = healing::start_node(self, folder, (who, founds), &neighbours).await?;
+        node.version.get_or_init(|| self.version.clone());
         // Not before: requests to all peers would wait for this node.
         transport.learn(&[Peer { node: who.node, address: self.advertised.clone() }]);
         let handler = Arc::new(NodeHandler(Arc::downgrade(&node)));
         let (guests, ours) = (Arc::clone(&handler), Arc::clone(&identity));
         let server = match Server::new(listener, handler, identity, options.clone()) {
-            Ok(server) => server,
+            Ok(server) => server.with_extension(Arc::clone(&self.extension)),
             Err(error) => {
                 node.stop().await?;
                 return Err(failed(error));

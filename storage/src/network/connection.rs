@@ -5,18 +5,15 @@ use std::sync::Arc;
 
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
-use tonic::transport::Endpoint;
 use tonic::{Code, Request, Status, Streaming};
 use tracing::{info, warn};
 
+use super::connector::endpoint;
 use super::frame::{FrameCodec, Messages};
 use super::greeting::{Greeting, PROTOCOL_KEY};
 use super::link::{Failure, Shared};
 use super::{Identity, Lane, NetworkOptions, SERVICE_PATH};
 use crate::range::NodeId;
-
-/// DATA frames of HTTP/2 are cut at this; a few large ones cost less than many of 16 KiB.
-pub(super) const HTTP2_FRAME_BYTES: u32 = 256 << 10;
 
 /// The destination of a link, and the identity with which it greets.
 #[derive(Clone, Debug)]
@@ -72,22 +69,8 @@ pub(super) async fn run(shared: Arc<Shared>, destination: Destination) {
 
 async fn connect(shared: &Arc<Shared>, destination: &Destination) -> Result<Streaming<Messages>, Failure> {
     let options = &destination.options;
-    let address = match destination.address.starts_with("unix:") {
-        true => destination.address.to_string(),
-        false => format!("http://{}", destination.address),
-    };
-    let channel = Endpoint::from_shared(address)
-        .map_err(|error| unreachable(&error))?
-        .tcp_nodelay(true)
-        .http2_keep_alive_interval(options.keepalive_interval)
-        .keep_alive_timeout(options.keepalive_timeout)
-        .keep_alive_while_idle(true)
-        .initial_stream_window_size(options.window_bytes)
-        .initial_connection_window_size(options.window_bytes)
-        .max_frame_size(HTTP2_FRAME_BYTES)
-        .connect()
-        .await
-        .map_err(|error| unreachable(&error))?;
+    let (endpoint, connector) = endpoint(Arc::clone(&destination.address), options);
+    let channel = endpoint.connect_with_connector(connector).await.map_err(|error| unreachable(&error))?;
     let mut client = Grpc::new(channel).max_decoding_message_size(options.frame_bytes_max());
     client.ready().await.map_err(|error| unreachable(&error))?;
     let mut request = Request::new(shared.requests());
@@ -121,12 +104,12 @@ async fn receive(shared: &Shared, mut answers: Streaming<Messages>) -> Failure {
 }
 
 fn unreachable(error: &tonic::transport::Error) -> Failure {
-    // The outermost error only says "transport error"; the innermost one is the cause.
-    let mut cause: &dyn std::error::Error = error;
-    while let Some(next) = cause.source() {
-        cause = next;
-    }
-    Failure::Unreachable(cause.to_string())
+    Failure::Unreachable(cause(error).to_string())
+}
+
+/// Returns the innermost error: the outermost one only says "transport error".
+fn cause<'a>(error: &'a (dyn std::error::Error + 'static)) -> &'a dyn std::error::Error {
+    std::iter::successors(Some(error), |&error| error.source()).last().unwrap_or(error)
 }
 
 fn refused(status: &Status) -> Failure {
@@ -139,8 +122,11 @@ fn refused(status: &Status) -> Failure {
 }
 
 fn words(status: &Status) -> String {
-    match status.source() {
-        Some(source) => format!("{}: {source}", status.message()),
+    match status.source().map(|source| cause(source).to_string()).as_deref() {
+        Some(cause) if let Some(alert) = cause.strip_prefix("received fatal alert: ") => {
+            format!("the node does not accept the certificate of --cluster-tls ({alert})")
+        }
+        Some(cause) => format!("{}: {cause}", status.message()),
         None => status.message().to_owned(),
     }
 }

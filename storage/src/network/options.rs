@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use super::ClusterTls;
 use crate::config::Config;
 use crate::range::NodeId;
 
@@ -105,6 +106,8 @@ pub(crate) struct NetworkOptions {
     ///
     /// Default: 5 s.
     pub(crate) shutdown_grace: Duration,
+    /// The certificates for connections over TCP, if they use TLS.
+    pub(crate) tls: Option<ClusterTls>,
 }
 
 impl Default for NetworkOptions {
@@ -125,6 +128,7 @@ impl Default for NetworkOptions {
             keepalive_timeout: Duration::from_secs(5),
             window_bytes: 16 << 20,
             shutdown_grace: Duration::from_secs(5),
+            tls: None,
         }
     }
 }

@@ -9,19 +9,19 @@ use std::future::Future;
 use std::io;
 use std::sync::Arc;
 
-use futures_util::stream;
+use futures_util::stream::{self, StreamExt as _};
 use tokio::net::{TcpListener, UnixListener};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tonic::transport;
 use tracing::warn;
 
-use super::connection::HTTP2_FRAME_BYTES;
-use super::{Handler, Identity, NetworkOptions};
+use super::connector::HTTP2_FRAME_BYTES;
+use super::{ExtensionSlot, Handler, Identity, NetworkOptions};
 use service::Service;
-use socket::{Listener, Socket};
+use socket::{Arrival, Listener, Socket};
 
-/// Streams of one HTTP/2 connection; our own client opens one.
-const STREAMS_MAX: u32 = 8;
+/// Streams of one HTTP/2 connection; the store opens one, and its extension some for each query.
+const STREAMS_MAX: u32 = 4096;
 
 /// The stage of stopping a server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +41,7 @@ pub(crate) struct Server {
     handler: Arc<dyn Handler>,
     identity: Arc<Identity>,
     options: Arc<NetworkOptions>,
+    extension: ExtensionSlot,
 }
 
 impl Server {
@@ -53,7 +54,7 @@ impl Server {
     ) -> io::Result<Self> {
         listener.set_nonblocking(true)?;
         let listener = Listener::Tcp(TcpListener::from_std(listener)?);
-        Ok(Self { listener, handler, identity, options: Arc::new(options) })
+        Ok(Self { listener, handler, identity, options: Arc::new(options), extension: Arc::default() })
     }
 
     /// As [`Server::new`], on a Unix socket of this machine.
@@ -65,7 +66,12 @@ impl Server {
     ) -> io::Result<Self> {
         listener.set_nonblocking(true)?;
         let listener = Listener::Unix(UnixListener::from_std(listener)?);
-        Ok(Self { listener, handler, identity, options: Arc::new(options) })
+        Ok(Self { listener, handler, identity, options: Arc::new(options), extension: Arc::default() })
+    }
+
+    /// Has the extension, once there is one, answer all other methods.
+    pub(crate) fn with_extension(self, extension: ExtensionSlot) -> Self {
+        Self { extension, ..self }
     }
 
     /// Listens at "host:port"; with port 0, at one that is free.
@@ -77,7 +83,7 @@ impl Server {
         options: NetworkOptions,
     ) -> io::Result<Self> {
         let listener = Listener::Tcp(TcpListener::bind(address).await?);
-        Ok(Self { listener, handler, identity, options: Arc::new(options) })
+        Ok(Self { listener, handler, identity, options: Arc::new(options), extension: Arc::default() })
     }
 
     /// Returns the address at which the server listens.
@@ -102,12 +108,18 @@ impl Server {
             identity: self.identity,
             options: options.clone(),
             stage: stage_seen.clone(),
+            extension: self.extension,
         };
         let connections = Arc::new(Semaphore::new(options.connections_max));
-        let incoming = stream::unfold(self.listener, move |listener| {
-            let (connections, stage) = (connections.clone(), stage_seen.clone());
-            async move { Some((accept(&listener, connections, stage).await, listener)) }
+        let arrivals = stream::unfold(self.listener, move |listener| {
+            let connections = connections.clone();
+            async move { Some((accept(&listener, connections).await, listener)) }
         });
+        // A peer that is slow in its handshake holds up no other.
+        let incoming = arrivals
+            .map(|arrival| admit(arrival, Arc::clone(&options), stage_seen.clone()))
+            .buffer_unordered(options.connections_max)
+            .filter_map(std::future::ready);
         let stopping = async {
             shutdown.await;
             stage.0.send_replace(Stage::Finishing);
@@ -145,14 +157,12 @@ impl Drop for EndOnDrop {
     }
 }
 
-async fn accept(
-    listener: &Listener,
-    connections: Arc<Semaphore>,
-    stage: watch::Receiver<Stage>,
-) -> io::Result<Socket> {
+type Accepted = io::Result<(Arrival, OwnedSemaphorePermit)>;
+
+async fn accept(listener: &Listener, connections: Arc<Semaphore>) -> Accepted {
     let permit = connections.acquire_owned().await.map_err(io::Error::other)?;
     match listener.accept().await {
-        Ok(stream) => Ok(Socket::new(stream, permit, stage)),
+        Ok(arrival) => Ok((arrival, permit)),
         Err(error) => {
             warn!(%error, "no connection was accepted");
             // File descriptors may have run out: after an error the server accepts again at once.
@@ -160,4 +170,17 @@ async fn accept(
             Err(error)
         }
     }
+}
+
+/// Returns the socket of a peer that may connect.
+async fn admit(
+    accepted: Accepted,
+    options: Arc<NetworkOptions>,
+    stage: watch::Receiver<Stage>,
+) -> Option<io::Result<Socket>> {
+    let (arrival, permit) = accepted.ok()?;
+    let admitted = tokio::time::timeout(options.connect_timeout, arrival.admit(options.tls.as_ref())).await;
+    let admitted = admitted.unwrap_or_else(|late| Err(late.into()));
+    let stream = admitted.inspect_err(|error| warn!(%error, "a connection was refused")).ok()?;
+    Some(Ok(Socket::new(stream, permit, stage)))
 }

@@ -203,6 +203,7 @@ impl Opened {
             made_under: Mutex::default(),
             checksums: Mutex::default(),
             placement: RwLock::new(None),
+            version: std::sync::OnceLock::new(),
         });
         (node, self.log_worker, worker)
     }

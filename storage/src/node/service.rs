@@ -102,6 +102,12 @@ impl Node {
                 self.checksum(range, index).await
             }
             Request::Vacuum { ticket, everywhere } => self.vacuum_of(ticket, everywhere),
+            Request::Version => {
+                let (folder, disk) = (self.shared.health.folder(), self.shared.config.disk.as_ref());
+                let text = self.version.get().map_or(env!("CARGO_PKG_VERSION"), String::as_str).to_owned();
+                let is_cluster_upgraded = crate::data_folder::allows_merges(folder, disk);
+                Ok(Answer::Bytes(crate::rpc::Version { text, is_cluster_upgraded }.encode()))
+            }
             Request::Persist { range, version } => self.persist(range, version).await,
             Request::Report(_)
             | Request::Update(_)

@@ -135,15 +135,19 @@ impl Driver {
         Some(chosen)
     }
 
-    /// Returns the number of pairs of `nodes` in the same failure domain, for each kind of domain.
+    /// Returns the number of pairs of `nodes` in the same failure domain, for each kind of domain. A node without
+    /// the label shares its domain with no other.
     pub(crate) fn conflicts(&self, nodes: impl IntoIterator<Item = NodeId>) -> Vec<usize> {
         let nodes: Vec<NodeId> = nodes.into_iter().collect();
         let domain = |node: &NodeId, key: &String| {
             self.registry.nodes.get(node).and_then(|record| record.labels.get(key)).cloned()
         };
         let pairs = |key: &String| {
-            let mut count = BTreeMap::<Option<String>, usize>::new();
-            nodes.iter().for_each(|node| *count.entry(domain(node, key)).or_default() += 1);
+            let mut count = BTreeMap::<String, usize>::new();
+            nodes
+                .iter()
+                .filter_map(|node| domain(node, key))
+                .for_each(|domain| *count.entry(domain).or_default() += 1);
             count.values().map(|count| count * (count - 1) / 2).sum()
         };
         self.registry.settings.domains.iter().map(pairs).collect()

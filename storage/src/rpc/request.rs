@@ -57,6 +57,8 @@ pub(crate) enum Request {
     Admin(Admin),
     /// Start a vacuum of this node, or of all; the same ticket again asks for its results.
     Vacuum { ticket: u64, everywhere: bool },
+    /// Return the version of the node's program.
+    Version,
 }
 
 /// The freshness that a read needs.
@@ -113,6 +115,8 @@ pub(crate) enum Admin {
         to: NodeId,
     },
     Lags,
+    /// Begin the tasks that are due, and return the status.
+    Survey,
     Merge {
         range: RangeId,
     },
@@ -168,6 +172,9 @@ impl Request {
                 writer.u8(14).u64(range.0).u64(*version);
             }
             Self::GiveUpRanges { node, ranges } => write_ranges(writer.u8(15).u64(node.0), ranges),
+            Self::Version => {
+                writer.u8(16);
+            }
             Self::Hello(hello) => hello.write(writer.u8(10)),
             Self::Admin(admin) => {
                 writer.u8(7);
@@ -205,6 +212,7 @@ impl Request {
             13 => Self::Update(reader.bytes()?),
             14 => Self::Persist { range: RangeId(reader.u64()?), version: reader.u64()? },
             15 => Self::GiveUpRanges { node: NodeId(reader.u64()?), ranges: read_ranges(&mut reader)? },
+            16 => Self::Version,
             _ => return Err(UNKNOWN_REQUEST),
         };
         reader.finish(request)
@@ -300,6 +308,7 @@ impl Admin {
             }),
             Self::TransferLeader { range, to } => writer.u8(4).u64(range.0).u64(to.0),
             Self::Lags => writer.u8(5),
+            Self::Survey => writer.u8(8),
             Self::Merge { range } => writer.u8(7).u64(range.0),
             Self::Settings(new) => writer.u8(6).option(new.as_ref(), |writer, new| {
                 writer.bytes(new);
@@ -315,6 +324,7 @@ impl Admin {
             3 => Self::Split { range: RangeId(reader.u64()?), at: reader.option(Reader::bytes)? },
             4 => Self::TransferLeader { range: RangeId(reader.u64()?), to: NodeId(reader.u64()?) },
             5 => Self::Lags,
+            8 => Self::Survey,
             6 => Self::Settings(reader.option(Reader::bytes)?),
             7 => Self::Merge { range: RangeId(reader.u64()?) },
             _ => return Err("unknown operation"),

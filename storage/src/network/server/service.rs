@@ -8,7 +8,8 @@ use futures_util::future::FutureExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::watch;
 use tokio::task::{self, JoinSet};
-use tonic::codegen::{Body, BoxFuture, Service as TowerService, StdError, http};
+use tonic::body::Body;
+use tonic::codegen::{BoxFuture, Service as TowerService, http};
 use tonic::server::{Grpc, StreamingService};
 use tonic::{Request, Response, Status, Streaming};
 use tracing::warn;
@@ -18,7 +19,7 @@ use super::driver::Driver;
 use super::outbox::{Answers, Outbox};
 use crate::network::frame::{FrameCodec, Message, Messages};
 use crate::network::greeting::{self, Greeting};
-use crate::network::{Handler, Identity, NetworkOptions, SERVICE_PATH};
+use crate::network::{ExtensionSlot, Handler, Identity, NetworkOptions, SERVICE_PATH};
 
 /// Opens streams.
 #[derive(Clone)]
@@ -27,14 +28,11 @@ pub(super) struct Service {
     pub(super) identity: Arc<Identity>,
     pub(super) options: Arc<NetworkOptions>,
     pub(super) stage: watch::Receiver<Stage>,
+    pub(super) extension: ExtensionSlot,
 }
 
-impl<B> TowerService<http::Request<B>> for Service
-where
-    B: Body + Send + 'static,
-    B::Error: Into<StdError> + Send + 'static,
-{
-    type Response = http::Response<tonic::body::Body>;
+impl TowerService<http::Request<Body>> for Service {
+    type Response = http::Response<Body>;
     type Error = Infallible;
     type Future = BoxFuture<Self::Response, Infallible>;
 
@@ -42,11 +40,15 @@ where
         Poll::Ready(Ok(()))
     }
 
-    fn call(&mut self, request: http::Request<B>) -> Self::Future {
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
         let service = self.clone();
         Box::pin(async move {
             if request.uri().path() != SERVICE_PATH {
-                return Ok(Status::unimplemented("unknown method").into_http());
+                let extension = service.extension.read().clone();
+                return Ok(match extension {
+                    Some(extension) => extension(request).await,
+                    None => Status::unimplemented("unknown method").into_http(),
+                });
             }
             let bytes_max = service.options.frame_bytes_max();
             let mut grpc = Grpc::new(FrameCodec).max_decoding_message_size(bytes_max);

@@ -6,11 +6,12 @@ use std::task::{Context, Poll};
 
 use futures_util::future::{BoxFuture, FutureExt};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, UnixListener};
+use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio::sync::{OwnedSemaphorePermit, watch};
 use tonic::transport::server::Connected;
 
 use super::Stage;
+use crate::network::{ClusterTls, Stream};
 
 /// The socket at which connections arrive.
 #[derive(Debug)]
@@ -21,27 +22,37 @@ pub(super) enum Listener {
     Unix(UnixListener),
 }
 
-/// A connection: TCP, or a socket in the folder.
-pub(super) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+/// A connection whose peer is not checked yet.
+pub(super) enum Arrival {
+    Tcp(TcpStream),
+    Unix(UnixStream),
+}
 
 impl Listener {
     /// Waits for a connection.
-    pub(super) async fn accept(&self) -> io::Result<Box<dyn Stream>> {
+    pub(super) async fn accept(&self) -> io::Result<Arrival> {
         match self {
-            Self::Tcp(listener) => {
-                let (stream, _) = listener.accept().await?;
+            Self::Tcp(listener) => Ok(Arrival::Tcp(listener.accept().await?.0)),
+            Self::Unix(listener) => Ok(Arrival::Unix(listener.accept().await?.0)),
+        }
+    }
+}
+
+impl Arrival {
+    /// Returns the connection if its peer may use it.
+    pub(super) async fn admit(self, tls: Option<&ClusterTls>) -> io::Result<Box<dyn Stream>> {
+        match self {
+            Self::Tcp(stream) => {
                 stream.set_nodelay(true)?;
-                Ok(Box::new(stream))
-            }
-            Self::Unix(listener) => loop {
-                let (stream, _) = listener.accept().await?;
-                let user = stream.peer_cred()?.uid();
-                // For a moment, before its permissions were set, the socket was open to other users.
-                if user == 0 || user == rustix::process::geteuid().as_raw() {
-                    return Ok(Box::new(stream));
+                match tls {
+                    Some(tls) => tls.accept(stream).await,
+                    None => Ok(Box::new(stream)),
                 }
+            }
+            // For a moment, before its permissions were set, the socket was open to other users.
+            Self::Unix(stream) => match stream.peer_cred()?.uid() {
+                user if user == 0 || user == rustix::process::geteuid().as_raw() => Ok(Box::new(stream)),
+                _ => Err(io::ErrorKind::PermissionDenied.into()),
             },
         }
     }

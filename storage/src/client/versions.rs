@@ -1,0 +1,39 @@
+//! Asks nodes for the versions of their programs.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::Client;
+use crate::{
+    range::NodeId,
+    rpc::{Answer, Failure, Request, Version},
+};
+
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+impl Client {
+    /// Returns the version of each node, if it responds.
+    pub(crate) async fn versions(&self, nodes: &[NodeId]) -> Vec<(NodeId, Option<Version>)> {
+        let ask = async |node: &NodeId| {
+            let version = match self.ask(*node, Request::Version, TIMEOUT).await {
+                Ok(Ok(Answer::Bytes(bytes))) => Version::decode(bytes).ok(),
+                Ok(Err(Failure::Invalid(_))) => Some(Version::unnumbered()),
+                _ => None,
+            };
+            (*node, version)
+        };
+        join_all(nodes.iter().map(ask)).await
+    }
+
+    /// Returns whether a node may be too old to tell its version. One that is silent may be, unless another node knows
+    /// that all were upgraded.
+    pub(crate) async fn may_have_old_node(&self) -> bool {
+        let nodes: Vec<NodeId> = self.transport.peers().iter().map(|peer| peer.node).collect();
+        let versions = self.versions(&nodes).await;
+        let versions = || versions.iter().map(|(_, version)| version.as_ref());
+        let all_are_new =
+            versions().all(|version| version.is_some_and(|version| *version != Version::unnumbered()));
+        !versions().flatten().any(|version| version.is_cluster_upgraded) && (nodes.is_empty() || !all_are_new)
+    }
+}

@@ -1,0 +1,32 @@
+//! The version of a node's program.
+
+use bytes::Bytes;
+
+use crate::fields::{Reader, Reason, Writer};
+
+/// The response to [`Request::Version`](super::Request::Version).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Version {
+    pub(crate) text: String,
+    /// Whether the node has seen a time at which all nodes knew directory format 3.
+    pub(crate) is_cluster_upgraded: bool,
+}
+
+impl Version {
+    /// Returns the version of a node that does not know the request.
+    pub(crate) fn unnumbered() -> Self {
+        Self { text: "0.1.0 (no build id)".to_owned(), is_cluster_upgraded: false }
+    }
+
+    pub(crate) fn encode(&self) -> Bytes {
+        let mut writer = Writer::default();
+        writer.bytes(self.text.as_bytes()).flag(self.is_cluster_upgraded);
+        writer.finish()
+    }
+
+    /// Reads a version; later ones may have further fields.
+    pub(crate) fn decode(bytes: Bytes) -> Result<Self, Reason> {
+        let mut reader = Reader::new(bytes);
+        Ok(Self { text: reader.text()?, is_cluster_upgraded: reader.flag()? })
+    }
+}
