@@ -11,10 +11,23 @@ const PAYLOAD_BYTES_MAX: usize = 1 << 30;
 /// zstd's level: these structures are small and read often, so they are packed better than a page.
 const ZSTD_LEVEL: i32 = 3;
 
+/// The version of the previous release, which refuses any later one.
+pub(crate) const RELEASED: u16 = 8;
+
 /// Frames a payload.
 pub(crate) fn seal(payload: &[u8]) -> Vec<u8> {
+    seal_as(FORMAT_VERSION, payload)
+}
+
+/// Frames a payload that the previous release reads as well, so that nodes of both can share it.
+pub(crate) fn seal_released(payload: &[u8]) -> Vec<u8> {
+    seal_as(RELEASED, payload)
+}
+
+/// Frames a payload that `version` is the first to read.
+pub(crate) fn seal_as(version: u16, payload: &[u8]) -> Vec<u8> {
     let mut out = vec![0; 4];
-    out.extend_from_slice(&FORMAT_VERSION.to_le_bytes());
+    out.extend_from_slice(&version.to_le_bytes());
     blob::encode(payload, ZSTD_LEVEL, &mut out);
     if let Some((sum, rest)) = out.split_first_chunk_mut::<4>() {
         *sum = checksum(rest).to_le_bytes();

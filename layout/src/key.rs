@@ -9,9 +9,11 @@
 //! think of is one of the tables', the catalog's or another client's request.
 
 mod lifecycle;
+mod position;
 
 use genomdb_genome::ContigId;
 pub use lifecycle::{Record, archive_key, archives_prefix, reader_key, readers_prefix, restore_key};
+pub use position::{Position, TableKeys, table_keys};
 
 use crate::{LayoutError, block::ColumnGroup};
 

@@ -47,7 +47,7 @@ impl RequestEntry {
                 put_varint(&mut out, u64::from(condition));
             }
         }
-        envelope::seal(&out)
+        envelope::seal_released(&out)
     }
 
     /// Reads an entry back.

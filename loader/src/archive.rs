@@ -64,6 +64,9 @@ pub fn archive(
     target: &str,
     cancel: &CancelToken,
 ) -> Result<u64, LoadError> {
+    if crate::upgrade::is_held_back_now(storage)? {
+        return Err(crate::upgrade::refusal("archives"));
+    }
     create_archive(storage, target)?;
     each(storage, sources, cancel, |step| step.archive(target))
 }

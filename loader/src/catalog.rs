@@ -13,7 +13,7 @@ use genomdb_storage::{Condition, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
 use self::round::Writers;
-use crate::{LoadError, history};
+use crate::{LoadError, history, upgrade};
 
 /// A change is tried again so often when somebody else was faster.
 const ATTEMPTS_MAX: u32 = 100;
@@ -123,11 +123,44 @@ pub fn replace_catalog(
     mut next: Catalog,
 ) -> StoredCatalog {
     history::record(&mut transaction.batch, &stored.catalog, &mut next);
-    swap(transaction, stored, next)
+    swap(transaction, stored, next, false)
 }
 
-fn swap(transaction: &mut Transaction, stored: &StoredCatalog, next: Catalog) -> StoredCatalog {
-    let change = stored.replaced_by(next);
+/// As [`replace_catalog`], in the layout of the previous release if the catalog is [held back](crate::is_held_back).
+///
+/// # Errors
+///
+/// If that layout cannot hold the change.
+pub fn replace_catalog_as(
+    transaction: &mut Transaction,
+    stored: &StoredCatalog,
+    mut next: Catalog,
+    is_held_back: bool,
+) -> Result<StoredCatalog, LoadError> {
+    record(transaction, &stored.catalog, &mut next, is_held_back)?;
+    Ok(swap(transaction, stored, next, is_held_back))
+}
+
+fn record(
+    transaction: &mut Transaction,
+    before: &Catalog,
+    next: &mut Catalog,
+    is_held_back: bool,
+) -> Result<(), LoadError> {
+    if is_held_back {
+        return upgrade::record(&mut transaction.batch, before, next);
+    }
+    history::record(&mut transaction.batch, before, next);
+    Ok(())
+}
+
+fn swap(
+    transaction: &mut Transaction,
+    stored: &StoredCatalog,
+    next: Catalog,
+    is_held_back: bool,
+) -> StoredCatalog {
+    let change = if is_held_back { stored.replaced_as_released(next) } else { stored.replaced_by(next) };
     for (key, value) in change.puts {
         transaction.batch.put(key.to_bytes(), value);
     }
@@ -142,7 +175,7 @@ fn swap(transaction: &mut Transaction, stored: &StoredCatalog, next: Catalog) ->
     change.stored
 }
 
-fn read(storage: &Storage) -> Result<StoredCatalog, LoadError> {
+pub(crate) fn read(storage: &Storage) -> Result<StoredCatalog, LoadError> {
     let stored = latest_catalog(storage).reader().read(|keys| {
         let keys: Vec<Bytes> = keys.into_iter().map(|key| key.to_bytes().into()).collect();
         Ok::<_, LoadError>(storage.batch_get_blocking(&keys)?)

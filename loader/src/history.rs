@@ -12,7 +12,7 @@ pub use expire::{Expired, Holder, Kept, expire_history, purge_history};
 pub(crate) use expire::{expire_up_to, write_reclaiming};
 use genomdb_layout::{
     catalog::Catalog,
-    history::{Action, HistoryEntry},
+    history::{Action, HistoryEntry, Retired},
     key::Record,
 };
 use genomdb_storage::{Storage, WriteBatch};
@@ -34,6 +34,15 @@ pub(crate) fn record(batch: &mut WriteBatch, before: &Catalog, next: &mut Catalo
     next.lifecycle.changed_ms = now;
     next.lifecycle.oldest_ms = next.lifecycle.oldest_ms.min(now);
     records::put(batch, Record::History, next.version, entry.to_bytes());
+    retire(batch, (&entry, &retired), next);
+}
+
+/// Adds the write that lists the sources which a change removes.
+pub(crate) fn retire(
+    batch: &mut WriteBatch,
+    (entry, retired): (&HistoryEntry, &Retired),
+    next: &mut Catalog,
+) {
     let is_drop = |action| {
         matches!(action, Action::DropTable | Action::DropSource | Action::DropView | Action::DropDataset)
     };

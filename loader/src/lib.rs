@@ -58,6 +58,7 @@ mod sheet;
 mod sort;
 mod stored;
 mod target;
+mod upgrade;
 
 pub use archive::{
     Sources, TieredStore, apply_archive_rules, archive, archives, configure_archives, create_archive,
@@ -67,7 +68,9 @@ pub use backup::{
     BackupInfo, Pruned, RestoreRequest, Watch, backup, check_backups, list_backups, prune_backups, restore,
 };
 pub use cancel::CancelToken;
-pub use catalog::{change_catalog, latest_catalog, note_catalog, read_catalog, replace_catalog};
+pub use catalog::{
+    change_catalog, latest_catalog, note_catalog, read_catalog, replace_catalog, replace_catalog_as,
+};
 pub use columns::ColumnMismatch;
 pub use config::Config;
 pub use contigs::ContigMismatch;
@@ -92,3 +95,4 @@ pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};
 pub use request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
 pub use stored::{check_source, count_blocks, summarize_indexes};
+pub use upgrade::is_held_back;

@@ -376,7 +376,7 @@ impl<'a, K: Kind> Job<'a, K> {
             match batch {
                 Some(batch) if !intake.is_in_order(&batch) => Err(Stop::OutOfOrder),
                 None => {
-                    self.target.line_ends.get_or_init(|| intake.line_ends());
+                    self.target.note_line_ends(intake.line_ends())?;
                     Ok(None)
                 }
                 batch => Ok(batch),
@@ -404,7 +404,7 @@ impl<'a, K: Kind> Job<'a, K> {
             Ok(batch)
         };
         let mut sorted = sort::sort(&mut next, (&sort_config, &pool), self.cancel)?;
-        self.target.line_ends.get_or_init(|| intake.line_ends());
+        self.target.note_line_ends(intake.line_ends())?;
         let content = intake.finish();
         let mut merged = 0;
         let mut next = || {

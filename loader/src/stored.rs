@@ -54,6 +54,9 @@ pub fn check_source(storage: &Storage, table: &TableEntry, source: &SourceSummar
 ///
 /// If the storage fails.
 pub fn summarize_indexes(storage: &Storage) -> Result<(), LoadError> {
+    if crate::upgrade::is_held_back_now(storage)? {
+        return Ok(());
+    }
     let (catalog, mut found) = (read_catalog(storage)?, std::collections::HashMap::new());
     for table in &catalog.tables {
         for source in table.sources.iter().filter(|source| !catalog.indexes.contains_key(&source.id)) {

@@ -30,6 +30,14 @@ pub(crate) struct Target {
 }
 
 impl Target {
+    /// Keeps the line endings of the file, unless a node of the previous release would have to read them.
+    pub(crate) fn note_line_ends(&self, line_ends: LineEnds) -> Result<(), crate::LoadError> {
+        if line_ends.to_bytes().is_empty() || !crate::upgrade::is_held_back_now(&self.storage)? {
+            self.line_ends.get_or_init(|| line_ends);
+        }
+        Ok(())
+    }
+
     /// Returns the stored form of the source's entry.
     pub(crate) fn stored_entry(&self) -> Bytes {
         self.entry.to_bytes_with(&self.line_ends.get().map(LineEnds::to_bytes).unwrap_or_default()).into()

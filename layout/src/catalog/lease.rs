@@ -31,7 +31,7 @@ impl LeaseEntry {
         let names = self.makes.iter().flat_map(|(dataset, table)| [dataset, table]);
         out.push(u8::from(self.makes.is_some()));
         names.for_each(|name| put_bytes(&mut out, name.as_bytes()));
-        envelope::seal(&out)
+        envelope::seal_released(&out)
     }
 
     /// Reads an entry back.

@@ -76,9 +76,10 @@ impl SourceEntry {
             put_varint(out, contig.0.into());
             put_bytes(out, name.as_bytes());
         });
-        if !line_ends.is_empty() {
-            put_bytes(&mut out, line_ends);
+        if line_ends.is_empty() {
+            return envelope::seal_released(&out);
         }
+        put_bytes(&mut out, line_ends);
         envelope::seal(&out)
     }
 
@@ -138,7 +139,7 @@ impl JournalEntry {
         let mut out = Vec::new();
         put_varint(&mut out, self.prefixes.len() as u64);
         self.prefixes.iter().for_each(|prefix| put_bytes(&mut out, prefix));
-        envelope::seal(&out)
+        envelope::seal_released(&out)
     }
 
     /// Reads an entry back.

@@ -14,7 +14,7 @@ use super::{
     page::{PagePlace, pages},
 };
 use crate::{
-    LayoutError,
+    FORMAT_VERSION, LayoutError,
     block::cut,
     cursor::Cursor,
     envelope,
@@ -79,6 +79,21 @@ impl StoredCatalog {
     /// Returns the writes that make `next` the stored catalog. They are right only while [`StoredCatalog::root`]
     /// is the value of [`Key::Catalog`].
     pub fn replaced_by(&self, next: Catalog) -> CatalogChange {
+        self.replaced_in(FORMAT_VERSION, next)
+    }
+
+    /// As [`StoredCatalog::replaced_by`], in the layout of the previous release: `next` must have no summaries of
+    /// indexes, and its lifecycle is not stored.
+    pub fn replaced_as_released(&self, next: Catalog) -> CatalogChange {
+        self.replaced_in(envelope::RELEASED, next)
+    }
+
+    /// Returns whether the catalog is stored in a layout that the previous release cannot read.
+    pub fn has_lifecycle(&self) -> bool {
+        self.root.as_ref().is_some_and(|root| envelope::version(root) > envelope::RELEASED)
+    }
+
+    fn replaced_in(&self, version: u16, next: Catalog) -> CatalogChange {
         let is_same = |old: &Catalog| {
             (&old.datasets, &old.tables, &old.views) == (&next.datasets, &next.tables, &next.views)
                 && old.indexes == next.indexes
@@ -86,13 +101,15 @@ impl StoredCatalog {
         // Giving out numbers changes the root alone.
         let (order, pages, mut puts) = match self.has_pages() && is_same(&self.catalog) {
             true => (Arc::clone(&self.order), Arc::clone(&self.pages), Vec::new()),
-            false => self.new_pages(&next),
+            false => self.new_pages(version, &next),
         };
         let mut root = Vec::new();
         next.put_head(&mut root);
         put_list(&mut root, &order, |out, place| place.put(out));
-        next.lifecycle.put(&mut root);
-        let root = Bytes::from(envelope::seal(&root));
+        if version > envelope::RELEASED {
+            next.lifecycle.put(&mut root);
+        }
+        let root = Bytes::from(envelope::seal_as(version, &root));
         puts.insert(0, (Key::Catalog, root.clone()));
         let old = self.pages.values().map(|(place, _)| *place);
         let gone = old.filter(|old| pages.get(&old.checksum).is_none_or(|(place, _)| place != old));
@@ -107,14 +124,14 @@ impl StoredCatalog {
     }
 
     /// Cuts a catalog into pages; returns their order, all pages, and the writes of those that are new.
-    fn new_pages(&self, next: &Catalog) -> (Arc<[PagePlace]>, Arc<Pages>, Puts) {
+    fn new_pages(&self, version: u16, next: &Catalog) -> (Arc<[PagePlace]>, Arc<Pages>, Puts) {
         let (mut order, mut all, mut puts) = (Vec::new(), Pages::new(), Vec::new());
         for page in pages(next) {
             let checksum = xxh3_128(&page);
             let old = self.pages.get(&checksum).filter(|(old, _)| old.table.is_none());
             let (place, _) = all.entry(checksum).or_insert_with(|| {
                 old.cloned().unwrap_or_else(|| {
-                    let stored = Bytes::from(envelope::seal(&page));
+                    let stored = Bytes::from(envelope::seal_as(version, &page));
                     let bytes = u32::try_from(stored.len()).unwrap_or(u32::MAX);
                     let place = PagePlace { checksum, bytes, table: None };
                     puts.extend(place.keys().zip(cut(stored)));

@@ -53,7 +53,7 @@ impl TokenEntry {
         if let Some(ms) = self.expires_ms {
             put_varint(&mut out, ms);
         }
-        envelope::seal(&out)
+        envelope::seal_released(&out)
     }
 
     /// Reads an entry back.

@@ -231,7 +231,7 @@ impl IndexPage {
         put_column(&mut out, self.flag_ands.iter().map(|&value| value.into()).collect(), Order::None);
         put_column(&mut out, self.flag_ors.iter().map(|&value| value.into()).collect(), Order::None);
         put_directories(&mut out, &self.directories);
-        envelope::seal(&out)
+        envelope::seal_released(&out)
     }
 
     /// Reads a page back.

@@ -177,7 +177,7 @@ impl IndexRoot {
             put_varint(&mut out, line.flag_and.into());
             put_varint(&mut out, line.flag_or.into());
         }
-        envelope::seal(&out)
+        envelope::seal_released(&out)
     }
 
     /// Reads a root back.

@@ -27,7 +27,7 @@ pub fn index_to_bytes(index: &IndexPage) -> Vec<u8> {
         block.pages().iter().for_each(|page| put_varint(&mut out, page.length.into()));
     }
     put_zones(&mut out, index.zones());
-    envelope::seal(&out)
+    envelope::seal_released(&out)
 }
 
 /// Reads the index of a source of rows back.

@@ -15,8 +15,8 @@ use genomdb_layout::catalog::{Catalog, StoredCatalog};
 use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 use parking_lot::{Condvar, Mutex};
 
-use super::{Change, note_catalog, read, swap};
-use crate::{LoadError, history, lease::random};
+use super::{Change, note_catalog, read, record, swap};
+use crate::{LoadError, is_held_back, lease::random};
 
 /// The most changes of one transaction.
 const MEMBERS_MAX: usize = 64;
@@ -48,6 +48,7 @@ struct State {
 struct Draft {
     catalog: Arc<Catalog>,
     transaction: Transaction,
+    is_held_back: bool,
 }
 
 #[derive(Clone)]
@@ -113,11 +114,15 @@ impl Writers {
     fn begin(&self, storage: &Storage, round: &Arc<Round>) -> Result<StoredCatalog, LoadError> {
         self.open.lock().take_if(|open| Arc::ptr_eq(open, round));
         let stored = read(storage);
+        let is_held_back = stored.as_ref().is_ok_and(|stored| is_held_back(storage, stored));
         let mut state = round.state.lock();
         match &stored {
             Ok(stored) => {
-                state.draft =
-                    Some(Draft { catalog: Arc::clone(&stored.catalog), transaction: Transaction::default() });
+                state.draft = Some(Draft {
+                    catalog: Arc::clone(&stored.catalog),
+                    transaction: Transaction::default(),
+                    is_held_back,
+                });
             }
             Err(LoadError::Storage(error)) => state.end = Some(End::Failed(error.clone())),
             Err(_) => state.end = Some(End::Refused(None)),
@@ -146,8 +151,8 @@ impl Round {
             self.changed.wait_while(&mut state, |state| state.waiting > 0);
             state.draft.take().filter(|draft| !Arc::ptr_eq(&draft.catalog, &stored.catalog))
         };
-        let end = draft.map_or(End::Committed, |Draft { catalog, mut transaction }| {
-            let next = swap(&mut transaction, stored, Arc::unwrap_or_clone(catalog));
+        let end = draft.map_or(End::Committed, |Draft { catalog, mut transaction, is_held_back }| {
+            let next = swap(&mut transaction, stored, Arc::unwrap_or_clone(catalog), is_held_back);
             match storage.transact_blocking(transaction) {
                 Ok(Outcome::Committed) => {
                     note_catalog(storage, &next);
@@ -174,7 +179,7 @@ impl Draft {
         let (mut next, mut own) = (Catalog::clone(&self.catalog), Transaction::default());
         let answer = change(&mut next, &mut own)?;
         next.version += 1;
-        history::record(&mut own.batch, &self.catalog, &mut next);
+        record(&mut own, &self.catalog, &mut next, self.is_held_back)?;
         let first = self.transaction.conditions.len();
         self.transaction.conditions.append(&mut own.conditions);
         self.transaction.batch.append(own.batch);
