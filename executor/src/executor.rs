@@ -23,7 +23,7 @@ use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
 
 use crate::{
-    Config, Planned, QueryOptions, Running, SystemTable, Usage,
+    Config, Origin, Planned, QueryOptions, Running, SystemTable, Usage,
     cache::Cache,
     column_cache::ColumnCache,
     contig_names::{of_source, with_contigs},
@@ -47,12 +47,14 @@ type Latest = (Arc<Catalog>, Arc<Snapshot>);
 pub struct Executor {
     store: Store,
     config: Config,
-    state: Arc<SessionState>,
+    pub(crate) state: Arc<SessionState>,
     memory: Arc<NodeMemory>,
     system: Arc<Vec<SystemTable>>,
     files: Arc<dyn Files>,
     /// The warnings of the statement for which [`Executor::plan`] plans, if anybody reads them.
     warnings: Option<Warnings>,
+    /// The time and the seed of the statement, if they are fixed.
+    pub(crate) origin: Option<Origin>,
     /// The newest catalog version that a query named, with the data read of its tables.
     latest: Arc<Mutex<Option<Latest>>>,
 }
@@ -71,6 +73,7 @@ pub struct Prepared {
     catalog: Arc<Catalog>,
     metadata: TableMetadata,
     warnings: Warnings,
+    origin: Origin,
 }
 
 /// The options of EXPLAIN.
@@ -106,6 +109,7 @@ impl Executor {
             system,
             files,
             warnings: None,
+            origin: None,
             latest,
         })
     }
@@ -204,6 +208,11 @@ impl Executor {
         RecordPlan::new(bound, &for_file)
     }
 
+    /// Returns the bytes of memory that all queries hold.
+    pub fn memory_held(&self) -> usize {
+        self.memory.held()
+    }
+
     /// Returns the directory for data that a query cannot hold in memory.
     pub fn spill_folder(&self) -> &Path {
         &self.config.spill_folder
@@ -222,8 +231,14 @@ impl Executor {
         let options = self.state.config_options();
         let (pushdown, has_raw_tags) = (session::pushdown(options), session::has_raw_tags(options));
         let files = &QueryFiles::new(Arc::clone(&self.files), text);
-        let tables =
-            SnapshotTables { snapshot: &snapshot, system: &self.system, pushdown, has_raw_tags, files };
+        let tables = SnapshotTables {
+            snapshot: &snapshot,
+            system: &self.system,
+            pushdown,
+            has_raw_tags,
+            files,
+            seed: self.origin().seed,
+        };
         off_the_reactor(|| {
             let plan = || genomdb_planner::bind(query, text, &self.state, &tables);
             let first = plan();
@@ -256,8 +271,14 @@ impl Executor {
     ) -> Result<Schema> {
         let snapshot = self.snapshot(catalog);
         let (pushdown, has_raw_tags, files) = (true, false, &QueryFiles::new(Arc::new(NoFiles), text));
-        let tables =
-            SnapshotTables { snapshot: &snapshot, system: &self.system, pushdown, has_raw_tags, files };
+        let tables = SnapshotTables {
+            snapshot: &snapshot,
+            system: &self.system,
+            pushdown,
+            has_raw_tags,
+            files,
+            seed: self.origin().seed,
+        };
         genomdb_planner::columns(columns, text, &self.state, &tables)
     }
 
@@ -267,8 +288,9 @@ impl Executor {
     ///
     /// As [`Executor::plan`].
     pub fn prepare(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Prepared> {
-        let Bound { plan, metadata, warnings, .. } = self.bind(catalog, query, text)?;
-        Ok(Prepared { metadata, warnings, ..self.optimize(catalog, plan)? })
+        let executor = self.clone().with_origin(self.origin());
+        let Bound { plan, metadata, warnings, .. } = executor.bind(catalog, query, text)?;
+        Ok(Prepared { metadata, warnings, ..executor.optimize(catalog, plan)? })
     }
 
     /// Plans EXPLAIN of a query; running it yields the explanation.
@@ -303,7 +325,9 @@ impl Executor {
     /// If a rule fails.
     pub fn optimize(&self, catalog: &Arc<Catalog>, plan: LogicalPlan) -> Result<Prepared> {
         let mut state = self.state.as_ref().clone();
+        let origin = self.origin();
         state.mark_start_execution();
+        state.execution_props_mut().query_execution_start_time = Some(origin.time.into());
         let plan =
             off_the_reactor(|| state.optimize(&plan)).map_err(|error| explain_call(error, &self.state))?;
         Ok(Prepared {
@@ -312,6 +336,7 @@ impl Executor {
             catalog: Arc::clone(catalog),
             metadata: TableMetadata::default(),
             warnings: Warnings::default(),
+            origin,
         })
     }
 
@@ -351,13 +376,19 @@ impl Executor {
         settings.extensions.insert(usage.warnings().clone());
         session::fit_memory(settings, options.max_memory)?;
         state.mark_start_execution();
-        let plan = with_contigs(plan, usage.warnings().clone()).await?;
+        let logical = Arc::new(with_contigs(plan, usage.warnings().clone()).await?);
         // The plan is optimised already; `SessionState::create_physical_plan` would do it again.
-        let planning = state.query_planner().create_physical_plan(&plan, &state);
+        let planning = state.query_planner().create_physical_plan(&logical, &state);
         let plan = awaited_off_the_reactor(planning).await?;
         let context = TaskContext::from(&state).with_runtime(runtime);
         let config = context.session_config().clone().with_extension(usage);
-        Ok(Planned { plan, context: Arc::new(context.with_session_config(config)), memory })
+        Ok(Planned {
+            plan,
+            context: Arc::new(context.with_session_config(config)),
+            memory,
+            logical,
+            state: Arc::new(state),
+        })
     }
 
     fn snapshot(&self, catalog: &Arc<Catalog>) -> Arc<Snapshot> {
@@ -410,6 +441,11 @@ impl Prepared {
     /// Returns the warnings that planning found; a run may find more.
     pub const fn warnings(&self) -> &Warnings {
         &self.warnings
+    }
+
+    /// Returns the time and the seed with which the query was planned.
+    pub const fn origin(&self) -> Origin {
+        self.origin
     }
 
     /// The catalog version for which the query was planned.

@@ -8,6 +8,8 @@ mod alone;
 mod collect;
 mod condition;
 mod counted;
+#[cfg(feature = "distributed")]
+mod divided;
 mod index;
 mod keys;
 mod kind;
@@ -33,6 +35,7 @@ use datafusion::{
         DisplayAs, DisplayFormatType, Distribution, ExecutionPlan, ExecutionPlanProperties,
         InputDistributionRequirements, Partitioning, PlanProperties,
         execution_plan::{Boundedness, EmissionType, SchedulingType, apply_expression_roots},
+        joins::utils::JoinFilter,
         metrics::{ExecutionPlanMetricsSet, MetricsSet},
         projection::ProjectionExec,
         stream::RecordBatchStreamAdapter,
@@ -229,10 +232,10 @@ impl ExecutionPlan for IntervalJoinExec {
         &self,
         f: &mut dyn FnMut(&Arc<dyn PhysicalExpr>) -> Result<TreeNodeRecursion>,
     ) -> Result<TreeNodeRecursion> {
-        let Condition { left, right, .. } = &self.condition;
+        let Condition { left, right, residual } = &self.condition;
         let roots =
             [left, right].into_iter().flat_map(|place| place.keys.iter().chain([&place.start, &place.end]));
-        apply_expression_roots(roots, f)
+        apply_expression_roots(roots.chain(residual.iter().map(JoinFilter::expression)), f)
     }
 
     fn with_new_children(

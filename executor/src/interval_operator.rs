@@ -9,7 +9,11 @@ mod cover;
 mod coverage;
 mod depth;
 mod depth_counter;
+#[cfg(feature = "distributed")]
+mod depth_pieces;
 mod disjoin;
+#[cfg(feature = "distributed")]
+mod divided;
 mod flagstat;
 mod mates;
 mod merge;
@@ -47,6 +51,7 @@ use datafusion::{
 use futures::{StreamExt, TryStreamExt};
 use genomdb_planner::table_functions::{Operation, PLACE_COLUMNS};
 
+use crate::scan::DynamicRegions;
 pub(crate) use order::in_genome_order;
 pub(crate) use planner::IntervalPlanner;
 
@@ -57,6 +62,8 @@ pub(crate) struct IntervalExec {
     inputs: Vec<Arc<dyn ExecutionPlan>>,
     /// Whether the rows of the first table have to be sorted by their places.
     needs_sort: bool,
+    /// The regions under the second table, for the scan of the first.
+    regions: Option<DynamicRegions>,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
 }
@@ -73,7 +80,7 @@ impl IntervalExec {
         let needs_sort =
             !matches!(operation, Operation::Tile { .. } | Operation::Nearest(_) | Operation::Flagstat);
         let (properties, metrics) = (Arc::new(properties), ExecutionPlanMetricsSet::new());
-        Self { operation, inputs, needs_sort, properties, metrics }
+        Self { operation, inputs, needs_sort, regions: None, properties, metrics }
     }
 
     fn sort_columns(&self) -> Option<LexOrdering> {
@@ -138,7 +145,7 @@ impl ExecutionPlan for IntervalExec {
             );
         }
         let operator = Self::new(self.operation.clone(), children, self.schema());
-        Ok(Arc::new(Self { needs_sort: self.needs_sort, ..operator }))
+        Ok(Arc::new(Self { needs_sort: self.needs_sort, regions: self.regions.clone(), ..operator }))
     }
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
@@ -146,7 +153,7 @@ impl ExecutionPlan for IntervalExec {
             return internal_err!("a table function has one partition, and at least one input");
         };
         let (operation, schema) = (self.operation.clone(), self.schema());
-        let second = self.inputs.get(1).map(Arc::clone);
+        let (second, regions) = (self.inputs.get(1).map(Arc::clone), self.regions.clone());
         let rows = first.execute(0, Arc::clone(&context))?;
         let metrics = BaselineMetrics::new(&self.metrics, 0);
         let config = context.session_config();
@@ -160,6 +167,9 @@ impl ExecutionPlan for IntervalExec {
                     memory.try_grow(batch.get_array_memory_size())?;
                     other.push(batch);
                 }
+            }
+            if let Some(regions) = regions {
+                regions.set(divided::stretches(&other)?);
             }
             // An operation keeps less of the second table than its rows.
             let begun = sweep::begin(&operation, schema, &other, memory.new_empty()).await?;

@@ -151,7 +151,7 @@ fn text_column(expr: &Arc<dyn PhysicalExpr>) -> Option<usize> {
 
 /// Passes rows on, and collects their names.
 #[derive(Debug)]
-struct NamesExec {
+pub(crate) struct NamesExec {
     input: Arc<dyn ExecutionPlan>,
     key: Arc<dyn PhysicalExpr>,
     names: JoinNames,

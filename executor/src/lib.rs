@@ -1,11 +1,14 @@
 //! Turns plans into streams of record batches: scans, the interval join, the session in which queries run.
 
+#![cfg_attr(not(feature = "distributed"), allow(dead_code, reason = "only stages use the rest"))]
+
 mod bounded_functions;
 mod cache;
 mod column_cache;
 mod columns;
 mod contig_names;
 mod dataset;
+pub mod distributed;
 mod error;
 mod executor;
 mod explain;
@@ -19,6 +22,7 @@ mod interval_operator;
 mod join_names;
 mod large_limit;
 mod memory;
+mod origin;
 mod planned;
 mod projection_pushdown;
 mod query_options;
@@ -37,14 +41,17 @@ mod table;
 mod usage;
 mod yielding;
 
+/// The version of Arrow in which results come.
+pub use arrow;
 pub use error::{ExecutorError, HexKey};
 pub use executor::{Executor, ExplainRequest, Prepared};
 pub use files::{FilePart, FileParts, FileTable, Files, LinesOf, Sequences};
 pub use genome_order::GenomeOrderRule;
 pub use interval_join::{IntervalJoinExec, IntervalJoinRule};
 pub use memory::NodeBusy;
+pub use origin::Origin;
 pub use planned::{Planned, Running};
-pub use query_options::{ByteCount, Priority, QueryOptions, Timeout};
+pub use query_options::{ByteCount, Distribution, Priority, QueryOptions, Timeout};
 pub use scan::TableScanExec;
 pub use session::{Config, GenomdbOptions, Setting, settings};
 pub use system::{SYSTEM_DATASET, SystemTable};

@@ -39,6 +39,10 @@ impl NodeMemory {
         Self { bytes_max: NonZeroUsize::new(bytes), held: AtomicUsize::new(0) }
     }
 
+    pub(crate) fn held(&self) -> usize {
+        self.held.load(Ordering::Relaxed)
+    }
+
     fn is_short(&self, more: usize) -> bool {
         let held = || self.held.load(Ordering::Relaxed);
         self.bytes_max.is_some_and(|bytes_max| held().saturating_add(more) > bytes_max.get())

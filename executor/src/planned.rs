@@ -4,8 +4,8 @@ use std::{fmt, sync::Arc};
 
 use datafusion::{
     common::Result,
-    execution::{SendableRecordBatchStream, TaskContext},
-    logical_expr::ExplainFormat,
+    execution::{SendableRecordBatchStream, SessionState, TaskContext},
+    logical_expr::{ExplainFormat, LogicalPlan},
     physical_plan::{
         ExecutionPlan,
         analyze::AnalyzeExec,
@@ -24,9 +24,17 @@ pub struct Planned {
     pub(crate) plan: Arc<dyn ExecutionPlan>,
     pub(crate) context: Arc<TaskContext>,
     pub(crate) memory: Arc<QueryMemory>,
+    /// The logical plan and the session of the run, from which it is planned for several nodes.
+    pub(crate) logical: Arc<LogicalPlan>,
+    pub(crate) state: Arc<SessionState>,
 }
 
 impl Planned {
+    /// Returns the columns of the result.
+    pub fn schema(&self) -> arrow::datatypes::SchemaRef {
+        self.plan.schema()
+    }
+
     /// Tells whether the rows come as their table has them: nothing joins, groups or sorts them.
     pub fn keeps_order(&self) -> bool {
         let mut plan = &self.plan;
@@ -66,20 +74,11 @@ impl Planned {
 }
 
 fn bytes(plan: &Arc<dyn ExecutionPlan>) -> Option<u64> {
-    /// The least bytes of a row that is read.
-    const ROW_BYTES_MIN: u64 = 16;
     let multiplies = plan.is::<NestedLoopJoinExec>() || plan.is::<CrossJoinExec>();
     if multiplies || plan.is::<RecursiveQueryExec>() || plan.is::<LazyMemoryExec>() {
         return None;
     }
-    let own = match plan.downcast_ref::<TableScanExec>() {
-        Some(scan) => match scan.bytes().ok()? {
-            // No column is read, and the index knows the number of rows.
-            0 => 0,
-            bytes => bytes.max(scan.rows().saturating_mul(ROW_BYTES_MIN)),
-        },
-        None => 0,
-    };
+    let own = plan.downcast_ref::<TableScanExec>().map_or(Some(0), TableScanExec::work_bytes)?;
     plan.children().into_iter().try_fold(own, |sum, child| Some(sum.saturating_add(bytes(child)?)))
 }
 

@@ -27,6 +27,8 @@ extensions_options! {
         pub priority: Priority, default = Priority::Normal
         /// Level of query warnings: on, off or error, with exceptions by code, such as 'error,contig_alias=off'.
         pub warnings: WarningLevels, default = WarningLevels::default()
+        /// Whether a query runs on several nodes of a cluster: auto (if it reads at least 16 MiB), always or never.
+        pub distributed: Distribution, default = Distribution::Auto
     }
 }
 
@@ -91,6 +93,44 @@ impl FromStr for Priority {
             "normal" => Ok(Self::Normal),
             "high" => Ok(Self::High),
             _ => config_err!("invalid priority `{text}`: expected low, normal or high"),
+        }
+    }
+}
+
+/// When a query runs on several nodes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Distribution {
+    /// If it reads enough.
+    #[default]
+    Auto,
+    /// Whenever it can be divided.
+    Always,
+    /// Never.
+    Never,
+}
+
+impl fmt::Display for Distribution {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Auto => "auto",
+            Self::Always => "always",
+            Self::Never => "never",
+        })
+    }
+}
+
+impl FromStr for Distribution {
+    type Err = DataFusionError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        match [Self::Auto, Self::Always, Self::Never]
+            .into_iter()
+            .find(|known| text.eq_ignore_ascii_case(&known.to_string()))
+        {
+            Some(known) => Ok(known),
+            None => {
+                config_err!("invalid value `{text}` of query.distributed: expected auto, always or never")
+            }
         }
     }
 }
@@ -194,6 +234,7 @@ fn split_unit(text: &str) -> (&str, &str) {
 }
 
 config_field!(Priority, value => value.parse::<Priority>()?);
+config_field!(Distribution, value => value.parse::<Distribution>()?);
 config_field!(ByteCount, value => value.parse::<ByteCount>()?);
 config_field!(Timeout, value => value.parse::<Timeout>()?);
 

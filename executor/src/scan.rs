@@ -3,6 +3,8 @@
 mod calls;
 mod decode;
 mod display;
+#[cfg(feature = "distributed")]
+mod divided;
 mod dynamic_regions;
 mod feature;
 mod files;
@@ -34,6 +36,7 @@ use datafusion::{
         projection::{ProjectionExec, ProjectionExpr},
         statistics::StatisticsArgs,
     },
+    prelude::SessionConfig,
 };
 use genomdb_layout::block::Field;
 use genomdb_planner::{BlockGet, Pruning, count_gets, functions::PLACE_OF_CONTIG};
@@ -41,13 +44,14 @@ use genomdb_planner::{BlockGet, Pruning, count_gets, functions::PLACE_OF_CONTIG}
 use crate::{
     columns::Origin,
     dataset::Dataset,
+    distributed::Dividing,
     join_names::JoinNames,
     selection::{Selection, Survey},
     usage::Usage,
 };
 pub(crate) use dynamic_regions::DynamicRegions;
 pub(crate) use genotypes::Wanted;
-pub(crate) use narrowing::narrowed_below;
+pub(crate) use narrowing::{narrowed_below, scan_below};
 use read::{ReadPlan, Stage};
 pub(crate) use read_columns::ReadColumns;
 pub(crate) use samples::of_one_picked;
@@ -77,6 +81,8 @@ pub struct TableScanExec {
     /// as they came if they have no places.
     ordered: bool,
     target_partitions: usize,
+    /// The partitions that even a few blocks are divided into.
+    partitions_min: usize,
     dynamic: Option<DynamicRegions>,
     /// The columns of which joins above need only some names.
     join_names: Vec<(Origin, JoinNames)>,
@@ -90,7 +96,7 @@ impl TableScanExec {
         (selection, survey): (Selection, Survey),
         (filters, safe_filters): (Vec<Arc<dyn PhysicalExpr>>, usize),
         projection: Option<&[usize]>,
-        (limit, target_partitions): (Option<usize>, usize),
+        (limit, config): (Option<usize>, &SessionConfig),
     ) -> Result<Self> {
         let dataset = Arc::clone(&selection.dataset);
         let all: Vec<usize> = (0..dataset.columns.schema.fields().len()).collect();
@@ -108,7 +114,8 @@ impl TableScanExec {
             safe_filters,
             limit,
             ordered: false,
-            target_partitions,
+            target_partitions: config.target_partitions(),
+            partitions_min: if config.get_extension::<Dividing>().is_some() { 2 } else { 1 },
             dynamic: None,
             join_names: Vec::new(),
             properties: Arc::new(properties(EquivalenceProperties::new(schema), 1)),
@@ -124,7 +131,7 @@ impl TableScanExec {
     }
 
     /// Whether the running query may narrow the selection.
-    fn is_dynamic(&self) -> bool {
+    pub(crate) fn is_dynamic(&self) -> bool {
         self.dynamic.is_some() || !self.join_names.is_empty()
     }
 
@@ -184,8 +191,18 @@ impl TableScanExec {
         Ok(self.block_bytes()?.saturating_mul(self.block_count() as u64))
     }
 
+    /// Estimates the work of the scan in bytes, where a row counts as at least 16.
+    pub(crate) fn work_bytes(&self) -> Option<u64> {
+        const ROW_BYTES_MIN: u64 = 16;
+        Some(match self.bytes().ok()? {
+            // No column is read, and the index knows the number of rows.
+            0 => 0,
+            bytes => bytes.max(self.rows().saturating_mul(ROW_BYTES_MIN)),
+        })
+    }
+
     /// Returns the number of rows that the scan reads.
-    pub(crate) fn rows(&self) -> u64 {
+    fn rows(&self) -> u64 {
         let listed: u64 = self.blocks().iter().map(|block| u64::from(block.records)).sum();
         if self.is_listed() {
             listed
@@ -195,7 +212,7 @@ impl TableScanExec {
     }
 
     fn set_partitions(&mut self) {
-        let worthwhile = self.block_count() / PARTITION_BLOCKS_MIN;
+        let worthwhile = (self.block_count() / PARTITION_BLOCKS_MIN).max(self.partitions_min);
         let partitions = if self.ordered { 1 } else { worthwhile.clamp(1, self.target_partitions.max(1)) };
         self.properties = Arc::new(properties(self.properties.eq_properties.clone(), partitions));
     }

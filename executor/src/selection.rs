@@ -12,7 +12,7 @@ use datafusion::{
 use genomdb_genome::RegionSet;
 use genomdb_planner::{BlockGet, GetCounts, Pruning};
 
-use crate::{columns::Origin, dataset::Dataset, scan::zone_predicate};
+use crate::{columns::Origin, dataset::Dataset, distributed::Share, scan::zone_predicate};
 
 /// The most blocks that are listed.
 const LISTED_MAX: usize = 4096;
@@ -27,6 +27,8 @@ pub(crate) struct Selection {
     /// The samples whose calls may be rows, if not all.
     samples: Option<Arc<HashSet<String>>>,
     zones: Option<Arc<PruningPredicate>>,
+    /// The blocks that this node reads, if others read the rest.
+    pub(crate) share: Option<Share>,
 }
 
 /// The blocks of a selection, as far as planning reads the index.
@@ -44,7 +46,7 @@ impl Selection {
     /// Selects the blocks that `pruning` leaves.
     pub(crate) fn new(dataset: Arc<Dataset>, pruning: Pruning) -> Self {
         let sources = (0..dataset.entry.sources.len()).collect();
-        Self { dataset, pruning, sources, samples: None, zones: None }
+        Self { dataset, pruning, sources, samples: None, zones: None, share: None }
     }
 
     /// Also leaves out the sources, samples and zones in which no row passes the filters; the first `safe` ones cannot
@@ -84,6 +86,11 @@ impl Selection {
             self.samples = Some(Arc::new(names.iter().filter(is_wanted).cloned().collect()));
         }
         self
+    }
+
+    /// Whether a block is one that this node reads.
+    pub(crate) fn is_in_share(&self, block: &BlockGet) -> bool {
+        self.share.as_ref().is_none_or(|share| share.has(&self.dataset, block))
     }
 
     /// Returns the number of sources that are read.

@@ -72,9 +72,14 @@ pub(crate) struct SnapshotTables<'a> {
     /// Whether tables have the columns from which files are written again.
     pub(crate) has_raw_tags: bool,
     pub(crate) files: &'a QueryFiles<'a>,
+    pub(crate) seed: u32,
 }
 
 impl Tables for SnapshotTables<'_> {
+    fn sample_seed(&self) -> u32 {
+        self.seed
+    }
+
     fn table(&self, name: &TableName) -> Option<Arc<dyn TableSource>> {
         if name.dataset == SYSTEM_DATASET {
             let table = self.system.iter().find(|table| table.name() == name.name)?;

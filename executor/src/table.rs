@@ -111,8 +111,8 @@ impl TableProvider for StoredTable {
         let surveyed =
             SpawnedTask::spawn_blocking(move || selection.survey().map(|survey| (selection, survey))).await;
         let surveyed = surveyed.map_err(|error| exec_datafusion_err!("{error}"))??;
-        let partitions = state.config().target_partitions();
-        let scan = TableScanExec::try_new(surveyed, (filters, safe.len()), projection, (limit, partitions))?;
+        let scan =
+            TableScanExec::try_new(surveyed, (filters, safe.len()), projection, (limit, state.config()))?;
         Ok(Arc::new(scan))
     }
 }

@@ -34,6 +34,8 @@ pub struct Usage {
     has_ended: AtomicBool,
     warnings: Warnings,
     pool: OnceLock<Arc<dyn MemoryPool>>,
+    /// The memory that the query holds on other nodes.
+    remote_memory: AtomicU64,
 }
 
 /// The numbers of a [`Usage`] at one moment.
@@ -84,7 +86,8 @@ impl Usage {
 
     /// Notes how much memory the query holds; a peak between two looks is missed.
     fn note_memory(&self) -> u64 {
-        let memory = self.pool.get().map_or(0, |pool| pool.reserved() as u64);
+        let memory = self.pool.get().map_or(0, |pool| pool.reserved() as u64)
+            + self.remote_memory.load(Ordering::Relaxed);
         self.memory_peak.fetch_max(memory, Ordering::Relaxed);
         memory
     }
@@ -103,6 +106,19 @@ impl Usage {
     pub(crate) fn read_blocks(&self, blocks: u64, rows: u64) {
         self.blocks_read.fetch_add(blocks, Ordering::Relaxed);
         self.rows_read.fetch_add(rows, Ordering::Relaxed);
+    }
+
+    /// Adds what a task on another node has used since its last report.
+    ///
+    /// # Errors
+    ///
+    /// If the query has read more bytes than it may.
+    pub fn add_remote(&self, before: &Used, now: &Used) -> Result<()> {
+        let more = |of: fn(&Used) -> u64| of(now).saturating_sub(of(before));
+        self.plan_blocks(more(|used| used.blocks_planned), more(|used| used.blocks_known));
+        self.read_blocks(more(|used| used.blocks_read), more(|used| used.rows_read));
+        self.remote_memory.fetch_add(now.memory.wrapping_sub(before.memory), Ordering::Relaxed);
+        self.read_bytes(more(|used| used.bytes_read))
     }
 
     /// Notes that nobody waits for the query any more, so that its long computations may stop.

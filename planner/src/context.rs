@@ -1,6 +1,9 @@
 //! The meaning of names in a query: tables of one catalog version, functions of the session.
 
-use std::sync::Arc;
+use std::{
+    hash::{BuildHasher as _, RandomState},
+    sync::Arc,
+};
 
 use datafusion::{
     arrow::datatypes::{DataType, Schema, SchemaRef},
@@ -69,6 +72,11 @@ pub trait Tables {
     /// If the headers cannot be read.
     fn header(&self, header: HeaderTable, of: &TableName) -> Result<Option<Arc<dyn TableSource>>> {
         plan_err!("`{}({of})`: headers cannot be queried here", header.name())
+    }
+
+    /// Returns the seed of the first TABLESAMPLE without one; by default a random number.
+    fn sample_seed(&self) -> u32 {
+        RandomState::new().hash_one(()) as u32
     }
 
     /// Returns the names of the samples of a table, if they are known.
@@ -202,8 +210,10 @@ impl<'a> Context<'a> {
         let binder = Arc::new(Binder::new(findings));
         let own: [Arc<dyn ExprPlanner>; 2] = [binder.clone(), Arc::new(Operators)];
         let operators = own.into_iter().chain(state.expr_planners().iter().cloned()).collect();
-        let own: [Arc<dyn RelationPlanner>; 2] =
-            [Arc::new(Sampling), Arc::new(BoundTableFunctions::new(Arc::clone(&binder)))];
+        let own: [Arc<dyn RelationPlanner>; 2] = [
+            Arc::new(Sampling(tables.sample_seed().into())),
+            Arc::new(BoundTableFunctions::new(Arc::clone(&binder))),
+        ];
         let relations = own.into_iter().chain(state.relation_planners().iter().cloned()).collect();
         Self { state, tables, depth: 0, moment: None, naming, binder, operators, relations }
     }

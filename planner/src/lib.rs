@@ -85,7 +85,7 @@ pub use pick_samples::PickSamples;
 pub use plain_words::in_plain_words;
 pub use pruning::{FilteredTable, Pruning, pruning, suggest_contig};
 pub use record_plan::{Arrangement, PARTITION, RecordPlan, RecordTable, of_source, with_score};
-pub use references::{Place, References};
+pub use references::{Place, References, reads_reference};
 pub use result_names::distinguish;
 pub use same_text::SameTextRule;
 pub use single_distinct::SingleDistinctRule;

@@ -33,6 +33,26 @@ impl Parameters {
         Ok(Self(vec![RecordBatch::try_from_iter(columns)?]))
     }
 
+    /// Makes the parameters of one run, by position or by name.
+    ///
+    /// # Errors
+    ///
+    /// As [`Parameters::of_one_run`].
+    pub fn of_values(values: &ParamValues) -> Result<Self, DataFusionError> {
+        match values {
+            ParamValues::List(values) => {
+                Self::of_one_run(&Vec::from_iter(values.iter().map(|value| value.value.clone())))
+            }
+            ParamValues::Map(values) if values.is_empty() => Ok(Self::default()),
+            ParamValues::Map(values) => {
+                let columns = values.iter().map(|(name, value)| Ok((name, value.value.to_array()?)));
+                Ok(Self(vec![RecordBatch::try_from_iter(
+                    columns.collect::<Result<Vec<_>, DataFusionError>>()?,
+                )?]))
+            }
+        }
+    }
+
     /// Tells whether there is a value.
     pub fn are_bound(&self) -> bool {
         self.0.iter().any(|batch| batch.num_columns() > 0)

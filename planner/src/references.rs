@@ -2,7 +2,9 @@
 
 use std::fmt;
 
-use datafusion::common::Result;
+use datafusion::{common::Result, logical_expr::Expr};
+
+use crate::{functions::Call, left_aligned::LEFT_ALIGNED};
 
 /// The references that a query may name.
 pub trait References: fmt::Debug + Send + Sync {
@@ -28,4 +30,11 @@ pub enum Place<'a> {
         /// The letter behind the last.
         end: i64,
     },
+}
+
+/// Tells whether an expression is the call of a function that reads a reference.
+pub fn reads_reference(expr: &Expr) -> bool {
+    let Expr::ScalarFunction(call) = expr else { return false };
+    call.name() == LEFT_ALIGNED
+        || call.func.inner().downcast_ref::<Call>().is_some_and(Call::reads_references)
 }

@@ -4,8 +4,11 @@
 //! those of samtools: `TABLESAMPLE (25) REPEATABLE (42)` keeps what `samtools view -s 42.25` does.
 
 use std::{
-    hash::{BuildHasher, Hash, Hasher, RandomState},
-    sync::Arc,
+    hash::Hash,
+    sync::{
+        Arc,
+        atomic::{AtomicU32, Ordering},
+    },
 };
 
 use arrow::{
@@ -33,9 +36,9 @@ const FRAGMENT: &str = "qname";
 /// The name of the column that tells equal rows apart.
 const COPY: &str = "__copy";
 
-/// Plans tables with TABLESAMPLE and leaves all others to the engine.
+/// Plans tables with TABLESAMPLE and leaves all others to the engine; holds the next seed for a sample without one.
 #[derive(Debug)]
-pub(crate) struct Sampling;
+pub(crate) struct Sampling(pub(crate) AtomicU32);
 
 impl RelationPlanner for Sampling {
     fn plan_relation(
@@ -52,13 +55,13 @@ impl RelationPlanner for Sampling {
         let Some(AfterTableAlias(sample) | BeforeTableAlias(sample)) = sample else {
             return Ok(RelationPlanning::Original(Box::new(relation)));
         };
-        let plan = sampled(context.plan(relation)?, &sample)?;
+        let plan = sampled(context.plan(relation)?, &sample, self.0.fetch_add(1, Ordering::Relaxed))?;
         Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, None))))
     }
 }
 
 /// Returns a plan of the chosen rows alone.
-fn sampled(plan: LogicalPlan, sample: &sql::TableSample) -> Result<LogicalPlan> {
+fn sampled(plan: LogicalPlan, sample: &sql::TableSample, default_seed: u32) -> Result<LogicalPlan> {
     let Some(quantity) = &sample.quantity else { return plan_err!("TABLESAMPLE needs a size") };
     let size = quantity.value.to_string();
     let seed = sample.seed.as_ref().map(|seed| seed.value.to_string().parse::<u32>());
@@ -70,7 +73,7 @@ fn sampled(plan: LogicalPlan, sample: &sql::TableSample) -> Result<LogicalPlan> 
     let names: Vec<Column> = named.map(|(table, field)| Column::new(table.cloned(), field.name())).collect();
     match <[_; 1]>::try_from(names) {
         Ok([name]) => {
-            let seed = seed.unwrap_or_else(|| RandomState::new().build_hasher().finish() as u32);
+            let seed = seed.unwrap_or(default_seed);
             let number = Number::Fragment(seed).call(vec![Expr::Column(name)]);
             if is_rows { first_fragments(plan, number, size as usize) } else { below(plan, number, size) }
         }

@@ -88,7 +88,7 @@ pub(super) async fn collect(join: &IntervalJoinExec, context: &Arc<TaskContext>)
     let parts = parts(join, batches).await?;
     memory.resize(parts.iter().map(Part::bytes).sum());
     if let Some(regions) = &join.regions {
-        regions.set(stretches(&parts, &rounds));
+        regions.set(stretches(&parts, &rounds, join.kind.gap_max));
     }
     let searching = AtomicUsize::new(other.output_partitioning().partition_count());
     Ok(Built { parts: Mutex::new(Arc::new(parts)), rounds, searching, memory })

@@ -84,10 +84,15 @@ impl Counting<'_> {
             let Some(expr) = self.of_side(group, side)? else { return Ok(None) };
             exprs.push(expr);
         }
+        let mut is_partial = true;
         for count in aggregate.aggr_expr() {
             let number: Arc<dyn PhysicalExpr> = match self.number(count, side)? {
                 Some(Column::Partners) => Arc::new(expressions::Column::new("partners", columns)),
-                Some(_) => Arc::new(expressions::Column::new("rows", columns + 1)),
+                Some(_) => {
+                    // An outer join counts a row without partners once, not once in each task.
+                    is_partial &= *self.join.join_type() == JoinType::Inner;
+                    Arc::new(expressions::Column::new("rows", columns + 1))
+                }
                 None => return Ok(None),
             };
             exprs.push(number);
@@ -104,7 +109,12 @@ impl Counting<'_> {
         let column = if kind.build == side { Column::Build } else { Column::Probe };
         let output = (0..columns).map(column).chain([Column::Partners, Column::Rows]).collect();
         let output = (Arc::new(Schema::new(fields)), output);
-        let join = rule::planned(self.join, self.condition.clone(), kind.counted(side), output)?;
+        let join = rule::planned(
+            self.join,
+            self.condition.clone(),
+            Kind { is_partial, ..kind.counted(side) },
+            output,
+        )?;
         let names = aggregate.schema();
         let exprs = exprs.into_iter().zip(names.fields()).map(|(expr, field)| (expr, field.name().clone()));
         Ok(Some(Arc::new(ProjectionExec::try_new(exprs.collect::<Vec<_>>(), join)?)))

@@ -19,6 +19,10 @@ pub(super) struct Kind {
     pub(super) join_type: JoinType,
     pub(super) build: JoinSide,
     pub(super) shown: Shown,
+    /// Whether the numbers of partners are added up above the join, so that a row may be shown for each part of them.
+    pub(super) is_partial: bool,
+    /// The gap between collected rows from which the other side is not read, however many regions that makes.
+    pub(super) gap_max: i64,
 }
 
 /// The rows that a join shows.
@@ -47,7 +51,13 @@ impl Kind {
         let pairs = matches!(join_type, JoinType::Inner | JoinType::Left | JoinType::Right | JoinType::Full);
         let collected = build;
         let (build, probe) = if build == JoinSide::Left { (left, right) } else { (right, left) };
-        Self { join_type, build: collected, shown: Shown { pairs, build, probe } }
+        Self {
+            join_type,
+            build: collected,
+            shown: Shown { pairs, build, probe },
+            is_partial: false,
+            gap_max: i64::MAX,
+        }
     }
 
     /// The same join where each row of one side is shown once, with the number of its partners: every row, or only those

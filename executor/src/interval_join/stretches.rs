@@ -11,7 +11,7 @@ use super::{
 const STRETCHES_MAX: usize = 1000;
 
 /// Returns, by contig, stretches that every row with a partner overlaps.
-pub(super) fn stretches(parts: &[Part], rounds: &Rounds) -> HashMap<String, Vec<(i64, i64)>> {
+pub(super) fn stretches(parts: &[Part], rounds: &Rounds, gap_limit: i64) -> HashMap<String, Vec<(i64, i64)>> {
     let mut contigs: HashMap<String, Vec<(i64, i64)>> = HashMap::new();
     for (name, intervals) in parts.iter().flat_map(|part| part.index.groups()) {
         let Ok(name) = std::str::from_utf8(name) else { continue };
@@ -31,7 +31,9 @@ pub(super) fn stretches(parts: &[Part], rounds: &Rounds) -> HashMap<String, Vec<
             .push((reach.0.saturating_sub(1), reach.1.saturating_add(1)));
     }
     let mut gap_max = 1;
-    while contigs.values().map(Vec::len).sum::<usize>() > STRETCHES_MAX.max(contigs.len()) {
+    while gap_max < gap_limit
+        && contigs.values().map(Vec::len).sum::<usize>() > STRETCHES_MAX.max(contigs.len())
+    {
         for stretches in contigs.values_mut() {
             let mut all = std::mem::take(stretches);
             all.sort_unstable();

@@ -17,6 +17,9 @@ use super::{
     sweep::{Finished, Sweep},
 };
 
+/// The columns that are added to those of the intervals, thresholds aside.
+pub(super) const ADDED_COLUMNS: usize = 6;
+
 pub(super) struct Coverage {
     counter: DepthCounter,
     targets: Targets,
@@ -36,7 +39,7 @@ impl Coverage {
     ) -> Result<Self> {
         let rows: usize = intervals.iter().map(RecordBatch::num_rows).sum();
         memory.try_grow(rows * (size_of::<Target>() + size_of::<Sums>() + size_of_val(thresholds)))?;
-        let shown = schema.fields().len() - Targets::COLUMNS - thresholds.len();
+        let shown = schema.fields().len() - ADDED_COLUMNS - thresholds.len();
         let columns = (0..shown).map(|column| {
             let parts = intervals.iter().map(|batch| batch.column(PLACE_COLUMNS.len() + column).as_ref());
             let parts: Vec<_> = parts.collect();
@@ -176,9 +179,6 @@ impl Near {
 }
 
 impl Targets {
-    /// The columns that are added to those of the intervals, thresholds aside.
-    const COLUMNS: usize = 6;
-
     fn new(intervals: &[RecordBatch], thresholds: &[i64]) -> Result<Self> {
         let (mut contigs, mut bases) = (HashMap::<String, Vec<Target>>::new(), Vec::new());
         for batch in intervals {

@@ -10,7 +10,9 @@ use datafusion::{
     physical_expr::{PhysicalExpr, expressions::Column},
     physical_plan::{
         ExecutionPlan,
+        coalesce_partitions::CoalescePartitionsExec,
         coop::CooperativeExec,
+        execution_plan::{ChildrenPropertiesMode, ReplaceChildrenOptions},
         filter::FilterExec,
         projection::ProjectionExec,
         repartition::RepartitionExec,
@@ -28,11 +30,19 @@ pub(crate) fn in_genome_order(
     plan: Arc<dyn ExecutionPlan>,
     ordered: impl Fn(&Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan>>>,
 ) -> Result<Arc<dyn ExecutionPlan>> {
-    let replaced = plan.transform_up(|node| {
+    let replaced = plan.transform_up(|mut node| {
+        // Rows of the second table are shown in its order, however many partitions its scan would have.
+        if let (true, [first, second]) = (node.is::<IntervalExec>(), node.children().as_slice())
+            && second.is::<CoalescePartitionsExec>()
+            && let Some(second) = ordered(second)?
+        {
+            let (inputs, options) = (vec![Arc::clone(first), second], ChildrenPropertiesMode::Recompute);
+            node = node.replace_children(inputs, ReplaceChildrenOptions::new(options))?;
+        }
         let operator = node.downcast_ref::<IntervalExec>().filter(|operator| operator.needs_sort);
         let input = operator.and_then(|operator| unsorted(operator.inputs.first()?));
         let input = input.map(|input| ordered(&input)).transpose()?.flatten();
-        let (Some(operator), Some(input)) = (operator, input) else { return Ok(Transformed::no(node)) };
+        let (Some(operator), Some(input)) = (operator, input) else { return Ok(Transformed::yes(node)) };
         let inputs = std::iter::once(input).chain(operator.inputs.iter().skip(1).cloned()).collect();
         let operator = IntervalExec::new(operator.operation.clone(), inputs, operator.schema());
         Ok(Transformed::yes(Arc::new(IntervalExec { needs_sort: false, ..operator }) as _))

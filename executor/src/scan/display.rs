@@ -53,6 +53,9 @@ impl DisplayAs for TableScanExec {
         if !self.join_names.is_empty() {
             write!(f, ", sources_from_join=true")?;
         }
+        if let Some(share) = &self.selection.share {
+            write!(f, ", share={share}")?;
+        }
         if self.dynamic.is_some() {
             write!(f, ", regions_from_join=true")?;
         }

@@ -53,3 +53,11 @@ pub(crate) fn narrowed_below<const N: usize>(
 fn all<T, const N: usize>(items: [Option<T>; N]) -> Option<[T; N]> {
     items.into_iter().collect::<Option<Vec<T>>>()?.try_into().ok()
 }
+
+/// Returns the scan at the bottom of operators that have one input each.
+pub(crate) fn scan_below(plan: &Arc<dyn ExecutionPlan>) -> Option<&TableScanExec> {
+    match plan.children().as_slice() {
+        [input] => scan_below(input),
+        _ => plan.downcast_ref(),
+    }
+}

@@ -124,7 +124,9 @@ async fn units(
         selection = names.get().iter().fold(selection, |selection, names| selection.named(column, names));
     }
     let listed = |blocks: &[BlockGet]| {
-        let own = blocks.get(share(blocks, partition, partitions)).unwrap_or_default();
+        let blocks: Vec<_> =
+            blocks.iter().filter(|block| scan.selection.is_in_share(block)).cloned().collect();
+        let own = blocks.get(share(&blocks, partition, partitions)).unwrap_or_default();
         futures::stream::iter([Ok(own.to_vec())]).boxed()
     };
     let streamed = |selection| match scan.merges() {

@@ -228,7 +228,8 @@ impl Source {
         for line in &root.lines {
             let numbers = end.max(from)..end.saturating_add(line.blocks);
             end = numbers.end;
-            let is_match = matching.next_if(|next| next.page == line.page).is_some();
+            let is_match = matching.next_if(|next| next.page == line.page).is_some()
+                && selection.share.as_ref().is_none_or(|share| share.may_have(line));
             if !is_match || !numbers.clone().any(|block| is_own(partition, self.place, block)) {
                 continue;
             }
@@ -256,6 +257,7 @@ impl Source {
         let mut blocks = selection.pruning.blocks(page, self.place);
         blocks
             .retain(|block| numbers.contains(&number(block)) && is_own(partition, self.place, number(block)));
+        blocks.retain(|block| selection.is_in_share(block));
         if let Some(zones) = &selection.zones {
             retain_zones(&selection.dataset.columns.schema, zones, page, &mut blocks)?;
         }

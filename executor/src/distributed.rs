@@ -1,0 +1,34 @@
+//! Queries on several nodes, with `datafusion-distributed`.
+//!
+//! Every node plans the query itself, and divides the plan into the same stages (`stages.rs`). So no operator and no
+//! function is ever encoded: a task is sent as the number of its stage (`task.rs`). Each task of a stage reads its own
+//! share of a table (`spans.rs`, `pieces.rs`).
+
+mod pieces;
+mod spans;
+#[cfg(feature = "distributed")]
+mod staged;
+#[cfg(feature = "distributed")]
+mod stages;
+#[cfg(feature = "distributed")]
+mod step;
+#[cfg(feature = "distributed")]
+mod task;
+
+pub(crate) use spans::Share;
+pub use spans::{Span, Spans};
+#[cfg(feature = "distributed")]
+pub(crate) use {
+    pieces::Pieces,
+    stages::{Plan, Stages, coalesced},
+    step::StepExec,
+};
+#[cfg(feature = "distributed")]
+pub use {
+    staged::{Explanation, Staged, Team},
+    task::with_stage_number,
+};
+
+/// Marks the session of a query that is planned for several nodes.
+#[derive(Debug)]
+pub(crate) struct Dividing;

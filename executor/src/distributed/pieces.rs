@@ -1,0 +1,116 @@
+//! The genome in pieces of one length, each of one task: for results in genome order, and for operators that need all
+//! rows over a position.
+
+use std::{fmt, sync::Arc};
+
+use arrow::{
+    array::{Array as _, ArrayRef, AsArray as _, BooleanArray, RecordBatch, UInt64Array},
+    compute::{cast, filter_record_batch},
+    datatypes::{DataType, Int32Type, Int64Type},
+};
+use datafusion::common::Result;
+use genomdb_genome::ContigId;
+use genomdb_layout::{catalog::TableEntry, key::contig_number};
+
+use super::Spans;
+
+/// The most pieces that are tested for one block; a longer block is read by every task.
+const TESTED_MAX: u64 = 4096;
+
+/// The pieces of a table's genome, as one task sees them.
+#[derive(Clone, Debug)]
+pub(crate) struct Pieces {
+    table: Arc<TableEntry>,
+    spans: Arc<Spans>,
+    /// The bases of a piece.
+    length: i64,
+    task: usize,
+}
+
+/// A piece: the number of its contig in the high half, and its index on that contig in the low half.
+pub(crate) type Piece = u64;
+
+impl Pieces {
+    /// Creates pieces so long that few blocks, of `block_bases` each, reach into two.
+    pub(crate) fn new(table: Arc<TableEntry>, spans: Arc<Spans>, block_bases: i64, task: usize) -> Self {
+        const BLOCKS_PER_PIECE: i64 = 16;
+        Self { table, spans, length: block_bases.max(1).saturating_mul(BLOCKS_PER_PIECE), task }
+    }
+
+    pub(crate) const fn length(&self) -> i64 {
+        self.length
+    }
+
+    pub(crate) fn contig(&self, name: &str) -> Option<ContigId> {
+        self.table.contigs.id(name)
+    }
+
+    /// Returns the piece of a position. All rows without a contig are in the last one.
+    pub(crate) fn of(&self, contig: Option<ContigId>, position: i64) -> Piece {
+        let index = contig.map_or(0, |_| (position.max(0) / self.length).min(u32::MAX.into()));
+        u64::from(contig_number(contig)) << 32 | index as u64
+    }
+
+    /// Returns the position behind a piece.
+    pub(crate) fn end(&self, piece: Piece) -> i64 {
+        match piece as u32 {
+            u32::MAX => i64::MAX,
+            index => (i64::from(index) + 1).saturating_mul(self.length),
+        }
+    }
+
+    pub(crate) fn is_own(&self, piece: Piece) -> bool {
+        let (contig, index) = ((piece >> 32) as u32, u64::from(piece as u32));
+        self.spans.task((contig, index.saturating_mul(self.length as u64)), u64::from(contig) + index)
+            == self.task
+    }
+
+    /// Whether a position from `start` to `end`, both included, lies in a piece of this task.
+    pub(crate) fn has_any(&self, contig: Option<ContigId>, start: i64, end: i64) -> bool {
+        let (first, last) = (self.of(contig, start), self.of(contig, end.max(start)));
+        last - first > TESTED_MAX || (first..=last).any(|piece| self.is_own(piece))
+    }
+
+    /// Returns the contig of each name.
+    pub(crate) fn contigs(&self, names: &ArrayRef) -> Result<Vec<Option<ContigId>>> {
+        let names = cast(names, &DataType::Dictionary(DataType::Int32.into(), DataType::Utf8.into()))?;
+        let names = names.as_dictionary::<Int32Type>();
+        let (values, mut last) = (names.values().as_string::<i32>(), (None, None));
+        let contig = |key: Option<i32>| {
+            if last.0 != key {
+                let valid = key.map(|key| key as usize).filter(|key| values.is_valid(*key));
+                last = (key, valid.and_then(|key| self.contig(values.value(key))));
+            }
+            last.1
+        };
+        Ok(names.keys().iter().map(contig).collect())
+    }
+
+    /// Returns the rows that start in pieces of this task, and the piece of each.
+    pub(crate) fn own_rows(
+        &self,
+        batch: &RecordBatch,
+        names: &ArrayRef,
+        starts: &ArrayRef,
+    ) -> Result<(RecordBatch, ArrayRef)> {
+        let starts = cast(starts, &DataType::Int64)?;
+        let places = self.contigs(names)?.into_iter().zip(starts.as_primitive::<Int64Type>());
+        let (mut own, mut last) = (Vec::new(), None);
+        let is_own = places.map(|(contig, start)| {
+            let piece = self.of(contig, start.unwrap_or_default());
+            let known =
+                last.filter(|(known, _)| *known == piece).unwrap_or_else(|| (piece, self.is_own(piece)));
+            last = Some(known);
+            own.extend(known.1.then_some(piece));
+            known.1
+        });
+        let is_own = BooleanArray::from(is_own.collect::<Vec<_>>());
+        Ok((filter_record_batch(batch, &is_own)?, Arc::new(UInt64Array::from(own))))
+    }
+}
+
+impl fmt::Display for Pieces {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "pieces of {} bases", self.length)
+    }
+}

@@ -1,0 +1,276 @@
+//! A query that is planned for a team of nodes: its part for the coordinator, and its part for a worker.
+
+use std::{collections::BTreeMap, fmt, sync::Arc};
+
+use async_trait::async_trait;
+use datafusion::{
+    catalog::Session,
+    common::{
+        DataFusionError, Result, internal_datafusion_err,
+        tree_node::{TreeNode as _, TreeNodeRecursion},
+    },
+    datasource::source_as_provider,
+    execution::{SessionState, SessionStateBuilder, TaskContext, context::QueryPlanner},
+    logical_expr::{ExplainFormat, Expr, LogicalPlan},
+    physical_plan::{ExecutionPlan, analyze::AnalyzeExec, displayable},
+    prelude::SessionConfig,
+};
+use datafusion_distributed::{
+    ChannelResolver, DistributedConfig, DistributedExt as _, DistributedTaskContext, RouteTasksEvent,
+    RouteTasksEventResponse, SessionStateBuilderExt as _, Worker, WorkerQueryContext, display_plan_ascii,
+};
+use genomdb_layout::{catalog::TableEntry, key::TableId};
+use genomdb_planner::reads_reference;
+use url::Url;
+
+use super::{Dividing, Spans, stages, task};
+use crate::{
+    Planned, SystemTable, TableScanExec, genome_order::with_input, reactor::awaited_off_the_reactor,
+    table::StoredTable,
+};
+
+/// The nodes that run the tasks of a query; task `i` of each stage runs on the node at index `i`.
+#[derive(Clone)]
+pub struct Team {
+    /// The number of nodes.
+    pub size: usize,
+    /// The index of this node; any index on a coordinator.
+    pub own: usize,
+    /// The division of each table that the query reads.
+    pub spans: BTreeMap<TableId, Arc<Spans>>,
+    /// The connections to the nodes, by the URLs that [`Team::index_of`] reads.
+    pub channels: Arc<dyn ChannelResolver + Send + Sync>,
+    /// Converts an error of a task into one that keeps its meaning as text.
+    pub portable: Arc<dyn Fn(DataFusionError) -> DataFusionError + Send + Sync>,
+}
+
+impl fmt::Debug for Team {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Team").field("size", &self.size).field("own", &self.own).finish_non_exhaustive()
+    }
+}
+
+impl Team {
+    /// Returns the index of the node that a URL stands for.
+    pub fn index_of(url: &Url) -> Option<usize> {
+        url.host_str()?.parse().ok()
+    }
+
+    fn url(index: usize) -> Result<Url> {
+        Url::parse(&format!("node://{index}")).map_err(|error| internal_datafusion_err!("{error}"))
+    }
+}
+
+/// The kinds of EXPLAIN.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Explanation {
+    /// The query is only planned.
+    Plan,
+    /// The query is run.
+    Run,
+}
+
+/// A query that is divided into stages.
+#[derive(Debug)]
+pub struct Staged {
+    /// The part that runs on the coordinator, and starts all tasks.
+    head: Planned,
+    /// The root of each stage, by its number.
+    stages: BTreeMap<u32, Arc<dyn ExecutionPlan>>,
+    description: String,
+}
+
+impl Planned {
+    /// Returns the tables that the query scans, and the bytes that it reads of them.
+    ///
+    /// # Errors
+    ///
+    /// The reason why no other node can plan the query.
+    pub fn scans(&self) -> Result<(Vec<Arc<TableEntry>>, u64), &'static str> {
+        let mut reason =
+            (self.plan.is::<AnalyzeExec>() && self.explanation().is_none()).then_some("of its format");
+        let _complete = self.query().apply_with_subqueries(|node| {
+            reason = reason.or_else(|| reason_to_stay_local(node));
+            Ok(TreeNodeRecursion::Continue)
+        });
+        let (mut tables, mut bytes) = (BTreeMap::new(), 0_u64);
+        let _complete = self.plan.apply(|node| {
+            if let Some(scan) = node.downcast_ref::<TableScanExec>() {
+                tables.insert(scan.table().id, Arc::clone(scan.table()));
+                bytes = bytes.saturating_add(scan.work_bytes().unwrap_or_default());
+            }
+            Ok(TreeNodeRecursion::Continue)
+        });
+        reason.map_or(Ok((tables.into_values().collect(), bytes)), Err)
+    }
+
+    /// Returns the kind of EXPLAIN that the query is, if it is one in the format of text.
+    pub fn explanation(&self) -> Option<Explanation> {
+        match &*self.logical {
+            LogicalPlan::Explain(explain) if explain.explain_format == ExplainFormat::Indent => {
+                Some(Explanation::Plan)
+            }
+            LogicalPlan::Analyze(analyze) if analyze.format == ExplainFormat::Indent => {
+                Some(Explanation::Run)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the query that an EXPLAIN would run; any other is returned as it is.
+    ///
+    /// # Errors
+    ///
+    /// If planning fails.
+    pub async fn explained(&self) -> Result<Self> {
+        if self.explanation() != Some(Explanation::Plan) {
+            return Ok(self.clone());
+        }
+        let planning = self.state.query_planner().create_physical_plan(self.query(), self.state.as_ref());
+        Ok(Self { plan: awaited_off_the_reactor(planning).await?, ..self.clone() })
+    }
+
+    /// Returns the query, without the EXPLAIN around it.
+    fn query(&self) -> &LogicalPlan {
+        match &*self.logical {
+            LogicalPlan::Explain(explain) => &explain.plan,
+            LogicalPlan::Analyze(analyze) => &analyze.input,
+            query => query,
+        }
+    }
+
+    /// Plans the query again for a team; `None` if no part of it is worth dividing.
+    ///
+    /// # Errors
+    ///
+    /// If planning fails.
+    pub async fn staged(&self, team: &Team) -> Result<Option<Staged>> {
+        let mut state = SessionState::clone(&self.state);
+        // With one partition, DataFusion plans no partial aggregates and no repartitions.
+        let partitions = state.config().target_partitions().max(2);
+        state.config_mut().options_mut().execution.target_partitions = partitions;
+        state.config_mut().set_extension(Arc::new(Dividing));
+        let plan =
+            awaited_off_the_reactor(state.query_planner().create_physical_plan(self.query(), &state)).await?;
+        let (plan, stages) = stages::divide(&plan, team)?;
+        if stages.is_empty() {
+            return Ok(None);
+        }
+        let is_analyzed = self.plan.is::<AnalyzeExec>();
+        let config = self.context.session_config().clone().with_target_partitions(partitions);
+        let config = configured(config, team, (&stages, is_analyzed));
+        let mut plan = numbered(plan, &config, self.query()).await?;
+        let description = display_plan_ascii(plan.as_ref(), false);
+        if is_analyzed {
+            plan = numbered(with_input(&self.plan, plan)?, &config, self.query()).await?;
+        }
+        let context =
+            TaskContext::default().with_session_config(config).with_runtime(self.context.runtime_env());
+        Ok(Some(Staged {
+            head: Self { plan, context: Arc::new(context), ..self.clone() },
+            stages,
+            description,
+        }))
+    }
+}
+
+fn reason_to_stay_local(node: &LogicalPlan) -> Option<&'static str> {
+    match node {
+        LogicalPlan::RecursiveQuery(_) => Some("it is recursive"),
+        LogicalPlan::MaterializedCte(_) => Some("it has a materialized subquery"),
+        LogicalPlan::TableScan(scan) => {
+            let table = source_as_provider(&scan.source).ok()?;
+            let is_file = table.downcast_ref::<StoredTable>().is_some_and(|table| table.files().is_some());
+            is_file
+                .then_some("it reads a file")
+                .or(table.is::<SystemTable>().then_some("it reads a system table"))
+        }
+        // Its name is known only while the query runs, and may be that of a file.
+        _ => {
+            let reads = |root: &Expr| root.exists(|expr| Ok(reads_reference(expr))).unwrap_or(true);
+            node.expressions().iter().any(reads).then_some("it reads a reference")
+        }
+    }
+}
+
+fn configured(
+    config: SessionConfig,
+    team: &Team,
+    (stages, collect_metrics): (&BTreeMap<u32, Arc<dyn ExecutionPlan>>, bool),
+) -> SessionConfig {
+    /// The bytes that may wait in all connections of a shuffle to one node.
+    const BUFFER_BYTES: usize = 16 << 20;
+    let mut options = DistributedConfig::default();
+    options.collect_metrics = collect_metrics;
+    options.worker_connection_buffer_budget_bytes = (BUFFER_BYTES / team.size).max(1 << 20);
+    let route = |event: RouteTasksEvent<'_>| {
+        Some((0..event.task_count).map(Team::url).collect::<Result<_>>().map(RouteTasksEventResponse::new))
+    };
+    config
+        .with_distributed_option_extension(options)
+        .with_distributed_channel_resolver(Arc::clone(&team.channels))
+        .with_distributed_route_tasks_handler(route)
+        .with_distributed_user_codec(task::StageCodec(stages.clone()))
+}
+
+/// Lets the library number the stages of a plan, and put its coordinator on top. It offers that only as a planner.
+async fn numbered(
+    plan: Arc<dyn ExecutionPlan>,
+    config: &SessionConfig,
+    query: &LogicalPlan,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    #[derive(Debug)]
+    struct Given(Arc<dyn ExecutionPlan>);
+
+    #[async_trait]
+    impl QueryPlanner for Given {
+        async fn create_physical_plan(
+            &self,
+            _: &LogicalPlan,
+            _: &dyn Session,
+        ) -> Result<Arc<dyn ExecutionPlan>> {
+            Ok(Arc::clone(&self.0))
+        }
+    }
+
+    let state =
+        SessionStateBuilder::new().with_config(config.clone()).with_query_planner(Arc::new(Given(plan)));
+    let state = state.with_distributed_planner().build();
+    state.query_planner().create_physical_plan(query, &state).await
+}
+
+impl Staged {
+    /// Returns the stages as EXPLAIN shows them.
+    pub fn description(&self) -> &str {
+        &self.description
+    }
+
+    /// Returns a hash of the stages. Nodes work together only if theirs are equal.
+    pub fn fingerprint(&self) -> u64 {
+        let stage = |(number, plan): (&u32, &Arc<dyn ExecutionPlan>)| {
+            format!("{number}\n{}", displayable(plan.as_ref()).set_show_schema(true).indent(true))
+        };
+        xxhash_rust::xxh3::xxh3_64(self.stages.iter().map(stage).collect::<String>().as_bytes())
+    }
+
+    /// Returns the part of the query that runs on the coordinator.
+    pub fn into_head(self) -> Planned {
+        self.head
+    }
+
+    /// Returns the service that runs this node's tasks. They share the memory and the counters of the query.
+    pub fn into_worker(self) -> Worker {
+        let (config, runtime) = (self.head.context.session_config().clone(), self.head.context.runtime_env());
+        Worker::from_session_builder(move |mut task: WorkerQueryContext| {
+            // The library's other extension refers to the worker, which would then never be dropped.
+            let place = task
+                .builder
+                .config()
+                .as_ref()
+                .and_then(SessionConfig::get_extension::<DistributedTaskContext>);
+            let config = place.into_iter().fold(config.clone(), SessionConfig::with_extension);
+            let state = SessionStateBuilder::new().with_config(config).with_runtime_env(Arc::clone(&runtime));
+            std::future::ready(Ok(state.build()))
+        })
+    }
+}

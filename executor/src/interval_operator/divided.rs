@@ -1,0 +1,180 @@
+//! Flag counts, coverage and depth as several tasks compute them.
+
+use std::{collections::HashMap, sync::Arc};
+
+use arrow::{
+    array::{ArrayRef, AsArray as _, Int64Array, RecordBatch, StringArray, UInt64Array},
+    datatypes::{Int64Type, Schema},
+};
+use datafusion::{
+    common::{Result, internal_err},
+    physical_expr::{PhysicalExpr, expressions::Column},
+    physical_plan::{
+        ExecutionPlan as _,
+        projection::{ProjectionExec, ProjectionExpr},
+    },
+};
+use genomdb_layout::block::Field;
+use genomdb_planner::table_functions::{DepthOptions, Operation, PLACE_COLUMNS};
+
+use super::{IntervalExec, coverage, depth_pieces, places::Places};
+use crate::{
+    columns::Origin,
+    distributed::{Pieces, Plan, Share, Stages, StepExec, coalesced},
+    scan::{DynamicRegions, TableScanExec, narrowed_below, scan_below},
+};
+
+impl IntervalExec {
+    /// Returns the operator as a stage with its gathered result, given a task's share of the rows in any order, and the
+    /// second table.
+    pub(crate) fn divided(
+        &self,
+        stages: &Stages,
+        share: Option<Plan>,
+        second: Option<&Plan>,
+    ) -> Result<Option<Plan>> {
+        match (&self.operation, share, second) {
+            (Operation::Flagstat, Some(share), _) => {
+                let counts = stages.gather(Arc::new(self.over(vec![share], &self.schema())))?;
+                Ok(Some(summed(coalesced(counts))))
+            }
+            (Operation::Depth(options), ..) => self.depth(stages, options),
+            (Operation::Coverage { depth, thresholds }, _, Some(targets)) => {
+                self.coverage(stages, (depth, thresholds.len()), targets)
+            }
+            _ => Ok(None),
+        }
+    }
+
+    fn over(&self, inputs: Vec<Plan>, schema: &Arc<Schema>) -> Self {
+        Self { needs_sort: false, ..Self::new(self.operation.clone(), inputs, Arc::clone(schema)) }
+    }
+
+    /// Returns the first table with another scan, if its rows cover what the scan's index says they do.
+    fn with_scan(
+        &self,
+        stages: &Stages,
+        options: &DepthOptions,
+        change: impl Fn(&TableScanExec, &Pieces) -> TableScanExec,
+    ) -> Result<Option<(Plan, Pieces)>> {
+        let rows = self.inputs.first().filter(|_| !self.needs_sort);
+        let Some((rows, pieces)) = rows.and_then(|rows| Some((rows, stages.pieces(scan_below(rows)?)?)))
+        else {
+            return Ok(None);
+        };
+        let end = Origin::Stored(Field::End);
+        let last = if options.has_cigar { (4, &Origin::Stored(Field::Cigar)) } else { (3, &end) };
+        let expected = [&Origin::Contig, &Origin::Stored(Field::Start), &end, last.1];
+        let column = |expr: &Arc<dyn PhysicalExpr>| expr.downcast_ref::<Column>().map(Column::index);
+        let narrow = |scan: &TableScanExec, origins: [&Origin; 4]| {
+            (origins == expected).then(|| change(scan, &pieces))
+        };
+        Ok(narrowed_below(rows, [1, 2, 3, last.0], column, &narrow)?.map(|rows| (rows, pieces.clone())))
+    }
+
+    /// Each task counts the depth in its pieces of the genome.
+    fn depth(&self, stages: &Stages, options: &DepthOptions) -> Result<Option<Plan>> {
+        let share = |scan: &TableScanExec, pieces: &Pieces| scan.with_share(Share::Pieces(pieces.clone()));
+        let Some((rows, pieces)) = self.with_scan(stages, options, share)? else { return Ok(None) };
+        let contigs: Vec<_> =
+            options.within.iter().flat_map(|all| all.iter()).map(|(name, ..)| pieces.contig(name)).collect();
+        if contigs.contains(&None) || !contigs.is_sorted() {
+            return Ok(None);
+        }
+        let own = depth_pieces::clipped(Arc::new(self.over(vec![rows], &self.schema())), pieces);
+        Ok(Some(depth_pieces::stitched(stages.merge(own, self.schema().fields().len())?, self.schema())))
+    }
+
+    /// Each task takes the targets that start in its pieces, and reads what lies under them.
+    fn coverage(
+        &self,
+        stages: &Stages,
+        (options, thresholds): (&DepthOptions, usize),
+        targets: &Plan,
+    ) -> Result<Option<Plan>> {
+        let regions = DynamicRegions::default();
+        let under = |scan: &TableScanExec, _: &Pieces| scan.with_dynamic_regions(regions.clone());
+        let (Some((rows, pieces)), Some(targets)) =
+            (self.with_scan(stages, options, under)?, stages.broadcast(targets)?)
+        else {
+            return Ok(None);
+        };
+        let schema = self.schema();
+        // The number of a target is one more of its columns, and restores the order of the targets.
+        let key = schema.fields().len() - coverage::ADDED_COLUMNS - thresholds;
+        let (keyed, mut next) = (StepExec::with_key(&targets.schema(), PLACE_COLUMNS.len() + key), 0);
+        let (description, numbered) = (format!("OwnRowsExec: {pieces}"), Arc::clone(&keyed));
+        let targets = StepExec::plan(description, (targets, keyed), move |batch| {
+            let Some(batch) = batch else { return Ok(None) };
+            let (first, mut columns) = (next, batch.columns().to_vec());
+            next += batch.num_rows() as u64;
+            columns.insert(PLACE_COLUMNS.len() + key, Arc::new(UInt64Array::from_iter_values(first..next)));
+            let batch = RecordBatch::try_new(Arc::clone(&numbered), columns)?;
+            Ok(Some(pieces.own_rows(&batch, batch.column(1), batch.column(2))?.0.columns().to_vec()))
+        });
+        let own = Self {
+            regions: Some(regions),
+            ..self.over(vec![rows, targets], &StepExec::with_key(&schema, key))
+        };
+        let shown = schema.fields().iter().enumerate().map(|(index, field)| {
+            ProjectionExpr::new(
+                Arc::new(Column::new(field.name(), index + usize::from(index >= key))),
+                field.name(),
+            )
+        });
+        Ok(Some(Arc::new(ProjectionExec::try_new(shown, stages.merge(Arc::new(own), key)?)?)))
+    }
+}
+
+/// Returns, by contig, the stretches that a row overlaps if it counts for one of the targets.
+pub(super) fn stretches(targets: &[RecordBatch]) -> Result<HashMap<String, Vec<(i64, i64)>>> {
+    /// Nearer targets are read as one: blocks that lie within a stretch need no test of each row.
+    const GAP_BASES: i64 = 16 << 10;
+    let mut contigs: HashMap<String, Vec<(i64, i64)>> = HashMap::new();
+    for places in targets.iter().map(Places::of) {
+        let places = places?;
+        for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
+            let around = rows
+                .map(|row| places.interval(row))
+                .map(|(start, end)| (start.saturating_sub(1), end.saturating_add(1)));
+            contigs.entry(contig.to_owned()).or_default().extend(around);
+        }
+    }
+    for stretches in contigs.values_mut() {
+        stretches.sort_unstable();
+        stretches.dedup_by(|next, last| {
+            let is_near = next.0.saturating_sub(GAP_BASES) <= last.1;
+            last.1 = if is_near { last.1.max(next.1) } else { last.1 };
+            is_near
+        });
+    }
+    Ok(contigs)
+}
+
+/// Adds up the lines of flag counts that have the same name.
+fn summed(counts: Plan) -> Plan {
+    let (schema, mut lines) = (counts.schema(), Vec::<(String, i64, i64)>::new());
+    StepExec::plan("FlagstatSumExec", (counts, schema), move |batch| {
+        let Some(batch) = batch else {
+            let names = Arc::new(StringArray::from_iter_values(lines.iter().map(|line| &line.0))) as ArrayRef;
+            let passed = Arc::new(Int64Array::from_iter_values(lines.iter().map(|line| line.1)));
+            let failed = Arc::new(Int64Array::from_iter_values(lines.iter().map(|line| line.2)));
+            return Ok(Some(vec![names, passed, failed]));
+        };
+        let [names, passed, failed] = batch.columns() else {
+            return internal_err!("flag counts have three columns");
+        };
+        let numbers = passed
+            .as_primitive::<Int64Type>()
+            .values()
+            .iter()
+            .zip(failed.as_primitive::<Int64Type>().values());
+        for (name, (passed, failed)) in names.as_string::<i32>().iter().flatten().zip(numbers) {
+            match lines.iter_mut().find(|line| line.0 == name) {
+                Some(line) => (line.1, line.2) = (line.1 + passed, line.2 + failed),
+                None => lines.push((name.to_owned(), *passed, *failed)),
+            }
+        }
+        Ok(None)
+    })
+}
