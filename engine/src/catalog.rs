@@ -6,10 +6,12 @@ mod pinned;
 use std::sync::Arc;
 
 use genomdb_layout::catalog::{Catalog, StoredCatalog};
-use genomdb_loader::{Garbage, VersionPin, latest_catalog, note_catalog, replace_catalog};
+use genomdb_loader::{
+    Garbage, VersionPin, catalog_at_version, is_held_back, latest_catalog, note_catalog, replace_catalog_as,
+};
 use genomdb_storage::{Outcome, Storage, Transaction};
 
-use crate::{QueryError, Statement};
+use crate::{QueryError, Statement, blocking::off_reactor};
 
 /// Reads and changes the catalog.
 #[derive(Debug)]
@@ -58,6 +60,20 @@ impl CatalogStore {
         pin.with_earlier_versions(&self.storage, statement).await
     }
 
+    /// As [`CatalogStore::pin`], for the version that another node has read.
+    pub(crate) async fn pin_version(&self, statement: &Statement, version: u64) -> Result<Pin, QueryError> {
+        let _known = VersionPin::before_reading(&self.storage);
+        let mut catalog = self.read().await?.catalog;
+        if catalog.version != version {
+            let storage = self.storage.clone();
+            let earlier = off_reactor(move || catalog_at_version(&storage, &catalog, version)).await?;
+            catalog =
+                Arc::new(earlier.ok_or_else(|| QueryError::invalid("the catalog has changed meanwhile"))?);
+        }
+        let pin = Pin { versions: vec![Arc::new(VersionPin::of(&self.storage, &catalog))], catalog };
+        pin.with_earlier_versions(&self.storage, statement).await
+    }
+
     /// Changes the catalog; `change` runs again if another writer came first.
     pub(crate) async fn update<T>(
         &self,
@@ -72,7 +88,10 @@ impl CatalogStore {
             }
             next.version += 1;
             let mut transaction = Transaction::default();
-            let next = replace_catalog(&mut transaction, &stored, next);
+            let (storage, read) = (self.storage.clone(), stored.clone());
+            let is_held_back = !stored.has_lifecycle()
+                && off_reactor(move || Ok::<_, QueryError>(is_held_back(&storage, &read))).await?;
+            let next = replace_catalog_as(&mut transaction, &stored, next, is_held_back)?;
             if self.storage.transact(transaction).await? == Outcome::Committed {
                 note_catalog(&self.storage, &next);
                 return Ok(result);

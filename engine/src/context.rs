@@ -15,6 +15,7 @@ use crate::{
     Statement, absent,
     admission::{Lane, Permit},
     catalog::{Pin, retain},
+    heavy::HeavyThreads,
     query,
 };
 
@@ -115,15 +116,23 @@ impl<'a> Context<'a> {
             self.registration.set_timeout(timeout);
         }
         let usage = self.registration.usage();
-        let plan = async { Ok::<_, QueryError>(executor.physical(prepared, parameters, usage).await?) };
+        let plan =
+            async { Ok::<_, QueryError>(executor.physical(prepared, parameters.clone(), usage).await?) };
         let planned = self.registration.unless_stopped(plan).await?;
         let admission = self.node.admission();
         let lane = admission.lane(planned.bytes());
         let permit = self.registration.admitted(admission, lane, &options).await?;
-        let rows = match self.node.heavy() {
-            Some(threads) if lane == Lane::Heavy => threads.run(planned)?,
-            _ => planned.start()?.stream,
-        };
+        let heavy = self.node.heavy().filter(|_| lane == Lane::Heavy);
+        #[cfg(feature = "distributed")]
+        if let Some(job) = crate::distributed::Job::new(
+            self,
+            (&executor, prepared, parameters.as_ref()),
+            &planned,
+            heavy.cloned(),
+        )? {
+            return Ok(Started { rows: pin.until_the_end_of(job.rows()), permit, options });
+        }
+        let rows = HeavyThreads::run_on(heavy.map(Arc::as_ref), planned)?;
         Ok(Started { rows: pin.until_the_end_of(rows), permit, options })
     }
 

@@ -9,7 +9,10 @@ use datafusion::{
 };
 use futures::{StreamExt as _, stream};
 use genomdb_executor::Planned;
-use tokio::{runtime::Runtime, sync::mpsc};
+use tokio::{
+    runtime::{Handle, Runtime},
+    sync::mpsc,
+};
 
 use crate::owned_task::OwnedTask;
 
@@ -35,9 +38,16 @@ impl HeavyThreads {
         Ok(Self(Some(threads.enable_all().build()?)))
     }
 
-    /// Starts a query on these threads; it ends when its rows are dropped.
-    pub(crate) fn run(&self, planned: Planned) -> Result<SendableRecordBatchStream, DataFusionError> {
-        let Some(runtime) = &self.0 else { return Ok(planned.start()?.stream) };
+    pub(crate) fn handle(&self) -> Option<Handle> {
+        self.0.as_ref().map(|runtime| runtime.handle().clone())
+    }
+
+    /// Starts a query on such threads, or else on those of the caller; it ends when its rows are dropped.
+    pub(crate) fn run_on(
+        threads: Option<&Self>,
+        planned: Planned,
+    ) -> Result<SendableRecordBatchStream, DataFusionError> {
+        let Some(Self(Some(runtime))) = threads else { return Ok(planned.start()?.stream) };
         // Tasks that the plan spawns run here as well.
         let entered = runtime.enter();
         let mut rows = planned.start()?.stream;

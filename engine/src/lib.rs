@@ -5,6 +5,7 @@
 
 // To find out whether a statement is `Send`, the compiler goes through all types of Raft.
 #![recursion_limit = "256"]
+#![cfg_attr(not(feature = "distributed"), allow(dead_code, reason = "only workers use the rest"))]
 
 mod absent;
 mod accounts;
@@ -17,6 +18,7 @@ mod command;
 pub mod completion;
 mod config;
 mod context;
+mod distributed;
 mod error;
 mod export;
 mod files;
@@ -43,9 +45,12 @@ mod upkeep;
 pub use accounts::{Account, AccountError, Accounts, REVOKED_WITHIN};
 pub use admission::{AdmissionConfig, Busy};
 pub use answer::Answer;
+/// The version of Arrow in which results come.
+pub use arrow;
 pub use command::{is_of_records, told};
 pub use config::Config;
 pub use context::Context;
+pub use distributed::{DistributionCounts, QuerySummary, VERSION};
 pub use error::{ErrorClass, Existence, OpenError, QueryError, QueryErrorKind};
 pub use export::ExportRequest;
 pub use files::file_within;

@@ -14,7 +14,7 @@ use genomdb_formats::Source;
 use genomdb_layout::catalog::{Catalog, SourceSummary};
 use genomdb_loader::{CancelToken, Garbage, LoadError, LoadOptions, LoadReport, TieredStore, VersionPin};
 use genomdb_planner::Parameters;
-use genomdb_storage::{ClusterNode, Freshness, Storage, StorageError};
+use genomdb_storage::{ClusterNode, ClusterTls, Freshness, Storage, StorageError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::{
@@ -23,6 +23,7 @@ use crate::{
     admission::Admission,
     blocking::off_reactor,
     catalog::{CatalogStore, Pin, retain},
+    distributed::Peers,
     files::{DataFiles, lines_of, open_bucket},
     heavy::HeavyThreads,
     load,
@@ -77,7 +78,9 @@ pub struct Node {
     /// The executors of users with settings of their own.
     users: BTreeMap<String, Executor>,
     /// Only where several people ask at once.
-    heavy: Option<HeavyThreads>,
+    heavy: Option<Arc<HeavyThreads>>,
+    /// Only in a cluster.
+    peers: Option<Arc<Peers>>,
 }
 
 fn with_settings(executor: Executor, settings: &BTreeMap<String, String>) -> Result<Executor, OpenError> {
@@ -142,12 +145,26 @@ impl Node {
     ///
     /// If no node answers within five seconds, or the session cannot be made.
     pub fn connect(addresses: &[String], config: &Config) -> Result<Self, OpenError> {
+        Self::connect_with(addresses, config, None)
+    }
+
+    /// As [`Node::connect`], with the certificates that the nodes require.
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::connect`].
+    pub fn connect_with(
+        addresses: &[String],
+        config: &Config,
+        tls: Option<ClusterTls>,
+    ) -> Result<Self, OpenError> {
         /// A node that starts again is back by then; whoever mistyped an address need not wait longer.
         const REACH_WITHIN: Duration = Duration::from_secs(5);
-        let storage = Storage::connect(addresses, config.storage.clone())?;
+        let storage = Storage::connect_with(addresses, config.storage.clone(), tls)?;
         storage.reach(REACH_WITHIN)?;
         collect_leftovers(&storage);
-        Self::new(storage.clone(), storage, config.loader.clone(), config)
+        let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, None)));
+        Ok(Self { peers, ..Self::new(storage.clone(), storage, config.loader.clone(), config)? })
     }
 
     /// Answers statements in a process that is a node of a cluster.
@@ -164,7 +181,8 @@ impl Node {
         loader.spill_folder = folder.join("spill");
         let nearby = storage.with_freshness(Freshness::LinearizableNearby);
         let heavy = HeavyThreads::start().map_err(|error| OpenError::Session(error.into()))?;
-        Ok(Self { heavy: Some(heavy), ..Self::new(storage, nearby, loader, config)? })
+        let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, Some(cluster.id()))));
+        Ok(Self { heavy: Some(Arc::new(heavy)), peers, ..Self::new(storage, nearby, loader, config)? })
     }
 
     fn new(
@@ -204,6 +222,7 @@ impl Node {
             admission: Admission::new(config.admission.clone()),
             users,
             heavy: None,
+            peers: None,
             storage,
             loader,
         })
@@ -405,8 +424,17 @@ impl Node {
         self.admission.counts()
     }
 
-    pub(crate) const fn heavy(&self) -> Option<&HeavyThreads> {
+    pub(crate) const fn heavy(&self) -> Option<&Arc<HeavyThreads>> {
         self.heavy.as_ref()
+    }
+
+    pub(crate) const fn peers(&self) -> Option<&Arc<Peers>> {
+        self.peers.as_ref()
+    }
+
+    /// Returns the executor with the settings of the node.
+    pub(crate) const fn executor(&self) -> &Executor {
+        &self.executor
     }
 
     pub(crate) fn admission(&self) -> &Admission {

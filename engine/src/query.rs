@@ -69,7 +69,7 @@ async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
         ast::Statement::Copy(copy) => command::copy::run(context, copy).await,
         ast::Statement::Set(set) => command::set::set(context.session, set),
         ast::Statement::Reset(reset) => command::set::reset(context.session, reset),
-        ast::Statement::Kill(kill) => command::kill::run(context, kill),
+        ast::Statement::Kill(kill) => command::kill::run(context, kill).await,
         ast::Statement::Maintain(maintain) => command::maintain::run(context, maintain).await,
     };
     answer.map(Begun::Answer)

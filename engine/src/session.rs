@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use genomdb_executor::{Executor, QueryOptions, Setting};
+use genomdb_executor::{Executor, Origin, QueryOptions, Setting};
 use genomdb_grammar::ast;
 use genomdb_layout::catalog::Catalog;
 use parking_lot::RwLock;
@@ -149,6 +149,7 @@ impl Session {
         self.executor()
             .with_files(Arc::new(self.files.until(query)))
             .with_warnings(query.usage().warnings().clone())
+            .with_origin(Origin::now())
     }
 
     /// Returns the options of the session's queries, by its settings.

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use genomdb_executor::{Executor, Prepared};
 use genomdb_grammar::ast::Insert;
-use genomdb_layout::catalog::TableKind;
-use genomdb_planner::{check_insert, fit_insert, types_of_cells};
+use genomdb_layout::catalog::{Catalog, TableKind};
+use genomdb_planner::{Parameters, check_insert, fit_insert, types_of_cells};
 
 use super::{copy_to, qualified, table};
 use crate::{
@@ -21,11 +22,7 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
         return Ok(Answer::wrote("INSERT", count));
     }
     let executor = context.session.executor_for(&context.registration);
-    let mut plan = executor.plan(pin.catalog(), &insert.query, &context.statement.text)?;
-    if context.parameters.are_bound() {
-        plan = context.parameters.bind(plan)?;
-    }
-    let prepared = executor.optimize(pin.catalog(), fit_insert(plan, entry, insert)?)?;
+    let prepared = prepare(&executor, pin.catalog(), (insert, &context.statement.text), &context.parameters)?;
     let (dataset, table) = qualified(&insert.table)?;
     // The query keeps its place until its rows are written.
     let started = context.start(&prepared, None, pin).await?;
@@ -33,6 +30,20 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
     let count = context.ingest(request, started.rows).await?;
     drop(started.permit);
     Ok(Answer::wrote("INSERT", count))
+}
+
+/// Plans the rows that go into a plain table.
+pub(crate) fn prepare(
+    executor: &Executor,
+    catalog: &Arc<Catalog>,
+    (insert, text): (&Insert, &str),
+    parameters: &Parameters,
+) -> Result<Prepared, QueryError> {
+    let mut plan = executor.plan(catalog, &insert.query, text)?;
+    if parameters.are_bound() {
+        plan = parameters.bind(plan)?;
+    }
+    Ok(executor.optimize(catalog, fit_insert(plan, table(catalog, &insert.table)?, insert)?)?)
 }
 
 /// Returns the parameters of the query, by name; one that is a whole cell has the type of its column.

@@ -17,8 +17,7 @@ use genomdb_planner::{did_you_mean, functions, table_functions, written};
 
 use super::{history, tables};
 use crate::{
-    Answer, Context, Existence, Node, QueryError, Session, milliseconds, queries::is_of,
-    session::unknown_setting,
+    Answer, Context, Existence, Node, QueryError, QueryId, QuerySummary, Session, session::unknown_setting,
 };
 
 /// Answers `SHOW TABLES`, `SHOW SOURCES [FROM t]`, `SHOW setting` and the like.
@@ -76,7 +75,7 @@ async fn show_objects(
             Err(QueryError::at(at, "SHOW COLUMNS needs a table").with_hint("SHOW COLUMNS FROM reads"))
         }
         ShowObject::Functions => show_functions(),
-        ShowObject::Queries => show_queries(context),
+        ShowObject::Queries => show_queries(context).await,
         ShowObject::References => show_references(&tables(catalog, from)?),
         ShowObject::History => history::show_history(context.node, catalog, from).await,
         ShowObject::Snapshots => history::show_snapshots(catalog),
@@ -115,20 +114,26 @@ fn rows_like(answer: Answer, column: &'static str, pattern: &str) -> Result<Answ
     Ok(Answer::Rows(Box::pin(RecordBatchStreamAdapter::new(schema, rows))))
 }
 
-/// Lists the running queries that the user may see, without this one.
-fn show_queries(context: &Context<'_>) -> Result<Answer, QueryError> {
-    let (own, user) = (context.registration.id(), context.session.principal());
-    let mut queries = context.node.queries().list();
-    queries.retain(|query| query.id != own && is_of(query, user));
-    let elapsed = queries.iter().map(|query| milliseconds::of(query.elapsed()));
-    Answer::from_columns([
-        ("id", strings(queries.iter().map(|query| query.id.to_string()))),
-        ("began", history::times(queries.iter().map(|query| milliseconds::since_1970(query.began)))),
-        ("elapsed_ms", Arc::new(UInt64Array::from_iter_values(elapsed))),
-        ("rows", Arc::new(UInt64Array::from_iter_values(queries.iter().map(|query| query.rows())))),
-        ("user", strings(queries.iter().map(|query| &query.principal.name))),
-        ("text", strings(queries.iter().map(|query| query.text.to_string()))),
-    ])
+/// Lists the running queries that the user may see, without this one; in a cluster, those of all nodes.
+async fn show_queries(context: &Context<'_>) -> Result<Answer, QueryError> {
+    let mut queries = context.node.queries_of_cluster(context.session.principal()).await;
+    let has_nodes = queries.iter().any(|query| query.node.is_some());
+    queries.retain(|query| query.id != context.registration.id().number());
+    let numbers = |of: fn(&QuerySummary) -> u64| {
+        Arc::new(UInt64Array::from_iter_values(queries.iter().map(of))) as ArrayRef
+    };
+    let columns = [
+        ("id", strings(queries.iter().map(|query| QueryId::from_number(query.id).to_string()))),
+        ("began", history::times(queries.iter().map(|query| query.began_ms))),
+        ("elapsed_ms", numbers(|query| query.elapsed_ms)),
+        ("rows", numbers(|query| query.rows)),
+        ("user", strings(queries.iter().map(|query| &query.user))),
+        ("text", strings(queries.iter().map(|query| &query.text))),
+    ];
+    let nodes = has_nodes.then(|| {
+        ("node", Arc::new(UInt64Array::from_iter(queries.iter().map(|query| query.node))) as ArrayRef)
+    });
+    Answer::from_columns(columns.into_iter().chain(nodes))
 }
 
 /// Lists one setting, or all, with values and descriptions.

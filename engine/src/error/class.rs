@@ -8,10 +8,10 @@ use genomdb_loader::LoadError;
 use genomdb_storage::StorageError;
 
 use super::{Existence, QueryError, QueryErrorKind};
-use crate::Interruption;
+use crate::{Interruption, distributed::RemoteError};
 
 /// The class of an error, from which a client can tell what to do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum ErrorClass {
     /// A text that is not GQL.
     Syntax,
@@ -160,6 +160,8 @@ fn of_engine(error: &DataFusionError) -> ErrorClass {
             } else if let Some(interruption) = source.downcast_ref::<Interruption>() {
                 of_interruption(interruption)
             } else if let Some(Classified(class, _)) = source.downcast_ref() {
+                *class
+            } else if let Some(RemoteError { class, .. }) = source.downcast_ref() {
                 *class
             } else if source.is::<NodeBusy>() {
                 ErrorClass::Busy

@@ -8,7 +8,8 @@ use datafusion::{
 use genomdb_grammar::{Span, line_column, suggest};
 use genomdb_planner::{PlanError, did_you_mean, in_plain_words, lower::LowerError, written};
 
-use super::{Existence, QueryErrorKind};
+use super::{ErrorClass, Existence, QueryErrorKind};
+use crate::distributed::RemoteError;
 
 /// Returns the message of an error, without the names of the stages that it passed.
 pub(super) fn message(error: &DataFusionError) -> String {
@@ -54,6 +55,9 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
         DataFusionError::External(source) => {
             if let Some(warning) = source.downcast_ref::<crate::Warning>() {
                 return invalid(warning.to_string(), warning.span, warning.hint.clone());
+            }
+            if let Some(error @ RemoteError { class: ErrorClass::Invalid, .. }) = source.downcast_ref() {
+                return invalid(error.to_string(), error.span(), error.hint.clone());
             }
             if let Some(error) = source.downcast_ref::<LowerError>() {
                 return invalid(error.to_string(), Some(error.span()), None);

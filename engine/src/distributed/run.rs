@@ -1,0 +1,159 @@
+//! One attempt at a query on a team: its workers are watched from their first report to their last.
+
+use std::{fmt::Display, sync::Arc};
+
+use datafusion::{
+    common::{DataFusionError, Result},
+    execution::SendableRecordBatchStream,
+    physical_plan::stream::RecordBatchStreamAdapter,
+};
+use futures::{
+    StreamExt as _, TryStreamExt as _,
+    future::join_all,
+    stream::{self, FuturesUnordered},
+};
+use genomdb_executor::{Usage, Used};
+use tokio::{runtime::Handle, sync::oneshot, time::timeout};
+use tonic::{Code, Status, Streaming, codegen::http::uri::PathAndQuery};
+use tonic_prost::ProstCodec;
+
+use super::{
+    Peers, RemoteError,
+    protocol::{self, Member, OPEN, Open, Progress, SILENCE_MAX},
+};
+use crate::OwnedTask;
+
+/// Workers that have planned a query; dropping this ends their tasks.
+pub(super) struct Run {
+    /// Dropping one asks a worker for its last report.
+    requests: Vec<oneshot::Sender<()>>,
+    watchers: FuturesUnordered<OwnedTask<Result<()>>>,
+}
+
+/// The reason why a node does not take part.
+pub(super) struct Refusal {
+    pub(super) node: u64,
+    pub(super) reason: String,
+    /// Whether the cause is the query, and not the node.
+    pub(super) is_of_query: bool,
+}
+
+impl Run {
+    /// Sends a query to its team, and waits until all have planned it.
+    pub(super) async fn open(peers: &Peers, open: &Open, usage: &Arc<Usage>) -> Result<Self, Vec<Refusal>> {
+        let ask = |(own, member)| ask(peers, member, Open { own, ..open.clone() });
+        let answers = join_all((0..).zip(&open.team).map(ask)).await;
+        let (mut run, mut refusals) =
+            (Self { requests: Vec::new(), watchers: FuturesUnordered::new() }, Vec::new());
+        for (&Member { node, .. }, answer) in open.team.iter().zip(answers) {
+            match answer {
+                Ok((request, reports)) => {
+                    let counted = Counted {
+                        usage: Arc::clone(usage),
+                        last: Used::default(),
+                        has_plan: run.requests.is_empty(),
+                    };
+                    run.requests.push(request);
+                    run.watchers.push(OwnedTask::spawn(&Handle::current(), watch(node, reports, counted)));
+                }
+                Err(status) => refusals.push(Refusal {
+                    node,
+                    reason: if status.code() == Code::Unimplemented {
+                        "it runs another build"
+                    } else {
+                        status.message()
+                    }
+                    .to_owned(),
+                    is_of_query: status.code() == Code::FailedPrecondition,
+                }),
+            }
+        }
+        if refusals.is_empty() { Ok(run) } else { Err(refusals) }
+    }
+
+    /// Returns the rows of the query. They end without an error only after every worker has sent its last report.
+    pub(super) fn guard(self, rows: SendableRecordBatchStream) -> SendableRecordBatchStream {
+        let schema = rows.schema();
+        let rows = stream::try_unfold((self, rows), async |(mut run, mut rows)| {
+            let joined = |error| DataFusionError::ExecutionJoin(Box::new(error));
+            let batch = loop {
+                tokio::select! {
+                    biased;
+                    Some(watched) = run.watchers.next() => watched.map_err(joined)??,
+                    batch = rows.try_next() => break batch?,
+                }
+            };
+            if let Some(batch) = batch {
+                return Ok(Some((batch, (run, rows))));
+            }
+            run.requests.clear();
+            while let Some(watched) = run.watchers.next().await {
+                watched.map_err(joined)??;
+            }
+            Ok(None)
+        });
+        Box::pin(RecordBatchStreamAdapter::new(schema, rows))
+    }
+}
+
+async fn within<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+    let silent = |_| Status::unavailable(format!("no response for {} s", SILENCE_MAX.as_secs()));
+    timeout(SILENCE_MAX, answer).await.map_err(silent)?
+}
+
+async fn next(reports: &mut Streaming<Progress>) -> Result<Progress, Status> {
+    within(reports.message()).await?.ok_or_else(|| Status::unavailable("it closed the connection"))
+}
+
+async fn ask(
+    peers: &Peers,
+    member: &Member,
+    open: Open,
+) -> Result<(oneshot::Sender<()>, Streaming<Progress>), Status> {
+    let (request, ended) = oneshot::channel::<()>();
+    let messages = stream::iter([open]).chain(stream::once(ended).filter_map(|_| std::future::ready(None)));
+    let call = async {
+        let mut client = protocol::client(peers.channel(&member.address)).await?;
+        client
+            .streaming(tonic::Request::new(messages), PathAndQuery::from_static(OPEN), ProstCodec::default())
+            .await
+    };
+    let mut reports = within(call).await?.into_inner();
+    while !next(&mut reports).await?.is_ready {}
+    Ok((request, reports))
+}
+
+/// The part of a query's usage that one worker has reported.
+struct Counted {
+    usage: Arc<Usage>,
+    last: Used,
+    /// Whether this worker counts the planned blocks: all have the same.
+    has_plan: bool,
+}
+
+impl Counted {
+    fn update(&mut self, mut now: Used) -> Result<()> {
+        if !self.has_plan {
+            (now.blocks_planned, now.blocks_known) = (0, 0);
+        }
+        self.usage.add_remote(&std::mem::replace(&mut self.last, now), &now)
+    }
+}
+
+impl Drop for Counted {
+    fn drop(&mut self) {
+        let _reported_before = self.update(Used { memory: 0, ..self.last });
+    }
+}
+
+async fn watch(node: u64, mut reports: Streaming<Progress>, mut counted: Counted) -> Result<()> {
+    let lost = |cause: &dyn Display| RemoteError::lost(node, cause).portable();
+    loop {
+        let progress = next(&mut reports).await.map_err(|status| lost(&status.message()))?;
+        counted.update(progress.used())?;
+        progress.warnings().try_for_each(|warning| counted.usage.warnings().report(warning))?;
+        if progress.is_last {
+            return Ok(());
+        }
+    }
+}

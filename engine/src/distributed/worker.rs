@@ -1,0 +1,210 @@
+//! A node as a worker: it plans the queries of coordinators, runs their tasks, and reports what these use.
+
+use std::{
+    sync::{Arc, Weak},
+    time::{Duration, UNIX_EPOCH},
+};
+
+use datafusion_distributed::Worker;
+use futures::{
+    FutureExt as _, StreamExt as _, TryFutureExt as _,
+    future::{BoxFuture, MapOk},
+    stream::BoxStream,
+};
+use genomdb_executor::{Origin, Usage};
+use genomdb_grammar::ast;
+use genomdb_storage::ClusterNode;
+use tokio::sync::mpsc;
+use tonic::{
+    Response, Status, Streaming,
+    body::Body,
+    codegen::{Service, http},
+    server::{Grpc, StreamingService},
+};
+use tonic_prost::ProstCodec;
+
+use super::{
+    Peers, VERSION, exchange,
+    protocol::{self, CANCEL, LIST, MESSAGE_BYTES_MAX, OPEN, Open, Progress, REPORT_EVERY, RUN_HEADER},
+};
+use crate::{Node, OwnedTask, QueryError, Statement, catalog::Pin, command, query};
+
+impl Node {
+    /// Lets the other nodes of its cluster run parts of their queries on this one, and list and stop its queries.
+    pub fn work_for(self: &Arc<Self>, cluster: &ClusterNode) {
+        let node = Arc::downgrade(self);
+        cluster.extend(Arc::new(move |request| respond(&node, request)));
+    }
+}
+
+fn respond(node: &Weak<Node>, request: http::Request<Body>) -> BoxFuture<'static, http::Response<Body>> {
+    let refuse = |status: Status| std::future::ready(status.into_http()).boxed();
+    let parts = |node: Arc<Node>| Some((Arc::clone(node.peers()?), node.heavy()?.handle()?, node));
+    let Some((peers, threads, node)) = node.upgrade().and_then(parts) else {
+        return refuse(Status::unavailable("the node is stopping"));
+    };
+    match request.uri().path() {
+        OPEN => streaming(Method(move |request| open(Arc::clone(&node), request).boxed()), request),
+        LIST => unary(move |asked| node.listing(&asked), request),
+        CANCEL => unary(move |asked| node.cancel_for(&asked), request),
+        _ => {
+            let run = request.headers().get(RUN_HEADER).and_then(|run| run.to_str().ok()?.parse().ok());
+            let Some(worker) = run.and_then(|run| peers.runs.lock().get(&run).cloned()) else {
+                return refuse(Status::not_found("the node has no such query"));
+            };
+            // The tasks that a request spawns run on the same threads.
+            let answer = OwnedTask::spawn(&threads, worker.into_worker_server().call(request));
+            Box::pin(answer.map(|answer| match answer {
+                Ok(Ok(response)) => response,
+                Err(error) => Status::internal(error.to_string()).into_http(),
+            }))
+        }
+    }
+}
+
+fn streaming<S>(method: S, request: http::Request<Body>) -> BoxFuture<'static, http::Response<Body>>
+where
+    S: StreamingService<Open, Response = Progress, Future: Send, ResponseStream: Send + 'static>
+        + Send
+        + 'static,
+{
+    let mut grpc = Grpc::new(ProstCodec::default()).max_decoding_message_size(MESSAGE_BYTES_MAX);
+    Box::pin(async move { grpc.streaming(method, request).await })
+}
+
+fn unary<A: prost::Message + 'static>(
+    answer: impl Fn(protocol::Request) -> A + Send + 'static,
+    request: http::Request<Body>,
+) -> BoxFuture<'static, http::Response<Body>> {
+    let method = Method(move |asked| std::future::ready(Ok(answer(asked))));
+    Box::pin(async move { Grpc::new(ProstCodec::default()).unary(method, request).await })
+}
+
+/// A function as a gRPC method.
+struct Method<F>(F);
+
+impl<F, A, R, Answer> Service<tonic::Request<A>> for Method<F>
+where
+    F: FnMut(A) -> Answer,
+    Answer: Future<Output = Result<R, Status>>,
+{
+    type Response = Response<R>;
+    type Error = Status;
+    type Future = MapOk<Answer, fn(R) -> Response<R>>;
+
+    fn poll_ready(&mut self, _: &mut std::task::Context<'_>) -> std::task::Poll<Result<(), Status>> {
+        std::task::Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: tonic::Request<A>) -> Self::Future {
+        self.0(request.into_inner()).map_ok(Response::new)
+    }
+}
+
+async fn open(
+    node: Arc<Node>,
+    mut request: Streaming<Open>,
+) -> Result<BoxStream<'static, Result<Progress, Status>>, Status> {
+    let open =
+        request.message().await?.ok_or_else(|| Status::invalid_argument("the request has no query"))?;
+    if open.version != VERSION {
+        return Err(Status::unimplemented(format!("it runs version {VERSION}")));
+    }
+    let (sender, reports) = mpsc::channel(1);
+    let work = OwnedTask::spawn(&tokio::runtime::Handle::current(), async move {
+        if let Err(status) = work(node, open, request, &sender).await {
+            let _unheard = sender.send(Err(status)).await;
+        }
+    });
+    let next =
+        async |(mut reports, work): (mpsc::Receiver<_>, _)| Some((reports.recv().await?, (reports, work)));
+    Ok(futures::stream::unfold((reports, work), next).boxed())
+}
+
+/// A query for which this node is a worker, until this is dropped.
+struct Registered {
+    peers: Arc<Peers>,
+    run: u64,
+    usage: Arc<Usage>,
+}
+
+impl Drop for Registered {
+    fn drop(&mut self) {
+        self.usage.end();
+        let worker = self.peers.runs.lock().remove(&self.run);
+        drop(worker);
+    }
+}
+
+/// Plans the query, and reports on it until the coordinator ends its request.
+async fn work(
+    node: Arc<Node>,
+    open: Open,
+    mut request: Streaming<Open>,
+    reports: &mpsc::Sender<Result<Progress, Status>>,
+) -> Result<(), Status> {
+    let stopping = || Status::unavailable("the node is stopping");
+    let (peers, threads) =
+        node.peers().cloned().zip(node.heavy().and_then(|heavy| heavy.handle())).ok_or_else(stopping)?;
+    let run = Registered { peers, run: open.run, usage: Arc::default() };
+    let planning = plan(Arc::clone(&node), Arc::clone(&run.peers), open, Arc::clone(&run.usage));
+    let (mut planning, mut pin) = (OwnedTask::spawn(&threads, planning), None);
+    loop {
+        let is_last = tokio::select! {
+            planned = &mut planning, if pin.is_none() => {
+                let planned = planned.map_err(|error| Status::internal(error.to_string()))?;
+                let (worker, pinned) = planned.map_err(|error| Status::failed_precondition(error.to_string()))?;
+                run.peers.runs.lock().insert(run.run, worker);
+                pin = Some(pinned);
+                false
+            }
+            _ended = request.message() => true,
+            () = tokio::time::sleep(REPORT_EVERY) => false,
+        };
+        let mut progress = Progress::new(run.usage.now(), run.usage.warnings().to_vec());
+        (progress.is_ready, progress.is_last) = (pin.is_some(), is_last);
+        if reports.send(Ok(progress)).await.is_err() || is_last {
+            return Ok(());
+        }
+    }
+}
+
+/// Plans a query as its coordinator did.
+async fn plan(
+    node: Arc<Node>,
+    peers: Arc<Peers>,
+    open: Open,
+    usage: Arc<Usage>,
+) -> Result<(Worker, Pin), QueryError> {
+    let differs = || QueryError::invalid("it has another plan for the statement");
+    let mut statements = Statement::parse_script(&open.script)?.into_iter();
+    let statement =
+        statements.find(|statement| statement.span().start as u64 == open.offset).ok_or_else(differs)?;
+    let pin = node.catalogs().pin_version(&statement, open.catalog_version).await?;
+    let origin = Origin { time: UNIX_EPOCH + Duration::from_nanos(open.time), seed: open.seed };
+    let executor = node
+        .executor()
+        .with_settings(&open.settings)?
+        .with_origin(origin)
+        .with_warnings(usage.warnings().clone());
+    let parameters = protocol::decode_parameters(&open.parameters)?;
+    let (prepared, values) = match &statement.ast {
+        ast::Statement::Insert(insert) => (
+            command::insert::prepare(&executor, pin.catalog(), (insert, &statement.text), &parameters)?,
+            None,
+        ),
+        _ => {
+            let prepared =
+                executor.prepare(pin.catalog(), statement.query().ok_or_else(differs)?, &statement.text)?;
+            let values = parameters.are_bound().then(|| query::values(&parameters, &prepared.parameters()?));
+            let values = values.transpose()?.flatten();
+            (prepared, values)
+        }
+    };
+    let planned = executor.physical(&prepared, values, usage).await?;
+    let staged = planned.staged(&exchange::team(&open, &peers, &statement)).await?;
+    Ok((
+        staged.filter(|staged| staged.fingerprint() == open.fingerprint).ok_or_else(differs)?.into_worker(),
+        pin,
+    ))
+}
