@@ -104,6 +104,9 @@ pub struct Data {
         global = true
     )]
     pub connect: Vec<String>,
+    /// Directory with the certificate that the nodes require; `genomdb cluster certs` creates it.
+    #[arg(long, value_name = "DIR", env = "GENOMDB_CLUSTER_TLS", global = true)]
+    pub cluster_tls: Option<PathBuf>,
 }
 
 /// Returns a parser of format names.

@@ -9,9 +9,10 @@ pub mod query;
 pub mod serve;
 pub mod token;
 
-use std::process::ExitCode;
+use std::{path::Path, process::ExitCode};
 
 use genomdb_engine::{Config, Node};
+use genomdb_server::cluster::{ClusterTls, StorageError};
 use tokio::runtime::Runtime;
 
 use crate::{args::Data, exit};
@@ -30,11 +31,20 @@ pub fn open(data: &Data) -> Result<(Runtime, Node), ExitCode> {
     let addresses = present(&data.connect);
     let node = match addresses.is_empty() {
         true => Node::share(&data.data, &config),
-        false => Node::connect(&addresses, &config),
+        false => {
+            let tls =
+                cluster_tls(data.cluster_tls.as_deref()).map_err(|error| exit::fail(exit::USAGE, &error))?;
+            Node::connect_with(&addresses, &config, tls)
+        }
     };
     let node = node.map_err(|error| exit::fail(exit::UNREACHABLE, &error))?;
     drop(entered);
     Ok((runtime, node))
+}
+
+/// Reads the certificates of `--cluster-tls`, unless it is absent or empty.
+pub(crate) fn cluster_tls(directory: Option<&Path>) -> Result<Option<ClusterTls>, StorageError> {
+    directory.filter(|directory| !directory.as_os_str().is_empty()).map(ClusterTls::load).transpose()
 }
 
 /// Returns the addresses that are not empty, as those of an empty environment variable are.

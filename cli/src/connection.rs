@@ -66,6 +66,9 @@ impl Connection {
         let node = match place {
             Place::Folder(folder) => Node::share(folder, &config)?,
             Place::Cluster(addresses) => Node::connect(addresses, &config)?,
+            Place::ClusterWithTls(addresses, tls) => {
+                Node::connect_with(addresses, &config, Some(tls.clone()))?
+            }
             Place::Server(server) => return Ok(Self::Remote(Remote::new(Client::new(server)?))),
         };
         let session = node.session(Principal::local());

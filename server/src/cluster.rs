@@ -6,8 +6,8 @@ pub mod key_text;
 pub mod report;
 
 pub use genomdb_storage::{
-    Admin, ClusterNode, Config as StorageConfig, Key, KeyRange, NodeConfig, NodeId, RangeDescriptor, RangeId,
-    RecoveredRange, ReplicaChecksum, Space, StorageError,
+    Admin, ClusterNode, ClusterTls, Config as StorageConfig, Key, KeyRange, NodeConfig, NodeId, NodeOptions,
+    RangeDescriptor, RangeId, RecoveredRange, ReplicaChecksum, Space, StorageError,
     placement::{NodeState, NodeStatus, OperatorStatus, RangeStatus, Reason, Settings, Status},
     recover,
 };

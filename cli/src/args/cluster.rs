@@ -22,6 +22,9 @@ pub struct Cluster {
         global = true
     )]
     pub connect: Vec<String>,
+    /// Directory with the certificate that the nodes require; `genomdb cluster certs` creates it.
+    #[arg(long, value_name = "DIR", env = "GENOMDB_CLUSTER_TLS", global = true)]
+    pub cluster_tls: Option<PathBuf>,
     /// Print JSON, for programs.
     #[arg(long, global = true)]
     pub json: bool,
@@ -32,6 +35,9 @@ pub struct Cluster {
 pub enum Action {
     /// Creates a cluster in a data directory, even if the directory's earlier data is lost.
     Init(super::Data),
+    /// Creates or renews the certificates for mutual TLS between nodes.
+    #[command(after_help = CERTS)]
+    Certs(Certs),
     /// Shows the nodes, the number of ranges with too few replicas, and the tasks in progress.
     Status(Status),
     /// Shows the ranges: their keys, replicas, size and load.
@@ -79,6 +85,28 @@ pub struct Settings {
     #[arg(long, value_name = "TIME", value_parser = super::parse_duration)]
     pub down_after: Option<Duration>,
 }
+
+/// `genomdb cluster certs`.
+#[derive(Args, Clone, Debug)]
+pub struct Certs {
+    /// A name for each node or client; each gets a directory of that name.
+    #[arg(value_name = "NAME", required = true)]
+    pub names: Vec<String>,
+    /// The directory of the certificate authority, which the first run creates.
+    #[arg(long, value_name = "DIR", default_value = "genomdb-certs")]
+    pub out: PathBuf,
+    /// Number of days for which the certificates are valid.
+    #[arg(long, value_name = "DAYS", default_value_t = 825, value_parser = clap::value_parser!(u16).range(1..=7300))]
+    pub days: u16,
+}
+
+const CERTS: &str = "\
+Examples:
+  genomdb cluster certs node1 node2 node3 admin
+  genomdb serve --data DIR --cluster-tls genomdb-certs/node1
+  genomdb cluster status --cluster-tls genomdb-certs/admin
+
+Run it again to add a name or to renew one; a node reads its directory again on SIGHUP.";
 
 /// `genomdb cluster recover`.
 #[derive(Args, Clone, Debug)]
@@ -189,6 +217,7 @@ Examples:
   genomdb cluster status
   genomdb cluster status --connect node1:7400,node2:7400 --json
   genomdb cluster ranges
+  genomdb cluster certs node1 node2 node3 admin
   genomdb cluster join 4                 waits until node 4 is a member and holds replicas
   genomdb cluster drain 2 --wait 600 && genomdb cluster remove 2
   genomdb cluster split 2 --at '\\x06\\x00\\x00\\x00\\x02'

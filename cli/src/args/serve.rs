@@ -55,6 +55,13 @@ pub struct Serve {
     /// Number of replicas of each range, if this node creates a cluster: 1, 3, 5, 7 or 9. [default: 3]
     #[arg(long, value_name = "N", env = "GENOMDB_REPLICAS")]
     pub replicas: Option<usize>,
+    /// Directory with the certificate of this node, for mutual TLS with other nodes and their clients;
+    /// `genomdb cluster certs` creates it, and SIGHUP reloads it.
+    #[arg(long, value_name = "DIR", env = "GENOMDB_CLUSTER_TLS")]
+    pub cluster_tls: Option<PathBuf>,
+    /// Also accept and make connections without TLS, while a running cluster moves to it.
+    #[arg(long, value_name = "BOOL", env = "GENOMDB_CLUSTER_TLS_OPTIONAL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub cluster_tls_optional: Option<bool>,
     /// Listen on addresses that other machines can reach, even without encryption or without tokens.
     #[arg(
         long,
@@ -94,7 +101,7 @@ Examples:
   genomdb serve --data a                                     creates a cluster, or resumes from a directory
   genomdb serve --data b --listen 127.0.0.1:7401 --join 127.0.0.1:7400
   genomdb serve --config /etc/genomdb.yaml
-  genomdb serve --listen 0.0.0.0:7400 --advertise node1:7400 --insecure
+  genomdb serve --listen 0.0.0.0:7400 --advertise node1:7400 --cluster-tls genomdb-certs/node1
   genomdb serve --http 0.0.0.0:7480 --tls-cert cert.pem --tls-key key.pem    docs/security.md
   curl -d 'SHOW TABLES' 'http://127.0.0.1:7480/v1/query?format=table'    sends a query
 

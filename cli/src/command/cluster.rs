@@ -1,5 +1,6 @@
 //! `genomdb cluster`: shows the state of a cluster, and changes it for an operator.
 
+mod certs;
 mod recover;
 mod show;
 
@@ -65,6 +66,7 @@ impl ClusterError {
 pub fn run(arguments: &Cluster) -> ExitCode {
     match &arguments.action {
         Action::Init(data) => return found(&data.data),
+        Action::Certs(options) => return certs::run(options, Say { json: arguments.json }),
         Action::Recover(options) => return recover::run(options, Say { json: arguments.json }),
         _ => {}
     }
@@ -73,7 +75,11 @@ pub fn run(arguments: &Cluster) -> ExitCode {
         eprintln!("error: --connect (GENOMDB_CONNECT) names no node");
         return ExitCode::from(exit::USAGE);
     }
-    let answer = Admin::connect(&addresses)
+    let tls = match super::cluster_tls(arguments.cluster_tls.as_deref()) {
+        Ok(tls) => tls,
+        Err(error) => return exit::fail(exit::USAGE, &error),
+    };
+    let answer = Admin::connect_with(&addresses, tls)
         .map_err(ClusterError::from)
         .and_then(|admin| act(&admin, arguments, &addresses.join(",")));
     match answer {
@@ -106,15 +112,16 @@ fn found(folder: &Path) -> ExitCode {
 fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), ClusterError> {
     let say = Say { json: arguments.json };
     match &arguments.action {
-        // `run` founds a cluster without asking one.
-        Action::Init(_) | Action::Recover(_) => Ok(()),
+        // These ask no cluster.
+        Action::Init(_) | Action::Certs(_) | Action::Recover(_) => Ok(()),
         Action::Settings(options) => settings(admin, options, say),
         Action::Status(options) => {
             let status = match options.wait {
                 Some(seconds) => wait(admin, seconds, "every range has all its replicas", is_settled)?,
                 None => admin.status()?,
             };
-            say.both(|| show::status(&status), || json!(report::Cluster::from(&status)));
+            let report = report::Cluster::with_versions(&status, admin);
+            say.both(|| show::status(&status, &report), || json!(report));
             let Status { under_replicated, unavailable, .. } = status;
             let healthy = under_replicated == 0 && unavailable == 0;
             if options.healthy && !healthy {
@@ -177,7 +184,10 @@ impl Say {
 
 /// Returns whether every range has all its copies, and nothing is under way.
 fn is_settled(status: &Status) -> bool {
-    status.under_replicated == 0 && status.unavailable == 0 && status.operators.is_empty()
+    // The driver moves nothing to a node until it knows its disk.
+    let have_reported =
+        status.nodes.iter().all(|node| !node.live || node.replicas > 0 || node.capacity_bytes > 0);
+    status.under_replicated == 0 && status.unavailable == 0 && status.operators.is_empty() && have_reported
 }
 
 /// Asks for the status again and again until `is_it_so` accepts it.
@@ -191,7 +201,7 @@ fn wait(
     let began = Instant::now();
     loop {
         // A leader that changes meanwhile is no reason to give up early.
-        match admin.status() {
+        match admin.survey() {
             Ok(status) if is_it_so(&status) => return Ok(status),
             Err(error) if began.elapsed() >= limit => return Err(error.into()),
             Ok(_) | Err(StorageError::Unavailable { .. }) => {}
@@ -213,7 +223,7 @@ fn join(admin: &Admin, options: &Join, addresses: &str, say: Say) -> Result<(), 
     }
     let holds = |status: &Status| {
         let node = status.nodes.iter().find(|node| node.id == id && node.live);
-        // Where every range has its copies already, the new node need not get any.
+        // Where the ranges are balanced already, the new node need not get any.
         node.is_some_and(|node| node.replicas > 0 || is_settled(status))
     };
     let status = wait(admin, options.timeout, &format!("node {id} is a member and holds replicas"), holds)?;

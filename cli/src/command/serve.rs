@@ -6,14 +6,14 @@ mod small_pages;
 
 use std::{
     net::{SocketAddr, TcpListener},
-    path::Path,
+    path::PathBuf,
     process::ExitCode,
     sync::Arc,
 };
 
-use genomdb_engine::{Config, Node, OpenError};
+use genomdb_engine::{Node, VERSION};
 use genomdb_server::{
-    cluster::{ClusterNode, StorageError},
+    cluster::{ClusterNode, ClusterTls, NodeOptions, StorageError},
     http::{Options, Server, Tls},
 };
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -38,13 +38,22 @@ pub fn run(arguments: &Serve) -> ExitCode {
         Ok(tls) => tls,
         Err(error) => return exit::fail(exit::USAGE, &error),
     };
+    let load = |(directory, is_optional): &(PathBuf, bool)| {
+        ClusterTls::load(directory).map(|tls| if *is_optional { tls.optional() } else { tls })
+    };
+    let mut options = NodeOptions::default();
+    VERSION.clone_into(&mut options.version);
+    options.tls = match settings.cluster_tls.as_ref().map(load).transpose() {
+        Ok(tls) => tls,
+        Err(error) => return exit::fail(exit::USAGE, &error),
+    };
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return exit::fail(exit::FAILED, &error),
     };
     let _entered = runtime.enter();
     // From here on a signal stops the node in order, after its start if it is still starting.
-    let mut signals = match Signals::new(tls.clone()) {
+    let mut signals = match Signals::new(tls.clone(), options.tls.clone()) {
         Ok(signals) => signals,
         Err(error) => return exit::fail(exit::FAILED, &error),
     };
@@ -54,15 +63,19 @@ pub fn run(arguments: &Serve) -> ExitCode {
     {
         return exit::fail(exit::UNREACHABLE, &emptied);
     }
-    let node = match ClusterNode::start(settings.node) {
+    let node = match ClusterNode::start_with(settings.node, options) {
         Ok(node) => node,
         Err(error @ StorageError::InvalidConfig { .. }) => return exit::fail(exit::USAGE, &error),
         Err(error) => return exit::fail(exit::UNREACHABLE, &error),
     };
+    let engine = match Node::within(&node, &folder, &settings.server) {
+        Ok(engine) => Arc::new(engine),
+        Err(error) => return exit::fail(exit::UNREACHABLE, &error),
+    };
+    engine.work_for(&node);
     let scheme = if tls.is_some() { "https" } else { "http" };
     let asks = settings.http.as_ref().is_some_and(|http| http.authentication);
-    let http = match settings.http.map(|http| answer(&node, &folder, http, tls, &settings.server)).transpose()
-    {
+    let http = match settings.http.map(|http| answer(Arc::clone(&engine), http, tls)).transpose() {
         Ok(http) => http,
         Err(error) => return exit::fail(exit::UNREACHABLE, &error),
     };
@@ -98,29 +111,18 @@ fn for_browser(address: SocketAddr) -> String {
 
 /// The HTTP server cannot start.
 #[derive(Debug, thiserror::Error)]
-enum HttpError {
-    #[error("cannot serve HTTP at {address}; set --http to another address, or to off")]
-    Listen {
-        address: SocketAddr,
-        #[source]
-        source: std::io::Error,
-    },
-    #[error(transparent)]
-    Node(#[from] OpenError),
+#[error("cannot serve HTTP at {address}; set --http to another address, or to off")]
+struct HttpError {
+    address: SocketAddr,
+    #[source]
+    source: std::io::Error,
 }
 
 /// Starts the HTTP server of the node.
-fn answer(
-    cluster: &ClusterNode,
-    folder: &Path,
-    http: Http,
-    tls: Option<Tls>,
-    config: &Config,
-) -> Result<Server, HttpError> {
+fn answer(node: Arc<Node>, http: Http, tls: Option<Tls>) -> Result<Server, HttpError> {
     let Http { address, authentication, limits, origins, .. } = http;
-    let failed = |source| HttpError::Listen { address, source };
+    let failed = |source| HttpError { address, source };
     let listener = TcpListener::bind(address).map_err(failed)?;
-    let node = Arc::new(Node::within(cluster, folder, config)?);
     let options = Options { limits, tls, authentication, origins };
     Server::start_with(node, listener, options).map_err(failed)
 }
@@ -168,38 +170,45 @@ fn stop(
 struct Signals {
     interrupt: Signal,
     terminate: Signal,
-    /// SIGHUP, and the certificate that it reloads; without a certificate, the signal has its usual effect.
-    renew: Option<(Signal, Tls)>,
+    /// SIGHUP; without a certificate to reload, the signal has its usual effect.
+    hangup: Option<Signal>,
+    http: Option<Tls>,
+    cluster: Option<ClusterTls>,
 }
 
 impl Signals {
-    fn new(tls: Option<Tls>) -> std::io::Result<Self> {
+    fn new(http: Option<Tls>, cluster: Option<ClusterTls>) -> std::io::Result<Self> {
         let (interrupt, terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
-        let renew = tls.map(|tls| signal(SignalKind::hangup()).map(|hangup| (hangup, tls))).transpose()?;
-        Ok(Self { interrupt, terminate, renew })
+        let hangup =
+            (http.is_some() || cluster.is_some()).then(|| signal(SignalKind::hangup())).transpose()?;
+        Ok(Self { interrupt, terminate, hangup, http, cluster })
     }
 
     /// Waits for a signal that ends the node; SIGHUP reloads the certificate meanwhile.
     async fn next(&mut self) {
         loop {
             let hangup = async {
-                match &mut self.renew {
-                    Some((hangup, tls)) => {
-                        hangup.recv().await;
-                        tls
-                    }
+                match &mut self.hangup {
+                    Some(hangup) => hangup.recv().await,
                     None => std::future::pending().await,
                 }
             };
             tokio::select! {
                 _ = self.interrupt.recv() => return,
                 _ = self.terminate.recv() => return,
-                tls = hangup => match tls.reload() {
-                    Ok(()) => tracing::info!("the certificate was reloaded"),
-                    Err(error) => tracing::error!(
-                        error = exit::chain(&error), "the previous certificate stays in use"
-                    ),
-                },
+                _ = hangup => self.reload(),
+            }
+        }
+    }
+
+    fn reload(&self) {
+        let http = self.http.as_ref().map(|tls| tls.reload().map_err(|error| exit::chain(&error)));
+        let cluster = self.cluster.as_ref().map(|tls| tls.reload().map_err(|error| exit::chain(&error)));
+        for (of, reloaded) in [("http", http), ("cluster", cluster)] {
+            match reloaded {
+                Some(Ok(())) => tracing::info!(of, "the certificate was reloaded"),
+                Some(Err(error)) => tracing::error!(of, error, "the previous certificate stays in use"),
+                None => {}
             }
         }
     }

@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use genomdb_client::{Config, Token};
 use genomdb_formats::text::decode;
+use genomdb_server::cluster::{ClusterTls, StorageError};
 
-use crate::args::node_address;
+use crate::{args::node_address, command::cluster_tls};
 
 /// The data folder if no place is given.
 const FOLDER: &str = "./genomdb-data";
@@ -21,6 +22,10 @@ pub struct Reach {
     /// GENOMDB_CONNECT]
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = node_address, group = "place")]
     pub connect: Vec<String>,
+    /// Directory with the certificate that the nodes require; `genomdb cluster certs` creates it. [env:
+    /// GENOMDB_CLUSTER_TLS]
+    #[arg(long, value_name = "DIR")]
+    pub cluster_tls: Option<PathBuf>,
     /// HTTP address of a server, such as http://127.0.0.1:7480, to use instead of a data directory. [env:
     /// GENOMDB_HOST]
     #[arg(long, value_name = "URL", group = "place")]
@@ -60,6 +65,8 @@ pub enum Place {
     Folder(PathBuf),
     /// In a cluster, of which some nodes are named.
     Cluster(Vec<String>),
+    /// In a cluster whose nodes require a certificate.
+    ClusterWithTls(Vec<String>, ClusterTls),
     /// Behind a server.
     Server(Config),
 }
@@ -67,6 +74,9 @@ pub enum Place {
 /// The place cannot be used as it was given.
 #[derive(Debug, thiserror::Error)]
 pub enum PlaceError {
+    /// The certificates cannot be used.
+    #[error(transparent)]
+    Tls(#[from] StorageError),
     /// The file with the token cannot be read.
     #[error("cannot read the token from {}", path.display())]
     Token {
@@ -83,7 +93,7 @@ impl Reach {
     ///
     /// # Errors
     ///
-    /// If the file with the token cannot be read.
+    /// If the file with the token, or a certificate, cannot be read.
     pub fn place(&self, settings: &Settings) -> Result<Place, PlaceError> {
         self.place_in(settings, &|name| std::env::var(name).ok())
     }
@@ -102,6 +112,7 @@ impl Reach {
                 .flat_map(|text| text.split(','))
                 .map(str::to_owned)
                 .collect(),
+            cluster_tls: variable("GENOMDB_CLUSTER_TLS").map(PathBuf::from),
             host: variable("GENOMDB_HOST"),
             ca_file: variable("GENOMDB_CA_FILE").map(PathBuf::from),
             token: variable("GENOMDB_TOKEN"),
@@ -113,6 +124,7 @@ impl Reach {
             host: settings.host.clone(),
             ca_file: settings.ca_file.clone(),
             token: None,
+            cluster_tls: None,
             token_file: settings.token_file.clone(),
         };
         let sources = [self, &environment, &file];
@@ -126,7 +138,12 @@ impl Reach {
             let nodes = source.connect.iter().map(|node| node.trim().to_owned());
             let nodes: Vec<_> = nodes.filter(|node| !node.is_empty()).collect();
             if !nodes.is_empty() {
-                return Ok(Place::Cluster(nodes));
+                return Ok(
+                    match cluster_tls(sources.iter().find_map(|source| source.cluster_tls.as_deref()))? {
+                        Some(tls) => Place::ClusterWithTls(nodes, tls),
+                        None => Place::Cluster(nodes),
+                    },
+                );
             }
             if let Some(folder) = &source.data {
                 return Ok(Place::Folder(folder.clone()));
@@ -155,7 +172,9 @@ impl std::fmt::Display for Place {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Folder(folder) => write!(formatter, "the data directory {}", folder.display()),
-            Self::Cluster(nodes) => write!(formatter, "the cluster of {}", nodes.join(", ")),
+            Self::Cluster(nodes) | Self::ClusterWithTls(nodes, _) => {
+                write!(formatter, "the cluster of {}", nodes.join(", "))
+            }
             Self::Server(config) => write!(formatter, "the server {}", config.address),
         }
     }

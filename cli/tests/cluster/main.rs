@@ -4,8 +4,10 @@
 
 mod backups;
 mod cluster_load;
+mod cluster_tls;
 mod database;
 mod deploy;
+mod distributed;
 mod full_disk;
 mod history;
 mod lifecycle;
@@ -18,3 +20,4 @@ mod recovery;
 mod security;
 mod serving;
 mod settings;
+mod upgrade;

@@ -14,6 +14,7 @@ export interface Checked {
 /** A query as the server lists it. */
 export interface Progress {
   id: string;
+  node?: number;
   user: string;
   text: string;
   state: string;

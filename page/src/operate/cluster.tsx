@@ -33,6 +33,7 @@ export function Nodes({ cluster }: { cluster: Cluster }): VNode {
           ),
           Replicas: ({ replicas }) => number(replicas),
           Leaders: ({ leaders }) => number(leaders),
+          Version: ({ version }) => <span class="wrap">{version ?? "not known"}</span>,
           Lag: ({ id }) => lag(lagOf(cluster, "node", id)),
           Disk: (node) =>
             node.capacity_bytes ? (

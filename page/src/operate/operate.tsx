@@ -60,7 +60,7 @@ function Queries({ queries, isAdmin }: { queries: Loaded<Progress[]>; isAdmin: b
   return (
     <section class="card">
       <div class="bar">
-        <h2 class="grow">{isAdmin ? "Queries and loads" : "Your queries"} on this node</h2>
+        <h2 class="grow">{isAdmin ? "Queries and loads" : "Your queries"}</h2>
         <a href={question("SELECT * FROM system.query_log ORDER BY began DESC")}>Finished</a>
       </div>
       <Notice problem={problem ?? queries.problem} />
@@ -72,6 +72,7 @@ function Queries({ queries, isAdmin }: { queries: Loaded<Progress[]>; isAdmin: b
         columns={{
           Statement: ({ text }) => <code class="two-lines">{text.slice(0, 500)}</code>,
           User: ({ user }) => user,
+          ...(queries.value?.some(({ node }) => node) && { Node: ({ node }: Progress) => node }),
           State: ({ state }) => state,
           Time: ({ elapsed_ms }) => duration(elapsed_ms),
           Read: ({ bytes_read }) => size(bytes_read),

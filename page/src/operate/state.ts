@@ -16,6 +16,7 @@ export interface Node {
   free_bytes: number;
   replicas: number;
   leaders: number;
+  version: string | null;
 }
 
 export interface Range {

@@ -6,8 +6,8 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::{
-    NodeId, NodeState, NodeStatus, OperatorStatus, RangeId, RangeStatus, Reason, ReplicaChecksum, Space,
-    Status, key_text,
+    Admin, NodeId, NodeState, NodeStatus, OperatorStatus, RangeId, RangeStatus, Reason, ReplicaChecksum,
+    Space, Status, key_text,
 };
 
 /// The state of a cluster.
@@ -54,6 +54,8 @@ pub struct Node {
     pub replicas: usize,
     /// Number of ranges that the node leads.
     pub leaders: usize,
+    /// Version and build id of the node's program; null if the node did not respond.
+    pub version: Option<String>,
 }
 
 /// A task in progress for a range.
@@ -149,6 +151,16 @@ impl From<&Status> for Cluster {
     }
 }
 
+impl Cluster {
+    /// Describes a state of the cluster, and asks its live nodes for their versions. Blocks.
+    pub fn with_versions(status: &Status, admin: &Admin) -> Self {
+        let live: Vec<_> = status.nodes.iter().filter(|node| node.live).map(|node| node.id).collect();
+        let (mut cluster, mut versions) = (Self::from(status), admin.versions(&live).unwrap_or_default());
+        cluster.nodes.iter_mut().for_each(|node| node.version = versions.remove(&NodeId(node.id)));
+        cluster
+    }
+}
+
 impl From<&NodeStatus> for Node {
     fn from(node: &NodeStatus) -> Self {
         Self {
@@ -162,6 +174,7 @@ impl From<&NodeStatus> for Node {
             free_bytes: node.free_bytes,
             replicas: node.replicas,
             leaders: node.leaders,
+            version: None,
         }
     }
 }

@@ -76,7 +76,7 @@ pub(super) struct Lag {
 )]
 pub(super) async fn status(State(app): State<App>, uri: Uri) -> Result<Json<report::Cluster>, Problem> {
     Parameters::of(&uri)?.finish()?;
-    Ok(Json(report::Cluster::from(&ask(&app, Admin::status).await?)))
+    Ok(Json(ask(&app, |admin| Ok(report::Cluster::with_versions(&admin.status()?, admin))).await?))
 }
 
 /// Lists the ranges with their keys, replicas, size and load.

@@ -21,6 +21,7 @@ use genomdb_storage::Figures;
 use http_body::{Frame, SizeHint};
 use prometheus_client::{
     encoding::text::encode,
+    metrics::counter::ConstCounter,
     metrics::{counter::Counter, gauge::Gauge, info::Info},
     registry::{Registry, Unit},
 };
@@ -50,6 +51,16 @@ pub(super) async fn page(State(app): State<App>) -> Result<Response, Problem> {
     app.traffic.register(&mut registry);
     let running = app.node.queries().list();
     gauge(&mut registry, "genomdb_queries_running", "Running or queued queries", running.len());
+    let counts = app.node.distribution_counts();
+    gauge(&mut registry, "genomdb_queries_working", "Queries of which this node runs tasks", counts.working);
+    gauge(&mut registry, "genomdb_queries_memory_bytes", "Memory that queries and tasks hold", counts.memory);
+    let (started, restarted) = (ConstCounter::new(counts.coordinated), ConstCounter::new(counts.restarted));
+    registry.register("genomdb_queries_distributed", "Starts of queries on several nodes", started);
+    registry.register(
+        "genomdb_queries_restarted",
+        "Queries that lost a node before their first row",
+        restarted,
+    );
     let watches = super::WATCHES_MAX.saturating_sub(app.watches.available_permits());
     gauge(&mut registry, "genomdb_kv_watches", "Clients that watch keys", watches);
     store(&app, &mut registry).await;

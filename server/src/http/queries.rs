@@ -6,7 +6,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::Response,
 };
-use genomdb_engine::{Principal, RunningQuery, milliseconds};
+use genomdb_engine::{Principal, QueryId, QuerySummary, RunningQuery};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -18,10 +18,13 @@ use crate::warnings::{self, QueryWarning};
 #[schema(as = ListedQuery)]
 pub(super) struct Listed {
     id: String,
+    /// Id of the node that coordinates the query; only in the list of a cluster with several nodes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    node: Option<u64>,
     user: String,
     text: String,
     /// State of the query: `planning`, `queued`, `running` or `ended`.
-    state: &'static str,
+    state: String,
     /// Outcome of an ended query: `done`, `cancelled`, `abandoned`, `refused` or `failed`.
     #[serde(skip_serializing_if = "Option::is_none")]
     outcome: Option<&'static str>,
@@ -46,32 +49,43 @@ pub(super) struct Listed {
     warnings: Vec<QueryWarning>,
 }
 
-impl From<&RunningQuery> for Listed {
-    fn from(query: &RunningQuery) -> Self {
-        let (used, outcome) = (query.used(), query.outcome());
+impl From<QuerySummary> for Listed {
+    fn from(query: QuerySummary) -> Self {
         Self {
-            id: query.id.to_string(),
-            user: query.principal.name.to_string(),
-            text: query.text.to_string(),
-            state: query.state().name(),
-            outcome: outcome.map(genomdb_engine::Outcome::name),
-            error: outcome.and_then(genomdb_engine::Outcome::error).map(str::to_owned),
-            priority: query.priority().to_string(),
-            began_ms: milliseconds::since_1970(query.began),
-            elapsed_ms: milliseconds::of(query.elapsed()),
-            queued_ms: milliseconds::of(query.queued()),
-            rows: query.rows(),
-            rows_read: used.rows_read,
-            bytes_read: used.bytes_read,
-            blocks_read: used.blocks_read,
-            blocks_pruned: used.blocks_pruned(),
-            memory_bytes: used.memory,
-            warnings: warnings::describe(&query.warnings(), &query.text),
+            id: QueryId::from_number(query.id).to_string(),
+            node: query.node,
+            user: query.user,
+            text: query.text,
+            state: query.state,
+            outcome: None,
+            error: None,
+            priority: query.priority,
+            began_ms: query.began_ms,
+            elapsed_ms: query.elapsed_ms,
+            queued_ms: query.queued_ms,
+            rows: query.rows,
+            rows_read: query.rows_read,
+            bytes_read: query.bytes_read,
+            blocks_read: query.blocks_read,
+            blocks_pruned: query.blocks_pruned,
+            memory_bytes: query.memory_bytes,
+            warnings: Vec::new(),
         }
     }
 }
 
-/// Lists the running queries of this node, the oldest first; only an admin sees those of other users.
+impl From<&RunningQuery> for Listed {
+    fn from(query: &RunningQuery) -> Self {
+        Self {
+            outcome: query.outcome().map(genomdb_engine::Outcome::name),
+            error: query.outcome().and_then(genomdb_engine::Outcome::error).map(str::to_owned),
+            warnings: warnings::describe(&query.warnings(), &query.text),
+            ..QuerySummary::from(query).into()
+        }
+    }
+}
+
+/// Lists the running queries of all nodes, the oldest first; only an admin sees those of other users.
 #[utoipa::path(
     get, path = "/v1/queries", tag = "queries",
     responses((status = 200, description = "The running queries.", body = [Listed])),
@@ -80,9 +94,12 @@ pub(super) async fn list(
     State(App { node, .. }): State<App>,
     Extension(principal): Extension<Principal>,
 ) -> Json<Vec<Listed>> {
-    let queries = node.queries().list();
-    let own = queries.iter().filter(|query| genomdb_engine::is_of(query, &principal));
-    Json(own.map(|query| query.as_ref().into()).collect())
+    let listed = |query: QuerySummary| {
+        let own = node.queries().find(QueryId::from_number(query.id), &principal);
+        let warnings = own.map(|own| warnings::describe(&own.warnings(), &own.text)).unwrap_or_default();
+        Listed { warnings, ..query.into() }
+    };
+    Json(node.queries_of_cluster(&principal).await.into_iter().map(listed).collect())
 }
 
 /// Shows the progress or the outcome of a query.
@@ -157,7 +174,7 @@ pub(super) struct ResultOptions {
     responses(
         (status = 204, description = "The query is being stopped."),
         (status = 400, description = "The path is not UTF-8.", body = super::problem::Details, content_type = "application/problem+json"),
-        (status = 404, description = "The query does not run on this node, or belongs to another user.", body = super::problem::Details, content_type = "application/problem+json"),
+        (status = 404, description = "The query does not run, or belongs to another user.", body = super::problem::Details, content_type = "application/problem+json"),
     ),
 )]
 pub(super) async fn cancel(
@@ -165,12 +182,15 @@ pub(super) async fn cancel(
     Extension(principal): Extension<Principal>,
     Path(id): Path<String>,
 ) -> Result<StatusCode, Problem> {
-    let gone = id.parse().is_ok_and(|id| {
-        let stopped = node.queries().cancel(id, &principal);
-        results.forget(id, &principal) || stopped
-    });
+    let gone = match id.parse() {
+        Ok(id) => {
+            let stopped = node.queries().cancel(id, &principal);
+            results.forget(id, &principal) || stopped || node.cancel_in_cluster(id, &principal).await
+        }
+        Err(_) => false,
+    };
     match gone {
         true => Ok(StatusCode::NO_CONTENT),
-        false => Err(Problem::not_found(format!("no query `{id}` runs on this node"))),
+        false => Err(Problem::not_found(format!("no query `{id}` runs here"))),
     }
 }

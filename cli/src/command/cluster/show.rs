@@ -8,7 +8,7 @@ use genomdb_server::cluster::{
 use indicatif::HumanBytes;
 
 /// Formats the state of a cluster: its nodes, and the work under way.
-pub(super) fn status(status: &Status) -> String {
+pub(super) fn status(status: &Status, report: &report::Cluster) -> String {
     let mut text = format!(
         "cluster {:016x}: {} ranges, {} replicas of each wanted; {} with too few, {} unavailable\n\n",
         status.cluster.0,
@@ -17,8 +17,9 @@ pub(super) fn status(status: &Status) -> String {
         status.under_replicated,
         status.unavailable,
     );
-    let mut rows = vec![row(["node", "address", "state", "copies", "leaders", "disk used", "labels"])];
-    rows.extend(status.nodes.iter().map(|node| {
+    let mut rows =
+        vec![row(["node", "address", "state", "copies", "leaders", "disk used", "version", "labels"])];
+    rows.extend(status.nodes.iter().zip(&report.nodes).map(|(node, reported)| {
         let labels: Vec<_> = node.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
         [
             node.id.to_string(),
@@ -27,6 +28,7 @@ pub(super) fn status(status: &Status) -> String {
             node.replicas.to_string(),
             node.leaders.to_string(),
             disk(node),
+            reported.version.clone().unwrap_or_else(|| "not known".to_owned()),
             labels.join(" "),
         ]
     }));
@@ -36,7 +38,7 @@ pub(super) fn status(status: &Status) -> String {
     if status.under_replicated > 0 && status.operators.is_empty() && wanted.any(is_rather_full) {
         text.push_str(
             "\na node whose disk is fuller than placement.disk_used_percent_max (80 unless it was set when \
-             the cluster was created) gets no replicas\n",
+             the cluster was created) gets no replicas, unless it has room for four more ranges\n",
         );
     }
     if !status.operators.is_empty() {

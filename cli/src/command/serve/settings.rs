@@ -115,6 +115,8 @@ pub struct Settings {
     pub http: Option<Http>,
     /// The configuration of queries over HTTP.
     pub server: Config,
+    /// The directory with the certificate for other nodes, and whether they may go without one.
+    pub cluster_tls: Option<(PathBuf, bool)>,
 }
 
 /// The fields of the file.
@@ -132,6 +134,8 @@ struct File {
     join: Vec<String>,
     labels: BTreeMap<String, String>,
     replicas: Option<usize>,
+    cluster_tls: Option<PathBuf>,
+    cluster_tls_optional: Option<bool>,
     insecure: Option<bool>,
     allow_load_from: Vec<PathBuf>,
     allow_origin: Vec<String>,
@@ -203,7 +207,13 @@ fn merge(arguments: &Serve, mut file: File) -> Result<Settings, SettingsError> {
     node.listen = said(&arguments.listen).or(file.listen.take()).unwrap_or_else(|| LISTEN.to_owned());
     node.advertise = said(&arguments.advertise).or(file.advertise.take());
     let insecure = arguments.insecure.or(file.insecure).unwrap_or(false);
-    let listens = check_address(&node, insecure)?;
+    let is_optional = arguments.cluster_tls_optional.or(file.cluster_tls_optional).unwrap_or(false);
+    let cluster_tls =
+        arguments.cluster_tls.clone().filter(|path| !path.as_os_str().is_empty()).or(file.cluster_tls.take());
+    if is_optional && cluster_tls.is_none() {
+        return Err(SettingsError::HalfTls { given: "--cluster-tls-optional", missing: "--cluster-tls" });
+    }
+    let listens = check_address(&node, insecure || (cluster_tls.is_some() && !is_optional))?;
     let http = http::settings(arguments, &file, listens, insecure)?;
     node.node = arguments.node_id.or(file.node_id).map(NodeId);
     if node.node == Some(NodeId(0)) {
@@ -227,16 +237,16 @@ fn merge(arguments: &Serve, mut file: File) -> Result<Settings, SettingsError> {
     if server.load_folders.is_empty() {
         server.load_folders = file.allow_load_from;
     }
-    Ok(Settings { node, http, server })
+    Ok(Settings { node, http, server, cluster_tls: cluster_tls.map(|directory| (directory, is_optional)) })
 }
 
-/// Checks the address for nodes: beyond loopback it needs `insecure`, and one that means every address needs
+/// Checks the address for nodes: beyond loopback it needs TLS or `--insecure`, and one that means every address needs
 /// `advertise`.
-fn check_address(node: &NodeConfig, insecure: bool) -> Result<SocketAddr, SettingsError> {
+fn check_address(node: &NodeConfig, may_be_reached: bool) -> Result<SocketAddr, SettingsError> {
     let address = &node.listen;
     let resolved = resolve(address)?;
-    if !are_loopback(&resolved) && !insecure {
-        let why = "between nodes there is no encryption and no authentication: whoever reaches it can read \
+    if !are_loopback(&resolved) && !may_be_reached {
+        let why = "without --cluster-tls, nodes use no encryption and no authentication: whoever reaches it can read \
                    and delete everything";
         return Err(SettingsError::Unprotected { address: address.clone(), why });
     }
