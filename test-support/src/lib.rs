@@ -53,6 +53,16 @@ pub fn has_program(name: &str) -> bool {
     false
 }
 
+/// Returns whether the tests that take minutes are wanted, and calls [`skip`] if they are not.
+#[must_use]
+pub fn is_exhaustive() -> bool {
+    let is_set = env::var_os("GENOMDB_EXHAUSTIVE").is_some();
+    if !is_set {
+        skip(Missing::Resource, "GENOMDB_EXHAUSTIVE is not set");
+    }
+    is_set
+}
+
 /// Returns a file or directory of the public corpus, and calls [`skip`] if it does not exist.
 ///
 /// The corpus is in `$GENOMDB_CORPUS`, or in `../shared/data` relative to the repository.

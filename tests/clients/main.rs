@@ -155,15 +155,20 @@ fn pyarrow_flight() {
 
 #[test]
 fn generated_queries() {
-    generate("tests/generated/main.py", "500");
+    generate("tests/generated/main.py", &["--queries", "500"]);
+}
+
+#[test]
+fn generated_queries_on_five_nodes() {
+    generate("tests/generated/main.py", &["--queries", "15", "--nodes", "5"]);
 }
 
 #[test]
 fn generated_exports() {
-    generate("tests/generated/exports.py", "80");
+    generate("tests/generated/exports.py", &["--queries", "80"]);
 }
 
-fn generate(script: &str, queries: &str) {
+fn generate(script: &str, options: &[&str]) {
     let Some(python) = python(script) else { return };
     if !["samtools", "bcftools", "tabix"].into_iter().all(has_program) {
         return;
@@ -171,7 +176,8 @@ fn generate(script: &str, queries: &str) {
     let output = Command::new(python)
         .arg("-B")
         .arg(repository().join(script))
-        .args(["--genomdb", GENOMDB, "--seed", "1", "--queries", queries])
+        .args(["--genomdb", GENOMDB, "--seed", "1"])
+        .args(options)
         .output()
         .unwrap();
     println!("{}", String::from_utf8_lossy(&output.stdout));

@@ -36,6 +36,7 @@ def main() -> int:
         report.print(options.examples)
     if report.failures and options.replay is None:
         command = [sys.executable, sys.argv[0], f"--genomdb={options.genomdb}", f"--seed={options.seed}"]
+        command += [f"--nodes={options.nodes}"]
         command += [f"--only={name}" for name in options.only] + [
             f"--without={name}" for name in options.without
         ]
@@ -45,9 +46,10 @@ def main() -> int:
 
 def _run_dataset(options: argparse.Namespace, indexes: list[int], directory: Path, report: Report) -> None:
     oracle = Oracle()
-    with serve(options.genomdb, directory) as server:
+    with serve(options.genomdb, directory, options.nodes) as server:
         rows_rng = random.Random(f"{options.seed} dataset {indexes[0] // QUERIES_PER_DATASET}")
         populate(rows_rng, directory, server, oracle)
+        before = server.distributed_queries()
         for index in indexes:
             rng = Choices(f"{options.seed} query {index}")
             generator = rng.choice(options.only or WEIGHTED_NAMES)
@@ -61,6 +63,11 @@ def _run_dataset(options: argparse.Namespace, indexes: list[int], directory: Pat
                     raise
             if options.replay is not None:
                 print(*trial.statements, f"DuckDB: {to_oracle(trial.query.sql)}", sep=";\n")
+        if options.nodes > 1:
+            divided = server.distributed_queries() - before
+            print(f"{divided} of {server.query_count()} queries ran in several stages")
+            if not divided and options.replay is None:
+                raise ServerLost("no query ran on several nodes")
 
 
 def _options() -> argparse.Namespace:
@@ -71,6 +78,7 @@ def _options() -> argparse.Namespace:
     add("--queries", type=int, default=1000, help="default: 1000")
     add("--only", action="append", default=[], choices=GENERATORS, metavar="GENERATOR", help="%(choices)s")
     add("--without", action="append", default=[], choices=checks.CHECKS, metavar="CHECK", help="%(choices)s")
+    add("--nodes", type=int, default=1, help="a cluster of so many nodes, which divides every query it can")
     add("--examples", type=int, default=1, help="examples for each kind of failure; default: 1")
     add("--replay", type=int, metavar="QUERY", help="run only this query, and print its statements")
     add("--keep", type=Path, metavar="DIRECTORY", help="keep the files and the data directory here")

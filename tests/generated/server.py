@@ -1,11 +1,13 @@
 """A GenomDB server of the run's own, and one persistent HTTP connection to it."""
 
 import json
+import os
 import re
 import subprocess
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from http.client import HTTPConnection, HTTPException, IncompleteRead
+from itertools import islice
 from pathlib import Path
 from urllib.parse import urlencode
 
@@ -14,6 +16,10 @@ import pyarrow.ipc
 from results import QueryError, Rows, normalized
 
 TIMEOUT_S = 60
+CLUSTER_SETTINGS = """
+settings: {query.distributed: always}
+placement: {range_bytes_max: 65536, disk_used_percent_max: 99}
+"""
 
 Settings = dict[str, int | bool]
 
@@ -26,9 +32,11 @@ class Server:
     def __init__(self, connection: HTTPConnection, query_command: list[str | Path]) -> None:
         self._connection = connection
         self._query_command = query_command
+        self._queries = 0
         self.url = f"http://{connection.host}:{connection.port}"
 
     def query(self, sql: str, settings: Settings | None = None) -> Rows:
+        self._queries += 1
         request = {
             "query": sql,
             "settings": settings or {},
@@ -52,6 +60,15 @@ class Server:
 
     def load(self, path: Path, **options: str) -> None:
         self._post(f"/v1/load?{urlencode(options)}", {"path": str(path)})
+
+    def distributed_queries(self) -> int:
+        """Returns how many queries have run on several nodes."""
+        self._connection.request("GET", "/metrics")
+        count = re.search(rb"^genomdb_queries_distributed_total (\d+)", self._response(), re.MULTILINE)
+        return int(count[1]) if count else 0
+
+    def query_count(self) -> int:
+        return self._queries
 
     def _post(self, route: str, request: object) -> bytes:
         try:
@@ -77,19 +94,43 @@ class Server:
 
 
 @contextmanager
-def serve(genomdb: Path, directory: Path) -> Iterator[Server]:
-    """Runs a server on `directory`/data that may read the files in `directory`."""
-    command = [genomdb, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"]
-    command += ["--data", directory / "data", "--allow-load-from", directory]
-    log_path = directory / "server.log"
-    with log_path.open("w") as log, subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log) as process:
+def serve(genomdb: Path, directory: Path, nodes: int = 1) -> Iterator[Server]:
+    """Runs a server on `directory`/data that may read the files in `directory`; with more nodes, a cluster."""
+    with ExitStack() as stack:
+        settings = directory / "server.yaml"
+        settings.write_text(CLUSTER_SETTINGS if nodes > 1 else "")
+        command: list[str | Path] = [genomdb, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"]
+        command += ["--allow-load-from", directory, "--config", settings]
+        address, port = stack.enter_context(_node(command, directory / "data"))
+        for node in range(2, nodes + 1):
+            joining = [*command, "--node-id", str(node), "--join", address]
+            stack.enter_context(_node(joining, directory / f"data{node}"))
+        place: list[str | Path] = ["--data", directory / "data"]
+        if nodes > 1:
+            place = ["--connect", address]
+            for action in (["settings", "--moves-per-minute", "600"], ["status", "--wait", "300"]):
+                subprocess.run([genomdb, "cluster", *action, *place], check=True, capture_output=True)
+        connection = stack.enter_context(closing(HTTPConnection("127.0.0.1", port, timeout=2 * TIMEOUT_S)))
+        yield Server(connection, [genomdb, "query", *place])
+
+
+@contextmanager
+def _node(command: list[str | Path], data: Path) -> Iterator[tuple[str, int]]:
+    """Runs a node; yields its address for other nodes, and its port for HTTP."""
+    log_path = data.with_suffix(".log")
+    environment = os.environ | {"XDG_STATE_HOME": os.devnull}
+    with (
+        log_path.open("w") as log,
+        subprocess.Popen(
+            [*command, "--data", data], stdout=subprocess.PIPE, stderr=log, text=True, env=environment
+        ) as process,
+    ):
         try:
-            addresses = (re.search(rb"http://127\.0\.0\.1:(\d+)", line) for line in process.stdout or [])
-            address = next(filter(None, addresses), None)
-            if address is None:
+            lines = "".join(islice(process.stdout or [], 2))
+            addresses = re.search(r"listens at (\S+)\n.*http://127\.0\.0\.1:(\d+)", lines)
+            if addresses is None:
                 raise ServerLost("the server ended before it printed its address")
-            with closing(HTTPConnection("127.0.0.1", int(address[1]), timeout=2 * TIMEOUT_S)) as connection:
-                yield Server(connection, [genomdb, "query", "--data", directory / "data"])
+            yield addresses[1], int(addresses[2])
         except ServerLost as error:
             raise ServerLost(f"{error}\n{log_path.read_text()[-1000:]}") from error
         finally:

@@ -1,6 +1,6 @@
 //! A data folder that is asked.
 
-use std::{path::Path, sync::Arc};
+use std::{cell::RefCell, path::Path, rc::Rc, sync::Arc};
 
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use futures::TryStreamExt as _;
@@ -9,9 +9,16 @@ use genomdb_engine::{
 };
 use tokio::runtime::Runtime;
 
+use crate::five_nodes::FiveNodes;
+
+thread_local! {
+    /// The cluster that the tests of this thread ask instead of a data folder.
+    pub(crate) static CLUSTER: RefCell<Option<Rc<FiveNodes>>> = const { RefCell::new(None) };
+}
+
 pub(crate) struct Asked {
     runtime: Runtime,
-    node: Node,
+    node: Arc<Node>,
     session: Session,
     pub(crate) folder: tempfile::TempDir,
 }
@@ -19,9 +26,16 @@ pub(crate) struct Asked {
 impl Asked {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let node = Node::open(&folder.path().join("data"), &Config::default()).unwrap();
+        let runtime = Runtime::new().unwrap();
+        let node = match CLUSTER.with_borrow(Clone::clone) {
+            Some(cluster) => {
+                runtime.block_on(cluster.clear());
+                Arc::clone(cluster.node())
+            }
+            None => Arc::new(Node::open(&folder.path().join("data"), &Config::default()).unwrap()),
+        };
         let session = node.session(Principal::local());
-        Self { runtime: Runtime::new().unwrap(), node, session, folder }
+        Self { runtime, node, session, folder }
     }
 
     pub(crate) fn load(&self, path: &Path, table: &str) {

@@ -77,7 +77,7 @@ const QUESTIONS: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn the_answers_are_those_of_bedtools() {
+pub(crate) fn the_answers_are_those_of_bedtools() {
     let seed = rand::random();
     println!("seed {seed}");
     let (mut chance, asked) = (StdRng::seed_from_u64(seed), Asked::new());

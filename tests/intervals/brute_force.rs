@@ -187,7 +187,7 @@ fn groups(made: &[Made], distance: i64) -> Vec<Vec<usize>> {
 }
 
 #[test]
-fn the_answers_follow_their_definitions() {
+pub(crate) fn the_answers_follow_their_definitions() {
     let seed = rand::random();
     println!("seed {seed}");
     let (mut chance, asked) = (StdRng::seed_from_u64(seed), Asked::new());

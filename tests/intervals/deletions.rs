@@ -15,7 +15,7 @@ const QUESTION: &str = "WITH far AS (SELECT chrom, end AS start, mate_start AS e
     SELECT start, end FROM merge(far) WHERE count > 4 ORDER BY start";
 
 #[test]
-fn every_planted_deletion_is_found() {
+pub(crate) fn every_planted_deletion_is_found() {
     let seed = rand::random();
     println!("seed {seed}");
     let mut chance = StdRng::seed_from_u64(seed);

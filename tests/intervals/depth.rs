@@ -25,7 +25,7 @@ const OPTIONS: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn the_depths_are_those_of_samtools() {
+pub(crate) fn the_depths_are_those_of_samtools() {
     for (number, path) in files().iter().enumerate() {
         let (asked, table) = (Asked::new(), format!("reads{number}"));
         asked.load(path, &table);
@@ -53,7 +53,7 @@ fn reads_are_not_sorted_again() {
 }
 
 #[test]
-fn the_flags_are_those_of_samtools() {
+pub(crate) fn the_flags_are_those_of_samtools() {
     for (number, path) in files().iter().enumerate() {
         let (asked, table) = (Asked::new(), format!("reads{number}"));
         asked.load(path, &table);

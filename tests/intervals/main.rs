@@ -10,6 +10,9 @@ mod bedtools;
 mod brute_force;
 mod deletions;
 mod depth;
+mod distributed;
+#[path = "../sql/five_nodes.rs"]
+mod five_nodes;
 mod made;
 mod mosdepth;
 

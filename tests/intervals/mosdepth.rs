@@ -21,7 +21,7 @@ const QUESTIONS: &[(&str, &str, &str)] = &[
 ];
 
 #[test]
-fn the_depths_are_those_of_mosdepth() {
+pub(crate) fn the_depths_are_those_of_mosdepth() {
     for path in files().iter().take(2) {
         let asked = Asked::new();
         let folder = asked.folder.path();

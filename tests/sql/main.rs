@@ -7,7 +7,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod distributed;
 mod dropped;
+mod five_nodes;
 
 use std::{
     path::{Path, PathBuf},
@@ -90,10 +92,14 @@ fn observer() -> Arc<dyn Observer> {
 /// Opens a new data folder with the table `reads`.
 async fn open(folder: &Path) -> Arc<Node> {
     let node = Node::open(folder, &Config::default()).unwrap();
+    load_reads(&node).await;
+    Arc::new(node)
+}
+
+async fn load_reads(node: &Node) {
     let reads = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/data/NA12878.chr11_chr20.bam");
     let request = LoadRequest { path: Some(reads), table: "reads".to_owned(), ..LoadRequest::default() };
     node.load(&request, &observer(), &CancelToken::new()).await.unwrap();
-    Arc::new(node)
 }
 
 /// Runs a file; returns its first wrong record.

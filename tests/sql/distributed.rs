@@ -1,0 +1,166 @@
+//! The statements of all files on five nodes and in one data directory: rows, warnings and errors are the same.
+
+use std::{path::Path, sync::Arc};
+
+use genomdb_engine::{Node, Principal};
+use sqllogictest::{AsyncDB as _, DBOutput, DefaultColumnType, Record, parse_file};
+
+use crate::{
+    Connection, files,
+    five_nodes::{FiveNodes, small_blocks},
+    load_reads,
+};
+
+/// Queries for each kind of stage, whose rows must also come in the same order.
+const DIVIDED: &[(&str, &str)] = &[
+    ("SELECT qname, pos, flag FROM reads WHERE mapq > 30", "OwnRowsExec"),
+    ("SELECT qname, chrom, pos FROM reads WHERE flag & 4 <> 0", "OwnRowsExec"),
+    ("SELECT count(*), sum(tlen), median(pos) FROM reads WHERE seq LIKE '%GATT%'", "share=blocks"),
+    (
+        "SELECT chrom, flag, count(DISTINCT qname) FROM reads GROUP BY 1, 2 ORDER BY 1, 2",
+        "NetworkShuffleExec",
+    ),
+    ("SELECT qname, flag, tlen FROM reads ORDER BY tlen DESC, qname, flag LIMIT 7 OFFSET 2", "TopK"),
+    ("SELECT qname, flag FROM reads ORDER BY qname, flag, pos", "SortPreservingMergeExec"),
+    (
+        "SELECT qname, flag, rank() OVER (PARTITION BY qname ORDER BY pos) FROM reads ORDER BY 1, 2, 3",
+        "WindowAggExec",
+    ),
+    (
+        "SELECT count(*) FROM reads a JOIN (SELECT DISTINCT qname FROM reads ORDER BY 1 LIMIT 9) b USING (qname)",
+        "NetworkBroadcastExec",
+    ),
+    (
+        "SELECT count(*) FROM reads WHERE mapq > 9 AND qname IN (SELECT qname FROM reads WHERE mapq = 0)",
+        "HashJoinExec",
+    ),
+    ("SELECT count(*) FROM reads WHERE mapq > (SELECT avg(mapq) FROM reads)", "ScalarSubqueryExec"),
+    (
+        "SELECT g.name, count(*) FROM genes g JOIN reads r ON r.interval INTERSECTS g.interval GROUP BY 1 ORDER BY 1",
+        "NetworkBroadcastExec",
+    ),
+    (
+        "SELECT g.name, count(*) FROM genes g LEFT JOIN reads r ON r.interval INTERSECTS g.interval GROUP BY 1 ORDER BY 1",
+        "OwnRowsExec",
+    ),
+    (
+        "SELECT g.name, count(r.start) FROM genes g LEFT JOIN reads r ON r.interval INTERSECTS g.interval GROUP BY 1 ORDER BY 1",
+        "NetworkBroadcastExec",
+    ),
+    (
+        "SELECT name FROM genes g WHERE NOT EXISTS (SELECT 1 FROM reads r WHERE r.interval INTERSECTS g.interval) ORDER BY 1",
+        "OwnRowsExec",
+    ),
+    ("SELECT * FROM depth(reads)", "StitchExec"),
+    ("SELECT * FROM depth(reads, '11:4,990,001-5,300,000', zeros => true, mates => 'once')", "StitchExec"),
+    ("SELECT * FROM coverage(genes, reads, thresholds => [1, 5])", "CoverageExec"),
+    (
+        "SELECT * FROM coverage((SELECT chrom, start, \"end\" FROM reads WHERE flag = 99), reads)",
+        "CoverageExec",
+    ),
+    ("SELECT * FROM flagstat(reads)", "FlagstatSumExec"),
+    ("SELECT count(*) FROM reads TABLESAMPLE (30) REPEATABLE (7)", "share=blocks"),
+    ("SELECT count(*) > 0 FROM reads TABLESAMPLE (30) WHERE to_unixtime(now()) > pos", "share=blocks"),
+];
+
+/// Intervals around the reads, in no order, and some elsewhere.
+const GENES: &str = "CREATE TABLE genes AS SELECT chrom, at AS start, at + 2500 AS \"end\", concat(chrom, ':', at) AS name \
+                     FROM (SELECT DISTINCT CAST(chrom AS TEXT) AS chrom, start / 700 * 700 + shift AS at \
+                     FROM reads, (VALUES (0), (900000)) AS shifts (shift) WHERE start IS NOT NULL) ORDER BY md5(concat(chrom, at))";
+
+async fn connect(node: &Arc<Node>) -> Connection {
+    load_reads(node).await;
+    Connection { session: node.session(Principal::local()), node: Arc::clone(node) }
+}
+
+async fn embedded(directory: &Path) -> Connection {
+    connect(&Arc::new(Node::open(directory, &small_blocks()).unwrap())).await
+}
+
+async fn rows(connection: &mut Connection, text: &str) -> Result<Vec<String>, String> {
+    // Clients never see DataFusion's name of the kind of error.
+    let message = |text: String| text.replace("Execution error: ", "").replace("External error: ", "");
+    match connection.run(text).await.map_err(|error| message(error.to_string()))? {
+        DBOutput::Rows { rows, .. } => Ok(rows.concat()),
+        _ => Ok(Vec::new()),
+    }
+}
+
+/// Returns the statements of a file, without those that describe the node itself.
+fn statements(file: &Path) -> Vec<String> {
+    let texts =
+        parse_file::<DefaultColumnType>(file).unwrap().into_iter().filter_map(|record| match record {
+            Record::Statement { sql, .. } | Record::Query { sql, .. } => Some(sql),
+            _ => None,
+        });
+    texts.filter(|text| !["EXPLAIN", "SHOW", "system."].iter().any(|word| text.contains(word))).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn five_nodes_answer_as_one_directory_does() {
+    if !genomdb_test_support::is_exhaustive() {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let cluster = tokio::task::block_in_place(|| FiveNodes::start(directory.path()));
+    let (mut wrong, mut scanning) = (Vec::new(), 0);
+    for (index, file) in files().iter().enumerate() {
+        let (mut one, mut five) =
+            (embedded(&directory.path().join(index.to_string())).await, connect(cluster.node()).await);
+        for text in statements(file) {
+            let (mut expected, mut found) = (rows(&mut one, &text).await, rows(&mut five, &text).await);
+            scanning +=
+                u64::from(one.node.queries().log().last().is_some_and(|query| query.used().blocks_read > 0));
+            if !text.contains("ORDER BY") {
+                expected.iter_mut().chain(&mut found).for_each(|rows| rows.sort());
+            }
+            wrong.extend(
+                (expected != found).then(|| format!("{text}\n  one:  {expected:?}\n  five: {found:?}")),
+            );
+        }
+        cluster.clear().await;
+    }
+    let divided = cluster.divided();
+    println!("{divided} of {scanning} statements that read stored blocks ran in several stages");
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(divided * 3 > scanning, "{divided} of {scanning}");
+    tokio::task::block_in_place(|| drop(cluster));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_kind_of_stage_gives_the_rows_of_one_directory() {
+    let directory = tempfile::tempdir().unwrap();
+    let (cluster, mut wrong) =
+        (tokio::task::block_in_place(|| FiveNodes::start(directory.path())), Vec::new());
+    let (mut one, mut five) =
+        (embedded(&directory.path().join("stages")).await, connect(cluster.node()).await);
+    assert_eq!((rows(&mut one, GENES).await, rows(&mut five, GENES).await), (Ok(Vec::new()), Ok(Vec::new())));
+    for (text, operator) in DIVIDED {
+        let (expected, found) = (rows(&mut one, text).await, rows(&mut five, text).await);
+        let plan = cluster_plan(&five, text).await;
+        let is_right =
+            expected.is_ok() && expected == found && plan.starts_with("on nodes") && plan.contains(operator);
+        wrong.extend((!is_right).then(|| {
+            format!(
+                "{text}\n  one:  {:.300}\n  five: {:.300}\n{plan}",
+                format!("{expected:?}"),
+                format!("{found:?}")
+            )
+        }));
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    let plan = cluster_plan(&five, "SELECT max(sequence(qname, chrom, 0, 1)) FROM reads").await;
+    assert_eq!(plan, "local: it reads a reference");
+    tokio::task::block_in_place(|| drop(cluster));
+}
+
+/// Returns the row of EXPLAIN about the distribution.
+async fn cluster_plan(connection: &Connection, text: &str) -> String {
+    use arrow::array::AsArray as _;
+    use futures::TryStreamExt as _;
+    let statement = genomdb_engine::Statement::parse(&format!("EXPLAIN {text}")).unwrap();
+    let answer = connection.node.query(&connection.session, &statement, &crate::observer()).await;
+    let Ok(genomdb_engine::Answer::Rows(rows)) = answer else { return format!("{:?}", answer.err()) };
+    let batches: Vec<_> = rows.try_collect().await.unwrap();
+    batches.last().unwrap().column(1).as_string::<i32>().value(0).to_owned()
+}
