@@ -1,6 +1,6 @@
 //! `cargo xtask cluster N`: runs a cluster of real processes on this machine, for trying things out.
 
-mod node;
+pub(crate) mod node;
 
 use std::{
     fs,

@@ -5,6 +5,7 @@
 //! measured or checked run as processes of their own.
 
 mod bench;
+mod bench_cluster;
 mod bench_files;
 mod bench_kv;
 mod bench_serve;
@@ -70,6 +71,8 @@ enum Task {
     SimulateCluster(simulate_cluster::SimulateClusterArgs),
     /// Measure GenomDB against the tools found on this machine, side by side.
     Bench(bench::BenchArgs),
+    /// Measure queries on one, two, three and five nodes.
+    BenchCluster(bench_cluster::BenchClusterArgs),
     /// Measure variants against bcftools, features against polars, and many files in one table.
     BenchFiles(bench_files::BenchFilesArgs),
     /// Run a cluster of processes on this machine until Ctrl-C.
@@ -107,6 +110,7 @@ fn main() -> ExitCode {
         Task::Simulate(args) => simulate::run(&args),
         Task::SimulateCluster(args) => simulate_cluster::run(&args),
         Task::Bench(args) => bench::run(&args),
+        Task::BenchCluster(args) => bench_cluster::run(&args),
         Task::BenchFiles(args) => bench_files::run(&args),
         Task::Cluster(args) => cluster::run(&args),
         Task::BenchKv(args) => bench_kv::run(&args),

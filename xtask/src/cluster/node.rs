@@ -16,6 +16,8 @@ use crate::TaskError;
 pub(crate) struct Node {
     pub(crate) id: u64,
     pub(crate) address: String,
+    /// The address for HTTP; empty if that is off.
+    pub(crate) http: String,
     pub(crate) folder: PathBuf,
     /// The file of its standard error.
     pub(crate) log: PathBuf,
@@ -36,10 +38,24 @@ fn address_file(folder: &Path, id: u64) -> PathBuf {
 impl Node {
     /// Starts a node and waits until it listens; the first time on a port that the system chooses.
     pub(crate) fn start(binary: &Path, folder: &Path, id: u64, join: &[String]) -> Result<Self, TaskError> {
+        Self::start_on(None, binary, folder, id, join)
+    }
+
+    /// As [`Node::start`], bound to one core if that is given.
+    pub(crate) fn start_on(
+        core: Option<usize>,
+        binary: &Path,
+        folder: &Path,
+        id: u64,
+        join: &[String],
+    ) -> Result<Self, TaskError> {
         let (data, log) = (folder.join(format!("node{id}")), folder.join(format!("node{id}.log")));
         let said = File::options().create(true).append(true).open(&log).map_err(TaskError::file(&log))?;
         let listen = known_address(folder, id).unwrap_or_else(|| "127.0.0.1:0".to_owned());
-        let mut command = Command::new(binary);
+        let mut command = Command::new(core.map_or(binary, |_| Path::new("taskset")));
+        if let Some(core) = core {
+            command.args(["--cpu-list", &core.to_string()]).arg(binary);
+        }
         command.args(["serve", "--node-id", &id.to_string(), "--listen", &listen, "--data"]).arg(&data);
         command.arg("--config").arg(folder.join("cluster.yaml"));
         // Without notes about old nodes, a folder that was removed may begin anew.
@@ -56,11 +72,23 @@ impl Node {
         let process = command.spawn();
         let process =
             process.map_err(|source| TaskError::Start { program: binary.display().to_string(), source })?;
-        let mut node = Self { id, address: String::new(), folder: data, log, process, is_missed: false };
+        let mut node = Self {
+            id,
+            address: String::new(),
+            http: String::new(),
+            folder: data,
+            log,
+            process,
+            is_missed: false,
+        };
         let mut line = String::new();
         if let Some(output) = node.process.stdout.take() {
             // The node prints a line when it listens, or ends without one.
-            BufReader::new(output).read_line(&mut line).map_err(TaskError::file(&node.log))?;
+            let mut output = BufReader::new(output);
+            output.read_line(&mut line).map_err(TaskError::file(&node.log))?;
+            // It writes all its lines at once.
+            let rest = String::from_utf8_lossy(output.buffer());
+            rest.split('/').nth(2).unwrap_or_default().clone_into(&mut node.http);
         }
         let address = line.trim_end().rsplit_once(" listens at ").map(|(_, address)| address.to_owned());
         node.address = address.ok_or_else(|| node.ended())?;
@@ -73,6 +101,16 @@ impl Node {
         let said = fs::read_to_string(&self.log).unwrap_or_default();
         let last = said.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("nothing").to_owned();
         TaskError::Input(format!("node {} ended; its last words: {last}", self.id))
+    }
+
+    /// Returns the processor time that the node has used.
+    pub(crate) fn cpu_seconds(&self) -> Result<f64, TaskError> {
+        const TICKS_PER_SECOND: f64 = 100.0;
+        let path = format!("/proc/{}/stat", self.process.id());
+        let text = fs::read_to_string(&path).map_err(TaskError::file(&path))?;
+        // User and system time are the 12th and 13th field behind the name.
+        let fields = text.rsplit(')').next().unwrap_or_default().split_whitespace().skip(11).take(2);
+        Ok(fields.filter_map(|ticks| ticks.parse::<f64>().ok()).sum::<f64>() / TICKS_PER_SECOND)
     }
 
     /// Returns an error if the node ended.
