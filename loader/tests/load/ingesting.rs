@@ -204,6 +204,7 @@ fn an_ingest_that_is_cancelled() {
 /// Somebody replaced, dropped or made the table while rows came in.
 #[test]
 fn a_table_that_changes_meanwhile() {
+    let end = Cell::new(400);
     let check = |mode, meanwhile: &dyn Fn(&Storage), expected: Result<&[std::ops::Range<i64>], &str>| {
         let storage = open(&SimulatedDisk::new());
         ingest_all(&storage, &[rows(0..5)], IngestMode::Create).unwrap();
@@ -213,7 +214,7 @@ fn a_table_that_changes_meanwhile() {
             if left == 0 {
                 meanwhile(&storage);
             }
-            Ok((left > 0).then(|| rows(10..400)))
+            Ok((left > 0).then(|| rows(10..end.get())))
         };
         let request = request(rows(0..0).schema(), mode);
         let result = ingest(&storage, &request, &mut next, &CancelToken::new());
@@ -255,6 +256,9 @@ fn a_table_that_changes_meanwhile() {
     check(IngestMode::Append, &drop_it, Err("there is no table `main.samples`"));
     check(IngestMode::Replace, &append, Ok(&[10..400]));
     check(IngestMode::Replace, &replace, Ok(&[10..400]));
+    // A few rows choose their table after all are read; more are written for the table that was there.
+    check(IngestMode::CreateOrAppend, &drop_it, Ok(&[10..400]));
+    end.set(4000);
     check(IngestMode::CreateOrAppend, &drop_it, changed);
 }
 
