@@ -62,7 +62,7 @@ fn a_rolling_upgrade_loses_nothing() {
                 run(&["kv", "put", &name, "written"]),
                 run(&["query", &format!("INSERT INTO t VALUES ({round})")]),
             );
-            let load = run(&["load", BAM, "--table", &name]);
+            let load = run(&["load", BAM, "--into", &name]);
             let read =
                 run(&["query", "--format", "csv", "SELECT count(*) AS n FROM reads WHERE qname <> ''"]);
             assert_eq!(read.1, format!("n\n{READS}\n"), "round {round}: {read:?}");
