@@ -77,6 +77,9 @@ fn shrink(store: Store, loss: &Loss, seed: u64) {
     let numbers: Vec<u64> =
         (0..KEYS).filter(|number| !loss.ranges.contains_key(&range_of(*number))).collect();
     let last = numbers[numbers.len() - 1];
+    // A large value fills its leaf, whose count redb does not check.
+    let small = Operation::Put(key(last), value(3));
+    bench.send(range_of(last), None, Action::Transact(transaction([], vec![small])));
     for of_range in numbers[..numbers.len() - 1].chunks(KEYS_OF_A_RANGE as usize) {
         let (first, end) = (of_range[0], of_range[of_range.len() - 1]);
         let operations: Vec<_> = match seed % 2 {
@@ -85,7 +88,7 @@ fn shrink(store: Store, loss: &Loss, seed: u64) {
         };
         bench.send(range_of(first), None, Action::Transact(transaction([], operations)));
     }
-    assert_eq!(read(&bench.store, last).unwrap(), Some(value(last)));
+    assert_eq!(read(&bench.store, last).unwrap(), Some(value(3)));
     assert_eq!(bench.store.view().unwrap().keys(Space::User).unwrap(), 1);
 }
 
