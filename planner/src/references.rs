@@ -4,7 +4,7 @@ use std::fmt;
 
 use datafusion::{common::Result, logical_expr::Expr};
 
-use crate::{functions::Call, left_aligned::LEFT_ALIGNED};
+use crate::left_aligned::LEFT_ALIGNED;
 
 /// The references that a query may name.
 pub trait References: fmt::Debug + Send + Sync {
@@ -34,7 +34,6 @@ pub enum Place<'a> {
 
 /// Tells whether an expression is the call of a function that reads a reference.
 pub fn reads_reference(expr: &Expr) -> bool {
-    let Expr::ScalarFunction(call) = expr else { return false };
-    call.name() == LEFT_ALIGNED
-        || call.func.inner().downcast_ref::<Call>().is_some_and(Call::reads_references)
+    // By name, since the executor wraps functions.
+    matches!(expr, Expr::ScalarFunction(call) if [LEFT_ALIGNED, "sequence"].contains(&call.name()))
 }

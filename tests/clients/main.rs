@@ -160,7 +160,9 @@ fn generated_queries() {
 
 #[test]
 fn generated_queries_on_five_nodes() {
-    generate("tests/generated/main.py", &["--queries", "15", "--nodes", "5"]);
+    if genomdb_test_support::is_exhaustive() {
+        generate("tests/generated/main.py", &["--queries", "100", "--nodes", "5"]);
+    }
 }
 
 #[test]
