@@ -135,9 +135,14 @@ async fn every_kind_of_stage_gives_the_rows_of_one_directory() {
     let (mut one, mut five) =
         (embedded(&directory.path().join("stages")).await, connect(cluster.node()).await);
     assert_eq!((rows(&mut one, GENES).await, rows(&mut five, GENES).await), (Ok(Vec::new()), Ok(Vec::new())));
+    let began = std::time::Instant::now();
     for (text, operator) in DIVIDED {
+        // The ranges of a new cluster are on one node at first.
+        let mut plan = cluster_plan(&five, text).await;
+        while plan.starts_with("local: fewer than two nodes") && began.elapsed().as_secs() < 300 {
+            plan = cluster_plan(&five, text).await;
+        }
         let (expected, found) = (rows(&mut one, text).await, rows(&mut five, text).await);
-        let plan = cluster_plan(&five, text).await;
         let is_right =
             expected.is_ok() && expected == found && plan.starts_with("on nodes") && plan.contains(operator);
         wrong.extend((!is_right).then(|| {
