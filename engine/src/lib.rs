@@ -5,7 +5,7 @@
 
 // To find out whether a statement is `Send`, the compiler goes through all types of Raft.
 #![recursion_limit = "256"]
-#![cfg_attr(not(feature = "distributed"), allow(dead_code, reason = "only workers use the rest"))]
+#![cfg_attr(not(feature = "distributed"), allow(unused, reason = "only workers use the rest"))]
 
 mod absent;
 mod accounts;

@@ -15,18 +15,18 @@ mod step;
 #[cfg(feature = "distributed")]
 mod task;
 
+pub(crate) use pieces::Pieces;
 pub(crate) use spans::Share;
 pub use spans::{Span, Spans};
-#[cfg(feature = "distributed")]
-pub(crate) use {
-    pieces::Pieces,
-    stages::{Plan, Stages, coalesced},
-    step::StepExec,
-};
 #[cfg(feature = "distributed")]
 pub use {
     staged::{Explanation, Staged, Team},
     task::with_stage_number,
+};
+#[cfg(feature = "distributed")]
+pub(crate) use {
+    stages::{Plan, Stages, coalesced},
+    step::StepExec,
 };
 
 /// Marks the session of a query that is planned for several nodes.

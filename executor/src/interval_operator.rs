@@ -168,6 +168,7 @@ impl ExecutionPlan for IntervalExec {
                     other.push(batch);
                 }
             }
+            #[cfg(feature = "distributed")]
             if let Some(regions) = regions {
                 regions.set(divided::stretches(&other)?);
             }

@@ -1,6 +1,6 @@
 //! Turns plans into streams of record batches: scans, the interval join, the session in which queries run.
 
-#![cfg_attr(not(feature = "distributed"), allow(dead_code, reason = "only stages use the rest"))]
+#![cfg_attr(not(feature = "distributed"), allow(unused, reason = "only stages use the rest"))]
 
 mod bounded_functions;
 mod cache;
