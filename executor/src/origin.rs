@@ -1,4 +1,4 @@
-//! What a worker takes from a coordinator, so that both make the same plan of a query.
+//! The time, seed and settings that a worker takes from a coordinator, so that both make the same plan of a query.
 
 use std::{
     collections::HashMap,

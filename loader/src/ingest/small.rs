@@ -1,6 +1,6 @@
 //! A few rows for an existing table are written by the transaction that makes them visible.
 //!
-//! They need no lease and no write of their own, so concurrent INSERTs share all their writes.
+//! Such rows need no lease and no write of their own, so concurrent INSERTs share all their writes.
 
 use std::{cell::RefCell, collections::VecDeque};
 

@@ -86,7 +86,7 @@ impl Node {
             // The node prints a line when it listens, or ends without one.
             let mut output = BufReader::new(output);
             output.read_line(&mut line).map_err(TaskError::file(&node.log))?;
-            // It writes all its lines at once.
+            // The node writes all its lines at once.
             let rest = String::from_utf8_lossy(output.buffer());
             rest.split('/').nth(2).unwrap_or_default().clone_into(&mut node.http);
         }
