@@ -15,6 +15,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::{Either, select};
 use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
@@ -241,7 +242,12 @@ impl Applier {
         self.check_in_use()?;
         let (reply, answer) = oneshot::channel();
         self.work.send(work(reply)).map_err(|_| StorageError::Closed)?;
-        answer.await.unwrap_or(Err(StorageError::Closed))
+        // A request that is sent while the worker ends can stay in its channel, where nothing drops it.
+        let answer = match select(answer, std::pin::pin!(self.work.closed())).await {
+            Either::Left((answer, _)) => answer.ok(),
+            Either::Right(((), mut answer)) => answer.try_recv().ok(),
+        };
+        answer.unwrap_or(Err(StorageError::Closed))
     }
 }
 

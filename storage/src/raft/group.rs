@@ -14,10 +14,11 @@ use std::{
 };
 
 use bytes::Bytes;
+use futures_util::future::{Either, select};
 use openraft::{
     AsyncRuntime as _, Instant as _, Raft, RaftState, ReadPolicy, ServerState, SnapshotPolicy,
     async_runtime::watch::WatchReceiver as _,
-    errors::{ClientWriteError, ForwardToLeader, LinearizableReadError, RaftError},
+    errors::{ClientWriteError, Fatal, ForwardToLeader, LinearizableReadError, RaftError},
 };
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
@@ -201,7 +202,7 @@ impl Group {
 
     /// Proposes an encoded proposal and waits until it is applied here.
     pub(crate) async fn propose(&self, proposal: Bytes) -> Result<(u64, Response), Failure> {
-        let mut write = std::pin::pin!(self.raft.client_write(Command(proposal)));
+        let mut write = std::pin::pin!(self.answer(self.raft.client_write(Command(proposal))));
         let written = loop {
             match Runtime::timeout(STALL_TIMEOUT, &mut write).await {
                 Ok(Ok(written)) => break written,
@@ -247,7 +248,7 @@ impl Group {
         if self.shared.config.sabotage.no_read_barrier {
             return Ok(());
         }
-        match self.raft.ensure_linearizable(ReadPolicy::ReadIndex).await {
+        match self.answer(self.raft.ensure_linearizable(ReadPolicy::ReadIndex)).await {
             Ok(_) => Ok(()),
             Err(error) => Err(self.not_linearizable(error)),
         }
@@ -255,7 +256,7 @@ impl Group {
 
     /// Returns the index up to which a replica must have applied to answer a read that begins now.
     pub(crate) async fn read_index(&self) -> Result<u64, Failure> {
-        match self.raft.get_read_linearizer(ReadPolicy::ReadIndex).await {
+        match self.answer(self.raft.get_read_linearizer(ReadPolicy::ReadIndex)).await {
             Ok(linearizer) => Ok(linearizer.read_log_id().index()),
             Err(error) => Err(self.not_linearizable(error)),
         }
@@ -355,7 +356,7 @@ impl Group {
         // Raft's state is asked, since its metrics are still empty just after the start.
         let alone =
             move |state: &RaftState<TypeConfig>| state.membership_state.effective().voter_ids().eq([node]);
-        self.raft.with_raft_state(alone).await.unwrap_or(false)
+        self.answer(self.raft.with_raft_state(alone)).await.unwrap_or(false)
     }
 
     /// Waits until this replica leads; returns false if it does not within `timeout`.
@@ -397,6 +398,24 @@ impl Group {
         if durable < surplus && self.shared.applier.spaced().is_none_or(is_newer) {
             // The next call purges up to this snapshot.
             let _stopped = self.raft.trigger().snapshot().await;
+        }
+    }
+
+    /// Waits for Raft's answer to a request, unless Raft has stopped.
+    ///
+    /// A request that is sent while Raft stops can stay in its channel, where nothing answers or drops it.
+    async fn answer<T, E: From<Fatal<TypeConfig>>>(
+        &self,
+        request: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
+        let stopped = async {
+            self.machine.closed().await;
+            // Raft's own error names the cause, and may come a little later.
+            Runtime::sleep(STALL_TIMEOUT).await;
+        };
+        match select(std::pin::pin!(request), std::pin::pin!(stopped)).await {
+            Either::Left((answer, _)) => answer,
+            Either::Right(_) => Err(Fatal::Stopped.into()),
         }
     }
 

@@ -51,12 +51,14 @@ impl Group {
                 refuse(&"an empty replica does not vote")
             }
             RaftRequest::Append { confirmed, request } => self.append(confirmed, request).await,
-            RaftRequest::Vote(request) => {
-                self.raft.vote(request).await.map_or_else(|error| refuse(&error), RaftReply::Vote)
-            }
-            RaftRequest::PreVote(request) => {
-                self.raft.pre_vote(request).await.map_or_else(|error| refuse(&error), RaftReply::Vote)
-            }
+            RaftRequest::Vote(request) => self
+                .answer(self.raft.vote(request))
+                .await
+                .map_or_else(|error| refuse(&error), RaftReply::Vote),
+            RaftRequest::PreVote(request) => self
+                .answer(self.raft.pre_vote(request))
+                .await
+                .map_or_else(|error| refuse(&error), RaftReply::Vote),
             RaftRequest::Transfer(request) => match self.raft.handle_transfer_leader(request).await {
                 Ok(Ok(())) => RaftReply::Transferred(Ok(())),
                 Ok(Err(error)) => RaftReply::Transferred(Err(error.to_string())),
@@ -98,7 +100,7 @@ impl Group {
         {
             return refuse(&error);
         }
-        match self.raft.append_entries(request).await {
+        match self.answer(self.raft.append_entries(request)).await {
             Ok(response) => {
                 if response.is_success()
                     && let Some(confirmed) = confirmed

@@ -96,3 +96,13 @@ async fn an_empty_replica_does_not_vote_and_takes_no_snapshot_from_before_it_was
     assert!(matches!(begin(9).await, RaftReply::More));
     node.stop().await.unwrap();
 }
+
+#[tokio::test]
+async fn a_request_that_a_stopped_raft_never_answers_fails() {
+    let made = state::Group::empty(&descriptor(), 9);
+    let (node, group) = start(made, RaftConfig::default(), Arc::new(NoTransport)).await;
+    group.raft.shutdown().await.unwrap();
+    let lost = group.answer(future::pending::<Result<(), Fatal<TypeConfig>>>());
+    assert_eq!(Runtime::timeout(Duration::from_secs(60), lost).await.ok(), Some(Err(Fatal::Stopped)));
+    node.stop().await.unwrap();
+}
