@@ -1,37 +1,58 @@
-//! Makes joins of all rows with all rows stop when they should.
+//! Makes joins that compare each row with thousands of others stop when they should.
 //!
-//! Operators yield when they read rows, and such a join makes a thousand rows of each row that it reads.
-//! Without a yield between its batches, other tasks of the thread wait for the join's end, even the one that
-//! cancels the query.
+//! Operators yield when they read rows, and such a join does the work of a thousand rows for each row that it reads.
+//! Without further yields, other tasks of the thread wait for the join, even the one that cancels the query.
 
-use std::sync::Arc;
-
-use datafusion::{
-    common::{
-        Result,
-        config::ConfigOptions,
-        tree_node::{Transformed, TransformedResult, TreeNode},
-    },
-    physical_optimizer::PhysicalOptimizerRule,
-    physical_plan::{
-        ExecutionPlan,
-        coop::CooperativeExec,
-        joins::{CrossJoinExec, NestedLoopJoinExec},
-    },
+use std::{
+    fmt,
+    sync::Arc,
+    time::{Duration, Instant},
 };
 
-/// Lets joins yield behind each batch.
+use arrow::array::RecordBatch;
+use datafusion::{
+    common::{
+        Result, Statistics,
+        config::ConfigOptions,
+        internal_err,
+        tree_node::{Transformed, TransformedResult, TreeNode, TreeNodeRecursion},
+    },
+    execution::{SendableRecordBatchStream, TaskContext},
+    physical_expr::PhysicalExpr,
+    physical_optimizer::PhysicalOptimizerRule,
+    physical_plan::{
+        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties,
+        coop::CooperativeExec,
+        execution_plan::{ChildrenPropertiesMode, ReplaceChildrenOptions},
+        joins::{CrossJoinExec, HashJoinExec, NestedLoopJoinExec},
+        statistics::StatisticsArgs,
+        stream::RecordBatchStreamAdapter,
+    },
+};
+use futures::{TryStreamExt as _, stream};
+
+/// The time that a hash join should take for the rows that it gets at once.
+const SLICE_TIME: Duration = Duration::from_millis(50);
+const SLICE_ROWS_MIN: usize = 16;
+
+/// Lets joins of all rows yield behind each batch, and hash joins with a further condition between their probe rows.
 #[derive(Debug, Default)]
 pub(crate) struct YieldingRule;
 
 impl PhysicalOptimizerRule for YieldingRule {
     fn optimize(&self, plan: Arc<dyn ExecutionPlan>, _: &ConfigOptions) -> Result<Arc<dyn ExecutionPlan>> {
         plan.transform_up(|plan| {
-            let multiplies = plan.is::<CrossJoinExec>() || plan.is::<NestedLoopJoinExec>();
-            Ok(match multiplies {
-                true => Transformed::yes(Arc::new(CooperativeExec::new(plan)) as Arc<dyn ExecutionPlan>),
-                false => Transformed::no(plan),
-            })
+            if plan.is::<CrossJoinExec>() || plan.is::<NestedLoopJoinExec>() {
+                return Ok(Transformed::yes(Arc::new(CooperativeExec::new(plan)) as Arc<dyn ExecutionPlan>));
+            }
+            // If the condition rejects most pairs, the join has no batch to yield behind.
+            let Some(join) = plan.downcast_ref::<HashJoinExec>().filter(|join| join.filter().is_some())
+            else {
+                return Ok(Transformed::no(plan));
+            };
+            let inputs = vec![Arc::clone(join.left()), Arc::new(PacedExec(Arc::clone(join.right()))) as _];
+            let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
+            plan.replace_children(inputs, options).map(Transformed::yes)
         })
         .data()
     }
@@ -42,5 +63,97 @@ impl PhysicalOptimizerRule for YieldingRule {
 
     fn schema_check(&self) -> bool {
         true
+    }
+}
+
+/// Passes rows on in slices that its reader finishes quickly, and yields between them.
+#[derive(Debug)]
+pub(crate) struct PacedExec(Arc<dyn ExecutionPlan>);
+
+/// One partition of a [`PacedExec`].
+struct Slices {
+    input: SendableRecordBatchStream,
+    rest: RecordBatch,
+    rows_max: usize,
+    given_at: Instant,
+}
+
+impl Slices {
+    async fn next(mut self) -> Result<Option<(RecordBatch, Self)>> {
+        let taken = self.given_at.elapsed();
+        if taken > SLICE_TIME {
+            self.rows_max = (self.rows_max / 4).max(SLICE_ROWS_MIN);
+        }
+        if taken > SLICE_TIME / 8 {
+            tokio::task::yield_now().await;
+        } else if self.rest.num_rows() > 0 {
+            self.rows_max *= 4;
+        }
+        while self.rest.num_rows() == 0 {
+            let Some(batch) = self.input.try_next().await? else { return Ok(None) };
+            self.rest = batch;
+        }
+        let rows = self.rows_max.min(self.rest.num_rows());
+        let slice = self.rest.slice(0, rows);
+        self.rest = self.rest.slice(rows, self.rest.num_rows() - rows);
+        self.given_at = Instant::now();
+        Ok(Some((slice, self)))
+    }
+}
+
+impl DisplayAs for PacedExec {
+    fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("PacedExec")
+    }
+}
+
+impl ExecutionPlan for PacedExec {
+    fn name(&self) -> &str {
+        "PacedExec"
+    }
+
+    fn properties(&self) -> &Arc<PlanProperties> {
+        self.0.properties()
+    }
+
+    fn children(&self) -> Vec<&Arc<dyn ExecutionPlan>> {
+        vec![&self.0]
+    }
+
+    fn maintains_input_order(&self) -> Vec<bool> {
+        vec![true]
+    }
+
+    fn apply_expressions(
+        &self,
+        _: &mut dyn FnMut(&Arc<dyn PhysicalExpr>) -> Result<TreeNodeRecursion>,
+    ) -> Result<TreeNodeRecursion> {
+        Ok(TreeNodeRecursion::Continue)
+    }
+
+    fn with_new_children(
+        self: Arc<Self>,
+        mut children: Vec<Arc<dyn ExecutionPlan>>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let Some(input) = children.pop() else { return internal_err!("slices are cut from one input") };
+        Ok(Arc::new(Self(input)))
+    }
+
+    fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
+        let slices = Slices {
+            input: self.0.execute(partition, context)?,
+            rest: RecordBatch::new_empty(self.schema()),
+            rows_max: SLICE_ROWS_MIN,
+            given_at: Instant::now(),
+        };
+        Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), stream::try_unfold(slices, Slices::next))))
+    }
+
+    fn statistics_from_inputs(
+        &self,
+        inputs: &[Arc<Statistics>],
+        _: &StatisticsArgs,
+    ) -> Result<Arc<Statistics>> {
+        Ok(inputs.first().cloned().unwrap_or_else(|| Arc::new(Statistics::new_unknown(&self.schema()))))
     }
 }

@@ -185,6 +185,23 @@ fn limits_errors_and_cancellation_reach_every_node() {
 }
 
 #[test]
+fn a_join_with_a_sample_table_is_divided() {
+    let cluster = start();
+    let (node, file) = (&cluster.nodes[0], cluster.folder.path().join("few.sam"));
+    std::fs::write(&file, "@SQ\tSN:chr1\tLN:10000000\nonly\t0\tchr1\t7\t1\t50M\t*\t0\t0\t*\t*\n").unwrap();
+    succeed(&["load", file.to_str().unwrap(), "--connect", &node.address]);
+    ask(node, "CREATE TABLE sheet AS SELECT DISTINCT CAST(source AS TEXT) AS source FROM reads");
+    for (sheet, reads) in [("sheet", READS + 1), ("(SELECT * FROM sheet WHERE source LIKE 'few%')", 1)] {
+        let (query, before) = (
+            format!("SELECT count(qname) AS n FROM reads JOIN {sheet} s USING (source)"),
+            metric(node, "distributed_total"),
+        );
+        assert_eq!(ask(node, &query)["rows"], json!([{ "n": reads }]));
+        assert_eq!(metric(node, "distributed_total"), before + 1);
+    }
+}
+
+#[test]
 fn ranges_split_and_move_under_a_query() {
     let mut cluster = start();
     cluster.ask(&["settings", "--moves-per-minute", "600"]);

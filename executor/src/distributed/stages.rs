@@ -36,7 +36,10 @@ use datafusion::{
 use datafusion_distributed::{BroadcastExec, NetworkBroadcastExec, NetworkCoalesceExec, NetworkShuffleExec};
 
 use super::{Pieces, Share, Team, task::TaskExec};
-use crate::{IntervalJoinExec, TableScanExec, interval_operator::IntervalExec, join_names::NamesExec};
+use crate::{
+    IntervalJoinExec, TableScanExec, interval_operator::IntervalExec, join_names::NamesExec,
+    yielding::PacedExec,
+};
 
 pub(crate) type Plan = Arc<dyn ExecutionPlan>;
 
@@ -100,12 +103,7 @@ impl Stages {
         let first =
             inputs.first().and_then(|input| input.divided.as_ref()).filter(|first| !first.is_narrowed);
         if let Some(operator) = plan.downcast_ref::<IntervalExec>() {
-            let rows = plan
-                .children()
-                .first()
-                .and_then(|input| input.downcast_ref::<CoalescePartitionsExec>().map(|_| *input));
-            let rows =
-                rows.filter(|rows| rows.fetch().is_none()).and_then(|rows| rows.children().first().copied());
+            let rows = plan.children().first().copied().and_then(uncoalesced);
             let rows = rows.map(|rows| self.ways(rows)).transpose()?.and_then(|rows| rows.divided);
             let rows = rows.filter(|rows| !rows.is_narrowed).map(|rows| coalesced(rows.plan));
             return operator.divided(self, rows, inputs.get(1).map(|second| &second.whole));
@@ -144,7 +142,8 @@ impl Stages {
         }
         if let ([build, Ways { divided: Some(probe), .. }], true) = (inputs, decides_by_probe_rows(plan)) {
             // Each task collects the names for its own scan.
-            let names = build.whole.is::<NamesExec>().then_some(&build.whole);
+            let names =
+                Some(uncoalesced(&build.whole).unwrap_or(&build.whole)).filter(|rows| rows.is::<NamesExec>());
             let rows = names.and_then(|names| names.children().first().copied()).unwrap_or(&build.whole);
             let Some(mut rows) = self.broadcast(rows)? else { return Ok(None) };
             match names {
@@ -229,6 +228,7 @@ fn by_partition(plan: &Plan) -> Option<bool> {
         |join: &HashJoinExec| *join.partition_mode() == PartitionMode::Partitioned && !join.null_aware;
     let passes = plan.is::<ProjectionExec>()
         || plan.is::<CooperativeExec>()
+        || plan.is::<PacedExec>()
         || plan.is::<LocalLimitExec>()
         || plan.is::<UnionExec>()
         || plan.is::<InterleaveExec>()
@@ -278,6 +278,13 @@ pub(crate) fn coalesced(plan: Plan) -> Plan {
         1 => plan,
         _ => Arc::new(CoalescePartitionsExec::new(plan)),
     }
+}
+
+/// Returns the input of an operator that only brings all its rows into one partition.
+fn uncoalesced(plan: &Plan) -> Option<&Plan> {
+    plan.downcast_ref::<CoalescePartitionsExec>()
+        .filter(|_| plan.fetch().is_none())
+        .map(CoalescePartitionsExec::input)
 }
 
 fn with_inputs(plan: &Plan, inputs: Vec<Plan>) -> Result<Plan> {

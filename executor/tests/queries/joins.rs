@@ -196,6 +196,23 @@ async fn a_join_that_is_dropped_at_any_moment_leaves_no_task() {
 }
 
 #[tokio::test]
+async fn a_hash_join_whose_condition_rejects_every_pair_yields() {
+    let store = Store::random(3, 1, 10, 10);
+    let executor = store.executor.with_setting("datafusion.execution.target_partitions", "1").unwrap();
+    let numbers = "(SELECT value / 1000000 AS k, value AS v FROM generate_series(1, 2000))";
+    let text = format!(
+        "SELECT count(*) FROM {numbers} a JOIN {numbers} b ON a.k = b.k AND md5(concat(a.v, b.v)) = '' AND a.v < b.v"
+    );
+    let prepared = executor.prepare(&store.catalog, &crate::query(&text), &text).unwrap();
+    let mut running = executor.run(&prepared, None).await.unwrap();
+    // Each side is one batch, so that without slices a few polls finish the query.
+    for _ in 0..10 {
+        assert!(futures::poll!(running.stream.next()).is_pending());
+        tokio::task::yield_now().await;
+    }
+}
+
+#[tokio::test]
 async fn a_query_counts_the_overlaps_of_several_tables() {
     let store = Store::random(5, 2, 300, 10);
     let mut random = StdRng::seed_from_u64(5);
