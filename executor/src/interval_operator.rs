@@ -62,8 +62,8 @@ pub(crate) struct IntervalExec {
     inputs: Vec<Arc<dyn ExecutionPlan>>,
     /// Whether the rows of the first table have to be sorted by their places.
     needs_sort: bool,
-    /// The regions under the second table, for the scan of the first.
-    regions: Option<DynamicRegions>,
+    /// The regions under the second table, for the scan of the first, and the longest gap that is read with them.
+    regions: Option<(DynamicRegions, i64)>,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
 }
@@ -169,8 +169,8 @@ impl ExecutionPlan for IntervalExec {
                 }
             }
             #[cfg(feature = "distributed")]
-            if let Some(regions) = regions {
-                regions.set(divided::stretches(&other)?);
+            if let Some((regions, gap)) = regions {
+                regions.set(divided::stretches(&other, gap)?);
             }
             // An operation keeps less of the second table than its rows.
             let begun = sweep::begin(&operation, schema, &other, memory.new_empty()).await?;

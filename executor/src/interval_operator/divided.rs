@@ -99,7 +99,8 @@ impl IntervalExec {
         else {
             return Ok(None);
         };
-        let schema = self.schema();
+        // A shorter gap would skip few blocks, and only blocks that lie within a stretch need no test of each row.
+        let (schema, gap) = (self.schema(), pieces.length() / 8);
         // The number of a target is one more of its columns, and restores the order of the targets.
         let key = schema.fields().len() - coverage::ADDED_COLUMNS - thresholds;
         let (keyed, mut next) = (StepExec::with_key(&targets.schema(), PLACE_COLUMNS.len() + key), 0);
@@ -113,7 +114,7 @@ impl IntervalExec {
             Ok(Some(pieces.own_rows(&batch, batch.column(1), batch.column(2))?.0.columns().to_vec()))
         });
         let own = Self {
-            regions: Some(regions),
+            regions: Some((regions, gap)),
             ..self.over(vec![rows, targets], &StepExec::with_key(&schema, key))
         };
         let shown = schema.fields().iter().enumerate().map(|(index, field)| {
@@ -126,10 +127,9 @@ impl IntervalExec {
     }
 }
 
-/// Returns, by contig, the stretches that a row overlaps if it counts for one of the targets.
-pub(super) fn stretches(targets: &[RecordBatch]) -> Result<HashMap<String, Vec<(i64, i64)>>> {
-    /// Nearer targets are read as one: blocks that lie within a stretch need no test of each row.
-    const GAP_BASES: i64 = 16 << 10;
+/// Returns, by contig, the stretches that a row overlaps if it counts for one of the targets; those within `gap` bases
+/// of each other are joined.
+pub(super) fn stretches(targets: &[RecordBatch], gap: i64) -> Result<HashMap<String, Vec<(i64, i64)>>> {
     let mut contigs: HashMap<String, Vec<(i64, i64)>> = HashMap::new();
     for places in targets.iter().map(Places::of) {
         let places = places?;
@@ -143,7 +143,7 @@ pub(super) fn stretches(targets: &[RecordBatch]) -> Result<HashMap<String, Vec<(
     for stretches in contigs.values_mut() {
         stretches.sort_unstable();
         stretches.dedup_by(|next, last| {
-            let is_near = next.0.saturating_sub(GAP_BASES) <= last.1;
+            let is_near = next.0.saturating_sub(gap) <= last.1;
             last.1 = if is_near { last.1.max(next.1) } else { last.1 };
             is_near
         });
