@@ -117,7 +117,9 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
         Action::Settings(options) => settings(admin, options, say),
         Action::Status(options) => {
             let status = match options.wait {
-                Some(seconds) => wait(admin, seconds, "every range has all its replicas", is_settled)?,
+                Some(seconds) => {
+                    wait(admin, seconds, "every range has all its replicas", stays_settled(seconds))?
+                }
                 None => admin.status()?,
             };
             let report = report::Cluster::with_versions(&status, admin);
@@ -190,6 +192,23 @@ fn is_settled(status: &Status) -> bool {
     status.under_replicated == 0 && status.unavailable == 0 && status.operators.is_empty() && have_reported
 }
 
+/// Returns a test of successive statuses: the driver pauses between moves, so an uneven cluster has to stay settled for a
+/// while, or until the `seconds` are over.
+fn stays_settled(seconds: u64) -> impl Fn(&Status) -> bool {
+    const PAUSE_MAX: Duration = Duration::from_secs(4);
+    let (began, busy_at) = (Instant::now(), std::cell::Cell::new(Instant::now()));
+    move |status| {
+        if !is_settled(status) {
+            busy_at.set(Instant::now());
+            return false;
+        }
+        let copies = status.nodes.iter().filter(|node| node.live).map(|node| node.replicas);
+        copies.clone().max() <= copies.min().map(|fewest| fewest + 1)
+            || busy_at.get().elapsed() >= PAUSE_MAX
+            || began.elapsed() + LOOK_EVERY >= Duration::from_secs(seconds)
+    }
+}
+
 /// Asks for the status again and again until `is_it_so` accepts it.
 fn wait(
     admin: &Admin,
@@ -221,10 +240,11 @@ fn join(admin: &Admin, options: &Join, addresses: &str, say: Say) -> Result<(), 
         eprintln!("waiting for node {id}; run this on its machine:");
         eprintln!("  genomdb serve --data DIR --node-id {id} --listen HOST:PORT --join {addresses}");
     }
+    let stays_settled = stays_settled(options.timeout);
     let holds = |status: &Status| {
         let node = status.nodes.iter().find(|node| node.id == id && node.live);
         // Where the ranges are balanced already, the new node need not get any.
-        node.is_some_and(|node| node.replicas > 0 || is_settled(status))
+        node.is_some_and(|node| node.replicas > 0 || stays_settled(status))
     };
     let status = wait(admin, options.timeout, &format!("node {id} is a member and holds replicas"), holds)?;
     let replicas = status.nodes.iter().find(|node| node.id == id).map_or(0, |node| node.replicas);
