@@ -48,7 +48,9 @@ pub enum Error {
     #[error("the server closed the connection without a response")]
     NoAnswer(#[source] hyper::Error),
     /// The connection broke in the middle of the answer: the rows so far are not the whole result.
-    #[error("the response is truncated: the query failed after its first rows, or the server disconnected")]
+    #[error(
+        "the response is truncated: the server disconnected, or the query failed after its first rows (see system.query_log)"
+    )]
     Broken(#[source] hyper::Error),
     /// The answer ended without an error of the connection, but it is not complete.
     #[error("the response is incomplete: {0}")]
