@@ -129,9 +129,11 @@ impl Client {
     fn choose(&self, route: &Route, request: &Request) -> Option<NodeId> {
         if any_replica_answers(request)
             && self.turned_away.lock().is_none_or(|then| then.elapsed() > AVOID_LOCAL)
-            && let Some(local) = route.nodes.iter().find(|node| self.is_local(**node))
+            && let Some(local) = &self.local
+            // A route stays as it is while its leader answers, and so lacks replicas that came later.
+            && (route.nodes.contains(&local.id()) || local.is_voter(route.descriptor.id))
         {
-            return Some(*local);
+            return Some(local.id());
         }
         if let Some(leader) = route.leader {
             return Some(leader);

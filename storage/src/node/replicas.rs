@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 use super::Node;
 use crate::{
     kv::Key,
-    raft::group::{Group, Sleeper},
+    raft::group::{Group, Members, Sleeper},
     range::RangeId,
     rpc::Failure,
 };
@@ -100,6 +100,15 @@ impl Node {
     pub(crate) fn has_replica(&self, range: RangeId) -> bool {
         let replicas = self.replicas.read();
         replicas.running.contains_key(&range) || replicas.asleep.contains_key(&range)
+    }
+
+    /// Whether this node has a replica that votes, as far as that knows.
+    pub(crate) fn is_voter(&self, range: RangeId) -> bool {
+        let replicas = self.replicas.read();
+        let running = replicas.running.get(&range).map(|group| group.members());
+        let members =
+            running.or_else(|| replicas.asleep.get(&range).map(|slept| Members::applied(&slept.row)));
+        members.is_some_and(|members| members.voters.contains(&self.id()))
     }
 
     /// Returns the ranges of all replicas, each with its first key.
