@@ -94,6 +94,7 @@ pub(crate) fn run(args: &BenchClusterArgs) -> Result<(), TaskError> {
                 id,
                 std::slice::from_ref(&address),
             )?);
+            genomdb(&["cluster", "join", &id.to_string()])?;
         }
         genomdb(&["cluster", "settings", "--replicas", replicas])?;
         genomdb(&["cluster", "status", "--wait", "3600"])?;

@@ -11,7 +11,7 @@ use std::{
 };
 
 use genomdb_server::cluster::{
-    Admin, ClusterNode, NodeConfig, NodeId, RangeId, ReplicaChecksum, Status, StorageError,
+    Admin, ClusterNode, NodeConfig, NodeId, NodeState, RangeId, ReplicaChecksum, Status, StorageError,
     key_text::{self, BadKey},
     report,
 };
@@ -202,7 +202,9 @@ fn stays_settled(seconds: u64) -> impl Fn(&Status) -> bool {
             busy_at.set(Instant::now());
             return false;
         }
-        let copies = status.nodes.iter().filter(|node| node.live).map(|node| node.replicas);
+        // A node that has just joined is not live before its first report.
+        let copies =
+            status.nodes.iter().filter(|node| node.state == NodeState::Active).map(|node| node.replicas);
         copies.clone().max() <= copies.min().map(|fewest| fewest + 1)
             || busy_at.get().elapsed() >= PAUSE_MAX
             || began.elapsed() + LOOK_EVERY >= Duration::from_secs(seconds)
