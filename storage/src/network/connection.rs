@@ -122,10 +122,7 @@ fn refused(status: &Status) -> Failure {
 }
 
 fn words(status: &Status) -> String {
-    match status.source().map(|source| cause(source).to_string()).as_deref() {
-        Some(cause) if let Some(alert) = cause.strip_prefix("received fatal alert: ") => {
-            format!("the node does not accept the certificate of --cluster-tls ({alert})")
-        }
+    match status.source().map(cause) {
         Some(cause) => format!("{}: {cause}", status.message()),
         None => status.message().to_owned(),
     }

@@ -10,7 +10,7 @@ use std::{
 
 use parking_lot::RwLock;
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
 };
 use tokio_rustls::{
@@ -99,7 +99,11 @@ impl ClusterTls {
     pub(super) async fn connect(&self, stream: TcpStream) -> io::Result<Option<Box<dyn Stream>>> {
         let connector = self.configs.read().1.clone();
         let error = match connector.connect(name(), stream).await {
-            Ok(stream) => return Ok(Some(Box::new(stream))),
+            Ok(mut stream) => {
+                // In TLS 1.3 the node judges our certificate after our handshake. Its first bytes are the verdict.
+                stream.fill_buf().await.map_err(not_accepted)?;
+                return Ok(Some(Box::new(stream)));
+            }
             Err(error) => error,
         };
         match error.get_ref().and_then(|cause| cause.downcast_ref()) {
@@ -109,6 +113,15 @@ impl ClusterTls {
             }
             Some(cause) => Err(io::Error::other(format!("the node's certificate is not accepted: {cause}"))),
         }
+    }
+}
+
+fn not_accepted(error: io::Error) -> io::Error {
+    match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+        Some(rustls::Error::AlertReceived(alert)) => {
+            io::Error::other(format!("the node does not accept the certificate of --cluster-tls ({alert:?})"))
+        }
+        _ => error,
     }
 }
 
@@ -129,7 +142,7 @@ async fn refuse_plain(mut stream: TcpStream) -> io::Result<Box<dyn Stream>> {
     let mut unread = [0; 1024];
     // The reason reaches a caller whose request has begun.
     let begun = async { while stream.read(&mut unread).await.is_ok_and(|bytes| bytes > 0) {} };
-    let _quiet = tokio::time::timeout(std::time::Duration::from_millis(50), begun).await;
+    let _quiet = tokio::time::timeout(std::time::Duration::from_millis(500), begun).await;
     stream.write_all(&[&SETTINGS, GOAWAY.as_slice(), REASON.as_bytes()].concat()).await?;
     // Closing with unread bytes would reset the connection, and lose the reason.
     while stream.read(&mut unread).await.is_ok_and(|bytes| bytes > 0) {}
