@@ -141,12 +141,25 @@ async fn refuse_plain(mut stream: TcpStream) -> io::Result<Box<dyn Stream>> {
     const GOAWAY: [u8; 17] = [0, 0, 8 + REASON.len() as u8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xc];
     let mut unread = [0; 1024];
     // The reason reaches a caller whose request has begun.
-    let begun = async { while stream.read(&mut unread).await.is_ok_and(|bytes| bytes > 0) {} };
-    let _quiet = tokio::time::timeout(std::time::Duration::from_millis(500), begun).await;
+    let _other_protocol =
+        tokio::time::timeout(std::time::Duration::from_secs(1), skip_to_request(&mut stream)).await;
     stream.write_all(&[&SETTINGS, GOAWAY.as_slice(), REASON.as_bytes()].concat()).await?;
     // Closing with unread bytes would reset the connection, and lose the reason.
     while stream.read(&mut unread).await.is_ok_and(|bytes| bytes > 0) {}
     Err(io::Error::other("the peer does not use TLS"))
+}
+
+/// Reads the preface and the frames of HTTP/2, up to the head of the first HEADERS frame.
+async fn skip_to_request(stream: &mut TcpStream) -> io::Result<()> {
+    const PREFACE_BYTES: u32 = 24;
+    const HEADERS: u8 = 1;
+    let (mut length, mut head) = (PREFACE_BYTES, [0; 9]);
+    while head[3] != HEADERS {
+        tokio::io::copy(&mut (&mut *stream).take(length.into()), &mut tokio::io::sink()).await?;
+        stream.read_exact(&mut head).await?;
+        length = u32::from_be_bytes([0, head[0], head[1], head[2]]);
+    }
+    Ok(())
 }
 
 fn read(directory: &Path) -> Result<(TlsAcceptor, TlsConnector), StorageError> {
