@@ -114,7 +114,10 @@ impl Patience {
     /// Notes why the request has to be tried again, and waits before that.
     async fn wait(&mut self, reason: impl Into<String>) -> Result<(), StorageError> {
         const PAUSE_MAX: Duration = Duration::from_millis(200);
-        self.reason = reason.into();
+        // An attempt that the deadline cut short says less than the one before it.
+        if self.reason.is_empty() || !self.left().is_zero() {
+            self.reason = reason.into();
+        }
         tracing::debug!(reason = self.reason, "a request is tried again");
         if Instant::now() + self.pause >= self.deadline {
             return Err(self.expired());

@@ -219,10 +219,6 @@ impl Client {
                     Err(refused) => reason = refused,
                 }
             }
-            // An attempt that the deadline cut short says less than the one before it.
-            if patience.left().is_zero() && !patience.reason.is_empty() {
-                return Err(patience.expired());
-            }
             patience.wait(reason).await?;
         }
     }

@@ -404,18 +404,21 @@ impl Group {
     /// Waits for Raft's answer to a request, unless Raft has stopped.
     ///
     /// A request that is sent while Raft stops can stay in its channel, where nothing answers or drops it.
-    async fn answer<T, E: From<Fatal<TypeConfig>>>(
+    fn answer<T, E: From<Fatal<TypeConfig>>, R: Future<Output = Result<T, E>>>(
         &self,
-        request: impl Future<Output = Result<T, E>>,
-    ) -> Result<T, E> {
-        let stopped = async {
-            self.machine.closed().await;
+        request: R,
+    ) -> impl Future<Output = Result<T, E>> + use<T, E, R> {
+        let machine = self.machine.clone();
+        let stopped = async move {
+            machine.closed().await;
             // Raft's own error names the cause, and may come a little later.
             Runtime::sleep(STALL_TIMEOUT).await;
         };
-        match select(std::pin::pin!(request), std::pin::pin!(stopped)).await {
-            Either::Left((answer, _)) => answer,
-            Either::Right(_) => Err(Fatal::Stopped.into()),
+        async move {
+            match select(std::pin::pin!(request), std::pin::pin!(stopped)).await {
+                Either::Left((answer, _)) => answer,
+                Either::Right(_) => Err(Fatal::Stopped.into()),
+            }
         }
     }
 

@@ -41,19 +41,14 @@ fn ranges_that_were_emptied_merge_by_themselves() {
 fn a_writer_counts_once_through_merges() {
     let cluster = Cluster::start();
     let storage = Storage::connect(&[cluster.node(2).address().to_string()], Config::default()).unwrap();
-    let is_done = std::sync::atomic::AtomicBool::new(false);
     let count = std::thread::scope(|scope| {
-        let writer = scope.spawn(|| {
-            let rounds = (0..).take_while(|_| !is_done.load(std::sync::atomic::Ordering::SeqCst));
-            rounds
-                .map(|_: u64| storage.write_blocking(WriteBatch::new().add(key(9), 1).clone()).unwrap())
-                .count()
+        let merger = scope.spawn(|| {
+            for _ in 0..3 {
+                cluster.split([5, 7]).into_iter().for_each(|range| merge(&cluster, range));
+            }
         });
-        for _ in 0..3 {
-            cluster.split([5, 7]).into_iter().for_each(|range| merge(&cluster, range));
-        }
-        is_done.store(true, std::sync::atomic::Ordering::SeqCst);
-        writer.join().unwrap()
+        let rounds = (0..).take_while(|_| !merger.is_finished());
+        rounds.map(|_: u64| storage.write_blocking(WriteBatch::new().add(key(9), 1).clone()).unwrap()).count()
     });
     let page = storage.scan_blocking(&KeyRange::all(), ScanLimit::default()).unwrap();
     assert_eq!(page.entries, [(key(9), count.to_string().into())]);

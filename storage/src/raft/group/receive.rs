@@ -59,11 +59,13 @@ impl Group {
                 .answer(self.raft.pre_vote(request))
                 .await
                 .map_or_else(|error| refuse(&error), RaftReply::Vote),
-            RaftRequest::Transfer(request) => match self.raft.handle_transfer_leader(request).await {
-                Ok(Ok(())) => RaftReply::Transferred(Ok(())),
-                Ok(Err(error)) => RaftReply::Transferred(Err(error.to_string())),
-                Err(error) => refuse(&error),
-            },
+            RaftRequest::Transfer(request) => {
+                match self.answer(self.raft.handle_transfer_leader(request)).await {
+                    Ok(Ok(())) => RaftReply::Transferred(Ok(())),
+                    Ok(Err(error)) => RaftReply::Transferred(Err(error.to_string())),
+                    Err(error) => refuse(&error),
+                }
+            }
             RaftRequest::SnapshotBegin { transfer, descriptor, meta } => {
                 self.begin(transfer, descriptor, meta)
             }
@@ -211,9 +213,9 @@ impl Group {
         };
         let snapshot = RaftSnapshot { meta, snapshot: SnapshotData::Incoming(incoming) };
         let raft = self.raft.clone();
+        let response = self.answer(async move { raft.install_full_snapshot(vote, snapshot).await });
         let installed = async move {
-            let response = raft.install_full_snapshot(vote, snapshot).await;
-            let response = response.map_err(|error| error.to_string())?;
+            let response = response.await.map_err(|error| error.to_string())?;
             tracing::info!(%range, ?applied, "a snapshot was installed");
             Ok(response)
         };
