@@ -325,21 +325,27 @@ impl View {
     /// Returns a key with about half of the bytes of a range before it, where the range can be split; `None`
     /// with fewer than two keys.
     ///
-    /// Reads half of the range, since a page of the tree has keys and values together.
+    /// Keys with a long common prefix are often read together, so the nearby key is chosen that shares least with the
+    /// one before it. Reads half of the range, since a page of the tree has keys and values together.
     pub(crate) fn middle_key(&self, range: RangeId) -> Result<Option<Key>, StorageError> {
         let Some(row) = self.group_row(range)? else { return Ok(None) };
         let descriptor = &row.group.descriptor;
         let find = |half: u64| {
             let tables = SpaceReads::open(&self.transaction, descriptor.space)?;
-            let mut bytes = 0;
+            let (mut bytes, mut before, mut best) = (0, Vec::new(), None::<(usize, Key)>);
             for item in tables.data.range::<&[u8]>(descriptor.keys.bounds())? {
                 let (key, value) = item?;
-                if bytes >= half.max(1) {
-                    return Ok((bytes, Some(Key::copy_from_slice(key.value()))));
+                let shared = key.value().iter().zip(&before).take_while(|(own, other)| own == other).count();
+                if bytes >= half.max(1) && best.as_ref().is_none_or(|(least, _)| shared < *least) {
+                    best = Some((shared, Key::copy_from_slice(key.value())));
                 }
                 bytes += (key.value().len() + value.value().len()) as u64;
+                if best.is_some() && bytes > half + half / 16 {
+                    break;
+                }
+                key.value().clone_into(&mut before);
             }
-            Ok::<_, Fault>((bytes, None))
+            Ok::<_, Fault>((bytes, best.map(|(_, key)| key)))
         };
         let (bytes, middle) =
             find(row.bytes / 2).map_err(|fault| self.error(fault.near(&descriptor.keys.start)))?;

@@ -104,6 +104,15 @@ fn the_spaces_have_nothing_in_common() {
 }
 
 #[test]
+fn a_range_is_divided_between_keys_that_share_little() {
+    let bench = Bench::new();
+    bench.write(
+        (0..100).map(|index| put(&format!("{}/{index:02}", if index < 52 { 'a' } else { 'b' }), "value")),
+    );
+    assert_eq!(bench.store.view().unwrap().middle_key(USER).unwrap(), Some(k("b/52")));
+}
+
+#[test]
 fn a_split_makes_two_of_one() {
     let bench = Bench::new();
     bench.write(('a'..='z').map(|key| put(&key.to_string(), "value")));
