@@ -123,14 +123,15 @@ fn region(nodes: &[Node], http: &str) -> Result<(), TaskError> {
     let contig = contig.pointer("/rows/0/chrom").and_then(Value::as_str).unwrap_or_default();
     let query =
         format!("SELECT qname, pos, cigar FROM reads WHERE interval INTERSECTS '{contig}:100001-110000'");
-    let time = |distributed| {
-        median(201, || measure(nodes, http, (&query, distributed))).map(|run| run.seconds * 1000.0)
-    };
-    say(&format!(
-        "\nA region of 10 kb on five nodes: {:.2} ms, and {:.2} ms with 'never'",
-        time("auto")?,
-        time("never")?
-    ))
+    // The two take turns, so that a drift of the machine meets both.
+    let mut times = [("auto", Vec::new()), ("never", Vec::new())];
+    for _ in 0..201 {
+        for (distributed, times) in &mut times {
+            times.push(measure(nodes, http, (&query, distributed))?.seconds * 1000.0);
+        }
+    }
+    let [auto, never] = times.map(|(_, mut times)| *times.select_nth_unstable_by(100, f64::total_cmp).1);
+    say(&format!("\nA region of 10 kb on five nodes: {auto:.2} ms, and {never:.2} ms with 'never'"))
 }
 
 /// Returns the run of median time, after one that fills the caches.

@@ -117,9 +117,7 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
         Action::Settings(options) => settings(admin, options, say),
         Action::Status(options) => {
             let status = match options.wait {
-                Some(seconds) => {
-                    wait(admin, seconds, "every range has all its replicas", stays_settled(seconds))?
-                }
+                Some(seconds) => wait(admin, seconds, "every range has all its replicas", settling)?,
                 None => admin.status()?,
             };
             let report = report::Cluster::with_versions(&status, admin);
@@ -192,43 +190,48 @@ fn is_settled(status: &Status) -> bool {
     status.under_replicated == 0 && status.unavailable == 0 && status.operators.is_empty() && have_reported
 }
 
-/// Returns a test of successive statuses: the driver pauses between moves, so an uneven cluster has to stay settled for a
-/// while, or until the `seconds` are over.
-fn stays_settled(seconds: u64) -> impl Fn(&Status) -> bool {
-    const PAUSE_MAX: Duration = Duration::from_secs(4);
-    let (began, busy_at) = (Instant::now(), std::cell::Cell::new(Instant::now()));
-    move |status| {
-        if !is_settled(status) {
-            busy_at.set(Instant::now());
-            return false;
-        }
-        // A node that has just joined is not live before its first report.
-        let copies =
-            status.nodes.iter().filter(|node| node.state == NodeState::Active).map(|node| node.replicas);
-        copies.clone().max() <= copies.min().map(|fewest| fewest + 1)
-            || busy_at.get().elapsed() >= PAUSE_MAX
-            || began.elapsed() + LOOK_EVERY >= Duration::from_secs(seconds)
+/// What a status says about the state that a command waits for.
+enum Progress {
+    Pending,
+    /// Reached, unless the driver only pauses between two moves.
+    Likely,
+    Reached,
+}
+
+fn settling(status: &Status) -> Progress {
+    // A node that has just joined is not live before its first report.
+    let copies = status.nodes.iter().filter(|node| node.state == NodeState::Active).map(|node| node.replicas);
+    match (is_settled(status), copies.clone().max() <= copies.min().map(|fewest| fewest + 1)) {
+        (false, _) => Progress::Pending,
+        (true, false) => Progress::Likely,
+        (true, true) => Progress::Reached,
     }
 }
 
-/// Asks for the status again and again until `is_it_so` accepts it.
+/// Asks for the status until a state is reached, or has been likely for a while, or is likely when the `seconds` are over.
 fn wait(
     admin: &Admin,
     seconds: u64,
     what: &str,
-    is_it_so: impl Fn(&Status) -> bool,
+    progress: impl Fn(&Status) -> Progress,
 ) -> Result<Status, ClusterError> {
+    const PAUSE_MAX: Duration = Duration::from_secs(4);
     let limit = Duration::from_secs(seconds);
-    let began = Instant::now();
+    let (began, mut pending_at) = (Instant::now(), Instant::now());
     loop {
-        // A leader that changes meanwhile is no reason to give up early.
-        match admin.survey() {
-            Ok(status) if is_it_so(&status) => return Ok(status),
-            Err(error) if began.elapsed() >= limit => return Err(error.into()),
-            Ok(_) | Err(StorageError::Unavailable { .. }) => {}
+        let survey = admin.survey();
+        let is_over = began.elapsed() >= limit;
+        match survey {
+            Ok(status) => match progress(&status) {
+                Progress::Pending => pending_at = Instant::now(),
+                Progress::Likely if !is_over && pending_at.elapsed() < PAUSE_MAX => {}
+                Progress::Likely | Progress::Reached => return Ok(status),
+            },
+            // A leader that changes meanwhile is no reason to give up early.
+            Err(StorageError::Unavailable { .. }) if !is_over => {}
             Err(error) => return Err(error.into()),
         }
-        if began.elapsed() >= limit {
+        if is_over {
             return Err(ClusterError::NotInTime { what: what.to_owned(), limit });
         }
         std::thread::sleep(LOOK_EVERY);
@@ -242,11 +245,13 @@ fn join(admin: &Admin, options: &Join, addresses: &str, say: Say) -> Result<(), 
         eprintln!("waiting for node {id}; run this on its machine:");
         eprintln!("  genomdb serve --data DIR --node-id {id} --listen HOST:PORT --join {addresses}");
     }
-    let stays_settled = stays_settled(options.timeout);
     let holds = |status: &Status| {
         let node = status.nodes.iter().find(|node| node.id == id && node.live);
         // Where the ranges are balanced already, the new node need not get any.
-        node.is_some_and(|node| node.replicas > 0 || stays_settled(status))
+        node.map_or(
+            Progress::Pending,
+            |node| if node.replicas > 0 { Progress::Reached } else { settling(status) },
+        )
     };
     let status = wait(admin, options.timeout, &format!("node {id} is a member and holds replicas"), holds)?;
     let replicas = status.nodes.iter().find(|node| node.id == id).map_or(0, |node| node.replicas);
@@ -263,7 +268,8 @@ fn drain(admin: &Admin, options: &Drain, say: Say) -> Result<(), ClusterError> {
         return Ok(());
     };
     let is_empty = |status: &Status| {
-        status.nodes.iter().find(|node| node.id == id).is_none_or(|node| node.replicas == 0)
+        let holds_any = status.nodes.iter().any(|node| node.id == id && node.replicas > 0);
+        if holds_any { Progress::Pending } else { Progress::Reached }
     };
     wait(admin, seconds, &format!("node {id} holds nothing"), is_empty)?;
     say.done(&format!("node {id} holds nothing"));
