@@ -1,16 +1,24 @@
 //! Variants: the fields in the INFO and FORMAT columns of VCF, and what their values are.
 
+mod calls;
 mod change;
 mod genotype;
 mod number;
+mod record_kind;
+mod renumbering;
 
 use std::sync::Arc;
 
 use arrow_schema::{DataType, Field};
 
+pub use calls::{
+    Calls, CallsBuilder, CallsForm, GenotypeDictionary, LEFT_OUT, Roster, each_bit, has_bit, set_bit,
+};
 pub use change::{AlleleKind, Change, left_align};
-pub use genotype::Genotype;
+pub use genotype::{Genotype, GenotypeClass};
 pub use number::{Number, declared_numbers, numbers};
+pub use record_kind::{Inheritance, RecordKind, is_placeholder};
+pub use renumbering::{Renumbering, put_masked, put_renumbered};
 
 /// The column of a VCF in which a field stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -72,9 +80,13 @@ pub const NO_VALUE: &[u8] = b"\x01";
 /// // From VCF 4.4 on, a phase may come first.
 /// assert!(alleles(b"|1").eq([1]));
 /// ```
+#[inline]
 pub fn alleles(genotype: &[u8]) -> impl Iterator<Item = i64> {
     let numbers = genotype.split(|byte| matches!(byte, b'/' | b'|'));
-    numbers.filter_map(|number| std::str::from_utf8(number).ok()?.parse().ok())
+    numbers.filter_map(|number| match number {
+        [digit @ b'0'..=b'9'] => Some(i64::from(digit - b'0')),
+        _ => std::str::from_utf8(number).ok()?.parse().ok(),
+    })
 }
 
 impl Shape {

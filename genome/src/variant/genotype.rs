@@ -26,7 +26,18 @@ impl Genotype {
     /// assert!(Genotype::of(b"0/1").is_heterozygous());
     /// assert_eq!(Genotype::of(b".|1").missing, 1);
     /// ```
+    #[inline]
     pub fn of(text: &[u8]) -> Self {
+        if let [first @ b'0'..=b'9', separator @ (b'/' | b'|'), second @ b'0'..=b'9'] = *text {
+            let alternative = u32::from(first != b'0') + u32::from(second != b'0');
+            return Self {
+                ploidy: 2,
+                missing: 0,
+                alternative,
+                is_uniform: first == second,
+                is_phased: separator == b'|',
+            };
+        }
         // From VCF 4.4 on, the phase of the first allele may come before it.
         let text = text.strip_prefix(b"/").or_else(|| text.strip_prefix(b"|")).unwrap_or(text);
         let (mut ploidy, mut missing, mut alternative) = (0, 0, 0);
@@ -54,6 +65,41 @@ impl Genotype {
     /// Whether there are several alleles, all known and all the same.
     pub const fn is_homozygous(&self) -> bool {
         self.missing == 0 && self.ploidy > 1 && self.is_uniform
+    }
+}
+
+/// The classes of genotypes, of which each has one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GenotypeClass {
+    /// Several alleles, all the reference allele.
+    HomRef,
+    /// Different alleles.
+    Het,
+    /// Several alleles, all the same other one.
+    HomAlt,
+    /// The reference allele alone.
+    HaploidRef,
+    /// Another allele alone.
+    HaploidAlt,
+    /// An allele is missing.
+    Missing,
+}
+
+impl GenotypeClass {
+    /// The name of each class, in their order.
+    pub const NAMES: [&str; 6] = ["hom_ref", "het", "hom_alt", "haploid_ref", "haploid_alt", "missing"];
+
+    /// Returns the class of a genotype.
+    #[inline]
+    pub fn of(text: &[u8]) -> Self {
+        match Genotype::of(text) {
+            Genotype { missing: 1.., .. } => Self::Missing,
+            Genotype { is_uniform: false, .. } => Self::Het,
+            Genotype { ploidy: 1, alternative: 0, .. } => Self::HaploidRef,
+            Genotype { ploidy: 1, .. } => Self::HaploidAlt,
+            Genotype { alternative: 0, .. } => Self::HomRef,
+            Genotype { .. } => Self::HomAlt,
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::str;
 use super::Section;
 
 /// The rule by which the number of a field's values follows from the alleles of its record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
 pub enum Number {
     /// `A`: a value for each allele that is not the one of the reference.
     Alternatives,

@@ -1,0 +1,33 @@
+//! Packed genotypes as the columns of a VCF.
+
+use super::Calls;
+
+impl Calls<'_> {
+    /// Appends the genotype of each sample, after a tab.
+    pub fn put_columns(&self, out: &mut Vec<u8>) {
+        let diploid = self.genotypes().map(|(text, count)| match *text {
+            [first, separator, second] => Some([b'\t', first, separator, second]),
+            _ => (count == 0).then_some([0; 4]),
+        });
+        let columns = diploid.collect::<Option<Vec<_>>>().unwrap_or_default();
+        let Some(usual) = columns.first() else {
+            let (texts, mut codes): (Vec<_>, _) =
+                (Self::texts_of(self.palette).collect(), vec![0; self.samples]);
+            self.each(|sample, code| codes.get_mut(sample).into_iter().for_each(|known| *known = code));
+            for code in codes {
+                out.push(b'\t');
+                out.extend_from_slice(texts.get(code).copied().unwrap_or_default());
+            }
+            return;
+        };
+        let start = out.len();
+        out.resize(start + 4 * self.samples, 0);
+        let (written, _) = out.get_mut(start..).unwrap_or_default().as_chunks_mut::<4>();
+        written.fill(*usual);
+        self.each(|sample, code| {
+            if let Some((written, column)) = written.get_mut(sample).zip(columns.get(code)) {
+                *written = *column;
+            }
+        });
+    }
+}
