@@ -4,8 +4,8 @@
 //! rows without places. [`BlockReader`] reads the columns that are named from the pieces that
 //! [`BlockEntry::pieces`] asks for.
 
-mod alleles;
 mod build;
+mod build_genotypes;
 mod build_texts;
 mod build_variants;
 mod column;
@@ -13,6 +13,7 @@ mod decode;
 mod decode_tags;
 mod directory;
 mod entry;
+mod genotypes;
 mod part_rows;
 pub(crate) mod pieces;
 mod places;
@@ -31,6 +32,7 @@ pub use column::{Column, ColumnGroup, NamedColumn, TagColumn};
 pub(crate) use decode_tags::tag_column;
 pub use directory::{PageDirectory, PageLocation, Piece};
 pub use entry::{BlockEntry, Field};
+pub use genotypes::SharedCalls;
 pub use part_rows::PartRows;
 pub use pieces::{PIECE_BYTES_MAX, cut};
 pub use reader::BlockReader;

@@ -55,7 +55,18 @@ impl<'a> Cursor<'a> {
         self.array().map(u32::from_le_bytes)
     }
 
+    #[inline]
     pub(crate) fn varint(&mut self) -> Result<u64, LayoutError> {
+        let (value, rest) = match *self.bytes {
+            [only @ ..0x80, ref rest @ ..] => (only.into(), rest),
+            [low, high @ ..0x80, ref rest @ ..] => (u64::from(low & 0x7f) | u64::from(high) << 7, rest),
+            _ => return self.long_varint(),
+        };
+        self.bytes = rest;
+        Ok(value)
+    }
+
+    fn long_varint(&mut self) -> Result<u64, LayoutError> {
         let mut value = 0_u64;
         for shift in (0..64).step_by(7) {
             let byte = self.u8()?;

@@ -5,6 +5,7 @@
 pub(crate) mod bases;
 pub(crate) mod blob;
 pub(crate) mod decimals;
+pub(crate) mod genotypes;
 pub(crate) mod integers;
 pub(crate) mod names;
 pub(crate) mod quality_scores;
@@ -41,11 +42,15 @@ pub(crate) enum Encoding {
     Array = 6,
     /// [`decimals`].
     Decimals = 7,
+    /// The first page of [`genotypes`].
+    GenotypeCounts = 8,
+    /// The second page of [`genotypes`].
+    GenotypeCodes = 9,
 }
 
 impl Encoding {
     fn from_code(code: u8) -> Option<Self> {
-        const ALL: [Encoding; 7] = [
+        const ALL: [Encoding; 9] = [
             Encoding::Integers,
             Encoding::Texts,
             Encoding::Bases,
@@ -53,6 +58,8 @@ impl Encoding {
             Encoding::Names,
             Encoding::Array,
             Encoding::Decimals,
+            Encoding::GenotypeCounts,
+            Encoding::GenotypeCodes,
         ];
         ALL.into_iter().find(|encoding| *encoding as u8 == code)
     }

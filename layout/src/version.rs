@@ -14,6 +14,7 @@
 /// | 8 | the smallest and largest values of columns in the index of tables of rows; tables that name a reference |
 /// | 9 | sources that give a VCF field another type; contigs, samples and field definitions of copied tables |
 /// | 10 | history, snapshots, archives, packs and backups; summaries of indexes in the catalog |
+/// | 11 | packed genotypes |
 ///
 /// Any change of stored bytes raises the version, changes `docs/on-disk-format.md`, and adds a fixture.
-pub const FORMAT_VERSION: u16 = 10;
+pub const FORMAT_VERSION: u16 = 11;

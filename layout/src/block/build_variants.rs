@@ -1,5 +1,5 @@
 //! Encodes variants as a block: a column for each fixed text and for each field of INFO, and for each field of
-//! FORMAT several, each with the calls of some samples.
+//! FORMAT several, each with the calls of some samples. The genotypes of all samples are packed together.
 
 use std::{collections::HashMap, ops::Range};
 
@@ -11,6 +11,7 @@ use genomdb_genome::{
 use super::{
     Column, ColumnGroup, EncodedBlock, NamedColumn, Selection,
     build::{ZSTD_LEVEL, assembled},
+    build_genotypes::GenotypesBuilder,
     pieces,
     places::Places,
 };
@@ -87,6 +88,8 @@ pub struct VariantBlockBuilder {
     format: (Vec<u8>, Vec<usize>),
     /// The calls of the samples of one part.
     part: Strings,
+    /// `None` if GT is stored as any other field, or not selected.
+    genotypes: Option<GenotypesBuilder>,
     selection: Selection,
     scratch: Scratch,
 }
@@ -98,6 +101,8 @@ struct Field {
     id: String,
     /// Whether its values are encoded.
     is_selected: bool,
+    /// Whether it is GT, and packed.
+    is_packed: bool,
     values: Strings,
 }
 
@@ -118,9 +123,17 @@ impl VariantBlockBuilder {
             calls: HashMap::new(),
             format: Default::default(),
             part: Strings::default(),
+            genotypes: (samples > 0 && selection.has(Column::Named(NamedColumn::of(Section::Format, "GT"))))
+                .then(Default::default),
             selection,
             scratch: Scratch::default(),
         }
+    }
+
+    /// Stores genotypes as texts, as layouts before 11 did.
+    #[must_use]
+    pub fn without_packing(self) -> Self {
+        Self { genotypes: None, ..self }
     }
 
     /// Appends a variant; `ordinal` is its number in its file, and `place` its contig, start and end. Its fields
@@ -139,6 +152,9 @@ impl VariantBlockBuilder {
         ordinal: u64,
         texts: &[&[u8]],
     ) -> Result<(), LayoutError> {
+        self.genotypes
+            .iter_mut()
+            .for_each(|genotypes| genotypes.end_rows(self.places.rows(), self.parts.samples));
         self.places.push_texts(place, ordinal, (&mut self.texts, texts))
     }
 
@@ -163,8 +179,25 @@ impl VariantBlockBuilder {
         let row = (self.places.rows() - 1) * self.parts.samples + sample;
         // A call beyond the last sample has no place.
         let place = self.format.1.get(field).filter(|_| sample < self.parts.samples);
-        let field = place.and_then(|&field| self.fields.get_mut(field));
-        field.into_iter().for_each(|field| field.set(row, value));
+        match (place.and_then(|&field| self.fields.get_mut(field)), &mut self.genotypes) {
+            (Some(Field { is_packed: true, .. }), Some(genotypes)) => genotypes.last.set(sample, value),
+            (field, _) => field.into_iter().for_each(|field| field.set(row, value)),
+        }
+    }
+
+    /// Sets all calls of the last variant from the text of their columns, if they need not be set one by one.
+    pub fn all_calls(&mut self, columns: &[u8]) -> bool {
+        let mut fields = self.format.1.iter().filter_map(|&field| self.fields.get(field));
+        let first = fields.next();
+        if fields.any(|field| field.is_selected) || self.format.0.starts_with(b":") {
+            return false;
+        }
+        match (first, &mut self.genotypes) {
+            (Some(Field { is_packed: true, .. }), Some(genotypes)) => genotypes.last.set_all(columns),
+            (Some(Field { is_selected: true, .. }), _) => return false,
+            _ => {}
+        }
+        true
     }
 
     /// Finds a field, or adds it.
@@ -179,7 +212,8 @@ impl VariantBlockBuilder {
         known.insert(id.to_vec(), self.fields.len());
         let id = String::from_utf8_lossy(id).into_owned();
         let is_selected = self.selection.has(Column::Named(NamedColumn::of(section, &id)));
-        self.fields.push(Field { section, id, is_selected, values: Strings::default() });
+        let is_packed = section == Section::Format && id == "GT" && self.genotypes.is_some();
+        self.fields.push(Field { section, id, is_selected, is_packed, values: Strings::default() });
         self.fields.len() - 1
     }
 
@@ -205,7 +239,25 @@ impl VariantBlockBuilder {
             pages.push((Column::Value(place), ColumnGroup::TEXTS, page));
         }
         let mut fields_seen = Vec::new();
-        for field in self.fields.iter_mut().filter(|field| field.values.len() > 0) {
+        self.genotypes.iter_mut().for_each(|genotypes| genotypes.end_rows(rows, self.parts.samples));
+        let mut genotypes = self.genotypes.as_mut().map(std::mem::take);
+        for field in self.fields.iter_mut().filter(|field| field.is_packed || field.values.len() > 0) {
+            if let Some(genotypes) = genotypes.take_if(|_| field.is_packed) {
+                let is_small = !self.selection.is_for_one_query();
+                let (distinct, packed) = genotypes.finish(self.parts.samples, is_small, &mut self.scratch);
+                let shape =
+                    encode(&distinct, distinct.len(), &mut self.scratch).1.filter(|_| !packed.is_empty());
+                fields_seen.extend(shape.map(|shape| VariantField {
+                    section: field.section,
+                    id: field.id.clone(),
+                    shape,
+                }));
+                for (column, page) in packed {
+                    last.0 = last.0.saturating_add(1);
+                    pages.push((column, last, page));
+                }
+                continue;
+            }
             let mut shape: Option<Shape> = None;
             let parts = match field.section {
                 Section::Info => SampleParts::new(1),

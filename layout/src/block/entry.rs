@@ -2,7 +2,10 @@
 
 use genomdb_genome::{ContigId, alignment::tag::TagKey};
 
-use super::{Column, ColumnGroup, NamedColumn, PageDirectory, Piece, alleles::genotypes};
+use super::{
+    Column, ColumnGroup, NamedColumn, PageDirectory, Piece,
+    genotypes::{CODES, COUNTS, GT},
+};
 use crate::key::{BlockKey, ChunkKey, Key, SourceId, TableId, contig_number, start_number};
 
 /// The index's entry for a block.
@@ -65,8 +68,10 @@ pub enum Field {
     Value(u16),
     /// A field of INFO or FORMAT, by its [name](super::NamedColumn::name): one part of it, or all.
     Named(u64, Option<u16>),
-    /// How often each allele is called in all samples.
+    /// How often each genotype is called in all samples.
     Alleles,
+    /// The packed genotypes of all samples.
+    Calls,
 }
 
 impl Field {
@@ -86,7 +91,7 @@ impl Field {
             Self::Qual => &[Column::BaseCount, Column::Qual],
             Self::Ordinal => &[Column::Ordinal],
             Self::Tag(_) | Self::Tags => &[Column::TagLists, Column::RawTags],
-            Self::Value(_) | Self::Named(..) | Self::Alleles => &[],
+            Self::Value(_) | Self::Named(..) | Self::Alleles | Self::Calls => &[],
         }
     }
 }
@@ -110,18 +115,27 @@ impl BlockEntry {
 
     /// Returns the pieces that reading `fields` takes, ascending and each once.
     pub fn pieces(&self, fields: impl IntoIterator<Item = Field>) -> Vec<Piece> {
+        self.directory.pieces(self.columns(fields))
+    }
+
+    pub(super) fn columns(&self, fields: impl IntoIterator<Item = Field>) -> Vec<Column> {
         let mut columns = Vec::new();
         fields.into_iter().for_each(|field| self.add_columns(field, &mut columns));
-        self.directory.pieces(columns)
+        columns
     }
 
     fn add_columns(&self, field: Field, columns: &mut Vec<Column>) {
         columns.extend_from_slice(field.fixed_columns());
+        if matches!(field, Field::Named(GT, _) | Field::Calls) {
+            columns.extend([COUNTS, CODES]);
+        }
         match field {
             Field::Value(place) => columns.push(Column::Value(place)),
             Field::Named(name, Some(part)) => columns.push(Column::Named(NamedColumn { name, part })),
             Field::Named(name, None) => columns.extend(self.directory.parts(name).map(Column::Named)),
-            Field::Alleles => self.add_columns(Field::Named(genotypes(0).name, None), columns),
+            Field::Alleles | Field::Calls => {
+                columns.extend(self.directory.parts(GT).map(Column::Named).chain([COUNTS]))
+            }
             Field::Tag(key) => columns.extend(self.directory.tag_columns(key).map(Column::Tag)),
             Field::Tags => columns.extend(self.directory.tags().map(Column::Tag)),
             _ => {}

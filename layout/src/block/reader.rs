@@ -4,7 +4,7 @@ use std::{borrow::Cow, cell::OnceCell, collections::BTreeMap};
 
 use bytes::Bytes;
 
-use super::{BlockEntry, Column, PageLocation, Piece, pieces};
+use super::{BlockEntry, Column, Field, PageLocation, Piece, SharedCalls, pieces};
 use crate::{
     LayoutError,
     cursor::Cursor,
@@ -23,6 +23,7 @@ pub struct BlockReader {
     mate_contigs: OnceCell<Vec<i64>>,
     mate_starts: OnceCell<Vec<i64>>,
     pub(super) lists: OnceCell<super::decode_tags::TagLists>,
+    pub(super) calls: SharedCalls,
 }
 
 impl BlockReader {
@@ -36,6 +37,7 @@ impl BlockReader {
             mate_contigs: OnceCell::new(),
             mate_starts: OnceCell::new(),
             lists: OnceCell::new(),
+            calls: SharedCalls::default(),
         }
     }
 
@@ -47,6 +49,17 @@ impl BlockReader {
     /// Hands over the value of a piece.
     pub fn insert(&mut self, piece: Piece, value: Bytes) {
         self.pieces.insert(piece, value);
+    }
+
+    /// Returns the pieces that reading `fields` takes and that the reader lacks, ascending.
+    pub fn lacks(&self, fields: impl IntoIterator<Item = Field>) -> Vec<Piece> {
+        let columns = self.entry.columns(fields).into_iter().filter(|column| !self.has_decoded(*column));
+        self.entry
+            .directory
+            .pieces(columns)
+            .into_iter()
+            .filter(|piece| !self.pieces.contains_key(piece))
+            .collect()
     }
 
     /// Returns the number of rows.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Column, Field, NamedColumn, alleles::genotypes};
+use super::{Column, Field, NamedColumn, genotypes::GT};
 
 /// The columns that a builder encodes; by default all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,7 +27,8 @@ impl Selection {
             Column::Value(place) => fields.contains(&Field::Value(place)),
             Column::Named(NamedColumn { name, .. }) => {
                 let parts = Field::Named(name, None)..=Field::Named(name, Some(u16::MAX));
-                let is_counted = name == genotypes(0).name && fields.contains(&Field::Alleles);
+                let is_counted =
+                    name == GT && [Field::Alleles, Field::Calls].iter().any(|field| fields.contains(field));
                 is_counted || fields.range(parts).next().is_some()
             }
             fixed => fields.iter().any(|field| field.fixed_columns().contains(&fixed)),
@@ -53,7 +54,7 @@ mod tests {
         }
         let named = |name, part| Column::Named(NamedColumn { name, part });
         let calls = selection(&[Field::Named(7, Some(3)), Field::Alleles, Field::Value(2)]);
-        assert!(calls.has(named(7, 0)) && calls.has(named(genotypes(0).name, 5)) && !calls.has(named(8, 3)));
+        assert!(calls.has(named(7, 0)) && calls.has(named(GT, 5)) && !calls.has(named(8, 3)));
         let tag = Column::Tag(TagColumn { key: TagKey(*b"NM"), kind: TagType::Single(b'i'), occurrence: 0 });
         assert!(selection(&[Field::Tags]).has(tag) && !calls.has(tag));
         assert!(calls.has(Column::Value(2)) && !calls.has(Column::Value(1)) && !calls.has(Column::TagLists));

@@ -7,8 +7,9 @@ use arrow_schema::{DataType, FieldRef};
 use genomdb_genome::variant::NO_VALUE;
 
 use super::{
-    BlockReader, Column, RowRanges,
+    BlockReader, Column, NamedColumn, RowRanges,
     decode::{Texts, arrow_offsets, nulls},
+    genotypes::{COUNTS, GT, texts_of_part},
 };
 use crate::{
     LayoutError,
@@ -186,6 +187,14 @@ impl BlockReader {
 
     /// Reads the page of a column, which must have the rows of which some are wanted.
     fn stored(&self, column: Column, rows: &RowRanges) -> Result<Option<Stored>, LayoutError> {
+        if let Column::Named(NamedColumn { name: GT, part }) = column
+            && let Some(calls) = self.stored_calls()?
+        {
+            let texts = texts_of_part(calls, part, rows.total()).map(Stored::Texts);
+            return texts
+                .map(Some)
+                .ok_or_else(|| self.corrupt(COUNTS, "its samples differ from the source's"));
+        }
         self.decode_page(column, |encoding, found, cursor| {
             if found != rows.total() {
                 return Err(cursor.corrupt("its row count differs from the block's"));

@@ -194,38 +194,17 @@ fn is_same(one: &[u8], other: &[u8]) -> bool {
     }
 }
 
-/// The numbers of strings, most of which are the same.
-#[derive(Debug)]
-pub(crate) struct Sparse {
-    pub(crate) common: u32,
-    /// The rows that have other strings, ascending, and the numbers of these.
-    pub(crate) others: Vec<(u32, u32)>,
-}
-
-impl Sparse {
-    fn decode(cursor: &mut Cursor<'_>, rows: usize) -> Result<Self, LayoutError> {
-        let common = cursor.number(u32::MAX)?;
-        let count = cursor.number(rows)?;
-        let gaps: Vec<u32> = integers::decode(cursor, count)?;
-        let numbers: Vec<u32> = integers::decode(cursor, count)?;
-        let mut next = 0_usize;
-        let others = gaps.into_iter().zip(numbers).map(|(gap, number)| {
-            let row = next + gap as usize;
-            next = row + 1;
-            (row < rows).then_some((row as u32, number))
-        });
-        let others: Option<Vec<_>> = others.collect();
-        Ok(Self { common, others: others.ok_or_else(|| cursor.corrupt("a row is beyond the last"))? })
+/// Reads the number of each row's string, where most rows have the same.
+fn decode_sparse(cursor: &mut Cursor<'_>, rows: usize) -> Result<Vec<u32>, LayoutError> {
+    let mut all = vec![cursor.number(u32::MAX)?; rows];
+    let count = cursor.number(rows)?;
+    let gaps: Vec<u32> = integers::decode(cursor, count)?;
+    let mut next = 0_usize;
+    for (gap, number) in gaps.into_iter().zip(integers::decode(cursor, count)?) {
+        next += gap as usize + 1;
+        *all.get_mut(next - 1).ok_or_else(|| cursor.corrupt("a row is beyond the last"))? = number;
     }
-
-    /// Returns the number of each row's string.
-    fn of_rows(&self, rows: usize) -> Vec<u32> {
-        let mut numbers = vec![self.common; rows];
-        for &(row, number) in &self.others {
-            numbers.get_mut(row as usize).into_iter().for_each(|place| *place = number);
-        }
-        numbers
-    }
+    Ok(all)
 }
 
 /// Byte strings read back: the distinct ones, and the number of each row's string.
@@ -241,19 +220,6 @@ pub(crate) struct StringRows {
 impl StringRows {
     /// Reads `rows` byte strings.
     pub(crate) fn decode(cursor: &mut Cursor<'_>, rows: usize) -> Result<Self, LayoutError> {
-        let (mut strings, sparse) = Self::decode_sparse(cursor, rows)?;
-        if let Some(sparse) = sparse {
-            strings.numbers = Some(sparse.of_rows(rows));
-        }
-        Ok(strings)
-    }
-
-    /// Reads `rows` byte strings; if most rows have the same one, the strings do not know their rows, which are
-    /// returned beside them.
-    pub(crate) fn decode_sparse(
-        cursor: &mut Cursor<'_>,
-        rows: usize,
-    ) -> Result<(Self, Option<Sparse>), LayoutError> {
         let mode = cursor.u8()?;
         let count = match mode {
             PLAIN => rows,
@@ -275,18 +241,22 @@ impl StringRows {
         if bytes.len() != end {
             return Err(cursor.corrupt("its strings differ from their lengths"));
         }
-        let (mut numbers, mut sparse) = (None, None);
-        match mode {
-            PLAIN => {}
-            SPARSE => sparse = Some(Sparse::decode(cursor, rows)?),
-            _ => numbers = Some(integers::decode::<u32>(cursor, rows)?),
-        }
-        let of_others = sparse.iter().flat_map(|sparse| &sparse.others).map(|(_, number)| number);
-        let common = sparse.as_ref().map(|sparse| &sparse.common);
-        if numbers.iter().flatten().chain(of_others).chain(common).any(|&number| number as usize >= count) {
+        let numbers = match mode {
+            PLAIN => None,
+            SPARSE => Some(decode_sparse(cursor, rows)?),
+            _ => Some(integers::decode::<u32>(cursor, rows)?),
+        };
+        if numbers.iter().flatten().max().is_some_and(|&number| number as usize >= count) {
             return Err(cursor.corrupt("a row names no string"));
         }
-        Ok((Self { bytes, bounds, numbers }, sparse))
+        Ok(Self { bytes, bounds, numbers })
+    }
+
+    /// Returns rows that have these `numbers` of some `strings`.
+    pub(crate) fn of_dictionary<'a>(strings: impl Iterator<Item = &'a [u8]>, numbers: Vec<u32>) -> Self {
+        let mut all = Strings { ends: vec![0], bytes: Vec::new() };
+        strings.for_each(|string| all.push(string));
+        Self { bytes: all.bytes, bounds: all.ends, numbers: Some(numbers) }
     }
 
     /// Returns the number of the string of a row.

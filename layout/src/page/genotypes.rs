@@ -1,0 +1,188 @@
+//! The genotypes of a block, in two pages: each variant's palette with its counts, and the codes of its samples.
+//!
+//! Statistics of all samples need only the first. In the second, a plane may be stored as its differences from that of
+//! an earlier variant, which are few under linkage disequilibrium.
+
+mod encode;
+
+use arrow_array::LargeBinaryArray;
+use arrow_buffer::OffsetBuffer;
+pub(crate) use encode::{encode_codes, encode_counts};
+use genomdb_genome::variant::{Calls, CallsForm};
+
+use super::{COLUMN_BYTES_MAX, blob, integers, texts::StringRows};
+use crate::{LayoutError, cursor::Cursor};
+
+/// The first byte of a stored palette.
+const LISTED: u8 = 0;
+const PLANES: u8 = 1;
+
+/// The first number of a stored plane: its words follow, or its set bits, or the bits in which it differs from the plane
+/// that lies this number less `SET_BITS` before it.
+const WORDS: u64 = 0;
+const SET_BITS: u64 = 1;
+
+/// The palettes and counts of a block.
+#[derive(Debug)]
+pub(crate) struct Counts {
+    pub(crate) samples: usize,
+    palettes: StringRows,
+    /// The number of genotypes of each distinct palette.
+    lengths: Vec<usize>,
+    /// The counts of all codes but 0, variant by variant.
+    counts: Vec<u32>,
+}
+
+/// The streams of the page of codes.
+struct Codes<'a> {
+    numbers: Cursor<'a>,
+    codes: Cursor<'a>,
+    words: Cursor<'a>,
+    /// The start of each plane so far in the packed bytes.
+    planes: Vec<usize>,
+}
+
+impl Counts {
+    pub(crate) fn decode(cursor: &mut Cursor<'_>, rows: usize) -> Result<Self, LayoutError> {
+        let samples = cursor.number(COLUMN_BYTES_MAX / 4)?;
+        let palettes = StringRows::decode(cursor, rows)?;
+        let length = |number| {
+            let (form, palette) = palettes.string(number).split_first()?;
+            let length = Calls::texts_of(palette).count();
+            (length > 0 && (*form == LISTED || *form == PLANES && length.is_power_of_two())).then_some(length)
+        };
+        let lengths: Option<Vec<usize>> = (0..palettes.distinct()).map(length).collect();
+        let lengths = lengths.ok_or_else(|| cursor.corrupt("a palette is invalid"))?;
+        let of_rows = (0..rows).filter_map(|row| lengths.get(palettes.number(row)));
+        let bytes: usize = (0..rows).map(|row| palettes.get(row).len()).sum();
+        if bytes > COLUMN_BYTES_MAX {
+            return Err(cursor.corrupt("its palettes are too long"));
+        }
+        let counts = integers::decode(cursor, of_rows.map(|length| length - 1).sum())?;
+        Ok(Self { samples, palettes, lengths, counts })
+    }
+
+    /// Returns the packed counts of each variant.
+    pub(crate) fn without_codes(&self) -> Result<LargeBinaryArray, LayoutError> {
+        self.packed(None)
+    }
+
+    /// Returns the packed genotypes of each variant; `page` is that of the codes, which a block lacks if all are 0.
+    pub(crate) fn with_codes(&self, page: Option<&mut Cursor<'_>>) -> Result<LargeBinaryArray, LayoutError> {
+        let mut streams = [Vec::new(), Vec::new(), Vec::new()];
+        if let Some(page) = page {
+            streams
+                .iter_mut()
+                .try_for_each(|stream| blob::decode(page, COLUMN_BYTES_MAX).map(|bytes| *stream = bytes))?;
+        }
+        let [numbers, codes, words] = streams.each_ref().map(|stream| Cursor::new("genotypes", stream));
+        let mut streams = Codes { numbers, codes, words, planes: Vec::new() };
+        let packed = self.packed(Some(&mut streams))?;
+        [streams.numbers, streams.codes, streams.words]
+            .into_iter()
+            .try_for_each(Cursor::finish)
+            .map(|()| packed)
+    }
+
+    fn packed(&self, mut codes: Option<&mut Codes<'_>>) -> Result<LargeBinaryArray, LayoutError> {
+        let invalid = |reason| Cursor::new("genotypes", &[]).corrupt(reason);
+        let rows = self.palettes.rows();
+        let mut bytes = 48 * rows + 4 * self.counts.len();
+        if codes.is_some() {
+            let others: usize =
+                self.counts.iter().map(|count| (*count as usize * 8).min(self.samples / 4)).sum();
+            bytes += others.min(COLUMN_BYTES_MAX / 16);
+        }
+        let (mut out, mut ends, mut left) =
+            (Vec::with_capacity(bytes), Vec::with_capacity(rows + 1), &self.counts[..]);
+        ends.push(0);
+        for row in 0..rows {
+            let number = self.palettes.number(row);
+            let length = self.lengths.get(number).copied().unwrap_or(1);
+            let (stored, palette) = self.palettes.string(number).split_first().unwrap_or((&LISTED, &[]));
+            let counts = left.split_off(..length - 1).unwrap_or_default();
+            let others: usize = counts.iter().map(|count| *count as usize).sum();
+            let common =
+                self.samples.checked_sub(others).ok_or_else(|| invalid("its counts exceed the samples"))?;
+            let form = match (&codes, *stored) {
+                (None, _) => CallsForm::Counts,
+                (_, LISTED) => CallsForm::List,
+                _ => CallsForm::Planes,
+            };
+            Calls::put_head(self.samples, form, (palette, length), &mut out);
+            out.extend_from_slice(&(common as u32).to_le_bytes());
+            counts.iter().for_each(|count| out.extend_from_slice(&count.to_le_bytes()));
+            match &mut codes {
+                Some(codes) if form == CallsForm::List => {
+                    codes.list((self.samples, length), others, &mut out)?
+                }
+                Some(codes) => {
+                    (0..length.trailing_zeros()).try_for_each(|_| codes.plane(self.samples, &mut out))?
+                }
+                None => {}
+            }
+            if out.len() > COLUMN_BYTES_MAX {
+                return Err(invalid("its genotypes are too many"));
+            }
+            ends.push(out.len() as i64);
+        }
+        Ok(LargeBinaryArray::new(OffsetBuffer::new(ends.into()), out.into(), None))
+    }
+}
+
+impl Codes<'_> {
+    /// Reads the sample after a gap, where `next` is the one after the last.
+    #[inline]
+    fn sample(&mut self, next: &mut usize, samples: usize) -> Result<usize, LayoutError> {
+        let sample = next.saturating_add(self.numbers.varint()? as usize);
+        if sample >= samples {
+            return Err(self.numbers.corrupt("a sample is beyond the last"));
+        }
+        *next = sample + 1;
+        Ok(sample)
+    }
+
+    #[inline]
+    fn list(
+        &mut self,
+        (samples, genotypes): (usize, usize),
+        count: usize,
+        out: &mut Vec<u8>,
+    ) -> Result<(), LayoutError> {
+        let mut next = 0;
+        for _ in 0..count {
+            let sample = self.sample(&mut next, samples)? as u64;
+            let code = if genotypes == 2 { 1 } else { self.codes.number(genotypes as u64 - 2)? + 1 };
+            out.extend_from_slice(&(sample | code << 32).to_le_bytes());
+        }
+        Ok(())
+    }
+
+    fn plane(&mut self, samples: usize, out: &mut Vec<u8>) -> Result<(), LayoutError> {
+        let (start, bytes) = (out.len(), samples.div_ceil(64) * 8);
+        match self.numbers.varint()? {
+            WORDS => {
+                out.extend_from_slice(self.words.take(bytes)?);
+                self.planes.push(start);
+                let last = out.last_chunk().map_or(0, |last| u64::from_le_bytes(*last));
+                return match samples.is_multiple_of(64) || last >> (samples % 64) == 0 {
+                    true => Ok(()),
+                    false => Err(self.words.corrupt("a sample is beyond the last")),
+                };
+            }
+            SET_BITS => out.resize(start + bytes, 0),
+            back => {
+                let earlier = self.planes.iter().nth_back((back - SET_BITS - 1) as usize);
+                let earlier = *earlier.ok_or_else(|| self.numbers.corrupt("a plane refers to none"))?;
+                out.extend_from_within(earlier..earlier + bytes);
+            }
+        }
+        self.planes.push(start);
+        let (plane, mut next) = (out.get_mut(start..).unwrap_or_default(), 0);
+        for _ in 0..self.numbers.count(1)? {
+            let sample = self.sample(&mut next, samples)?;
+            plane.get_mut(sample / 8).into_iter().for_each(|byte| *byte ^= 1 << (sample % 8));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,97 @@
+//! Writes the two pages of genotypes.
+
+use genomdb_genome::variant::{Calls, CallsForm, each_bit};
+
+use super::{LISTED, PLANES, SET_BITS, WORDS};
+use crate::{
+    cursor::put_varint,
+    page::{
+        blob,
+        integers::{self, Order},
+        texts::{self, Scratch, Strings},
+    },
+};
+
+/// The number of earlier planes among which the most similar is sought.
+const COMPARED_MAX: usize = 96;
+/// A plane is stored as differences while at most one sample in this many differs: they are slower to read than words.
+const DIFFERING_ONE_IN: usize = 8;
+const ZSTD_LEVEL: i32 = 1;
+
+/// Appends the palettes and counts of packed `rows`.
+pub(crate) fn encode_counts(rows: &Strings, samples: usize, scratch: &mut Scratch, out: &mut Vec<u8>) {
+    let (mut palettes, mut counts) = (Strings::default(), Vec::new());
+    for calls in rows.iter().map(Calls::of) {
+        palettes.bytes.push(if calls.form() == CallsForm::Planes { PLANES } else { LISTED });
+        palettes.push(calls.palette());
+        counts.extend(calls.genotypes().skip(1).map(|(_, count)| i64::from(count)));
+    }
+    put_varint(out, samples as u64);
+    texts::encode(&palettes, ZSTD_LEVEL, scratch, out);
+    integers::encode(&counts, Order::None, out);
+}
+
+/// Appends the codes of packed `rows`; `is_small` spends time to save bytes. Returns whether any code is not 0.
+pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) -> bool {
+    let (mut numbers, mut codes, mut words, mut planes) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    for calls in rows.iter().map(Calls::of) {
+        let (has_choice, mut next) = (calls.genotypes().count() > 2, 0);
+        for (sample, code) in calls.list() {
+            put_varint(&mut numbers, (sample - std::mem::replace(&mut next, sample + 1)) as u64);
+            if has_choice {
+                put_varint(&mut codes, code as u64 - 1);
+            }
+        }
+        for plane in calls.planes() {
+            match is_small.then(|| nearest(plane, &planes, calls.samples() / DIFFERING_ONE_IN)).flatten() {
+                Some(found) => put_differences(plane, found, &mut numbers),
+                None => {
+                    put_varint(&mut numbers, WORDS);
+                    words.extend_from_slice(plane.as_flattened());
+                }
+            }
+            planes.push(plane);
+        }
+    }
+    for stream in [&numbers, &codes, &words] {
+        if is_small { blob::encode(stream, ZSTD_LEVEL, out) } else { blob::encode_fast(stream, out) }
+    }
+    !numbers.is_empty()
+}
+
+type Plane<'a> = &'a [[u8; 8]];
+
+/// An earlier plane, the number of planes back to it, and the bits that differ from it. The empty plane is 0 back.
+type Nearest<'a> = (Plane<'a>, usize, usize);
+
+/// Finds the plane from which the fewest bits differ, unless these are more than `differing_max`.
+fn nearest<'a>(plane: Plane<'_>, earlier: &[Plane<'a>], differing_max: usize) -> Option<Nearest<'a>> {
+    let own: usize = plane.iter().map(|word| u64::from_le_bytes(*word).count_ones() as usize).sum();
+    let (mut best, mut limit) = ((own <= differing_max).then_some((&[][..], 0, own)), own.min(differing_max));
+    for (&other, back) in earlier.iter().rev().zip(1..=COMPARED_MAX) {
+        // Most planes are unlike, which a part of them shows.
+        let differing = plane.chunks(16).zip(other.chunks(16)).try_fold(0, |sum, (own, other)| {
+            let bits = own
+                .iter()
+                .zip(other)
+                .map(|(own, other)| u64::from_le_bytes(*own) ^ u64::from_le_bytes(*other));
+            Some(sum + bits.map(|bits| bits.count_ones() as usize).sum::<usize>()).filter(|sum| *sum < limit)
+        });
+        if let Some(differing) = differing {
+            (best, limit) = (Some((other, back, differing)), differing);
+        }
+    }
+    best
+}
+
+fn put_differences(plane: Plane<'_>, (other, back, differing): Nearest<'_>, out: &mut Vec<u8>) {
+    put_varint(out, SET_BITS + back as u64);
+    put_varint(out, differing as u64);
+    let mut next = 0;
+    for (index, word) in plane.iter().enumerate() {
+        let bits = u64::from_le_bytes(*word) ^ other.get(index).map_or(0, |other| u64::from_le_bytes(*other));
+        each_bit(index, bits, |sample| {
+            put_varint(out, (sample - std::mem::replace(&mut next, sample + 1)) as u64)
+        });
+    }
+}
