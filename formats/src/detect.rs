@@ -76,7 +76,12 @@ const MARK_BYTES: u64 = 64;
 const ZSTD_MARK: &[u8] = b"\x28\xb5\x2f\xfd";
 
 /// The first bytes of other files, with the names of their formats.
-const OTHERS: [(&[u8], &str); 18] = [
+const OTHERS: [(&[u8], &str); 20] = [
+    (
+        &crate::plink::MARK,
+        "genotypes of PLINK, which need the name `.bed`, and their .bim and .fam in the same directory; a server reads them with COPY … FROM",
+    ),
+    (b"\x6c\x1b", "genotypes in another layout of PLINK; convert them with plink2 --make-bed"),
     (b"BAI\x01", "a BAI index"),
     (b"CSI\x01", "a CSI index"),
     (b"TBI\x01", "a tabix index"),

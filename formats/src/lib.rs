@@ -31,6 +31,7 @@ mod line_ends;
 mod line_writer;
 mod long_cigar;
 mod merge;
+mod plink;
 mod read_options;
 mod reader;
 mod reference;
@@ -72,6 +73,7 @@ pub use merge::{
     AlignmentHeader, Renames, VariantHeader, interval_list_header, merged_feature_header, renamed_info_line,
     with_read_groups, with_sample_of_calls, with_sample_of_reads,
 };
+pub use plink::PlinkEncoder;
 pub use read_options::ReadOptions;
 pub use reader::{Codec, OpenOptions, Reader};
 pub use reference::{FastaFile, FastaScan, KnownSequence, KnownSequences};
@@ -83,6 +85,6 @@ pub use sheet::{Sheet, SheetOptions, SheetReader};
 pub use slip::{Place, Slip};
 pub use source::Source;
 pub use variants::{
-    BcfEncoder, UsedNames, VariantCodec, VariantReader, VariantTexts, put_line as put_variant, put_samples,
-    texts as variant_texts, variant_contigs,
+    BcfEncoder, UsedNames, VariantCodec, VariantReader, VariantTexts, Withdrawal, put_line as put_variant,
+    put_samples, texts as variant_texts, variant_contigs,
 };

@@ -101,7 +101,11 @@ impl Sheet {
         let is_empty = |(column, name): (&Column, &String)| column.is_empty() && name.is_empty();
         let used = columns.iter().zip(&first.cells).rposition(|column| !is_empty(column));
         columns.truncate(used.map_or(0, |last| last + 1));
-        let header = read.header.or(rows.has_names.then_some(true));
+        let pedigree = pedigree_names(&rows.findings.file, &first).filter(|_| read.header != Some(true));
+        if pedigree.is_some() {
+            columns.iter_mut().take(4).for_each(Column::make_text);
+        }
+        let header = read.header.or(rows.has_names.then_some(true)).or(pedigree.as_ref().map(|_| false));
         let Rows { format, mut findings, .. } = rows;
         findings.at(first.line);
         let has_row_names = name_row_names(&mut first, &columns, header);
@@ -126,7 +130,9 @@ impl Sheet {
         if !has_names {
             add(&first, &mut columns);
         }
-        let names = has_names.then_some(first);
+        let names = has_names
+            .then_some(first)
+            .or(pedigree.filter(|own| table.is_none_or(|table| names_columns(own, table))));
         let found = meanings(&columns, names.as_ref(), &mut findings)?;
         let (read_columns, schema) = match table {
             None => own_columns(&found, names.as_ref(), &mut findings)?,
@@ -215,6 +221,18 @@ fn name_row_names(first: &mut Row, columns: &[Column], header: Option<bool>) -> 
         *first = moved;
     }
     is_header
+}
+
+/// Returns the names for the columns of a `.ped` or `.fam` file, unless its first row has some.
+fn pedigree_names(file: &str, first: &Row) -> Option<Row> {
+    let is_sex = |cell: &String| {
+        cell.len() <= 2 || ["male", "female", "other", "unknown"].contains(&&*cell.to_lowercase())
+    };
+    let is_pedigree =
+        matches!(&*crate::detect::extension(file), "ped" | "fam") && first.cells.get(4).is_some_and(is_sex);
+    let names =
+        ["family", "sample", "father", "mother", "sex", "phenotype"].into_iter().take(first.cells.len());
+    is_pedigree.then(|| Row { cells: names.map(str::to_owned).collect(), ..first.clone() })
 }
 
 /// Tells whether each cell is the name of a column of a table.

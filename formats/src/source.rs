@@ -11,7 +11,7 @@ use std::{
     },
 };
 
-use crate::FormatError;
+use crate::{FormatError, plink};
 
 /// The source of a file's bytes.
 pub enum Source {
@@ -57,19 +57,25 @@ impl Input {
     pub(crate) fn open(source: Source) -> Result<Self, FormatError> {
         let is_local = !matches!(source, Source::Reader { .. });
         let path = if let Source::Path(path) = &source { Some(path.clone()) } else { None };
+        let mut is_plink = false;
         let (name, bytes_total, reader): (Arc<str>, _, Box<dyn Read + Send>) = match source {
             Source::Path(path) => {
                 let name: Arc<str> = path.to_string_lossy().into();
                 let opened = File::open(&path).and_then(|file| Ok((file.metadata()?, file)));
                 let (metadata, file) =
                     opened.map_err(|source| FormatError::Io { file: name.clone(), source })?;
+                is_plink = metadata.is_file() && plink::is_bed(&path, &file);
                 (name, metadata.is_file().then_some(metadata.len()), Box::new(file))
             }
             Source::Stdin => ("standard input".into(), None, Box::new(io::stdin())),
             Source::Reader { name, reader } => (name.into(), None, reader),
         };
         let bytes_read = Arc::new(AtomicU64::new(0));
-        let reader = Box::new(Counted { inner: reader, count: bytes_read.clone() });
+        let counted = Counted { inner: reader, count: bytes_read.clone() };
+        let reader: Box<dyn Read + Send> = match path.as_deref().zip(bytes_total).filter(|_| is_plink) {
+            Some((path, size)) => Box::new(plink::AsVcf::open(counted, path, size)?),
+            None => Box::new(counted),
+        };
         Ok(Self {
             name,
             bytes_total,

@@ -11,6 +11,7 @@ mod line;
 mod put_bcf;
 mod rules;
 mod samples;
+mod withdrawal;
 
 use std::sync::Arc;
 
@@ -33,6 +34,7 @@ pub(crate) use line::{info_end, interval_of};
 pub use put_bcf::{BcfEncoder, UsedNames};
 use rules::Rules;
 pub use samples::put_samples;
+pub use withdrawal::Withdrawal;
 
 /// The longest line; a line is held in memory as a whole.
 const LINE_BYTES_MAX: usize = 256 << 20;

@@ -284,6 +284,11 @@ impl<'a> VariantTexts<'a> {
         self.format.split(|&byte| byte == b':').filter(|id| !id.is_empty())
     }
 
+    /// Returns the columns of the samples, with tabs between them.
+    pub fn calls(&self) -> &'a [u8] {
+        self.calls
+    }
+
     /// Calls `take` with each sample's number, the place of a field in FORMAT, and its value.
     pub fn each_call(&self, mut take: impl FnMut(usize, usize, &'a [u8])) {
         if self.calls.is_empty() {
@@ -314,12 +319,12 @@ impl<'a> VariantTexts<'a> {
 ///
 /// `texts` are those of [`VariantTexts::all`]; `info` returns the value of a field, `call` that of a sample's field,
 /// empty if there is none.
-pub fn put_line(
+pub fn put_line<V: AsRef<[u8]>>(
     contig: &[u8],
     start: i64,
     texts: &[&[u8]; VARIANT_TEXTS],
     info: impl Fn(&[u8]) -> Vec<u8>,
-    (samples, call): (usize, impl Fn(usize, &[u8]) -> Vec<u8>),
+    (samples, call): (usize, impl Fn(usize, &[u8]) -> V),
     out: &mut Vec<u8>,
 ) {
     let [id, reference, alternate, quality, filter, keys, format, line] = texts;
@@ -356,7 +361,8 @@ pub fn put_line(
                 out.push(b':');
             }
             let value = call(sample, id);
-            out.extend_from_slice(&value);
+            let value = value.as_ref();
+            out.extend_from_slice(value);
             // Fields that are left out at the end have no colon either.
             end = if value.is_empty() { end } else { out.len() };
         }

@@ -58,7 +58,7 @@ fn put_info(fixed: &[&[u8]], calls: &[&[u8]], out: &mut Vec<u8>) {
 }
 
 /// Counts the calls of each allele, that of the reference first; `None` if the calls have no genotypes.
-fn counts(alternatives: &[u8], format: &[u8], calls: &[&[u8]]) -> Option<Vec<usize>> {
+pub(super) fn counts(alternatives: &[u8], format: &[u8], calls: &[&[u8]]) -> Option<Vec<usize>> {
     let place = format.split(|&byte| byte == b':').position(|id| id == b"GT")?;
     let alleles = if alternatives == b"." { 0 } else { alternatives.split(|&byte| byte == b',').count() };
     let mut counts = vec![0; alleles + 1];

@@ -1,0 +1,99 @@
+//! The text of a VCF as a `.bed` with its `.bim` and `.fam`.
+
+use std::io::{self, Write};
+
+use genomdb_genome::variant::GenotypeClass;
+
+use super::MARK;
+use crate::set_aside::readable;
+
+/// Converts the text of a VCF, in pieces of any length.
+///
+/// Phase and all fields but GT are lost. A haploid call becomes homozygous, and one with a missing allele missing.
+#[derive(Debug, Default)]
+pub struct PlinkEncoder {
+    /// The beginning of the next line.
+    line: Vec<u8>,
+    codes: Vec<u8>,
+    samples: usize,
+}
+
+fn refused(reason: String) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidInput, reason)
+}
+
+impl PlinkEncoder {
+    /// Writes the lines that end in `text` to the `.bed`, `.bim` and `.fam`.
+    ///
+    /// # Errors
+    ///
+    /// If an output fails, or PLINK cannot hold a sample's name, a variant or a call.
+    pub fn put(&mut self, text: &[u8], mut files: [&mut dyn Write; 3]) -> io::Result<()> {
+        let mut line = std::mem::take(&mut self.line);
+        for part in text.split_inclusive(|byte| *byte == b'\n') {
+            line.extend_from_slice(part);
+            if line.ends_with(b"\n") {
+                self.put_line(line.trim_ascii_end(), &mut files)?;
+                line.clear();
+            }
+        }
+        self.line = line;
+        Ok(())
+    }
+
+    fn put_line(&mut self, line: &[u8], [bed, bim, fam]: &mut [&mut dyn Write; 3]) -> io::Result<()> {
+        let mut columns = line.split(|byte| *byte == b'\t');
+        let [contig, position, id, reference, alternative, _, _, _, format] =
+            std::array::from_fn(|_| columns.next().unwrap_or(b"."));
+        if line.starts_with(b"#CHROM\t") {
+            for name in columns {
+                if name.iter().any(u8::is_ascii_whitespace) {
+                    return Err(refused(format!(
+                        "PLINK cannot hold the space in sample `{}`; rename it",
+                        readable(name)
+                    )));
+                }
+                fam.write_all(&[b"0\t", name, b"\t0\t0\t0\t-9\n"].concat())?;
+                self.samples += 1;
+            }
+            return if self.samples == 0 {
+                Err(refused("PLINK needs samples".to_owned()))
+            } else {
+                bed.write_all(&MARK)
+            };
+        } else if line.is_empty() || line.starts_with(b"#") {
+            return Ok(());
+        }
+        let cannot = |what: &str| {
+            refused(format!("{}:{}: PLINK cannot hold {what}", readable(contig), readable(position)))
+        };
+        if alternative.contains(&b',') {
+            return Err(cannot("several ALT alleles; use split_multiallelic(…), or WHERE len(alt) = 1"));
+        } else if [contig, id, reference, alternative].iter().any(|text| text.contains(&b' ')) {
+            return Err(cannot("a space in a name"));
+        }
+        bim.write_all(&[contig, id, b"0", position, alternative, reference].join(&b'\t'))?;
+        bim.write_all(b"\n")?;
+        let place = format.split(|byte| *byte == b':').position(|field| field == b"GT");
+        self.codes.clear();
+        self.codes.resize(self.samples.div_ceil(4), 0);
+        for sample in 0..self.samples {
+            let genotype = columns
+                .next()
+                .zip(place)
+                .and_then(|(call, place)| call.split(|byte| *byte == b':').nth(place));
+            let genotype = genotype.unwrap_or(b".");
+            if genotype.len() > 4 && genotype.iter().any(u8::is_ascii_digit) {
+                return Err(cannot(&format!("the genotype {}", readable(genotype))));
+            }
+            let code = match GenotypeClass::of(genotype) {
+                GenotypeClass::HomAlt | GenotypeClass::HaploidAlt => 0,
+                GenotypeClass::Missing => 1,
+                GenotypeClass::Het => 2,
+                GenotypeClass::HomRef | GenotypeClass::HaploidRef => 3,
+            };
+            self.codes.get_mut(sample / 4).into_iter().for_each(|byte| *byte |= code << (sample % 4 * 2));
+        }
+        bed.write_all(&self.codes)
+    }
+}
