@@ -181,7 +181,10 @@ const FOREIGN: &[(&str, &str)] = &[
     ("DELETE", "rows are deleted with their source: DROP SOURCE 'file' FROM table"),
     ("MERGE", "rows are added with COPY table FROM 'file', or INSERT INTO table"),
     ("TRUNCATE", "use DROP SOURCE or DROP TABLE"),
-    ("ALTER", "tables take their columns from what is loaded"),
+    (
+        "ALTER",
+        "tables take their columns from what is loaded; samples get new names by ALTER TABLE t RENAME SAMPLE 'a' TO 'b'",
+    ),
     ("BEGIN", "every statement is a transaction of its own"),
     ("START", "every statement is a transaction of its own"),
     ("COMMIT", "every statement is a transaction of its own"),

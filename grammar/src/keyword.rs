@@ -3,6 +3,7 @@
 /// Words that a shell completes and that an error may suggest, in upper case.
 pub const KEYWORDS: &[&str] = &[
     "ALL",
+    "ALLELES",
     "ANALYZE",
     "AND",
     "ANTI",
@@ -59,6 +60,7 @@ pub const KEYWORDS: &[&str] = &[
     "INTO",
     "IS",
     "JOIN",
+    "KEEP",
     "KILL",
     "LAST",
     "LATERAL",

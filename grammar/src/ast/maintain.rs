@@ -1,4 +1,4 @@
-//! Statements about history, erasure and archives, and the moments of the history.
+//! Statements about history, erasure, samples and archives, and the moments of the history.
 
 use super::{Name, Text};
 use crate::span::At;
@@ -49,6 +49,17 @@ pub enum MaintainKind {
     },
     /// `UNARCHIVE TABLE t`
     Unarchive(TableOrSource),
+    /// `DROP SAMPLE 'a', 'b' FROM t KEEP ALLELES`
+    DropSamples {
+        /// The samples.
+        samples: Vec<Text>,
+        /// Their table.
+        table: Name,
+        /// Whether the alleles stay that only these samples have.
+        keeps_alleles: bool,
+    },
+    /// `ALTER TABLE t RENAME SAMPLE 'a' TO 'b', 'c' TO 'd'`
+    RenameSamples(Name, Vec<[Text; 2]>),
 }
 
 /// `TABLE t`, or `SOURCE 'a.bam' FROM t`.

@@ -323,6 +323,8 @@ pub enum TableKind {
     File(Text),
     /// `reads AS OF VERSION 12`: a table or view as it was.
     AsOf(Name, super::Moment),
+    /// `t SAMPLES (SELECT …)`: a table without an alias, and the query of its samples.
+    OfSamples(Box<TableFactor>, Box<Query>),
 }
 
 /// The name that a table goes by.

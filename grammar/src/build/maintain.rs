@@ -12,6 +12,7 @@ impl Build<'_> {
     pub(super) fn maintain(&self, node: &Node<'_>) -> Result<Maintain> {
         let kids = node.clone().into_inner();
         let mut values = self.values_of(node)?.into_iter();
+        let table = kids.clone().find(|kid| kid.as_rule() == Rule::name).map(|name| self.name(name));
         let kind = match (node.as_rule(), self.table_or_source(node)?, values.next()) {
             (Rule::vacuum, ..) => MaintainKind::Vacuum,
             (Rule::undrop, Some(what), _) => MaintainKind::Undrop(what),
@@ -29,6 +30,14 @@ impl Build<'_> {
                 MaintainKind::Archive { what, target, after: values.next() }
             }
             (Rule::unarchive, Some(what), _) => MaintainKind::Unarchive(what),
+            (Rule::drop_sample, _, Some(first)) if let Some(table) = table => {
+                let samples = std::iter::once(first).chain(values).collect();
+                MaintainKind::DropSamples { samples, table, keeps_alleles: has(&kids, Rule::kw_keep) }
+            }
+            (Rule::rename_sample, _, Some(first)) if let Some(table) = table => {
+                let names: Vec<Text> = std::iter::once(first).chain(values).collect();
+                MaintainKind::RenameSamples(table, names.as_chunks().0.to_vec())
+            }
             _ => return self.confused(node),
         };
         Ok(Maintain { kind, at: self.at(node) })

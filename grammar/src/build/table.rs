@@ -70,6 +70,21 @@ impl Build<'_> {
                     kind =
                         kid.into_inner().next().map(|text| self.text(&text)).transpose()?.map(TableKind::File)
                 }
+                Rule::sample_list
+                    if let Some(query) =
+                        kid.clone().into_inner().find(|kid| kid.as_rule() == Rule::query) =>
+                {
+                    let (lateral, query) = (std::mem::take(&mut lateral), Box::new(self.query(query)?));
+                    let table = kind.map(|kind| TableFactor {
+                        lateral,
+                        kind,
+                        samples: Vec::new(),
+                        alias: None,
+                        sample: None,
+                        at,
+                    });
+                    kind = table.map(|table| TableKind::OfSamples(Box::new(table), query));
+                }
                 Rule::sample_list => {
                     let texts = kid.into_inner().filter(|kid| !kid.as_rule().is_keyword());
                     samples = texts.map(|text| self.text(&text)).collect::<Result<_>>()?;

@@ -31,6 +31,18 @@ impl Display for Maintain {
                 after.iter().try_for_each(|age| write!(f, " AFTER {age}"))
             }
             MaintainKind::Unarchive(what) => write!(f, "UNARCHIVE {what}"),
+            MaintainKind::DropSamples { samples, table, keeps_alleles } => {
+                let samples = samples.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+                write!(
+                    f,
+                    "DROP SAMPLE {samples} FROM {table}{}",
+                    if *keeps_alleles { " KEEP ALLELES" } else { "" }
+                )
+            }
+            MaintainKind::RenameSamples(table, pairs) => {
+                let pairs: Vec<_> = pairs.iter().map(|[old, new]| format!("{old} TO {new}")).collect();
+                write!(f, "ALTER TABLE {table} RENAME SAMPLE {}", pairs.join(", "))
+            }
         }
     }
 }

@@ -269,6 +269,7 @@ impl Display for TableFactor {
                 parenthesised(f, arrays)?;
                 f.write_str(ordinality(*on))?;
             }
+            TableKind::OfSamples(table, query) => write!(f, "{table} SAMPLES ({query})")?,
             TableKind::Nested(table) => write!(f, "({table})")?,
             TableKind::File(file) => write!(f, "'{}'", file.value.replace('\'', "''"))?,
         }
