@@ -71,11 +71,11 @@ pub struct Written {
     pub index: Option<Beside>,
 }
 
-/// Returns the header of a source with the name that its sample was given when it was loaded.
+/// Returns the header of a source with the names that its samples were given.
 pub fn named_header<'a>(kind: TableKind, source: &SourceSummary, header: &'a [u8]) -> Cow<'a, [u8]> {
     let is_of_all = |sample| source.read_groups.iter().all(|group| group.sample.as_ref() == Some(sample));
     match (kind, source.samples.as_slice()) {
-        (TableKind::Variants, [_]) => with_sample_of_calls(header, &source.samples),
+        (TableKind::Variants, [_, ..]) => with_sample_of_calls(header, &source.samples),
         (TableKind::Alignments, [sample]) if is_of_all(sample) => with_sample_of_reads(header, sample),
         _ => header.into(),
     }

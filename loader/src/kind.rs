@@ -40,6 +40,8 @@ pub(crate) struct BlockForm {
     pub(crate) samples: usize,
     pub(crate) config: BlockConfig,
     pub(crate) selection: Selection,
+    /// Whether a node of the previous release may have to read them.
+    pub(crate) is_held_back: bool,
 }
 
 /// Makes blocks of records, on a thread of its own.
@@ -131,7 +133,8 @@ impl Encoder for VariantBlockBuilder {
     type Head = LineHead;
 
     fn new(form: &BlockForm) -> Self {
-        Self::with_selection((variant::TEXTS, form.samples), form.selection.clone())
+        let builder = Self::with_selection((variant::TEXTS, form.samples), form.selection.clone());
+        if form.is_held_back { builder.without_packing() } else { builder }
     }
 
     fn push(&mut self, line: &Line<'_>, ordinal: u64) -> Result<(), LayoutError> {
@@ -139,7 +142,9 @@ impl Encoder for VariantBlockBuilder {
         Self::push(self, (line.contig, line.start, line.end), ordinal, &texts.all())?;
         texts.info().for_each(|(id, value)| self.info(id, value));
         self.format(texts.format(), texts.format_ids());
-        texts.each_call(|sample, field, value| self.call(sample, field, value));
+        if !self.all_calls(texts.calls()) {
+            texts.each_call(|sample, field, value| self.call(sample, field, value));
+        }
         Ok(())
     }
 

@@ -1,6 +1,7 @@
 //! A load, from the first byte of a file to the moment at which its records are visible.
 
 mod of_query;
+mod replacement;
 
 use std::{
     marker::PhantomData,
@@ -41,6 +42,7 @@ use crate::{
     target::Target,
 };
 pub use of_query::{QueryRecords, RecordsFile, load_records};
+pub(crate) use replacement::replace_sources;
 
 /// Loads a file into a table: all of it at once, or nothing.
 ///
@@ -256,8 +258,9 @@ impl<'a, K: Kind> Job<'a, K> {
         let names = own_names(&header.contigs, &named, &contigs.ids);
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
         let Reservation { table, source, .. } = reservation;
+        let is_held_back = K::TABLE != TableKind::Alignments && crate::upgrade::is_held_back_now(storage)?;
         let (storage, line_ends) = (storage.clone(), OnceLock::new());
-        let target = Target { file, format, samples, storage, table, source, entry, line_ends };
+        let target = Target { file, format, samples, storage, table, source, entry, is_held_back, line_ends };
         let kind = PhantomData;
         Ok((
             Self { input, wish, header, named, target, reservation, contigs, cancel, reporter, kind },
@@ -376,7 +379,7 @@ impl<'a, K: Kind> Job<'a, K> {
             match batch {
                 Some(batch) if !intake.is_in_order(&batch) => Err(Stop::OutOfOrder),
                 None => {
-                    self.target.note_line_ends(intake.line_ends())?;
+                    self.target.note_line_ends(intake.line_ends());
                     Ok(None)
                 }
                 batch => Ok(batch),
@@ -404,7 +407,7 @@ impl<'a, K: Kind> Job<'a, K> {
             Ok(batch)
         };
         let mut sorted = sort::sort(&mut next, (&sort_config, &pool), self.cancel)?;
-        self.target.note_line_ends(intake.line_ends())?;
+        self.target.note_line_ends(intake.line_ends());
         let content = intake.finish();
         let mut merged = 0;
         let mut next = || {

@@ -25,17 +25,18 @@ pub(crate) struct Target {
     pub(crate) table: TableId,
     pub(crate) source: SourceId,
     pub(crate) entry: SourceEntry,
+    /// Whether a node of the previous release may have to read the source.
+    pub(crate) is_held_back: bool,
     /// Set when the last record is read.
     pub(crate) line_ends: OnceLock<LineEnds>,
 }
 
 impl Target {
     /// Keeps the line endings of the file, unless a node of the previous release would have to read them.
-    pub(crate) fn note_line_ends(&self, line_ends: LineEnds) -> Result<(), crate::LoadError> {
-        if line_ends.to_bytes().is_empty() || !crate::upgrade::is_held_back_now(&self.storage)? {
+    pub(crate) fn note_line_ends(&self, line_ends: LineEnds) {
+        if !self.is_held_back {
             self.line_ends.get_or_init(|| line_ends);
         }
-        Ok(())
     }
 
     /// Returns the stored form of the source's entry.
@@ -45,6 +46,7 @@ impl Target {
 
     /// Returns the form of the blocks that are stored, with all of their columns.
     pub(crate) fn form(&self, config: BlockConfig) -> BlockForm {
-        BlockForm { format: self.format, samples: self.samples, config, selection: Selection::default() }
+        let Self { format, samples, is_held_back, .. } = *self;
+        BlockForm { format, samples, config, selection: Selection::default(), is_held_back }
     }
 }

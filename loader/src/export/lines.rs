@@ -12,7 +12,7 @@ use genomdb_formats::{
 use genomdb_genome::{
     Contigs, Line, LineHead, Lines,
     feature::{FeatureFormat, FeatureTexts},
-    variant::Section,
+    variant::{Calls, Section},
 };
 use genomdb_layout::{
     block::{BlockReader, Column, Field, NamedColumn, RowRanges, SampleParts},
@@ -174,18 +174,23 @@ fn variants(
     let name = contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
     let fields = Fields::read((block, rows), &fixed, samples)?;
     let mut text = Vec::new();
-    for row in 0..rows.len() {
+    for (row, index) in rows.iter().enumerate() {
         // A place before the first base is NULL.
         let (start, end) = if starts.is_valid(row) { (starts.value(row), ends.value(row)) } else { (-1, 0) };
         text.clear();
+        let texts = fixed.each_ref().map(|texts| text_of(texts, row));
+        let is_packed = matches!(texts, [.., b"GT", b""]);
         put_variant(
             name.as_bytes(),
             start,
-            &fixed.each_ref().map(|texts| text_of(texts, row)),
+            &texts,
             |id| fields.info(id, row).to_vec(),
-            (samples, |sample, id: &[u8]| fields.call(id, sample, row).to_vec()),
+            (if is_packed { 0 } else { samples }, |sample, id: &[u8]| fields.call(id, sample, row)),
             &mut text,
         );
+        if is_packed {
+            Calls::of(block.calls(samples)?.value(index)).put_columns(&mut text);
+        }
         lines.push(&Line { contig, start, end, text: &text });
     }
     Ok(())
@@ -195,7 +200,7 @@ fn variants(
 struct Fields {
     info: HashMap<Vec<u8>, StringArray>,
     /// The values of each part of the samples.
-    format: HashMap<Vec<u8>, Vec<StringArray>>,
+    format: Vec<(Vec<u8>, Vec<StringArray>)>,
     parts: SampleParts,
 }
 
@@ -209,7 +214,7 @@ impl Fields {
         samples: usize,
     ) -> Result<Self, LoadError> {
         let parts = SampleParts::new(samples);
-        let mut fields = Self { info: HashMap::new(), format: HashMap::new(), parts };
+        let mut fields = Self { info: HashMap::new(), format: Vec::new(), parts };
         let [info, format] = Self::KEYS.map(|place| fixed.get(place));
         let column = |section, id: &[u8]| NamedColumn::of(section, &String::from_utf8_lossy(id));
         for row in 0..rows.len() {
@@ -220,9 +225,11 @@ impl Fields {
                     fields.info.insert(id.to_vec(), texts);
                 }
             }
-            let keys = format.map_or(&b""[..], |texts| text_of(texts, row));
+            // Genotypes without other fields are written from their packed form.
+            let keys =
+                format.map(|texts| text_of(texts, row)).filter(|keys| *keys != b"GT").unwrap_or_default();
             for id in keys.split(|&byte| byte == b':').filter(|id| !id.is_empty()) {
-                if !fields.format.contains_key(id) {
+                if !fields.format.iter().any(|(known, _)| known == id) {
                     let column = column(Section::Format, id);
                     let read = |part: usize| {
                         let width = parts.samples(part).len();
@@ -231,7 +238,7 @@ impl Fields {
                         block.texts(Column::Named(NamedColumn { part: part as u16, ..column }), &calls)
                     };
                     let texts = (0..parts.count()).map(read).collect::<Result<_, _>>()?;
-                    fields.format.insert(id.to_vec(), texts);
+                    fields.format.push((id.to_vec(), texts));
                 }
             }
         }
@@ -244,7 +251,7 @@ impl Fields {
 
     fn call(&self, id: &[u8], sample: usize, row: usize) -> &[u8] {
         let (part, place) = self.parts.of(sample);
-        let texts = self.format.get(id).and_then(|parts| parts.get(part));
+        let texts = self.format.iter().find(|(known, _)| known == id).and_then(|(_, parts)| parts.get(part));
         texts.map_or(b"", |texts| text_of(texts, row * self.parts.samples(part).len() + place))
     }
 }

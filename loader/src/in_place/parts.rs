@@ -273,5 +273,5 @@ pub(super) fn wrong_field(
 /// Returns the form of the blocks of a file.
 fn form(file: &DataFile, selection: Selection) -> BlockForm {
     let (format, samples) = (file.format, file.header.samples.len());
-    BlockForm { format, samples, config: file.wish.config.block, selection }
+    BlockForm { format, samples, config: file.wish.config.block, selection, is_held_back: false }
 }
