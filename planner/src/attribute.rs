@@ -52,6 +52,18 @@ pub(crate) fn plan_access(
             let function = ScalarUDF::from(FirstValue(Signature::any(2, Volatility::Immutable)));
             PlannerResult::Planned(function.call(vec![access.expr, lit(name.clone())]))
         }
+        // DataFusion takes no field of a value that it has looked up by a column.
+        GetFieldAccess::ListIndex { key }
+            if key.as_literal().is_none()
+                && access
+                    .expr
+                    .get_type(schema)
+                    .is_ok_and(|known| crate::functions::calls_of(&known).is_some()) =>
+        {
+            use datafusion::functions_nested::expr_fn::{array_element, map_extract};
+            let key = datafusion::logical_expr::cast(Expr::clone(key), DataType::Utf8);
+            PlannerResult::Planned(array_element(map_extract(access.expr, key), lit(1)))
+        }
         _ => PlannerResult::Original(access),
     }
 }

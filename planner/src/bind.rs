@@ -9,6 +9,7 @@ mod calls;
 mod column_case;
 mod fields;
 mod numbers;
+mod planned;
 mod string_agg;
 mod twins;
 
@@ -17,7 +18,7 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
-pub(crate) use annotation::{is_annotated, with_picked_samples};
+pub(crate) use annotation::{MERGED, is_annotated, stepped, with_step};
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{Column, DFSchema, Result, ScalarValue, plan_err},
@@ -31,6 +32,7 @@ use datafusion::{
 };
 use genomdb_grammar::Span;
 use parking_lot::Mutex;
+pub(crate) use planned::samples_in;
 pub(crate) use twins::{name_of_conversion, without_marks};
 
 use crate::{
@@ -66,6 +68,8 @@ pub(crate) enum Site {
     Cast,
     /// The `cigar` of a table, followed by its `start`, `end` and `attributes`, which stand in for that of features.
     Cigar,
+    /// The column `info` of a call of `consequences`, followed by its other arguments.
+    Consequences,
     /// An unquoted column name, followed by its spellings in other case; `written` is the one of the query.
     Column { written: Option<usize> },
 }
@@ -109,6 +113,11 @@ struct State {
     samples: HashMap<Column, String>,
     /// Aggregates and window functions by their printed names.
     calls: HashMap<String, Vec<Expr>>,
+    /// The functions and the rows that the lowered query names by their numbers.
+    functions: Vec<Arc<ScalarUDF>>,
+    rows: Vec<arrow::array::RecordBatch>,
+    /// The samples of each function that keeps some, by its name.
+    picks: HashMap<String, crate::genotypes::SampleSet>,
 }
 
 impl Binder {
@@ -168,6 +177,10 @@ impl Binder {
             }
             Site::Cast => self.distinguish_cast(&mut expr),
             Site::Cigar => expr = calls::cigar_of(expr, arguments.collect(), schema)?,
+            Site::Consequences => {
+                let metadata = self.metadata(&expr, schema);
+                expr = crate::consequences::call(expr, &Vec::from_iter(arguments), metadata, schema)?;
+            }
             Site::Column { written } => {
                 let others: Vec<Expr> = arguments.collect();
                 self.check_case(&expr, written.and_then(|index| others.get(index)), schema, span)?;

@@ -14,7 +14,7 @@ use genomdb_genome::variant::{Number, Section};
 use genomdb_layout::catalog::TableKind;
 pub use stored::stored_metadata;
 
-use crate::{ContigNames, field_numbers::FieldNumbers};
+use crate::{ContigNames, field_numbers::FieldNumbers, genotypes::SampleSet};
 
 /// The metadata of each column of a table or a result.
 pub type TableMetadata = Arc<[Option<ColumnMetadata>]>;
@@ -116,12 +116,20 @@ impl ColumnMetadata {
     }
 
     /// Returns the metadata of the same column with only some samples.
-    pub(crate) fn with_samples(self, wanted: &BTreeSet<&str>) -> Self {
+    pub(crate) fn with_samples(self, wanted: &SampleSet) -> Self {
         let kept = |names: &Vec<String>| -> Vec<String> {
-            names.iter().filter(|name| wanted.contains(name.as_str())).cloned().collect()
+            names.iter().filter(|name| wanted.has(name)).cloned().collect()
         };
         let samples =
             self.samples.map(|sources| sources.iter().map(kept).filter(|names| !names.is_empty()).collect());
         Self { samples, ..self }
+    }
+
+    /// Returns the metadata of the same column when every row has all samples.
+    pub(crate) fn merged(self) -> Self {
+        let mut known = std::collections::HashSet::new();
+        let all = self.samples.iter().flat_map(|sources| sources.iter().flatten());
+        let all: Vec<String> = all.filter(|name| known.insert(*name)).cloned().collect();
+        Self { samples: self.samples.is_some().then(|| [all].into()), ..self }
     }
 }

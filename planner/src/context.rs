@@ -39,7 +39,7 @@ use crate::{
     lower::{KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan},
     modifiers,
     operators::Operators,
-    pattern, pick_samples, result_names, split_fields,
+    pattern, result_names, split_fields,
     table_functions::BoundTableFunctions,
     table_sample::Sampling,
     tag_views,
@@ -104,6 +104,15 @@ pub trait Tables {
             Definitions::Known(FieldNumbers::from_headers(headers.iter().map(|header| ("", header)), section))
         };
         Ok(ColumnMetadata::by_name(&table.schema(), None, samples, numbers))
+    }
+
+    /// Returns the rows of a subquery that planning needs, such as the names after SAMPLES; it may block.
+    ///
+    /// # Errors
+    ///
+    /// If the query fails, or none can be run here.
+    fn rows(&self, _: LogicalPlan) -> Result<arrow::array::RecordBatch> {
+        plan_err!("a query of samples cannot be run here")
     }
 
     /// Names every table and view.
@@ -265,7 +274,7 @@ impl Context<'_> {
     fn inner_function(&self, name: &str) -> Option<Arc<ScalarUDF>> {
         bind::function(name)
             .or_else(|| pattern::function(name))
-            .or_else(|| pick_samples::function(name))
+            .or_else(|| self.binder.function_named(name))
             .or_else(|| split_fields::function(name))
             .or_else(|| left_aligned::function(name, || self.tables.references()))
     }
@@ -318,6 +327,19 @@ impl KnownTables for Context<'_> {
     fn columns(&self, query: sql::Query) -> Result<Vec<ScopeColumn>> {
         let statement = sql::Statement::Query(Box::new(query));
         Ok(ScopeColumn::of(self.sql_to_rel().sql_statement_to_plan(statement)?.schema(), &self.binder))
+    }
+
+    fn rows(&self, query: sql::Query) -> Result<arrow::array::RecordBatch> {
+        let mut statement = sql::Statement::Query(Box::new(query));
+        keep_digits(&mut statement);
+        modifiers::check(&mut statement, self)?;
+        let plan = tag_views::resolve(self.sql_to_rel().sql_statement_to_plan(statement)?)?;
+        if !plan.get_parameter_names()?.is_empty() {
+            return plan_err!(
+                "a query of samples or of a pedigree is run while its statement is planned, and takes no parameters"
+            );
+        }
+        self.tables.rows(self.binder.finish(plan)?)
     }
 
     fn binder(&self) -> &Binder {

@@ -11,9 +11,9 @@ use std::{
 };
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray, Int64Array, RecordBatch, RecordBatchOptions, UInt32Array},
+    array::{Array, ArrayRef, AsArray, Int64Array, MapArray, RecordBatch, RecordBatchOptions, UInt32Array},
     buffer::BooleanBuffer,
-    compute::{prep_null_mask_filter, take},
+    compute::{cast, prep_null_mask_filter, take},
     datatypes::{DataType, Field, FieldRef, Schema, SchemaRef},
 };
 use datafusion::{
@@ -28,25 +28,27 @@ use datafusion::{
         ColumnarValue, Expr, ExprSchemable, ExpressionPlacement, LogicalPlan, ScalarFunctionArgs, ScalarUDF,
         ScalarUDFImpl, Signature, Volatility,
         execution_props::ExecutionProps,
-        expr::{HigherOrderFunction, Lambda, ScalarFunction},
+        expr::{HigherOrderFunction, Lambda},
         expr_rewriter::NamePreserver,
         lit,
         physical_planning_context::PhysicalPlanningContext,
-        utils::merge_schema,
+        utils::{conjunction, merge_schema, split_conjunction},
     },
     optimizer::AnalyzerRule,
     physical_expr::{PhysicalExpr, create_physical_expr},
 };
 
 use crate::{
-    functions::{SampleFunction, calls_of},
+    expressions::subquery_of,
+    functions::{MASK_CALLS, SampleFunction, calls_of},
+    genotypes::MaskCalls,
     guard::{can_fail, guard_condition},
 };
 
 /// The function that counts the samples whose calls pass one condition.
 ///
 /// Its first argument are the genotypes; the others are values of the variant that the condition compares.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct CountSamples {
     /// The function's name with the condition, as EXPLAIN shows it.
     name: String,
@@ -57,6 +59,8 @@ pub struct CountSamples {
     reads_names: bool,
     can_fail: bool,
     condition: Arc<dyn PhysicalExpr>,
+    /// The condition before it was planned, and the types of the values of the variant.
+    logical: (Expr, Vec<DataType>),
 }
 
 impl CountSamples {
@@ -67,6 +71,58 @@ impl CountSamples {
 
     pub(crate) const fn can_fail(&self) -> bool {
         self.can_fail
+    }
+
+    /// Whether the condition may be evaluated earlier, and for other variants, than the query says.
+    pub(crate) fn can_move(&self) -> bool {
+        !self.can_fail && self.signature.volatility != Volatility::Volatile
+    }
+
+    /// Returns the condition as EXPLAIN shows it.
+    pub(crate) fn text(&self) -> String {
+        self.condition.to_string()
+    }
+
+    /// Divides the condition into its terms that read only GT, and the others, if it has such; `None` without the first.
+    pub(crate) fn split(&self) -> Result<Option<(Self, Option<Self>)>> {
+        let is_of_genotype =
+            |term: &&Expr| term.column_refs().into_iter().eq([&Column::new(Some(CALL), "GT")]);
+        let (own, others): (Vec<_>, Vec<_>) =
+            split_conjunction(&self.logical.0).into_iter().partition(is_of_genotype);
+        let part = |terms: Vec<&Expr>, outer: &[DataType]| {
+            conjunction(terms.into_iter().cloned())
+                .map(|terms| Self::new(terms, self.fields(), outer.to_vec()))
+                .transpose()
+        };
+        let (own, others) = (part(own, &[])?, part(others, &self.logical.1)?);
+        let can_split =
+            self.can_move() || others.is_none() && self.signature.volatility != Volatility::Volatile;
+        Ok(own.filter(|_| can_split).map(|own| (own, others)))
+    }
+
+    /// Tells which calls pass the condition, from the first call of `genotypes` to their last.
+    pub(crate) fn passed_in(&self, genotypes: &MapArray, outer: &[ArrayRef]) -> Result<BooleanBuffer> {
+        let offsets = genotypes.offsets();
+        let entries =
+            genotypes.entries().slice(offsets.first() as usize, (offsets.last() - offsets.first()) as usize);
+        let mut columns = Vec::with_capacity(self.columns.fields().len());
+        for field in self.fields() {
+            let call = entries.column(1).as_struct_opt();
+            let Some(values) = call.and_then(|call| call.column_by_name(field.name())) else {
+                return exec_err!("genotypes have no field {}", field.name());
+            };
+            columns.push(Arc::clone(values));
+        }
+        let variants = (0_u32..).zip(offsets.lengths());
+        let variants = variants.flat_map(|(variant, length)| std::iter::repeat_n(variant, length));
+        let variants = if outer.is_empty() { UInt32Array::new_null(0) } else { variants.collect() };
+        for values in outer {
+            columns.push(take(values, &variants, None)?);
+        }
+        if self.reads_names {
+            columns.push(cast(entries.column(0), &DataType::Utf8)?);
+        }
+        self.passed(columns, entries.len())
     }
 
     /// Whether the condition reads the names of the samples.
@@ -134,28 +190,8 @@ impl ScalarUDFImpl for CountSamples {
         let arrays = args.args.iter().map(|argument| argument.to_array(rows)).collect::<Result<Vec<_>>>()?;
         let Some((genotypes, outer)) = arrays.split_first() else { return exec_err!("no genotypes") };
         let Some(genotypes) = genotypes.as_map_opt() else { return exec_err!("genotypes must be a map") };
-        let lengths: Vec<usize> = (0..rows).map(|variant| genotypes.value_length(variant) as usize).collect();
-        let entries = genotypes.entries().slice(genotypes.offsets().first() as usize, lengths.iter().sum());
-        let mut columns = Vec::with_capacity(self.columns.fields().len());
-        for field in self.fields() {
-            let call = entries.column(1).as_struct_opt();
-            let Some(values) = call.and_then(|call| call.column_by_name(field.name())) else {
-                return exec_err!("genotypes have no field {}", field.name());
-            };
-            columns.push(Arc::clone(values));
-        }
-        let variants = (0_u32..).zip(&lengths);
-        let variants = variants.flat_map(|(variant, &length)| std::iter::repeat_n(variant, length));
-        let variants = if outer.is_empty() { UInt32Array::new_null(0) } else { variants.collect() };
-        for values in outer {
-            columns.push(take(values, &variants, None)?);
-        }
-        if self.reads_names {
-            columns.push(Arc::clone(entries.column(0)));
-        }
-        let passed = self.passed(columns, entries.len())?;
-        let mut start = 0;
-        let counts = lengths.iter().map(|&length| {
+        let (passed, mut start) = (self.passed_in(genotypes, outer)?, 0);
+        let counts = genotypes.offsets().lengths().map(|length| {
             let of_variant = passed.slice(start, length);
             start += length;
             of_variant.count_set_bits() as i64
@@ -216,106 +252,119 @@ fn function(expr: &Expr) -> Option<(&'static str, &Expr, &Lambda)> {
 fn counted(function: &str, genotypes: &Expr, condition: &Lambda, schema: &DFSchema) -> Result<Expr> {
     let Lambda { params, body } = condition.clone();
     let body = if function == "all_samples" { Box::new(Expr::IsNotTrue(body)) } else { body };
-    let condition = Lambda { params, body };
-    let count = count(genotypes, condition, schema)?;
+    let parameter = |expr: &Expr| match expr {
+        Expr::LambdaVariable(variable) => params.iter().position(|name| *name == variable.name),
+        _ => None,
+    };
+    let (condition, outer) = CountSamples::of(&genotypes.get_type(schema)?, *body, schema, &parameter)?;
+    let arguments = std::iter::once(genotypes.clone()).chain(outer).collect();
     Ok(match function {
-        "any_sample" => count.gt(lit(0_i64)),
-        "all_samples" => count.eq(lit(0_i64)),
-        _ => count,
+        MASK_CALLS => ScalarUDF::from(MaskCalls::new(condition)).call(arguments),
+        "any_sample" => ScalarUDF::from(condition).call(arguments).gt(lit(0_i64)),
+        "all_samples" => ScalarUDF::from(condition).call(arguments).eq(lit(0_i64)),
+        _ => ScalarUDF::from(condition).call(arguments),
     })
-}
-
-/// The columns of a condition, as they are found in it.
-#[derive(Default)]
-struct Columns {
-    fields: Vec<FieldRef>,
-    /// Columns of the variant, and their types.
-    outer: Vec<(Expr, DataType)>,
-    reads_names: bool,
 }
 
 /// The tables that tell apart the columns of a condition.
 const CALL: &str = "call";
 const VARIANT: &str = "variant";
+const SAMPLE: &str = "sample";
 
-/// Makes a [`CountSamples`] of a condition.
-fn count(genotypes: &Expr, condition: Lambda, schema: &DFSchema) -> Result<Expr> {
-    let data_type = genotypes.get_type(schema)?;
-    let Some(DataType::Struct(known)) = calls_of(&data_type).map(|call| call.data_type()) else {
-        return plan_err!("genotypes must be a map of calls");
-    };
-    let mut columns = Columns::default();
-    let is_volatile = condition.body.is_volatile();
-    let body = condition.body.transform_down(|expr| {
-        let parameter = |expr: &Expr, place: usize| match expr {
-            Expr::LambdaVariable(variable) => condition.params.get(place) == Some(&variable.name),
-            _ => false,
+impl CountSamples {
+    /// As [`CountSamples::of`], for a condition that has the sample and the call as the columns of these `names`.
+    pub(crate) fn of_columns(
+        genotypes: &DataType,
+        condition: Expr,
+        schema: &DFSchema,
+        names: [&str; 2],
+    ) -> Result<(Self, Vec<Expr>)> {
+        Self::of(genotypes, condition, schema, &|expr| {
+            names.iter().position(|name| expr.try_as_col().is_some_and(|column| column.name == *name))
+        })
+    }
+
+    /// Plans a condition; also returns the values of the variant that it reads. `parameter` returns 0 for the expression
+    /// that is the sample, and 1 for the call.
+    fn of(
+        genotypes: &DataType,
+        condition: Expr,
+        schema: &DFSchema,
+        parameter: &dyn Fn(&Expr) -> Option<usize>,
+    ) -> Result<(Self, Vec<Expr>)> {
+        let Some(DataType::Struct(known)) = calls_of(genotypes).map(|call| call.data_type()) else {
+            return plan_err!("genotypes must be a map of calls");
         };
-        let found = match &expr {
-            Expr::ScalarFunction(call) if call.func.name() == "get_field" => match call.args.as_slice() {
-                [base, Expr::Literal(name, _), path @ ..] if parameter(base, 1) => {
-                    let name = name.try_as_str().flatten().unwrap_or_default();
-                    let Some((_, field)) = known.find(name) else {
-                        return plan_err!("no loaded file has a FORMAT field {name}");
-                    };
-                    if !columns.fields.contains(field) {
-                        columns.fields.push(Arc::clone(field));
+        let mut outer: Vec<Expr> = Vec::new();
+        let condition = condition.transform_down(|expr| {
+            let found = match (&expr, parameter(&expr)) {
+                (Expr::ScalarFunction(call), _) if call.func.name() == "get_field" => {
+                    match call.args.as_slice() {
+                        [base, Expr::Literal(name, _), path @ ..] if parameter(base) == Some(1) => {
+                            let name = name.try_as_str().flatten().unwrap_or_default();
+                            if known.find(name).is_none() {
+                                return plan_err!("no loaded file has a FORMAT field {name}");
+                            }
+                            path.iter().fold(Expr::Column(Column::new(Some(CALL), name)), |field, name| {
+                                match name {
+                                    Expr::Literal(name, _) => get_field(field, name.to_string()),
+                                    _ => field,
+                                }
+                            })
+                        }
+                        _ => return Ok(Transformed::no(expr)),
                     }
-                    let field = Expr::Column(Column::new(Some(CALL), name));
-                    path.iter().fold(field, |field, name| match name {
-                        Expr::Literal(name, _) => get_field(field, name.to_string()),
-                        _ => field,
-                    })
+                }
+                (Expr::Column(_), Some(0)) => datafusion::logical_expr::cast(
+                    Column::new_unqualified(SAMPLE).into(),
+                    expr.get_type(schema)?,
+                ),
+                (_, Some(0)) => Column::new_unqualified(SAMPLE).into(),
+                (_, Some(_)) => {
+                    return plan_err!("a condition on samples must refer to FORMAT fields, such as GT");
+                }
+                (Expr::Column(_) | Expr::OuterReferenceColumn(..), _) => {
+                    let place = outer.iter().position(|known| *known == expr).unwrap_or(outer.len());
+                    outer.extend((place == outer.len()).then(|| expr.clone()));
+                    Expr::Column(Column::new(Some(VARIANT), place.to_string()))
+                }
+                _ if subquery_of(&expr).is_some() => {
+                    return plan_err!(
+                        "the only subquery that a condition on samples can have is `sample IN (SELECT …)`"
+                    );
                 }
                 _ => return Ok(Transformed::no(expr)),
-            },
-            _ if parameter(&expr, 0) => {
-                columns.reads_names = true;
-                Expr::Column(Column::new_unqualified("sample"))
-            }
-            _ if parameter(&expr, 1) => {
-                return plan_err!("a condition on samples must refer to FORMAT fields, such as GT");
-            }
-            Expr::Column(_) | Expr::OuterReferenceColumn(..) => {
-                let place = columns.outer.iter().position(|(known, _)| *known == expr);
-                let place = place.unwrap_or(columns.outer.len());
-                if place == columns.outer.len() {
-                    columns.outer.push((expr.clone(), expr.get_type(schema)?));
-                }
-                Expr::Column(Column::new(Some(VARIANT), place.to_string()))
-            }
-            _ => return Ok(Transformed::no(expr)),
-        };
-        Ok(Transformed::new(found, true, TreeNodeRecursion::Jump))
-    })?;
-    let function = columns.function(&body.data, is_volatile)?;
-    let arguments = std::iter::once(genotypes.clone()).chain(columns.outer.into_iter().map(|(expr, _)| expr));
-    Ok(Expr::ScalarFunction(ScalarFunction::new_udf(Arc::new(function), arguments.collect())))
-}
+            };
+            Ok(Transformed::new(found, true, TreeNodeRecursion::Jump))
+        })?;
+        let types = outer.iter().map(|expr| expr.get_type(schema)).collect::<Result<_>>()?;
+        Ok((Self::new(condition.data, known, types)?, outer))
+    }
 
-impl Columns {
-    fn function(&self, condition: &Expr, is_volatile: bool) -> Result<ScalarUDF> {
-        let table = |name: &str| Some(TableReference::bare(name));
-        let fields = self.fields.iter().map(|field| (table(CALL), Arc::clone(field)));
-        let outer = self.outer.iter().enumerate().map(|(place, (_, data_type))| {
-            (table(VARIANT), Arc::new(Field::new(place.to_string(), data_type.clone(), true)))
-        });
-        let names = self.reads_names.then(|| (None, Arc::new(Field::new("sample", DataType::Utf8, false))));
-        let all = fields.chain(outer).chain(names).collect();
+    /// Plans a condition on some of the `known` fields of a call, on values of the variant, and on the sample.
+    fn new(logical: Expr, known: &[FieldRef], outer: Vec<DataType>) -> Result<Self> {
+        let (table, read) = (|name: &str| Some(TableReference::bare(name)), logical.column_refs());
+        let fields = known.iter().filter(|field| read.contains(&Column::new(Some(CALL), field.name())));
+        let mut all: Vec<_> = fields.map(|field| (table(CALL), Arc::clone(field))).collect();
+        let (fields, reads_names) = (all.len(), read.contains(&Column::new_unqualified(SAMPLE)));
+        let values =
+            outer.iter().enumerate().map(|(place, known)| Field::new(place.to_string(), known.clone(), true));
+        all.extend(values.map(|field| (table(VARIANT), Arc::new(field))));
+        all.extend(reads_names.then(|| (None, Arc::new(Field::new(SAMPLE, DataType::Utf8, false)))));
         let schema = DFSchema::new_with_metadata(all, HashMap::new())?;
         let (properties, context) = (ExecutionProps::new(), PhysicalPlanningContext::default());
-        let can_fail = can_fail(condition, &schema);
-        let condition = guard_condition(condition.clone(), &schema)?;
+        let condition = guard_condition(logical.clone(), &schema)?;
         let condition = create_physical_expr(&condition, &schema, &properties, &context)?;
-        let volatility = if is_volatile { Volatility::Volatile } else { Volatility::Immutable };
-        Ok(ScalarUDF::new_from_impl(CountSamples {
+        let volatility = if logical.is_volatile() { Volatility::Volatile } else { Volatility::Immutable };
+        Ok(Self {
             name: format!("count_samples[{condition}]"),
             signature: Signature::variadic_any(volatility),
             columns: Arc::new(Schema::clone(schema.as_arrow())),
-            fields: self.fields.len(),
-            reads_names: self.reads_names,
-            can_fail,
+            fields,
+            reads_names,
+            can_fail: can_fail(&logical, &schema),
             condition,
-        }))
+            logical: (logical, outer),
+        })
     }
 }

@@ -3,7 +3,7 @@
 use std::{ops::ControlFlow, sync::Arc};
 
 use datafusion::{
-    common::{DFSchema, DFSchemaRef, Result, tree_node::Transformed},
+    common::{Column, DFSchema, DFSchemaRef, Result, plan_datafusion_err, tree_node::Transformed},
     logical_expr::{
         Expr, LogicalPlan, Operator, Subquery, expr_rewriter::NamePreserver, utils::merge_schema,
     },
@@ -39,6 +39,13 @@ pub(crate) fn input_schema(node: &LogicalPlan) -> Result<DFSchemaRef> {
         (_, [input]) => Arc::clone(input.schema()),
         (_, inputs) => Arc::new(merge_schema(inputs)),
     })
+}
+
+/// Returns the first column of a name.
+pub(crate) fn column_named(plan: &LogicalPlan, name: &str) -> Result<Expr> {
+    let index = plan.schema().inner().index_of(name);
+    let index = index.map_err(|_| plan_datafusion_err!("the rows have no column `{name}`"))?;
+    Ok(Column::from(plan.schema().qualified_field(index)).into())
 }
 
 pub(crate) const fn is_ordering(operator: Operator) -> bool {

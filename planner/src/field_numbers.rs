@@ -73,6 +73,14 @@ impl FieldNumbers {
         self.0.get(field)
     }
 
+    /// Returns the fields that a source defines by the alleles.
+    pub(crate) fn by_alleles(&self) -> Vec<(String, Number)> {
+        let of = |number: &FieldNumber| {
+            number.first.or_else(|| number.exceptions.values().find_map(|number| *number))
+        };
+        self.0.iter().filter_map(|(field, number)| Some((field.clone(), of(number)?))).collect()
+    }
+
     pub(crate) fn depend_on_source(&self) -> bool {
         self.0.values().any(|number| !number.exceptions.is_empty())
     }

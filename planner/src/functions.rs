@@ -7,10 +7,12 @@ mod blocks;
 mod call;
 mod cigar;
 mod contig;
+mod exact_tests;
 mod feature_blocks;
 mod flag;
 mod genotype;
 mod genotype_class;
+mod genotype_counts;
 mod identity;
 mod interval;
 mod list;
@@ -33,6 +35,7 @@ use datafusion::{
     logical_expr::{Expr, ScalarUDF, expr::ScalarFunction},
 };
 
+use crate::genotypes::{counts_type, packed_type};
 use call::Arguments;
 
 pub(crate) use call::{Call, Knowledge};
@@ -41,11 +44,11 @@ pub(crate) use contig::NO_ORDER;
 pub use contig::PLACE_OF_CONTIG;
 pub(crate) use feature_blocks::FEATURE_CIGAR;
 pub use flag::{FlagTest, flag_test};
-pub(crate) use genotype::calls_of;
 pub use genotype::counts_alleles;
+pub(crate) use genotype::{calls_of, has_genotypes, reads_codes};
 pub use interval::parse_region;
 pub use samples::sample_functions;
-pub(crate) use samples::{SampleFunction, takes_condition};
+pub(crate) use samples::{MASK_CALLS, SampleFunction, takes_condition};
 pub use sequence::reverse_complement;
 
 /// One query function: its names, parameters and purpose, with an example.
@@ -143,6 +146,8 @@ pub enum Parameter {
     Attributes,
     /// The name of an attribute or a contig.
     Name,
+    /// A number of things.
+    Count,
 }
 
 impl Parameter {
@@ -175,6 +180,7 @@ impl Parameter {
             Self::Condition => "condition",
             Self::Attributes => "attributes",
             Self::Name => "name",
+            Self::Count => "count",
         }
     }
 
@@ -187,6 +193,7 @@ impl Parameter {
             | Self::Allele
             | Self::Start
             | Self::End
+            | Self::Count
             | Self::Pos => "BIGINT",
             Self::Genotypes | Self::Attributes => "MAP",
             Self::Read => "TABLE",
@@ -237,9 +244,13 @@ impl Parameter {
             | Self::Ref
             | Self::OneAlt
             | Self::Reference => text.then_some(DataType::Utf8),
-            Self::Position | Self::Bases | Self::Allele | Self::Start | Self::End | Self::Pos => {
-                integer.then_some(DataType::Int64)
-            }
+            Self::Position
+            | Self::Bases
+            | Self::Allele
+            | Self::Start
+            | Self::End
+            | Self::Pos
+            | Self::Count => integer.then_some(DataType::Int64),
             // The lowering put the columns of the read in its place.
             Self::Read => None,
             Self::Tags(_) => matches!(given, DataType::Struct(_)).then(|| given.clone()),
@@ -254,7 +265,8 @@ impl Parameter {
             }
             // Conditions are planned, not computed.
             Self::Condition => None,
-            Self::Genotypes => genotype::has_genotypes(given).then(|| given.clone()),
+            Self::Genotypes => (has_genotypes(given) || *given == packed_type() || *given == counts_type())
+                .then(|| given.clone()),
         }
     }
 }
@@ -282,7 +294,7 @@ impl Function {
 
 /// Returns every function, sorted by name.
 pub fn all() -> Vec<&'static Function> {
-    let mut all: Vec<_> = scalar().chain(samples::FUNCTIONS).collect();
+    let mut all: Vec<_> = scalar().chain(&*samples::FUNCTIONS).collect();
     all.sort_by_key(|function| function.name);
     all
 }
@@ -304,6 +316,8 @@ fn scalar() -> impl Iterator<Item = &'static Function> {
         contig::FUNCTIONS,
         genotype::FUNCTIONS,
         genotype_class::FUNCTIONS,
+        &*genotype_counts::FUNCTIONS,
+        exact_tests::FUNCTIONS,
         quality::FUNCTIONS,
         sequence::FUNCTIONS,
         &sequence::FUNCTIONS_OF_LISTS,

@@ -99,6 +99,12 @@ pub fn can_fail(expr: &Expr, schema: &DFSchema) -> bool {
                 || function.is::<AsNumber>()
                 || function.downcast_ref::<Checked>().is_some_and(Checked::multiplies)
                 || function.downcast_ref::<crate::CountSamples>().is_some_and(crate::CountSamples::can_fail)
+                || function
+                    .downcast_ref::<crate::genotypes::MaskCalls>()
+                    .is_some_and(|mask| mask.condition().can_fail())
+                || function
+                    .downcast_ref::<crate::genotypes::CountGenotypes>()
+                    .is_some_and(|count| count.0.can_fail())
         }
         _ => false,
     };

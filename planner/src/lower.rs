@@ -68,6 +68,7 @@ mod predicate;
 mod query;
 mod records;
 mod region;
+mod sample_list;
 mod samples;
 mod scope;
 mod select;

@@ -2,7 +2,7 @@
 //!
 //! A scan that finds the function around its column reads only the calls of these samples.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{
     array::{Array, AsArray, BooleanArray, MapArray, StructArray},
@@ -17,24 +17,35 @@ use datafusion::{
     },
 };
 
-/// The function's name; no user sees it.
-pub(crate) const PICK_SAMPLES: &str = "pick_samples";
+use crate::genotypes::SampleSet;
 
-/// The function `pick_samples(genotypes, 'a', 'b')`.
+/// The function that keeps the genotypes of some samples.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub struct PickSamples {
+    name: String,
     signature: Signature,
+    samples: SampleSet,
 }
 
-/// Returns the function, if `name` is its name.
-pub(crate) fn function(name: &str) -> Option<Arc<ScalarUDF>> {
-    let signature = || Signature::variadic_any(Volatility::Immutable);
-    (name == PICK_SAMPLES).then(|| Arc::new(ScalarUDF::new_from_impl(PickSamples { signature: signature() })))
+impl PickSamples {
+    pub(crate) fn function(samples: SampleSet) -> ScalarUDF {
+        Self {
+            name: format!("pick_samples[{samples}]"),
+            signature: Signature::any(1, Volatility::Immutable),
+            samples,
+        }
+        .into()
+    }
+
+    /// Returns the samples that are kept.
+    pub const fn samples(&self) -> &SampleSet {
+        &self.samples
+    }
 }
 
 impl ScalarUDFImpl for PickSamples {
     fn name(&self) -> &str {
-        PICK_SAMPLES
+        &self.name
     }
 
     fn signature(&self) -> &Signature {
@@ -50,26 +61,19 @@ impl ScalarUDFImpl for PickSamples {
 
     fn return_field_from_args(&self, args: ReturnFieldArgs<'_>) -> Result<FieldRef> {
         let Some(genotypes) = args.arg_fields.first() else { return plan_err!("no genotypes") };
-        let field = Field::new(PICK_SAMPLES, self.return_type(&[genotypes.data_type().clone()])?, true);
-        let names: Vec<&str> =
-            args.scalar_arguments.iter().filter_map(|name| name.as_ref()?.try_as_str()?).collect();
-        Ok(Arc::new(field.with_metadata(crate::bind::with_picked_samples(genotypes, &names))))
+        let field = Field::new(&self.name, self.return_type(&[genotypes.data_type().clone()])?, true);
+        Ok(Arc::new(field.with_metadata(crate::bind::with_step(genotypes, &self.name))))
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let Some((genotypes, names)) = args.args.split_first() else { return exec_err!("no genotypes") };
+        let Some(genotypes) = args.args.first() else { return exec_err!("no genotypes") };
         let genotypes = genotypes.to_array(args.number_rows)?;
         let Some(genotypes) = genotypes.as_map_opt() else { return exec_err!("genotypes must be a map") };
-        let name = |name: &ColumnarValue| match name {
-            ColumnarValue::Scalar(name) => name.try_as_str().flatten().map(str::to_owned),
-            ColumnarValue::Array(_) => None,
-        };
-        let names: BTreeSet<String> = names.iter().filter_map(name).collect();
         let keys = cast(genotypes.keys(), &DataType::Utf8)?;
         let is_picked: BooleanArray = keys
             .as_string::<i32>()
             .iter()
-            .map(|name| Some(name.is_some_and(|name| names.contains(name))))
+            .map(|name| Some(name.is_some_and(|name| self.samples.has(name))))
             .collect();
         let picked = |bounds: &[i32]| match bounds {
             &[start, end] => is_picked.slice(start as usize, (end - start) as usize).true_count(),

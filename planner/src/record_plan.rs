@@ -3,6 +3,7 @@
 //! The query is planned as any other, so the file has its rows. Then the source and the line of each row are carried
 //! from the scan to the result, where that changes no row. They give the file its header and the spelling of values.
 
+mod calls;
 mod lineage;
 
 use std::{
@@ -27,8 +28,11 @@ use genomdb_genome::{
     schema::{ROW_LINE, ROW_SOURCE},
 };
 
-use crate::{Bound, ColumnMetadata, TableMetadata, TableName};
+use crate::{Bound, ColumnMetadata, TableMetadata, TableName, genotypes::MaskCalls};
 use lineage::{Carrier, ROW_RECORD, Trace};
+
+use crate::expressions::column_named as column;
+pub(crate) use lineage::shown;
 
 /// The column whose values divide the rows among files.
 pub const PARTITION: &str = "__partition";
@@ -54,6 +58,8 @@ pub struct RecordPlan {
     pub selected: [Option<BTreeSet<String>>; 2],
     /// By table, the columns that show one of its INFO fields, each with the ID of that field.
     pub info_fields: BTreeMap<TableName, Vec<(String, String)>>,
+    /// Whether the variants are put together from rows of single calls.
+    pub is_of_calls: bool,
     /// The plan with the carried columns.
     carrying: LogicalPlan,
     metadata: TableMetadata,
@@ -85,8 +91,9 @@ impl RecordPlan {
         let Bound { plan: query, metadata, .. } = bound;
         let (tables, unchanged, info_fields) = Default::default();
         let carrying = query.clone();
+        let (selected, is_of_calls) = ([None, None], false);
         let mut plan =
-            Self { query, tables, unchanged, selected: [None, None], info_fields, carrying, metadata };
+            Self { query, tables, unchanged, selected, info_fields, is_of_calls, carrying, metadata };
         let schema = Arc::clone(plan.query.schema().inner());
         for (column, field) in schema.fields().iter().enumerate() {
             if let Some((scan, id)) = lineage::info_field(&plan.query, column)
@@ -114,6 +121,41 @@ impl RecordPlan {
         Ok(plan)
     }
 
+    /// As [`RecordPlan::new`] for a file of variants, whose query may have a row for each call.
+    ///
+    /// # Errors
+    ///
+    /// If such rows have a column that calls do not have.
+    pub fn of_variants(
+        mut bound: Bound,
+        for_file: &dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
+    ) -> Result<Self> {
+        let is_of_calls = calls::group_calls(&mut bound)?;
+        Ok(Self { is_of_calls, ..Self::new(bound, for_file)? })
+    }
+
+    /// Whether calls were taken out, so that the counts in INFO are not theirs any more.
+    pub fn lacks_calls(&self) -> bool {
+        let masks = |expr: &Expr| {
+            expr.exists(|expr| {
+                Ok(matches!(expr, Expr::ScalarFunction(call) if call.func.inner().is::<MaskCalls>()))
+            })
+        };
+        let has_mask =
+            |node: &LogicalPlan| Ok(node.expressions().iter().any(|expr| masks(expr).unwrap_or(false)));
+        self.is_of_calls
+            || (self.changes("genotypes")
+                && !self.is_cohort()
+                && self.query.exists(has_mask).unwrap_or(false))
+    }
+
+    /// Whether the rows are unchanged sites of one `cohort(…)`.
+    pub fn is_cohort(&self) -> bool {
+        let columns = self.schema().fields().iter().enumerate();
+        let paths = columns.map(|(column, field)| lineage::path_to_cohort(&self.query, column, field.name()));
+        paths.collect::<Option<BTreeSet<_>>>().is_some_and(|paths| paths.len() == 1)
+    }
+
     /// Returns the columns of the query.
     pub fn schema(&self) -> &SchemaRef {
         self.query.schema().inner()
@@ -124,11 +166,10 @@ impl RecordPlan {
         self.schema().index_of(name).is_ok() && !self.unchanged.contains(name)
     }
 
-    /// Whether the rows are unchanged records of one table, in no order of the query's own.
+    /// Whether the rows are unchanged records of one table or cohort, in no order of the query's own.
     pub fn is_selection(&self) -> bool {
         let is_ordered = self.query.exists(|node| Ok(matches!(node, LogicalPlan::Sort(_))));
-        self.tables.len() == 1
-            && self.unchanged.len() == self.schema().fields().len()
+        (self.is_cohort() || (self.tables.len() == 1 && self.unchanged.len() == self.schema().fields().len()))
             && is_ordered.is_ok_and(|is_ordered| !is_ordered)
     }
 
@@ -185,13 +226,6 @@ impl RecordPlan {
         keys.push(position.sort(true, true));
         Ok(keys)
     }
-}
-
-/// Returns the first column of a name.
-fn column(plan: &LogicalPlan, name: &str) -> Result<Expr> {
-    let index = plan.schema().inner().index_of(name);
-    let index = index.map_err(|_| plan_datafusion_err!("the rows have no column `{name}`"))?;
-    Ok(Column::from(plan.schema().qualified_field(index)).into())
 }
 
 /// Returns the plan of those rows of a query whose column `source` has a value.

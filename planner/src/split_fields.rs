@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use arrow::{
     array::{
-        Array, ArrayRef, AsArray, Int64Array, ListArray, MapArray, StringArray, StructArray, UInt32Array,
+        Array, ArrayRef, AsArray, Int64Array, LargeBinaryArray, ListArray, MapArray, StringArray,
+        StructArray, UInt32Array,
     },
     buffer::OffsetBuffer,
     compute::{cast, take},
@@ -13,12 +14,21 @@ use arrow::{
 use datafusion::{
     common::{Result, exec_err, plan_err},
     logical_expr::{
-        ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
+        ColumnarValue, Expr, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
+        Volatility, lit,
     },
 };
-use genomdb_genome::schema::variant::field_id;
+use genomdb_genome::{
+    schema::variant::field_id,
+    variant::{Calls, put_renumbered},
+};
 
-use crate::{Warning, WarningCode, Warnings, field_numbers::FieldNumbers, functions::calls_of};
+use crate::{
+    Warning, WarningCode, Warnings,
+    field_numbers::FieldNumbers,
+    functions::calls_of,
+    genotypes::{PackedArray, packed_type},
+};
 
 /// The function's name; no user sees it.
 pub(crate) const SPLIT_FIELDS: &str = "split_fields";
@@ -116,6 +126,11 @@ impl ScalarUDFImpl for SplitFields {
             genotypes if calls_of(genotypes).is_some() => {
                 Arc::new(split_genotypes(fields.as_map(), &alleles, &numbers)?)
             }
+            DataType::LargeBinary => Arc::new(split_packed(fields.as_binary(), &alleles)),
+            packed if *packed == packed_type() => {
+                let packed = PackedArray::of(&fields)?;
+                PackedArray { calls: split_packed(&packed.calls, &alleles), ..packed }.into_array(true)?
+            }
             DataType::Struct(_) => Arc::new(split_struct(fields.as_struct(), &alleles, &numbers)?),
             _ => fields,
         };
@@ -208,27 +223,33 @@ fn split_lists(lists: &ListArray, alleles: &Alleles, name: &str, numbers: &Numbe
     )?)
 }
 
-/// Writes genotypes for one allele, which is then the first; any other but the reference's counts as the reference's, as
+/// Appends a genotype for one allele, which is then the first; any other but the reference's counts as the reference's, as
 /// in `bcftools norm`.
+fn put_split(text: &[u8], alleles: Option<(usize, usize)>, out: &mut Vec<u8>) {
+    match alleles {
+        Some((kept, 2..)) => put_renumbered(text, |allele| Some(usize::from(allele == kept)), out),
+        _ => out.extend_from_slice(text),
+    }
+}
+
 fn split_calls(texts: &StringArray, alleles: &Alleles) -> StringArray {
     let split = texts.iter().enumerate().map(|(row, text)| {
-        let (text, Some((kept, _))) = (text?, alleles.row(row)) else { return text.map(str::to_owned) };
-        let mut written = String::with_capacity(text.len());
-        let mut rest = text;
-        while !rest.is_empty() {
-            let end = rest.find(['/', '|']).unwrap_or(rest.len());
-            let (allele, behind) = rest.split_at(end);
-            written.push_str(match allele.parse::<usize>() {
-                Ok(number) if number == kept => "1",
-                Ok(_) => "0",
-                Err(_) => allele,
-            });
-            let separator = usize::from(!behind.is_empty());
-            let (separator, behind) = behind.split_at(separator);
-            written.push_str(separator);
-            rest = behind;
-        }
-        Some(written)
+        let mut written = Vec::new();
+        put_split(text?.as_bytes(), alleles.row(row), &mut written);
+        String::from_utf8(written).ok()
     });
     split.collect()
+}
+
+fn split_packed(calls: &LargeBinaryArray, alleles: &Alleles) -> LargeBinaryArray {
+    PackedArray::rows(calls.len(), |row, out| {
+        Calls::of(calls.value(row)).put_rewritten(|text, out| put_split(text, alleles.row(row), out), out);
+        calls.is_valid(row)
+    })
+}
+
+/// Returns the expression that splits packed genotypes.
+pub(crate) fn of_packed(packed: Expr, allele: Expr, alleles: Expr) -> Expr {
+    let signature = Signature::variadic_any(Volatility::Immutable);
+    ScalarUDF::from(SplitFields { signature }).call(vec![packed, allele, alleles, lit("")])
 }

@@ -3,7 +3,9 @@
 //! One list, which the planner calls and the reference page prints. Each function checks its arguments, and puts an
 //! [`IntervalNode`] over the rows of its tables; the executor does the work.
 
+mod analysis;
 mod arguments;
+mod cohort;
 mod contigs;
 mod list;
 mod nearest;
@@ -11,10 +13,15 @@ mod node;
 mod operation;
 mod places;
 mod relation;
+mod statistics;
+mod trios;
+mod variants;
 
 use datafusion::{common::Result, logical_expr::LogicalPlan};
 
+pub use analysis::{ALLELE_COUNTS, Analysis, COUNTED, CohortOptions, FieldDefinitions, Trio, TrioTest};
 use arguments::Arguments;
+pub use cohort::with_cohort_filters;
 pub(crate) use contigs::contigs_of;
 pub use node::IntervalNode;
 pub use operation::{
@@ -67,6 +74,17 @@ pub enum ParameterKind {
     Text,
     /// One of these words.
     Word(&'static [&'static str]),
+    /// Any number.
+    Fraction,
+    /// A small table, which is read while the query is planned.
+    Rows,
+}
+
+impl TableFunction {
+    /// Whether the function works on the genotypes of its first table, so that SAMPLES selects among these.
+    pub(crate) fn reads_genotypes(&self) -> bool {
+        list::OF_GENOTYPES.contains(&self.name)
+    }
 }
 
 /// Returns every table function, sorted by name.

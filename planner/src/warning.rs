@@ -55,6 +55,8 @@ pub enum WarningCode {
     ColumnCase,
     /// A file cannot hold a column or a row of its query.
     NotWritten,
+    /// A cohort takes samples without a record for no-calls, and the query did not say so.
+    AbsentCalls,
 }
 
 impl WarningCode {
@@ -76,6 +78,7 @@ impl WarningCode {
         (Self::ZeroIndex, "zero_index"),
         (Self::ColumnCase, "column_case"),
         (Self::NotWritten, "not_written"),
+        (Self::AbsentCalls, "absent_calls"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.

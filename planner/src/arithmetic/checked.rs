@@ -25,7 +25,7 @@ pub(crate) struct Checked {
 }
 
 impl Checked {
-    pub(super) fn call(operators: Vec<Operator>, operands: Vec<Expr>) -> Expr {
+    pub(crate) fn call(operators: Vec<Operator>, operands: Vec<Expr>) -> Expr {
         let name = format!("checked[{}]", operators.iter().map(Operator::to_string).collect::<String>());
         let signature = Signature::user_defined(Volatility::Immutable);
         ScalarUDF::from(Self { operators, name, signature }).call(operands)

@@ -4,10 +4,11 @@
 
 use std::{any::Any, borrow::Cow, collections::BTreeSet, sync::Arc};
 
-use arrow::datatypes::{Field, FieldRef, Metadata, Schema, SchemaRef};
+use arrow::datatypes::{DataType, Field, FieldRef, Metadata, Schema, SchemaRef};
 use datafusion::{
     common::{
         Constraints, DFSchema, DFSchemaRef, DataFusionError, Result, SchemaError,
+        metadata::FieldMetadata,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
     logical_expr::{Expr, ExprSchemable, LogicalPlan, MaterializedCtePlan, TableSource, expr::Placeholder},
@@ -16,7 +17,7 @@ use datafusion::{
 use super::{Binder, Findings};
 use crate::{ColumnMetadata, FileCall, TableMetadata, attribute, expressions::input_schema};
 
-/// The key of an annotation. Its value names a column of a table; each further line lists the samples of a SAMPLES.
+/// The key of an annotation. Its value names a column of a table; each further line is a step that changed its samples.
 const KEY: &str = "genomdb.annotation";
 
 /// Functions that return one of their arguments, with the field metadata of the first.
@@ -52,10 +53,19 @@ pub(crate) fn is_annotated(field: &Field) -> bool {
     field.metadata().contains_key(KEY) || field.metadata().contains_key(attribute::KEY)
 }
 
-/// Returns the field metadata of genotypes of which only some samples are kept.
-pub(crate) fn with_picked_samples(genotypes: &Field, samples: &[&str]) -> Metadata {
-    let annotation = genotypes.metadata().get(KEY);
-    annotation.map(|column| (KEY, format!("{column}\n{}", samples.join("\t")))).into_iter().collect()
+/// The step after which every row has all samples.
+pub(crate) const MERGED: &str = "merged";
+
+/// Returns the field metadata of genotypes after a step: [`MERGED`], or the function of a SAMPLES.
+pub(crate) fn with_step(genotypes: &Field, step: &str) -> Metadata {
+    genotypes.metadata().get(KEY).map(|column| (KEY, format!("{column}\n{step}"))).into_iter().collect()
+}
+
+/// Returns a column of genotypes with the metadata that it has after a step.
+pub(crate) fn stepped(genotypes: Expr, schema: &DFSchema, step: &str) -> Result<Expr> {
+    let (_, field) = genotypes.to_field(schema)?;
+    let metadata = Field::clone(&field).with_metadata(with_step(&field, step));
+    Ok(genotypes.alias_with_metadata(field.name(), Some(FieldMetadata::from(&metadata))))
 }
 
 impl Binder {
@@ -90,13 +100,26 @@ impl Binder {
 
     pub(crate) fn metadata_of_field(&self, field: &Field) -> Option<ColumnMetadata> {
         let annotation = field.metadata().get(KEY)?;
-        let mut lines = annotation.split('\n');
-        let name = lines.next()?;
-        let (_, column) = self.state.lock().columns.iter().find(|(known, _)| known == name)?.clone();
-        if self.known.mixed.contains(annotation) {
-            return Some(ColumnMetadata { samples: None, is_complete: false, ..column });
+        let column = self.metadata_of_annotation(annotation)?;
+        Some(match self.known.mixed.contains(annotation) {
+            true => ColumnMetadata { samples: None, is_complete: false, ..column },
+            false => column,
+        })
+    }
+
+    fn metadata_of_annotation(&self, annotation: &str) -> Option<ColumnMetadata> {
+        if let Some((_, known)) = self.state.lock().columns.iter().find(|(known, _)| known == annotation) {
+            return Some(known.clone());
         }
-        Some(lines.fold(column, |column, samples| column.with_samples(&samples.split('\t').collect())))
+        let (before, step) = annotation.rsplit_once('\n')?;
+        let column = self.metadata_of_field(
+            &Field::new("", DataType::Null, true).with_metadata(Metadata::from_iter([(KEY, before)])),
+        )?;
+        let state = &mut self.state.lock();
+        let column =
+            if step == MERGED { column.merged() } else { column.with_samples(state.picks.get(step)?) };
+        state.columns.push((annotation.to_owned(), column.clone()));
+        Some(column)
     }
 
     /// Returns the metadata of all columns of that name in the tables that the query has named so far.
@@ -216,6 +239,12 @@ fn plain_expr(mut expr: Expr) -> Transformed<Expr> {
             if is_annotated(field) =>
         {
             *field = plain_field(field);
+            Transformed::yes(expr)
+        }
+        Expr::Alias(alias)
+            if alias.metadata.as_ref().is_some_and(|metadata| metadata.inner().contains_key(KEY)) =>
+        {
+            alias.metadata = None;
             Transformed::yes(expr)
         }
         _ => Transformed::no(expr),

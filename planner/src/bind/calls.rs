@@ -131,7 +131,7 @@ impl Binder {
                     })?;
                 }
                 // A sum over rows, and the search for any sample, cover all sources.
-                if is_aggregated || name == "any_sample" {
+                if is_aggregated || matches!(name, "any_sample" | functions::MASK_CALLS) {
                     Ok(())
                 } else {
                     self.check_cohort(name, &metadata, span)

@@ -1,6 +1,6 @@
 //! Warnings about the samples, VCF fields and attributes that a query names.
 
-use std::collections::BTreeSet;
+use std::collections::HashSet;
 
 use arrow::datatypes::DataType;
 use datafusion::{
@@ -19,8 +19,7 @@ use crate::{
     expressions::{compared_strings, is_ordering, string_literal},
 };
 
-const CALLS_HINT: &str =
-    "query the table's _calls with GROUP BY chrom, pos, ref, alt, or load one merged VCF";
+const CALLS_HINT: &str = "cohort(table) has one row for each site, with all samples";
 
 impl Binder {
     /// Checks each step of a path such as `genotypes['kid'].AD[2]`.
@@ -95,11 +94,11 @@ impl Binder {
             return Ok(true);
         };
         let known = || sources.iter().flatten().map(String::as_str);
-        let mut unknown: BTreeSet<&str> = names.iter().copied().collect();
+        let mut unknown: HashSet<&str> = names.iter().copied().collect();
         for name in known() {
             unknown.remove(name);
         }
-        let Some(name) = unknown.first() else { return Ok(true) };
+        let Some(name) = unknown.iter().min() else { return Ok(true) };
         let hint = match suggest(name, known()) {
             Some(near) => format!("did you mean `{near}`?"),
             None => "SHOW SAMPLES FROM table lists the samples".to_owned(),
@@ -126,7 +125,7 @@ impl Binder {
     }
 
     /// Warns that a function of all samples sees those of one source in each row.
-    pub(super) fn check_cohort(
+    pub(crate) fn check_cohort(
         &self,
         function: &str,
         metadata: &ColumnMetadata,

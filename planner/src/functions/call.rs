@@ -15,8 +15,7 @@ use datafusion::{
     common::{Result, ScalarValue, exec_err, plan_err},
     functions::core::expr_fn::{get_field, named_struct},
     logical_expr::{
-        ColumnarValue, Expr, ExpressionPlacement, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
-        Volatility,
+        ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
         expr::ScalarFunction,
         lit,
         simplify::{ExprSimplifyResult, SimplifyContext},
@@ -24,7 +23,7 @@ use datafusion::{
 };
 use genomdb_genome::Region;
 
-use super::{Function, Parameter, counts_alleles, forms_with_types, parse_region};
+use super::{Function, Parameter, forms_with_types, parse_region};
 use crate::{ContigNames, References, Warnings, contig_match::Aliases, type_name};
 
 /// Facts that a function needs of the table whose rows it looks at.
@@ -231,19 +230,6 @@ impl ScalarUDFImpl for Call {
                     given.join(", ")
                 )
             }
-        }
-    }
-
-    /// A scan counts alleles without the genotypes, so that calls which count them belong there.
-    fn placement(&self, args: &[ExpressionPlacement]) -> ExpressionPlacement {
-        let is_plain = |arg: &ExpressionPlacement| {
-            matches!(arg, ExpressionPlacement::Column | ExpressionPlacement::Literal)
-        };
-        // Only a function that is NULL for NULL may move below an outer join.
-        if counts_alleles(self.function.name) && args.iter().all(is_plain) {
-            ExpressionPlacement::MoveTowardsLeafNodes
-        } else {
-            ExpressionPlacement::KeepInPlace
         }
     }
 

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array, AsArray, Float64Array, Int64Array, MapArray, StringArray},
-    datatypes::{DataType, FieldRef, Int64Type},
+    array::{Array, AsArray, Float64Array, Int64Array},
+    datatypes::{DataType, FieldRef},
 };
-use datafusion::common::{Result, exec_err};
-use genomdb_genome::variant::alleles;
+use datafusion::common::Result;
+use genomdb_genome::variant::{Calls, alleles};
 
-use super::{Arguments, Function, Parameter};
+use super::{Arguments, Function, Parameter, exact_tests, genotype_counts};
+use crate::genotypes::counts_of;
 
 const FORMS: &[&[Parameter]] = &[&[Parameter::Genotypes], &[Parameter::Genotypes, Parameter::Allele]];
 
@@ -28,7 +29,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         purpose: "Counts how often an allele is called, in all samples (AC of VCF) or in one genotype: 1 is the first of `alt`, 0 is `ref`; without a number, all of `alt`.",
         example: ("allele_count(MAP {'a': {GT: '0|1'}, 'b': {GT: '1|2'}}, 1)", "2"),
         evaluate: |arguments| {
-            let counts = counts(arguments)?.into_iter().map(|(wanted, _)| wanted);
+            let counts = counts(arguments)?.into_iter().map(|counts| Some(counts?.0));
             Ok(Arc::new(counts.collect::<Int64Array>()))
         },
     },
@@ -42,8 +43,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
                   `allele_count` counts them; NULL if none is called.",
         example: ("allele_frequency(MAP {'a': {GT: '0|1'}, 'b': {GT: '0|0'}})", "0.25"),
         evaluate: |arguments| {
-            let share =
-                |(wanted, all): (Option<i64>, i64)| Some(wanted? as f64 / all as f64).filter(|_| all > 0);
+            let share = |counts: Option<(i64, i64)>| {
+                counts.filter(|(_, all)| *all > 0).map(|(own, all)| own as f64 / all as f64)
+            };
             Ok(Arc::new(counts(arguments)?.into_iter().map(share).collect::<Float64Array>()))
         },
     },
@@ -56,69 +58,50 @@ pub(super) const FUNCTIONS: &[Function] = &[
         purpose: "Counts the alleles that are called in all samples, `ref` included (AN of VCF).",
         example: ("allele_number(MAP {'a': {GT: '0|1'}, 'b': {GT: './1'}})", "3"),
         evaluate: |arguments| {
-            let counts = counts(arguments)?.into_iter().map(|(wanted, all)| wanted.map(|_| all));
+            let counts = counts(arguments)?.into_iter().map(|counts| Some(counts?.1));
             Ok(Arc::new(counts.collect::<Int64Array>()))
         },
     },
+    exact_tests::HWE,
 ];
 
-/// Returns for each row the count of the allele that is asked for, NULL if that is NULL, and the count of all.
-fn counts(arguments: &Arguments<'_>) -> Result<Vec<(Option<i64>, i64)>> {
-    let genotypes = arguments.array(0)?;
-    let wanted = if arguments.count() > 1 { Some(arguments.integers(1)?) } else { None };
-    let is_wanted = |row: usize, allele: i64| match &wanted {
-        Some(wanted) => wanted.is_valid(row).then(|| wanted.value(row) == allele),
-        None => Some(allele > 0),
-    };
-    let mut counts: Vec<(Option<i64>, i64)> =
-        (0..genotypes.len()).map(|row| (is_wanted(row, 0).map(|_| 0), 0)).collect();
-    let take = |row: usize, allele, count| {
-        if let Some((wanted, all)) = counts.get_mut(row) {
-            *all += count;
-            *wanted = wanted.zip(is_wanted(row, allele)).map(|(sum, is)| if is { sum + count } else { sum });
-        }
-    };
-    match (genotypes.as_map_opt(), genotypes.as_string_opt()) {
-        (Some(genotypes), _) => each(genotypes, take)?,
-        (None, Some(texts)) => each_of_texts(texts, take),
-        (None, None) => return exec_err!("genotypes must be a map or a string"),
-    }
-    for (row, (count, _)) in counts.iter_mut().enumerate() {
-        *count = count.filter(|_| genotypes.is_valid(row));
-    }
-    Ok(counts)
-}
-
-/// Calls `take` with the row, the number and the count of each allele of single genotypes.
-fn each_of_texts(texts: &StringArray, mut take: impl FnMut(usize, i64, i64)) {
-    for (row, text) in texts.iter().enumerate() {
-        alleles(text.unwrap_or_default().as_bytes()).for_each(|allele| take(row, allele, 1));
-    }
-}
-
-/// Calls `take` with the row, the number and the count of alleles: of genotypes by sample, or of counts by number, as
-/// a scan returns them that has counted.
-fn each(genotypes: &MapArray, mut take: impl FnMut(usize, i64, i64)) -> Result<()> {
-    let (keys, values) = (genotypes.keys(), genotypes.values());
-    let texts: Option<&StringArray> = match values.as_struct_opt() {
-        Some(fields) => fields.column_by_name("GT").and_then(|texts| texts.as_string_opt()),
-        None => None,
-    };
-    let counted = keys.as_primitive_opt::<Int64Type>().zip(values.as_primitive_opt::<Int64Type>());
-    for (row, bounds) in genotypes.offsets().windows(2).enumerate() {
-        let &[start, end] = bounds else { continue };
-        for place in start as usize..end as usize {
-            match (texts, counted) {
-                (Some(texts), _) if texts.is_valid(place) => {
-                    alleles(texts.value(place).as_bytes()).for_each(|allele| take(row, allele, 1));
-                }
-                (Some(_), _) => {}
-                (None, Some((numbers, counts))) => take(row, numbers.value(place), counts.value(place)),
-                (None, None) => return exec_err!("the genotypes have no GT field of string type"),
+/// Returns for each row the count of the allele that is asked for, and the count of all.
+fn counts(arguments: &Arguments<'_>) -> Result<Vec<Option<(i64, i64)>>> {
+    each_variant(arguments, |genotypes, wanted| {
+        let (mut own, mut all) = (0, 0);
+        for (text, count) in genotypes {
+            for allele in alleles(text) {
+                own += count * i64::from(wanted.map_or(allele > 0, |wanted| wanted == allele));
+                all += count;
             }
         }
+        Some((own, all))
+    })
+}
+
+/// Computes a value of each row's genotypes, each with its number of samples, and of the allele that is the second
+/// argument, if there is one. A row with a NULL argument has no value.
+pub(super) fn each_variant<T>(
+    arguments: &Arguments<'_>,
+    mut value: impl FnMut(&mut dyn Iterator<Item = (&[u8], i64)>, Option<i64>) -> Option<T>,
+) -> Result<Vec<Option<T>>> {
+    let genotypes = arguments.array(0)?;
+    let alleles = (arguments.count() > 1).then(|| arguments.integers(1)).transpose()?;
+    let allele = |row: usize| {
+        alleles.as_ref().map_or(Some(None), |alleles| alleles.is_valid(row).then(|| Some(alleles.value(row))))
+    };
+    if let Some(texts) = genotypes.as_string_opt::<i32>() {
+        let rows = texts.iter().enumerate();
+        return Ok(rows
+            .map(|(row, text)| value(&mut std::iter::once((text?.as_bytes(), 1)), allele(row)?))
+            .collect());
     }
-    Ok(())
+    let packed = counts_of(&genotypes)?;
+    let rows = packed.iter().enumerate().map(|(row, calls)| {
+        let found = Calls::of(calls?).genotypes().filter(|(_, count)| *count > 0);
+        value(&mut found.map(|(text, count)| (text, i64::from(count))), allele(row)?)
+    });
+    Ok(rows.collect())
 }
 
 /// Returns the calls of genotypes by sample, a struct of the fields of FORMAT; `None` for any other type.
@@ -129,7 +112,7 @@ pub(crate) fn calls_of(data_type: &DataType) -> Option<&FieldRef> {
 }
 
 /// Whether values of a type are genotypes by sample, whose field GT is text.
-pub(super) fn has_genotypes(data_type: &DataType) -> bool {
+pub(crate) fn has_genotypes(data_type: &DataType) -> bool {
     let Some(DataType::Struct(fields)) = calls_of(data_type).map(|call| call.data_type()) else {
         return false;
     };
@@ -138,5 +121,10 @@ pub(super) fn has_genotypes(data_type: &DataType) -> bool {
 
 /// Whether a function counts the alleles of genotypes, its first argument.
 pub fn counts_alleles(name: &str) -> bool {
-    FUNCTIONS.iter().any(|function| function.name == name)
+    FUNCTIONS.iter().chain(&*genotype_counts::FUNCTIONS).any(|function| function.name == name)
+}
+
+/// For a function that takes packed genotypes, returns whether it needs more than their counts.
+pub(crate) fn reads_codes(name: &str) -> Option<bool> {
+    counts_alleles(name).then_some(name == genotype_counts::CARRIERS)
 }

@@ -1,4 +1,4 @@
-//! Functions of one genotype: the field GT of a call.
+//! Functions of one genotype, the field GT of a call, and of the contigs that decide its ploidy.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use arrow::{
     datatypes::DataType,
 };
 use datafusion::common::Result;
-use genomdb_genome::variant::Genotype;
+use genomdb_genome::variant::{Genotype, Inheritance};
 
 use super::{Arguments, Function, Parameter};
 
@@ -51,6 +51,18 @@ pub(super) const FUNCTIONS: &[Function] = &[
             let genotypes = arguments.text(0)?;
             let missing = genotypes.iter().map(|text| Some(text.is_none_or(|text| of(text).missing > 0)));
             Ok(Arc::new(missing.collect::<BooleanArray>()))
+        },
+    ),
+    Function::test(
+        &[&[Parameter::Name]],
+        "is_autosome",
+        "Whether a contig is none of X, Y and MT, under any of their usual names.",
+        ("is_autosome('chrX')", "false"),
+        |arguments| {
+            let names = arguments.text(0)?;
+            Ok(Arc::new(BooleanArray::from_unary(&names, |name| {
+                Inheritance::of(name) == Inheritance::Autosomal
+            })))
         },
     ),
     Function {

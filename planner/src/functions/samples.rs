@@ -1,4 +1,5 @@
-//! Functions that look at the calls of a variant sample by sample: `any_sample`, `all_samples` and `count_samples`.
+//! Functions that look at the calls of a variant sample by sample: `any_sample`, `all_samples`, `count_samples` and
+//! `mask_calls`.
 //!
 //! Their last argument is a lambda of the sample's name and its call, which the engine plans. [`SampleRule`] then
 //! makes a [`CountSamples`] of each call of such a function.
@@ -6,7 +7,7 @@
 //! [`SampleRule`]: crate::SampleRule
 //! [`CountSamples`]: crate::CountSamples
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::{
@@ -37,26 +38,36 @@ const fn function(
     }
 }
 
-pub(super) const FUNCTIONS: &[Function] = &[
-    function(
-        "any_sample",
-        DataType::Boolean,
-        "Whether a condition holds for at least one sample of a variant; `ANY SAMPLE (…)` means the same.",
-        ("any_sample(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}}, is_het(GT))", "true"),
-    ),
-    function(
-        "all_samples",
-        DataType::Boolean,
-        "Whether a condition holds for each sample of a variant; `ALL SAMPLES (…)` means the same.",
-        ("all_samples(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}}, is_het(GT))", "false"),
-    ),
-    function(
-        "count_samples",
-        DataType::Int64,
-        "Counts the samples of a variant for which a condition holds.",
-        ("count_samples(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}}, is_het(GT))", "1"),
-    ),
-];
+pub(crate) const MASK_CALLS: &str = "mask_calls";
+
+pub(super) static FUNCTIONS: LazyLock<[Function; 4]> = LazyLock::new(|| {
+    [
+        function(
+            "any_sample",
+            DataType::Boolean,
+            "Whether a condition holds for at least one sample of a variant; `ANY SAMPLE (…)` means the same.",
+            ("any_sample(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}}, is_het(GT))", "true"),
+        ),
+        function(
+            "all_samples",
+            DataType::Boolean,
+            "Whether a condition holds for each sample of a variant; `ALL SAMPLES (…)` means the same.",
+            ("all_samples(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}}, is_het(GT))", "false"),
+        ),
+        function(
+            "count_samples",
+            DataType::Int64,
+            "Counts the samples of a variant for which a condition holds.",
+            ("count_samples(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}}, is_het(GT))", "1"),
+        ),
+        function(
+            MASK_CALLS,
+            DataType::Map(Arc::new(Field::new("entries", DataType::Null, false)), false),
+            "Returns the genotypes with a no-call of the same ploidy for each sample for which a condition holds; other fields stay.",
+            ("mask_calls(MAP {'a': {GT: '0|1', GQ: 5}}, GQ < 20)", "{a: {GT: ./., GQ: 5}}"),
+        ),
+    ]
+});
 
 /// Whether the last argument of a function is a condition on the calls of samples.
 pub(crate) fn takes_condition(name: &str) -> bool {
@@ -127,7 +138,13 @@ impl HigherOrderUDFImpl for SampleFunction {
         Ok(LambdaParametersProgress::Complete(vec![vec![name, Arc::clone(call)]]))
     }
 
-    fn return_field_from_args(&self, _: HigherOrderReturnFieldArgs<'_>) -> Result<FieldRef> {
+    fn return_field_from_args(&self, args: HigherOrderReturnFieldArgs<'_>) -> Result<FieldRef> {
+        if let (MASK_CALLS, [ValueOrLambda::Value(genotypes), ..]) = (self.function.name, args.arg_fields) {
+            if !genotype::has_genotypes(genotypes.data_type()) {
+                return plan_err!("`{MASK_CALLS}` needs genotypes with the field GT");
+            }
+            return Ok(Arc::new(Field::clone(genotypes).with_nullable(true)));
+        }
         Ok(Arc::new(Field::new(self.function.name, self.function.returns.clone(), true)))
     }
 

@@ -35,6 +35,7 @@ impl Lower<'_> {
                 Ok(sql::Expr::Exists { subquery: Box::new(self.query(query)?), negated: false })
             }
             ExprKind::Row(items) => self.row(items),
+            ExprKind::Function(call) if let Some(entries) = self.consequences(call, span)? => Ok(entries),
             ExprKind::Function(call) => match self.variants_match(call, span)? {
                 Some(condition) => Ok(condition),
                 None => self.function(call),

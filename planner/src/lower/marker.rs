@@ -31,7 +31,13 @@ impl Lower<'_> {
         self.mark_with(site, expr, Vec::new(), span)
     }
 
-    fn mark_with(&self, site: Site, expr: sql::Expr, others: Vec<sql::Expr>, span: Span) -> sql::Expr {
+    pub(super) fn mark_with(
+        &self,
+        site: Site,
+        expr: sql::Expr,
+        others: Vec<sql::Expr>,
+        span: Span,
+    ) -> sql::Expr {
         let Some(scope) = &self.scope else { return expr };
         let site = scope.binder().site(site, scope.in_statement(span));
         let site = sql::Expr::Value(sql::Value::Number(site.to_string(), false).into());

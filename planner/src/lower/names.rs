@@ -11,7 +11,7 @@ use super::{
     Lower,
     value::{FIELD_COLUMNS, has_fields},
 };
-use crate::{FileCall, table_name::name_of_file};
+use crate::{FileCall, consequences::CONSEQUENCES, table_name::name_of_file};
 
 /// The names that a query defines, folded.
 #[derive(Debug, Default)]
@@ -20,6 +20,8 @@ pub(super) struct Names {
     tables: HashSet<String>,
     /// Fields that are columns without a name of their own, in their own case: `NM` of `tags.NM`.
     fields: HashSet<String>,
+    /// The aliases of `UNNEST(consequences(…))`, whose fields keep their case.
+    consequences: HashSet<String>,
 }
 
 impl Names {
@@ -44,6 +46,11 @@ impl Names {
     /// Whether the query has a table of that name.
     pub(super) fn has_table(&self, name: &str) -> bool {
         self.tables.contains(name)
+    }
+
+    /// Whether a name stands for the entries of an annotation.
+    pub(super) fn has_consequences(&self, name: &str) -> bool {
+        self.consequences.contains(name)
     }
 
     fn column(&mut self, name: &Ident) {
@@ -97,6 +104,10 @@ impl Names {
                 self.tables.extend(name.last().map(Ident::folded))
             }
             TableKind::Query(query) => self.query(query),
+            TableKind::OfSamples(table, query) => {
+                self.factor(table);
+                self.query(query);
+            }
             TableKind::Nested(table) => self.joined(table),
             TableKind::File(file) => {
                 self.tables.insert(name_of_file(&file.value));
@@ -104,7 +115,13 @@ impl Names {
             TableKind::Function(name, arguments, _) => {
                 self.tables.extend(FileCall::of(name, arguments).map(|call| name_of_file(&call.address)));
             }
-            TableKind::Unnest(..) => {}
+            TableKind::Unnest(arrays, _) => {
+                let is_of_entries = |array: &Expr| matches!(&array.kind, ExprKind::Function(call) if call.name.parts.iter().all(|name| name.is(CONSEQUENCES)));
+                let alias = factor.alias.as_ref().filter(|_| arrays.iter().any(is_of_entries));
+                self.consequences.extend(
+                    alias.map(|alias| alias.columns.first().map_or(&alias.name, |(name, _)| name).folded()),
+                );
+            }
         }
     }
 }

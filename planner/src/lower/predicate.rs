@@ -46,6 +46,11 @@ impl Lower<'_> {
                 list: self.exprs(list)?,
                 negated: *negated,
             }),
+            ExprKind::InQuery { operand, negated, query }
+                if let Some(test) = self.sample_in(operand, query)? =>
+            {
+                Ok(not_if(*negated, test))
+            }
             ExprKind::InQuery { operand, negated, query } => Ok(sql::Expr::InSubquery {
                 expr: self.boxed(operand)?,
                 subquery: Box::new(self.query(query)?),

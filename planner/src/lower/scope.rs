@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use arrow::array::RecordBatch;
 use datafusion::{
     common::{DFSchema, DataFusionError, TableReference},
     sql::sqlparser::ast as sql,
@@ -21,6 +22,9 @@ type EngineResult<T> = std::result::Result<T, DataFusionError>;
 pub(crate) trait KnownTables {
     /// Returns the columns of a query.
     fn columns(&self, query: sql::Query) -> EngineResult<Vec<ScopeColumn>>;
+
+    /// Returns the rows of a query.
+    fn rows(&self, query: sql::Query) -> EngineResult<RecordBatch>;
 
     /// Returns the binder of the query.
     fn binder(&self) -> &Binder;
@@ -117,11 +121,26 @@ impl Lower<'_> {
         body: sql::SetExpr,
         span: Span,
     ) -> Result<Vec<ScopeColumn>> {
-        let mut query = plain_query(body);
-        for with in scope.withs.borrow().iter().rev().filter(|with| !with.cte_tables.is_empty()) {
+        scope.tables.columns(scope.within_withs(plain_query(body))).map_err(unplanned(span))
+    }
+
+    /// Runs a subquery, which may name those WITH clauses, too.
+    pub(super) fn rows_of(&self, scope: &Scope<'_>, query: sql::Query, span: Span) -> Result<RecordBatch> {
+        scope.tables.rows(scope.within_withs(query)).map_err(unplanned(span))
+    }
+}
+
+/// Returns the function that gives an error of planning its place.
+pub(super) fn unplanned(span: Span) -> impl Fn(DataFusionError) -> LowerError {
+    move |error| LowerError::Unplanned { error: error.into(), span }
+}
+
+impl Scope<'_> {
+    fn within_withs(&self, mut query: sql::Query) -> sql::Query {
+        for with in self.withs.borrow().iter().rev().filter(|with| !with.cte_tables.is_empty()) {
             query = plain_query(sql::SetExpr::Query(Box::new(query)));
             query.with = Some(with.clone());
         }
-        scope.tables.columns(query).map_err(|error| LowerError::Unplanned { error: error.into(), span })
+        query
     }
 }

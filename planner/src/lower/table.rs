@@ -80,7 +80,7 @@ impl Lower<'_> {
         let name = factor.alias.as_ref().map(|alias| &alias.name).or(own);
         self.tables.borrow_mut().extend(name.map(|name| name.folded()));
         if let (false, Some(scope)) = (factor.samples.is_empty(), &self.scope) {
-            return self.of_samples(factor, scope);
+            return self.of_listed_samples(factor, scope);
         }
         match self.records_anew(factor)? {
             Some(records) => Ok(records),
@@ -163,6 +163,7 @@ impl Lower<'_> {
                 with_ordinality: false,
                 alias,
             },
+            TableKind::OfSamples(table, query) => self.of_selected_samples((table, factor), query)?,
             TableKind::Nested(table) if !lateral => self.parenthesised(table, alias, factor)?,
             TableKind::Table(..) | TableKind::AsOf(..) | TableKind::Nested(_) | TableKind::File(_) => {
                 return Err(LowerError::unsupported(
@@ -261,7 +262,8 @@ pub(super) const fn table_named(name: sql::ObjectName) -> sql::TableFactor {
 }
 
 pub(super) fn with_alias(mut table: sql::TableFactor, name: Option<sql::TableAlias>) -> sql::TableFactor {
-    if let sql::TableFactor::Table { alias, .. } = &mut table {
+    use sql::TableFactor::{Derived, Function, Table};
+    if let Table { alias, .. } | Derived { alias, .. } | Function { alias, .. } = &mut table {
         *alias = name;
     }
     table

@@ -8,7 +8,7 @@ use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, Name, TableKind};
 use super::{Lower, LowerError, Result, query::plain_query, select::all_of, table_argument::table_of};
 use crate::{
     FileCall, WarningCode,
-    table_functions::{ParameterKind, TableFunction, find},
+    table_functions::{ParameterKind, TableFunction, TableParameter, find},
 };
 
 impl Lower<'_> {
@@ -37,8 +37,10 @@ impl Lower<'_> {
                 None => function.parameters.get(place),
             };
             match (&argument.value, parameter) {
-                (ArgumentValue::Expr(table), Some(parameter)) if parameter.kind == ParameterKind::Table => {
-                    let arg = sql::FunctionArgExpr::Expr(self.table_argument(table, parameter.name)?);
+                (ArgumentValue::Expr(table), Some(parameter))
+                    if matches!(parameter.kind, ParameterKind::Table | ParameterKind::Rows) =>
+                {
+                    let arg = sql::FunctionArgExpr::Expr(self.table_argument(table, parameter)?);
                     Ok(match &argument.name {
                         Some((name, _)) => sql::FunctionArg::Named {
                             name: self.ident(name),
@@ -81,19 +83,23 @@ impl Lower<'_> {
         })
     }
 
-    fn table_argument(&self, expr: &Expr, parameter: &str) -> Result<sql::Expr> {
+    fn table_argument(&self, expr: &Expr, parameter: &TableParameter) -> Result<sql::Expr> {
         let Some(table) = table_of(expr) else {
             return Err(LowerError::unsupported("anything but a table, a file or a query here", expr.at.0));
         };
         let query = match &table.kind {
             TableKind::Query(query) => self.query(query)?,
             // Two columns are the names and lengths of contigs.
-            TableKind::File(file) if parameter == "genome" => {
+            TableKind::File(file) if parameter.name == "genome" => {
                 let call = FileCall::of_table(&file.value).with("format", "chrom_sizes");
                 plain_query(sql::SetExpr::Select(Box::new(all_of(self.file(&call, None, file.at.0)))))
             }
             _ => plain_query(sql::SetExpr::Select(Box::new(all_of(self.factor(&table)?)))),
         };
-        Ok(sql::Expr::Subquery(Box::new(query)))
+        let Some(scope) = self.scope.as_ref().filter(|_| parameter.kind == ParameterKind::Rows) else {
+            return Ok(sql::Expr::Subquery(Box::new(query)));
+        };
+        let number = scope.binder().number_of(self.rows_of(scope, query, expr.at.0)?);
+        Ok(sql::Expr::Value(sql::Value::Number(number.to_string(), false).into()))
     }
 }

@@ -101,7 +101,8 @@ impl Lower<'_> {
         // `t.info.AF`; deeper down `info` is some field of another column.
         parts.iter().take(2).position(|part| {
             let is_known = FIELD_COLUMNS.iter().any(|name| part.is(name));
-            part.quote.is_none() && is_known && !self.names.has_table(&part.folded())
+            self.names.has_consequences(&part.folded())
+                || part.quote.is_none() && is_known && !self.names.has_table(&part.folded())
         })
     }
 

@@ -1,4 +1,4 @@
-//! `a.variant MATCHES b.variant`: records that change the sequence in the same way.
+//! Constructs that take a whole variant: `consequences(t)`, and `a.variant MATCHES b.variant` for records that change the sequence in the same way.
 //!
 //! Two such records touch, however they are written. So the interval join finds the pairs, and the function `matches`
 //! compares their alleles.
@@ -9,12 +9,37 @@ use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, ExprKind, FunctionCall
 
 use super::region::{binary, nested};
 use super::{Lower, LowerError, Result};
-use crate::bind::Site;
+use crate::{bind::Site, consequences::CONSEQUENCES};
 
 /// The columns that say how a record changes the sequence.
 const COLUMNS: [&str; 4] = ["start", "end", "ref", "alt"];
 
 impl Lower<'_> {
+    /// Lowers `consequences(t)` and `consequences(t, 'ANN')`; `None` for any other call.
+    pub(super) fn consequences(&self, call: &FunctionCall, span: Span) -> Result<Option<sql::Expr>> {
+        if !matches!(call.name.parts.as_slice(), [name] if name.is(CONSEQUENCES)) {
+            return Ok(None);
+        }
+        let mut arguments = call.arguments.iter().map(|argument| match &argument.value {
+            ArgumentValue::Expr(expr) if argument.name.is_none() => Some(expr),
+            _ => None,
+        });
+        let (Some(Some(Expr { kind: ExprKind::Column(table), .. })), field @ (None | Some(Some(_))), None) =
+            (arguments.next(), arguments.next(), arguments.next())
+        else {
+            return Err(LowerError::unsupported(
+                "`consequences` of anything but a table's name, and that of an INFO field,",
+                span,
+            ));
+        };
+        let column = |name| self.interval_column(table, name, span);
+        let others = ["ref", "alt", "source"]
+            .map(column)
+            .into_iter()
+            .chain(self.maybe(field.flatten())?.map(|field| *field));
+        Ok(Some(self.mark_with(Site::Consequences, column("info"), others.collect(), span)))
+    }
+
     /// Lowers `matches(a.variant, b.variant)`; `None` for any other call.
     pub(super) fn variants_match(&self, call: &FunctionCall, span: Span) -> Result<Option<sql::Expr>> {
         let ([name], [left, right]) = (call.name.parts.as_slice(), call.arguments.as_slice()) else {

@@ -3,10 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use datafusion::{
-    common::{
-        Column, JoinType, Result,
-        tree_node::{Transformed, TreeNode as _},
-    },
+    common::{Column, JoinType, Result},
     logical_expr::{
         Expr, LogicalPlan, LogicalPlanBuilder, Operator, Projection, TableScan, TableSource, Union,
         utils::split_conjunction,
@@ -18,7 +15,8 @@ use super::{RecordTable, column};
 use crate::{
     TableName,
     expressions::{compared_strings, string_literal},
-    table_functions::IntervalNode,
+    genotypes::with_input,
+    table_functions::{Analysis, IntervalNode, Operation},
 };
 
 /// The column with the number of a row's record in its source.
@@ -30,7 +28,7 @@ const CARRIED: [(&str, &str); 3] = [("source", ROW_SOURCE), (RECORD, ROW_RECORD)
 /// Returns the input of a node, and the column of it, that one of the node's columns shows as it is.
 ///
 /// Only nodes are known whose rows stay the same if that input gets more columns.
-fn shown(node: &LogicalPlan, column: usize) -> Option<(usize, usize)> {
+pub(crate) fn shown(node: &LogicalPlan, column: usize) -> Option<(usize, usize)> {
     match node {
         LogicalPlan::Projection(projection) => {
             let expr = projection.expr.get(column)?.clone().unalias_nested().data;
@@ -85,6 +83,22 @@ impl<'a> Trace<'a> {
 
     pub(super) fn is(&self, path: &[usize], name: &str) -> bool {
         self.path == path && self.name == name
+    }
+}
+
+/// Returns the way down to the `cohort(…)` whose column `name` a column of a result shows.
+pub(super) fn path_to_cohort(mut node: &LogicalPlan, mut column: usize, name: &str) -> Option<Vec<usize>> {
+    let mut path = Vec::new();
+    loop {
+        if let [LogicalPlan::Extension(below)] = node.inputs()[..]
+            && let Some(Operation::Genotypes(Analysis::Cohort(_))) =
+                below.node.as_any().downcast_ref().map(IntervalNode::operation)
+        {
+            return (node.schema().fields().get(column)?.name() == name).then_some(path);
+        }
+        let (input, from) = shown(node, column)?;
+        path.push(input);
+        (node, column) = (*node.inputs().get(input)?, from);
     }
 }
 
@@ -144,11 +158,7 @@ impl Carrier<'_> {
         if let LogicalPlan::Projection(projection) = node {
             return with_carried(projection.expr.clone(), below).map(Some);
         }
-        let (mut below, mut numbers) = (Some(below), 0..);
-        let node = node.clone().map_children(|old| {
-            Ok(Transformed::yes(below.take_if(|_| numbers.next() == Some(input)).unwrap_or(old)))
-        })?;
-        node.data.recompute_schema().map(Some)
+        with_input(node.clone(), input, below).map(Some)
     }
 
     fn scan(&mut self, scan: &TableScan) -> Result<Option<LogicalPlan>> {

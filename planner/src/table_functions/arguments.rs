@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::AsArray,
+    array::{AsArray, RecordBatch},
     compute::cast,
     datatypes::{DataType, Int64Type},
 };
@@ -28,7 +28,9 @@ use super::{
 };
 use crate::{
     ColumnMetadata, ContigNames,
+    bind::{Binder, samples_in},
     contig_match::{Aliases, compare_contigs},
+    genotypes::SampleSet,
     origin::table_of_expression,
 };
 
@@ -135,6 +137,8 @@ impl Arguments {
             let wanted = match parameter.kind {
                 ParameterKind::Number => "an integer".to_owned(),
                 ParameterKind::Numbers => "a list of integers such as [1, 10]".to_owned(),
+                ParameterKind::Fraction => "a number".to_owned(),
+                ParameterKind::Rows => "a table".to_owned(),
                 ParameterKind::Truth => "true or false".to_owned(),
                 ParameterKind::Word(words) => {
                     words.iter().map(|word| format!("'{word}'")).collect::<Vec<_>>().join(" or ")
@@ -148,7 +152,10 @@ impl Arguments {
         let value = simplifier.coerce(value, &DFSchema::empty()).and_then(|value| simplifier.simplify(value));
         let Ok(Expr::Literal(value, _)) = value else { return Err(wrong()) };
         let fits = match (parameter.kind, &value) {
-            (ParameterKind::Number, value) => value.data_type().is_integer() && !value.is_null(),
+            (ParameterKind::Fraction, value) => value.data_type().is_numeric() && !value.is_null(),
+            (ParameterKind::Number | ParameterKind::Rows, value) => {
+                value.data_type().is_integer() && !value.is_null()
+            }
             (ParameterKind::Numbers, ScalarValue::List(list)) => list.value_type().is_integer(),
             (ParameterKind::Truth, ScalarValue::Boolean(Some(_))) => true,
             (ParameterKind::Word(words), ScalarValue::Utf8(Some(word))) => words.contains(&word.as_str()),
@@ -195,6 +202,32 @@ impl Arguments {
             true => Ok(number),
             false => plan_err!("`{name}` of `{}` must be at least {least}, not {number}", self.function.name),
         }
+    }
+
+    /// Returns a number; `None` where the call gives none and there is no default.
+    pub(super) fn fraction(&self, name: &str) -> Result<Option<f64>> {
+        let given = self.value(name).map(|value| f64::try_from(value.cast_to(&DataType::Float64)?));
+        Ok(given.transpose()?.or_else(|| self.default(name).parse().ok()))
+    }
+
+    /// Returns the binder, which a session that plans SQL by itself lacks.
+    pub(super) fn binder(&self) -> Result<&Arc<Binder>> {
+        self.planner
+            .binder
+            .as_ref()
+            .ok_or_else(|| plan_datafusion_err!("`{}` needs a query in GQL", self.function.name))
+    }
+
+    /// Returns the rows of a small table.
+    pub(super) fn rows(&self, name: &str) -> Result<RecordBatch> {
+        let rows = self.binder()?.rows(self.number(name, 0)? as usize);
+        rows.ok_or_else(|| plan_datafusion_err!("`{name}` of `{}` must be a table", self.function.name))
+    }
+
+    /// Returns the samples that a small table names, with a warning of those that a column of genotypes lacks.
+    pub(super) fn samples(&self, name: &str, genotypes: &ColumnMetadata) -> Result<SampleSet> {
+        let (samples, _) = samples_in(&self.rows(name)?)?;
+        self.binder()?.check_samples(genotypes, &samples.sorted(), None).map(|_| samples)
     }
 
     /// Returns integers in ascending order, each once.
@@ -247,17 +280,15 @@ impl Arguments {
         second: &LogicalPlan,
     ) -> Result<[[Expr; 3]; 2]> {
         let [other, other_start, other_end] = interval(second, self.function.name)?;
-        let [chrom, other] = match &self.planner.binder {
-            Some(binder) => {
-                let sides = [
-                    binder.contig_column(chrom, first.schema()),
-                    binder.contig_column(other, second.schema()),
-                ];
-                compare_contigs(sides, Aliases::Match, &binder.warnings, None)?
-            }
-            None => [chrom, other],
-        };
+        let [chrom, other] = self.matched_contigs([(chrom, first), (other, second)])?;
         Ok([[chrom, start, end], [other, other_start, other_end]])
+    }
+
+    /// Returns contig names of two tables so that they are equal where they are aliases.
+    pub(super) fn matched_contigs(&self, sides: [(Expr, &LogicalPlan); 2]) -> Result<[Expr; 2]> {
+        let Some(binder) = &self.planner.binder else { return Ok(sides.map(|(chrom, _)| chrom)) };
+        let sides = sides.map(|(chrom, plan)| binder.contig_column(chrom, plan.schema()));
+        compare_contigs(sides, Aliases::Match, &binder.warnings, None)
     }
 
     /// Returns the contigs of the table whose rows a plan has.

@@ -9,8 +9,9 @@ use datafusion::{
 
 use super::{
     Arguments, CoverMode, DepthOptions, IntervalNode, Operation, ParameterKind, Stretches, TableFunction,
-    TableParameter, nearest,
+    TableParameter, cohort, nearest,
     places::{column, interval, needed, placed, placed_at, strand},
+    statistics, trios,
 };
 use crate::functions::call;
 
@@ -34,7 +35,22 @@ const DELETIONS: TableParameter = parameter("deletions", ParameterKind::Truth, "
 const BASE_QUALITY: TableParameter = parameter("min_baseq", ParameterKind::Number, "0");
 const MATES: TableParameter = parameter("mates", ParameterKind::Word(&["twice", "once"]), "'twice'");
 
+/// The functions of genotypes.
+pub(super) const OF_GENOTYPES: [&str; 10] = [
+    "case_control",
+    "cohort",
+    "compound_hets",
+    "de_novo",
+    "kinship",
+    "ld",
+    "mendel_errors",
+    "polygenic_score",
+    "sample_qc",
+    "variant_qc",
+];
+
 pub(super) const FUNCTIONS: &[TableFunction] = &[
+    statistics::CASE_CONTROL,
     TableFunction {
         name: "cluster",
         parameters: &[table("table"), parameter("distance", ParameterKind::Number, "0"), STRAND],
@@ -47,6 +63,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             one_table(arguments, operation, by_strand, true)
         },
     },
+    cohort::FUNCTION,
     TableFunction {
         name: "complement",
         parameters: &[table("table"), parameter("genome", ParameterKind::Table, "NULL")],
@@ -56,6 +73,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         example: "complement(peaks)",
         plan: complement,
     },
+    trios::COMPOUND_HETS,
     TableFunction {
         name: "contigs",
         parameters: &[table("table")],
@@ -99,6 +117,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         example: "coverage(targets, reads, thresholds => [10, 20])",
         plan: coverage,
     },
+    trios::DE_NOVO,
     TableFunction {
         name: "depth",
         parameters: &[
@@ -152,6 +171,9 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         example: "flagstat(reads)",
         plan: flagstat,
     },
+    statistics::KINSHIP,
+    statistics::LD,
+    trios::MENDEL_ERRORS,
     TableFunction {
         name: "merge",
         parameters: &[table("table"), parameter("distance", ParameterKind::Number, "0"), STRAND],
@@ -173,6 +195,8 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         example: "pileup(reads, region => 'chr20:1000-2000')",
         plan: pileup,
     },
+    statistics::POLYGENIC_SCORE,
+    statistics::SAMPLE_QC,
     TableFunction {
         name: "subtract",
         parameters: &[table("table"), table("other"), STRAND],
@@ -201,6 +225,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             one_table(arguments, Operation::Tile { size, step }, false, true)
         },
     },
+    statistics::VARIANT_QC,
 ];
 
 /// An operation on the places of one table.

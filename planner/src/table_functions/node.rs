@@ -7,7 +7,7 @@ use datafusion::{
     logical_expr::{Expr, Extension, LogicalPlan, UserDefinedLogicalNodeCore},
 };
 
-use super::Operation;
+use super::{Analysis, Operation};
 
 /// The index of the contig's name in the rows of an input.
 const CHROM: usize = 1;
@@ -23,7 +23,7 @@ pub struct IntervalNode {
 
 impl IntervalNode {
     /// Makes the plan of an operation on tables.
-    pub(super) fn plan(operation: Operation, inputs: Vec<LogicalPlan>) -> Result<LogicalPlan> {
+    pub(crate) fn plan(operation: Operation, inputs: Vec<LogicalPlan>) -> Result<LogicalPlan> {
         let node = Arc::new(Self::new(operation, inputs)?);
         Ok(LogicalPlan::Extension(Extension { node }))
     }
@@ -81,16 +81,26 @@ impl IntervalNode {
     pub(crate) fn unchanged(&self, column: usize) -> Option<(usize, usize)> {
         let cuts = matches!(self.operation, Operation::Tile { .. } | Operation::Subtract { .. });
         let name = self.schema.fields().get(column)?.name().as_str();
-        self.shown(column).filter(|_| !(cuts && matches!(name, "start" | "end" | "pos")))
+        self.shown(column).filter(|_| !(self.is_cohort() || cuts && matches!(name, "start" | "end" | "pos")))
+    }
+
+    /// Whether the node merges the records of several files.
+    pub(crate) const fn is_cohort(&self) -> bool {
+        matches!(self.operation, Operation::Genotypes(Analysis::Cohort(_)))
+    }
+
+    /// Returns the same node with an operation that has the same columns.
+    pub(super) fn with_operation(&self, operation: Operation) -> Self {
+        Self { operation, ..self.clone() }
     }
 
     /// Returns the input, and its column, of which a column of the result is; `None` for a computed one.
     pub(crate) fn origin(&self, column: usize) -> Option<(&LogicalPlan, usize)> {
-        let shows_any = (0..self.inputs.len()).any(|input| self.operation.shows(input));
-        let has_places = self.operation != Operation::Flagstat;
         match self.shown(column) {
             Some((input, column)) => Some((self.inputs.get(input)?, column)),
-            None => (column == 0 && has_places && !shows_any).then_some((self.inputs.first()?, CHROM)),
+            None => {
+                (self.schema.fields().get(column)?.name() == "chrom").then_some((self.inputs.first()?, CHROM))
+            }
         }
     }
 

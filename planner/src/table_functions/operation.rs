@@ -5,6 +5,8 @@ use std::sync::Arc;
 use arrow::datatypes::{DataType, Field, FieldRef};
 use genomdb_genome::schema::alignment::dictionary;
 
+use super::Analysis;
+
 /// The columns that stand before all others in the rows of a node's tables: the place of the contig in its genome, its
 /// name, start and end.
 pub const PLACE_COLUMNS: [&str; 4] = ["__order", "__chrom", "__start", "__end"];
@@ -76,6 +78,8 @@ pub enum Operation {
         /// The bases from the start of a window to that of the next one.
         step: i64,
     },
+    /// An operation on genotypes.
+    Genotypes(Analysis),
 }
 
 /// The stretch that `cover` returns (GMQL's COVER and its variants).
@@ -173,6 +177,7 @@ impl Operation {
             Self::Nearest(_) => "Nearest",
             Self::Pileup { .. } => "Pileup",
             Self::Tile { .. } => "Tile",
+            Self::Genotypes(analysis) => analysis.name(),
         }
     }
 
@@ -181,6 +186,7 @@ impl Operation {
         let more = match self {
             // FLAG, MAPQ, and whether the mate is on another contig.
             Self::Flagstat => return 3,
+            Self::Genotypes(analysis) => return analysis.own_columns(input),
             Self::Merge { by_strand, .. }
             | Self::Cluster { by_strand, .. }
             | Self::Subtract { by_strand } => usize::from(*by_strand),
@@ -196,7 +202,9 @@ impl Operation {
     /// Whether the result has the columns of an input.
     pub const fn shows(&self, input: usize) -> bool {
         match self {
-            Self::Cluster { .. } | Self::Subtract { .. } | Self::Tile { .. } => input == 0,
+            Self::Cluster { .. } | Self::Subtract { .. } | Self::Tile { .. } | Self::Genotypes(_) => {
+                input == 0
+            }
             Self::Coverage { .. } => input == 1,
             Self::Nearest(_) => true,
             _ => false,
@@ -212,6 +220,7 @@ impl Operation {
             false => place.map(|(name, data_type)| (name.to_owned(), data_type)).to_vec(),
         };
         match self {
+            Self::Genotypes(analysis) => return analysis.computed(),
             Self::Flagstat => {
                 columns = vec![("name".to_owned(), DataType::Utf8), number("passed"), number("failed")];
             }

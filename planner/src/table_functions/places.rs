@@ -52,18 +52,7 @@ pub(super) fn placed_at(
     shown: bool,
 ) -> Result<LogicalPlan> {
     let table_columns: Vec<Expr> = plan.schema().columns().into_iter().map(Expr::Column).collect();
-    let name = match chrom.get_type(plan.schema())? {
-        known if known == dictionary() => chrom.clone(),
-        DataType::Utf8 => cast(chrom.clone(), dictionary()),
-        _ => cast(cast(chrom.clone(), DataType::Utf8), dictionary()),
-    };
-    let [order_name, chrom_name, start_name, end_name] = PLACE_COLUMNS;
-    let place = [
-        functions::contig_place(chrom.clone()).alias(order_name),
-        name.alias(chrom_name),
-        cast(start.clone(), DataType::Int64).alias(start_name),
-        cast(end.clone(), DataType::Int64).alias(end_name),
-    ];
+    let place = place_columns(&plan, [chrom.clone(), start.clone(), end.clone()])?;
     let others = others.into_iter().map(|(name, expr)| expr.alias(format!("__{name}")));
     let shown_columns = if shown { table_columns } else { Vec::new() };
     let mut builder = LogicalPlanBuilder::from(plan);
@@ -71,6 +60,22 @@ pub(super) fn placed_at(
         builder = builder.filter(chrom.is_not_null().and(start.is_not_null()).and(end.is_not_null()))?;
     }
     builder.project(place.into_iter().chain(others).chain(shown_columns))?.build()
+}
+
+/// Returns the [`PLACE_COLUMNS`] of an interval.
+pub(super) fn place_columns(plan: &LogicalPlan, [chrom, start, end]: [Expr; 3]) -> Result<[Expr; 4]> {
+    let name = match chrom.get_type(plan.schema())? {
+        known if known == dictionary() => chrom.clone(),
+        DataType::Utf8 => cast(chrom.clone(), dictionary()),
+        _ => cast(cast(chrom.clone(), DataType::Utf8), dictionary()),
+    };
+    let [order_name, chrom_name, start_name, end_name] = PLACE_COLUMNS;
+    Ok([
+        functions::contig_place(chrom).alias(order_name),
+        name.alias(chrom_name),
+        cast(start, DataType::Int64).alias(start_name),
+        cast(end, DataType::Int64).alias(end_name),
+    ])
 }
 
 /// Returns the strand of each row: of the column `strand`, or of the flags of a read.

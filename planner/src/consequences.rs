@@ -1,0 +1,297 @@
+//! `consequences(t)`: the entries of VEP's CSQ, SnpEff's ANN or BCSQ as structs, whose fields the header names.
+
+use std::sync::Arc;
+
+use arrow::{
+    array::{
+        Array as _, ArrayRef, AsArray as _, Float64Array, Int64Array, ListArray, StringArray, StructArray,
+    },
+    buffer::OffsetBuffer,
+    compute::cast,
+    datatypes::{DataType, Field, Fields},
+};
+use datafusion::{
+    common::{DFSchema, Result, plan_err, utils::take_function_args},
+    functions::core::expr_fn::get_field,
+    logical_expr::{
+        ColumnarValue, Expr, ExprSchemable as _, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
+        Volatility, lit,
+    },
+};
+
+use crate::{
+    ColumnMetadata, Warning, WarningCode, Warnings, column_metadata::Definitions, expressions::string_literal,
+};
+
+pub(crate) const CONSEQUENCES: &str = "consequences";
+/// The fields of INFO that annotators write.
+const KNOWN: [&str; 4] = ["CSQ", "ANN", "BCSQ", "vep"];
+/// The field with the allele of ALT that an entry describes.
+const ALT: &str = "alt";
+
+/// Takes the annotation, REF, ALT and the source.
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct Consequences {
+    signature: Signature,
+    fields: Fields,
+    /// For each source, the index in `fields` of each part of its entries. Without the source's name if all are alike.
+    sources: Vec<(Option<String>, Vec<usize>)>,
+}
+
+/// Returns the call for the column `info`; `others` are REF, ALT, the source, and the name of the field if the query gives it.
+pub(crate) fn call(
+    info: Expr,
+    others: &[Expr],
+    metadata: Option<ColumnMetadata>,
+    schema: &DFSchema,
+) -> Result<Expr> {
+    let (Some(Definitions::InHeaders(table, _)), [reference, alternatives, source, wanted @ ..]) =
+        (metadata.and_then(|metadata| metadata.definitions), others)
+    else {
+        return plan_err!(
+            "`{CONSEQUENCES}` needs the column `info` of a table or file of variants, whose header names the parts"
+        );
+    };
+    let headers = table.headers()?;
+    let is_defined = |id: &&str| headers.iter().any(|header| parts(header, id).is_some());
+    let ids: Vec<&str> = wanted.first().map_or(KNOWN.into(), |name| Vec::from_iter(string_literal(name)));
+    let id = match ids.iter().copied().filter(is_defined).collect::<Vec<_>>()[..] {
+        [only] => only,
+        [] => return plan_err!("no header lists the parts of an INFO field {}", ids.join(" or ")),
+        [first, second, ..] => {
+            return plan_err!(
+                "the table has both {first} and {second}: write {CONSEQUENCES}(table, '{first}')"
+            );
+        }
+    };
+    let (mut names, mut sources) = (Vec::<String>::new(), Vec::new());
+    for (source, header) in table.table().sources.iter().zip(&headers) {
+        let index = |name: String| {
+            names.iter().position(|known| *known == name).unwrap_or_else(|| {
+                names.push(name);
+                names.len() - 1
+            })
+        };
+        sources.extend(
+            parts(header, id)
+                .map(|parts| (Some(source.name.clone()), parts.into_iter().map(index).collect::<Vec<_>>())),
+        );
+    }
+    let mut source = source.clone();
+    if sources.array_windows().all(|[first, second]| first.1 == second.1) {
+        (sources, source) = (Vec::from_iter(sources.pop().map(|(_, indexes)| (None, indexes))), lit(""));
+    }
+    let fields = names.iter().map(|name| Field::new(name, type_of(name), true)).chain([Field::new(
+        ALT,
+        DataType::Utf8,
+        true,
+    )]);
+    let function = Consequences {
+        signature: Signature::any(4, Volatility::Immutable),
+        fields: fields.collect(),
+        sources,
+    };
+    let mut entries = get_field(info, id);
+    if !entries.get_type(schema)?.is_list() {
+        entries = datafusion::functions_nested::expr_fn::string_to_array(entries, lit(","), Expr::default());
+    }
+    Ok(ScalarUDF::from(function).call(vec![entries, reference.clone(), alternatives.clone(), source]))
+}
+
+/// Returns the names of the parts that the description of an INFO field lists.
+fn parts(header: &[u8], id: &str) -> Option<Vec<String>> {
+    let header = String::from_utf8_lossy(header);
+    let line = header.lines().find(|line| {
+        line.strip_prefix("##INFO=<ID=").is_some_and(|rest| rest.split(',').next() == Some(id))
+    })?;
+    let description = line.split_once("Description=\"")?.1.split('"').next()?;
+    let (before, _) = description.split_once('|')?;
+    let list =
+        description.get(before.rfind([':', '\'']).map_or(0, |index| index + 1)..)?.split('\'').next()?;
+    let mut names: Vec<String> = Vec::new();
+    for part in list.split('|') {
+        // BCSQ marks optional parts with brackets, and SnpEff writes `cDNA.pos / cDNA.length`.
+        let words = part
+            .split(|letter: char| !letter.is_alphanumeric() && letter != '_')
+            .filter(|word| !word.is_empty());
+        let mut name = words.collect::<Vec<_>>().join("_");
+        while name.is_empty() || name == ALT || names.contains(&name) {
+            name.push('_');
+        }
+        names.push(name);
+    }
+    Some(names)
+}
+
+/// Returns the type of a part, which the header does not tell.
+fn type_of(name: &str) -> DataType {
+    const INTEGERS: [&str; 6] = ["ALLELE_NUM", "DISTANCE", "Distance", "STRAND", "HGVS_OFFSET", "PICK"];
+    const FLOATS: [&str; 9] = [
+        "AF",
+        "CADD_PHRED",
+        "CADD_RAW",
+        "REVEL",
+        "LoFtool",
+        "am_pathogenicity",
+        "MOTIF_SCORE_CHANGE",
+        "ada_score",
+        "rf_score",
+    ];
+    match name {
+        _ if INTEGERS.contains(&name) || name.starts_with("SpliceAI_pred_DP_") => DataType::Int64,
+        _ if FLOATS.contains(&name) || name.ends_with("_AF") || name.starts_with("SpliceAI_pred_DS_") => {
+            DataType::Float64
+        }
+        _ => DataType::Utf8,
+    }
+}
+
+impl Consequences {
+    /// Returns the allele that an entry describes, by its number, or by its bases, of which VEP drops an indel's first.
+    fn allele<'a>(&self, entry: &[Option<&str>], reference: &str, alleles: &[&'a str]) -> Option<&'a str> {
+        let part = |name| *entry.get(self.fields.find(name)?.0)?;
+        if let [only] = alleles {
+            return Some(only);
+        }
+        if let Some(number) = part("ALLELE_NUM") {
+            return alleles.get(number.parse::<usize>().ok()?.checked_sub(1)?).copied();
+        }
+        let named = part("Allele")?;
+        let shares_first =
+            alleles.iter().all(|allele| *allele == "*" || allele.get(..1) == reference.get(..1));
+        let is_trimmed = self.fields.find("Consequence").is_some()
+            && shares_first
+            && alleles.iter().any(|allele| allele.len() != reference.len());
+        let as_named = |allele: &'a str| {
+            if is_trimmed && allele != "*" {
+                allele.get(1..).filter(|rest| !rest.is_empty()).unwrap_or("-")
+            } else {
+                allele
+            }
+        };
+        alleles.iter().copied().find(|allele| as_named(allele) == named)
+    }
+}
+
+/// Returns parts as values of their field. Of several numbers, joined by `&`, the largest counts.
+fn column<'a>(
+    field: &Field,
+    parts: impl Iterator<Item = Option<&'a str>>,
+    warnings: &Warnings,
+) -> Result<ArrayRef> {
+    if field.data_type().is_string() {
+        return Ok(Arc::new(parts.collect::<StringArray>()));
+    }
+    let (is_integer, mut unread) = (field.data_type().is_integer(), None);
+    let numbers = parts.map(|part| {
+        let numbers = part?.split('&').filter(|text| !matches!(*text, "" | "." | "-")).filter_map(|text| {
+            let number = text.parse::<f64>().ok().filter(|number| !is_integer || number.fract() == 0.0);
+            unread = unread.or(number.is_none().then_some(text));
+            number
+        });
+        numbers.reduce(f64::max)
+    });
+    let numbers: Float64Array = numbers.collect();
+    if let Some(text) = unread {
+        let message = format!(
+            "the part `{}` of an annotation is NULL where it is no number, such as `{text}`",
+            field.name()
+        );
+        warnings.report(Warning::new(WarningCode::FieldTypes, message))?;
+    }
+    Ok(if is_integer {
+        Arc::new(numbers.iter().map(|number| Some(number? as i64)).collect::<Int64Array>())
+    } else {
+        Arc::new(numbers)
+    })
+}
+
+impl ScalarUDFImpl for Consequences {
+    fn name(&self) -> &str {
+        CONSEQUENCES
+    }
+
+    fn signature(&self) -> &Signature {
+        &self.signature
+    }
+
+    fn return_type(&self, _: &[DataType]) -> Result<DataType> {
+        Ok(DataType::new_list(DataType::Struct(self.fields.clone()), true))
+    }
+
+    fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
+        let [entries, references, alternatives, sources] =
+            take_function_args(CONSEQUENCES, ColumnarValue::values_to_arrays(&args.args)?)?;
+        let list = DataType::new_list(DataType::Utf8, true);
+        let (entries, alternatives) = (cast(&entries, &list)?, cast(&alternatives, &list)?);
+        let (references, sources) = (cast(&references, &DataType::Utf8)?, cast(&sources, &DataType::Utf8)?);
+        fn texts(lists: &ListArray, row: usize) -> impl Iterator<Item = &str> {
+            let (values, start) = (
+                lists.values().as_string::<i32>(),
+                lists.value_offsets().get(row).map_or(0, |start| *start as usize),
+            );
+            let own = start..start + if lists.is_valid(row) { lists.value_length(row) as usize } else { 0 };
+            own.filter(|index| values.is_valid(*index)).map(|index| values.value(index))
+        }
+        let (width, mut cells, mut lengths) = (self.fields.len(), Vec::new(), Vec::new());
+        for row in 0..entries.len() {
+            let source = sources.as_string::<i32>().value(row);
+            let indexes =
+                self.sources.iter().find(|(name, _)| name.as_ref().is_none_or(|name| name == source));
+            let (alleles, before): (Vec<&str>, _) =
+                (texts(alternatives.as_list(), row).collect(), cells.len());
+            for text in texts(entries.as_list(), row) {
+                let mut entry = vec![None; width];
+                for (index, part) in indexes.iter().flat_map(|(_, indexes)| indexes).zip(text.split('|')) {
+                    entry
+                        .get_mut(*index)
+                        .into_iter()
+                        .for_each(|cell| *cell = Some(part).filter(|part| !part.is_empty()));
+                }
+                let allele = self.allele(&entry, references.as_string::<i32>().value(row), &alleles);
+                entry.last_mut().into_iter().for_each(|cell| *cell = allele);
+                cells.append(&mut entry);
+            }
+            lengths.push((cells.len() - before) / width);
+        }
+        let warnings = Warnings::from_options(&args.config_options);
+        let columns =
+            self.fields.iter().enumerate().map(|(index, field)| {
+                column(field, cells.iter().copied().skip(index).step_by(width), &warnings)
+            });
+        let values =
+            Arc::new(StructArray::try_new(self.fields.clone(), columns.collect::<Result<_>>()?, None)?);
+        let item = Arc::new(Field::new_list_field(DataType::Struct(self.fields.clone()), true));
+        Ok(ColumnarValue::Array(Arc::new(ListArray::try_new(
+            item,
+            OffsetBuffer::from_lengths(lengths),
+            values,
+            entries.nulls().cloned(),
+        )?)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_annotator_lists_its_parts_in_its_own_way() {
+        let check = |description: &str, expected: &str| {
+            let header = format!("##INFO=<ID=X,Number=.,Type=String,Description=\"{description}\">\n");
+            assert_eq!(parts(header.as_bytes(), "X").unwrap().join(" "), expected);
+        };
+        check(
+            "Consequence annotations from Ensembl VEP. Format: Allele|SYMBOL|AF|AF",
+            "Allele SYMBOL AF AF_",
+        );
+        check(
+            "Functional annotations: 'Allele | HGVS.c | cDNA.pos / cDNA.length' ",
+            "Allele HGVS_c cDNA_pos_cDNA_length",
+        );
+        check(
+            "From BCFtools/csq. Format: '[*]consequence|gene[|strand]' or, for split sites, '@position'",
+            "consequence gene strand",
+        );
+    }
+}

@@ -1,0 +1,125 @@
+//! Exact two-sided tests: of Hardy-Weinberg equilibrium, and Fisher's.
+
+use std::sync::Arc;
+
+use arrow::{array::Float64Array, datatypes::DataType};
+use datafusion::common::exec_err;
+use genomdb_genome::variant::{Genotype, alleles};
+
+use super::{Function, Parameter, genotype::each_variant};
+
+pub(super) const HWE: Function = Function {
+    name: "hwe",
+    aliases: &[],
+    forms: &[&[Parameter::Genotypes], &[Parameter::Genotypes, Parameter::Allele]],
+    variadic: false,
+    returns: DataType::Float64,
+    purpose: "Returns the p-value of the exact Hardy-Weinberg test of an allele, by default `ref`, against all others, \
+              in the called diploid genotypes; NULL without any.",
+    example: ("hwe(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}})", "1.0"),
+    evaluate: |arguments| {
+        let tests = each_variant(arguments, |calls, allele| {
+            let mut by_copies = [0; 3];
+            for (text, count) in calls {
+                if let Genotype { ploidy: 2, missing: 0, .. } = Genotype::of(text) {
+                    let copies = alleles(text).filter(|own| *own == allele.unwrap_or(0)).count();
+                    by_copies.get_mut(copies).into_iter().for_each(|total| *total += count);
+                }
+            }
+            (by_copies != [0; 3]).then(|| hardy_weinberg(by_copies.map(|count| count as f64)))
+        });
+        Ok(Arc::new(Float64Array::from(tests?)))
+    },
+};
+
+pub(super) const FUNCTIONS: &[Function] = &[Function {
+    name: "fisher_exact",
+    aliases: &[],
+    forms: &[&[Parameter::Count; 4]],
+    variadic: false,
+    returns: DataType::Float64,
+    purpose: "Returns the two-sided p-value of Fisher's exact test of a table of two rows, given row by row.",
+    example: ("fisher_exact(1, 1, 1, 1)", "1.0"),
+    evaluate: |arguments| {
+        let [a, b, c, d] = [0, 1, 2, 3].map(|index| arguments.integers(index));
+        let (a, b, c, d) = (a?, b?, c?, d?);
+        let tests = a.iter().zip(&b).zip(&c).zip(&d).map(|(((a, b), c), d)| match [a, b, c, d] {
+            [Some(a), Some(b), Some(c), Some(d)]
+                if [a, b, c, d].iter().all(|count| (0..=COUNT_MAX).contains(count)) =>
+            {
+                Ok(Some(fisher([a, b, c, d].map(|count| count as f64))))
+            }
+            [Some(_), Some(_), Some(_), Some(_)] => {
+                exec_err!("`fisher_exact` takes counts from 0 to {COUNT_MAX}")
+            }
+            _ => Ok(None),
+        });
+        Ok(Arc::new(tests.collect::<Result<Float64Array, _>>()?))
+    },
+}];
+
+/// The time of a test grows with the square root of its counts.
+const COUNT_MAX: i64 = 10_000_000_000;
+
+fn hardy_weinberg([none, one, two]: [f64; 3]) -> f64 {
+    // Two heterozygotes take the place of one homozygote of each kind.
+    let more = |step: f64| {
+        4.0 * (none - step) * (two - step) / ((one + 2.0 * step + 1.0) * (one + 2.0 * step + 2.0))
+    };
+    let fewer = |step: f64| {
+        (one - 2.0 * step) * (one - 2.0 * step - 1.0) / (4.0 * (none + step + 1.0) * (two + step + 1.0))
+    };
+    two_sided([&more, &fewer])
+}
+
+fn fisher([a, b, c, d]: [f64; 4]) -> f64 {
+    let more = |step: f64| (b - step) * (c - step) / ((a + step + 1.0) * (d + step + 1.0));
+    let fewer = |step: f64| (a - step) * (d - step) / ((b + step + 1.0) * (c + step + 1.0));
+    two_sided([&more, &fewer])
+}
+
+/// Returns the probability of the outcomes that are no likelier than the observed one, in a distribution with one peak.
+///
+/// For each direction, a function gives the ratio of an outcome's probability to that of the one before it, by the steps
+/// from the observed one so far.
+fn two_sided(directions: [&dyn Fn(f64) -> f64; 2]) -> f64 {
+    /// Equal probabilities may differ by their rounding.
+    const TIE: f64 = 1.0 + 1e-10;
+    let (mut tail, mut likelier) = (1.0, 0.0);
+    for ratio in directions {
+        let (mut relative, mut step) = (1.0_f64, 0.0);
+        while relative > f64::EPSILON / 1024.0 {
+            relative *= ratio(step);
+            step += 1.0;
+            *(if relative > TIE { &mut likelier } else { &mut tail }) += relative;
+            if relative.is_infinite() {
+                return 0.0;
+            }
+        }
+    }
+    tail / (tail + likelier)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn is_near(found: f64, expected: f64) -> bool {
+        (found / expected - 1.0).abs() < 1e-5
+    }
+
+    #[test]
+    fn equilibrium_is_tested_as_by_plink2() {
+        assert!(is_near(hardy_weinberg([5.0, 0.0, 5.0]), 0.001_363_96));
+        assert!(is_near(hardy_weinberg([0.0, 9.0, 0.0]), 512.0 / 48_620.0));
+        assert_eq!(hardy_weinberg([100.0, 0.0, 0.0]), 1.0);
+        assert_eq!(hardy_weinberg([50_000.0, 0.0, 50_000.0]), 0.0);
+    }
+
+    #[test]
+    fn the_tea_tasting_has_both_tails() {
+        assert!(is_near(fisher([3.0, 1.0, 1.0, 3.0]), 34.0 / 70.0));
+        assert!(is_near(fisher([4.0, 0.0, 0.0, 4.0]), 2.0 / 70.0));
+        assert_eq!(fisher([0.0; 4]), 1.0);
+    }
+}

@@ -1,0 +1,223 @@
+//! Gives functions of genotypes the packed form, and packs where the genotypes come from.
+
+use std::{cell::Cell, sync::Arc};
+
+use datafusion::{
+    common::{
+        Column, DFSchema, Result,
+        config::ConfigOptions,
+        tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
+    },
+    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, Projection, Union, expr_rewriter::NamePreserver},
+    optimizer::AnalyzerRule,
+};
+
+use super::{PACKED, PackCalls, count};
+use crate::{
+    CountSamples,
+    expressions::{column_named, input_schema, subquery_of},
+    functions::{has_genotypes, reads_codes},
+    record_plan::shown,
+    table_functions::IntervalNode,
+};
+
+/// Moves the packing of genotypes through projections, joins and the like, to the scan or the cohort.
+#[derive(Debug, Default)]
+pub struct PackRule;
+
+impl AnalyzerRule for PackRule {
+    fn name(&self) -> &str {
+        "pack"
+    }
+
+    fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
+        let pushdown = Pushdown::default();
+        let plan = plan.transform_up_with_subqueries(|node| {
+            let mut has_any = false;
+            node.apply_expressions(|expr| {
+                has_any |= expr.exists(|expr| Ok(takes_genotypes(expr)))?;
+                Ok(TreeNodeRecursion::Continue)
+            })?;
+            if !has_any {
+                return Ok(Transformed::no(node));
+            }
+            let schema = input_schema(&node)?;
+            pushdown.push(rewritten(node, |expr| packing(expr, &schema))?).map(Transformed::yes)
+        })?;
+        Ok(plan.data)
+    }
+}
+
+fn takes_genotypes(expr: &Expr) -> bool {
+    matches!(expr, Expr::ScalarFunction(call)
+        if call.func.inner().is::<CountSamples>() || call.func.inner().is::<PackCalls>() || reads_codes(call.name()).is_some())
+}
+
+/// Replaces the parts of a node's expressions for which `replace` returns others; the columns keep their names.
+fn rewritten(
+    node: LogicalPlan,
+    mut replace: impl FnMut(&Expr) -> Result<Option<Expr>>,
+) -> Result<LogicalPlan> {
+    let names = NamePreserver::new(&node);
+    let node = node.map_expressions(|expr| {
+        let name = names.save(&expr);
+        let expr =
+            expr.transform_up(|expr| Ok(replace(&expr)?.map_or(Transformed::no(expr), Transformed::yes)))?;
+        Ok(expr.update_data(|expr| name.restore(expr)))
+    })?;
+    Ok(node.data)
+}
+
+/// Returns a call of a function of genotypes with these packed.
+fn packing(expr: &Expr, schema: &DFSchema) -> Result<Option<Expr>> {
+    let Expr::ScalarFunction(call) = expr else { return Ok(None) };
+    let is_map = |genotypes: &Expr| genotypes.get_type(schema).is_ok_and(|known| has_genotypes(&known));
+    let Some((genotypes, rest)) =
+        call.args.split_first().filter(|(genotypes, _)| takes_genotypes(expr) && is_map(genotypes))
+    else {
+        return Ok(None);
+    };
+    if let Some(count) = call.func.inner().downcast_ref() {
+        return count::of_packed(count, genotypes, rest);
+    }
+    if let Some(pack) = call.func.inner().downcast_ref::<PackCalls>() {
+        return Ok(Some(pack.clone().call(genotypes, rest)));
+    }
+    let packed = reads_codes(call.name()).map(|has_codes| PackCalls::new(has_codes).call(genotypes, &[]));
+    Ok(packed.map(|packed| call.func.call(std::iter::once(packed).chain(rest.iter().cloned()).collect())))
+}
+
+/// The number of the columns that were added.
+#[derive(Default)]
+struct Pushdown(Cell<usize>);
+
+impl Pushdown {
+    /// Returns a node with the same columns, whose input packs the genotypes that it needs.
+    fn push(&self, node: LogicalPlan) -> Result<LogicalPlan> {
+        use LogicalPlan::{Aggregate, Filter, Projection as Project, Sort, Window};
+        let passes_columns = matches!(node, Filter(_) | Sort(_) | Window(_));
+        let input = node.inputs().first().copied().cloned();
+        let Some(mut input) = input.filter(|_| passes_columns || matches!(node, Project(_) | Aggregate(_)))
+        else {
+            return Ok(node);
+        };
+        if matches!(input, LogicalPlan::TableScan(_)) && matches!(node, Project(_)) && is_only_packing(&node)
+        {
+            return Ok(node);
+        }
+        let (columns, mut added) = (node.schema().columns(), Vec::<(Expr, String)>::new());
+        let is_column = |expr: &Expr| matches!(expr, Expr::Column(_));
+        node.apply_expressions(|expr| {
+            expr.apply(|expr| {
+                let is_plain = PackCalls::of(expr)
+                    .is_some_and(|(_, genotypes, outer)| is_column(genotypes) && outer.iter().all(is_column));
+                if is_plain && !added.iter().any(|(known, _)| known == expr) {
+                    let name = format!("{PACKED}_{}", self.0.replace(self.0.get() + 1));
+                    input = self.provide(&input, expr, &name)?;
+                    added.push((expr.clone(), name));
+                }
+                Ok(TreeNodeRecursion::Continue)
+            })
+        })?;
+        let node = rewritten(with_input(node, 0, input.clone())?, |expr| {
+            added
+                .iter()
+                .find(|(known, _)| known == expr)
+                .map(|(_, name)| column_named(&input, name))
+                .transpose()
+        })?;
+        if passes_columns { project(columns.into_iter().map(Expr::Column).collect(), node) } else { Ok(node) }
+    }
+
+    /// Returns a plan with one more column, `name`, which has the value of `pack`, a call on columns of the plan.
+    fn provide(&self, plan: &LogicalPlan, pack: &Expr, name: &str) -> Result<LogicalPlan> {
+        let Some((function, genotypes, outer)) = PackCalls::of(pack) else { return beside(plan, pack, name) };
+        let index = |expr: &Expr| plan.schema().maybe_index_of_column(expr.try_as_col()?);
+        let Some(indexes) = std::iter::once(genotypes).chain(outer).map(index).collect::<Option<Vec<_>>>()
+        else {
+            return beside(plan, pack, name);
+        };
+        let call = |arguments: Vec<Expr>| match arguments.split_first() {
+            Some((genotypes, outer)) => function.clone().call(genotypes, outer),
+            None => pack.clone(),
+        };
+        let column = |plan: &LogicalPlan, index: usize| {
+            Expr::Column(Column::from(plan.schema().qualified_field(index)))
+        };
+        match plan {
+            LogicalPlan::Projection(projection) => {
+                let exprs = indexes.iter().filter_map(|index| projection.expr.get(*index));
+                let pack = call(exprs.map(|expr| expr.clone().unalias_nested().data).collect());
+                if !pack.is_volatile() && !pack.exists(|expr| Ok(subquery_of(expr).is_some()))? {
+                    let exprs = projection.expr.iter().cloned().chain([pack.alias(name)]).collect();
+                    return self.push(project(exprs, LogicalPlan::clone(&projection.input))?);
+                }
+            }
+            LogicalPlan::Union(union) => {
+                let inputs = union.inputs.iter().map(|input| {
+                    let with = self.provide(
+                        input,
+                        &call(indexes.iter().map(|index| column(input, *index)).collect()),
+                        name,
+                    )?;
+                    let own = input.schema().columns().into_iter().map(Expr::Column);
+                    project(own.chain([column_named(&with, name)?]).collect(), with).map(Arc::new)
+                });
+                let with =
+                    LogicalPlan::Union(Union::try_new_with_loose_types(inputs.collect::<Result<_>>()?)?);
+                let own = plan.schema().iter().enumerate();
+                let own = own.map(|(index, (table, field))| {
+                    column(&with, index).alias_qualified(table.cloned(), field.name())
+                });
+                return project(own.chain([column_named(&with, name)?]).collect(), with);
+            }
+            LogicalPlan::Extension(extension) => {
+                let is_cohort = extension.node.as_any().downcast_ref().is_some_and(IntervalNode::is_cohort);
+                if is_cohort
+                    && function.condition().is_none()
+                    && genotypes.try_as_col().is_some_and(|column| column.name == "genotypes")
+                {
+                    return beside(plan, &call(vec![column_named(plan, PACKED)?]), name);
+                }
+            }
+            _ => {
+                let origins: Vec<_> = indexes.iter().filter_map(|index| shown(plan, *index)).collect();
+                if let Some(&(side, _)) = origins.first()
+                    && origins.iter().filter(|(own, _)| *own == side).count() == indexes.len()
+                    && let Some(input) = plan.inputs().get(side)
+                {
+                    let pack = call(origins.iter().map(|(_, index)| column(input, *index)).collect());
+                    return with_input(plan.clone(), side, self.provide(input, &pack, name)?);
+                }
+            }
+        }
+        beside(plan, pack, name)
+    }
+}
+
+/// Whether each expression of a projection either packs or has no packing in it.
+fn is_only_packing(node: &LogicalPlan) -> bool {
+    let is_pack = |expr: &Expr| PackCalls::of(expr).is_some();
+    node.expressions()
+        .into_iter()
+        .map(Expr::unalias)
+        .all(|expr| is_pack(&expr) || !expr.exists(|expr| Ok(is_pack(expr))).unwrap_or(true))
+}
+
+fn beside(plan: &LogicalPlan, expr: &Expr, name: &str) -> Result<LogicalPlan> {
+    let own = plan.schema().columns().into_iter().map(Expr::Column);
+    project(own.chain([expr.clone().alias(name)]).collect(), plan.clone())
+}
+
+pub(super) fn project(exprs: Vec<Expr>, input: LogicalPlan) -> Result<LogicalPlan> {
+    Projection::try_new(exprs, Arc::new(input)).map(LogicalPlan::Projection)
+}
+
+/// Replaces one input of a node by a plan with other columns.
+pub(crate) fn with_input(node: LogicalPlan, side: usize, input: LogicalPlan) -> Result<LogicalPlan> {
+    let (mut input, mut sides) = (Some(input), 0..);
+    let node = node.map_children(|old| {
+        Ok(Transformed::yes(input.take_if(|_| sides.next() == Some(side)).unwrap_or(old)))
+    })?;
+    node.data.recompute_schema()
+}

@@ -1,0 +1,174 @@
+//! `cohort(t)`: one row for each site, with the calls of all sources.
+
+use std::sync::Arc;
+
+use arrow::{
+    array::{Array as _, AsArray as _, UInt8Array},
+    datatypes::{DataType, Int64Type},
+};
+use datafusion::{
+    common::{
+        Result,
+        tree_node::{Transformed, TreeNode as _},
+        utils::take_function_args,
+    },
+    logical_expr::{
+        ColumnarValue, Expr, Extension, LogicalPlan, LogicalPlanBuilder, Volatility, cast, create_udf, lit,
+        utils::split_conjunction,
+    },
+};
+use genomdb_genome::{schema::alignment::dictionary, variant::RecordKind};
+
+use super::{
+    Analysis, Arguments, CohortOptions, FieldDefinitions, IntervalNode, Operation, ParameterKind,
+    TableFunction,
+    list::{parameter, table},
+    places::column,
+    variants::{Variants, named},
+};
+use crate::bind::MERGED;
+
+/// The columns whose values are merged if a query reads them.
+const MERGED_COLUMNS: [&str; 5] = ["id", "qual", "filter", "info", "genotypes"];
+
+pub(super) const FUNCTION: TableFunction = TableFunction {
+    name: "cohort",
+    parameters: &[
+        table("table"),
+        parameter("absent", ParameterKind::Word(&["missing", "reference"]), "'missing'"),
+        parameter("min_gq", ParameterKind::Number, "0"),
+        parameter("min_depth", ParameterKind::Number, "0"),
+        parameter("blocks", ParameterKind::Truth, "false"),
+    ],
+    purpose: "Merges the records of all files into one row for each site, as `bcftools merge` does. A sample without a \
+              record there has the call of its gVCF reference block, if that meets the thresholds, and is otherwise `absent`.",
+    columns: "those of a table of variants",
+    example: "cohort(calls, absent => 'reference')",
+    plan,
+};
+
+fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    const KIND: &str = "__kind";
+    let mut variants = Variants::of_files(arguments)?;
+    let [reference, alternatives] = variants.alleles()?;
+    let place = [variants.typed("start", DataType::Int64)?, variants.typed("end", DataType::Int64)?];
+    let kind = kind_of(
+        place.into_iter().chain([reference.clone(), alternatives.clone()]).map(Expr::unalias).collect(),
+    );
+    let own = variants.plan.schema().columns().into_iter().map(Expr::Column);
+    variants.plan =
+        LogicalPlanBuilder::from(variants.plan).project(own.chain([kind.alias(KIND)]))?.build()?;
+    variants.mask_weak_calls(arguments, named(KIND).not_eq(lit(RecordKind::Variant as u8)))?;
+
+    let info = column(&variants.plan, "info").and_then(|info| arguments.metadata(&info, &variants.plan));
+    let options = CohortOptions {
+        samples: variants.samples()?,
+        is_absent_reference: arguments.gives("absent").then(|| arguments.text("absent") == Some("reference")),
+        has_blocks: arguments.is("blocks"),
+        definitions: [info.and_then(|info| info.definitions), variants.metadata.definitions.clone()]
+            .map(FieldDefinitions),
+        filters: Vec::new(),
+    };
+    let source = match column(&variants.plan, "source") {
+        Some(_) => variants.typed("source", dictionary())?,
+        None => cast(lit("the table"), dictionary()).alias("__source"),
+    };
+    let merged: Vec<_> = MERGED_COLUMNS.into_iter().filter_map(|name| column(&variants.plan, name)).collect();
+    let sites = variants.analysed(
+        Analysis::Cohort(Arc::new(options)),
+        [named(KIND), reference, alternatives, source].into_iter().chain(merged),
+    )?;
+    let names = ["chrom", "start", "end", "pos", "id", "ref", "alt", "qual", "filter", "info"];
+    let shown = names.into_iter().filter_map(|name| column(&sites, name));
+    let genotypes = crate::bind::stepped(named("genotypes"), sites.schema(), MERGED)?;
+    let shown: Vec<Expr> =
+        shown.chain([genotypes, cast(lit("cohort"), dictionary()).alias("source")]).collect();
+    LogicalPlanBuilder::from(sites).project(shown)?.build()
+}
+
+/// Returns the [`RecordKind`] of each row, by its start, end, REF and ALT.
+fn kind_of(arguments: Vec<Expr>) -> Expr {
+    const NAME: &str = "record_kind";
+    let kinds = |arguments: &[ColumnarValue]| {
+        let [starts, ends, references, alternatives] =
+            take_function_args(NAME, ColumnarValue::values_to_arrays(arguments)?)?;
+        let (starts, ends) = (starts.as_primitive::<Int64Type>(), ends.as_primitive::<Int64Type>());
+        let (references, lists) = (references.as_string::<i32>(), alternatives.as_list::<i32>());
+        let alleles = lists.values().as_string::<i32>();
+        let kinds = lists.value_offsets().array_windows().enumerate().map(|(row, [first, end])| {
+            let own = (*first as usize..*end as usize)
+                .filter(|index| lists.is_valid(row) && alleles.is_valid(*index));
+            let has_end =
+                ends.value(row).saturating_sub(starts.value(row)) > references.value_length(row).into();
+            RecordKind::of(own.map(|index| alleles.value(index)), has_end) as u8
+        });
+        Ok(ColumnarValue::Array(Arc::new(UInt8Array::from_iter_values(kinds))))
+    };
+    let types =
+        vec![DataType::Int64, DataType::Int64, DataType::Utf8, DataType::new_list(DataType::Utf8, true)];
+    create_udf(NAME, types, DataType::UInt8, Volatility::Immutable, Arc::new(kinds)).call(arguments)
+}
+
+/// Tells each cohort the conditions on its places that stand above it, so that it reads only what these sites need.
+///
+/// # Errors
+///
+/// If a node cannot be built again, which is a bug.
+pub fn with_cohort_filters(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let plan = plan.transform_down_with_subqueries(|node| match node {
+        LogicalPlan::Filter(mut filter) => {
+            let is_of_place = |term: &&Expr| {
+                !term.is_volatile()
+                    && term.column_refs().iter().all(|column| PLACE.contains(&column.name.as_str()))
+            };
+            let terms =
+                split_conjunction(&filter.predicate).into_iter().filter(is_of_place).cloned().collect();
+            let input = filtered(&filter.input, terms)?;
+            let is_changed = input.is_some();
+            filter.input = input.map_or(filter.input, Arc::new);
+            Ok(Transformed::new_transformed(LogicalPlan::Filter(filter), is_changed))
+        }
+        other => Ok(Transformed::no(other)),
+    })?;
+    Ok(plan.data)
+}
+
+const PLACE: [&str; 4] = ["chrom", "start", "end", "pos"];
+
+/// Returns a plan that is a cohort, or shows the places of one, with more filters.
+fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>> {
+    let input = match plan {
+        LogicalPlan::Extension(extension) => {
+            let node = extension.node.as_any().downcast_ref::<IntervalNode>();
+            let Some((node, Operation::Genotypes(Analysis::Cohort(options)))) =
+                node.map(|node| (node, node.operation()))
+            else {
+                return Ok(None);
+            };
+            let options = CohortOptions {
+                filters: [options.filters.clone(), terms].concat(),
+                ..CohortOptions::clone(options)
+            };
+            let node =
+                Arc::new(node.with_operation(Operation::Genotypes(Analysis::Cohort(Arc::new(options)))));
+            return Ok(Some(LogicalPlan::Extension(Extension { node })));
+        }
+        LogicalPlan::Filter(filter) => &filter.input,
+        LogicalPlan::Projection(projection) => {
+            let mut columns = projection.expr.iter().zip(projection.schema.fields());
+            let is_renamed = |(expr, field): (&Expr, &arrow::datatypes::FieldRef)| {
+                PLACE.contains(&field.name().as_str())
+                    && expr.clone().unalias().try_as_col().is_none_or(|column| column.name != *field.name())
+            };
+            if columns.any(is_renamed) {
+                return Ok(None);
+            }
+            &projection.input
+        }
+        _ => return Ok(None),
+    };
+    let input = filtered(input, terms)?;
+    input
+        .map(|input| Ok(plan.clone().map_children(|_| Ok(Transformed::yes(input.clone())))?.data))
+        .transpose()
+}

@@ -1,0 +1,224 @@
+//! Table functions that compute statistics of variants, of samples, and of pairs of them.
+
+use std::sync::Arc;
+
+use arrow::datatypes::DataType;
+use datafusion::{
+    common::{JoinType, Result, plan_err},
+    functions::core::expr_fn::get_field,
+    functions_aggregate::expr_fn::{min, sum},
+    functions_nested::expr_fn::array_to_string,
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit},
+};
+use genomdb_genome::variant::GenotypeClass;
+
+use super::{
+    ALLELE_COUNTS, Analysis, Arguments, ParameterKind, TableFunction, TableParameter,
+    list::{parameter, table},
+    variants::{Variants, named, ratio},
+};
+use crate::{functions::call, genotypes::SampleSet};
+
+pub(super) const fn rows(name: &'static str) -> TableParameter {
+    TableParameter { name, kind: ParameterKind::Rows, default: None }
+}
+
+pub(super) const CASE_CONTROL: TableFunction = TableFunction {
+    name: "case_control",
+    parameters: &[table("table"), rows("cases"), rows("controls")],
+    purpose: "Counts the alleles of `alt`, and all called ones, in two sets of samples, and compares them by Fisher's exact test.",
+    columns: "chrom, pos, id, ref, alt, case_ac, case_an, control_ac, control_an, odds_ratio, p",
+    example: "case_control(calls, (SELECT 'NA12878'), (SELECT 'NA12891'))",
+    plan: case_control,
+};
+
+pub(super) const KINSHIP: TableFunction = TableFunction {
+    name: "kinship",
+    parameters: &[table("table"), parameter("min", ParameterKind::Fraction, "NULL")],
+    purpose: "Returns the KING-robust kinship of each pair of samples, from the variants outside X, Y and MT that both have called.",
+    columns: "sample1, sample2, variants, het_het, ibs0, kinship",
+    example: "kinship(calls, min => 0.0884)",
+    plan: |arguments| {
+        let mut variants = Variants::of(arguments)?;
+        let is_autosome = call("is_autosome", vec![variants.column("chrom")?])?;
+        variants.plan = LogicalPlanBuilder::from(variants.plan).filter(is_autosome)?.build()?;
+        let analysis = Analysis::Kinship {
+            samples: variants.samples()?,
+            min: arguments.fraction("min")?.map(f64::to_bits),
+        };
+        variants.analysed(analysis, [])
+    },
+};
+
+pub(super) const LD: TableFunction = TableFunction {
+    name: "ld",
+    parameters: &[
+        table("table"),
+        parameter("distance", ParameterKind::Number, "100000"),
+        parameter("min_r2", ParameterKind::Fraction, "0.2"),
+    ],
+    purpose: "Returns the squared correlation of the `alt` dosages of variants at most `distance` bases apart, in the samples called in both.",
+    columns: "chrom, pos1, id1, ref1, alt1, pos2, id2, ref2, alt2, samples, r2",
+    example: "ld(calls, distance => 50000, min_r2 => 0.8)",
+    plan: |arguments| {
+        let variants = Variants::of(arguments)?;
+        let [reference, alternatives] = variants.alleles()?;
+        let alternatives =
+            cast(array_to_string(alternatives.unalias(), lit(",")), DataType::Utf8).alias("__alt");
+        let others = [variants.typed("id", DataType::Utf8)?, reference, alternatives];
+        let min = arguments.fraction("min_r2")?.unwrap_or_default().to_bits();
+        variants.analysed(Analysis::Linkage { window: arguments.number("distance", 0)?, min }, others)
+    },
+};
+
+pub(super) const POLYGENIC_SCORE: TableFunction = TableFunction {
+    name: "polygenic_score",
+    parameters: &[table("table"), table("weights")],
+    purpose: "Sums up, for each sample, its copies of each `effect_allele` times the `weight`; a no-call has the mean of the others. \
+              The weights name variants by `chrom`, `pos` and `other_allele`, or by `id`.",
+    columns: "sample, score, variants, missing",
+    example: "polygenic_score(calls, (SELECT id, alt[1] AS effect_allele, 0.5 AS weight FROM calls))",
+    plan: score,
+};
+
+pub(super) const SAMPLE_QC: TableFunction = TableFunction {
+    name: "sample_qc",
+    parameters: &[table("table")],
+    purpose: "Counts the calls of each sample by their class, and those with each kind of allele.",
+    columns: "sample, variants, call_rate, hom_ref, het, hom_alt, haploid_ref, haploid_alt, missing, singletons, transitions, \
+              transversions, insertions, deletions, ti_tv, het_hom",
+    example: "sample_qc(calls)",
+    plan: |arguments| {
+        let variants = Variants::of(arguments)?;
+        let (alleles, counts) = (variants.alleles()?, [&GenotypeClass::NAMES[..], &ALLELE_COUNTS].concat());
+        let totals = by_sample(variants.analysed(Analysis::SampleQc, alleles)?, &counts)?;
+        let first = [named("sample"), total(named).alias("variants"), call_rate(named)?];
+        let ratios = [("ti_tv", "transitions", "transversions"), ("het_hom", "het", "hom_alt")];
+        let ratios =
+            ratios.into_iter().map(|(name, part, whole)| Ok(ratio(named(part), named(whole))?.alias(name)));
+        let columns =
+            first.into_iter().chain(counts.into_iter().map(named)).chain(ratios.collect::<Result<Vec<_>>>()?);
+        totals.project(columns)?.build()
+    },
+};
+
+pub(super) const VARIANT_QC: TableFunction = TableFunction {
+    name: "variant_qc",
+    parameters: &[table("table")],
+    purpose: "Counts the calls of each variant by their class, with the frequency of `alt` and the exact Hardy-Weinberg test.",
+    columns: "chrom, pos, id, ref, alt, ac, an, af, call_rate, hom_ref, het, hom_alt, haploid_ref, haploid_alt, missing, hwe",
+    example: "variant_qc(calls)",
+    plan: |arguments| {
+        let variants = Variants::of(arguments)?;
+        let functions = [
+            ("ac", "allele_count"),
+            ("an", "allele_number"),
+            ("af", "allele_frequency"),
+            ("__counts", "genotype_counts"),
+            ("hwe", "hwe"),
+        ];
+        let values = functions
+            .into_iter()
+            .map(|(name, function)| Ok(call(function, vec![variants.genotypes.clone()])?.alias(name)));
+        let (values, names) = (values.collect::<Result<Vec<_>>>()?, variants.names());
+        let rows = LogicalPlanBuilder::from(variants.plan).project(names.iter().cloned().chain(values))?;
+        let count = |class: &str| get_field(named("__counts"), class);
+        let columns = names.into_iter().chain(["ac", "an", "af"].map(named)).chain([call_rate(count)?]);
+        rows.project(
+            columns.chain(GenotypeClass::NAMES.map(|class| count(class).alias(class))).chain([named("hwe")]),
+        )?
+        .build()
+    },
+};
+
+/// Returns the number of calls of all classes.
+fn total(count: impl Fn(&str) -> Expr) -> Expr {
+    GenotypeClass::NAMES.map(count).into_iter().reduce(|sum, count| sum + count).unwrap_or_default()
+}
+
+fn call_rate(count: impl Fn(&str) -> Expr + Copy) -> Result<Expr> {
+    Ok(ratio(total(count) - count("missing"), total(count))?.alias("call_rate"))
+}
+
+/// Adds up the rows that the partitions of an analysis have for each sample, in the order of the samples.
+fn by_sample(parts: LogicalPlan, columns: &[&str]) -> Result<LogicalPlanBuilder> {
+    let sums = columns
+        .iter()
+        .map(|name| sum(named(name)).alias(*name))
+        .chain([min(named("__index")).alias("__index")]);
+    LogicalPlanBuilder::from(parts)
+        .aggregate([named("sample")], sums)?
+        .sort_by([named("__index"), named("sample")])
+}
+
+fn case_control(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let (variants, binder) = (Variants::of(arguments)?, Arc::clone(arguments.binder()?));
+    let [cases, controls] = ["cases", "controls"].map(|name| arguments.samples(name, &variants.metadata));
+    let (cases, controls): (SampleSet, SampleSet) = (cases?, controls?);
+    if let Some(name) = cases.and(&controls).sorted().first() {
+        return plan_err!("sample `{name}` is both a case and a control");
+    }
+    let names = variants.names();
+    let mut columns = names.clone();
+    for (group, samples) in [("case", cases), ("control", controls)] {
+        let genotypes = binder.pick(samples).call(vec![variants.genotypes.clone()]);
+        for (name, function) in [("ac", "allele_count"), ("an", "allele_number")] {
+            columns.push(call(function, vec![genotypes.clone()])?.alias(format!("{group}_{name}")));
+        }
+    }
+    let counts = ["case_ac", "case_an", "control_ac", "control_an"].map(named);
+    let [case_ac, case_an, control_ac, control_an] = counts.clone();
+    let (case_ref, control_ref) = (case_an - case_ac.clone(), control_an - control_ac.clone());
+    let odds = ratio(case_ac.clone() * control_ref.clone(), control_ac.clone() * case_ref.clone())?;
+    let test = call("fisher_exact", vec![case_ac, case_ref, control_ac, control_ref])?;
+    let rows = LogicalPlanBuilder::from(variants.plan).project(columns)?;
+    rows.project(names.into_iter().chain(counts).chain([odds.alias("odds_ratio"), test.alias("p")]))?.build()
+}
+
+fn score(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let (mut variants, weights) = (Variants::of(arguments)?, arguments.table("weights")?);
+    // The second names are those of the PGS Catalog.
+    let find = |names: &[&str]| {
+        weights
+            .schema()
+            .columns()
+            .into_iter()
+            .find(|column| names.iter().any(|name| column.name.eq_ignore_ascii_case(name)))
+            .map(Expr::Column)
+    };
+    let text = |names| find(names).map(|column| cast(column, DataType::Utf8));
+    let (other, id) = (text(&["other_allele"]), text(&["id", "rsID"]));
+    let place = text(&["chrom", "chr_name"]).zip(find(&["pos", "chr_position"])).filter(|_| other.is_some());
+    let (Some(effect), Some(weight), true) =
+        (text(&["effect_allele"]), find(&["weight", "effect_weight"]), place.is_some() || id.is_some())
+    else {
+        return plan_err!(
+            "the weights need the columns `effect_allele` and `weight`, with `chrom`, `pos` and `other_allele`, or with `id`"
+        );
+    };
+    let own = [
+        effect,
+        other.unwrap_or_else(|| cast(Expr::default(), DataType::Utf8)),
+        cast(weight, DataType::Float64),
+    ];
+    let own_names = ["__effect", "__other", "__weight"];
+    let keys = place
+        .clone()
+        .map_or_else(|| Vec::from_iter(id), |(chrom, pos)| vec![chrom, cast(pos, DataType::Int64)]);
+    let columns = own.into_iter().zip(own_names).chain(keys.into_iter().zip(["__key", "__position"]));
+    let weights =
+        LogicalPlanBuilder::from(weights).project(columns.map(|(expr, name)| expr.alias(name)))?.build()?;
+    let on = if place.is_some() {
+        let [own, other] = arguments
+            .matched_contigs([(named("__key"), &weights), (variants.column("chrom")?, &variants.plan)])?;
+        vec![own.eq(other), named("__position").eq(variants.column("pos")?)]
+    } else {
+        vec![named("__key").eq(variants.column("id")?)]
+    };
+    let others = variants.alleles()?.into_iter().chain(own_names.map(named));
+    variants.plan = LogicalPlanBuilder::from(weights).join_on(variants.plan, JoinType::Inner, on)?.build()?;
+    let columns = ["score", "variants", "missing"];
+    by_sample(variants.analysed(Analysis::Score, others)?, &columns)?
+        .project(std::iter::once("sample").chain(columns).map(named))?
+        .build()
+}

@@ -1,0 +1,145 @@
+//! Table functions that compare children with their parents, by a pedigree.
+
+use std::collections::HashSet;
+
+use arrow::{
+    array::{Array as _, AsArray as _, RecordBatch},
+    compute::cast,
+    datatypes::DataType,
+};
+use datafusion::{
+    common::{Result, plan_err},
+    functions_aggregate::expr_fn::array_agg,
+    logical_expr::{Expr, ExprFunctionExt as _, LogicalPlan, LogicalPlanBuilder, lit},
+};
+
+use super::{
+    Analysis, Arguments, ParameterKind, TableFunction, TableParameter, Trio, TrioTest,
+    list::{parameter, table},
+    statistics::rows,
+    variants::{Variants, named},
+};
+
+const PARAMETERS: &[TableParameter] = &[
+    table("table"),
+    rows("pedigree"),
+    parameter("min_gq", ParameterKind::Number, "0"),
+    parameter("min_depth", ParameterKind::Number, "0"),
+];
+const COLUMNS: &str = "all of the table but genotypes, child, father, mother, child_gt, father_gt, mother_gt";
+
+pub(super) const COMPOUND_HETS: TableFunction = TableFunction {
+    name: "compound_hets",
+    parameters: PARAMETERS,
+    purpose: "Returns the genes in which a child is heterozygous for an allele that only the father has, and for one that only \
+              the mother has, with the positions of these. The table needs a column `gene`.",
+    columns: "chrom, gene, child, paternal, maternal",
+    example: "compound_hets((SELECT *, 'PRNP' AS gene FROM trio), pedigree)",
+    plan: |arguments| {
+        let inherited = LogicalPlanBuilder::from(tested(arguments, TrioTest::Inherited, &["gene", "pos"])?);
+        let positions = |(parent, name): (&str, &str)| {
+            let positions = array_agg(named("pos")).distinct().order_by(vec![named("pos").sort(true, false)]);
+            Ok(positions.filter(named("__parent").eq(lit(parent))).build()?.alias(name))
+        };
+        let lists = [("father", "paternal"), ("mother", "maternal")]
+            .map(positions)
+            .into_iter()
+            .collect::<Result<Vec<_>>>()?;
+        let keys = ["chrom", "gene", "child"].map(named);
+        let genes = inherited.filter(named("gene").is_not_null())?.aggregate(keys.clone(), lists)?;
+        genes
+            .filter(named("paternal").is_not_null().and(named("maternal").is_not_null()))?
+            .sort_by(keys)?
+            .build()
+    },
+};
+
+pub(super) const DE_NOVO: TableFunction = TableFunction {
+    name: "de_novo",
+    parameters: &[
+        table("table"),
+        rows("pedigree"),
+        parameter("min_gq", ParameterKind::Number, "20"),
+        parameter("min_depth", ParameterKind::Number, "10"),
+    ],
+    purpose: "Returns the variants that a child has, while its parents are called with only the reference allele.",
+    columns: COLUMNS,
+    example: "de_novo(trio, pedigree, min_depth => 15)",
+    plan: |arguments| without_parent(tested(arguments, TrioTest::DeNovo, &[])?),
+};
+
+pub(super) const MENDEL_ERRORS: TableFunction = TableFunction {
+    name: "mendel_errors",
+    parameters: PARAMETERS,
+    purpose: "Returns the calls of children that cannot come from the calls of their parents.",
+    columns: COLUMNS,
+    example: "mendel_errors(trio, pedigree)",
+    plan: |arguments| without_parent(tested(arguments, TrioTest::MendelError, &[])?),
+};
+
+fn without_parent(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let columns = plan.schema().columns().into_iter().filter(|column| column.name != "__parent");
+    LogicalPlanBuilder::from(plan).project(columns.map(Expr::Column))?.build()
+}
+
+/// Returns the calls that a test finds in a table, which has the `needed` columns.
+fn tested(arguments: &mut Arguments, test: TrioTest, needed: &[&str]) -> Result<LogicalPlan> {
+    let mut variants = Variants::of(arguments)?;
+    needed.iter().try_for_each(|name| variants.column(name).map(drop))?;
+    variants.mask_weak_calls(arguments, lit(true))?;
+    let (samples, mut trios) = (variants.samples()?, trios(&arguments.rows("pedigree")?)?);
+    let members: Vec<&str> = trios.iter().flat_map(|trio| &trio.members).map(String::as_str).collect();
+    arguments.binder()?.check_samples(&variants.metadata, &members, None)?;
+    let samples: HashSet<&String> = samples.iter().collect();
+    trios.retain(|trio| trio.members.iter().all(|member| samples.contains(member)));
+    if trios.is_empty() {
+        return plan_err!("the table has no child of the pedigree together with both of its parents");
+    }
+    let shown = variants.plan.schema().columns().into_iter().filter(|column| column.name != "genotypes");
+    variants.analysed(Analysis::Trios(test, trios.into()), shown.map(Expr::Column))
+}
+
+/// Reads the children with two known parents.
+fn trios(pedigree: &RecordBatch) -> Result<Vec<Trio>> {
+    const NAMES: [&[&str]; 4] = [
+        &["sample", "child", "iid", "individualid", "sampleid"],
+        &["father", "pat", "paternalid", "fatherid"],
+        &["mother", "mat", "maternalid", "motherid"],
+        &["sex", "gender"],
+    ];
+    let columns = NAMES.map(|names| {
+        let plain =
+            |name: &str| name.chars().filter(char::is_ascii_alphabetic).collect::<String>().to_lowercase();
+        let index = pedigree
+            .schema_ref()
+            .fields()
+            .iter()
+            .position(|field| names.contains(&plain(field.name()).as_str()));
+        index.map(|index| cast(pedigree.column(index), &DataType::Utf8)).transpose()
+    });
+    let [Some(children), Some(fathers), Some(mothers), sexes] =
+        &columns.into_iter().collect::<Result<Vec<_>, _>>()?[..]
+    else {
+        return plan_err!(
+            "a pedigree needs the columns `sample`, `father` and `mother`, as a .ped or .fam file has them"
+        );
+    };
+    let (mut trios, mut known) = (Vec::new(), HashSet::new());
+    for row in 0..pedigree.num_rows() {
+        let text = |column: &arrow::array::ArrayRef| {
+            column.is_valid(row).then(|| column.as_string::<i32>().value(row).to_owned())
+        };
+        let member = |column| text(column).filter(|name| !matches!(name.as_str(), "0" | "" | "." | "NA"));
+        if let [Some(child), Some(father), Some(mother)] = [children, fathers, mothers].map(member) {
+            if !known.insert(child.clone()) {
+                return plan_err!("the pedigree has sample `{child}` twice");
+            }
+            let is_male = sexes
+                .as_ref()
+                .and_then(text)
+                .is_some_and(|sex| matches!(sex.to_lowercase().as_str(), "1" | "m" | "male"));
+            trios.push(Trio { members: [child, father, mother], is_male });
+        }
+    }
+    Ok(trios)
+}
