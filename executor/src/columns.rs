@@ -1,15 +1,8 @@
 //! The columns of a table, and where their values come from: all that a scan needs to know of a table's kind.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
 
-use arrow::datatypes::{DataType, Field as ArrowField, FieldRef, Fields, SchemaRef};
-use datafusion::{
-    common::{
-        Result,
-        tree_node::{Transformed, TreeNode},
-    },
-    physical_expr::{PhysicalExpr, ScalarFunctionExpr, expressions::Column},
-};
+use arrow::datatypes::{DataType, FieldRef, Fields, SchemaRef};
 use genomdb_genome::{
     alignment::tag::TagKey,
     feature,
@@ -17,7 +10,6 @@ use genomdb_genome::{
     schema::{
         CONTIG_NUMBER, LINE, RECORD,
         alignment::{TagField, tag_fields},
-        variant::allele_counts,
     },
     variant::{self, Section},
 };
@@ -25,9 +17,6 @@ use genomdb_layout::{
     block::{Field, NamedColumn},
     catalog::{TableEntry, TableKind},
 };
-use genomdb_planner::functions::counts_alleles;
-
-use crate::scan::of_one_picked;
 
 /// The form in which a query sees a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -44,7 +33,6 @@ pub(crate) enum View {
 #[derive(Debug)]
 pub(crate) struct Columns {
     pub(crate) schema: SchemaRef,
-    /// The origin of each column, and behind them that of [`Columns::alleles`].
     origins: Vec<Origin>,
 }
 
@@ -71,8 +59,6 @@ pub(crate) enum Origin {
     Struct(Vec<StructField>),
     /// The calls of a variant by sample: the fields of FORMAT, by their stored names.
     Genotypes(Vec<u64>),
-    /// The number of calls of each allele of a variant.
-    Alleles,
     /// A text of a variant, by its place among the texts.
     Typed(u16),
     /// A text of a feature, by its place among the texts.
@@ -109,7 +95,7 @@ impl Columns {
             (View::Calls, Some(schema)) => schema,
             _ => table.columns(view == View::Raw),
         };
-        let mut origins: Vec<Origin> = match table.kind {
+        let origins: Vec<Origin> = match table.kind {
             TableKind::Alignments => {
                 let tags = tag_fields(&table.tags).into_iter().map(StructField::Tag);
                 let raw = (view == View::Raw).then_some(StructField::RawTags);
@@ -146,45 +132,7 @@ impl Columns {
                 places.map(|(place, _)| Origin::Stored(Field::Value(place))).collect()
             }
         };
-        if origins.iter().any(|origin| matches!(origin, Origin::Genotypes(_))) {
-            origins.push(Origin::Alleles);
-        }
         Self { schema, origins }
-    }
-
-    /// Returns a column by its place.
-    pub(crate) fn column(&self, column: usize) -> FieldRef {
-        let counts = || ArrowField::new("alleles", DataType::Map(allele_counts(), false), false);
-        self.schema.fields().get(column).cloned().unwrap_or_else(|| Arc::new(counts()))
-    }
-
-    /// Returns the place of the counts of alleles, which only a scan reads: functions that count the alleles of
-    /// `genotypes` take them instead.
-    fn alleles(&self) -> Column {
-        Column::new("alleles", self.schema.fields().len())
-    }
-
-    /// Rewrites what reads genotypes, so that a scan reads less: the calls of one sample alone, and counts for functions
-    /// that count alleles.
-    pub(crate) fn reading_less(&self, expr: Arc<dyn PhysicalExpr>) -> Result<Arc<dyn PhysicalExpr>> {
-        let rewritten = expr.transform(|node| {
-            if let Some(call) = of_one_picked(&node)? {
-                return Ok(Transformed::yes(call));
-            }
-            let call = node.downcast_ref::<ScalarFunctionExpr>();
-            let Some(call) = call.filter(|call| counts_alleles(call.fun().name())) else {
-                return Ok(Transformed::no(node));
-            };
-            let mut arguments = call.args().to_vec();
-            let genotypes = arguments.first().and_then(|first| first.downcast_ref::<Column>());
-            let origin = genotypes.and_then(|column| self.origin(column.index()));
-            if !matches!(origin, Some(Origin::Genotypes(_))) {
-                return Ok(Transformed::no(node));
-            }
-            arguments.first_mut().into_iter().for_each(|first| *first = Arc::new(self.alleles()));
-            node.with_new_children(arguments).map(Transformed::yes)
-        })?;
-        Ok(rewritten.data)
     }
 
     /// Returns the origin of a column by its place; `None` for a place that the table does not have.
@@ -286,7 +234,6 @@ impl Origin {
         match self {
             Self::Contig | Self::ContigNumber | Self::Source | Self::SampleOfCall => None,
             Self::Line(_) | Self::Struct(_) | Self::Genotypes(_) => None,
-            Self::Alleles => Some(Field::Alleles),
             Self::Stored(field) | Self::OneBased(field) => Some(*field),
             Self::Sample => Some(READ_GROUP),
             Self::Typed(place)

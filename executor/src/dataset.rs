@@ -77,9 +77,16 @@ impl Dataset {
 
     /// Returns the same records with the columns from which files are written again; `None` for calls.
     pub(crate) fn with_lines(&self) -> Option<Self> {
+        (!self.has_calls()).then(|| self.seen_as(View::Raw))
+    }
+
+    /// Returns the same table in another form.
+    pub(crate) fn seen_as(&self, view: View) -> Self {
         let store = (self.store.clone(), Arc::clone(&self.indexes));
-        let new = || Self::new((Arc::clone(&self.entry), None), store, View::Raw, self.files.clone());
-        (!self.has_calls()).then(|| Self { contigs: Arc::clone(&self.contigs), ..new() })
+        Self {
+            contigs: Arc::clone(&self.contigs),
+            ..Self::new((Arc::clone(&self.entry), None), store, view, self.files.clone())
+        }
     }
 
     /// Whether the rows have places, by which the index finds them and which order them.
@@ -137,6 +144,7 @@ impl Dataset {
         samples: &Wanted,
     ) -> Vec<Field> {
         let wanted: Option<BTreeSet<u16>> = match (block.part, samples) {
+            _ if !fields.iter().any(|field| matches!(field, Field::Named(_, None))) => None,
             (Some(part), _) => Some(BTreeSet::from([part])),
             (None, Wanted::All) => None,
             (None, samples) => self.source(block.source).map(|source| {
@@ -164,7 +172,7 @@ impl Dataset {
         let samples = self.source(block.source).map_or(0, |source| source.samples.len());
         let calls = match &columns.calls.samples {
             Wanted::All => samples,
-            Wanted::These(names) => names.len().min(samples),
+            Wanted::These(names) => names.names().len().min(samples),
         };
         let of_rows =
             if block.part.is_some() { columns.columns.len() + columns.struct_fields.len() } else { 0 };

@@ -205,7 +205,11 @@ impl Executor {
             |source: &_| source_as_provider(source).ok()?.downcast_ref::<StoredTable>()?.for_file(kind);
         let mut bound = self.bind_and_warn(catalog, query, text)?;
         bound.plan = fit(bound.plan)?;
-        RecordPlan::new(bound, &for_file)
+        if kind == TableKind::Variants {
+            RecordPlan::of_variants(bound, &for_file)
+        } else {
+            RecordPlan::new(bound, &for_file)
+        }
     }
 
     /// Returns the bytes of memory that all queries hold.
@@ -220,25 +224,17 @@ impl Executor {
 
     fn bind_and_warn(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {
         let bound = self.bind(catalog, query, text)?;
-        if let Some(warnings) = &self.warnings {
-            warnings.adopt(&bound.warnings, &self.query_options().warnings)?;
-        }
-        Ok(bound)
+        self.adopt(&bound.warnings).map(|()| bound)
+    }
+
+    /// Adds warnings to those of the statement.
+    pub(crate) fn adopt(&self, found: &Warnings) -> Result<()> {
+        self.warnings.iter().try_for_each(|warnings| warnings.adopt(found, &self.query_options().warnings))
     }
 
     fn bind(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {
-        let snapshot = self.snapshot(catalog);
-        let options = self.state.config_options();
-        let (pushdown, has_raw_tags) = (session::pushdown(options), session::has_raw_tags(options));
         let files = &QueryFiles::new(Arc::clone(&self.files), text);
-        let tables = SnapshotTables {
-            snapshot: &snapshot,
-            system: &self.system,
-            pushdown,
-            has_raw_tags,
-            files,
-            seed: self.origin().seed,
-        };
+        let tables = self.tables(catalog, files);
         off_the_reactor(|| {
             let plan = || genomdb_planner::bind(query, text, &self.state, &tables);
             let first = plan();
@@ -254,7 +250,7 @@ impl Executor {
             // Which tags the alignments of a file have is known when those that the query reads were looked at.
             let optimized = first.as_ref().ok().and_then(|first| self.state.optimize(&first.plan).ok());
             let optimized = optimized.map(|plan| know_contigs(plan, &of_source)).transpose()?;
-            if files.survey(optimized.as_ref(), has_raw_tags)? { plan() } else { first }
+            if files.survey(optimized.as_ref(), tables.has_raw_tags)? { plan() } else { first }
         })
     }
 
@@ -269,17 +265,21 @@ impl Executor {
         columns: &[ColumnDefinition],
         text: &str,
     ) -> Result<Schema> {
-        let snapshot = self.snapshot(catalog);
-        let (pushdown, has_raw_tags, files) = (true, false, &QueryFiles::new(Arc::new(NoFiles), text));
-        let tables = SnapshotTables {
-            snapshot: &snapshot,
+        let files = &QueryFiles::new(Arc::new(NoFiles), text);
+        genomdb_planner::columns(columns, text, &self.state, &self.tables(catalog, files))
+    }
+
+    fn tables<'a>(&'a self, catalog: &'a Arc<Catalog>, files: &'a QueryFiles<'a>) -> SnapshotTables<'a> {
+        let options = self.state.config_options();
+        SnapshotTables {
+            snapshot: self.snapshot(catalog),
             system: &self.system,
-            pushdown,
-            has_raw_tags,
+            pushdown: session::pushdown(options),
+            has_raw_tags: session::has_raw_tags(options),
             files,
             seed: self.origin().seed,
-        };
-        genomdb_planner::columns(columns, text, &self.state, &tables)
+            early: crate::early_rows::EarlyRows::new(self, catalog),
+        }
     }
 
     /// Plans and optimises a query.

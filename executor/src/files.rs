@@ -41,6 +41,11 @@ pub trait Files: fmt::Debug + Send + Sync {
     ///
     /// If it cannot be read, or the user may not read it.
     fn sequences(&self, address: &str) -> Result<Arc<dyn Sequences>>;
+
+    /// Returns the error of a statement that was stopped while it is planned.
+    fn interruption(&self) -> Option<datafusion::common::DataFusionError> {
+        None
+    }
 }
 
 /// The sequences of a file. All methods may block.

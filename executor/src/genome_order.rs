@@ -56,8 +56,8 @@ fn ordered(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan
     if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
         return Ok(Some(Arc::new(scan.ordered())));
     }
-    if plan.is::<IntervalExec>() {
-        return Ok(Some(Arc::clone(plan)));
+    if let Some(operator) = plan.downcast_ref::<IntervalExec>() {
+        return Ok((!operator.is_by_partition()).then(|| Arc::clone(plan)));
     }
     let children = plan.children();
     let [input] = children.as_slice() else {

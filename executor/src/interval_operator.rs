@@ -44,16 +44,22 @@ use datafusion::{
         Partitioning, PlanProperties,
         coop::make_cooperative,
         execution_plan::{Boundedness, EmissionType},
-        metrics::{BaselineMetrics, ExecutionPlanMetricsSet, MetricsSet},
+        metrics::{BaselineMetrics, ExecutionPlanMetricsSet, MetricsSet, RecordOutput as _},
         stream::RecordBatchStreamAdapter,
     },
 };
 use futures::{StreamExt, TryStreamExt};
-use genomdb_planner::table_functions::{Operation, PLACE_COLUMNS};
+use genomdb_planner::table_functions::{Analysis, Operation, PLACE_COLUMNS};
 
-use crate::scan::DynamicRegions;
+use crate::{
+    analysis::{SampleClasses, cohort::Cohort},
+    distributed::Pieces,
+    scan::DynamicRegions,
+};
 pub(crate) use order::in_genome_order;
+pub(crate) use places::{Places, join_stretches};
 pub(crate) use planner::IntervalPlanner;
+pub(crate) use sweep::{Begun, Finished, Staged, Sweep, Task};
 
 /// Runs the operation of a table function.
 #[derive(Debug)]
@@ -64,23 +70,50 @@ pub(crate) struct IntervalExec {
     needs_sort: bool,
     /// The regions under the second table, for the scan of the first, and the longest gap that is read with them.
     regions: Option<(DynamicRegions, i64)>,
+    /// The pieces of the genome whose sites a cohort merges, if other tasks have the rest.
+    pieces: Option<Pieces>,
+    /// The sheet by which calls are counted.
+    classes: Option<Arc<SampleClasses>>,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
 }
 
+const fn is_by_partition(operation: &Operation) -> bool {
+    matches!(operation, Operation::Genotypes(analysis) if analysis.is_by_partition())
+}
+
 impl IntervalExec {
     fn new(operation: Operation, inputs: Vec<Arc<dyn ExecutionPlan>>, schema: SchemaRef) -> Self {
+        let first = inputs.first().filter(|_| is_by_partition(&operation));
         let properties = PlanProperties::new(
             EquivalenceProperties::new(schema),
-            Partitioning::UnknownPartitioning(1),
+            Partitioning::UnknownPartitioning(
+                first.map_or(1, |first| first.properties().partitioning.partition_count()),
+            ),
             EmissionType::Incremental,
             Boundedness::Bounded,
         );
         // Windows, neighbours and flags belong to rows in any order.
-        let needs_sort =
-            !matches!(operation, Operation::Tile { .. } | Operation::Nearest(_) | Operation::Flagstat);
+        let needs_sort = match &operation {
+            Operation::Genotypes(analysis) => analysis.has_places(),
+            other => !matches!(other, Operation::Tile { .. } | Operation::Nearest(_) | Operation::Flagstat),
+        };
         let (properties, metrics) = (Arc::new(properties), ExecutionPlanMetricsSet::new());
-        Self { operation, inputs, needs_sort, regions: None, properties, metrics }
+        Self {
+            operation,
+            inputs,
+            needs_sort,
+            regions: None,
+            pieces: None,
+            classes: None,
+            properties,
+            metrics,
+        }
+    }
+
+    /// Whether each partition of the input gives one of the result.
+    pub(crate) const fn is_by_partition(&self) -> bool {
+        is_by_partition(&self.operation)
     }
 
     fn sort_columns(&self) -> Option<LexOrdering> {
@@ -95,7 +128,13 @@ impl IntervalExec {
 
 impl DisplayAs for IntervalExec {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}Exec", self.operation.name())
+        write!(f, "{}Exec", self.operation.name())?;
+        match &self.operation {
+            Operation::Genotypes(analysis) if let Some(details) = analysis.details() => {
+                write!(f, ": {details}")
+            }
+            _ => Ok(()),
+        }
     }
 }
 
@@ -113,7 +152,12 @@ impl ExecutionPlan for IntervalExec {
     }
 
     fn input_distribution_requirements(&self) -> InputDistributionRequirements {
-        InputDistributionRequirements::new(vec![Distribution::SinglePartition; self.inputs.len()])
+        let needed = if self.is_by_partition() {
+            Distribution::UnspecifiedDistribution
+        } else {
+            Distribution::SinglePartition
+        };
+        InputDistributionRequirements::new(vec![needed; self.inputs.len()])
     }
 
     fn required_input_ordering(&self) -> Vec<Option<OrderingRequirements>> {
@@ -145,17 +189,23 @@ impl ExecutionPlan for IntervalExec {
             );
         }
         let operator = Self::new(self.operation.clone(), children, self.schema());
-        Ok(Arc::new(Self { needs_sort: self.needs_sort, regions: self.regions.clone(), ..operator }))
+        let (regions, pieces, classes) = (self.regions.clone(), self.pieces.clone(), self.classes.clone());
+        Ok(Arc::new(Self { needs_sort: self.needs_sort, regions, pieces, classes, ..operator }))
     }
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
-        let (Some(first), 0) = (self.inputs.first(), partition) else {
-            return internal_err!("a table function has one partition, and at least one input");
-        };
-        let (operation, schema) = (self.operation.clone(), self.schema());
+        let Some(first) = self.inputs.first() else { return internal_err!("a table function has an input") };
+        let (operation, schema, classes) = (self.operation.clone(), self.schema(), self.classes.clone());
+        let metrics = BaselineMetrics::new(&self.metrics, partition);
+        if let Operation::Genotypes(Analysis::Cohort(options)) = operation {
+            let (input, pieces) = (Arc::clone(first), self.pieces.clone());
+            let sites =
+                Cohort { options, input, is_scanned: !self.needs_sort, pieces, schema }.batches(context);
+            let sites = sites.map_ok(move |batch| batch.record_output(&metrics));
+            return Ok(make_cooperative(Box::pin(RecordBatchStreamAdapter::new(self.schema(), sites))));
+        }
         let (second, regions) = (self.inputs.get(1).map(Arc::clone), self.regions.clone());
-        let rows = first.execute(0, Arc::clone(&context))?;
-        let metrics = BaselineMetrics::new(&self.metrics, 0);
+        let rows = first.execute(partition, Arc::clone(&context))?;
         let config = context.session_config();
         let limits = (config.batch_size(), config.target_partitions());
         let started = async move {
@@ -173,7 +223,7 @@ impl ExecutionPlan for IntervalExec {
                 regions.set(divided::stretches(&other, gap)?);
             }
             // An operation keeps less of the second table than its rows.
-            let begun = sweep::begin(&operation, schema, &other, memory.new_empty()).await?;
+            let begun = sweep::begin(&operation, schema, (&other, classes), memory.new_empty()).await?;
             drop((other, memory));
             Ok::<_, DataFusionError>(sweep::batches(begun, rows, limits, metrics))
         };

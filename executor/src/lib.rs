@@ -2,6 +2,7 @@
 
 #![cfg_attr(not(feature = "distributed"), allow(unused, reason = "only stages use the rest"))]
 
+mod analysis;
 mod bounded_functions;
 mod cache;
 mod column_cache;
@@ -9,6 +10,7 @@ mod columns;
 mod contig_names;
 mod dataset;
 pub mod distributed;
+mod early_rows;
 mod error;
 mod executor;
 mod explain;

@@ -1,5 +1,6 @@
 //! The scan of a table: gets in key order, pages decoded off the reactor, rows filtered inside.
 
+mod by_block;
 mod calls;
 mod decode;
 mod display;
@@ -11,6 +12,7 @@ mod files;
 mod genotypes;
 mod merge;
 mod narrowing;
+mod packed;
 mod read;
 mod read_columns;
 mod read_metrics;
@@ -54,7 +56,7 @@ pub(crate) use genotypes::Wanted;
 pub(crate) use narrowing::{narrowed_below, scan_below};
 use read::{ReadPlan, Stage};
 pub(crate) use read_columns::ReadColumns;
-pub(crate) use samples::of_one_picked;
+pub(crate) use samples::{Counting, reading_less};
 pub(crate) use zones::{retain_zones, zone_predicate};
 
 /// Below this many blocks a scan is not worth dividing.
@@ -317,10 +319,10 @@ impl TableScanExec {
         let mut dear = Vec::new();
         let (safe, guarded) = self.filters.split_at(self.safe_filters);
         for filter in safe {
-            let columns = ReadColumns::of([filter], &self.dataset.columns)?.columns;
+            let ReadColumns { columns, counts, .. } = ReadColumns::of([filter], &self.dataset.columns)?;
             let is_cheap =
                 |column: &usize| self.dataset.columns.origin(*column).is_some_and(Origin::is_cheap);
-            let is_cheap = columns.iter().all(is_cheap);
+            let is_cheap = counts.is_empty() && columns.iter().all(is_cheap);
             if is_cheap { &mut cheap } else { &mut dear }.push(Arc::clone(filter));
         }
         let stages = [cheap, dear].into_iter().filter(|filters| !filters.is_empty());
@@ -337,6 +339,7 @@ impl TableScanExec {
             block_bytes,
             samples: self.read_columns()?.samples,
             limit: self.limit,
+            shared: Default::default(),
             keys: self.merges().then_some(Field::Start),
         })
     }
@@ -467,7 +470,7 @@ impl TableScanExec {
                 _ => Transformed::no(node),
             })
         })?;
-        inside.then(|| self.dataset.columns.reading_less(rewritten.data)).transpose()
+        inside.then(|| reading_less(rewritten.data)).transpose()
     }
 }
 

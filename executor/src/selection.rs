@@ -12,7 +12,12 @@ use datafusion::{
 use genomdb_genome::RegionSet;
 use genomdb_planner::{BlockGet, GetCounts, Pruning};
 
-use crate::{columns::Origin, dataset::Dataset, distributed::Share, scan::zone_predicate};
+use crate::{
+    columns::Origin,
+    dataset::Dataset,
+    distributed::Share,
+    scan::{Counting, zone_predicate},
+};
 
 /// The most blocks that are listed.
 const LISTED_MAX: usize = 4096;
@@ -62,6 +67,16 @@ impl Selection {
         {
             self.sources = passing.sources.into();
             self.samples = self.dataset.has_calls().then(|| Arc::new(passing.samples));
+        }
+        for needed in
+            filters.iter().filter_map(|filter| Counting::needed_samples(filter, &self.dataset.columns))
+        {
+            let has_one = |index: &usize| {
+                self.dataset
+                    .source(*index)
+                    .is_some_and(|source| source.samples.iter().any(|name| needed.has(name)))
+            };
+            self.sources = self.sources.iter().copied().filter(has_one).collect();
         }
         Ok(self)
     }

@@ -26,6 +26,7 @@ use genomdb_planner::{
     ArithmeticRule, ContigNumberRule, DecorrelateRule, DistinctTuplesRule, ExistenceRule, FilterPushdownRule,
     GuardRule, LateralUnnestRule, LeafPushdownRule, OverlapCountRule, RangeFrameRule, SameTextRule,
     SampleRule, SingleDistinctRule, TagViewPlanner, functions,
+    genotypes::{CallCountsRule, PackRule},
 };
 
 use crate::{
@@ -39,6 +40,7 @@ use crate::{
     memory::{NodeMemory, QueryMemory},
     projection_pushdown::GuardedProjectionPushdown,
     spill::SpillFolder,
+    table::StoredTable,
     yielding::YieldingRule,
 };
 
@@ -206,11 +208,12 @@ fn analyzer_rules() -> Vec<Arc<dyn AnalyzerRule + Send + Sync>> {
         Arc::new(RangeFrameRule),
     ];
     // These rules run last: only then is `||` known to join text.
-    let last: [Arc<dyn AnalyzerRule + Send + Sync>; 4] = [
+    let last: [Arc<dyn AnalyzerRule + Send + Sync>; 5] = [
         Arc::new(ArithmeticRule),
         Arc::new(DistinctTuplesRule),
         Arc::new(BoundedFunctionsRule),
         Arc::new(SampleRule),
+        Arc::new(Optional(PackRule)),
     ];
     first.into_iter().chain(Analyzer::new().rules).chain(last).collect()
 }
@@ -231,6 +234,7 @@ fn optimizer_rules() -> Vec<Arc<dyn OptimizerRule + Send + Sync>> {
         }
     }
     rules.push(Arc::new(Optional(SameTextRule)));
+    rules.push(Arc::new(Optional(CallCountsRule(StoredTable::variants_of))));
     rules
 }
 

@@ -19,6 +19,7 @@ use crate::{
     columns::View,
     contig_names::headers,
     dataset::Dataset,
+    early_rows::EarlyRows,
     files::{OpenedFile, QueryFiles},
     header_table::header_table,
     information_schema,
@@ -66,13 +67,14 @@ impl Snapshot {
 
 /// The tables of a snapshot, as a query with given settings reads them.
 pub(crate) struct SnapshotTables<'a> {
-    pub(crate) snapshot: &'a Arc<Snapshot>,
+    pub(crate) snapshot: Arc<Snapshot>,
     pub(crate) system: &'a [SystemTable],
     pub(crate) pushdown: bool,
     /// Whether tables have the columns from which files are written again.
     pub(crate) has_raw_tags: bool,
     pub(crate) files: &'a QueryFiles<'a>,
     pub(crate) seed: u32,
+    pub(crate) early: EarlyRows<'a>,
 }
 
 impl Tables for SnapshotTables<'_> {
@@ -139,6 +141,10 @@ impl Tables for SnapshotTables<'_> {
             .unwrap_or_default())
     }
 
+    fn rows(&self, plan: datafusion::logical_expr::LogicalPlan) -> Result<arrow::array::RecordBatch> {
+        self.early.of(plan, &*self.files.files)
+    }
+
     fn view(&self, name: &TableName) -> Option<String> {
         self.snapshot.catalog.view(&name.dataset, &name.name).map(|view| view.text.clone())
     }
@@ -155,6 +161,6 @@ impl Tables for SnapshotTables<'_> {
     }
 
     fn references(&self) -> Option<Arc<dyn References>> {
-        Some(Arc::new(SnapshotReferences::new(Arc::clone(self.snapshot), Arc::clone(&self.files.files))))
+        Some(Arc::new(SnapshotReferences::new(Arc::clone(&self.snapshot), Arc::clone(&self.files.files))))
     }
 }

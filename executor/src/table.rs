@@ -8,14 +8,19 @@ use datafusion::{
     catalog::{Session, TableProvider},
     common::runtime::SpawnedTask,
     common::{DFSchema, Result, Statistics, exec_datafusion_err, stats::Precision, tree_node::TreeNode},
-    datasource::provider_as_source,
-    logical_expr::{Expr, TableProviderFilterPushDown, TableType},
+    datasource::{provider_as_source, source_as_provider},
+    logical_expr::{Expr, TableProviderFilterPushDown, TableSource, TableType},
     physical_plan::ExecutionPlan,
 };
 use genomdb_layout::catalog::TableKind;
 use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, TableName, can_fail};
 
-use crate::{dataset::Dataset, scan::TableScanExec, selection::Selection};
+use crate::{
+    columns::View,
+    dataset::Dataset,
+    scan::{TableScanExec, reading_less},
+    selection::Selection,
+};
 
 /// A table of one catalog version.
 #[derive(Debug)]
@@ -42,6 +47,20 @@ impl StoredTable {
         let table = Self::new(Arc::new(self.dataset.with_lines()?), self.pushdown);
         let name = TableName { dataset: dataset.to_owned(), name: entry.name.clone() };
         Some(RecordTable { name, source: provider_as_source(Arc::new(table)) })
+    }
+
+    /// Returns the variants whose calls a table has, unless they have so few that counting them first would not pay: only
+    /// the rows of calls let filters and joins on `sample` skip sources.
+    pub(crate) fn variants_of(calls: &Arc<dyn TableSource>) -> Option<Arc<dyn TableSource>> {
+        let provider = source_as_provider(calls).ok()?;
+        let Self { dataset, pushdown } =
+            provider.downcast_ref().filter(|table: &&Self| table.dataset.has_calls())?;
+        let sources = &dataset.entry.sources;
+        let samples_min = if sources.len() > 1 { 32 * sources.len() } else { 2 };
+        let is_wide = sources.iter().map(|source| source.samples.len()).sum::<usize>() >= samples_min;
+        is_wide.then(|| {
+            provider_as_source(Arc::new(Self::new(Arc::new(dataset.seen_as(View::Records)), *pushdown)))
+        })
     }
 
     pub(crate) fn metadata(&self) -> TableMetadata {
@@ -102,9 +121,10 @@ impl TableProvider for StoredTable {
         let pruning = self.pruning(filters)?;
         // The other filters guard those that can fail.
         let (guarded, safe): (Vec<_>, Vec<_>) = filters.iter().partition(|filter| can_fail(filter, &schema));
-        let filters = safe.iter().chain(&guarded).map(|&filter| {
-            self.dataset.columns.reading_less(state.create_physical_expr(filter.clone(), &schema)?)
-        });
+        let filters = safe
+            .iter()
+            .chain(&guarded)
+            .map(|&filter| reading_less(state.create_physical_expr(filter.clone(), &schema)?));
         let filters = filters.collect::<Result<Vec<_>>>()?;
         let selection = Selection::new(Arc::clone(&self.dataset), pruning).filtered(&filters, safe.len())?;
         // The first query of a table reads index pages.

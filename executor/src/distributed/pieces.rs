@@ -16,6 +16,7 @@ use super::Spans;
 
 /// The most pieces that are tested for one block; a longer block is read by every task.
 const TESTED_MAX: u64 = 4096;
+const BLOCKS_PER_PIECE: i64 = 16;
 
 /// The pieces of a table's genome, as one task sees them.
 #[derive(Clone, Debug)]
@@ -33,12 +34,16 @@ pub(crate) type Piece = u64;
 impl Pieces {
     /// Creates pieces so long that few blocks, of `block_bases` each, reach into two.
     pub(crate) fn new(table: Arc<TableEntry>, spans: Arc<Spans>, block_bases: i64, task: usize) -> Self {
-        const BLOCKS_PER_PIECE: i64 = 16;
         Self { table, spans, length: block_bases.max(1).saturating_mul(BLOCKS_PER_PIECE), task }
     }
 
     pub(crate) const fn length(&self) -> i64 {
         self.length
+    }
+
+    /// Returns the bases that a typical block spans.
+    pub(crate) const fn block_bases(&self) -> i64 {
+        self.length / BLOCKS_PER_PIECE
     }
 
     pub(crate) fn contig(&self, name: &str) -> Option<ContigId> {

@@ -6,6 +6,7 @@
 
 use std::{cell::Cell, collections::BTreeMap, sync::Arc};
 
+use arrow::datatypes::Schema;
 use datafusion::{
     common::{
         JoinType, Result,
@@ -25,7 +26,7 @@ use datafusion::{
         filter::FilterExec,
         joins::{CrossJoinExec, HashJoinExec, NestedLoopJoinExec, PartitionMode, SortMergeJoinExec},
         limit::LocalLimitExec,
-        projection::ProjectionExec,
+        projection::{ProjectionExec, ProjectionExpr},
         repartition::RepartitionExec,
         sorts::{sort::SortExec, sort_preserving_merge::SortPreservingMergeExec},
         union::{InterleaveExec, UnionExec},
@@ -202,6 +203,17 @@ impl Stages {
         Ok(Arc::new(SortPreservingMergeExec::new(LexOrdering::from([key]), self.gather(in_task)?)))
     }
 
+    /// As [`Stages::merge`], with only the other columns, those of `schema`.
+    pub(crate) fn merge_without_key(&self, in_task: Plan, schema: &Schema, key: usize) -> Result<Plan> {
+        let shown = schema.fields().iter().enumerate().map(|(index, field)| {
+            ProjectionExpr::new(
+                Arc::new(Column::new(field.name(), index + usize::from(index >= key))),
+                field.name(),
+            )
+        });
+        Ok(Arc::new(ProjectionExec::try_new(shown, self.merge(in_task, key)?)?))
+    }
+
     /// Returns rows that one task computes, as every task receives them.
     pub(crate) fn broadcast(&self, rows: &Plan) -> Result<Option<Plan>> {
         if !can_be_sent(rows) {
@@ -235,6 +247,7 @@ fn by_partition(plan: &Plan) -> Option<bool> {
         || plan.is::<UnnestExec>()
         || plan.downcast_ref::<RepartitionExec>().is_some_and(round_robin);
     let computes = plan.is::<FilterExec>()
+        || plan.downcast_ref::<IntervalExec>().is_some_and(IntervalExec::is_by_partition)
         || plan.is::<SortExec>()
         || plan.is::<AggregateExec>()
         || plan.is::<WindowAggExec>()

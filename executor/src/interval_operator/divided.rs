@@ -9,13 +9,10 @@ use arrow::{
 use datafusion::{
     common::{Result, internal_err},
     physical_expr::{PhysicalExpr, expressions::Column},
-    physical_plan::{
-        ExecutionPlan as _,
-        projection::{ProjectionExec, ProjectionExpr},
-    },
+    physical_plan::ExecutionPlan as _,
 };
 use genomdb_layout::block::Field;
-use genomdb_planner::table_functions::{DepthOptions, Operation, PLACE_COLUMNS};
+use genomdb_planner::table_functions::{Analysis, DepthOptions, Operation, PLACE_COLUMNS};
 
 use super::{IntervalExec, coverage, depth_pieces, places::Places};
 use crate::{
@@ -37,6 +34,9 @@ impl IntervalExec {
             (Operation::Flagstat, Some(share), _) => {
                 let counts = stages.gather(Arc::new(self.over(vec![share], &self.schema())))?;
                 Ok(Some(summed(coalesced(counts))))
+            }
+            (Operation::Genotypes(Analysis::Cohort(options)), ..) if !options.has_blocks => {
+                self.cohort(stages)
             }
             (Operation::Depth(options), ..) => self.depth(stages, options),
             (Operation::Coverage { depth, thresholds }, _, Some(targets)) => {
@@ -72,6 +72,28 @@ impl IntervalExec {
         Ok(narrowed_below(rows, [1, 2, 3, last.0], column, &narrow)?.map(|rows| (rows, pieces.clone())))
     }
 
+    /// Each task merges the sites that start in its pieces of the genome.
+    fn cohort(&self, stages: &Stages) -> Result<Option<Plan>> {
+        let share = |scan: &TableScanExec, pieces: &Pieces| scan.with_share(Share::Pieces(pieces.clone()));
+        let Some((rows, pieces)) = self.with_scan(stages, &DepthOptions::default(), share)? else {
+            return Ok(None);
+        };
+        let (schema, width) = (self.schema(), self.schema().fields().len());
+        let own = Arc::new(Self { pieces: Some(pieces.clone()), ..self.over(vec![rows], &schema) });
+        let (chrom, start) = (schema.index_of("chrom")?, schema.index_of("start")?);
+        let keyed = StepExec::plan(
+            format!("OwnRowsExec: {pieces}"),
+            (own, StepExec::with_key(&schema, width)),
+            move |batch| {
+                let own = batch
+                    .map(|batch| pieces.own_rows(&batch, batch.column(chrom), batch.column(start)))
+                    .transpose()?;
+                Ok(own.map(|(rows, keys)| rows.columns().iter().cloned().chain([keys]).collect()))
+            },
+        );
+        stages.merge_without_key(keyed, &schema, width).map(Some)
+    }
+
     /// Each task counts the depth in its pieces of the genome.
     fn depth(&self, stages: &Stages, options: &DepthOptions) -> Result<Option<Plan>> {
         let share = |scan: &TableScanExec, pieces: &Pieces| scan.with_share(Share::Pieces(pieces.clone()));
@@ -100,7 +122,7 @@ impl IntervalExec {
             return Ok(None);
         };
         // A shorter gap would skip few blocks, and only blocks that lie within a stretch need no test of each row.
-        let (schema, gap) = (self.schema(), pieces.length() / 8);
+        let (schema, gap) = (self.schema(), 2 * pieces.block_bases());
         // The number of a target is one more of its columns, and restores the order of the targets.
         let key = schema.fields().len() - coverage::ADDED_COLUMNS - thresholds;
         let (keyed, mut next) = (StepExec::with_key(&targets.schema(), PLACE_COLUMNS.len() + key), 0);
@@ -117,13 +139,7 @@ impl IntervalExec {
             regions: Some((regions, gap)),
             ..self.over(vec![rows, targets], &StepExec::with_key(&schema, key))
         };
-        let shown = schema.fields().iter().enumerate().map(|(index, field)| {
-            ProjectionExpr::new(
-                Arc::new(Column::new(field.name(), index + usize::from(index >= key))),
-                field.name(),
-            )
-        });
-        Ok(Some(Arc::new(ProjectionExec::try_new(shown, stages.merge(Arc::new(own), key)?)?)))
+        stages.merge_without_key(Arc::new(own), &schema, key).map(Some)
     }
 }
 
@@ -141,12 +157,7 @@ pub(super) fn stretches(targets: &[RecordBatch], gap: i64) -> Result<HashMap<Str
         }
     }
     for stretches in contigs.values_mut() {
-        stretches.sort_unstable();
-        stretches.dedup_by(|next, last| {
-            let is_near = next.0.saturating_sub(gap) <= last.1;
-            last.1 = if is_near { last.1.max(next.1) } else { last.1 };
-            is_near
-        });
+        super::join_stretches(stretches, gap);
     }
     Ok(contigs)
 }

@@ -10,7 +10,7 @@ use arrow::{
 use datafusion::common::{Result, exec_err, internal_datafusion_err};
 
 /// Contig, start and end of each row.
-pub(super) struct Places {
+pub(crate) struct Places {
     names: StringArray,
     keys: Int32Array,
     starts: Int64Array,
@@ -23,7 +23,7 @@ impl Places {
     /// # Errors
     ///
     /// If a row ends before it starts.
-    pub(super) fn of(batch: &RecordBatch) -> Result<Self> {
+    pub(crate) fn of(batch: &RecordBatch) -> Result<Self> {
         let [_, chrom, start, end, ..] = batch.columns() else {
             return Err(internal_datafusion_err!("rows have no coordinates"));
         };
@@ -48,7 +48,7 @@ impl Places {
     }
 
     /// Returns neighbouring rows of one contig, contig by contig; the rows without a place have no name.
-    pub(super) fn contigs(&self) -> impl Iterator<Item = (Option<&str>, Range<usize>)> {
+    pub(crate) fn contigs(&self) -> impl Iterator<Item = (Option<&str>, Range<usize>)> {
         let (mut from, is_whole) = (0, self.is_whole());
         std::iter::from_fn(move || {
             let key = self.key(from)?;
@@ -77,7 +77,7 @@ impl Places {
     }
 
     /// Returns start and end of a row that has a place.
-    pub(super) fn interval(&self, row: usize) -> (i64, i64) {
+    pub(crate) fn interval(&self, row: usize) -> (i64, i64) {
         (self.starts.value(row), self.ends.value(row))
     }
 }
@@ -88,4 +88,14 @@ pub(super) fn text(batch: &RecordBatch, column: usize) -> Result<StringArray> {
         Some(column) => Ok(cast(column, &DataType::Utf8)?.as_string::<i32>().clone()),
         None => Err(internal_datafusion_err!("column {column} is missing")),
     }
+}
+
+/// Sorts stretches, and joins those within `gap` bases of each other.
+pub(crate) fn join_stretches(stretches: &mut Vec<(i64, i64)>, gap: i64) {
+    stretches.sort_unstable();
+    stretches.dedup_by(|next, last| {
+        let is_near = next.0.saturating_sub(gap) <= last.1;
+        last.1 = if is_near { last.1.max(next.1) } else { last.1 };
+        is_near
+    });
 }

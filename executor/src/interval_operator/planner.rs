@@ -8,12 +8,13 @@ use datafusion::{
     common::Result,
     execution::context::QueryPlanner,
     logical_expr::{LogicalPlan, UserDefinedLogicalNode, physical_planning_context::PhysicalPlanningContext},
-    physical_plan::ExecutionPlan,
+    physical_plan::{ExecutionPlan, execute_stream},
     physical_planner::{DefaultPhysicalPlanner, ExtensionPlanner, PhysicalPlanner},
 };
-use genomdb_planner::table_functions::IntervalNode;
+use genomdb_planner::table_functions::{Analysis, IntervalNode, Operation, with_cohort_filters};
 
 use super::IntervalExec;
+use crate::analysis::SampleClasses;
 
 /// The planner of a session, which knows table functions.
 #[derive(Debug)]
@@ -27,7 +28,7 @@ impl QueryPlanner for IntervalPlanner {
         session: &dyn Session,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let planner = DefaultPhysicalPlanner::with_extension_planners(vec![Arc::new(Self)]);
-        planner.create_physical_plan(plan, session).await
+        planner.create_physical_plan(&with_cohort_filters(plan.clone())?, session).await
     }
 }
 
@@ -39,12 +40,21 @@ impl ExtensionPlanner for IntervalPlanner {
         node: &dyn UserDefinedLogicalNode,
         _: &[&LogicalPlan],
         inputs: &[Arc<dyn ExecutionPlan>],
-        _: &dyn Session,
+        session: &dyn Session,
         _: &PhysicalPlanningContext,
     ) -> Result<Option<Arc<dyn ExecutionPlan>>> {
         let schema = Arc::clone(node.schema().inner());
-        let node = node.as_any().downcast_ref::<IntervalNode>();
-        let operator = node.map(|node| IntervalExec::new(node.operation().clone(), inputs.to_vec(), schema));
-        Ok(operator.map(|operator| Arc::new(operator) as _))
+        let Some(node) = node.as_any().downcast_ref::<IntervalNode>() else { return Ok(None) };
+        let (mut inputs, mut classes) = (inputs.to_vec(), None);
+        // Every partition, on every node, needs the whole sheet.
+        if let (Operation::Genotypes(Analysis::CountByVariant { .. }), 2) = (node.operation(), inputs.len())
+            && let Some(sheet) = inputs.pop()
+        {
+            classes = Some(Arc::new(SampleClasses::of(execute_stream(sheet, session.task_ctx())?).await?));
+        }
+        Ok(Some(Arc::new(IntervalExec {
+            classes,
+            ..IntervalExec::new(node.operation().clone(), inputs, schema)
+        })))
     }
 }

@@ -15,24 +15,35 @@ use super::{
     cluster::Cluster, cover::Cover, coverage::Coverage, depth::Depth, disjoin::Disjoin, flagstat::Flagstat,
     merge::Merge, nearest::Nearest, pileup::Pileup, subtract::Subtract, tile::Tile,
 };
+use crate::analysis::{self, SampleClasses};
 
 /// The rows that are finished.
-pub(super) type Finished = Box<dyn Iterator<Item = Result<RecordBatch>> + Send>;
+pub(crate) type Finished = Box<dyn Iterator<Item = Result<RecordBatch>> + Send>;
 
 /// An operation in the middle of its work.
-pub(super) trait Sweep: Send {
+pub(crate) trait Sweep: Send {
     /// Takes the next rows, or learns that there are no more; returns the rows that are finished.
     fn take(&mut self, rows: Option<RecordBatch>) -> Result<Finished>;
 }
 
 /// An operation on each row alone, so that batches are worked on at once.
-pub(super) trait Each: Send + Sync {
+pub(crate) trait Each: Send + Sync {
     /// Returns the rows that come of a batch.
     fn rows(&self, batch: &RecordBatch) -> Result<Finished>;
 }
 
+/// Long work, which runs off the reactor.
+pub(crate) type Task = Box<dyn FnOnce() -> Result<RecordBatch> + Send>;
+
+/// An operation whose rows come of tasks that run side by side.
+pub(crate) trait Staged: Send {
+    /// Takes the next rows, or learns that there are no more. Its tasks end before it is called again.
+    fn take(&mut self, rows: Option<RecordBatch>) -> Result<Vec<Task>>;
+}
+
 /// An operation that has begun.
-pub(super) enum Begun {
+pub(crate) enum Begun {
+    Staged(Box<dyn Staged>),
     Sweep(Box<dyn Sweep>),
     Each(Arc<dyn Each>),
 }
@@ -41,7 +52,7 @@ pub(super) enum Begun {
 pub(super) async fn begin(
     operation: &Operation,
     schema: SchemaRef,
-    other: &[RecordBatch],
+    (other, classes): (&[RecordBatch], Option<Arc<SampleClasses>>),
     memory: MemoryReservation,
 ) -> Result<Begun> {
     let sweep: Box<dyn Sweep> = match operation {
@@ -49,6 +60,7 @@ pub(super) async fn begin(
             let nearest = Nearest::new(schema, options.clone(), other, memory).await?;
             return Ok(Begun::Each(Arc::new(nearest)));
         }
+        Operation::Genotypes(analysis) => return analysis::begin(analysis, classes, schema, memory),
         Operation::Tile { size, step } => return Ok(Begun::Each(Arc::new(Tile::new(schema, *size, *step)))),
         Operation::Merge { distance, by_strand } => Box::new(Merge::new(schema, *distance, *by_strand)),
         Operation::Cluster { distance, by_strand } => Box::new(Cluster::new(schema, *distance, *by_strand)),
@@ -77,6 +89,7 @@ pub(super) fn batches(
 ) -> impl Stream<Item = Result<RecordBatch>> + Send {
     let finished = match begun {
         Begun::Sweep(sweep) => swept(sweep, rows, metrics.clone()).boxed(),
+        Begun::Staged(staged) => in_stages(staged, rows, at_once, metrics.clone()).boxed(),
         Begun::Each(each) => one_by_one(each, rows, at_once, metrics.clone()).boxed(),
     };
     let counted = finished.map_ok(move |batches| {
@@ -98,6 +111,33 @@ fn swept(
     })
 }
 
+fn in_stages(
+    mut staged: Box<dyn Staged>,
+    rows: SendableRecordBatchStream,
+    at_once: usize,
+    metrics: BaselineMetrics,
+) -> impl Stream<Item = Result<Finished>> + Send {
+    let all = rows.map_ok(Some).chain(futures::stream::once(async { Ok(None) }));
+    let stages = all.map(move |rows| {
+        let (tasks, metrics) = (staged.take(rows?)?, metrics.clone());
+        let tasks = futures::stream::iter(tasks)
+            .map(move |task| run_blocking(metrics.clone(), || Ok(Box::new(std::iter::once(task())))));
+        Ok::<_, datafusion::common::DataFusionError>(tasks.buffered(at_once).boxed())
+    });
+    stages.try_flatten()
+}
+
+async fn run_blocking(
+    metrics: BaselineMetrics,
+    work: impl FnOnce() -> Result<Finished> + Send + 'static,
+) -> Result<Finished> {
+    let task = SpawnedTask::spawn_blocking(move || {
+        let _timer = metrics.elapsed_compute().timer();
+        work()
+    });
+    task.await.map_err(|error| exec_datafusion_err!("{error}"))?
+}
+
 fn one_by_one(
     each: Arc<dyn Each>,
     rows: SendableRecordBatchStream,
@@ -105,15 +145,8 @@ fn one_by_one(
     metrics: BaselineMetrics,
 ) -> impl Stream<Item = Result<Finished>> + Send {
     let tasks = rows.map(move |batch| {
-        let (each, metrics) = (Arc::clone(&each), metrics.clone());
-        async move {
-            let batch = batch?;
-            let task = SpawnedTask::spawn_blocking(move || {
-                let _timer = metrics.elapsed_compute().timer();
-                each.rows(&batch)
-            });
-            task.await.map_err(|error| exec_datafusion_err!("{error}"))?
-        }
+        let each = Arc::clone(&each);
+        run_blocking(metrics.clone(), move || each.rows(&batch?))
     });
     tasks.buffered(at_once)
 }

@@ -1,9 +1,36 @@
 //! The calls of variants as rows: a block is read once for each part of its source's samples, and has then a row for
 //! each variant and each sample of the part.
 
+use std::{collections::VecDeque, sync::Arc};
+
 use arrow::array::{ArrayRef, UInt32Array};
 use datafusion::common::Result;
-use genomdb_layout::block::RowRanges;
+use genomdb_layout::block::{BlockReader, RowRanges, SharedCalls};
+use genomdb_planner::BlockGet;
+use parking_lot::Mutex;
+
+/// The genotypes of the last blocks, which are decoded once for all parts of their samples.
+#[derive(Debug, Default)]
+pub(super) struct SharedGenotypes(Mutex<VecDeque<(BlockGet, SharedCalls)>>);
+
+impl SharedGenotypes {
+    /// Lets the reader of a part of a block have what those of its other parts have.
+    pub(super) fn share(&self, block: &BlockGet, reader: &mut BlockReader) {
+        const KEPT: usize = 4;
+        if block.part.is_some() {
+            let mut last = self.0.lock();
+            let known = last
+                .iter()
+                .find(|(known, _)| Arc::ptr_eq(&known.page, &block.page) && known.index == block.index);
+            reader.share_calls(known.map(|(_, calls)| Arc::clone(calls)).unwrap_or_else(|| {
+                let calls = SharedCalls::default();
+                last.truncate(KEPT - 1);
+                last.push_front((block.clone(), Arc::clone(&calls)));
+                calls
+            }));
+        }
+    }
+}
 
 /// Returns the variants to which rows of calls belong, and the place of each row's variant among them; `None` if each
 /// variant has one call.

@@ -63,10 +63,6 @@ pub(super) fn column(
             let format = dataset.source(source).map_or("", |source| &source.format);
             return Ok(Arc::new(feature::attributes(format, &reader.text(*place, rows)?)?));
         }
-        Some(Origin::Alleles) => {
-            let samples = dataset.source(source).map_or(0, |source| source.samples.len());
-            return Ok(Arc::new(reader.alleles(samples, rows)?));
-        }
         Some(Origin::Struct(_) | Origin::Genotypes(_) | Origin::SampleOfCall) | None => {
             return Ok(internal_err!("column {index} is not a record column")?);
         }
@@ -90,7 +86,7 @@ pub(super) fn column(
         Field::Ordinal => Arc::new(reader.ordinal(rows)?),
         // No tag but the read group is a column of its own.
         Field::Tag(_) | Field::Tags => Arc::new(reader.read_group(rows)?),
-        Field::Named(..) | Field::Alleles => {
+        Field::Named(..) | Field::Alleles | Field::Calls => {
             return Ok(internal_err!("a variant field is not a column")?);
         }
         Field::Value(place) => reader.value(place, dataset.columns.schema.field(index), rows)?,

@@ -6,10 +6,7 @@ use arrow::datatypes::Schema;
 use datafusion::{
     common::{Result, internal_err},
     physical_expr::{EquivalenceProperties, expressions::Column},
-    physical_plan::{
-        ExecutionPlan as _,
-        projection::{ProjectionExec, ProjectionExpr},
-    },
+    physical_plan::{ExecutionPlan as _, projection::ProjectionExpr},
 };
 use genomdb_layout::{block::Field, catalog::TableEntry};
 
@@ -76,11 +73,6 @@ impl TableScanExec {
             let (rows, keys) = pieces.own_rows(&batch, names, starts)?;
             Ok(Some(rows.columns().iter().take(width).cloned().chain([keys]).collect()))
         });
-        let schema = self.schema();
-        let shown = schema.fields().iter().enumerate();
-        let shown = shown.map(|(index, field)| {
-            ProjectionExpr::new(Arc::new(Column::new(field.name(), index)), field.name())
-        });
-        Ok(Some(Arc::new(ProjectionExec::try_new(shown, stages.merge(own, width)?)?)))
+        stages.merge_without_key(own, &self.schema(), width).map(Some)
     }
 }

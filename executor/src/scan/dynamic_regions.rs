@@ -15,6 +15,11 @@ type Pairs = HashMap<String, Vec<(i64, i64)>>;
 pub(crate) struct DynamicRegions(Arc<Mutex<Option<Arc<Pairs>>>>);
 
 impl DynamicRegions {
+    /// Returns regions that are set already.
+    pub(crate) fn of(pairs: Pairs) -> Self {
+        Self(Arc::new(Mutex::new(Some(Arc::new(pairs)))))
+    }
+
     /// Sets, by contig, the pairs `(low, high)`: a row is wanted if `start < high && low < end`.
     pub(crate) fn set(&self, pairs: Pairs) {
         *self.0.lock() = Some(Arc::new(pairs));

@@ -1,6 +1,6 @@
 //! `genotypes`, the calls of a variant by sample: only the samples and fields are read that a query names.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{
     array::{Array, ArrayRef, MapArray, StringArray, StructArray, UInt32Array, new_null_array},
@@ -18,33 +18,35 @@ use datafusion::{
 use genomdb_genome::{schema::variant::field_id, variant::Section};
 use genomdb_layout::block::{BlockReader, Column as StoredColumn, NamedColumn, RowRanges, SampleParts};
 
+use genomdb_planner::genotypes::SampleSet;
+
 use super::{decode::ColumnError, samples::genotypes_of};
 use crate::columns::{Columns, Origin};
 
 /// Names of which some or all are wanted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Wanted {
-    These(BTreeSet<String>),
+    These(SampleSet),
     All,
 }
 
 impl Default for Wanted {
     fn default() -> Self {
-        Self::These(BTreeSet::new())
+        Self::These(SampleSet::default())
     }
 }
 
 impl Wanted {
     pub(crate) fn add(&mut self, more: &Self) {
         match (&mut *self, more) {
-            (Self::These(names), Self::These(more)) => names.extend(more.iter().cloned()),
+            (Self::These(names), Self::These(more)) => *names = names.or(more),
             _ => *self = Self::All,
         }
     }
 
     pub(crate) fn has(&self, name: &str) -> bool {
         match self {
-            Self::These(names) => names.contains(name),
+            Self::These(names) => names.has(name),
             Self::All => true,
         }
     }
@@ -70,7 +72,7 @@ impl WantedCalls {
 
     /// Tells whether all calls that are read are of one sample: then a row has a struct of its fields, and no map.
     pub(crate) fn are_of_one(&self) -> bool {
-        !self.is_map && matches!(&self.samples, Wanted::These(names) if names.len() == 1)
+        !self.is_map && matches!(&self.samples, Wanted::These(names) if names.names().len() == 1)
     }
 
     /// Reads `genotypes['NA12878'].GT`, or the genotypes of some samples: the place of the column, and the calls that
@@ -88,7 +90,7 @@ impl WantedCalls {
         }
         let one = |name: &Arc<dyn PhysicalExpr>| {
             let name = name.downcast_ref::<Literal>()?.value().try_as_str()??;
-            Some(Wanted::These(BTreeSet::from([name.to_owned()])))
+            Some(Wanted::These(SampleSet::from_iter([name])))
         };
         let samples = one(names.first()?)?;
         let fields = names.get(1).map_or(Some(Wanted::All), one)?;
@@ -202,6 +204,12 @@ pub(super) fn column(field: &Field, part: usize) -> StoredColumn {
 
 /// Returns the rows of a stored column with the calls of samples: `width` calls of each record lie in it.
 pub(super) fn calls_of(places: &[usize], width: usize, records: &RowRanges) -> RowRanges {
+    if places.len() == width {
+        return RowRanges::from_ranges(
+            records.total() * width,
+            records.ranges().iter().map(|rows| rows.start * width..rows.end * width),
+        );
+    }
     let call = |start: usize| start..start + 1;
     let firsts = records.iter().map(|record| record * width);
     let calls = firsts.flat_map(|first| places.iter().map(move |place| call(first + place)));

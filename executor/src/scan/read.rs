@@ -34,12 +34,12 @@ use genomdb_layout::{
 use genomdb_planner::BlockGet;
 
 use super::{
-    calls::{repeated, variants},
+    calls::{SharedGenotypes, repeated, variants},
     decode::{self, ColumnError},
     genotypes::{Wanted, genotypes},
     read_columns::ReadColumns,
     read_metrics::ReadMetrics,
-    samples::counts_of_samples,
+    samples::{BlockCalls, counts_of_samples},
 };
 use crate::{
     columns::{Origin, StructField},
@@ -66,6 +66,7 @@ pub(super) struct ReadPlan {
     /// The field by which the rows of several blocks are put in order, if they are: the start of each record, or its
     /// number in its file.
     pub(super) keys: Option<Field>,
+    pub(super) shared: SharedGenotypes,
 }
 
 /// Expressions and the columns that they read.
@@ -97,7 +98,6 @@ struct Block<'a> {
     source: SourceId,
     entry: BlockEntry,
     reader: BlockReader,
-    fetched: Vec<Piece>,
     rows: RowRanges,
     /// The decoded columns, for the rows that are left.
     columns: HashMap<Part, ArrayRef>,
@@ -196,13 +196,14 @@ impl ReadPlan {
         let (Some(entry), Some(source)) = (get.entry(), self.dataset.source(get.source)) else {
             return internal_err!("an index page names a block that it does not have");
         };
+        let mut reader = BlockReader::new(entry.clone());
+        self.shared.share(get, &mut reader);
         Ok(Block {
             get,
             source: source.id,
-            reader: BlockReader::new(entry.clone()),
+            reader,
             rows: RowRanges::all(get.records as usize),
             entry,
-            fetched: Vec::new(),
             columns: HashMap::new(),
         })
     }
@@ -219,12 +220,9 @@ impl ReadPlan {
         let mut keys: Vec<Bytes> = Vec::new();
         for (number, block) in blocks.iter().enumerate() {
             let fields = self.dataset.fields_of(block.get, fields, &self.samples);
-            for piece in block.entry.pieces(fields) {
-                if !block.fetched.contains(&piece) {
-                    let key = block.entry.key(self.dataset.entry.id, block.source, piece);
-                    keys.push(key.to_bytes().into());
-                    wanted.push((number, piece));
-                }
+            for piece in block.reader.lacks(fields) {
+                keys.push(block.entry.key(self.dataset.entry.id, block.source, piece).to_bytes().into());
+                wanted.push((number, piece));
             }
         }
         if keys.is_empty() {
@@ -240,7 +238,6 @@ impl ReadPlan {
             let value = value.ok_or_else(missing)?;
             if let Some(block) = blocks.get_mut(number) {
                 block.reader.insert(piece, value);
-                block.fetched.push(piece);
             }
         }
         Ok(())
@@ -383,7 +380,8 @@ impl ReadPlan {
         let options = RecordBatchOptions::new().with_row_count(Some(block.rows.len()));
         if !columns.counts.is_empty() {
             let names = self.dataset.source(block.get.source).map(|source| source.samples.as_slice());
-            let calls = (&block.reader, names.unwrap_or_default(), &block.rows);
+            let (reader, source, names) = (&block.reader, block.get.source, names.unwrap_or_default());
+            let calls = BlockCalls { reader, source, names, rows: &block.rows };
             let counts = counts_of_samples(columns, &self.dataset.columns, calls, &arrays);
             arrays.extend(counts.map_err(|error| self.failed(block, error))?);
         }

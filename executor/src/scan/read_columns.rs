@@ -20,6 +20,7 @@ use genomdb_layout::block::Field;
 
 use super::{
     genotypes::{Wanted, WantedCalls, genotype_fields},
+    packed::Rosters,
     samples::Counting,
 };
 use crate::columns::{Columns, Origin};
@@ -33,7 +34,9 @@ pub(crate) struct ReadColumns {
     pub(crate) struct_fields: Vec<(usize, usize)>,
     /// The calls that are read of `genotypes`.
     pub(crate) calls: WantedCalls,
-    /// Expressions that count samples, over the table's columns: their values stand behind the columns.
+    /// The samples of each source that those of `counts` keep which pack genotypes.
+    pub(crate) rosters: Arc<Rosters>,
+    /// Expressions that count samples or pack genotypes, over the table's columns: their values stand behind the columns.
     pub(crate) counts: Vec<Arc<dyn PhysicalExpr>>,
     /// The samples of which these and `calls` read anything.
     pub(crate) samples: Wanted,
@@ -86,7 +89,10 @@ impl ReadColumns {
         }
         let struct_fields: Vec<(usize, usize)> = struct_fields.into_iter().collect();
         let schema = columns.iter().map(|&index| narrowed(table, index, &struct_fields, &calls));
-        let of_counts = counts.iter().map(|_| ArrowField::new("samples", DataType::Int64, false));
+        let of_counts = counts.iter().map(|count| {
+            let call = count.downcast_ref::<ScalarFunctionExpr>();
+            ArrowField::new("samples", call.map_or(DataType::Int64, |call| call.return_type().clone()), true)
+        });
         let schema = Arc::new(Schema::new(schema.chain(of_counts).collect::<Vec<_>>()));
         let stored = columns.iter().filter_map(|&index| table.origin(index)?.field());
         let of_structs = struct_fields.iter().filter_map(|&(column, place)| table.field(column, place));
@@ -94,7 +100,9 @@ impl ReadColumns {
             stored.chain(of_structs.map(|(origin, _)| origin.field())).collect();
         let mut samples = calls.samples.clone();
         for counting in counts.iter().filter_map(|count| Counting::of(count, table)) {
-            samples.add(&counting.samples);
+            if counting.fields().next().is_some() {
+                samples.add(&counting.samples);
+            }
             fields.extend(counting.stored_fields());
         }
         for index in &columns {
@@ -112,6 +120,7 @@ impl ReadColumns {
             columns: columns.into_iter().collect(),
             struct_fields,
             calls,
+            rosters: Arc::default(),
             counts,
             samples,
             schema,
@@ -180,8 +189,7 @@ impl ReadColumns {
             _ => vec![field.name().clone()],
         });
         let of_calls = self.counts.iter().filter_map(|count| Counting::of(count, table));
-        let of_calls: BTreeSet<&str> = of_calls.flat_map(|counting| counting.fields()).collect();
-        all.chain(of_calls.into_iter().map(|name| format!("calls[{name}]"))).collect()
+        all.chain(of_calls.flat_map(|counting| counting.names()).collect::<BTreeSet<_>>()).collect()
     }
 }
 
@@ -192,7 +200,7 @@ fn narrowed(
     struct_fields: &[(usize, usize)],
     calls: &WantedCalls,
 ) -> ArrowField {
-    let field = table.column(index).as_ref().clone();
+    let field = table.schema.field(index).clone();
     match (table.fields(index), table.origin(index)) {
         (Some(fields), _) => {
             let places = struct_fields.iter().filter(|(column, _)| *column == index);

@@ -60,9 +60,23 @@ pub(super) fn execute(
     partition: usize,
     context: &Arc<TaskContext>,
 ) -> Result<SendableRecordBatchStream> {
+    let blocks = read(scan, partition, context)?;
+    let rows = if scan.merges() {
+        merged(scan.schema(), blocks, scan.limit, Arc::clone(context)).boxed()
+    } else {
+        joined(blocks, context.session_config().batch_size()).boxed()
+    };
+    Ok(limited(scan, partition, rows, BaselineMetrics::new(&scan.metrics, partition)))
+}
+
+/// Reads the blocks of a partition, in their order.
+pub(super) fn read(
+    scan: &TableScanExec,
+    partition: usize,
+    context: &Arc<TaskContext>,
+) -> Result<BoxStream<'static, Result<UnitRows>>> {
     let plan = Arc::new(scan.read_plan()?);
     let metrics = ReadMetrics::new(&scan.metrics, partition, Usage::of(context));
-    let baseline = BaselineMetrics::new(&scan.metrics, partition);
     let memory =
         MemoryConsumer::new(format!("scan of {}", scan.dataset.entry.name)).register(context.memory_pool());
     let depth = if scan.ordered { scan.target_partitions + 1 } else { 2 };
@@ -79,16 +93,7 @@ pub(super) fn execute(
     let unit_blocks = if scan.limit.is_some() { 1 } else { fitting.clamp(1, UNIT_BLOCKS_MAX) };
     let units =
         futures::stream::once(units(scan.clone(), partition, unit_blocks, memory.new_empty())).try_flatten();
-    let reading = Reading { plan: Arc::clone(&plan), metrics, memory: Arc::new(memory) };
-    let is_merged = plan.keys.is_some();
-    let blocks = reading.read(units, depth);
-    let schema = scan.schema();
-    let rows = if is_merged {
-        merged(schema, blocks.boxed(), scan.limit, Arc::clone(context)).boxed()
-    } else {
-        joined(blocks, context.session_config().batch_size()).boxed()
-    };
-    Ok(limited(scan, partition, rows, baseline))
+    Ok(Reading { plan, metrics, memory: Arc::new(memory) }.read(units, depth).boxed())
 }
 
 /// Counts the rows of a partition, and ends it at the limit of the scan.

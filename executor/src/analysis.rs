@@ -1,0 +1,107 @@
+//! The operators on packed genotypes: cohorts, counts, statistics and trios. [`IntervalExec`] runs them.
+//!
+//! [`IntervalExec`]: crate::interval_operator::IntervalExec
+
+mod by_sample;
+mod by_variant;
+pub(crate) mod cohort;
+mod kinship;
+mod linkage;
+mod rosters;
+mod sample_counts;
+mod sample_qc;
+mod score;
+mod trios;
+
+use std::sync::Arc;
+
+use arrow::{
+    array::{Array as _, ArrayRef, AsArray as _, ListArray, RecordBatch, UInt32Array},
+    compute::take,
+    datatypes::SchemaRef,
+};
+pub(crate) use by_variant::SampleClasses;
+use datafusion::{
+    common::{Result, internal_datafusion_err, internal_err},
+    execution::memory_pool::MemoryReservation,
+};
+use genomdb_genome::variant::Genotype;
+use genomdb_planner::table_functions::Analysis;
+
+use crate::interval_operator::Begun;
+
+/// Begins an analysis other than a cohort.
+pub(crate) fn begin(
+    analysis: &Analysis,
+    classes: Option<Arc<SampleClasses>>,
+    schema: SchemaRef,
+    memory: MemoryReservation,
+) -> Result<Begun> {
+    Ok(match analysis {
+        Analysis::CountBySample => Begun::Sweep(Box::new(by_sample::BySample::new(schema, memory))),
+        Analysis::CountByVariant { .. } => {
+            Begun::Sweep(Box::new(by_variant::ByVariant::new(schema, classes)))
+        }
+        Analysis::SampleQc => Begun::Sweep(Box::new(sample_qc::SampleQc::new(schema, memory))),
+        Analysis::Score => Begun::Sweep(Box::new(score::Score::new(schema))),
+        Analysis::Trios(test, trios) => {
+            Begun::Sweep(Box::new(trios::Trios::new(schema, *test, Arc::clone(trios))))
+        }
+        Analysis::Kinship { samples, min } => {
+            Begun::Staged(Box::new(kinship::Kinship::new(schema, samples, min.map(f64::from_bits), memory)))
+        }
+        Analysis::Linkage { window, min } => {
+            Begun::Staged(Box::new(linkage::Linkage::new(schema, *window, f64::from_bits(*min), memory)))
+        }
+        Analysis::Cohort(_) => return internal_err!("a cohort reads its rows itself"),
+    })
+}
+
+/// Returns the first columns of a batch, and the others.
+fn columns<const N: usize>(batch: &RecordBatch) -> Result<(&[ArrayRef; N], &[ArrayRef])> {
+    batch
+        .columns()
+        .split_first_chunk()
+        .ok_or_else(|| internal_datafusion_err!("an analysis lacks its columns"))
+}
+
+/// Returns some `rows` of the `shown` columns, followed by the `computed` ones.
+fn beside(
+    schema: &SchemaRef,
+    (shown, rows): (&[ArrayRef], Vec<u32>),
+    computed: impl IntoIterator<Item = ArrayRef>,
+) -> Result<RecordBatch> {
+    let rows = UInt32Array::from(rows);
+    let shown = shown.iter().map(|column| take(column, &rows, None)).collect::<Result<Vec<_>, _>>()?;
+    Ok(RecordBatch::try_new(Arc::clone(schema), shown.into_iter().chain(computed).collect())?)
+}
+
+/// Returns the alleles of ALT in a row; one that is missing is `.`.
+fn alternatives(lists: &ListArray, row: usize) -> impl ExactSizeIterator<Item = &str> + Clone {
+    let (texts, start) = (
+        lists.values().as_string::<i32>(),
+        lists.value_offsets().get(row).map_or(0, |start| *start as usize),
+    );
+    let length = if lists.is_valid(row) { lists.value_length(row) as usize } else { 0 };
+    (start..start + length).map(|index| if texts.is_valid(index) { texts.value(index) } else { "." })
+}
+
+/// A genotype by its alleles other than the reference's; a haploid one counts as homozygous.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Dosage {
+    None,
+    Some,
+    All,
+    Missing,
+}
+
+impl Dosage {
+    fn of(text: &[u8]) -> Self {
+        match Genotype::of(text) {
+            Genotype { missing: 1.., .. } => Self::Missing,
+            Genotype { alternative: 0, .. } => Self::None,
+            Genotype { alternative, ploidy, .. } if alternative == ploidy => Self::All,
+            Genotype { .. } => Self::Some,
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! `cohort(t)`: walks along each contig, remembers each source's reference block, and makes a row of the records at a
+//! position and the blocks over it.
+//!
+//! The rows of all sources need not be merged one by one for that. The blocks of a scan come in the order of their first
+//! starts, so every position before the last block's start is complete.
+
+mod fields;
+mod input;
+mod parts;
+mod rows;
+mod sites;
+
+use std::{
+    cmp::Reverse,
+    collections::{BinaryHeap, VecDeque},
+    sync::Arc,
+};
+
+use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use datafusion::{
+    common::{DataFusionError, Result},
+    execution::{TaskContext, memory_pool::MemoryConsumer},
+    physical_plan::ExecutionPlan,
+};
+use futures::{Stream, TryStreamExt as _};
+use genomdb_planner::table_functions::CohortOptions;
+use parts::{Cursor, Divider, Step};
+use sites::Sites;
+
+use crate::{distributed::Pieces, reactor::off_the_reactor, usage::Usage};
+
+/// The rows of one cohort, or of a task's pieces of it.
+pub(crate) struct Cohort {
+    pub(crate) options: Arc<CohortOptions>,
+    /// Its rows in genome order, with their places first.
+    pub(crate) input: Arc<dyn ExecutionPlan>,
+    /// Whether these places are those of a scan.
+    pub(crate) is_scanned: bool,
+    pub(crate) pieces: Option<Pieces>,
+    pub(crate) schema: SchemaRef,
+}
+
+impl Cohort {
+    /// Returns the sites.
+    pub(crate) fn batches(self, context: Arc<TaskContext>) -> impl Stream<Item = Result<RecordBatch>> + Send {
+        let begun = async move {
+            let (rows, wanted) = input::rows(&self, &context).await?;
+            let memory = MemoryConsumer::new("cohort").register(context.memory_pool());
+            let warnings = Usage::of(&context).warnings().clone();
+            let sites = off_the_reactor(|| {
+                Sites::new(Arc::clone(&self.options), Arc::clone(&self.schema), warnings)
+            })?;
+            let divider = Divider::new(&self, wanted, memory);
+            let walk = Walk {
+                sites,
+                divider,
+                steps: VecDeque::new(),
+                cursors: BinaryHeap::new(),
+                complete: i64::MIN,
+            };
+            let batches =
+                futures::stream::try_unfold((walk, Some(rows)), |(mut walk, mut rows)| async move {
+                    loop {
+                        if let Some(batch) = walk.next(rows.is_none())? {
+                            return Ok::<_, DataFusionError>(Some((batch, (walk, rows))));
+                        }
+                        let Some(more) = &mut rows else { return walk.sites.finish().map(|()| None) };
+                        match more.try_next().await? {
+                            Some((batch, start)) => walk.steps.extend(walk.divider.steps(
+                                &batch,
+                                start,
+                                &mut walk.sites.sources,
+                            )?),
+                            None => rows = None,
+                        }
+                    }
+                });
+            Ok::<_, DataFusionError>(batches)
+        };
+        futures::stream::once(begun).try_flatten()
+    }
+}
+
+/// The records that have come and are not yet part of a site.
+struct Walk {
+    sites: Sites,
+    divider: Divider,
+    steps: VecDeque<Step>,
+    /// The records of the current contig.
+    cursors: BinaryHeap<Reverse<Cursor>>,
+    /// No record of this contig is still to come that starts before this position.
+    complete: i64,
+}
+
+impl Walk {
+    /// Returns the next rows; `None` if more records are needed, or if there are none after the `last`.
+    fn next(&mut self, is_last: bool) -> Result<Option<RecordBatch>> {
+        let mut records = Vec::new();
+        loop {
+            let ends_contig = self.steps.front().map_or(is_last, |step| step.contig != self.sites.contig);
+            let start = self.cursors.peek().map(|cursor| cursor.0.start());
+            if let Some(start) = start.filter(|start| ends_contig || *start < self.complete) {
+                while let Some(mut cursor) =
+                    self.cursors.peek_mut().filter(|cursor| cursor.0.start() == start)
+                {
+                    records.extend(cursor.0.advance());
+                    if cursor.0.is_done() {
+                        std::collections::binary_heap::PeekMut::pop(cursor);
+                    }
+                }
+                self.sites.add_position(start, &mut records)?;
+                if self.sites.rows.is_full() {
+                    return self.sites.take();
+                }
+                continue;
+            }
+            if ends_contig {
+                self.sites.end_contig()?;
+                if let Some(batch) = self.sites.take()? {
+                    return Ok(Some(batch));
+                }
+            }
+            let Some(Step { contig, cursors, complete }) = self.steps.pop_front() else { return Ok(None) };
+            (self.sites.contig, self.complete) = (contig, complete);
+            self.cursors.extend(cursors.into_iter().map(Reverse));
+        }
+    }
+}

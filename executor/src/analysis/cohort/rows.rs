@@ -1,0 +1,392 @@
+//! The sites of a cohort as record batches.
+
+use std::{collections::HashMap, sync::Arc};
+
+use arrow::{
+    array::{
+        Array as _, ArrayRef, AsArray as _, BinaryArray, DictionaryArray, Float64Array, Int32Array,
+        Int64Array, ListBuilder, MapArray, RecordBatch, StringArray, StringBuilder, StructArray, UInt32Array,
+    },
+    buffer::OffsetBuffer,
+    compute::{cast, take},
+    datatypes::{DataType, FieldRef, Float64Type, SchemaRef},
+};
+use datafusion::common::{Result, internal_err};
+use genomdb_genome::variant::{
+    Calls, CallsBuilder, GenotypeDictionary, Number, Renumbering, Roster, alleles,
+};
+use genomdb_planner::{
+    Warnings,
+    genotypes::{PackedArray, gt_array},
+    table_functions::CohortOptions,
+};
+
+use super::{
+    fields::{Fields, Origin},
+    parts::{Part, Record, Source},
+};
+
+/// The most sites of a batch, and the most calls of one that has a value for each.
+const SITES_MAX: usize = 4096;
+const CALLS_MAX: usize = 1 << 17;
+/// The most bytes of packed genotypes in a batch.
+const PACKED_BYTES_MAX: usize = 8 << 20;
+/// The columns behind the merged ones.
+const COMPUTED: usize = 7;
+
+/// The alleles of a site.
+pub(super) struct Alleles {
+    pub(super) reference: String,
+    pub(super) alternatives: Vec<String>,
+    /// The number of the allele that stands for unseen ones, if it is kept.
+    pub(super) placeholder: Option<usize>,
+}
+
+/// A record of a site, or a block over it.
+pub(super) struct Member {
+    pub(super) record: Record,
+    pub(super) renumbering: Arc<Renumbering>,
+}
+
+struct Site {
+    start: i64,
+    end: i64,
+    alleles: Alleles,
+    /// The records, and after them the blocks.
+    members: Vec<Member>,
+    records: usize,
+    packed: Vec<u8>,
+}
+
+impl Site {
+    fn records(&self) -> &[Member] {
+        self.members.get(..self.records).unwrap_or_default()
+    }
+
+    /// Returns how often each allele is called.
+    fn allele_counts(&self) -> Vec<i64> {
+        let mut counts = vec![0; self.alleles.alternatives.len() + 1];
+        for (text, count) in Calls::of(&self.packed).genotypes() {
+            alleles(text).for_each(|allele| {
+                counts.get_mut(allele as usize).into_iter().for_each(|total| *total += i64::from(count))
+            });
+        }
+        counts
+    }
+}
+
+/// The sites that are not returned yet.
+pub(super) struct Rows {
+    schema: SchemaRef,
+    names: StringArray,
+    roster: BinaryArray,
+    /// Of INFO and of FORMAT.
+    numbers: [Vec<(String, Number)>; 2],
+    has_genotypes: bool,
+    warnings: Warnings,
+    sites: Vec<Site>,
+    bytes: usize,
+}
+
+impl Rows {
+    /// Blocks, for the headers of the sources.
+    pub(super) fn new(options: &CohortOptions, schema: SchemaRef, warnings: Warnings) -> Result<Self> {
+        let roster: Roster = options.samples.iter().map(|name| Some(name.as_str())).collect();
+        let (names, roster) = (
+            StringArray::from_iter_values(&*options.samples),
+            BinaryArray::from_iter_values([roster.bytes()]),
+        );
+        let [has_info, has_genotypes] = ["info", "genotypes"].map(|name| schema.index_of(name).is_ok());
+        let [info, format] = &options.definitions;
+        let numbers = [
+            has_info.then(|| info.numbers()).transpose()?,
+            has_genotypes.then(|| format.numbers()).transpose()?,
+        ];
+        Ok(Self {
+            schema,
+            names,
+            roster,
+            numbers: numbers.map(Option::unwrap_or_default),
+            has_genotypes,
+            warnings,
+            sites: Vec::new(),
+            bytes: 0,
+        })
+    }
+
+    pub(super) const fn has_genotypes(&self) -> bool {
+        self.has_genotypes
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        let sites = self.sites.len();
+        sites >= SITES_MAX
+            || self.bytes >= PACKED_BYTES_MAX
+            || self.has_genotypes && sites * self.names.len() >= CALLS_MAX
+    }
+
+    /// Adds a site, whose calls a builder has; the first `records` of its members are no blocks.
+    pub(super) fn push(
+        &mut self,
+        (start, end): (i64, i64),
+        alleles: Alleles,
+        (mut members, records): (Vec<Member>, usize),
+        calls: &mut CallsBuilder,
+    ) {
+        let mut packed = Vec::new();
+        calls.finish(self.names.len(), &mut packed);
+        if self.schema.fields().len() == COMPUTED {
+            members = Vec::new();
+        }
+        self.bytes += packed.len() + 100 * members.len();
+        self.sites.push(Site { start, end, alleles, members, records, packed });
+    }
+
+    pub(super) fn take(&mut self, contig: &str, sources: &[Source]) -> Result<Option<RecordBatch>> {
+        let sites = &std::mem::take(&mut self.sites);
+        self.bytes = 0;
+        if sites.is_empty() {
+            return Ok(None);
+        }
+        let merged = self.schema.fields().iter().take(self.schema.fields().len() - COMPUTED).enumerate();
+        let mut columns = merged
+            .map(|(index, field)| self.merged(field, index, (sites, sources)))
+            .collect::<Result<Vec<_>>>()?;
+        let integers = |of: fn(&Site) -> i64| -> ArrayRef {
+            Arc::new(Int64Array::from_iter_values(sites.iter().map(of)))
+        };
+        let mut alternatives = ListBuilder::new(StringBuilder::new());
+        for own in sites.iter().map(|site| &site.alleles.alternatives) {
+            alternatives.append_option((!own.is_empty()).then(|| own.iter().map(Some)));
+        }
+        let packed = PackedArray::of_one_roster(
+            self.roster.clone(),
+            sites.iter().map(|site| Some(&site.packed)).collect(),
+        );
+        columns.extend([
+            Arc::new(DictionaryArray::try_new(
+                Int32Array::from_value(0, sites.len()),
+                Arc::new(StringArray::from(vec![contig])),
+            )?) as ArrayRef,
+            integers(|site| site.start),
+            integers(|site| site.end),
+            integers(|site| site.start + 1),
+            Arc::new(StringArray::from_iter_values(sites.iter().map(|site| &site.alleles.reference))),
+            Arc::new(alternatives.finish()),
+            packed.into_array(true)?,
+        ]);
+        Ok(Some(RecordBatch::try_new(Arc::clone(&self.schema), columns)?))
+    }
+
+    /// Returns one of the merged columns.
+    fn merged(
+        &self,
+        field: &FieldRef,
+        index: usize,
+        (sites, sources): (&[Site], &[Source]),
+    ) -> Result<ArrayRef> {
+        let (mut slots, mut columns) = (HashMap::new(), Vec::new());
+        for Part { number, columns: own, .. } in
+            sites.iter().flat_map(|site| &site.members).map(|member| &*member.record.part)
+        {
+            if let Some(Some(column)) = own.get(index) {
+                slots.entry(*number).or_insert_with(|| {
+                    columns.push(Arc::clone(column));
+                    columns.len() - 1
+                });
+            }
+        }
+        let origin = |member: &'_ Member| Some((*slots.get(&member.record.part.number)?, member.record.row));
+        let converted =
+            |data_type| columns.iter().map(|column| cast(column, &data_type)).collect::<Result<Vec<_>, _>>();
+        let values = |site: &'_ Site, columns: &[ArrayRef]| {
+            let found = site.records().iter().filter_map(|member| {
+                origin(member).and_then(|(slot, row)| Some((Arc::clone(columns.get(slot)?), row)))
+            });
+            found.filter(|(column, row)| column.is_valid(*row)).collect::<Vec<_>>()
+        };
+        let merged: ArrayRef = match (field.name().as_str(), field.data_type()) {
+            ("genotypes", _) => return self.genotypes(field, &columns, (sites, sources), &origin),
+            ("info", DataType::Struct(fields)) => {
+                let origins = sites.iter().map(|site| {
+                    site.records()
+                        .iter()
+                        .filter_map(|member| Some(Origin::of(origin(member)?, member)))
+                        .collect()
+                });
+                let origins: Vec<Vec<Origin<'_>>> = origins.collect();
+                let merging = Fields {
+                    structs: &columns,
+                    rows: origins.iter().map(Vec::as_slice).collect(),
+                    numbers: &self.numbers[0],
+                    warnings: &self.warnings,
+                };
+                let arrays =
+                    fields.iter().enumerate().map(|(index, field)| info(&merging, index, field, sites));
+                Arc::new(StructArray::try_new_with_length(
+                    fields.clone(),
+                    arrays.collect::<Result<_>>()?,
+                    None,
+                    sites.len(),
+                )?)
+            }
+            ("qual", _) => {
+                let columns = converted(DataType::Float64)?;
+                let largest = |site| {
+                    values(site, &columns)
+                        .iter()
+                        .map(|(column, row)| column.as_primitive::<Float64Type>().value(*row))
+                        .reduce(f64::max)
+                };
+                Arc::new(sites.iter().map(largest).collect::<Float64Array>())
+            }
+            (name, _) => {
+                let columns = converted(DataType::Utf8)?;
+                let union = |site| {
+                    united(
+                        values(site, &columns)
+                            .iter()
+                            .map(|(column, row)| column.as_string::<i32>().value(*row)),
+                        name == "filter",
+                    )
+                };
+                Arc::new(sites.iter().map(union).collect::<StringArray>())
+            }
+        };
+        Ok(cast(&merged, field.data_type())?)
+    }
+
+    fn genotypes(
+        &self,
+        field: &FieldRef,
+        maps: &[ArrayRef],
+        (sites, sources): (&[Site], &[Source]),
+        origin: &dyn Fn(&Member) -> Option<(usize, usize)>,
+    ) -> Result<ArrayRef> {
+        let DataType::Map(entry, _) = field.data_type() else {
+            return internal_err!("genotypes are not a map");
+        };
+        let DataType::Struct(entry_fields) = entry.data_type() else {
+            return internal_err!("a map has no entries");
+        };
+        let [key, call] = &entry_fields[..] else { return internal_err!("a map has no values") };
+        let DataType::Struct(fields) = call.data_type() else { return internal_err!("a call has no fields") };
+        let (width, mut dictionary) = (self.names.len(), GenotypeDictionary::default());
+        let (mut origins, mut numbers) =
+            (vec![None; sites.len() * width], Vec::with_capacity(sites.len() * width));
+        for (site, origins) in sites.iter().zip(origins.chunks_mut(width.max(1))) {
+            for (member, (slot, row)) in
+                site.members.iter().filter_map(|member| Some((member, origin(member)?)))
+            {
+                let first = maps
+                    .get(slot)
+                    .and_then(|map| map.as_map().value_offsets().get(row))
+                    .map_or(0, |first| *first as usize);
+                let samples = sources
+                    .get(member.record.head.source)
+                    .into_iter()
+                    .flat_map(|source| source.samples.iter().flatten());
+                for (sample, entry) in samples.zip(first..) {
+                    origins
+                        .get_mut(*sample as usize)
+                        .into_iter()
+                        .for_each(|origin| *origin = Some(Origin::of((slot, entry), member)));
+                }
+            }
+            let calls = Calls::of(&site.packed);
+            let of_codes: Vec<u32> = calls.genotypes().map(|(text, _)| dictionary.number(text)).collect();
+            numbers.extend(
+                (0..width).map(|sample| of_codes.get(calls.code(sample)).copied().unwrap_or_default()),
+            );
+        }
+        let texts = take(&gt_array(dictionary.texts()), &UInt32Array::from(numbers), None)?;
+        let structs: Vec<ArrayRef> = maps.iter().map(|map| Arc::clone(map.as_map().values())).collect();
+        let merging = Fields {
+            structs: &structs,
+            rows: origins.iter().map(Option::as_slice).collect(),
+            numbers: &self.numbers[1],
+            warnings: &self.warnings,
+        };
+        let arrays = fields.iter().enumerate().map(|(index, field)| {
+            if field.name() == "GT" { Ok(Arc::clone(&texts)) } else { merging.first(index, field) }
+        });
+        let calls = Arc::new(StructArray::try_new(fields.clone(), arrays.collect::<Result<_>>()?, None)?);
+        let names = take(
+            &self.names,
+            &(0..sites.len()).flat_map(|_| 0..width as u32).collect::<UInt32Array>(),
+            None,
+        )?;
+        let entries =
+            StructArray::try_new(entry_fields.clone(), vec![cast(&names, key.data_type())?, calls], None)?;
+        Ok(Arc::new(MapArray::try_new(
+            Arc::clone(entry),
+            OffsetBuffer::from_repeated_length(width, sites.len()),
+            entries,
+            None,
+            false,
+        )?))
+    }
+}
+
+/// Returns the distinct names of lists with semicolons; among filters, PASS counts only alone.
+fn united<'a>(lists: impl Iterator<Item = &'a str>, are_filters: bool) -> Option<String> {
+    let mut names = Vec::new();
+    for name in lists.flat_map(|list| list.split(';')) {
+        names.extend((!names.contains(&name)).then_some(name));
+    }
+    if are_filters && names.len() > 1 {
+        names.retain(|name| *name != "PASS");
+    }
+    (!names.is_empty()).then(|| names.join(";"))
+}
+
+/// Returns a field of INFO: counted anew, summed up, or as the first record has it.
+fn info(merging: &Fields<'_>, index: usize, field: &FieldRef, sites: &[Site]) -> Result<ArrayRef> {
+    let by_allele = |value: fn(i64, i64) -> Option<f64>| {
+        let lists = sites.iter().map(|site| {
+            let counts = site.allele_counts();
+            let all = counts.iter().sum();
+            (counts.len() > 1 && site.records > 0)
+                .then(|| counts.into_iter().skip(1).map(move |count| value(count, all)))
+        });
+        arrow::array::ListArray::from_iter_primitive::<Float64Type, _, _>(lists)
+    };
+    let is_list = field.data_type().is_list();
+    let values: ArrayRef = match field.name().as_str() {
+        "AC" if is_list => Arc::new(by_allele(|count, _| Some(count as f64))),
+        "AF" if is_list => Arc::new(by_allele(|count, all| (all > 0).then(|| count as f64 / all as f64))),
+        name @ ("AC" | "AF") if field.data_type().is_numeric() => {
+            // A header of single values holds only sites with one allele.
+            let only = |site: &Site| match site.allele_counts()[..] {
+                [reference, own] if name == "AF" => {
+                    (reference + own > 0).then(|| own as f64 / (reference + own) as f64)
+                }
+                [_, own] => Some(own as f64),
+                _ => None,
+            };
+            Arc::new(sites.iter().map(only).collect::<Float64Array>())
+        }
+        "AN" if !is_list => Arc::new(
+            sites
+                .iter()
+                .map(|site| (site.records > 0).then(|| site.allele_counts().iter().sum::<i64>()))
+                .collect::<Int64Array>(),
+        ),
+        "DP" if field.data_type().is_numeric() => merging.sum(index)?,
+        "END" if field.data_type().is_numeric() => {
+            let has_end = |site: &Site| {
+                site.records == 0 || site.end - site.start > site.alleles.reference.len() as i64
+            };
+            let given = merging.first(index, field)?;
+            Arc::new(
+                sites
+                    .iter()
+                    .enumerate()
+                    .map(|(row, site)| (has_end(site) || given.is_valid(row)).then_some(site.end))
+                    .collect::<Int64Array>(),
+            )
+        }
+        _ => return merging.first(index, field),
+    };
+    Ok(cast(&values, field.data_type())?)
+}

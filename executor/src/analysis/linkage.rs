@@ -1,0 +1,208 @@
+//! The squared correlation of the dosages of variants near each other.
+
+use std::{collections::VecDeque, sync::Arc};
+
+use arrow::{
+    array::{
+        Array as _, ArrayRef, AsArray as _, DictionaryArray, Float64Array, Int32Array, Int64Array,
+        RecordBatch, StringArray,
+    },
+    datatypes::SchemaRef,
+};
+use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
+use genomdb_genome::variant::{Calls, Roster};
+use genomdb_planner::genotypes::PackedArray;
+
+use super::{Dosage, columns, rosters::Rosters};
+use crate::interval_operator::{Places, Staged, Task};
+
+/// The pairs that one task compares, about.
+const TASK_PAIRS: usize = 1 << 17;
+
+pub(super) struct Linkage {
+    schema: SchemaRef,
+    window: i64,
+    min: f64,
+    memory: MemoryReservation,
+    rosters: Rosters,
+    samples: Vec<Roster>,
+    contig: Arc<str>,
+    /// The variants that later ones may be near to.
+    near: VecDeque<Arc<Variant>>,
+}
+
+struct Variant {
+    start: i64,
+    /// ID, REF and ALT.
+    names: [Option<String>; 3],
+    roster: usize,
+    samples: i64,
+    /// For each 64 samples, those with a dosage of at least 1, those with 2, and those without a call.
+    words: Vec<[u64; 3]>,
+    /// The indexes of the words that have any bit.
+    used: Vec<u32>,
+    /// The number of bits in each of the three planes.
+    totals: [i64; 3],
+}
+
+impl Variant {
+    fn planes(calls: Calls<'_>, roster: &Roster) -> Vec<[u64; 3]> {
+        let bits = |text| match Dosage::of(text) {
+            Dosage::None => [0, 0, 0],
+            Dosage::Some => [1, 0, 0],
+            Dosage::All => [1, 1, 0],
+            Dosage::Missing => [0, 0, 1],
+        };
+        let of_codes: Vec<[u64; 3]> = calls.genotypes().map(|(text, _)| bits(text)).collect();
+        let usual = of_codes.first().copied().unwrap_or_default();
+        let mut words: Vec<_> =
+            roster.present().iter().map(|present| usual.map(|bit| bit * present)).collect();
+        calls.each(|sample, code| {
+            if let Some((word, own)) = words.get_mut(sample / 64).zip(of_codes.get(code)) {
+                word.iter_mut()
+                    .zip(own)
+                    .zip(usual)
+                    .for_each(|((word, own), usual)| *word ^= (own ^ usual) << (sample % 64));
+            }
+        });
+        words
+    }
+
+    /// Returns the number of samples called in both variants, and r²; `None` if either has one dosage in all of these.
+    fn correlation(&self, other: &Self) -> Option<(i64, f64)> {
+        let mut both = [[0_i64; 3]; 3];
+        for index in if self.used.len() < other.used.len() { &self.used } else { &other.used } {
+            let (own, others) = (self.words.get(*index as usize)?, other.words.get(*index as usize)?);
+            for (counts, own) in both.iter_mut().zip(own).filter(|(_, own)| **own != 0) {
+                counts
+                    .iter_mut()
+                    .zip(others)
+                    .for_each(|(count, other)| *count += i64::from((own & other).count_ones()));
+            }
+        }
+        let [[a, b, some_lost], [c, d, two_lost], [other_some_lost, other_two_lost, none]] = both;
+        let samples = self.samples - self.totals[2] - other.totals[2] + none;
+        let moments = |some: i64, two: i64| {
+            ((some + two) as f64, (samples * (some + 3 * two) - (some + two).pow(2)) as f64)
+        };
+        let (sum, variance) = moments(self.totals[0] - some_lost, self.totals[1] - two_lost);
+        let (other_sum, other_variance) =
+            moments(other.totals[0] - other_some_lost, other.totals[1] - other_two_lost);
+        let covariance = (samples * (a + b + c + d)) as f64 - sum * other_sum;
+        (variance > 0.0 && other_variance > 0.0)
+            .then(|| (samples, covariance * covariance / (variance * other_variance)))
+    }
+}
+
+impl Linkage {
+    pub(super) fn new(schema: SchemaRef, window: i64, min: f64, memory: MemoryReservation) -> Self {
+        let (rosters, samples, contig, near) = Default::default();
+        Self { schema, window, min, memory, rosters, samples, contig, near }
+    }
+
+    /// Returns the tasks that pair each variant from the `first` on with the earlier ones, and forgets those that are far.
+    fn tasks(&mut self, first: usize) -> Result<Vec<Task>> {
+        self.memory.try_resize(self.near.iter().map(|variant| 200 + 28 * variant.words.len()).sum())?;
+        let (all, window): (Arc<[_]>, _) = (self.near.iter().cloned().collect(), self.window);
+        let nearest = move |all: &[Arc<Variant>], last: usize| {
+            let start = all.get(last).map_or(0, |variant| variant.start.saturating_sub(window));
+            all.partition_point(|variant| variant.start < start)
+        };
+        let (mut tasks, mut from, mut pairs) = (Vec::<Task>::new(), first, 0);
+        for last in first..all.len() {
+            pairs += last - nearest(&all, last);
+            if pairs >= TASK_PAIRS || last + 1 == all.len() {
+                let (all, schema, contig, min) =
+                    (Arc::clone(&all), Arc::clone(&self.schema), Arc::clone(&self.contig), self.min);
+                tasks.push(Box::new(move || {
+                    let pairs = (from..=last)
+                        .flat_map(|second| (nearest(&all, second)..second).map(move |first| [first, second]));
+                    batch(
+                        schema,
+                        &contig,
+                        pairs.filter_map(|[first, second]| Some([&**all.get(first)?, all.get(second)?])),
+                        min,
+                    )
+                }));
+                (from, pairs) = (last + 1, 0);
+            }
+        }
+        self.near.drain(..nearest(&all, all.len().saturating_sub(1)));
+        Ok(tasks)
+    }
+}
+
+fn batch<'a>(
+    schema: SchemaRef,
+    contig: &str,
+    pairs: impl Iterator<Item = [&'a Variant; 2]>,
+    min: f64,
+) -> Result<RecordBatch> {
+    let pairs = pairs.filter(|[first, second]| first.roster == second.roster);
+    let pairs =
+        pairs.filter_map(|pair| Some((pair, pair[0].correlation(pair[1]).filter(|(_, r2)| *r2 >= min)?)));
+    let pairs: Vec<_> = pairs.collect();
+    let chrom = DictionaryArray::try_new(
+        Int32Array::from_value(0, pairs.len()),
+        Arc::new(StringArray::from(vec![contig])),
+    )?;
+    let mut columns: Vec<ArrayRef> = vec![Arc::new(chrom)];
+    for side in 0..2 {
+        let variants = || pairs.iter().filter_map(|(pair, _)| pair.get(side));
+        columns.push(Arc::new(Int64Array::from_iter_values(variants().map(|variant| variant.start + 1))));
+        for name in 0..3 {
+            columns.push(Arc::new(
+                variants().map(|variant| variant.names.get(name)?.as_deref()).collect::<StringArray>(),
+            ));
+        }
+    }
+    columns.push(Arc::new(Int64Array::from_iter_values(pairs.iter().map(|(_, (samples, _))| *samples))));
+    columns.push(Arc::new(Float64Array::from_iter_values(pairs.iter().map(|(_, (_, r2))| *r2))));
+    Ok(RecordBatch::try_new(schema, columns)?)
+}
+
+impl Staged for Linkage {
+    fn take(&mut self, rows: Option<RecordBatch>) -> Result<Vec<Task>> {
+        let Some(batch) = rows else { return Ok(Vec::new()) };
+        let ([.., packed, ids, references, alternatives], _) = columns::<8>(&batch)?;
+        let (packed, places, mut tasks) = (PackedArray::of(packed)?, Places::of(&batch)?, Vec::new());
+        let numbers = self.rosters.numbers(&packed);
+        self.rosters.extend(&mut self.samples, |names| names.collect());
+        for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
+            if *self.contig != *contig {
+                (self.contig, self.near) = (contig.into(), VecDeque::new());
+            }
+            let first = self.near.len();
+            self.near.extend(rows.filter_map(|row| {
+                let (roster, calls) =
+                    packed.get(row).and_then(|(key, calls)| Some((*numbers.get(key)?, calls)))?;
+                let samples = self.samples.get(roster)?;
+                let words = Variant::planes(calls, samples);
+                let total = |plane: usize| {
+                    words
+                        .iter()
+                        .filter_map(|word| word.get(plane))
+                        .map(|word| i64::from(word.count_ones()))
+                        .sum()
+                };
+                Some(Arc::new(Variant {
+                    start: places.interval(row).0,
+                    names: [ids, references, alternatives].map(|column| {
+                        column.is_valid(row).then(|| column.as_string::<i32>().value(row).to_owned())
+                    }),
+                    roster,
+                    samples: samples.count() as i64,
+                    used: (0..)
+                        .zip(&words)
+                        .filter(|(_, word)| **word != [0; 3])
+                        .map(|(index, _)| index)
+                        .collect(),
+                    totals: [0, 1, 2].map(total),
+                    words,
+                }))
+            }));
+            tasks.extend(self.tasks(first)?);
+        }
+        Ok(tasks)
+    }
+}

@@ -1,0 +1,133 @@
+//! The counts of `sample_qc`, for one partition.
+
+use std::sync::Arc;
+
+use arrow::{
+    array::{ArrayRef, AsArray as _, Int64Array, RecordBatch, StringArray},
+    datatypes::SchemaRef,
+};
+use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
+use genomdb_genome::variant::{AlleleKind, Change, GenotypeClass, alleles};
+use genomdb_planner::{genotypes::PackedArray, table_functions::ALLELE_COUNTS};
+
+use super::{
+    alternatives, by_sample::COUNTER_BYTES_MAX, columns, rosters::Rosters, sample_counts::SampleCounts,
+};
+use crate::interval_operator::{Finished, Sweep};
+
+/// The bits of the [`ALLELE_COUNTS`].
+const SINGLETON: usize = 1;
+const TRANSITION: usize = 2;
+const TRANSVERSION: usize = 4;
+const INSERTION: usize = 8;
+const DELETION: usize = 16;
+
+pub(super) struct SampleQc {
+    schema: SchemaRef,
+    memory: MemoryReservation,
+    rosters: Rosters,
+    /// For each roster. A class is a [`GenotypeClass`], followed by the bits of the call's alleles.
+    counts: Vec<SampleCounts>,
+}
+
+fn kind(reference: &str, allele: &str) -> usize {
+    match AlleleKind::of(reference, allele) {
+        AlleleKind::Snv => {
+            let Change { deleted, inserted, .. } = Change::of(0, reference.as_bytes(), allele.as_bytes());
+            let is_purine = |bases: &[u8]| {
+                Some(b"CTAG".iter().position(|base| bases.eq_ignore_ascii_case(&[*base]))? >= 2)
+            };
+            is_purine(deleted)
+                .zip(is_purine(inserted))
+                .map_or(0, |(old, new)| if old == new { TRANSITION } else { TRANSVERSION })
+        }
+        AlleleKind::Insertion => INSERTION,
+        AlleleKind::Deletion => DELETION,
+        _ => 0,
+    }
+}
+
+impl SampleQc {
+    pub(super) fn new(schema: SchemaRef, memory: MemoryReservation) -> Self {
+        Self { schema, memory, rosters: Rosters::default(), counts: Vec::new() }
+    }
+
+    fn add(&mut self, batch: &RecordBatch) -> Result<()> {
+        let ([packed, references, lists], _) = columns(batch)?;
+        let (packed, references, lists) =
+            (PackedArray::of(packed)?, references.as_string::<i32>(), lists.as_list());
+        let (rows, mut kinds, mut carriers) = (self.rosters.rows(&packed), Vec::new(), Vec::new());
+        self.rosters.extend(&mut self.counts, |_| SampleCounts::default());
+        for (row, roster, calls) in rows {
+            kinds.clear();
+            kinds.extend(
+                std::iter::once(0)
+                    .chain(alternatives(lists, row).map(|allele| kind(references.value(row), allele))),
+            );
+            carriers.clear();
+            carriers.resize(kinds.len(), 0);
+            for (text, count) in
+                calls.genotypes().filter(|(text, _)| GenotypeClass::of(text) != GenotypeClass::Missing)
+            {
+                let own = carriers
+                    .iter_mut()
+                    .zip(0..)
+                    .filter(|(_, allele)| alleles(text).any(|own| own == *allele));
+                own.for_each(|(carriers, _)| *carriers += count);
+            }
+            let bits = |allele: i64| {
+                let is_singleton = allele > 0 && carriers.get(allele as usize) == Some(&1);
+                kinds.get(allele as usize).copied().unwrap_or(0) | if is_singleton { SINGLETON } else { 0 }
+            };
+            let class = |text: &[u8]| {
+                let class = GenotypeClass::of(text);
+                let called = alleles(text).filter(|_| class != GenotypeClass::Missing);
+                (class as usize) << ALLELE_COUNTS.len() | called.fold(0, |all, allele| all | bits(allele))
+            };
+            self.counts.get_mut(roster).into_iter().for_each(|counts| counts.add(calls, class));
+        }
+        Ok(())
+    }
+
+    fn finish(&mut self) -> Vec<Result<RecordBatch>> {
+        let batches = self.counts.drain(..).enumerate().map(|(roster, counts)| {
+            let counts = counts.finish();
+            let samples = self.rosters.names(roster).enumerate().filter(|_| !counts.is_empty());
+            let samples: Vec<_> = samples.filter_map(|(index, name)| Some((index, name?))).collect();
+            let column = |is_counted: &dyn Fn(usize) -> bool| -> ArrayRef {
+                let own: Vec<_> = counts.iter().filter(|(class, _)| is_counted(**class)).collect();
+                Arc::new(Int64Array::from_iter_values(
+                    samples
+                        .iter()
+                        .map(|(index, _)| own.iter().filter_map(|(_, counts)| counts.get(*index)).sum()),
+                ))
+            };
+            let classes = (0..GenotypeClass::NAMES.len())
+                .map(|own| column(&|class| class >> ALLELE_COUNTS.len() == own));
+            let kinds = (0..ALLELE_COUNTS.len()).map(|bit| column(&|class| class >> bit & 1 == 1));
+            Ok(RecordBatch::try_new(
+                Arc::clone(&self.schema),
+                sample_columns(&samples).into_iter().chain(classes).chain(kinds).collect(),
+            )?)
+        });
+        batches.collect()
+    }
+}
+
+/// Returns the first columns of an analysis by sample: the position in the roster, and the name.
+pub(super) fn sample_columns(samples: &[(usize, &str)]) -> [ArrayRef; 2] {
+    [
+        Arc::new(Int64Array::from_iter_values(samples.iter().map(|(index, _)| *index as i64))),
+        Arc::new(StringArray::from_iter_values(samples.iter().map(|(_, name)| name))),
+    ]
+}
+
+impl Sweep for SampleQc {
+    fn take(&mut self, rows: Option<RecordBatch>) -> Result<Finished> {
+        rows.iter().try_for_each(|batch| self.add(batch))?;
+        let bytes = self.counts.iter().map(SampleCounts::bytes).sum();
+        let is_due =
+            rows.is_none() || bytes > 4 * COUNTER_BYTES_MAX || self.memory.try_resize(bytes).is_err();
+        Ok(Box::new(if is_due { self.finish() } else { Vec::new() }.into_iter()))
+    }
+}
