@@ -9,6 +9,7 @@ mod history;
 pub(crate) mod insert;
 pub(crate) mod kill;
 pub(crate) mod maintain;
+mod samples;
 pub(crate) mod set;
 pub(crate) mod show;
 

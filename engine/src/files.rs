@@ -191,6 +191,10 @@ pub fn file_within(folders: &[PathBuf], path: &Path) -> Option<PathBuf> {
 }
 
 impl Files for DataFiles {
+    fn interruption(&self) -> Option<DataFusionError> {
+        (self.interruption)().map(Into::into)
+    }
+
     fn open(&self, name: &str) -> Result<Arc<dyn FileTable>> {
         let call = FileCall::of_table(name);
         let (address, mut options) = (call.address.as_str(), FileOptions::default());

@@ -23,8 +23,10 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     ("CREATE DATASET", "CREATE DATASET [IF NOT EXISTS] dataset"),
     (
         "DROP",
-        "DROP {TABLE | VIEW | DATASET} [IF EXISTS] name [CASCADE | RESTRICT]\nDROP SOURCE 'source' FROM table",
+        "DROP {TABLE | VIEW | DATASET} [IF EXISTS] name [CASCADE | RESTRICT]\nDROP SOURCE 'source' FROM table\n\
+         DROP SAMPLE 'sample', … FROM table [KEEP ALLELES]",
     ),
+    ("ALTER TABLE", "ALTER TABLE table RENAME SAMPLE 'old' TO 'new', …"),
     (
         "SHOW",
         "SHOW TABLES [FROM dataset]\nSHOW {DATASETS | FUNCTIONS | QUERIES | SNAPSHOTS | RETENTION | ALL}\n\

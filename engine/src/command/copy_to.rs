@@ -16,9 +16,9 @@ mod whole;
 use std::{path::Path, sync::Arc};
 
 use genomdb_formats::{Beside, CramOptions, CramVersion};
-use genomdb_genome::alignment::tag::TagKey;
+use genomdb_genome::{alignment::tag::TagKey, schema::variant::fields, variant::Section};
 use genomdb_grammar::ast::{Copy, CopySource, Name, OptionValue, Query, Statement, Text};
-use genomdb_layout::catalog::TableKind;
+use genomdb_layout::catalog::{TableEntry, TableKind};
 use genomdb_loader::{CancelToken, known_references};
 use tokio::task::JoinHandle;
 
@@ -173,9 +173,15 @@ impl<'a> Subject<'a> {
         let catalog = pin.catalog();
         let is_view = catalog.table(&dataset, &view).is_none()
             && (catalog.view(&dataset, &view).is_some() || catalog.table_of_calls(&dataset, &view).is_some());
+        let mut text = format!("SELECT * FROM {name}");
         if !is_view && target.big.is_none() && (target.kind.is_some() || options.source.is_some()) {
             let entry = super::table(catalog, name)?;
             let source = whole::find_source(entry, name.at.0, options.source.as_deref())?;
+            let is_one_vcf = target.kind.is_some_and(|kind| kind.kind == TableKind::Variants)
+                && options.partition.is_none();
+            if is_one_vcf && source.is_none() && has_files_to_merge(entry) {
+                text = format!("SELECT * FROM cohort({name}, absent => 'missing', blocks => true)");
+            }
             if let (Some(source), Some(kind), None) = (source, target.kind, &options.partition) {
                 match kind.takes(source) {
                     Ok(()) => {
@@ -192,9 +198,15 @@ impl<'a> Subject<'a> {
                 }
             }
         }
-        let text: Arc<str> = format!("SELECT * FROM {name}").into();
-        Ok(Self::Selected(Box::new(query_of(&text)?), text))
+        Ok(Self::Selected(Box::new(query_of(&text)?), text.into()))
     }
+}
+
+/// Whether the sources of a table have the genotypes of different samples.
+fn has_files_to_merge(table: &TableEntry) -> bool {
+    let mut samples = table.sources.iter().map(|source| &source.samples).filter(|names| !names.is_empty());
+    let differ = samples.next().is_some_and(|first| samples.any(|other| other != first));
+    differ && fields(&table.schema, Section::Format).find("GT").is_some()
 }
 
 /// Writes the file of the statement, or its files: whole, or not at all.

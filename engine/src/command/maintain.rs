@@ -5,7 +5,7 @@ use genomdb_grammar::ast::{Maintain, MaintainKind, TableOrSource, Text};
 use genomdb_layout::catalog::ArchiveRule;
 use genomdb_loader::{self as loader, Holder, Kept, Sources};
 
-use super::{qualified, table};
+use super::{qualified, samples, table};
 use crate::{
     Answer, Context, ErrorClass, Existence, QueryError, Role,
     files::{is_url, open_bucket},
@@ -18,7 +18,9 @@ pub(crate) const fn role(kind: &MaintainKind) -> Role {
         MaintainKind::Undrop(_)
         | MaintainKind::UndropView(_)
         | MaintainKind::CreateSnapshot(..)
-        | MaintainKind::DropSnapshot(..) => Role::Writer,
+        | MaintainKind::DropSnapshot(..)
+        | MaintainKind::DropSamples { .. }
+        | MaintainKind::RenameSamples(..) => Role::Writer,
         MaintainKind::Vacuum
         | MaintainKind::SetRetention(_)
         | MaintainKind::Archive { .. }
@@ -38,6 +40,8 @@ pub(super) const fn done(kind: &MaintainKind) -> &'static str {
         MaintainKind::SetRetention(_) => "ALTER DATABASE",
         MaintainKind::Archive { .. } => "ARCHIVE",
         MaintainKind::Unarchive(_) => "UNARCHIVE",
+        MaintainKind::DropSamples { .. } => "DROP SAMPLE",
+        MaintainKind::RenameSamples(..) => "ALTER TABLE",
     }
 }
 
@@ -54,6 +58,11 @@ pub(crate) async fn run(
             return Ok(Answer::wrote(done(kind), archive(context, what, target, after.as_ref()).await?));
         }
         MaintainKind::Unarchive(what) => return unarchive(context, what, done(kind)).await,
+        MaintainKind::DropSamples { samples, table, keeps_alleles } => {
+            return Ok(Answer::done(done(kind))
+                .with_warnings(samples::drop(context, table, samples, *keeps_alleles).await?));
+        }
+        MaintainKind::RenameSamples(table, names) => samples::rename(context, table, names).await?,
         MaintainKind::Undrop(what) => {
             let Sources { dataset, table, source } = sources(what)?;
             let undrop = move |storage: &_, _: &_| match source {

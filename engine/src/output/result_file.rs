@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use genomdb_formats::{Beside, BgzfWriter, BlockStarts, FastaScan};
+use genomdb_formats::{Beside, BgzfWriter, BlockStarts, FastaScan, PlinkEncoder};
 use genomdb_loader::CancelToken;
 
 use super::{FileFormat, FileNameError, Format};
@@ -48,6 +48,8 @@ pub struct ResultFile {
     is_broken: bool,
     /// The index of the sequences in the file, if it is wished.
     sequences: Option<FastaScan>,
+    /// For a `.bed` of PLINK: the encoder of the VCF that is written, the `.bim` and the `.fam`.
+    plink: Option<Box<(PlinkEncoder, Self, Self)>>,
 }
 
 enum Output {
@@ -99,6 +101,18 @@ impl ResultFile {
             whole_bytes: 0,
             is_broken: false,
             sequences: None,
+            plink: None,
+        })
+    }
+
+    /// Prepares to write a `.bed` of PLINK with its `.bim` and `.fam`, which take the text of a VCF.
+    pub(crate) fn create_plink(bed: &Path) -> Result<Self, ResultFileError> {
+        let create = |extension| {
+            Self::create_as(&bed.with_extension(extension), FileFormat { format: None, is_compressed: false })
+        };
+        Ok(Self {
+            plink: Some(Box::new((PlinkEncoder::default(), create("bim")?, create("fam")?))),
+            ..create("bed")?
         })
     }
 
@@ -117,6 +131,7 @@ impl ResultFile {
             whole_bytes: 0,
             is_broken: false,
             sequences: None,
+            plink: None,
         }
     }
 
@@ -185,7 +200,12 @@ impl ResultFile {
     ///
     /// If one of the files cannot be written.
     pub fn finish_with(mut self, indexes: Vec<Beside>) -> Result<(), ResultFileError> {
-        self.output.flush().map_err(|source| unwritable(&self.name, source))?;
+        // The last line may lack its end.
+        let end = if self.plink.is_some() { &b"\n"[..] } else { b"" };
+        self.write_all(end)
+            .and_then(|()| self.output.flush())
+            .map_err(|source| unwritable(&self.name, source))?;
+        let others = self.plink.take().into_iter().flat_map(|plink| [plink.1, plink.2]).map(Self::settle);
         let none = BlockStarts::default();
         let mut files = Vec::with_capacity(indexes.len());
         for index in indexes {
@@ -206,7 +226,7 @@ impl ResultFile {
             file.output.write_all(&bytes).map_err(|source| unwritable(&name, source))?;
             file.settle()
         };
-        let files = files.into_iter().map(beside).collect::<Result<Vec<_>, _>>()?;
+        let files = files.into_iter().map(beside).chain(others).collect::<Result<Vec<_>, _>>()?;
         let replaced = (!matches!(file.naming, Naming::InPlace)).then(|| file.name.clone());
         file.publish()?;
         replaced.as_deref().map_or(Ok(()), remove_indexes)?;
@@ -296,6 +316,10 @@ impl Write for Output {
 /// Errors name the file.
 impl Write for ResultFile {
     fn write(&mut self, new: &[u8]) -> io::Result<usize> {
+        if let Some((encoder, bim, fam)) = self.plink.as_deref_mut() {
+            let put = encoder.put(new, [&mut self.output, &mut bim.output, &mut fam.output]);
+            return put.map(|()| new.len()).map_err(|error| named(&self.name, &error));
+        }
         let written = self.output.write(new).map_err(|error| named(&self.name, &error))?;
         if let Some(index) = &mut self.sequences {
             index.feed(new.get(..written).unwrap_or_default());

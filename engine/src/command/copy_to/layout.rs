@@ -2,6 +2,8 @@
 
 mod reads;
 
+use std::collections::HashMap;
+
 use arrow::{array::RecordBatch, datatypes::Schema};
 use genomdb_formats::{
     AlignmentEncoder, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder, VariantHeader,
@@ -78,6 +80,10 @@ impl Records {
     /// Whether the header is known without more rows than those `seen`.
     pub(super) fn is_settled(&self, seen: &Seen, is_bcf: bool) -> bool {
         let (files, changes) = (&self.origins.files, |name| self.plan.changes(name));
+        // A cohort has the contigs and filters of its files, and all samples in each row.
+        if self.plan.is_cohort() && !(is_bcf && self.origins.has_unloaded_file()) {
+            return seen.rows > 0;
+        }
         let needs_all = match self.format {
             RecordFormat::Alignments => changes("read_group") || changes("sample"),
             RecordFormat::Variants => {
@@ -228,7 +234,11 @@ impl Records {
             };
             let mut names: Vec<_> = seen.samples.in_order.iter().filter(|name| !is_foreign(name)).collect();
             // Which source's rows come first must not decide on the order of the columns.
-            if files.len() > 1 {
+            if self.plan.is_of_calls {
+                let places: HashMap<_, _> =
+                    files.iter().flat_map(|file| &file.summary.samples).zip(0..).collect();
+                names.sort_by_key(|name| places.get(name));
+            } else if files.len() > 1 {
                 names.sort_by_cached_key(|name| files.iter().position(|file| has(file, name)));
             }
             samples.add(names.into_iter().map(String::as_str));

@@ -255,7 +255,17 @@ impl Files<'_> {
 
     /// Returns the indexes of the samples that the statement chooses, if it does.
     fn chosen(&self, layout: &Layout) -> Result<Option<Vec<usize>>, QueryError> {
-        self.sink.options.samples.as_deref().map(|names| indexes_of(names, &layout.samples)).transpose()
+        let named = self
+            .sink
+            .options
+            .samples
+            .as_deref()
+            .map(|names| indexes_of(names, &layout.samples))
+            .transpose()?;
+        // The writer counts the alleles of chosen samples anew.
+        let lacks_calls =
+            matches!(&self.sink.content, Content::Records(records) if records.plan.lacks_calls());
+        Ok(named.or_else(|| lacks_calls.then(|| (0..layout.samples.len()).collect())))
     }
 
     /// Opens the next file; `value` is that of the column which divides the rows.

@@ -29,6 +29,8 @@ pub(super) struct Target {
     pub(super) said: Option<Format>,
     /// The binary format that the lines become.
     pub(super) big: Option<BigFormat>,
+    /// Whether the lines of a VCF become the three files of PLINK.
+    is_plink: bool,
     /// The way to the client, if the file goes there.
     client: Option<Arc<Mutex<Option<Chunks>>>>,
     /// The files so far, if they become the sources of a table.
@@ -44,6 +46,14 @@ impl Target {
             None => (said.as_deref(), false),
         };
         let (ending, is_compressed) = output::ending(path);
+        let is_plink = said == Some("plink");
+        if is_plink && (is_compressed || is_packed || ending.as_deref() != Some("bed")) {
+            return Err(QueryError::invalid(
+                "FORMAT plink writes a file whose name ends in `.bed`, and a .bim and a .fam beside it",
+            )
+            .with_hint("a server writes them on its own machine, with COPY … TO 'name.bed' (FORMAT plink)"));
+        }
+        let said = if is_plink { Some("vcf") } else { said };
         let is_compressed = is_compressed || is_packed;
         let ending = said.map(str::to_owned).or(ending).unwrap_or_default();
         let kind = FileKind::of(&ending);
@@ -60,7 +70,7 @@ impl Target {
             ));
         }
         let path = path.to_owned();
-        Ok(Self { path, ending, is_compressed, kind, said: rows, big, client: None, sources: None })
+        Ok(Self { path, ending, is_compressed, kind, said: rows, big, is_plink, client: None, sources: None })
     }
 
     /// The same file for the client.
@@ -88,6 +98,7 @@ impl Target {
         let format = FileFormat { format, is_compressed: self.is_compressed };
         match self.client.as_ref().and_then(|client| client.lock().take()) {
             Some(chunks) => Ok(ResultFile::to_reader(Box::new(chunks), format)),
+            None if self.is_plink => ResultFile::create_plink(path).map_err(failed),
             None => ResultFile::create_as(path, format).map_err(failed),
         }
     }
