@@ -79,7 +79,7 @@ const ZSTD_MARK: &[u8] = b"\x28\xb5\x2f\xfd";
 const OTHERS: [(&[u8], &str); 20] = [
     (
         &crate::plink::MARK,
-        "genotypes of PLINK, which need the name `.bed`, and their .bim and .fam in the same directory; a server reads them with COPY … FROM",
+        "genotypes of PLINK, which must be loaded by their path, with the extension `.bed` and a .bim and .fam beside them; on a server, use COPY … FROM",
     ),
     (b"\x6c\x1b", "genotypes in another layout of PLINK; convert them with plink2 --make-bed"),
     (b"BAI\x01", "a BAI index"),

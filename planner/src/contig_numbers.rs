@@ -12,13 +12,12 @@ use datafusion::{
     logical_expr::{
         BinaryExpr, Cast, Expr, ExprSchemable, Join, LogicalPlan, Operator,
         expr::{Case, InList, InSubquery},
-        expr_rewriter::NamePreserver,
         expr_schema::cast_subquery,
     },
     optimizer::AnalyzerRule,
 };
 
-use crate::expressions::input_schema;
+use crate::expressions::{input_schema, rewrite_named};
 
 /// Compares contigs and other names of alignments with whole numbers as text, in tests for equality.
 ///
@@ -38,12 +37,7 @@ impl AnalyzerRule for ContigNumberRule {
 
 fn rewrite(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     let schema = input_schema(&plan)?;
-    let names = NamePreserver::new(&plan);
-    let rewritten = plan.map_expressions(|expr| {
-        let name = names.save(&expr);
-        let rewritten = expr.transform_up(|expr| compare_names(expr, &schema))?;
-        Ok(rewritten.update_data(|expr| name.restore(expr)))
-    })?;
+    let rewritten = rewrite_named(plan, |expr| expr.transform_up(|expr| compare_names(expr, &schema)))?;
     rewritten.transform_data(|plan| match plan {
         LogicalPlan::Join(join) => join_names(join, &schema),
         plan => Ok(Transformed::no(plan)),

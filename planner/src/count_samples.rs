@@ -29,7 +29,6 @@ use datafusion::{
         ScalarUDFImpl, Signature, Volatility,
         execution_props::ExecutionProps,
         expr::{HigherOrderFunction, Lambda},
-        expr_rewriter::NamePreserver,
         lit,
         physical_planning_context::PhysicalPlanningContext,
         utils::{conjunction, merge_schema, split_conjunction},
@@ -39,7 +38,7 @@ use datafusion::{
 };
 
 use crate::{
-    expressions::subquery_of,
+    expressions::{rewrite_named, subquery_of},
     functions::{MASK_CALLS, SampleFunction, calls_of},
     genotypes::MaskCalls,
     guard::{can_fail, guard_condition},
@@ -223,16 +222,13 @@ impl AnalyzerRule for SampleRule {
                 return Ok(Transformed::no(node));
             }
             let schema = merge_schema(&node.inputs());
-            let names = NamePreserver::new(&node);
-            node.map_expressions(|expr| {
-                let name = names.save(&expr);
-                let counted = expr.transform_up(|expr| match function(&expr) {
+            rewrite_named(node, |expr| {
+                expr.transform_up(|expr| match function(&expr) {
                     Some((function, genotypes, condition)) => {
                         Ok(Transformed::yes(counted(function, genotypes, condition, &schema)?))
                     }
                     None => Ok(Transformed::no(expr)),
-                })?;
-                Ok(counted.update_data(|expr| name.restore(expr)))
+                })
             })
         })?;
         Ok(plan.data)

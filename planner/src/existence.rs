@@ -11,9 +11,11 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, Projection, expr_rewriter::NamePreserver},
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, Projection},
     optimizer::AnalyzerRule,
 };
+
+use crate::expressions::rewrite_named;
 
 /// Computes EXISTS, IN and correlated subqueries in groups, windows and orders.
 #[derive(Debug, Default)]
@@ -38,10 +40,8 @@ fn answer(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     let mut columns: Vec<Expr> = input.schema().columns().into_iter().map(Expr::from).collect();
     let input = Arc::new(input.clone());
     let known = plan.schema().columns();
-    let names = NamePreserver::new(&plan);
-    let asking = plan.map_expressions(|expr| {
-        let name = names.save(&expr);
-        let asking = expr.transform_down(|expr| {
+    let asking = rewrite_named(plan, |expr| {
+        expr.transform_down(|expr| {
             if !is_question(&expr) {
                 return Ok(Transformed::no(expr));
             }
@@ -49,8 +49,7 @@ fn answer(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
             columns.push(expr.alias(&answer));
             let answer = Expr::Column(Column::new_unqualified(answer));
             Ok(Transformed::new(answer, true, TreeNodeRecursion::Jump))
-        })?;
-        Ok(asking.update_data(|expr| name.restore(expr)))
+        })
     })?;
     let input = LogicalPlan::Projection(Projection::try_new(columns, input)?);
     let mut answered = asking.data.with_new_exprs(asking.data.expressions(), vec![input])?;

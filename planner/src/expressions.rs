@@ -3,7 +3,10 @@
 use std::{ops::ControlFlow, sync::Arc};
 
 use datafusion::{
-    common::{Column, DFSchema, DFSchemaRef, Result, plan_datafusion_err, tree_node::Transformed},
+    common::{
+        Column, DFSchema, DFSchemaRef, Result, plan_datafusion_err,
+        tree_node::{Transformed, TreeNode as _},
+    },
     logical_expr::{
         Expr, LogicalPlan, Operator, Subquery, expr_rewriter::NamePreserver, utils::merge_schema,
     },
@@ -100,5 +103,21 @@ pub fn rewrite_expressions(
         }
         let name = NamePreserver::new_for_projection().save(&expr);
         Ok(rewrite(expr)?.update_data(|expr| name.restore(expr)))
+    })
+}
+
+/// Rewrites each expression of a node, and each key of a grouping set, so that the columns keep their names.
+pub(crate) fn rewrite_named(
+    node: LogicalPlan,
+    mut rewrite: impl FnMut(Expr) -> Result<Transformed<Expr>>,
+) -> Result<Transformed<LogicalPlan>> {
+    let names = NamePreserver::new(&node);
+    let mut named = |expr| {
+        let name = names.save(&expr);
+        Ok(rewrite(expr)?.update_data(|expr| name.restore(expr)))
+    };
+    node.map_expressions(|expr| match expr {
+        Expr::GroupingSet(_) => expr.map_children(&mut named),
+        _ => named(expr),
     })
 }

@@ -10,8 +10,7 @@ use datafusion::{
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
     logical_expr::{
-        Case, Expr, ExprSchemable, Join, LogicalPlan, Operator, binary_expr, expr_rewriter::NamePreserver,
-        utils::split_binary,
+        Case, Expr, ExprSchemable, Join, LogicalPlan, Operator, binary_expr, utils::split_binary,
     },
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule},
 };
@@ -19,7 +18,7 @@ use datafusion::{
 use crate::{
     arithmetic::Checked,
     attribute::AsNumber,
-    expressions::{input_schema, is_ordering, subquery_of},
+    expressions::{input_schema, is_ordering, rewrite_named, subquery_of},
 };
 
 /// The most terms of one chain that guard each other; further ones are computed together.
@@ -62,19 +61,12 @@ impl OptimizerRule for GuardRule {
         if !has_chain {
             return Ok(Transformed::no(plan));
         }
-        let (schema, names) = (input_schema(&plan)?, NamePreserver::new(&plan));
+        let schema = input_schema(&plan)?;
         let is_filter =
             matches!(plan, LogicalPlan::Filter(_) | LogicalPlan::Join(_) | LogicalPlan::TableScan(_));
         let join = if let LogicalPlan::Join(join) = &plan { Some(join.clone()) } else { None };
         let guards = Guards { schema: &schema, join: join.as_ref() };
-        let rewrite = |expr| {
-            let name = names.save(&expr);
-            Ok(guards.rewrite(expr, is_filter)?.update_data(|expr| name.restore(expr)))
-        };
-        plan.map_expressions(|expr| match expr {
-            Expr::GroupingSet(_) => expr.map_children(rewrite),
-            _ => rewrite(expr),
-        })
+        rewrite_named(plan, |expr| guards.rewrite(expr, is_filter))
     }
 }
 

@@ -12,11 +12,12 @@ use datafusion::{
         Result, ScalarValue, plan_err,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
-    logical_expr::{Expr, LogicalPlan, TableSource, expr::ScalarFunction, expr_rewriter::NamePreserver},
+    logical_expr::{Expr, LogicalPlan, TableSource, expr::ScalarFunction},
 };
 
 use crate::{
     ContigNames, Warnings,
+    expressions::rewrite_named,
     functions::{self, Call, Knowledge, parse_region},
     origin::table_of_contigs,
     table_functions::contigs_of,
@@ -72,12 +73,7 @@ pub fn know_contigs_and_warn(
         if tables.is_empty() {
             return Ok(Transformed::no(node));
         }
-        let names = NamePreserver::new(&node);
-        node.map_expressions(|expr| {
-            let name = names.save(&expr);
-            let rewritten = expr.transform_up(|expr| with_table(expr, &tables, warnings))?;
-            Ok(rewritten.update_data(|expr| name.restore(expr)))
-        })
+        rewrite_named(node, |expr| expr.transform_up(|expr| with_table(expr, &tables, warnings)))
     })?;
     Ok(known.data)
 }

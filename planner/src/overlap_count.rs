@@ -18,7 +18,6 @@ use datafusion::{
         ColumnarValue, Expr, ExprSchemable, LogicalPlan, Operator, ScalarFunctionArgs, ScalarUDF,
         ScalarUDFImpl, Signature, Subquery, Volatility,
         expr::{Exists, ScalarFunction},
-        expr_rewriter::NamePreserver,
         utils::split_conjunction,
     },
     optimizer::AnalyzerRule,
@@ -26,7 +25,7 @@ use datafusion::{
 
 use genomdb_genome::schema::dictionary;
 
-use crate::expressions::subquery_of;
+use crate::expressions::{rewrite_named, subquery_of};
 
 /// The name of the function that marks an answer of which the number is wanted.
 pub const OVERLAP_COUNT: &str = "overlap_count";
@@ -58,17 +57,14 @@ fn count(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     if !matches!(plan, LogicalPlan::Projection(_)) || !plan.expressions().iter().any(counts) {
         return Ok(Transformed::no(plan));
     }
-    let names = NamePreserver::new(&plan);
-    let counting = plan.map_expressions(|expr| {
-        let name = names.save(&expr);
-        let counting = expr.transform_down(|expr| {
+    let counting = rewrite_named(plan, |expr| {
+        expr.transform_down(|expr| {
             let Some(subquery) = counted(&expr) else { return Ok(Transformed::no(expr)) };
             let exists = Expr::Exists(Exists { subquery, negated: false });
             let function = Arc::new(ScalarUDF::from(OverlapCount::default()));
             let number = Expr::ScalarFunction(ScalarFunction::new_udf(function, vec![exists]));
             Ok(Transformed::new(number, true, TreeNodeRecursion::Jump))
-        })?;
-        Ok(counting.update_data(|expr| name.restore(expr)))
+        })
     })?;
     counting.map_data(LogicalPlan::recompute_schema)
 }

@@ -28,7 +28,7 @@ use genomdb_genome::{
     schema::{ROW_LINE, ROW_SOURCE},
 };
 
-use crate::{Bound, ColumnMetadata, TableMetadata, TableName, genotypes::MaskCalls};
+use crate::{Bound, ColumnMetadata, TableMetadata, TableName, functions::MASK_CALLS};
 use lineage::{Carrier, ROW_RECORD, Trace};
 
 use crate::expressions::column_named as column;
@@ -138,7 +138,7 @@ impl RecordPlan {
     pub fn lacks_calls(&self) -> bool {
         let masks = |expr: &Expr| {
             expr.exists(|expr| {
-                Ok(matches!(expr, Expr::ScalarFunction(call) if call.func.inner().is::<MaskCalls>()))
+                Ok(matches!(expr, Expr::HigherOrderFunction(call) if call.func.name() == MASK_CALLS))
             })
         };
         let has_mask =

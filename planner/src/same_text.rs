@@ -11,6 +11,8 @@ use arrow::{
     compute::kernels::cmp,
     datatypes::{DataType, Int32Type},
 };
+
+use crate::expressions::rewrite_named;
 use datafusion::{
     common::{
         Column, ExprSchema, Result,
@@ -18,7 +20,7 @@ use datafusion::{
     },
     logical_expr::{
         BinaryExpr, ColumnarValue, Expr, LogicalPlan, Operator, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl,
-        Signature, Volatility, expr::ScalarFunction, expr_rewriter::NamePreserver,
+        Signature, Volatility, expr::ScalarFunction,
     },
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule},
 };
@@ -44,12 +46,7 @@ impl OptimizerRule for SameTextRule {
         let is_dictionary = |column: &Column| {
             schema.field_from_column(column).is_ok_and(|field| *field.data_type() == dictionary())
         };
-        let names = NamePreserver::new(&plan);
-        plan.map_expressions(|expr| {
-            let name = names.save(&expr);
-            let rewritten = expr.transform_up(|expr| Ok(compare_numbers(expr, &is_dictionary)))?;
-            Ok(rewritten.update_data(|expr| name.restore(expr)))
-        })
+        rewrite_named(plan, |expr| expr.transform_up(|expr| Ok(compare_numbers(expr, &is_dictionary))))
     }
 }
 

@@ -22,12 +22,13 @@ use datafusion::{
     logical_expr::{
         Between, BinaryExpr, Case, Expr, ExprSchemable, GetFieldAccess, Like, LogicalPlan, Operator, cast,
         expr::{InList, InSubquery, Placeholder},
-        expr_rewriter::NamePreserver,
         planner::{ExprPlanner, PlannerResult, RawFieldAccessExpr},
         try_cast,
         utils::merge_schema,
     },
 };
+
+use crate::expressions::rewrite_named;
 use genomdb_genome::schema::alignment::find_tag_view;
 
 /// Finds the views of tags by the names that a query gives them.
@@ -90,12 +91,7 @@ pub(crate) fn resolve(plan: LogicalPlan) -> Result<LogicalPlan> {
             return Ok(Transformed::no(node));
         }
         let schema = merge_schema(&node.inputs());
-        let names = NamePreserver::new(&node);
-        let node = node.map_expressions(|expr| {
-            let name = names.save(&expr);
-            let answered = expr.transform_up(|expr| answered(expr, &schema))?;
-            Ok(if answered.transformed { answered.update_data(|expr| name.restore(expr)) } else { answered })
-        })?;
+        let node = rewrite_named(node, |expr| expr.transform_up(|expr| answered(expr, &schema)))?;
         if node.transformed { node.map_data(LogicalPlan::recompute_schema) } else { Ok(node) }
     })?;
     Ok(resolved.data)

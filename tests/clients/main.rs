@@ -170,6 +170,13 @@ fn generated_exports() {
     generate("tests/generated/exports.py", &["--queries", "80"]);
 }
 
+#[test]
+fn cohorts_equal_bcftools_and_plink2() {
+    if has_program("plink2") {
+        generate("tests/cohorts/main.py", &[]);
+    }
+}
+
 fn generate(script: &str, options: &[&str]) {
     let Some(python) = python(script) else { return };
     if !["samtools", "bcftools", "tabix"].into_iter().all(has_program) {

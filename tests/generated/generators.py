@@ -100,6 +100,9 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "split_multiallelic": (4, _from_relation(variants.split_multiallelic)),
     "normalize": (1, _from_relation(variants.normalize)),
     "samples": (2, _from_relation(variants.samples)),
+    "masked": (1, _from_relation(variants.masked)),
+    "cohort": (2, _from_relation(variants.cohort)),
+    "analysis": (2, _from_relation(variants.analysis)),
     "calls": (3, _from_relation(variants.calls)),
     "sample_condition": (5, variants.sample_condition),
 }

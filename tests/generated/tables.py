@@ -93,7 +93,16 @@ SITE = {
     "floats": ["$.info.AF"],
     "texts": ["$.alt", "$.info.CSQ"],
 }
-COHORT = {"int": ["allele_count($.genotypes)", "allele_number($.genotypes)"]}
+_CALLS_WITH = "len([1 FOR s IN map_values($.genotypes) IF {}])"
+COHORT = {
+    "int": [
+        "allele_count($.genotypes)",
+        "allele_number($.genotypes)",
+        either("genotype_counts($.genotypes).het", _CALLS_WITH.format("is_het(s.GT)")),
+        either("cardinality(carriers($.genotypes))", _CALLS_WITH.format("regexp_matches(s.GT, '[1-9]')")),
+    ],
+    "float": [gql_only("hwe($.genotypes)")],
+}
 _VARIANT_SCHEMA = f"""{_INTERVAL_SCHEMA}, pos BIGINT, id TEXT, ref TEXT, alt TEXT[], qual DOUBLE,
     "filter" TEXT, info STRUCT(DP BIGINT, AF DOUBLE[], CSQ TEXT[], DB BOOLEAN), source TEXT,
     genotypes MAP(TEXT, STRUCT(GT TEXT, DP BIGINT, AD BIGINT[]))"""

@@ -12,7 +12,7 @@ from tables import COHORT, SITE, VARIANTS, call_terms, merged
 
 def variant_records(rng: Choices) -> Relation:
     if rng.percent(10 * rng.depth):
-        return sometimes_filtered(rng, rng.choice([split_multiallelic, samples])(rng))
+        return sometimes_filtered(rng, rng.choice([split_multiallelic, samples, masked])(rng))
     return table(rng, [VARIANTS])
 
 
@@ -33,12 +33,45 @@ def normalize(rng: Choices) -> Relation:
 def samples(rng: Choices) -> Relation:
     names = rng.sample("ABC", rng.randint(1, 2))
     kept = f"map_from_entries([s FOR s IN map_entries(genotypes) IF s.key IN {names}])"
+    listed = rng.choice([", ".join(map(repr, names)), f"SELECT unnest({names})"])
     sql = either(
-        f"(SELECT * FROM @variants SAMPLES ({', '.join(map(repr, names))}))",
+        f"(SELECT * FROM @variants SAMPLES ({listed}))",
         f"""(SELECT * REPLACE ({kept} AS genotypes) FROM variants
         WHERE list_has_any(map_keys(genotypes), {names}))""",
     )
     return Relation(sql, merged(SITE, COHORT, call_terms(f"$.genotypes['{names[0]}'].")), VARIANTS.contigs)
+
+
+def masked(rng: Choices) -> Relation:
+    source = table(rng, [VARIANTS])
+    condition = predicate(rng, Scope("", call_terms(either("", "s.value."))))
+    call = f"struct_update(s.value, GT := CASE WHEN {condition} THEN './.' ELSE s.value.GT END)"
+    genotypes = either(
+        f"mask_calls({condition})",
+        f"map_from_entries([struct_pack(k := s.key, v := {call}) FOR s IN map_entries(genotypes)])",
+    )
+    return replace(source, sql=f"(SELECT * REPLACE ({genotypes} AS genotypes) FROM {source.sql})")
+
+
+def cohort(rng: Choices) -> Relation:
+    """Merges samples that only one source has each."""
+    options = f"absent => '{rng.choice(['missing', 'reference'])}', blocks => {rng.choice(['true', 'false'])}"
+    sql = gql_only(f"cohort((SELECT * FROM @variants SAMPLES ('A', 'C')), {options})")
+    terms = merged(SITE, COHORT, call_terms("$.genotypes['C']."))
+    return sometimes_filtered(rng, Relation(sql, terms, VARIANTS.contigs))
+
+
+def analysis(rng: Choices) -> Relation:
+    name, texts, numbers = rng.choice(
+        [
+            ("variant_qc", "ref", "pos ac an het missing"),
+            ("sample_qc", "sample", "variants het singletons transitions"),
+            ("kinship", "sample1", "variants het_het ibs0"),
+        ]
+    )
+    source = rng.choice([variant_records, cohort])(rng)
+    terms = {"text": [f"$.{texts}"], "int": [f"$.{column}" for column in numbers.split()]}
+    return Relation(gql_only(f"{name}({source.sql})"), terms)
 
 
 def calls(rng: Choices) -> Relation:

@@ -30,6 +30,7 @@ use self::{commands::Commands, folder::Folder, page::Language, statements::State
 const PAGES: &[&str] = &[
     "README.md",
     "docs/backup.md",
+    "docs/cohorts.md",
     "docs/history.md",
     "docs/query-language.md",
     "docs/recipes.md",

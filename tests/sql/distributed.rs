@@ -59,6 +59,12 @@ const DIVIDED: &[(&str, &str)] = &[
         "CoverageExec",
     ),
     ("SELECT * FROM flagstat(reads)", "FlagstatSumExec"),
+    ("SELECT * FROM cohort(gvcfs, min_gq => 20)", "OwnRowsExec"),
+    ("SELECT * FROM sample_qc(gvcfs)", "share=blocks"),
+    (
+        "SELECT sample, count(*) FROM gvcfs_calls WHERE is_het(format.GT) GROUP BY 1 ORDER BY 1",
+        "share=blocks",
+    ),
     ("SELECT count(*) FROM reads TABLESAMPLE (30) REPEATABLE (7)", "share=blocks"),
     ("SELECT count(*) > 0 FROM reads TABLESAMPLE (30) WHERE to_unixtime(now()) > pos", "share=blocks"),
 ];
@@ -134,7 +140,14 @@ async fn every_kind_of_stage_gives_the_rows_of_one_directory() {
         (tokio::task::block_in_place(|| FiveNodes::start(directory.path())), Vec::new());
     let (mut one, mut five) =
         (embedded(&directory.path().join("stages")).await, connect(cluster.node()).await);
-    assert_eq!((rows(&mut one, GENES).await, rows(&mut five, GENES).await), (Ok(Vec::new()), Ok(Vec::new())));
+    for text in
+        [GENES, "COPY gvcfs FROM '../examples/data/family/kid.g.vcf', '../examples/data/family/dad.g.vcf'"]
+    {
+        assert_eq!(
+            (rows(&mut one, text).await.map(drop), rows(&mut five, text).await.map(drop)),
+            (Ok(()), Ok(()))
+        );
+    }
     let began = std::time::Instant::now();
     for (text, operator) in DIVIDED {
         // The ranges of a new cluster are on one node at first.

@@ -176,7 +176,7 @@ fn narrowed(
     // Groups of several keys have no regions of their own.
     let [contig] = place.keys.as_slice() else { return Ok(None) };
     match [contig, &place.start, &place.end].map(column) {
-        [Some(chrom), Some(start), Some(end)] if place.end_add == 0 => {
+        [Some(chrom), Some(start), Some(end)] => {
             let interval = [Origin::Contig, Origin::Stored(Field::Start), Origin::Stored(Field::End)];
             narrowed_below(plan, [chrom, start, end], column, &|scan, origins| {
                 (origins == interval.each_ref()).then(|| scan.with_dynamic_regions(regions.clone()))

@@ -17,7 +17,7 @@ pub(super) fn stretches(parts: &[Part], rounds: &Rounds, gap_limit: i64) -> Hash
         let Ok(name) = std::str::from_utf8(name) else { continue };
         let stretches = contigs.entry(name.to_owned()).or_default();
         // A partner of an interval that does not end behind its start covers the base before its end. A partner
-        // without bases may lie at an edge.
+        // without bases, or one that only has to touch, may lie at an edge.
         let stretch = |(low, high): (i64, i64)| {
             (low.min(high.saturating_sub(1)).saturating_sub(1), high.saturating_add(1))
         };
@@ -31,9 +31,7 @@ pub(super) fn stretches(parts: &[Part], rounds: &Rounds, gap_limit: i64) -> Hash
             .push((reach.0.saturating_sub(1), reach.1.saturating_add(1)));
     }
     let mut gap_max = 1;
-    while gap_max < gap_limit
-        && contigs.values().map(Vec::len).sum::<usize>() > STRETCHES_MAX.max(contigs.len())
-    {
+    while gap_max < gap_limit && are_too_many(&contigs) {
         for stretches in contigs.values_mut() {
             let mut all = std::mem::take(stretches);
             all.sort_unstable();
@@ -42,6 +40,16 @@ pub(super) fn stretches(parts: &[Part], rounds: &Rounds, gap_limit: i64) -> Hash
         gap_max *= 8;
     }
     contigs
+}
+
+/// Whether testing rows against the stretches costs more than it saves. Between sparse ones, whole blocks are skipped.
+fn are_too_many(contigs: &HashMap<String, Vec<(i64, i64)>>) -> bool {
+    const SPARSE: usize = 100;
+    let length = |(low, high): (i64, i64)| high as f64 - low as f64;
+    let covered: f64 = contigs.values().flatten().copied().map(length).sum();
+    let spans = contigs.values().filter_map(|own| Some(length((own.first()?.0, own.last()?.1))));
+    let limit = if covered * (SPARSE as f64) < spans.sum() { STRETCHES_MAX * SPARSE } else { STRETCHES_MAX };
+    contigs.values().map(Vec::len).sum::<usize>() > limit.max(contigs.len())
 }
 
 /// Adds stretches in order of their starts, each to the last one if the gap between them is small enough.

@@ -54,13 +54,20 @@ async fn joins_find_the_same_pairs() {
 #[tokio::test]
 async fn a_join_reads_only_the_regions_of_its_smaller_side() {
     let store = Store::random(1, 1, 600, 10);
-    let text = "SELECT t.name, r.qname FROM (VALUES ('a', 'chr1', 500, 520)) AS t (name, chrom, start, \"end\") \
-                JOIN reads r ON r.interval INTERSECTS t.interval";
-    let plan = store.explain(text, true).await;
-    assert!(plan.contains("IntervalJoinExec"), "{plan}");
-    assert!(plan.contains("regions_from_join=true"), "{plan}");
-    let read = plan.split("blocks_read=").nth(1).and_then(|rest| rest.split([',', ']']).next()).unwrap();
-    assert!(read.trim().parse::<usize>().unwrap() < 30, "{plan}");
+    // The second condition is that of MATCHES.
+    for condition in
+        ["r.interval INTERSECTS t.interval", "r.chrom = t.chrom AND r.start <= t.end AND t.start <= r.end"]
+    {
+        let text = format!(
+            "SELECT t.name, r.qname FROM (VALUES ('a', 'chr1', 500, 520)) AS t (name, chrom, start, \"end\") \
+                JOIN reads r ON {condition}"
+        );
+        let plan = store.explain(&text, true).await;
+        assert!(plan.contains("IntervalJoinExec"), "{plan}");
+        assert!(plan.contains("regions_from_join=true"), "{plan}");
+        let read = plan.split("blocks_read=").nth(1).and_then(|rest| rest.split([',', ']']).next()).unwrap();
+        assert!(read.trim().parse::<usize>().unwrap() < 30, "{plan}");
+    }
 }
 
 #[tokio::test]

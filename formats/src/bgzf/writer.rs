@@ -1,8 +1,9 @@
 //! Writes BGZF, as `bgzip` does: any gunzip reads it, and samtools and tabix find their way in it.
 
 use std::{
+    collections::VecDeque,
     io::{self, Write},
-    thread,
+    thread::{self, JoinHandle},
 };
 
 use libdeflater::{CompressionLvl, Compressor};
@@ -61,8 +62,11 @@ impl BlockStarts {
 pub struct BgzfWriter<W: Write> {
     output: W,
     blocks: BlockStarts,
-    /// One for each thread.
-    compressors: Vec<Compressor>,
+    level: CompressionLvl,
+    threads: usize,
+    /// The threads that compress while more bytes come, in the order of their bytes.
+    running: VecDeque<JoinHandle<(io::Result<Packed>, Work)>>,
+    idle: Vec<Work>,
     /// Bytes that are not compressed yet.
     waiting: Vec<u8>,
     /// The number of bytes that are compressed together.
@@ -86,12 +90,14 @@ impl<W: Write> BgzfWriter<W> {
     }
 
     fn at_level(output: W, threads: usize, level: CompressionLvl) -> Self {
-        let blocks = if threads == 1 { 1 } else { threads * BLOCKS_PER_THREAD };
-        let compressors = (0..threads).map(|_| Compressor::new(level)).collect();
+        let blocks = if threads == 1 { 1 } else { BLOCKS_PER_THREAD };
         Self {
             output,
             blocks: BlockStarts::default(),
-            compressors,
+            level,
+            threads,
+            running: VecDeque::new(),
+            idle: Vec::new(),
             waiting: Vec::new(),
             waiting_max: blocks * BLOCK_BYTES,
         }
@@ -119,37 +125,46 @@ impl<W: Write> BgzfWriter<W> {
         Ok(self.output)
     }
 
-    /// Compresses the waiting bytes, which the threads share.
-    fn write_blocks(&mut self) -> io::Result<()> {
-        let blocks: Vec<&[u8]> = self.waiting.chunks(BLOCK_BYTES).collect();
-        let share = blocks.len().div_ceil(self.compressors.len()).max(1);
-        let mut shares = blocks.chunks(share).zip(&mut self.compressors);
-        let packed = thread::scope(|scope| {
-            let first = shares.next();
-            let others: Vec<_> =
-                shares.map(|(blocks, compressor)| scope.spawn(move || pack(blocks, compressor))).collect();
-            let mut packed =
-                vec![first.map_or(Ok(Packed::default()), |(blocks, compressor)| pack(blocks, compressor))];
-            packed.extend(others.into_iter().map(|thread| match thread.join() {
-                Ok(packed) => packed,
-                Err(panic) => std::panic::resume_unwind(panic),
-            }));
-            packed
-        });
-        for packed in packed {
-            let (packed, lengths) = packed?;
-            self.output.write_all(&packed)?;
-            lengths.into_iter().for_each(|lengths| self.blocks.push(lengths));
+    /// Has the waiting bytes compressed: by another thread, if there are several.
+    fn send(&mut self) -> io::Result<()> {
+        let mut work = self.idle.pop().unwrap_or_else(|| (Compressor::new(self.level), Vec::new()));
+        std::mem::swap(&mut work.1, &mut self.waiting);
+        let run = move || (pack(&work.1, &mut work.0), work);
+        if self.threads == 1 {
+            return self.put(run());
         }
-        self.waiting.clear();
+        self.running.push_back(thread::Builder::new().spawn(run)?);
+        self.catch_up(self.threads)
+    }
+
+    /// Writes what threads have compressed, until no more than `left` run.
+    fn catch_up(&mut self, left: usize) -> io::Result<()> {
+        while self.running.len() > left
+            && let Some(thread) = self.running.pop_front()
+        {
+            self.put(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))?;
+        }
+        Ok(())
+    }
+
+    fn put(&mut self, (packed, mut work): (io::Result<Packed>, Work)) -> io::Result<()> {
+        work.1.clear();
+        self.idle.push(work);
+        let (packed, lengths) = packed?;
+        self.output.write_all(&packed)?;
+        lengths.into_iter().for_each(|lengths| self.blocks.push(lengths));
         Ok(())
     }
 }
 
+/// A compressor with its bytes.
+type Work = (Compressor, Vec<u8>);
+
 /// Compressed blocks, one behind the other, and the bytes of each before and after compression.
 type Packed = (Vec<u8>, Vec<(usize, usize)>);
 
-fn pack(blocks: &[&[u8]], compressor: &mut Compressor) -> io::Result<Packed> {
+fn pack(bytes: &[u8], compressor: &mut Compressor) -> io::Result<Packed> {
+    let blocks = bytes.chunks(BLOCK_BYTES);
     let (mut packed, mut lengths) = (Vec::new(), Vec::with_capacity(blocks.len()));
     for block in blocks {
         let start = packed.len();
@@ -174,7 +189,7 @@ impl<W: Write> Write for BgzfWriter<W> {
         let taken = new.len().min(self.waiting_max - self.waiting.len());
         self.waiting.extend_from_slice(new.get(..taken).unwrap_or_default());
         if self.waiting.len() == self.waiting_max {
-            self.write_blocks()?;
+            self.send()?;
         }
         Ok(taken)
     }
@@ -182,8 +197,9 @@ impl<W: Write> Write for BgzfWriter<W> {
     /// Ends the block, so that all that was written can be read.
     fn flush(&mut self) -> io::Result<()> {
         if !self.waiting.is_empty() {
-            self.write_blocks()?;
+            self.send()?;
         }
+        self.catch_up(0)?;
         self.output.flush()
     }
 }
@@ -198,7 +214,13 @@ mod tests {
     fn what_is_written_is_read_again() {
         // Text, and bytes that do not shrink.
         let noise = (0..200_000_u64).map(|at| (at.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as u8);
-        for bytes in [Vec::new(), b"a line\n".to_vec(), vec![b'A'; 1 << 18], noise.collect()] {
+        for bytes in [
+            Vec::new(),
+            b"a line\n".to_vec(),
+            vec![b'A'; 1 << 18],
+            noise.collect(),
+            (0..1_000_001_u32).flat_map(u32::to_le_bytes).collect(),
+        ] {
             let threads = 1 + bytes.len() % 3;
             let mut writer = BgzfWriter::with_threads(Vec::new(), threads);
             let (first, second) = bytes.split_at(bytes.len() / 3);

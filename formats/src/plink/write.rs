@@ -68,7 +68,9 @@ impl PlinkEncoder {
             refused(format!("{}:{}: PLINK cannot hold {what}", readable(contig), readable(position)))
         };
         if alternative.contains(&b',') {
-            return Err(cannot("several ALT alleles; use split_multiallelic(…), or WHERE len(alt) = 1"));
+            return Err(cannot(
+                "several ALT alleles; use split_multiallelic(…), or WHERE cardinality(alt) = 1",
+            ));
         } else if [contig, id, reference, alternative].iter().any(|text| text.contains(&b' ')) {
             return Err(cannot("a space in a name"));
         }

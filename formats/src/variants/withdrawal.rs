@@ -9,6 +9,14 @@ use super::samples::{counts, put_samples};
 /// The lines of a header that define something, and stay whatever they say.
 const DEFINITIONS: [&str; 6] = ["fileformat", "contig", "INFO", "FORMAT", "FILTER", "ALT"];
 
+/// The fields whose values depend on the alleles even if the header does not say so.
+const RESERVED: [(Section, &str, Number); 4] = [
+    (Section::Info, "AC", Number::Alternatives),
+    (Section::Info, "AF", Number::Alternatives),
+    (Section::Format, "AD", Number::Alleles),
+    (Section::Format, "PL", Number::Genotypes),
+];
+
 /// Takes samples out of the lines of one file.
 #[derive(Debug)]
 pub struct Withdrawal {
@@ -35,7 +43,10 @@ impl Withdrawal {
             kept,
             names: names.to_vec(),
             keeps_alleles,
-            numbers: HashMap::new(),
+            numbers: RESERVED
+                .into_iter()
+                .map(|(section, id, number)| ((section, id.into()), number))
+                .collect(),
             line: Vec::new(),
             removed_alleles: 0,
         }

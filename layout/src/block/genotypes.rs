@@ -152,16 +152,21 @@ impl BlockReader {
     }
 }
 
-/// Returns the genotypes of one part of the samples, variant by variant; `None` unless these are `count`.
-pub(super) fn texts_of_part(calls: &LargeBinaryArray, part: u16, count: usize) -> Option<StringRows> {
+/// Returns the genotypes of one part of the samples, variant by variant, of which only those of the `rows` are right.
+/// `None` if the part has another number of calls.
+pub(super) fn texts_of_part(calls: &LargeBinaryArray, part: u16, rows: &RowRanges) -> Option<StringRows> {
     let samples = Calls::of(calls.iter().flatten().next()?).samples();
     let own: Range<usize> = SampleParts::new(samples).samples(part.into());
+    let (count, width) = (rows.total(), own.len().max(1));
     if calls.len() * own.len() != count {
         return None;
     }
     let (mut dictionary, mut numbers, mut of_codes) =
         (GenotypeDictionary::default(), vec![0; count], Vec::new());
-    for (calls, numbers) in calls.iter().flatten().map(Calls::of).zip(numbers.chunks_mut(own.len().max(1))) {
+    let (variants, mut last) =
+        (rows.ranges().iter().flat_map(|rows| rows.start / width..rows.end.div_ceil(width)), None);
+    for variant in variants.filter(|variant| last.replace(*variant) != Some(*variant)) {
+        let (calls, numbers) = (Calls::of(calls.value(variant)), numbers.chunks_mut(width).nth(variant)?);
         of_codes.clear();
         of_codes.extend(calls.genotypes().map(|(text, _)| dictionary.number(text)));
         numbers.fill(*of_codes.first()?);

@@ -190,7 +190,7 @@ impl BlockReader {
         if let Column::Named(NamedColumn { name: GT, part }) = column
             && let Some(calls) = self.stored_calls()?
         {
-            let texts = texts_of_part(calls, part, rows.total()).map(Stored::Texts);
+            let texts = texts_of_part(calls, part, rows).map(Stored::Texts);
             return texts
                 .map(Some)
                 .ok_or_else(|| self.corrupt(COUNTS, "its samples differ from the source's"));

@@ -8,14 +8,14 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
-    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, Projection, Union, expr_rewriter::NamePreserver},
+    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, Projection, Union},
     optimizer::AnalyzerRule,
 };
 
 use super::{PACKED, PackCalls, count};
 use crate::{
     CountSamples,
-    expressions::{column_named, input_schema, subquery_of},
+    expressions::{column_named, input_schema, rewrite_named, subquery_of},
     functions::{has_genotypes, reads_codes},
     record_plan::shown,
     table_functions::IntervalNode,
@@ -58,12 +58,8 @@ fn rewritten(
     node: LogicalPlan,
     mut replace: impl FnMut(&Expr) -> Result<Option<Expr>>,
 ) -> Result<LogicalPlan> {
-    let names = NamePreserver::new(&node);
-    let node = node.map_expressions(|expr| {
-        let name = names.save(&expr);
-        let expr =
-            expr.transform_up(|expr| Ok(replace(&expr)?.map_or(Transformed::no(expr), Transformed::yes)))?;
-        Ok(expr.update_data(|expr| name.restore(expr)))
+    let node = rewrite_named(node, |expr| {
+        expr.transform_up(|expr| Ok(replace(&expr)?.map_or(Transformed::no(expr), Transformed::yes)))
     })?;
     Ok(node.data)
 }

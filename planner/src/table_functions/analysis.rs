@@ -17,6 +17,7 @@ use genomdb_genome::{
 use super::PLACE_COLUMNS;
 use crate::{
     column_metadata::Definitions,
+    field_numbers::FieldNumbers,
     genotypes::{PACKED, packed_type},
 };
 
@@ -88,14 +89,9 @@ impl FieldDefinitions {
     ///
     /// If a header cannot be read.
     pub fn numbers(&self) -> Result<Vec<(String, Number)>> {
-        Ok(self
-            .0
-            .as_ref()
-            .map(Definitions::numbers)
-            .transpose()?
-            .unwrap_or_default()
-            .with_reserved()
-            .by_alleles())
+        let own = self.0.as_ref().map(Definitions::numbers).transpose()?.unwrap_or_default();
+        // Before VCF 4.2, AD had to be defined with `Number=.`.
+        Ok([own.by_alleles(), FieldNumbers::default().with_reserved().by_alleles()].concat())
     }
 }
 

@@ -8,7 +8,7 @@ use datafusion::{
     functions::core::expr_fn::get_field,
     functions_aggregate::expr_fn::{min, sum},
     functions_nested::expr_fn::array_to_string,
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit},
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
 use genomdb_genome::variant::GenotypeClass;
 
@@ -161,6 +161,9 @@ fn case_control(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let names = variants.names();
     let mut columns = names.clone();
     for (group, samples) in [("case", cases), ("control", controls)] {
+        if variants.metadata.sample_names().is_some_and(|known| !known.iter().any(|name| samples.has(name))) {
+            return plan_err!("no sample of the table is a {group}");
+        }
         let genotypes = binder.pick(samples).call(vec![variants.genotypes.clone()]);
         for (name, function) in [("ac", "allele_count"), ("an", "allele_number")] {
             columns.push(call(function, vec![genotypes.clone()])?.alias(format!("{group}_{name}")));
@@ -218,7 +221,8 @@ fn score(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let others = variants.alleles()?.into_iter().chain(own_names.map(named));
     variants.plan = LogicalPlanBuilder::from(weights).join_on(variants.plan, JoinType::Inner, on)?.build()?;
     let columns = ["score", "variants", "missing"];
+    let score = when(named("variants").gt(lit(0)), named("score")).end()?;
     by_sample(variants.analysed(Analysis::Score, others)?, &columns)?
-        .project(std::iter::once("sample").chain(columns).map(named))?
+        .project([named("sample"), score.alias("score"), named("variants"), named("missing")])?
         .build()
 }

@@ -111,6 +111,17 @@ impl Planner<'_> {
         }
         let prepared = executor.optimize(self.pin.catalog(), plan)?;
         output::check(format, prepared.schema()).map_err(refused)?;
+        if format == Format::Bed && prepared.schema().index_of("genotypes").is_ok() {
+            let warning = Warning::new(
+                WarningCode::NotWritten,
+                "this BED is a text of intervals, not the genotypes of PLINK",
+            );
+            self.context
+                .registration
+                .usage()
+                .warnings()
+                .report(warning.with_hint("COPY … TO 'name.bed' (FORMAT plink) writes those"))?;
+        }
         match self.options.partition.as_ref().filter(|column| prepared.schema().index_of(column).is_err()) {
             Some(column) => Err(refused(format!("the rows have no column `{column}`"))),
             None => Ok((prepared, Content::Rows(format))),

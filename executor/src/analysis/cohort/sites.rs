@@ -290,8 +290,9 @@ impl Sites {
         {
             while covers.pop_if(|cover| cover.end <= start).is_some() {}
             let Some(Cover { record, numbers: known, .. }) = covers.last_mut() else { continue };
-            if known.is_empty() {
-                *known = numbers(record, &Renumbering::new(vec![Some(0)], 1), &mut self.builder);
+            // Only the number of a placeholder differs between sites.
+            if known.is_empty() || self.options.has_blocks {
+                *known = numbers(record, &renumbering(record), &mut self.builder);
             }
             call(source, known);
             if self.rows.has_genotypes() {

@@ -155,6 +155,9 @@ fn the_calls_of_one_sample_take_few_bytes() {
     }
     let block = builder.finish(0);
     let all = usize::try_from(block.byte_count()).unwrap();
-    let (_, one) = reader(&block, &[wanted(named(Section::Format, "GT", 100))]);
-    assert!(one * 50 < all, "{one} of {all} bytes");
+    // The genotypes of all samples are packed together.
+    for (field, share) in [("DP", 50), ("GT", 15)] {
+        let (_, one) = reader(&block, &[wanted(named(Section::Format, field, 100))]);
+        assert!(one * share < all, "{field}: {one} of {all} bytes");
+    }
 }
