@@ -60,7 +60,7 @@ const DIVIDED: &[(&str, &str)] = &[
     ),
     ("SELECT * FROM flagstat(reads)", "FlagstatSumExec"),
     ("SELECT * FROM cohort(gvcfs, min_gq => 20)", "OwnRowsExec"),
-    ("SELECT * FROM sample_qc(gvcfs)", "share=blocks"),
+    ("SELECT * FROM sample_qc(gvcfs) ORDER BY sample", "share=blocks"),
     (
         "SELECT sample, count(*) FROM gvcfs_calls WHERE is_het(format.GT) GROUP BY 1 ORDER BY 1",
         "share=blocks",
