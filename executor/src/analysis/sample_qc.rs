@@ -107,19 +107,16 @@ impl SampleQc {
             let kinds = (0..ALLELE_COUNTS.len()).map(|bit| column(&|class| class >> bit & 1 == 1));
             Ok(RecordBatch::try_new(
                 Arc::clone(&self.schema),
-                sample_columns(&samples).into_iter().chain(classes).chain(kinds).collect(),
+                std::iter::once(sample_column(&samples)).chain(classes).chain(kinds).collect(),
             )?)
         });
         batches.collect()
     }
 }
 
-/// Returns the first columns of an analysis by sample: the position in the roster, and the name.
-pub(super) fn sample_columns(samples: &[(usize, &str)]) -> [ArrayRef; 2] {
-    [
-        Arc::new(Int64Array::from_iter_values(samples.iter().map(|(index, _)| *index as i64))),
-        Arc::new(StringArray::from_iter_values(samples.iter().map(|(_, name)| name))),
-    ]
+/// Returns the first column of an analysis by sample.
+pub(super) fn sample_column(samples: &[(usize, &str)]) -> ArrayRef {
+    Arc::new(StringArray::from_iter_values(samples.iter().map(|(_, name)| name)))
 }
 
 impl Sweep for SampleQc {

@@ -10,7 +10,7 @@ use datafusion::common::{Result, exec_err};
 use genomdb_genome::variant::{Calls, Genotype, alleles};
 use genomdb_planner::genotypes::PackedArray;
 
-use super::{alternatives, columns, rosters::Rosters, sample_qc::sample_columns};
+use super::{alternatives, columns, rosters::Rosters, sample_qc::sample_column};
 use crate::interval_operator::{Finished, Sweep};
 
 pub(super) struct Score {
@@ -126,7 +126,7 @@ impl Score {
         ];
         Ok(RecordBatch::try_new(
             Arc::clone(&self.schema),
-            sample_columns(&samples).into_iter().chain(values).collect(),
+            std::iter::once(sample_column(&samples)).chain(values).collect(),
         )?)
     }
 }

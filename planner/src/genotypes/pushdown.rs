@@ -42,7 +42,7 @@ impl AnalyzerRule for PackRule {
                 return Ok(Transformed::no(node));
             }
             let schema = input_schema(&node)?;
-            pushdown.push(rewritten(node, |expr| packing(expr, &schema))?).map(Transformed::yes)
+            pushdown.push(rewritten(node, |expr| packing(expr, &schema))?, 0).map(Transformed::yes)
         })?;
         Ok(plan.data)
     }
@@ -88,8 +88,8 @@ fn packing(expr: &Expr, schema: &DFSchema) -> Result<Option<Expr>> {
 struct Pushdown(Cell<usize>);
 
 impl Pushdown {
-    /// Returns a node with the same columns, whose input packs the genotypes that it needs.
-    fn push(&self, node: LogicalPlan) -> Result<LogicalPlan> {
+    /// Returns a node with the same columns, whose input packs the genotypes that it needs. Its first expressions are `done`.
+    fn push(&self, node: LogicalPlan, done: usize) -> Result<LogicalPlan> {
         use LogicalPlan::{Aggregate, Filter, Projection as Project, Sort, Window};
         let passes_columns = matches!(node, Filter(_) | Sort(_) | Window(_));
         let input = node.inputs().first().copied().cloned();
@@ -103,7 +103,7 @@ impl Pushdown {
         }
         let (columns, mut added) = (node.schema().columns(), Vec::<(Expr, String)>::new());
         let is_column = |expr: &Expr| matches!(expr, Expr::Column(_));
-        node.apply_expressions(|expr| {
+        for expr in node.expressions().iter().skip(done) {
             expr.apply(|expr| {
                 let is_plain = PackCalls::of(expr)
                     .is_some_and(|(_, genotypes, outer)| is_column(genotypes) && outer.iter().all(is_column));
@@ -113,8 +113,8 @@ impl Pushdown {
                     added.push((expr.clone(), name));
                 }
                 Ok(TreeNodeRecursion::Continue)
-            })
-        })?;
+            })?;
+        }
         let node = rewritten(with_input(node, 0, input.clone())?, |expr| {
             added
                 .iter()
@@ -146,7 +146,8 @@ impl Pushdown {
                 let pack = call(exprs.map(|expr| expr.clone().unalias_nested().data).collect());
                 if !pack.is_volatile() && !pack.exists(|expr| Ok(subquery_of(expr).is_some()))? {
                     let exprs = projection.expr.iter().cloned().chain([pack.alias(name)]).collect();
-                    return self.push(project(exprs, LogicalPlan::clone(&projection.input))?);
+                    return self
+                        .push(project(exprs, LogicalPlan::clone(&projection.input))?, projection.expr.len());
                 }
             }
             LogicalPlan::Union(union) => {

@@ -199,7 +199,7 @@ impl Analysis {
         );
         let numbers =
             |names: &[&'static str]| -> Vec<_> { names.iter().map(|name| (*name, Int64)).collect() };
-        let (chrom, sample) = (vec![("chrom", dictionary())], vec![("__index", Int64), ("sample", Utf8)]);
+        let (chrom, sample) = (vec![("chrom", dictionary())], vec![("sample", Utf8)]);
         let columns: Vec<Vec<(&str, DataType)>> = match self {
             Self::Cohort(_) => vec![
                 chrom,

@@ -6,7 +6,7 @@ use arrow::datatypes::DataType;
 use datafusion::{
     common::{JoinType, Result, plan_err},
     functions::core::expr_fn::get_field,
-    functions_aggregate::expr_fn::{min, sum},
+    functions_aggregate::expr_fn::sum,
     functions_nested::expr_fn::array_to_string,
     logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
@@ -140,15 +140,10 @@ fn call_rate(count: impl Fn(&str) -> Expr + Copy) -> Result<Expr> {
     Ok(ratio(total(count) - count("missing"), total(count))?.alias("call_rate"))
 }
 
-/// Adds up the rows that the partitions of an analysis have for each sample, in the order of the samples.
+/// Adds up the rows that the partitions of an analysis have for each sample.
 fn by_sample(parts: LogicalPlan, columns: &[&str]) -> Result<LogicalPlanBuilder> {
-    let sums = columns
-        .iter()
-        .map(|name| sum(named(name)).alias(*name))
-        .chain([min(named("__index")).alias("__index")]);
     LogicalPlanBuilder::from(parts)
-        .aggregate([named("sample")], sums)?
-        .sort_by([named("__index"), named("sample")])
+        .aggregate([named("sample")], columns.iter().map(|name| sum(named(name)).alias(*name)))
 }
 
 fn case_control(arguments: &mut Arguments) -> Result<LogicalPlan> {

@@ -46,11 +46,8 @@ pub(super) const COMPOUND_HETS: TableFunction = TableFunction {
             .into_iter()
             .collect::<Result<Vec<_>>>()?;
         let keys = ["chrom", "gene", "child"].map(named);
-        let genes = inherited.filter(named("gene").is_not_null())?.aggregate(keys.clone(), lists)?;
-        genes
-            .filter(named("paternal").is_not_null().and(named("maternal").is_not_null()))?
-            .sort_by(keys)?
-            .build()
+        let genes = inherited.filter(named("gene").is_not_null())?.aggregate(keys, lists)?;
+        genes.filter(named("paternal").is_not_null().and(named("maternal").is_not_null()))?.build()
     },
 };
 
