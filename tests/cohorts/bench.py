@@ -83,7 +83,9 @@ def beside_bcftools(shell: Shell, count: int, region: str, runs: int) -> None:
     shell.run("for file in *.vcf; do bgzip $file; tabix $file.gz; done; genomdb load *.vcf.gz")
     merge = f"ulimit -n $(ulimit -Hn); bcftools merge --gvcf - -r {region} -Ou *.vcf.gz | bcftools +fill-tags -Ou -- -t AF"
     frequencies = f"{merge} | bcftools query -i 'N_ALT > 1' -f '%CHROM\\t%POS\\t%AF\\n' > theirs.tsv"
-    ours = ask(f"SELECT chrom, pos, allele_frequency(genotypes) FROM cohort(variants) WHERE interval INTERSECTS '{region}'")
+    ours = ask(
+        f"SELECT chrom, pos, allele_frequency(genotypes) FROM cohort(variants) WHERE interval INTERSECTS '{region}'"
+    )
     pair(shell, f"allele frequencies of {count:,} gVCFs", (ours, frequencies), runs)
     gene = "1:500001-530000"
     carriers = f"for file in *.vcf.gz; do bcftools query -r {gene} -i 'GT=\"alt\"' -f '[%POS\\t%SAMPLE\\n]' $file; done > theirs.tsv"

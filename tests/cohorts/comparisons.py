@@ -48,7 +48,9 @@ def same_vcf(outcome: Outcome) -> int:
     def read(text: str) -> dict[Any, Any]:
         return {
             (*line[:2], *line[3:5]): [
-                line[2], line[6], sorted(line[7].split(";")),
+                line[2],
+                line[6],
+                sorted(line[7].split(";")),
                 *((name, sorted(call.items())) for name, call in calls.items()),
             ]
             for line, calls in records(text)
@@ -96,7 +98,9 @@ def same_association(outcome: Outcome) -> int:
 
 
 def same_mendel_errors(outcome: Outcome) -> int:
-    return same({row["id"]: [] for row in outcome.rows}, {line[2]: [] for line, _ in records(outcome.printed)})
+    return same(
+        {row["id"]: [] for row in outcome.rows}, {line[2]: [] for line, _ in records(outcome.printed)}
+    )
 
 
 def same_carriers(outcome: Outcome) -> int:
