@@ -83,6 +83,25 @@ impl<'a> Cursor<'a> {
         Err(self.corrupt("a number is too long"))
     }
 
+    /// Reads all bytes as numbers below 2^28. No branch depends on their lengths, which a processor cannot predict.
+    pub(crate) fn small_varints(self) -> Result<Vec<u32>, LayoutError> {
+        let mut numbers = vec![0; self.bytes.len()];
+        let (mut count, mut value, mut shift, mut longest) = (0, 0_u32, 0_u32, 0);
+        for byte in self.bytes {
+            value |= u32::from(byte & 0x7f).wrapping_shl(shift);
+            numbers.get_mut(count).into_iter().for_each(|number| *number = value);
+            let goes_on = (i32::from(byte.cast_signed()) >> 7).cast_unsigned();
+            count += usize::from(*byte < 0x80);
+            (value, shift) = (value & goes_on, shift.wrapping_add(7) & goes_on);
+            longest = longest.max(shift);
+        }
+        if longest > 21 || shift != 0 {
+            return Err(self.corrupt("a number is too long"));
+        }
+        numbers.truncate(count);
+        Ok(numbers)
+    }
+
     pub(crate) fn signed(&mut self) -> Result<i64, LayoutError> {
         self.varint().map(unzigzag)
     }
@@ -149,4 +168,26 @@ pub(crate) fn zigzag(value: i64) -> u64 {
 
 pub(crate) fn unzigzag(value: u64) -> i64 {
     (value >> 1) as i64 ^ -((value & 1) as i64)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn small_numbers_are_read_at_once(numbers in prop::collection::vec((0..28, any::<u32>()), 0..50)) {
+            let numbers: Vec<u32> = numbers.into_iter().map(|(shift, bits)| bits >> 4 >> shift).collect();
+            let mut bytes = Vec::new();
+            numbers.iter().for_each(|number| put_varint(&mut bytes, u64::from(*number)));
+            prop_assert_eq!(Cursor::new("numbers", &bytes).small_varints().unwrap(), numbers);
+            let truncated = [&bytes[..], &[0x80]].concat();
+            put_varint(&mut bytes, 1 << 28);
+            for invalid in [truncated, bytes] {
+                prop_assert!(Cursor::new("numbers", &invalid).small_varints().is_err());
+            }
+        }
+    }
 }

@@ -15,6 +15,7 @@ mod text;
 
 pub use builder::CallsBuilder;
 pub use dictionary::GenotypeDictionary;
+use multiversion::multiversion;
 pub use roster::Roster;
 
 /// The genotype of a sample whose call a condition has left out.
@@ -260,16 +261,7 @@ impl<'a> Calls<'a> {
         let mut planes = self.planes();
         match (planes.len(), planes.next(), planes.next()) {
             (2, Some(low), Some(high)) => {
-                let (mut lows, mut highs, mut both) = (0, 0, 0);
-                for ((low, high), kept) in low.iter().zip(high).zip(kept) {
-                    let (low, high) = (u64::from_le_bytes(*low) & kept, u64::from_le_bytes(*high) & kept);
-                    lows += low.count_ones();
-                    highs += high.count_ones();
-                    both += (low & high).count_ones();
-                }
-                [(1, lows - both), (2, highs - both), (3, both)]
-                    .into_iter()
-                    .for_each(|(code, count)| add(out, code, count));
+                (1..).zip(count_codes(low, high, kept)).for_each(|(code, count)| add(out, code, count));
             }
             _ => self.each_word(0..kept.len(), |index, code, word| {
                 add(out, code, (word & kept.get(index).unwrap_or(&0)).count_ones());
@@ -307,6 +299,19 @@ impl<'a> Calls<'a> {
         out.extend_from_slice(self.counts.as_flattened());
         out.extend_from_slice(self.codes);
     }
+}
+
+/// Counts the `kept` samples with the codes 1, 2 and 3 in two planes.
+#[multiversion(targets("x86_64+avx2+popcnt"))]
+fn count_codes(low: &[[u8; 8]], high: &[[u8; 8]], kept: &[u64]) -> [u32; 3] {
+    let (mut lows, mut highs, mut both) = (0, 0, 0);
+    for ((low, high), kept) in low.iter().zip(high).zip(kept) {
+        let (low, high) = (u64::from_le_bytes(*low) & kept, u64::from_le_bytes(*high) & kept);
+        lows += u64::from(low.count_ones());
+        highs += u64::from(high.count_ones());
+        both += u64::from((low & high).count_ones());
+    }
+    [lows - both, highs - both, both].map(|count| count as u32)
 }
 
 #[inline]

@@ -87,8 +87,29 @@ impl BlockReader {
         })
     }
 
+    /// Returns the genotypes of one part of the samples, variant by variant, if the block stores them packed. Only those
+    /// of the `rows` are right.
+    pub(super) fn genotype_texts(
+        &self,
+        part: u16,
+        rows: &RowRanges,
+    ) -> Result<Option<StringRows>, LayoutError> {
+        // The blocks of a single sample have no codes.
+        let texts = if self.calls.get().is_none() && self.entry.directory.page(CODES).is_none() {
+            self.counts()?.map(|counts| {
+                let samples = SampleParts::new(counts.samples).samples(part.into()).len();
+                (self.rows() * samples == rows.total()).then(|| counts.usual(samples))
+            })
+        } else {
+            self.stored_calls()?.map(|calls| texts_of_part(calls, part, rows))
+        };
+        texts
+            .map(|texts| texts.ok_or_else(|| self.corrupt(COUNTS, "its samples differ from the source's")))
+            .transpose()
+    }
+
     /// Returns the packed genotypes if the block stores them so.
-    pub(super) fn stored_calls(&self) -> Result<Option<&LargeBinaryArray>, LayoutError> {
+    fn stored_calls(&self) -> Result<Option<&LargeBinaryArray>, LayoutError> {
         if let Some(calls) = self.calls.get() {
             return Ok(self.entry.directory.page(COUNTS).map(|_| calls));
         }
@@ -152,9 +173,8 @@ impl BlockReader {
     }
 }
 
-/// Returns the genotypes of one part of the samples, variant by variant, of which only those of the `rows` are right.
-/// `None` if the part has another number of calls.
-pub(super) fn texts_of_part(calls: &LargeBinaryArray, part: u16, rows: &RowRanges) -> Option<StringRows> {
+/// Unpacks the `rows` of one part of the samples; `None` if the part has another number of calls.
+fn texts_of_part(calls: &LargeBinaryArray, part: u16, rows: &RowRanges) -> Option<StringRows> {
     let samples = Calls::of(calls.iter().flatten().next()?).samples();
     let own: Range<usize> = SampleParts::new(samples).samples(part.into());
     let (count, width) = (rows.total(), own.len().max(1));

@@ -9,7 +9,7 @@ use genomdb_genome::variant::NO_VALUE;
 use super::{
     BlockReader, Column, NamedColumn, RowRanges,
     decode::{Texts, arrow_offsets, nulls},
-    genotypes::{COUNTS, GT, texts_of_part},
+    genotypes::GT,
 };
 use crate::{
     LayoutError,
@@ -188,12 +188,9 @@ impl BlockReader {
     /// Reads the page of a column, which must have the rows of which some are wanted.
     fn stored(&self, column: Column, rows: &RowRanges) -> Result<Option<Stored>, LayoutError> {
         if let Column::Named(NamedColumn { name: GT, part }) = column
-            && let Some(calls) = self.stored_calls()?
+            && let Some(texts) = self.genotype_texts(part, rows)?
         {
-            let texts = texts_of_part(calls, part, rows).map(Stored::Texts);
-            return texts
-                .map(Some)
-                .ok_or_else(|| self.corrupt(COUNTS, "its samples differ from the source's"));
+            return Ok(Some(Stored::Texts(texts)));
         }
         self.decode_page(column, |encoding, found, cursor| {
             if found != rows.total() {

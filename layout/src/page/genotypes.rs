@@ -19,8 +19,8 @@ const PLANES: u8 = 1;
 
 /// The first number of a stored plane: its words follow, or its set bits, or the bits in which it differs from the plane
 /// that lies this number less `SET_BITS` before it.
-const WORDS: u64 = 0;
-const SET_BITS: u64 = 1;
+const WORDS: u32 = 0;
+const SET_BITS: u32 = 1;
 
 /// The palettes and counts of a block.
 #[derive(Debug)]
@@ -35,7 +35,7 @@ pub(crate) struct Counts {
 
 /// The streams of the page of codes.
 struct Codes<'a> {
-    numbers: Cursor<'a>,
+    numbers: &'a [u32],
     codes: Cursor<'a>,
     words: Cursor<'a>,
     /// The start of each plane so far in the packed bytes.
@@ -76,16 +76,29 @@ impl Counts {
                 .try_for_each(|stream| blob::decode(page, COLUMN_BYTES_MAX).map(|bytes| *stream = bytes))?;
         }
         let [numbers, codes, words] = streams.each_ref().map(|stream| Cursor::new("genotypes", stream));
-        let mut streams = Codes { numbers, codes, words, planes: Vec::new() };
+        let numbers = numbers.small_varints()?;
+        let mut streams = Codes { numbers: &numbers, codes, words, planes: Vec::new() };
         let packed = self.packed(Some(&mut streams))?;
-        [streams.numbers, streams.codes, streams.words]
-            .into_iter()
-            .try_for_each(Cursor::finish)
-            .map(|()| packed)
+        if !streams.numbers.is_empty() {
+            return Err(invalid("numbers follow the end"));
+        }
+        streams.codes.finish().and(streams.words.finish()).map(|()| packed)
+    }
+
+    /// Returns the genotype of each variant's code 0, as the calls of so many `samples`.
+    pub(crate) fn usual(&self, samples: usize) -> StringRows {
+        let texts = (0..self.palettes.distinct()).map(|number| {
+            let palette = self.palettes.string(number).get(1..).unwrap_or_default();
+            Calls::texts_of(palette).next().unwrap_or_default()
+        });
+        let mut numbers = vec![0; self.palettes.rows() * samples];
+        for (row, calls) in numbers.chunks_mut(samples.max(1)).enumerate() {
+            calls.fill(self.palettes.number(row) as u32);
+        }
+        StringRows::of_dictionary(texts, numbers)
     }
 
     fn packed(&self, mut codes: Option<&mut Codes<'_>>) -> Result<LargeBinaryArray, LayoutError> {
-        let invalid = |reason| Cursor::new("genotypes", &[]).corrupt(reason);
         let rows = self.palettes.rows();
         let mut bytes = 48 * rows + 4 * self.counts.len();
         if codes.is_some() {
@@ -130,16 +143,30 @@ impl Counts {
     }
 }
 
-impl Codes<'_> {
-    /// Reads the sample after a gap, where `next` is the one after the last.
+fn invalid(reason: &'static str) -> LayoutError {
+    Cursor::new("genotypes", &[]).corrupt(reason)
+}
+
+/// Returns the samples after these gaps.
+fn samples_after(gaps: &[u32]) -> impl Iterator<Item = usize> {
+    let mut next = 0;
+    gaps.iter().map(move |gap| {
+        next += *gap as usize + 1;
+        next - 1
+    })
+}
+
+impl<'a> Codes<'a> {
+    fn number(&mut self) -> Result<u32, LayoutError> {
+        self.numbers.split_off_first().copied().ok_or_else(|| invalid("it is truncated"))
+    }
+
+    /// Reads the gaps before `count` of the `samples`.
     #[inline]
-    fn sample(&mut self, next: &mut usize, samples: usize) -> Result<usize, LayoutError> {
-        let sample = next.saturating_add(self.numbers.varint()? as usize);
-        if sample >= samples {
-            return Err(self.numbers.corrupt("a sample is beyond the last"));
-        }
-        *next = sample + 1;
-        Ok(sample)
+    fn gaps(&mut self, count: usize, samples: usize) -> Result<&'a [u32], LayoutError> {
+        let gaps = self.numbers.split_off(..count).ok_or_else(|| invalid("it is truncated"))?;
+        let end = gaps.iter().map(|gap| u64::from(*gap)).sum::<u64>() + count as u64;
+        if end > samples as u64 { Err(invalid("a sample is beyond the last")) } else { Ok(gaps) }
     }
 
     #[inline]
@@ -149,38 +176,35 @@ impl Codes<'_> {
         count: usize,
         out: &mut Vec<u8>,
     ) -> Result<(), LayoutError> {
-        let mut next = 0;
-        for _ in 0..count {
-            let sample = self.sample(&mut next, samples)? as u64;
+        for sample in samples_after(self.gaps(count, samples)?) {
             let code = if genotypes == 2 { 1 } else { self.codes.number(genotypes as u64 - 2)? + 1 };
-            out.extend_from_slice(&(sample | code << 32).to_le_bytes());
+            out.extend_from_slice(&(sample as u64 | code << 32).to_le_bytes());
         }
         Ok(())
     }
 
     fn plane(&mut self, samples: usize, out: &mut Vec<u8>) -> Result<(), LayoutError> {
         let (start, bytes) = (out.len(), samples.div_ceil(64) * 8);
-        match self.numbers.varint()? {
+        match self.number()? {
             WORDS => {
                 out.extend_from_slice(self.words.take(bytes)?);
                 self.planes.push(start);
                 let last = out.last_chunk().map_or(0, |last| u64::from_le_bytes(*last));
                 return match samples.is_multiple_of(64) || last >> (samples % 64) == 0 {
                     true => Ok(()),
-                    false => Err(self.words.corrupt("a sample is beyond the last")),
+                    false => Err(invalid("a sample is beyond the last")),
                 };
             }
             SET_BITS => out.resize(start + bytes, 0),
             back => {
                 let earlier = self.planes.iter().nth_back((back - SET_BITS - 1) as usize);
-                let earlier = *earlier.ok_or_else(|| self.numbers.corrupt("a plane refers to none"))?;
+                let earlier = *earlier.ok_or_else(|| invalid("a plane refers to none"))?;
                 out.extend_from_within(earlier..earlier + bytes);
             }
         }
         self.planes.push(start);
-        let (plane, mut next) = (out.get_mut(start..).unwrap_or_default(), 0);
-        for _ in 0..self.numbers.count(1)? {
-            let sample = self.sample(&mut next, samples)?;
+        let (plane, count) = (out.get_mut(start..).unwrap_or_default(), self.number()?);
+        for sample in samples_after(self.gaps(count as usize, samples)?) {
             plane.get_mut(sample / 8).into_iter().for_each(|byte| *byte ^= 1 << (sample % 8));
         }
         Ok(())

@@ -46,7 +46,7 @@ pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) ->
             match is_small.then(|| nearest(plane, &planes, calls.samples() / DIFFERING_ONE_IN)).flatten() {
                 Some(found) => put_differences(plane, found, &mut numbers),
                 None => {
-                    put_varint(&mut numbers, WORDS);
+                    put_varint(&mut numbers, WORDS.into());
                     words.extend_from_slice(plane.as_flattened());
                 }
             }
@@ -85,7 +85,7 @@ fn nearest<'a>(plane: Plane<'_>, earlier: &[Plane<'a>], differing_max: usize) ->
 }
 
 fn put_differences(plane: Plane<'_>, (other, back, differing): Nearest<'_>, out: &mut Vec<u8>) {
-    put_varint(out, SET_BITS + back as u64);
+    put_varint(out, u64::from(SET_BITS) + back as u64);
     put_varint(out, differing as u64);
     let mut next = 0;
     for (index, word) in plane.iter().enumerate() {
