@@ -78,15 +78,21 @@ def same_alleles(outcome: Outcome) -> int:
     return same(read(outcome.shell.run("bcftools view out.vcf")), read(outcome.printed))
 
 
-def same_report(file: str, keys: int, columns: str) -> Callable[[Outcome], int]:
-    """Compares the rows with these columns of a report of plink2, of which the first are the key."""
+def same_report(file: str, keys: int, columns: str, omitted: str = "") -> Callable[[Outcome], int]:
+    """Compares the rows with these columns of a report of plink2, of which the first are the key.
+
+    The statement has no row where the last column is `omitted`.
+    """
 
     def compare(outcome: Outcome) -> int:
         def keyed(rows: Iterable[list[Any]]) -> dict[Any, Any]:
             return {tuple(sorted(row[:keys])): row[keys:] for row in rows}
 
         theirs = ([row[name] for name in columns.split()] for row in outcome.shell.table(f"plink2.{file}"))
-        return same(keyed(list(row.values()) for row in outcome.rows), keyed(theirs))
+        return same(
+            keyed(list(row.values()) for row in outcome.rows),
+            keyed(row for row in theirs if row[-1] != omitted),
+        )
 
     return compare
 
@@ -138,9 +144,9 @@ COMPARISONS: dict[str, Callable[[Outcome], int]] = {
     "sample counts": same_report(
         "scount", 1, "IID HOM_REF_CT DIPLOID_TRANSITION_CT DIPLOID_TRANSVERSION_CT DIPLOID_SINGLETON_CT"
     ),
-    "heterozygous calls": same_report("scount", 1, "IID HET_CT"),
+    "heterozygous calls": same_report("scount", 1, "IID HET_CT", omitted="0"),
     "missing calls": same_report("smiss", 1, "IID MISSING_CT OBS_CT"),
-    "kinship": same_report("kin0", 2, "IID1 IID2 NSNP HETHET IBS0 KINSHIP"),
+    "kinship": same_report("kin0", 2, "IID1 IID2 NSNP HETHET IBS0 KINSHIP", omitted="nan"),
     "polygenic score": same_report("sscore", 1, "IID SCORE1_SUM"),
     "cases and controls": same_association,
     "Mendel errors": same_mendel_errors,

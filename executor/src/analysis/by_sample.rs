@@ -17,6 +17,7 @@ use crate::interval_operator::{Finished, Sweep};
 
 /// The bytes of counters at which their rows are returned; the aggregate above adds up the rows of one sample.
 pub(super) const COUNTER_BYTES_MAX: usize = 64 << 20;
+const BATCH_ROWS_MAX: usize = 8192;
 
 pub(super) struct BySample {
     schema: SchemaRef,
@@ -73,24 +74,31 @@ impl BySample {
         let mut batches = Vec::new();
         for Group { roster, keys, counts } in self.groups.drain(..) {
             let names: Vec<Option<&str>> = self.rosters.names(roster).collect();
-            let dictionary: ArrayRef =
-                Arc::new(StringArray::from_iter_values(names.iter().map(|name| name.unwrap_or_default())));
-            for (genotype, counts) in counts.finish() {
-                let text = self.genotypes.text(genotype as u32);
-                let rows = (0..)
-                    .zip(counts)
-                    .zip(&names)
-                    .filter(|((_, count), name)| *count > 0 && name.is_some() && text != LEFT_OUT);
-                let (samples, counts): (Vec<i32>, Vec<i64>) = rows.map(|(row, _)| row).unzip();
-                let zeros = vec![0; samples.len()];
-                let texts = take(&gt_array(std::iter::once(text)), &UInt32Array::from(zeros.clone()), None)?;
-                let samples: ArrayRef =
-                    Arc::new(DictionaryArray::try_new(Int32Array::from(samples), Arc::clone(&dictionary))?);
-                batches.push(beside(
-                    &self.schema,
-                    (&keys, zeros),
-                    [samples, texts, Arc::new(Int64Array::from(counts))],
-                )?);
+            let mut counts = counts.finish();
+            counts.retain(|genotype, _| self.genotypes.text(*genotype as u32) != LEFT_OUT);
+            let texts = gt_array(counts.keys().map(|genotype| self.genotypes.text(*genotype as u32)));
+            // Operators above read the whole dictionary of each batch, so it has only the batch's samples.
+            let step = (BATCH_ROWS_MAX / counts.len().max(1)).max(1);
+            for (names, first) in names.chunks(step).zip((0..).step_by(step)) {
+                let (mut samples, mut genotypes, mut totals) = (Vec::new(), Vec::new(), Vec::new());
+                for (genotype, counts) in (0..).zip(counts.values()) {
+                    let rows = (0..).zip(names).zip(counts.iter().skip(first));
+                    for ((sample, _), count) in
+                        rows.filter(|((_, name), count)| name.is_some() && **count > 0)
+                    {
+                        samples.push(sample);
+                        genotypes.push(genotype);
+                        totals.push(*count);
+                    }
+                }
+                let names = StringArray::from_iter_values(names.iter().map(|name| name.unwrap_or_default()));
+                let shown = (keys.as_slice(), vec![0; samples.len()]);
+                let columns: [ArrayRef; 3] = [
+                    Arc::new(DictionaryArray::try_new(Int32Array::from(samples), Arc::new(names))?),
+                    take(&texts, &UInt32Array::from(genotypes), None)?,
+                    Arc::new(Int64Array::from(totals)),
+                ];
+                batches.push(beside(&self.schema, shown, columns)?);
             }
         }
         self.indexes.clear();

@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, sync::Arc};
 
-use arrow::array::Array as _;
+use arrow::array::{Array as _, BinaryArray};
 use genomdb_genome::variant::{Calls, Roster};
 use genomdb_planner::genotypes::PackedArray;
 
@@ -11,6 +11,8 @@ use genomdb_planner::genotypes::PackedArray;
 pub(super) struct Rosters {
     all: Vec<Arc<[u8]>>,
     numbers: HashMap<Arc<[u8]>, usize>,
+    /// The rosters of the last batch and their numbers: the batches of one source share them.
+    last: Option<(BinaryArray, Vec<usize>)>,
 }
 
 impl Rosters {
@@ -27,6 +29,11 @@ impl Rosters {
 
     /// Returns the number of each roster of a batch.
     pub(super) fn numbers(&mut self, packed: &PackedArray) -> Vec<usize> {
+        if let Some((_, numbers)) =
+            self.last.as_ref().filter(|(last, _)| last.to_data().ptr_eq(&packed.rosters.to_data()))
+        {
+            return numbers.clone();
+        }
         let number = |bytes: Option<&[u8]>| {
             let bytes = bytes.unwrap_or_default();
             if self.all.last().is_some_and(|last| **last == *bytes) {
@@ -39,7 +46,8 @@ impl Rosters {
                 self.all.len() - 1
             })
         };
-        packed.rosters.iter().map(number).collect()
+        let numbers = packed.rosters.iter().map(number).collect();
+        self.last.insert((packed.rosters.clone(), numbers)).1.clone()
     }
 
     /// Returns the name at each position of a roster.

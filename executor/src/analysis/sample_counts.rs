@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use genomdb_genome::variant::{Calls, CallsForm, each_bit};
+use genomdb_genome::variant::{Calls, CallsForm};
+use multiversion::multiversion;
 
 /// The counts of the samples of one roster.
 #[derive(Default)]
@@ -71,21 +72,19 @@ impl SampleCounts {
 
     /// Returns the classes that occur, with the count at each position of the roster.
     pub(super) fn finish(mut self) -> BTreeMap<usize, Vec<i64>> {
-        let mut totals = BTreeMap::new();
-        let mut add = |class, counts: &mut dyn Iterator<Item = i64>| {
-            let total: &mut Vec<i64> = totals.entry(class).or_insert_with(|| vec![0; self.samples]);
-            total.iter_mut().zip(counts).for_each(|(total, count)| *total += count);
-        };
+        let mut totals = BTreeMap::<usize, Vec<i64>>::new();
+        let zeros = || vec![0; self.samples];
         for (usual, (variants, others)) in
             self.usual.iter().enumerate().filter(|(_, (variants, _))| *variants > 0)
         {
-            add(usual, &mut std::iter::repeat(*variants));
+            totals.entry(usual).or_insert_with(zeros).iter_mut().for_each(|total| *total += variants);
             for (class, index) in others.iter().enumerate() {
                 let counts = index.and_then(|index| self.counters.get_mut(index)).map(Counter::finish);
                 for (class, sign, counts) in
                     counts.into_iter().flat_map(|counts| [(class, 1, counts), (usual, -1, counts)])
                 {
-                    add(class, &mut counts.iter().map(|count| sign * i64::from(*count)));
+                    let totals = totals.entry(class).or_insert_with(zeros).iter_mut();
+                    totals.zip(counts).for_each(|(total, count)| *total += sign * i64::from(*count));
                 }
             }
         }
@@ -100,10 +99,7 @@ impl Counter {
             if waiting.is_empty() {
                 return std::mem::swap(waiting, words);
             }
-            for ((sum, first), second) in sums.iter_mut().zip(&*waiting).zip(words.iter_mut()) {
-                let odd = *sum ^ first;
-                (*sum, *second) = (odd ^ *second, *sum & first | odd & *second);
-            }
+            add_planes(sums, waiting, words);
             waiting.clear();
         }
         self.levels.push([std::mem::take(words), Vec::new()]);
@@ -111,13 +107,28 @@ impl Counter {
 
     fn finish(&mut self) -> &[u32] {
         for (planes, level) in self.levels.drain(..).zip(0..32) {
-            for (index, word) in planes.iter().flat_map(|plane| plane.iter().enumerate()) {
-                each_bit(index, *word, |sample| {
-                    self.counts.get_mut(sample).into_iter().for_each(|count| *count += 1 << level)
-                });
-            }
+            planes.iter().for_each(|plane| add_bits(&mut self.counts, plane, level));
         }
         &self.counts
+    }
+}
+
+/// Adds two planes to `sums`, and replaces the second by the carries.
+#[multiversion(targets("x86_64+avx2"))]
+fn add_planes(sums: &mut [u64], first: &[u64], second: &mut [u64]) {
+    for ((sum, first), second) in sums.iter_mut().zip(first).zip(second) {
+        let odd = *sum ^ first;
+        (*sum, *second) = (odd ^ *second, *sum & first | odd & *second);
+    }
+}
+
+/// Adds each bit of a plane to its count, with a weight of two to the power of `level`.
+#[multiversion(targets("x86_64+avx2"))]
+fn add_bits(counts: &mut [u32], plane: &[u64], level: u32) {
+    for (counts, word) in counts.chunks_mut(64).zip(plane).filter(|(_, word)| **word != 0) {
+        for (counts, bits) in counts.chunks_mut(32).zip([*word as u32, (word >> 32) as u32]) {
+            counts.iter_mut().zip(0..32).for_each(|(count, bit)| *count += (bits >> bit & 1) << level);
+        }
     }
 }
 

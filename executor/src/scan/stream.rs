@@ -5,7 +5,11 @@
 
 use std::{ops::Range, sync::Arc};
 
-use arrow::{array::RecordBatch, compute::concat_batches};
+use arrow::{
+    array::{Array as _, ArrayData, RecordBatch},
+    compute::concat_batches,
+    datatypes::DataType,
+};
 use datafusion::{
     common::runtime::SpawnedTask,
     common::{Result, exec_datafusion_err},
@@ -260,9 +264,13 @@ fn slices(batch: &RecordBatch, rows_max: usize) -> Vec<Result<RecordBatch>> {
 fn join(blocks: Vec<BlockRows>) -> Vec<Result<RecordBatch>> {
     let rows: usize = blocks.iter().map(|block| block.batch.num_rows()).sum();
     let many = blocks.len() > 1;
+    let are_small = || {
+        let columns = blocks.iter().flat_map(|block| block.batch.columns());
+        columns.map(|column| own_bytes(&column.to_data())).sum::<usize>() < blocks.len() * JOINED_BYTES_MAX
+    };
     match blocks.first().map(|block| block.batch.schema()) {
         Some(schema) if many && schema.fields().is_empty() => vec![counted(schema, rows)],
-        Some(schema) if many && rows <= JOINED_ROWS_MAX => {
+        Some(schema) if many && rows <= JOINED_ROWS_MAX && are_small() => {
             vec![concat_batches(&schema, blocks.iter().map(|block| &block.batch)).map_err(Into::into)]
         }
         _ => blocks.into_iter().map(|block| Ok(block.batch)).collect(),
@@ -270,6 +278,14 @@ fn join(blocks: Vec<BlockRows>) -> Vec<Result<RecordBatch>> {
 }
 
 const JOINED_ROWS_MAX: usize = 8192;
+/// Batches with more bytes take longer to copy than to pass on.
+const JOINED_BYTES_MAX: usize = 64 << 10;
+
+/// Returns the bytes of an array without those of dictionaries, which batches share.
+fn own_bytes(array: &ArrayData) -> usize {
+    let children = if let DataType::Dictionary(..) = array.data_type() { &[] } else { array.child_data() };
+    array.buffers().iter().map(|buffer| buffer.len()).chain(children.iter().map(own_bytes)).sum()
+}
 
 fn counted(schema: arrow::datatypes::SchemaRef, rows: usize) -> Result<RecordBatch> {
     let options = arrow::array::RecordBatchOptions::new().with_row_count(Some(rows));

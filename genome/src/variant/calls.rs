@@ -231,12 +231,17 @@ impl<'a> Calls<'a> {
     #[inline]
     pub fn samples_with(&self, code: usize, words: &mut Vec<u64>) {
         words.clear();
-        words.resize(self.samples.div_ceil(64), if self.form == CallsForm::Planes { u64::MAX } else { 0 });
-        self.list().filter(|(_, own)| *own == code).for_each(|(sample, _)| set_bit(words, sample));
-        for (plane, shift) in self.planes().zip(0..32) {
+        let mut planes = self.planes().zip(0..32).map(|(plane, shift)| {
             let flip = (code as u64 >> shift & 1).wrapping_sub(1);
-            words.iter_mut().zip(plane).for_each(|(word, bits)| *word &= u64::from_le_bytes(*bits) ^ flip);
+            plane.iter().map(move |bits| u64::from_le_bytes(*bits) ^ flip)
+        });
+        match (planes.next(), planes.next()) {
+            (Some(low), Some(high)) => words.extend(low.zip(high).map(|(low, high)| low & high)),
+            (Some(only), None) => words.extend(only),
+            (None, _) => words.resize(self.samples.div_ceil(64), 0),
         }
+        planes.for_each(|plane| words.iter_mut().zip(plane).for_each(|(word, bits)| *word &= bits));
+        self.list().filter(|(_, own)| *own == code).for_each(|(sample, _)| set_bit(words, sample));
     }
 
     /// Appends the counts alone.

@@ -98,7 +98,7 @@ impl BlockReader {
         let texts = if self.calls.get().is_none() && self.entry.directory.page(CODES).is_none() {
             self.counts()?.map(|counts| {
                 let samples = SampleParts::new(counts.samples).samples(part.into()).len();
-                (self.rows() * samples == rows.total()).then(|| counts.usual(samples))
+                (self.rows() * samples == rows.total()).then(|| counts.usual(samples, rows.iter()))
             })
         } else {
             self.stored_calls()?.map(|calls| texts_of_part(calls, part, rows))

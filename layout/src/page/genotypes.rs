@@ -53,11 +53,12 @@ impl Counts {
         };
         let lengths: Option<Vec<usize>> = (0..palettes.distinct()).map(length).collect();
         let lengths = lengths.ok_or_else(|| cursor.corrupt("a palette is invalid"))?;
-        let of_rows = (0..rows).filter_map(|row| lengths.get(palettes.number(row)));
-        let bytes: usize = (0..rows).map(|row| palettes.get(row).len()).sum();
-        if bytes > COLUMN_BYTES_MAX {
+        let longest = (0..palettes.distinct()).map(|number| palettes.string(number).len()).max().unwrap_or(0);
+        let bytes = || (0..rows).map(|row| palettes.get(row).len()).sum::<usize>();
+        if longest.saturating_mul(rows) > COLUMN_BYTES_MAX && bytes() > COLUMN_BYTES_MAX {
             return Err(cursor.corrupt("its palettes are too long"));
         }
+        let of_rows = (0..rows).filter_map(|row| lengths.get(palettes.number(row)));
         let counts = integers::decode(cursor, of_rows.map(|length| length - 1).sum())?;
         Ok(Self { samples, palettes, lengths, counts })
     }
@@ -85,15 +86,18 @@ impl Counts {
         streams.codes.finish().and(streams.words.finish()).map(|()| packed)
     }
 
-    /// Returns the genotype of each variant's code 0, as the calls of so many `samples`.
-    pub(crate) fn usual(&self, samples: usize) -> StringRows {
+    /// Returns the genotype of each variant's code 0, as the calls of so many `samples`. Only the `wanted` are right.
+    pub(crate) fn usual(&self, samples: usize, wanted: impl Iterator<Item = usize>) -> StringRows {
         let texts = (0..self.palettes.distinct()).map(|number| {
             let palette = self.palettes.string(number).get(1..).unwrap_or_default();
             Calls::texts_of(palette).next().unwrap_or_default()
         });
         let mut numbers = vec![0; self.palettes.rows() * samples];
-        for (row, calls) in numbers.chunks_mut(samples.max(1)).enumerate() {
-            calls.fill(self.palettes.number(row) as u32);
+        for call in wanted {
+            numbers
+                .get_mut(call)
+                .into_iter()
+                .for_each(|number| *number = self.palettes.number(call / samples) as u32);
         }
         StringRows::of_dictionary(texts, numbers)
     }

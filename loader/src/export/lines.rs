@@ -93,7 +93,9 @@ pub fn lines_of(
 ) -> Result<StringArray, LoadError> {
     let mut lines = Lines::default();
     put(source, &table.contigs, (block, rows), &mut lines)?;
-    Ok(lines.iter().map(|line| Some(String::from_utf8_lossy(line.text))).collect())
+    // The strict check is several times as fast as the lossy one.
+    let text = |bytes| str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Into::into);
+    Ok(lines.iter().map(|line| Some(text(line.text))).collect())
 }
 
 /// Appends rows of a block as lines.

@@ -1,7 +1,5 @@
 //! Warnings about the samples, VCF fields and attributes that a query names.
 
-use std::collections::HashSet;
-
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{
@@ -10,6 +8,7 @@ use datafusion::{
     },
     logical_expr::{Distinct, Expr, LogicalPlan, SortExpr, utils::merge_schema},
 };
+use foldhash::HashSet;
 use genomdb_genome::schema::variant::field_id;
 use genomdb_grammar::{Span, suggest};
 

@@ -1,9 +1,8 @@
 //! A set of sample names within a plan. It may have many, so it is not a list of literals.
 
 use std::{
-    collections::HashSet,
     fmt,
-    hash::{DefaultHasher, Hash, Hasher},
+    hash::{BuildHasher as _, Hash, Hasher},
     sync::Arc,
 };
 
@@ -16,6 +15,7 @@ use datafusion::{
     common::{Result, utils::take_function_args},
     logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility},
 };
+use foldhash::{HashSet, quality::FixedState};
 
 /// The most names that EXPLAIN shows.
 const SHOWN_MAX: usize = 4;
@@ -24,7 +24,7 @@ const SHOWN_MAX: usize = 4;
 #[derive(Clone, Default)]
 pub struct SampleSet {
     names: Arc<HashSet<String>>,
-    /// The same in every process.
+    /// The same in every process of one build.
     hash: u64,
 }
 
@@ -71,11 +71,7 @@ impl SampleSet {
 impl<'a> FromIterator<&'a str> for SampleSet {
     fn from_iter<I: IntoIterator<Item = &'a str>>(names: I) -> Self {
         let names: HashSet<String> = names.into_iter().map(str::to_owned).collect();
-        let hashes = names.iter().map(|name| {
-            let mut hasher = DefaultHasher::new();
-            name.hash(&mut hasher);
-            hasher.finish()
-        });
+        let hashes = names.iter().map(|name| FixedState::default().hash_one(name));
         Self { hash: hashes.fold(0, u64::wrapping_add), names: Arc::new(names) }
     }
 }

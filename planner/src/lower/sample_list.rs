@@ -163,7 +163,7 @@ fn check_names(
     metadata: &ColumnMetadata,
     scope: &Scope<'_>,
 ) -> Result<()> {
-    let known = metadata.sample_names().filter(|_| !written.is_empty());
+    let known = written.first().and_then(|_| metadata.sample_names());
     let unknown = known.as_ref().and_then(|known| {
         Some((written.iter().find(|sample| !known.contains(sample.value.as_str()))?, known))
     });
