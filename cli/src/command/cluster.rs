@@ -190,7 +190,7 @@ fn is_settled(status: &Status) -> bool {
     status.under_replicated == 0 && status.unavailable == 0 && status.operators.is_empty() && have_reported
 }
 
-/// What a status says about the state that a command waits for.
+/// The progress towards the state that a command waits for.
 enum Progress {
     Pending,
     /// Reached, unless the driver only pauses between two moves.

@@ -32,7 +32,7 @@ use crate::{distributed::Pieces, reactor::off_the_reactor, usage::Usage};
 /// The rows of one cohort, or of a task's pieces of it.
 pub(crate) struct Cohort {
     pub(crate) options: Arc<CohortOptions>,
-    /// Its rows in genome order, with their places first.
+    /// The rows in genome order, with their coordinates first.
     pub(crate) input: Arc<dyn ExecutionPlan>,
     /// Whether these places are those of a scan.
     pub(crate) is_scanned: bool,

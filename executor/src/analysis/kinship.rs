@@ -202,7 +202,7 @@ impl Kinship {
     }
 }
 
-/// What the rows need beside the counts of their pairs.
+/// The totals that rows need beside the counts of their pairs.
 struct Totals {
     samples: Arc<[String]>,
     singles: Vec<Single>,

@@ -24,7 +24,7 @@ pub const LEFT_OUT: &[u8] = b"\0";
 /// The form in which the codes of the samples follow the counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CallsForm {
-    /// They do not: only the counts are known.
+    /// No codes: only the counts are known.
     Counts,
     /// Each sample whose code is not 0, ascending, with its code.
     List,

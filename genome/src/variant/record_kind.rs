@@ -1,4 +1,4 @@
-//! What a record says about a cohort, and how a contig is inherited.
+//! The kinds of records in a cohort, and the inheritance of contigs.
 
 use crate::alias_key;
 
@@ -6,9 +6,9 @@ use crate::alias_key;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum RecordKind {
-    /// It has an allele beside the reference's.
+    /// A record with an allele beside the reference's.
     Variant,
-    /// It has no ALT, and calls the reference at its position.
+    /// A record without ALT, which calls the reference at its position.
     Site,
     /// A reference block of a gVCF: it calls the reference up to its end.
     Block,

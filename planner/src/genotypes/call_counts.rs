@@ -32,7 +32,7 @@ use crate::{
     table_functions::{Analysis, COUNTED, IntervalNode, Operation},
 };
 
-/// What a value depends on, as bits: GT, the sample, the variant, and the other fields of FORMAT.
+/// The dependencies of a value, as bits: GT, the sample, the variant, and the other fields of FORMAT.
 type Reads = u8;
 const GT: Reads = 1;
 const SAMPLE: Reads = 2;
@@ -49,7 +49,7 @@ type VariantsOf = fn(&Arc<dyn TableSource>) -> Option<Arc<dyn TableSource>>;
 #[derive(Debug)]
 pub struct CallCountsRule(pub VariantsOf);
 
-/// What the nodes between an aggregate and its scan of calls read.
+/// The values that the nodes between an aggregate and its scan of calls read.
 #[derive(Default)]
 struct Needs {
     reads: Reads,

@@ -18,7 +18,7 @@ use genomdb_genome::variant::{CallsBuilder, LEFT_OUT, Roster, put_masked};
 use super::{MaskCalls, PackedArray, SampleSet, counts_type, packed_type};
 use crate::{CountSamples, PickSamples, split_fields};
 
-/// What a condition does to the calls.
+/// The effect of a condition on the calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Effect {
     /// Those that do not pass it are left out.
