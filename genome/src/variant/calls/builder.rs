@@ -26,7 +26,7 @@ pub struct CallsBuilder {
 }
 
 impl CallsBuilder {
-    /// Sets the genotype, by its number, of the samples that will not be set.
+    /// Sets the genotype, by its number, of the samples that will not be set. It comes before all that are.
     #[inline]
     pub const fn begin(&mut self, usual: u32) {
         self.usual = Some(usual);
@@ -87,7 +87,11 @@ impl CallsBuilder {
 
     /// Appends the packed genotypes of so many samples, and is ready for the next variant.
     pub fn finish(&mut self, samples: usize, out: &mut Vec<u8>) {
-        let usual = self.usual.take().unwrap_or_else(|| self.dictionary.number(b""));
+        let usual = self.usual.take().unwrap_or_else(|| {
+            let empty = self.dictionary.number(b"");
+            self.others.retain(|(_, number)| *number != empty);
+            empty
+        });
         self.others.truncate(self.others.partition_point(|(sample, _)| (*sample as usize) < samples));
         self.count(samples, usual);
         let common = self.found.first().map_or(usual, |(number, _)| *number);
@@ -146,10 +150,7 @@ impl CallsBuilder {
             *count = self.by_number.get_mut(*number as usize).map_or(0, std::mem::take);
         }
         let rest = (samples - self.others.len()) as u32;
-        match self.found.iter_mut().find(|(number, _)| *number == usual) {
-            Some((_, count)) => *count += rest,
-            None => self.found.extend((rest > 0 || samples == 0).then_some((usual, rest))),
-        }
+        self.found.extend((rest > 0 || samples == 0).then_some((usual, rest)));
         if self.found.len() > 1 {
             self.found.sort_unstable_by_key(|(number, _)| self.dictionary.text(*number));
             let most = self.found.iter().enumerate().rev().max_by_key(|(_, (_, count))| *count);

@@ -9,7 +9,7 @@ const TEXTS: [&str; 14] =
 
 /// Genotypes of which one is usual, with few or many others of few or many kinds.
 fn genotypes() -> impl Strategy<Value = Vec<&'static str>> {
-    (0..8_usize, 1..60_u32, 1..=TEXTS.len()).prop_flat_map(|(usual, weight, kinds)| {
+    (0..TEXTS.len(), 1..60_u32, 1..=TEXTS.len()).prop_flat_map(|(usual, weight, kinds)| {
         let text = prop_oneof![weight => Just(TEXTS[usual]), 1 => prop::sample::select(&TEXTS[..kinds])];
         prop::collection::vec(text, 1..200)
     })
