@@ -12,8 +12,9 @@ use arrow::{
     datatypes::{DataType, FieldRef, Float64Type, SchemaRef},
 };
 use datafusion::common::{Result, internal_err};
-use genomdb_genome::variant::{
-    Calls, CallsBuilder, GenotypeDictionary, Number, Renumbering, Roster, alleles,
+use genomdb_genome::{
+    schema::variant::field_id,
+    variant::{Calls, CallsBuilder, GenotypeDictionary, Number, Renumbering, Roster, alleles},
 };
 use genomdb_planner::{
     Warnings,
@@ -352,7 +353,7 @@ fn info(merging: &Fields<'_>, index: usize, field: &FieldRef, sites: &[Site]) ->
         arrow::array::ListArray::from_iter_primitive::<Float64Type, _, _>(lists)
     };
     let is_list = field.data_type().is_list();
-    let values: ArrayRef = match field.name().as_str() {
+    let values: ArrayRef = match field_id(field.name()) {
         "AC" if is_list => Arc::new(by_allele(|count, _| Some(count as f64))),
         "AF" if is_list => Arc::new(by_allele(|count, all| (all > 0).then(|| count as f64 / all as f64))),
         name @ ("AC" | "AF") if field.data_type().is_numeric() => {
@@ -373,7 +374,7 @@ fn info(merging: &Fields<'_>, index: usize, field: &FieldRef, sites: &[Site]) ->
                 .collect::<Int64Array>(),
         ),
         "DP" if field.data_type().is_numeric() => merging.sum(index)?,
-        "END" if field.data_type().is_numeric() => {
+        "END" if *field.data_type() != DataType::Boolean => {
             let has_end = |site: &Site| {
                 site.records == 0 || site.end - site.start > site.alleles.reference.len() as i64
             };
