@@ -3,7 +3,7 @@
 
 use std::fmt::Debug;
 
-use crate::ContigId;
+use crate::{ContigId, Lines};
 
 /// The fixed fields of a record, and the lengths of its variable ones.
 pub trait Head: Copy + Debug + Send + Sync + 'static {
@@ -34,6 +34,13 @@ impl<H> Default for Arena<H> {
     }
 }
 
+impl Lines {
+    /// Lets `append` add to the text of the last line.
+    pub fn extend_last(&mut self, append: impl FnOnce(&mut Vec<u8>)) {
+        append(&mut self.bytes);
+    }
+}
+
 impl<H: Head> Arena<H> {
     /// Returns the number of records.
     pub fn len(&self) -> usize {
@@ -48,6 +55,11 @@ impl<H: Head> Arena<H> {
     /// Returns the bytes that the records occupy in memory.
     pub fn byte_count(&self) -> usize {
         self.bytes.len() + self.heads.len() * size_of::<(H, usize)>()
+    }
+
+    /// Makes room for so many more bytes of variable fields.
+    pub fn reserve(&mut self, bytes: usize) {
+        self.bytes.reserve(bytes);
     }
 
     /// Removes every record and keeps the memory.

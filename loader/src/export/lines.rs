@@ -5,7 +5,7 @@ use std::{
     io::Write,
 };
 
-use arrow_array::{Array as _, StringArray};
+use arrow_array::{Array as _, StringArray, builder::StringBuilder};
 use genomdb_formats::{
     Beside, Format, IndexedFormat, LineEnds, LineFile, LineWriter, UsedNames, put_feature, put_variant,
 };
@@ -95,7 +95,9 @@ pub fn lines_of(
     put(source, &table.contigs, (block, rows), &mut lines)?;
     // The strict check is several times as fast as the lossy one.
     let text = |bytes| str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Into::into);
-    Ok(lines.iter().map(|line| Some(text(line.text))).collect())
+    let mut texts = StringBuilder::with_capacity(lines.len(), lines.byte_count());
+    lines.iter().for_each(|line| texts.append_value(text(line.text)));
+    Ok(texts.finish())
 }
 
 /// Appends rows of a block as lines.
@@ -176,6 +178,8 @@ fn variants(
     let name = contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
     let fields = Fields::read((block, rows), &fixed, samples)?;
     let mut text = Vec::new();
+    // A diploid call takes four bytes, and the other columns seldom more than this.
+    lines.reserve(rows.len() * (4 * samples + 128));
     for (row, index) in rows.iter().enumerate() {
         // A place before the first base is NULL.
         let (start, end) = if starts.is_valid(row) { (starts.value(row), ends.value(row)) } else { (-1, 0) };
@@ -190,10 +194,11 @@ fn variants(
             (if is_packed { 0 } else { samples }, |sample, id: &[u8]| fields.call(id, sample, row)),
             &mut text,
         );
-        if is_packed {
-            Calls::of(block.calls(samples)?.value(index)).put_columns(&mut text);
-        }
         lines.push(&Line { contig, start, end, text: &text });
+        if is_packed {
+            let calls = Calls::of(block.calls(samples)?.value(index));
+            lines.extend_last(|text| calls.put_columns(text));
+        }
     }
     Ok(())
 }

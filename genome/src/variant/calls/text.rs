@@ -2,6 +2,9 @@
 
 use super::Calls;
 
+/// The number of usual genotypes that are appended at once.
+const RUN: usize = 64;
+
 impl Calls<'_> {
     /// Appends the genotype of each sample, after a tab.
     pub fn put_columns(&self, out: &mut Vec<u8>) {
@@ -20,10 +23,11 @@ impl Calls<'_> {
             }
             return;
         };
-        let start = out.len();
-        out.resize(start + 4 * self.samples, 0);
+        let (start, run) = (out.len(), [*usual; RUN]);
+        for first in (0..self.samples).step_by(RUN) {
+            out.extend_from_slice(run.get(..self.samples - first).unwrap_or(&run).as_flattened());
+        }
         let (written, _) = out.get_mut(start..).unwrap_or_default().as_chunks_mut::<4>();
-        written.fill(*usual);
         self.each(|sample, code| {
             if let Some((written, column)) = written.get_mut(sample).zip(columns.get(code)) {
                 *written = *column;
