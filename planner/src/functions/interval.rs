@@ -3,7 +3,8 @@
 use std::{collections::HashMap, sync::Arc};
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray, BooleanArray, Float64Array, Int64Array, StringArray},
+    array::{Array, ArrayRef, AsArray, BooleanArray, Float64Array, Int32Array, Int64Array, StringArray},
+    buffer::BooleanBuffer,
     datatypes::{DataType, Int32Type, Int64Type},
 };
 use datafusion::common::{Result, ScalarValue, exec_err};
@@ -173,7 +174,7 @@ impl<'t> LastRegion<'t> {
 /// The intervals of the rows, and their contigs as codes into a list of names.
 struct Rows {
     names: StringArray,
-    codes: Vec<Option<usize>>,
+    codes: Int32Array,
     starts: Int64Array,
     ends: Int64Array,
 }
@@ -185,11 +186,11 @@ impl Rows {
         let (names, codes) = match chroms.as_dictionary_opt::<Int32Type>() {
             Some(dictionary) => (
                 arrow::compute::cast(dictionary.values(), &DataType::Utf8)?.as_string::<i32>().clone(),
-                dictionary.keys_iter().collect(),
+                dictionary.keys().clone(),
             ),
             None => {
                 let names = arguments.text(0)?;
-                let codes = (0..names.len()).map(|row| (!names.is_null(row)).then_some(row)).collect();
+                let codes = Int32Array::new((0..).take(names.len()).collect(), names.nulls().cloned());
                 (names, codes)
             }
         };
@@ -197,7 +198,11 @@ impl Rows {
     }
 
     fn contig(&self, row: usize) -> Option<&str> {
-        self.codes.get(row).copied().flatten().map(|code| self.names.value(code))
+        self.code(row).map(|code| self.names.value(code))
+    }
+
+    fn code(&self, row: usize) -> Option<usize> {
+        self.codes.is_valid(row).then(|| self.codes.value(row) as usize)
     }
 
     /// Tells whether a row shares a base with a region.
@@ -288,7 +293,7 @@ fn compare(
     Ok(Arc::new(BooleanArray::from(found)))
 }
 
-/// Marks the rows that share a base with one of the regions; each row takes one binary search.
+/// Marks the rows that share a base with one of the regions; each row within their span takes one binary search.
 fn mark(
     arguments: &Arguments<'_>,
     rows: &Rows,
@@ -320,13 +325,20 @@ fn mark(
         }
     });
     let by_code: Vec<Option<&[Interval]>> = by_code.collect::<Result<_>>()?;
-    for (row, (code, found)) in rows.codes.iter().zip(found).enumerate() {
-        let Some(code) = *code else {
-            *found |= unplaced;
-            continue;
-        };
-        let Some(Some(intervals)) = by_code.get(code) else { continue };
-        let Some((start, end)) = rows.interval(row) else { continue };
+    if let Some(nulls) = rows.codes.nulls().filter(|_| unplaced) {
+        found.iter_mut().zip(nulls).for_each(|(found, is_placed)| *found |= !is_placed);
+    }
+    let spans =
+        by_code.iter().flatten().filter_map(|all| Some((bounds(*all.first()?).0, bounds(*all.last()?).1)));
+    let (low, high) =
+        spans.fold((i64::MAX, i64::MIN), |(low, high), span| (low.min(span.0), high.max(span.1)));
+    let (starts, ends) = (&rows.starts.values()[..], &rows.ends.values()[..]);
+    let is_near = |row| {
+        starts.get(row).is_some_and(|start| *start < high) & ends.get(row).is_some_and(|end| low < *end)
+    };
+    for row in BooleanBuffer::collect_bool(found.len(), is_near).set_indices() {
+        let Some(Some(intervals)) = rows.code(row).and_then(|code| by_code.get(code)) else { continue };
+        let (Some((start, end)), Some(found)) = (rows.interval(row), found.get_mut(row)) else { continue };
         let first = intervals.partition_point(|interval| bounds(*interval).1 <= start);
         let near = intervals.iter().skip(first).map(|interval| bounds(*interval));
         for place in near.take_while(|place| place.0 < end) {
@@ -347,7 +359,7 @@ fn bounds(interval: Interval) -> (i64, i64) {
 fn region(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let rows = Rows::new(arguments)?;
     let text = |row: usize| {
-        let contig = rows.codes.get(row).copied().flatten().map(|code| rows.names.value(code))?;
+        let contig = rows.contig(row)?;
         let (start, end) = rows.interval(row)?;
         let range = match start < end {
             true => format!("{}-{end}", start.saturating_add(1)),
