@@ -189,7 +189,8 @@ impl ReadPlan {
         if !self.fetch_at_once {
             self.fetch(&mut blocks, &last, get, metrics)?;
         }
-        blocks.iter_mut().map(|block| self.finish(block)).collect()
+        // Each block is freed when it is done, so that the next one reuses memory that is in the cache.
+        blocks.into_iter().map(|mut block| self.finish(&mut block)).collect()
     }
 
     fn begin<'a>(&self, get: &'a BlockGet) -> Result<Block<'a>> {

@@ -279,7 +279,7 @@ fn join(blocks: Vec<BlockRows>) -> Vec<Result<RecordBatch>> {
 
 const JOINED_ROWS_MAX: usize = 8192;
 /// Batches with more bytes take longer to copy than to pass on.
-const JOINED_BYTES_MAX: usize = 64 << 10;
+const JOINED_BYTES_MAX: usize = 16 << 10;
 
 /// Returns the bytes of an array without those of dictionaries, which batches share.
 fn own_bytes(array: &ArrayData) -> usize {
