@@ -38,7 +38,9 @@ pub(crate) fn begin(
     memory: MemoryReservation,
 ) -> Result<Begun> {
     Ok(match analysis {
-        Analysis::CountBySample => Begun::Sweep(Box::new(by_sample::BySample::new(schema, memory))),
+        Analysis::CountBySample { condition, is_by_genotype } => Begun::Sweep(Box::new(
+            by_sample::BySample::new(schema, condition.clone(), *is_by_genotype, memory),
+        )),
         Analysis::CountByVariant { .. } => {
             Begun::Sweep(Box::new(by_variant::ByVariant::new(schema, classes)))
         }

@@ -1,6 +1,6 @@
 //! The binary files of PLINK 1: genotypes in a `.bed`, variants in a `.bim`, samples in a `.fam`.
 //!
-//! They are read and written as the text of a VCF. A `.bed` has two bits for each call, which count the first allele
+//! The files are read and written as the text of a VCF. A `.bed` has two bits for each call, which count the first allele
 //! of the `.bim`; as in plink2, that one is ALT and the second is REF.
 
 mod read;

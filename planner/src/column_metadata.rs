@@ -25,11 +25,24 @@ pub struct ColumnMetadata {
     /// The contigs that the column names, with the kind of their table.
     pub(crate) contigs: Option<Arc<ContigNames>>,
     /// The samples of each source, for `sample` and `genotypes`.
-    pub(crate) samples: Option<Arc<[Vec<String>]>>,
+    pub(crate) samples: Option<Samples>,
     /// The definitions of the fields of `info`, `format` and `genotypes`.
     pub(crate) definitions: Option<Definitions>,
     /// Whether no row has other contigs or samples than these. A copied table or a UNION may have others.
     pub(crate) is_complete: bool,
+}
+
+/// The samples of each source. A table may have very many, so they are not copied.
+#[derive(Clone, Debug)]
+pub(crate) enum Samples {
+    InCatalog(Arc<ContigNames>),
+    Known(Arc<[Vec<String>]>),
+}
+
+impl FromIterator<Vec<String>> for Samples {
+    fn from_iter<I: IntoIterator<Item = Vec<String>>>(sources: I) -> Self {
+        Self::Known(sources.into_iter().collect())
+    }
 }
 
 /// The definitions of VCF fields. Few queries need them, so headers are read on demand.
@@ -59,7 +72,7 @@ impl ColumnMetadata {
         if table.kind == TableKind::Rows {
             return stored::parse(table);
         }
-        let samples = table.sources.iter().map(|source| source.samples.clone()).collect();
+        let samples = Samples::InCatalog(Arc::clone(contigs));
         let definitions = |section| Definitions::InHeaders(Arc::clone(contigs), section);
         Self::by_name(schema, Some(contigs), Some(samples), definitions)
     }
@@ -68,7 +81,7 @@ impl ColumnMetadata {
     pub(crate) fn by_name(
         schema: &Schema,
         contigs: Option<&Arc<ContigNames>>,
-        samples: Option<Arc<[Vec<String>]>>,
+        samples: Option<Samples>,
         definitions: impl Fn(Section) -> Definitions,
     ) -> TableMetadata {
         let columns = schema.fields().iter().map(|field| {
@@ -96,8 +109,13 @@ impl ColumnMetadata {
     }
 
     /// Returns the samples of each source.
-    pub fn samples(&self) -> Option<&[Vec<String>]> {
-        self.samples.as_deref()
+    pub fn samples(&self) -> Option<Vec<&[String]>> {
+        Some(match self.samples.as_ref()? {
+            Samples::InCatalog(contigs) => {
+                contigs.table().sources.iter().map(|source| &*source.samples).collect()
+            }
+            Samples::Known(sources) => sources.iter().map(Vec::as_slice).collect(),
+        })
     }
 
     /// Returns a function that gives the `Number` of a field, if that depends on the alleles; may block on the store.
@@ -112,24 +130,25 @@ impl ColumnMetadata {
 
     /// Returns the names of the samples, each once.
     pub(crate) fn sample_names(&self) -> Option<BTreeSet<&str>> {
-        Some(self.samples.as_ref()?.iter().flatten().map(String::as_str).collect())
+        Some(self.samples()?.into_iter().flatten().map(String::as_str).collect())
     }
 
     /// Returns the metadata of the same column with only some samples.
     pub(crate) fn with_samples(self, wanted: &SampleSet) -> Self {
-        let kept = |names: &Vec<String>| -> Vec<String> {
+        let kept = |names: &[String]| -> Vec<String> {
             names.iter().filter(|name| wanted.has(name)).cloned().collect()
         };
-        let samples =
-            self.samples.map(|sources| sources.iter().map(kept).filter(|names| !names.is_empty()).collect());
+        let samples = self
+            .samples()
+            .map(|sources| sources.into_iter().map(kept).filter(|names| !names.is_empty()).collect());
         Self { samples, ..self }
     }
 
     /// Returns the metadata of the same column when every row has all samples.
     pub(crate) fn merged(self) -> Self {
         let mut known = std::collections::HashSet::new();
-        let all = self.samples.iter().flat_map(|sources| sources.iter().flatten());
+        let all = self.samples().into_iter().flatten().flatten();
         let all: Vec<String> = all.filter(|name| known.insert(*name)).cloned().collect();
-        Self { samples: self.samples.is_some().then(|| [all].into()), ..self }
+        Self { samples: self.samples.is_some().then(|| Samples::from_iter([all])), ..self }
     }
 }

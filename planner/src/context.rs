@@ -99,7 +99,8 @@ pub trait Tables {
     ///
     /// If the store fails.
     fn metadata(&self, table: &Arc<dyn TableSource>) -> Result<TableMetadata> {
-        let (samples, headers) = (self.samples(table).map(|names| [names].into()), self.headers(table)?);
+        let (samples, headers) =
+            (self.samples(table).map(|names| [names].into_iter().collect()), self.headers(table)?);
         let numbers = |section| {
             Definitions::Known(FieldNumbers::from_headers(headers.iter().map(|header| ("", header)), section))
         };

@@ -5,6 +5,7 @@
 
 use std::{
     any::Any,
+    cmp::Ordering,
     collections::HashMap,
     hash::{Hash, Hasher},
     sync::Arc,
@@ -154,10 +155,23 @@ impl PartialEq for CountSamples {
 
 impl Eq for CountSamples {}
 
+impl PartialOrd for CountSamples {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.name.cmp(&other.name)).filter(|order| order.is_eq() == (self == other))
+    }
+}
+
 impl Hash for CountSamples {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.condition.hash(state);
     }
+}
+
+/// Returns the genotypes that a function with a condition gets, and the values of the variant behind them.
+pub(crate) fn arguments(call: &ScalarFunctionArgs) -> Result<(ArrayRef, Vec<ArrayRef>)> {
+    let mut arrays = call.args.iter().map(|argument| argument.to_array(call.number_rows));
+    let Some(genotypes) = arrays.next() else { return exec_err!("no genotypes") };
+    Ok((genotypes?, arrays.collect::<Result<_>>()?))
 }
 
 impl ScalarUDFImpl for CountSamples {
@@ -185,9 +199,7 @@ impl ScalarUDFImpl for CountSamples {
 
     /// Counts in genotypes that are there as a map.
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let rows = args.number_rows;
-        let arrays = args.args.iter().map(|argument| argument.to_array(rows)).collect::<Result<Vec<_>>>()?;
-        let Some((genotypes, outer)) = arrays.split_first() else { return exec_err!("no genotypes") };
+        let (genotypes, outer) = &arguments(&args)?;
         let Some(genotypes) = genotypes.as_map_opt() else { return exec_err!("genotypes must be a map") };
         let (passed, mut start) = (self.passed_in(genotypes, outer)?, 0);
         let counts = genotypes.offsets().lengths().map(|length| {

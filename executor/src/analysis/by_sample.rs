@@ -8,9 +8,15 @@ use arrow::{
     datatypes::SchemaRef,
     row::{RowConverter, SortField},
 };
-use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
+use datafusion::{
+    common::{DataFusionError, Result},
+    execution::memory_pool::MemoryReservation,
+};
 use genomdb_genome::variant::{GenotypeDictionary, LEFT_OUT};
-use genomdb_planner::genotypes::{PackedArray, gt_array};
+use genomdb_planner::{
+    CountSamples,
+    genotypes::{PackedArray, gt_array},
+};
 
 use super::{beside, columns, rosters::Rosters, sample_counts::SampleCounts};
 use crate::interval_operator::{Finished, Sweep};
@@ -23,7 +29,7 @@ pub(super) struct BySample {
     schema: SchemaRef,
     memory: MemoryReservation,
     rosters: Rosters,
-    genotypes: GenotypeDictionary,
+    classes: Classes,
     groups: Vec<Group>,
     /// The index of each group by its roster and the bytes of its keys.
     indexes: HashMap<(usize, Vec<u8>), usize>,
@@ -36,10 +42,56 @@ struct Group {
     counts: SampleCounts,
 }
 
+/// Numbers for the genotypes that are counted together. Class 0 has those that are not counted.
+#[derive(Default)]
+struct Classes {
+    condition: Option<Arc<CountSamples>>,
+    is_by_genotype: bool,
+    genotypes: GenotypeDictionary,
+    /// The class of each genotype of the dictionary.
+    known: Vec<usize>,
+    /// The first failure of the condition.
+    error: Option<DataFusionError>,
+}
+
+impl Classes {
+    #[inline]
+    fn of(&mut self, text: &[u8]) -> usize {
+        let number = self.genotypes.number(text) as usize;
+        self.known.get(number).copied().unwrap_or_else(|| self.add(text))
+    }
+
+    #[cold]
+    fn add(&mut self, text: &[u8]) -> usize {
+        let passes =
+            |condition: &CountSamples| condition.passed(vec![Arc::new(gt_array([text].into_iter()))], 1);
+        let is_counted = text != LEFT_OUT
+            && self.condition.as_deref().map(passes).is_none_or(|passed| {
+                passed
+                    .map_err(|error| _ = self.error.get_or_insert(error))
+                    .is_ok_and(|passed| passed.value(0))
+            });
+        let class = usize::from(is_counted) * if self.is_by_genotype { self.known.len() + 1 } else { 1 };
+        self.known.push(class);
+        class
+    }
+
+    /// Returns the genotype of a class that is counted.
+    fn text(&self, class: usize) -> &[u8] {
+        if self.is_by_genotype { self.genotypes.text(class as u32 - 1) } else { &[] }
+    }
+}
+
 impl BySample {
-    pub(super) fn new(schema: SchemaRef, memory: MemoryReservation) -> Self {
-        let (rosters, genotypes, groups, indexes) = Default::default();
-        Self { schema, memory, rosters, genotypes, groups, indexes }
+    pub(super) fn new(
+        schema: SchemaRef,
+        condition: Option<Arc<CountSamples>>,
+        is_by_genotype: bool,
+        memory: MemoryReservation,
+    ) -> Self {
+        let (rosters, groups, indexes) = Default::default();
+        let classes = Classes { condition, is_by_genotype, ..Classes::default() };
+        Self { schema, memory, rosters, classes, groups, indexes }
     }
 
     fn add(&mut self, batch: &RecordBatch) -> Result<()> {
@@ -64,10 +116,10 @@ impl BySample {
             }
             last = Some((key, index));
             if let Some(group) = self.groups.get_mut(index) {
-                group.counts.add(calls, |text| self.genotypes.number(text) as usize);
+                group.counts.add(calls, |text| self.classes.of(text));
             }
         }
-        Ok(())
+        self.classes.error.take().map_or(Ok(()), Err)
     }
 
     fn finish(&mut self) -> Result<Vec<RecordBatch>> {
@@ -75,8 +127,8 @@ impl BySample {
         for Group { roster, keys, counts } in self.groups.drain(..) {
             let names: Vec<Option<&str>> = self.rosters.names(roster).collect();
             let mut counts = counts.finish();
-            counts.retain(|genotype, _| self.genotypes.text(*genotype as u32) != LEFT_OUT);
-            let texts = gt_array(counts.keys().map(|genotype| self.genotypes.text(*genotype as u32)));
+            counts.remove(&0);
+            let texts = gt_array(counts.keys().map(|class| self.classes.text(*class)));
             // Operators above read the whole dictionary of each batch, so it has only the batch's samples.
             let step = (BATCH_ROWS_MAX / counts.len().max(1)).max(1);
             for (names, first) in names.chunks(step).zip((0..).step_by(step)) {
@@ -102,7 +154,7 @@ impl BySample {
             }
         }
         self.indexes.clear();
-        self.genotypes = GenotypeDictionary::default();
+        (self.classes.genotypes, self.classes.known) = Default::default();
         Ok(batches)
     }
 }

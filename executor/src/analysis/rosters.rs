@@ -5,12 +5,13 @@ use std::{collections::HashMap, sync::Arc};
 use arrow::array::{Array as _, BinaryArray};
 use genomdb_genome::variant::{Calls, Roster};
 use genomdb_planner::genotypes::PackedArray;
+use xxhash_rust::xxh3::Xxh3DefaultBuilder;
 
 /// The distinct rosters so far.
 #[derive(Default)]
 pub(super) struct Rosters {
     all: Vec<Arc<[u8]>>,
-    numbers: HashMap<Arc<[u8]>, usize>,
+    numbers: HashMap<Arc<[u8]>, usize, Xxh3DefaultBuilder>,
     /// The rosters of the last batch and their numbers: the batches of one source share them.
     last: Option<(BinaryArray, Vec<usize>)>,
 }
@@ -36,9 +37,6 @@ impl Rosters {
         }
         let number = |bytes: Option<&[u8]>| {
             let bytes = bytes.unwrap_or_default();
-            if self.all.last().is_some_and(|last| **last == *bytes) {
-                return self.all.len() - 1;
-            }
             self.numbers.get(bytes).copied().unwrap_or_else(|| {
                 let bytes = Arc::<[u8]>::from(bytes);
                 self.numbers.insert(Arc::clone(&bytes), self.all.len());

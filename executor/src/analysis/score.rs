@@ -25,7 +25,7 @@ struct Sums {
     variants: i64,
     /// Those of a sample that always has code 0.
     usual: [f64; 2],
-    /// What each sample has beyond these.
+    /// The part of each sample beyond these.
     beyond: Vec<[f64; 2]>,
     of_codes: Vec<[f64; 2]>,
 }

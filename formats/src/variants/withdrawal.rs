@@ -135,7 +135,7 @@ fn has_word(text: &[u8], name: &[u8]) -> bool {
 struct Record<'a> {
     renumbering: Renumbering,
     numbers: &'a HashMap<(Section, Vec<u8>), Number>,
-    /// Its alleles so far, and the numbers of those that are left.
+    /// The alleles of the record so far, and the numbers of those that are left.
     alleles: Vec<&'a [u8]>,
     left: Vec<usize>,
     /// The calls of each allele with the samples, and without them.

@@ -67,7 +67,7 @@ impl Binder {
     ) -> Result<()> {
         let Some(metadata) = self.metadata(genotypes, schema) else { return Ok(()) };
         let is_known = self.check_samples(&metadata, &[sample], span)?;
-        let (true, Some(sources), Some(column)) = (is_known, &metadata.samples, genotypes.try_as_col())
+        let (true, Some(sources), Some(column)) = (is_known, metadata.samples(), genotypes.try_as_col())
         else {
             return Ok(());
         };
@@ -89,10 +89,10 @@ impl Binder {
         names: &[&str],
         span: Option<Span>,
     ) -> Result<bool> {
-        let Some(sources) = metadata.samples.as_ref().filter(|sources| !sources.is_empty()) else {
+        let Some(sources) = metadata.samples().filter(|sources| !sources.is_empty()) else {
             return Ok(true);
         };
-        let known = || sources.iter().flatten().map(String::as_str);
+        let known = || sources.iter().copied().flatten().map(String::as_str);
         let mut unknown: HashSet<&str> = names.iter().copied().collect();
         for name in known() {
             unknown.remove(name);
@@ -130,7 +130,7 @@ impl Binder {
         metadata: &ColumnMetadata,
         span: Option<Span>,
     ) -> Result<()> {
-        let Some(sources) = metadata.samples.as_ref().filter(|sources| sources.len() > 1) else {
+        let Some(sources) = metadata.samples().filter(|sources| sources.len() > 1) else {
             return Ok(());
         };
         let all = metadata.sample_names().map_or(0, |names| names.len());

@@ -1,4 +1,4 @@
-//! What the lowering has found out and hands to the plan by a number: functions of sets of samples, and rows of subqueries.
+//! Values that the lowering hands to the plan by a number: functions of sets of samples, and rows of subqueries.
 
 use std::sync::Arc;
 

@@ -38,7 +38,7 @@ pub fn stored_metadata(columns: &[Option<ColumnMetadata>]) -> Result<Metadata> {
         // The names in a column `sample` are its values; those of rows that were filtered out must not be copied.
         if let Some(definitions) = &column.definitions {
             entries.push((key(index, "numbers"), definitions.numbers()?.to_string()));
-            if let Some(samples) = &column.samples {
+            if let Some(samples) = column.samples() {
                 let sources = samples.iter().map(|names| names.join("\t") + "\n");
                 entries.push((key(index, "samples"), sources.collect()));
             }

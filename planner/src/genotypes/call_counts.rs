@@ -247,10 +247,12 @@ fn counts(scan: &TableScan, variants: Arc<dyn TableSource>, needs: &Needs) -> Re
     {
         return Ok(None);
     }
-    let (mut below, mut on_calls, mut above) = (Vec::new(), Vec::new(), Vec::new());
+    let [mut below, mut on_calls, mut on_genotypes, mut above] = [const { Vec::new() }; 4];
+    let reads = |filter: &Expr| reads(filter, schema, &of_calls(schema));
     for filter in &scan.filters {
-        match reads(filter, schema, &of_calls(schema)) {
+        match reads(filter) {
             0 | VARIANT => &mut below,
+            GT if is_by_sample => &mut on_genotypes,
             GT => &mut above,
             found if is_by_sample && found & !(GT | SAMPLE) == 0 => &mut above,
             _ => &mut on_calls,
@@ -259,15 +261,16 @@ fn counts(scan: &TableScan, variants: Arc<dyn TableSource>, needs: &Needs) -> Re
     }
     let own = |name: &str| Expr::Column(Column::new(Some(table.clone()), name));
     let (mut pack, mut outer) = (PackCalls::new(is_by_sample || needs.sheet.is_some()), Vec::new());
-    if let Some(condition) = conjunction(on_calls) {
-        if condition.exists(|expr| Ok(matches!(expr, Expr::Placeholder(_))))? {
-            return Ok(None);
-        }
-        let Ok((condition, values)) =
-            CountSamples::of_columns(&genotypes, condition, schema, ["sample", "format"])
-        else {
-            return Ok(None);
+    let planned = |terms| {
+        let plan = |condition: Expr| {
+            let has_parameter = condition.exists(|expr| Ok(matches!(expr, Expr::Placeholder(_)))).ok()?;
+            let planned = CountSamples::of_columns(&genotypes, condition, schema, ["sample", "format"]);
+            planned.ok().filter(|_| !has_parameter)
         };
+        conjunction(terms).map_or(Some(None), |condition| plan(condition).map(Some))
+    };
+    let [Some(on_calls), Some(on_genotypes)] = [on_calls, on_genotypes].map(planned) else { return Ok(None) };
+    if let Some((condition, values)) = on_calls {
         (pack, outer) = (pack.with_condition(condition, Effect::Keep), values);
     }
     let rows = LogicalPlanBuilder::scan(table.clone(), variants, None)?;
@@ -277,8 +280,13 @@ fn counts(scan: &TableScan, variants: Arc<dyn TableSource>, needs: &Needs) -> Re
     let mut inputs = vec![project(columns.collect(), rows)?];
     inputs.extend(needs.sheet.clone().filter(|_| !is_by_sample));
     let sheet_columns = inputs.get(1).map_or(0, |sheet| sheet.schema().fields().len());
-    let analysis =
-        if is_by_sample { Analysis::CountBySample } else { Analysis::CountByVariant { sheet_columns } };
+    let analysis = match is_by_sample {
+        true => Analysis::CountBySample {
+            condition: on_genotypes.map(|(condition, _)| Arc::new(condition)),
+            is_by_genotype: above.iter().map(reads).chain([needs.reads]).any(|reads| reads & GT != 0),
+        },
+        false => Analysis::CountByVariant { sheet_columns },
+    };
     let counted = IntervalNode::plan(Operation::Genotypes(analysis), inputs)?;
     let [sample, gt, count] = COUNTED.map(col);
     let columns = [("sample", sample), ("format", named_struct(vec![lit("GT"), gt]))];

@@ -13,7 +13,7 @@ use datafusion::{
 use genomdb_genome::variant::CallsBuilder;
 
 use super::{Effect, gt_array};
-use crate::CountSamples;
+use crate::{CountSamples, count_samples::arguments};
 
 /// Takes the arguments of its condition.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -51,12 +51,7 @@ impl ScalarUDFImpl for MaskCalls {
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let arrays = args
-            .args
-            .iter()
-            .map(|argument| argument.to_array(args.number_rows))
-            .collect::<Result<Vec<_>>>()?;
-        let Some((genotypes, outer)) = arrays.split_first() else { return exec_err!("no genotypes") };
+        let (genotypes, outer) = &arguments(&args)?;
         let (DataType::Map(entry, _), Some(genotypes)) = (genotypes.data_type(), genotypes.as_map_opt())
         else {
             return exec_err!("genotypes must be a map");

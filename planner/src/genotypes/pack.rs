@@ -16,7 +16,7 @@ use datafusion::{
 use genomdb_genome::variant::{CallsBuilder, LEFT_OUT, Roster, put_masked};
 
 use super::{MaskCalls, PackedArray, SampleSet, counts_type, packed_type};
-use crate::{CountSamples, PickSamples, split_fields};
+use crate::{CountSamples, PickSamples, count_samples::arguments, split_fields};
 
 /// The effect of a condition on the calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -204,12 +204,7 @@ impl ScalarUDFImpl for PackCalls {
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let arrays = args
-            .args
-            .iter()
-            .map(|argument| argument.to_array(args.number_rows))
-            .collect::<Result<Vec<_>>>()?;
-        let Some((genotypes, outer)) = arrays.split_first() else { return exec_err!("no genotypes") };
+        let (genotypes, outer) = &arguments(&args)?;
         let packed = genotypes
             .as_map_opt()
             .map_or_else(|| PackedArray::of(genotypes), |map| self.of_map(map, outer))?;

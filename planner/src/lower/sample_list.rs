@@ -131,7 +131,7 @@ impl Lower<'_> {
             }
             name => sql::SelectItem::UnnamedExpr(column(name)),
         }));
-        let has_one = |names: &Vec<String>| names.iter().any(|name| set.has(name));
+        let has_one = |names: &[String]| names.iter().any(|name| set.has(name));
         if columns.iter().any(|column| column.name == SAMPLE) {
             select.selection = Some(if (1..=LISTED_MAX).contains(&set.names().len()) {
                 let list =
@@ -141,7 +141,7 @@ impl Lower<'_> {
                 self.call(&binder.name_of(set.test(false)), vec![column(SAMPLE)], *span)
             });
         } else if !(metadata.is_complete
-            && metadata.samples().is_some_and(|sources| sources.iter().all(has_one)))
+            && metadata.samples().is_some_and(|sources| sources.into_iter().all(has_one)))
         {
             let any =
                 self.lambda_of_calls(Box::new(sql::Expr::Value(sql::Value::Boolean(true).into())), *span);

@@ -16,6 +16,7 @@ use genomdb_genome::{
 
 use super::PLACE_COLUMNS;
 use crate::{
+    CountSamples,
     column_metadata::Definitions,
     field_numbers::FieldNumbers,
     genotypes::{PACKED, packed_type},
@@ -34,7 +35,12 @@ pub enum Analysis {
     /// Merges the records of sources: (place), genotypes, kind of record, REF, ALT, source.
     Cohort(Arc<CohortOptions>),
     /// Counts the calls of each sample and genotype, among the rows with equal other columns: genotypes.
-    CountBySample,
+    CountBySample {
+        /// The condition on GT that counted calls pass.
+        condition: Option<Arc<CountSamples>>,
+        /// Whether genotypes are told apart; if not, GT is NULL in the result.
+        is_by_genotype: bool,
+    },
     /// Counts the calls of each genotype in each variant: genotypes. A second input lists samples with other columns;
     /// samples that are alike in it are counted together, under the name of one of them.
     CountByVariant {
@@ -144,7 +150,7 @@ impl Analysis {
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Cohort(_) => "Cohort",
-            Self::CountBySample => "CountBySample",
+            Self::CountBySample { .. } => "CountBySample",
             Self::CountByVariant { .. } => "CountByVariant",
             Self::SampleQc => "SampleQc",
             Self::Score => "Score",
@@ -154,12 +160,13 @@ impl Analysis {
         }
     }
 
-    /// Describes what a subquery has contributed, so that workers notice if theirs gave other rows.
+    /// Describes the condition, or what a subquery has contributed, so that workers notice if theirs gave other rows.
     pub fn details(&self) -> Option<String> {
         let mut hasher = DefaultHasher::new();
         let (count, what) = match self {
             Self::Cohort(options) => (options.samples.len(), "samples"),
             Self::Trios(_, trios) => (trios.len(), "trios"),
+            Self::CountBySample { condition, .. } => return condition.as_deref().map(CountSamples::text),
             _ => return None,
         };
         match self {
@@ -176,13 +183,19 @@ impl Analysis {
 
     /// Whether any part of the rows can be worked on without the others.
     pub const fn is_by_partition(&self) -> bool {
-        matches!(self, Self::CountBySample | Self::CountByVariant { .. } | Self::SampleQc | Self::Score)
+        matches!(
+            self,
+            Self::CountBySample { .. } | Self::CountByVariant { .. } | Self::SampleQc | Self::Score
+        )
     }
 
     pub(super) const fn own_columns(&self, input: usize) -> usize {
         let own = match self {
             Self::CountByVariant { sheet_columns } if input == 1 => return *sheet_columns,
-            Self::CountBySample | Self::CountByVariant { .. } | Self::Kinship { .. } | Self::Trios(..) => 1,
+            Self::CountBySample { .. }
+            | Self::CountByVariant { .. }
+            | Self::Kinship { .. }
+            | Self::Trios(..) => 1,
             Self::SampleQc => 3,
             Self::Linkage { .. } => 4,
             Self::Cohort(_) => 5,
@@ -206,7 +219,7 @@ impl Analysis {
                 numbers(&["start", "end", "pos"]),
                 vec![("ref", Utf8), ("alt", alt), (PACKED, packed_type())],
             ],
-            Self::CountBySample | Self::CountByVariant { .. } => {
+            Self::CountBySample { .. } | Self::CountByVariant { .. } => {
                 vec![COUNTED.into_iter().zip([dictionary(), Utf8, Int64]).collect()]
             }
             Self::SampleQc => vec![sample, numbers(&GenotypeClass::NAMES), numbers(&ALLELE_COUNTS)],

@@ -81,7 +81,7 @@ impl Variants {
             );
         };
         let mut known = HashSet::new();
-        Ok(sources.iter().flatten().filter(|name| known.insert(name.as_str())).cloned().collect())
+        Ok(sources.into_iter().flatten().filter(|name| known.insert(name.as_str())).cloned().collect())
     }
 
     /// Turns the calls with less than `min_gq` or `min_depth`, or without these values, into no-calls: in the variants for
