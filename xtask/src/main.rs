@@ -97,6 +97,8 @@ pub(crate) fn say(line: &str) -> Result<(), TaskError> {
 /// script of ring watches these, so that DataFusion would be built again at each change between a task and a shell.
 pub(crate) fn cargo() -> Command {
     let mut command = Command::new(env!("CARGO"));
+    // Without it, rustup would obey a `rust-toolchain.toml` in the sources of a dependency.
+    command.envs(option_env!("RUSTUP_TOOLCHAIN").map(|toolchain| ("RUSTUP_TOOLCHAIN", toolchain)));
     for (name, _) in std::env::vars_os() {
         if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
             command.env_remove(name);
