@@ -15,6 +15,7 @@ mod sam;
 mod sequences;
 mod table;
 mod terminal;
+mod text;
 mod vertical;
 mod xlsx;
 

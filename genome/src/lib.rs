@@ -10,6 +10,7 @@
 pub mod alignment;
 mod arena;
 mod contigs;
+mod decimal;
 pub mod feature;
 mod header_line;
 mod interval;
@@ -24,6 +25,7 @@ pub mod variant;
 
 pub use arena::{Arena, Head};
 pub use contigs::{Contig, ContigId, Contigs, ContigsError, alias_key};
+pub use decimal::{put_decimal, put_integer};
 pub use header_line::header_lines;
 pub use interval::{Interval, InvertedInterval};
 pub use line::{Line, LineHead, Lines};

@@ -8,14 +8,17 @@
 use std::io::Write;
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray, RecordBatch},
+    array::{Array, ArrayRef, AsArray, BinaryArray, Int64Array, RecordBatch, StringArray},
     compute::cast,
     datatypes::{DataType, Float32Type, Int64Type, Schema},
 };
 use genomdb_formats::sam::write_optional_fields;
-use genomdb_genome::schema::alignment::RAW_TAGS;
+use genomdb_genome::{put_integer, schema::alignment::RAW_TAGS};
 
-use super::{OutputError, ResultWriter};
+use super::{
+    OutputError, ResultWriter,
+    text::{Lines, has_byte},
+};
 
 /// The setting that a query needs if its rows become SAM.
 pub(super) const SETTING: (&str, &str) = ("genomdb.raw_tags", "true");
@@ -50,8 +53,7 @@ pub(super) struct SamWriter<W: Write> {
     /// The indexes of the columns of [`FIELDS`].
     fields: Vec<usize>,
     tags: Option<usize>,
-    output: W,
-    line: Vec<u8>,
+    lines: Lines<W>,
 }
 
 impl<W: Write> SamWriter<W> {
@@ -69,7 +71,7 @@ impl<W: Write> SamWriter<W> {
         let fields: Vec<usize> =
             fields.into_iter().collect::<Result<_, _>>().map_err(OutputError::NoAlignments)?;
         let tags = schema.index_of("tags").ok();
-        Ok(Self { fields, tags, output, line: Vec::new() })
+        Ok(Self { fields, tags, lines: Lines::new(output) })
     }
 }
 
@@ -92,46 +94,60 @@ impl<W: Write + Send> ResultWriter for SamWriter<W> {
         let columns = columns.collect::<Result<Vec<ArrayRef>, _>>()?;
         let tags = self.tags.and_then(|index| batch.columns().get(index));
         let tags = tags.map(Tags::of).transpose()?.unwrap_or_default();
-        for row in 0..batch.num_rows() {
-            self.line.clear();
-            for (index, (column, (_, missing))) in columns.iter().zip(FIELDS).enumerate() {
-                if index > 0 {
-                    self.line.push(b'\t');
+        let fields = columns.iter().zip(FIELDS).map(|(column, (_, missing))| match missing {
+            Missing::Number(missing) => Values::Numbers(column.as_primitive(), missing),
+            Missing::Star => Values::Texts(
+                column.as_string(),
+                has_byte(column.as_string(), |byte| byte.is_ascii_control()),
+            ),
+        });
+        let fields: Vec<Values<'_>> = fields.collect();
+        self.lines.write(batch.num_rows(), |row, line| {
+            let text = |index: usize| fields.get(index)?.text(row);
+            let is_same = text(REFERENCE).is_some_and(|own| Some(own) == text(MATE_REFERENCE));
+            for (index, values) in fields.iter().enumerate() {
+                if index == MATE_REFERENCE && is_same {
+                    line.push(b'=')
+                } else {
+                    values.put(row, line)
                 }
-                let is_same = index == MATE_REFERENCE && same(&columns, row);
-                push_field(&mut self.line, column, row, missing, is_same);
+                line.push(b'\t');
             }
-            tags.push(row, &mut self.line)?;
-            self.line.push(b'\n');
-            self.output.write_all(&self.line)?;
+            line.pop();
+            tags.push(row, line)
+        })
+    }
+
+    fn finish(self: Box<Self>) -> Result<(), OutputError> {
+        self.lines.finish()
+    }
+}
+
+/// The values of a mandatory field.
+enum Values<'a> {
+    /// With the number for a missing one.
+    Numbers(&'a Int64Array, i64),
+    /// With whether one has a control character.
+    Texts(&'a StringArray, bool),
+}
+
+impl Values<'_> {
+    #[inline]
+    fn text(&self, row: usize) -> Option<&str> {
+        match self {
+            Self::Texts(texts, _) if texts.is_valid(row) => Some(texts.value(row)),
+            _ => None,
         }
-        Ok(())
     }
 
-    fn finish(mut self: Box<Self>) -> Result<(), OutputError> {
-        Ok(self.output.flush()?)
-    }
-}
-
-/// Returns whether the mate lies on the same reference, which SAM writes as `=`.
-fn same(columns: &[ArrayRef], row: usize) -> bool {
-    let text = |index: usize| {
-        let column = columns.get(index)?.as_string_opt::<i32>()?;
-        column.is_valid(row).then(|| column.value(row))
-    };
-    text(REFERENCE).is_some() && text(REFERENCE) == text(MATE_REFERENCE)
-}
-
-fn push_field(line: &mut Vec<u8>, column: &ArrayRef, row: usize, missing: Missing, is_same: bool) {
-    match missing {
-        _ if is_same => line.push(b'='),
-        Missing::Star => match column.as_string_opt::<i32>().filter(|column| column.is_valid(row)) {
-            Some(column) => push_text(line, column.value(row)),
-            None => line.push(b'*'),
-        },
-        Missing::Number(missing) => {
-            let column = column.as_primitive_opt::<Int64Type>().filter(|column| column.is_valid(row));
-            push_number(line, column.map_or(missing, |column| column.value(row)));
+    #[inline]
+    fn put(&self, row: usize, line: &mut Vec<u8>) {
+        match (self, self.text(row)) {
+            (Self::Numbers(numbers, missing), _) => {
+                put_integer(if numbers.is_valid(row) { numbers.value(row) } else { *missing }, line);
+            }
+            (Self::Texts(_, true), Some(text)) => push_text(line, text),
+            (_, text) => line.extend_from_slice(text.unwrap_or("*").as_bytes()),
         }
     }
 }
@@ -140,7 +156,7 @@ fn push_field(line: &mut Vec<u8>, column: &ArrayRef, row: usize, missing: Missin
 #[derive(Default)]
 struct Tags {
     /// The tags as BAM stores them.
-    raw: Option<ArrayRef>,
+    raw: Option<BinaryArray>,
     /// The views, if there are no raw tags: name, type as SAM writes it, values as the few types that SAM
     /// has.
     views: Vec<(String, &'static str, ArrayRef)>,
@@ -149,7 +165,7 @@ struct Tags {
 impl Tags {
     fn of(column: &ArrayRef) -> Result<Self, OutputError> {
         let Some(tags) = column.as_struct_opt() else { return Ok(Self::default()) };
-        if let Some(raw) = tags.column_by_name(RAW_TAGS).filter(|raw| *raw.data_type() == DataType::Binary) {
+        if let Some(raw) = tags.column_by_name(RAW_TAGS).and_then(|raw| raw.as_binary_opt()) {
             return Ok(Self { raw: Some(raw.clone()), views: Vec::new() });
         }
         let views = tags.fields().iter().zip(tags.columns()).filter_map(|(field, values)| {
@@ -172,7 +188,6 @@ impl Tags {
 
     fn push(&self, row: usize, line: &mut Vec<u8>) -> Result<(), OutputError> {
         if let Some(raw) = &self.raw {
-            let raw = raw.as_binary::<i32>();
             return if raw.is_valid(row) { Ok(write_optional_fields(raw.value(row), line)?) } else { Ok(()) };
         }
         for (name, kind, values) in self.views.iter().filter(|(_, _, values)| values.is_valid(row)) {
@@ -201,9 +216,9 @@ fn list(item: DataType) -> DataType {
 fn push_value(line: &mut Vec<u8>, divider: u8, values: &ArrayRef, row: usize) {
     line.push(divider);
     if let Some(values) = values.as_primitive_opt::<Int64Type>() {
-        push_number(line, values.value(row));
+        put_integer(values.value(row), line);
     } else if let Some(values) = values.as_primitive_opt::<Float32Type>() {
-        push_number(line, values.value(row));
+        line.extend_from_slice(values.value(row).to_string().as_bytes());
     } else if let Some(values) = values.as_string_opt::<i32>() {
         push_text(line, values.value(row));
     }
@@ -212,9 +227,4 @@ fn push_value(line: &mut Vec<u8>, divider: u8, values: &ArrayRef, row: usize) {
 /// Appends a text. A query may yield characters that would end the field, which SAM cannot write.
 fn push_text(line: &mut Vec<u8>, text: &str) {
     line.extend(text.bytes().map(|byte| if byte.is_ascii_control() { b' ' } else { byte }));
-}
-
-fn push_number(line: &mut Vec<u8>, number: impl std::fmt::Display) {
-    // Writing into memory does not fail.
-    let _written = write!(line, "{number}");
 }

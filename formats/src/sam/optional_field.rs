@@ -2,7 +2,10 @@
 
 use std::io::{self, Write};
 
-use genomdb_genome::alignment::tag::{Tag, TagKey, TagType, value_width};
+use genomdb_genome::{
+    alignment::tag::{Tag, TagKey, TagType, value_width},
+    put_integer,
+};
 
 use super::number;
 use crate::error::{Fault, printable};
@@ -100,7 +103,7 @@ fn push_array(value: &[u8], out: &mut Vec<u8>) -> Option<()> {
 }
 
 /// Writes a field as `samtools view` prints it.
-pub(super) fn write(tag: &Tag<'_>, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(tag: &Tag<'_>, out: &mut Vec<u8>) -> io::Result<()> {
     out.write_all(&tag.key.0)?;
     match tag.kind {
         TagType::Single(kind @ (b'A' | b'Z' | b'H')) => {
@@ -128,17 +131,19 @@ pub(super) fn write(tag: &Tag<'_>, out: &mut impl Write) -> io::Result<()> {
     }
 }
 
-fn write_number(kind: u8, value: &[u8], out: &mut impl Write) -> io::Result<()> {
-    match (kind, value) {
-        (b'c', &[a]) => write!(out, "{}", i8::from_le_bytes([a])),
-        (b'C', &[a]) => write!(out, "{a}"),
-        (b's', &[a, b]) => write!(out, "{}", i16::from_le_bytes([a, b])),
-        (b'S', &[a, b]) => write!(out, "{}", u16::from_le_bytes([a, b])),
-        (b'i', &[a, b, c, d]) => write!(out, "{}", i32::from_le_bytes([a, b, c, d])),
-        (b'I', &[a, b, c, d]) => write!(out, "{}", u32::from_le_bytes([a, b, c, d])),
-        (b'f', &[a, b, c, d]) => number::write_float(f32::from_le_bytes([a, b, c, d]), out),
-        _ => Err(io::Error::other("an optional field is malformed")),
-    }
+fn write_number(kind: u8, value: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
+    let integer = match (kind, value) {
+        (b'c', &[a]) => i8::from_le_bytes([a]).into(),
+        (b'C', &[a]) => a.into(),
+        (b's', &[a, b]) => i16::from_le_bytes([a, b]).into(),
+        (b'S', &[a, b]) => u16::from_le_bytes([a, b]).into(),
+        (b'i', &[a, b, c, d]) => i32::from_le_bytes([a, b, c, d]).into(),
+        (b'I', &[a, b, c, d]) => u32::from_le_bytes([a, b, c, d]).into(),
+        (b'f', &[a, b, c, d]) => return number::write_float(f32::from_le_bytes([a, b, c, d]), out),
+        _ => return Err(io::Error::other("an optional field is malformed")),
+    };
+    put_integer(integer, out);
+    Ok(())
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use genomdb_genome::{
     ContigId, Contigs,
     alignment::{Record, tag},
+    put_integer,
 };
 
 use super::optional_field;
@@ -79,15 +80,16 @@ fn write_record<'a>(
     line: &mut Vec<u8>,
 ) -> io::Result<()> {
     line.extend_from_slice(if record.name.is_empty() { b"*" } else { record.name });
-    write!(line, "\t{}\t", record.flag)?;
+    put_numbers(&[record.flag.into()], line);
     line.extend_from_slice(record.contig.map_or(Ok(&b"*"[..]), &contig)?);
-    write!(line, "\t{}\t{}\t{}\t", record.start + 1, record.mapping_quality, record.cigar)?;
+    put_numbers(&[record.start + 1, record.mapping_quality.into()], line);
+    write!(line, "{}\t", record.cigar)?;
     line.extend_from_slice(match record.mate_contig {
         None => b"*",
         mate if mate == record.contig => b"=",
         Some(mate) => contig(mate)?,
     });
-    write!(line, "\t{}\t{}\t", record.mate_start + 1, record.template_length)?;
+    put_numbers(&[record.mate_start + 1, record.template_length], line);
     write_bases(record, line);
     line.push(b'\t');
     if record.quality_scores.is_empty() {
@@ -98,6 +100,15 @@ fn write_record<'a>(
     write_optional_fields(record.tags, line)?;
     line.push(b'\n');
     Ok(())
+}
+
+/// Appends numbers between tabs.
+fn put_numbers(numbers: &[i64], line: &mut Vec<u8>) {
+    line.push(b'\t');
+    for number in numbers {
+        put_integer(*number, line);
+        line.push(b'\t');
+    }
 }
 
 /// Appends the optional fields of a record, given as BAM stores them, each behind a tab.

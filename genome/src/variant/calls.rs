@@ -262,7 +262,15 @@ impl<'a> Calls<'a> {
                 others += more as usize;
             }
         };
-        self.list().for_each(|(sample, code)| add(out, code, u32::from(has_bit(kept, sample))));
+        if self.counts.len() <= 4 && self.entries().len() < 1 << 21 {
+            // Three counters in one register do not wait for one another, as they would in memory.
+            let counts =
+                self.list().map(|(sample, code)| u64::from(has_bit(kept, sample)) << ((21 * code + 43) % 64));
+            let counts = counts.fold(0, u64::wrapping_add);
+            (1..4).for_each(|code| add(out, code, (counts >> (21 * (code - 1))) as u32 & 0x1f_ffff));
+        } else {
+            self.list().for_each(|(sample, code)| add(out, code, u32::from(has_bit(kept, sample))));
+        }
         let mut planes = self.planes();
         match (planes.len(), planes.next(), planes.next()) {
             (2, Some(low), Some(high)) => {

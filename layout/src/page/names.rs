@@ -8,6 +8,8 @@ mod encode;
 
 pub(crate) use encode::encode;
 
+use genomdb_genome::put_decimal;
+
 use super::{integers, texts::StringRows};
 use crate::{LayoutError, cursor::Cursor};
 
@@ -128,24 +130,6 @@ impl Column {
     }
 }
 
-/// Appends a number in decimal digits.
-#[inline]
-pub(crate) fn put_decimal(value: u64, out: &mut Vec<u8>) {
-    if value >= 100_000_000 {
-        return out.extend_from_slice(itoa::Buffer::new().format(value).as_bytes());
-    }
-    // Eight digits are halved three times within one word, the first digit in its lowest byte. The products
-    // divide each part by 100 and by 10. No branch depends on the number of digits, which is random in names.
-    let fours = (value / 10_000) | ((value % 10_000) << 32);
-    let hundreds = ((fours * 10_486) >> 20) & 0x0000_007f_0000_007f;
-    let twos = hundreds | ((fours - hundreds * 100) << 16);
-    let tens = ((twos * 103) >> 10) & 0x000f_000f_000f_000f;
-    let digits = tens | ((twos - tens * 10) << 8);
-    let zeros = (digits.trailing_zeros() as usize / 8).min(7);
-    out.extend_from_slice(&((digits | u64::from_le_bytes([b'0'; 8])) >> (8 * zeros)).to_le_bytes());
-    out.truncate(out.len() - zeros);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -166,16 +150,6 @@ mod tests {
             assert_eq!(found, *name, "row {row}");
         }
         bytes
-    }
-
-    #[test]
-    fn each_half_of_a_number_has_its_digits() {
-        let halves = (0..10_000).flat_map(|half| [half, half * 10_000, half * 10_001, half * 10_000 + 9_999]);
-        for value in halves.chain([100_000_000, u64::MAX]) {
-            let mut text = b"x".to_vec();
-            put_decimal(value, &mut text);
-            assert_eq!(text, format!("x{value}").as_bytes());
-        }
     }
 
     #[test]
