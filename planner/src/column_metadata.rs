@@ -133,6 +133,12 @@ impl ColumnMetadata {
         Some(self.samples()?.into_iter().flatten().map(String::as_str).collect())
     }
 
+    /// Returns the names of the samples in the order of the sources, each once.
+    pub(crate) fn distinct_samples(&self) -> Option<Vec<String>> {
+        let all: SampleSet = self.samples()?.into_iter().flatten().map(String::as_str).collect();
+        Some(all.names().map(str::to_owned).collect())
+    }
+
     /// Returns the metadata of the same column with only some samples.
     pub(crate) fn with_samples(self, wanted: &SampleSet) -> Self {
         let kept = |names: &[String]| -> Vec<String> {
@@ -146,9 +152,6 @@ impl ColumnMetadata {
 
     /// Returns the metadata of the same column when every row has all samples.
     pub(crate) fn merged(self) -> Self {
-        let mut known = std::collections::HashSet::new();
-        let all = self.samples().into_iter().flatten().flatten();
-        let all: Vec<String> = all.filter(|name| known.insert(*name)).cloned().collect();
-        Self { samples: self.samples.is_some().then(|| Samples::from_iter([all])), ..self }
+        Self { samples: self.distinct_samples().map(|all| Samples::from_iter([all])), ..self }
     }
 }

@@ -8,10 +8,7 @@ use arrow::{
     datatypes::SchemaRef,
     row::{RowConverter, SortField},
 };
-use datafusion::{
-    common::{DataFusionError, Result},
-    execution::memory_pool::MemoryReservation,
-};
+use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
 use genomdb_genome::variant::{GenotypeDictionary, LEFT_OUT};
 use genomdb_planner::{
     CountSamples,
@@ -50,30 +47,27 @@ struct Classes {
     genotypes: GenotypeDictionary,
     /// The class of each genotype of the dictionary.
     known: Vec<usize>,
-    /// The first failure of the condition.
-    error: Option<DataFusionError>,
 }
 
 impl Classes {
     #[inline]
-    fn of(&mut self, text: &[u8]) -> usize {
+    fn of(&mut self, text: &[u8]) -> Result<usize> {
         let number = self.genotypes.number(text) as usize;
-        self.known.get(number).copied().unwrap_or_else(|| self.add(text))
+        match self.known.get(number) {
+            Some(class) => Ok(*class),
+            None => self.add(text),
+        }
     }
 
     #[cold]
-    fn add(&mut self, text: &[u8]) -> usize {
+    fn add(&mut self, text: &[u8]) -> Result<usize> {
         let passes =
             |condition: &CountSamples| condition.passed(vec![Arc::new(gt_array([text].into_iter()))], 1);
         let is_counted = text != LEFT_OUT
-            && self.condition.as_deref().map(passes).is_none_or(|passed| {
-                passed
-                    .map_err(|error| _ = self.error.get_or_insert(error))
-                    .is_ok_and(|passed| passed.value(0))
-            });
+            && self.condition.as_deref().map(passes).transpose()?.is_none_or(|passed| passed.value(0));
         let class = usize::from(is_counted) * if self.is_by_genotype { self.known.len() + 1 } else { 1 };
         self.known.push(class);
-        class
+        Ok(class)
     }
 
     /// Returns the genotype of a class that is counted.
@@ -116,10 +110,10 @@ impl BySample {
             }
             last = Some((key, index));
             if let Some(group) = self.groups.get_mut(index) {
-                group.counts.add(calls, |text| self.classes.of(text));
+                group.counts.add(calls, |text| self.classes.of(text))?;
             }
         }
-        self.classes.error.take().map_or(Ok(()), Err)
+        Ok(())
     }
 
     fn finish(&mut self) -> Result<Vec<RecordBatch>> {

@@ -5,6 +5,7 @@
 //! starts, so every position before the last block's start is complete.
 
 mod fields;
+mod info;
 mod input;
 mod parts;
 mod rows;

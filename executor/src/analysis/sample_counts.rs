@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use datafusion::common::Result;
 use genomdb_genome::variant::{Calls, CallsForm};
 use multiversion::multiversion;
 
@@ -34,15 +35,19 @@ fn grown<T: Default>(list: &mut Vec<T>, index: usize) -> Option<&mut T> {
 impl SampleCounts {
     /// Adds a variant; `class` returns a small number for each of its genotypes.
     #[inline]
-    pub(super) fn add(&mut self, calls: Calls<'_>, mut class: impl FnMut(&[u8]) -> usize) {
+    pub(super) fn add(
+        &mut self,
+        calls: Calls<'_>,
+        mut class: impl FnMut(&[u8]) -> Result<usize>,
+    ) -> Result<()> {
         let mut genotypes = calls.genotypes();
-        let Some(usual) = genotypes.next().map(|(text, _)| class(text)) else { return };
-        let Some((variants, others)) = grown(&mut self.usual, usual) else { return };
+        let Some(usual) = genotypes.next().map(|(text, _)| class(text)).transpose()? else { return Ok(()) };
+        let Some((variants, others)) = grown(&mut self.usual, usual) else { return Ok(()) };
         (*variants, self.samples) = (*variants + 1, calls.samples());
         self.of_codes.clear();
         self.of_codes.push(None);
         for (text, count) in genotypes {
-            let own = (count > 0).then(|| class(text)).filter(|own| *own != usual);
+            let own = (count > 0).then(|| class(text)).transpose()?.filter(|own| *own != usual);
             self.of_codes.push(own.and_then(|own| grown(others, own)).map(|index| {
                 *index.get_or_insert_with(|| {
                     self.counters.push(Counter { counts: vec![0; calls.samples()], levels: Vec::new() });
@@ -63,6 +68,7 @@ impl SampleCounts {
                 counter.add(&mut self.words);
             }
         }
+        Ok(())
     }
 
     /// Estimates the bytes of the counters.
@@ -156,7 +162,7 @@ mod tests {
                     expected.entry(class(&[b'0' + allele])).or_insert(vec![0; 130])[sample] += 1;
                 }
                 builder.finish(130, &mut bytes);
-                counts.add(Calls::of(&bytes), class);
+                counts.add(Calls::of(&bytes), |text| Ok(class(text))).unwrap();
             }
             prop_assert_eq!(counts.finish(), expected);
         }

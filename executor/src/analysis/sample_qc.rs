@@ -84,7 +84,10 @@ impl SampleQc {
                 let called = alleles(text).filter(|_| class != GenotypeClass::Missing);
                 (class as usize) << ALLELE_COUNTS.len() | called.fold(0, |all, allele| all | bits(allele))
             };
-            self.counts.get_mut(roster).into_iter().for_each(|counts| counts.add(calls, class));
+            self.counts
+                .get_mut(roster)
+                .into_iter()
+                .try_for_each(|counts| counts.add(calls, |text| Ok(class(text))))?;
         }
         Ok(())
     }

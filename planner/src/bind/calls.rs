@@ -124,7 +124,10 @@ impl Binder {
                                 [only] if name == "any_sample" => {
                                     self.check_genotype(genotypes, only, schema, span)?
                                 }
-                                _ => _ = self.check_samples(&metadata, &names, span)?,
+                                _ => {
+                                    _ =
+                                        self.check_samples(&metadata, &names.iter().copied().collect(), span)?
+                                }
                             }
                         }
                         Ok(TreeNodeRecursion::Continue)

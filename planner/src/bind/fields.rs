@@ -8,7 +8,6 @@ use datafusion::{
     },
     logical_expr::{Distinct, Expr, LogicalPlan, SortExpr, utils::merge_schema},
 };
-use foldhash::HashSet;
 use genomdb_genome::schema::variant::field_id;
 use genomdb_grammar::{Span, suggest};
 
@@ -16,6 +15,7 @@ use super::{Binder, numbers::value_type};
 use crate::{
     ColumnMetadata, Warning, WarningCode, attribute,
     expressions::{compared_strings, is_ordering, string_literal},
+    genotypes::SampleSet,
 };
 
 const CALLS_HINT: &str = "cohort(table) has one row for each site, with all samples";
@@ -66,7 +66,7 @@ impl Binder {
         span: Option<Span>,
     ) -> Result<()> {
         let Some(metadata) = self.metadata(genotypes, schema) else { return Ok(()) };
-        let is_known = self.check_samples(&metadata, &[sample], span)?;
+        let is_known = self.check_samples(&metadata, &SampleSet::from_iter([sample]), span)?;
         let (true, Some(sources), Some(column)) = (is_known, metadata.samples(), genotypes.try_as_col())
         else {
             return Ok(());
@@ -86,17 +86,19 @@ impl Binder {
     pub(crate) fn check_samples(
         &self,
         metadata: &ColumnMetadata,
-        names: &[&str],
+        names: &SampleSet,
         span: Option<Span>,
     ) -> Result<bool> {
         let Some(sources) = metadata.samples().filter(|sources| !sources.is_empty()) else {
             return Ok(true);
         };
         let known = || sources.iter().copied().flatten().map(String::as_str);
-        let mut unknown: HashSet<&str> = names.iter().copied().collect();
-        for name in known() {
-            unknown.remove(name);
+        let mut is_known = vec![false; names.names().len()];
+        for index in known().filter_map(|name| names.index_of(name)) {
+            is_known.get_mut(index).into_iter().for_each(|is_known| *is_known = true);
         }
+        let unknown: Vec<&str> =
+            names.names().zip(is_known).filter_map(|(name, is_known)| (!is_known).then_some(name)).collect();
         let Some(name) = unknown.iter().min() else { return Ok(true) };
         let hint = match suggest(name, known()) {
             Some(near) => format!("did you mean `{near}`?"),
@@ -118,7 +120,7 @@ impl Binder {
         if let Some((column @ Expr::Column(_), names)) = compared_strings(expr)
             && let Some(metadata) = self.metadata(column, schema)
         {
-            self.check_samples(&metadata, &names, span)?;
+            self.check_samples(&metadata, &SampleSet::from_iter(names), span)?;
         }
         Ok(())
     }

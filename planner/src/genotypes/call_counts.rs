@@ -88,7 +88,7 @@ impl CallCountsRule {
         }
         let Some(input) = self.rebuild(&aggregate.input, &needs, &needs.path)? else { return Ok(None) };
         let count = column_named(&input, COUNTED[2])?;
-        weighted(aggregate, input, &count)
+        weighted(aggregate, input, &count, needs.reads & SAMPLE != 0)
     }
 
     /// Follows a plan down to a scan of calls; returns what each of its columns depends on.
@@ -261,15 +261,14 @@ fn counts(scan: &TableScan, variants: Arc<dyn TableSource>, needs: &Needs) -> Re
     }
     let own = |name: &str| Expr::Column(Column::new(Some(table.clone()), name));
     let (mut pack, mut outer) = (PackCalls::new(is_by_sample || needs.sheet.is_some()), Vec::new());
-    let planned = |terms| {
-        let plan = |condition: Expr| {
-            let has_parameter = condition.exists(|expr| Ok(matches!(expr, Expr::Placeholder(_)))).ok()?;
-            let planned = CountSamples::of_columns(&genotypes, condition, schema, ["sample", "format"]);
-            planned.ok().filter(|_| !has_parameter)
-        };
-        conjunction(terms).map_or(Some(None), |condition| plan(condition).map(Some))
-    };
-    let [Some(on_calls), Some(on_genotypes)] = [on_calls, on_genotypes].map(planned) else { return Ok(None) };
+    let has_parameter =
+        |term: &Expr| term.exists(|expr| Ok(matches!(expr, Expr::Placeholder(_)))).unwrap_or(true);
+    if on_calls.iter().chain(&on_genotypes).any(has_parameter) {
+        return Ok(None);
+    }
+    let plan = |condition| CountSamples::of_columns(&genotypes, condition, schema, ["sample", "format"]);
+    let planned = [on_calls, on_genotypes].map(|terms| conjunction(terms).map(plan).transpose());
+    let [Ok(on_calls), Ok(on_genotypes)] = planned else { return Ok(None) };
     if let Some((condition, values)) = on_calls {
         (pack, outer) = (pack.with_condition(condition, Effect::Keep), values);
     }

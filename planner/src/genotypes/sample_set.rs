@@ -15,7 +15,8 @@ use datafusion::{
     common::{Result, utils::take_function_args},
     logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility},
 };
-use foldhash::{HashSet, quality::FixedState};
+use foldhash::quality::FixedState;
+use hashbrown::HashTable;
 
 /// The most names that EXPLAIN shows.
 const SHOWN_MAX: usize = 4;
@@ -23,20 +24,46 @@ const SHOWN_MAX: usize = 4;
 /// Names of samples; cheap to clone.
 #[derive(Clone, Default)]
 pub struct SampleSet {
-    names: Arc<HashSet<String>>,
+    names: Arc<Names>,
     /// The same in every process of one build.
     hash: u64,
+}
+
+/// Distinct names in one buffer: 100,000 strings of their own would not stay in the processor's cache.
+#[derive(Default)]
+struct Names {
+    text: Vec<u8>,
+    /// The end of each name in the text.
+    ends: Vec<u32>,
+    indexes: HashTable<u32>,
+}
+
+fn hash(name: &[u8]) -> u64 {
+    FixedState::default().hash_one(name)
+}
+
+fn name<'a>(text: &'a [u8], ends: &[u32], index: u32) -> &'a [u8] {
+    let end =
+        |index: Option<u32>| index.and_then(|index| ends.get(index as usize)).map_or(0, |end| *end as usize);
+    text.get(end(index.checked_sub(1))..end(Some(index))).unwrap_or_default()
 }
 
 impl SampleSet {
     /// Whether the set has a name.
     pub fn has(&self, name: &str) -> bool {
-        self.names.contains(name)
+        self.index_of(name).is_some()
     }
 
-    /// Returns the names, in no order.
+    /// Returns the place of a name among [`SampleSet::names`].
+    pub(crate) fn index_of(&self, wanted: &str) -> Option<usize> {
+        let (Names { text, ends, indexes }, wanted) = (&*self.names, wanted.as_bytes());
+        indexes.find(hash(wanted), |index| name(text, ends, *index) == wanted).map(|index| *index as usize)
+    }
+
+    /// Returns the names, in the order in which they were first given.
     pub fn names(&self) -> impl ExactSizeIterator<Item = &str> {
-        self.names.iter().map(String::as_str)
+        let Names { text, ends, .. } = &*self.names;
+        (0..ends.len() as u32).map(|index| str::from_utf8(name(text, ends, index)).unwrap_or_default())
     }
 
     /// Returns the names, sorted.
@@ -49,7 +76,7 @@ impl SampleSet {
     /// Returns the names of either set.
     #[must_use]
     pub fn or(&self, other: &Self) -> Self {
-        match (self.names.is_empty() || self == other, other.names.is_empty()) {
+        match (self.names.ends.is_empty() || self == other, other.names.ends.is_empty()) {
             (true, _) => other.clone(),
             (_, true) => self.clone(),
             _ => self.names().chain(other.names()).collect(),
@@ -70,15 +97,27 @@ impl SampleSet {
 
 impl<'a> FromIterator<&'a str> for SampleSet {
     fn from_iter<I: IntoIterator<Item = &'a str>>(names: I) -> Self {
-        let names: HashSet<String> = names.into_iter().map(str::to_owned).collect();
-        let hashes = names.iter().map(|name| FixedState::default().hash_one(name));
-        Self { hash: hashes.fold(0, u64::wrapping_add), names: Arc::new(names) }
+        let names: Vec<&str> = names.into_iter().collect();
+        let (mut text, mut ends, mut sum) = (Vec::new(), Vec::with_capacity(names.len()), 0_u64);
+        let mut indexes = HashTable::with_capacity(names.len());
+        for new in names.into_iter().map(str::as_bytes) {
+            let (own, known) = (hash(new), |index: &u32| name(&text, &ends, *index));
+            if indexes.find(own, |index| known(index) == new).is_none() {
+                indexes.insert_unique(own, ends.len() as u32, |index| hash(known(index)));
+                text.extend_from_slice(new);
+                ends.push(text.len() as u32);
+                sum = sum.wrapping_add(own);
+            }
+        }
+        Self { hash: sum, names: Arc::new(Names { text, ends, indexes }) }
     }
 }
 
 impl PartialEq for SampleSet {
     fn eq(&self, other: &Self) -> bool {
-        self.hash == other.hash && (Arc::ptr_eq(&self.names, &other.names) || self.names == other.names)
+        self.hash == other.hash
+            && (Arc::ptr_eq(&self.names, &other.names)
+                || self.names().len() == other.names().len() && self.names().all(|name| other.has(name)))
     }
 }
 
@@ -99,7 +138,7 @@ impl fmt::Debug for SampleSet {
 /// The text identifies the set: workers compare their plans by it.
 impl fmt::Display for SampleSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.names.len() {
+        match self.names().len() {
             ..=SHOWN_MAX => f.write_str(
                 &self.sorted().iter().map(|name| format!("{name:?}")).collect::<Vec<_>>().join(", "),
             ),

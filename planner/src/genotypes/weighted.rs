@@ -11,6 +11,7 @@ use datafusion::{
         expr::AggregateFunction, lit, when,
     },
 };
+use genomdb_genome::schema::alignment::dictionary;
 
 use super::pushdown::project;
 use crate::arithmetic::Checked;
@@ -19,11 +20,13 @@ use crate::arithmetic::Checked;
 const OF_DISTINCT_VALUES: [&str; 4] = ["min", "max", "bool_and", "bool_or"];
 
 /// Returns the rows of an aggregate over an `input` whose rows stand for `weight` rows each; `None` if one of its functions
-/// cannot weigh them.
+/// cannot weigh them. With `has_many_names`, names are grouped as strings: every batch of groups would carry the dictionary
+/// of all.
 pub(super) fn weighted(
     aggregate: &Aggregate,
     input: LogicalPlan,
     weight: &Expr,
+    has_many_names: bool,
 ) -> Result<Option<LogicalPlan>> {
     let mut sums = Sums { schema: input.schema(), weight, exprs: Vec::new() };
     let values = aggregate.aggr_expr.iter().map(|expr| match expr.clone().unalias_nested().data {
@@ -32,9 +35,20 @@ pub(super) fn weighted(
     });
     let Some(values) = values.collect::<Result<Option<Vec<Expr>>>>()? else { return Ok(None) };
     let exprs = sums.exprs;
-    let grouped = Aggregate::try_new(Arc::new(input), aggregate.group_expr.clone(), exprs)?;
+    let keys = aggregate.group_expr.iter().enumerate().map(|(index, key)| match key {
+        Expr::Column(_)
+            if has_many_names && key.get_type(input.schema()).is_ok_and(|own| own == dictionary()) =>
+        {
+            cast(key.clone(), DataType::Utf8).alias(format!("__key_{index}"))
+        }
+        _ => key.clone(),
+    });
+    let keys = keys.collect();
+    let grouped = Aggregate::try_new(Arc::new(input), keys, exprs)?;
     let keys = grouped.schema.columns().into_iter().take(aggregate.schema.fields().len() - values.len());
-    let columns = keys.map(Expr::Column).chain(values).zip(aggregate.schema.iter());
+    let keys = keys.zip(aggregate.schema.fields());
+    let keys = keys.map(|(key, field)| Expr::Column(key).cast_to(field.data_type(), &grouped.schema));
+    let columns = keys.collect::<Result<Vec<_>>>()?.into_iter().chain(values).zip(aggregate.schema.iter());
     let columns = columns.map(|(expr, (table, field))| {
         match expr.try_as_col() == Some(&Column::from((table, field))) {
             true => expr,

@@ -172,7 +172,6 @@ fn check_names(
         return Err(LowerError::UnknownSample { name: value.clone(), suggestion, span: at.0 });
     }
     let span = unknown.map_or(*span, |(sample, _)| sample.at.0);
-    let checked =
-        scope.binder().check_samples(metadata, &Vec::from_iter(set.names()), scope.in_statement(span));
+    let checked = scope.binder().check_samples(metadata, set, scope.in_statement(span));
     checked.map(drop).map_err(unplanned(span))
 }

@@ -86,7 +86,7 @@ fn tested(arguments: &mut Arguments, test: TrioTest, needed: &[&str]) -> Result<
     variants.mask_weak_calls(arguments, lit(true))?;
     let (samples, mut trios) = (variants.samples()?, trios(&arguments.rows("pedigree")?)?);
     let members: Vec<&str> = trios.iter().flat_map(|trio| &trio.members).map(String::as_str).collect();
-    arguments.binder()?.check_samples(&variants.metadata, &members, None)?;
+    arguments.binder()?.check_samples(&variants.metadata, &members.into_iter().collect(), None)?;
     let samples: HashSet<&String> = samples.iter().collect();
     trios.retain(|trio| trio.members.iter().all(|member| samples.contains(member)));
     if trios.is_empty() {

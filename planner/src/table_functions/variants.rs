@@ -1,6 +1,6 @@
 //! The table of variants that a function of genotypes takes.
 
-use std::{collections::HashSet, sync::Arc};
+use std::sync::Arc;
 
 use arrow::datatypes::DataType;
 use datafusion::{
@@ -74,14 +74,13 @@ impl Variants {
 
     /// Returns the samples of all sources, each once, in the order in which they were loaded.
     pub(super) fn samples(&self) -> Result<Arc<[String]>> {
-        let Some(sources) = self.metadata.samples() else {
+        let Some(samples) = self.metadata.distinct_samples() else {
             return plan_err!(
                 "`{}` must know the samples of its table; INSERT the rows of a UNION into one table first",
                 self.function
             );
         };
-        let mut known = HashSet::new();
-        Ok(sources.into_iter().flatten().filter(|name| known.insert(name.as_str())).cloned().collect())
+        Ok(samples.into())
     }
 
     /// Turns the calls with less than `min_gq` or `min_depth`, or without these values, into no-calls: in the variants for

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray as _, BooleanArray, Float64Array, ListArray, new_null_array},
+    array::{Array, ArrayRef, AsArray as _, BooleanArray, ListArray, new_null_array},
     buffer::OffsetBuffer,
     compute::{cast, interleave},
     datatypes::{DataType, FieldRef, Float64Type},
@@ -15,7 +15,7 @@ use genomdb_genome::{
 };
 use genomdb_planner::{Warning, WarningCode, Warnings};
 
-use super::rows::Member;
+use super::{info::Values, rows::Member};
 
 /// A row of one of the structs, and the new numbers of its record's alleles.
 #[derive(Clone, Copy)]
@@ -71,19 +71,23 @@ impl Fields<'_> {
         self.rows.iter().map(move |origins| origins.iter().filter_map(valid))
     }
 
-    /// Returns the sums of a field of numbers.
-    pub(super) fn sum(&self, index: usize) -> Result<ArrayRef> {
-        let columns = self
-            .columns(index)
-            .into_iter()
-            .map(|column| cast(column, &DataType::Float64))
-            .collect::<Result<Vec<_>, _>>()?;
-        let columns: Vec<&ArrayRef> = columns.iter().collect();
-        let sums = self.valid(&columns).map(|own| {
-            own.map(|(origin, column)| column.as_primitive::<Float64Type>().value(origin.row))
-                .reduce(|sum, value| sum + value)
+    /// Returns the sums of a field of any type, those of a list place by place. Text that is no number is not added.
+    pub(super) fn sums(&self, index: usize) -> Result<Vec<Values>> {
+        let columns = self.columns(index);
+        let lists = columns.iter().map(|column| cast(column, &DataType::new_list(DataType::Float64, true)));
+        let lists = lists.collect::<Result<Vec<_>, _>>()?;
+        let sums = self.valid(&columns).map(|origins| {
+            let mut sums = Values::new();
+            for (origin, lists) in origins.filter_map(|(origin, _)| Some((origin, lists.get(origin.slot)?))) {
+                let numbers = lists.as_list::<i32>().value(origin.row);
+                sums.resize(sums.len().max(numbers.len()), None);
+                for (sum, number) in sums.iter_mut().zip(numbers.as_primitive::<Float64Type>()) {
+                    *sum = number.map(|number| number + sum.unwrap_or_default()).or(*sum);
+                }
+            }
+            sums
         });
-        Ok(Arc::new(sums.collect::<Float64Array>()))
+        Ok(sums.collect())
     }
 
     /// Returns the first value that the origins have, also of each allele; a flag is set if any has it.

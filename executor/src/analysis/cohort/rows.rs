@@ -12,9 +12,8 @@ use arrow::{
     datatypes::{DataType, FieldRef, Float64Type, SchemaRef},
 };
 use datafusion::common::{Result, internal_err};
-use genomdb_genome::{
-    schema::variant::field_id,
-    variant::{Calls, CallsBuilder, GenotypeDictionary, Number, Renumbering, Roster, alleles},
+use genomdb_genome::variant::{
+    Calls, CallsBuilder, GenotypeDictionary, Number, Renumbering, Roster, alleles,
 };
 use genomdb_planner::{
     Warnings,
@@ -24,6 +23,7 @@ use genomdb_planner::{
 
 use super::{
     fields::{Fields, Origin},
+    info::info,
     parts::{Part, Record, Source},
 };
 
@@ -49,10 +49,10 @@ pub(super) struct Member {
     pub(super) renumbering: Arc<Renumbering>,
 }
 
-struct Site {
-    start: i64,
-    end: i64,
-    alleles: Alleles,
+pub(super) struct Site {
+    pub(super) start: i64,
+    pub(super) end: i64,
+    pub(super) alleles: Alleles,
     /// The records, and after them the blocks.
     members: Vec<Member>,
     records: usize,
@@ -60,12 +60,12 @@ struct Site {
 }
 
 impl Site {
-    fn records(&self) -> &[Member] {
+    pub(super) fn records(&self) -> &[Member] {
         self.members.get(..self.records).unwrap_or_default()
     }
 
     /// Returns how often each allele is called.
-    fn allele_counts(&self) -> Vec<i64> {
+    pub(super) fn allele_counts(&self) -> Vec<i64> {
         let mut counts = vec![0; self.alleles.alternatives.len() + 1];
         for (text, count) in Calls::of(&self.packed).genotypes() {
             alleles(text).for_each(|allele| {
@@ -339,55 +339,4 @@ fn united<'a>(lists: impl Iterator<Item = &'a str>, are_filters: bool) -> Option
         names.retain(|name| *name != "PASS");
     }
     (!names.is_empty()).then(|| names.join(";"))
-}
-
-/// Returns a field of INFO: counted anew, summed up, or as the first record has it.
-fn info(merging: &Fields<'_>, index: usize, field: &FieldRef, sites: &[Site]) -> Result<ArrayRef> {
-    let by_allele = |value: fn(i64, i64) -> Option<f64>| {
-        let lists = sites.iter().map(|site| {
-            let counts = site.allele_counts();
-            let all = counts.iter().sum();
-            (counts.len() > 1 && site.records > 0)
-                .then(|| counts.into_iter().skip(1).map(move |count| value(count, all)))
-        });
-        arrow::array::ListArray::from_iter_primitive::<Float64Type, _, _>(lists)
-    };
-    let is_list = field.data_type().is_list();
-    let values: ArrayRef = match field_id(field.name()) {
-        "AC" if is_list => Arc::new(by_allele(|count, _| Some(count as f64))),
-        "AF" if is_list => Arc::new(by_allele(|count, all| (all > 0).then(|| count as f64 / all as f64))),
-        name @ ("AC" | "AF") if field.data_type().is_numeric() => {
-            // A header of single values holds only sites with one allele.
-            let only = |site: &Site| match site.allele_counts()[..] {
-                [reference, own] if name == "AF" => {
-                    (reference + own > 0).then(|| own as f64 / (reference + own) as f64)
-                }
-                [_, own] => Some(own as f64),
-                _ => None,
-            };
-            Arc::new(sites.iter().map(only).collect::<Float64Array>())
-        }
-        "AN" if !is_list => Arc::new(
-            sites
-                .iter()
-                .map(|site| (site.records > 0).then(|| site.allele_counts().iter().sum::<i64>()))
-                .collect::<Int64Array>(),
-        ),
-        "DP" if field.data_type().is_numeric() => merging.sum(index)?,
-        "END" if *field.data_type() != DataType::Boolean => {
-            let has_end = |site: &Site| {
-                site.records == 0 || site.end - site.start > site.alleles.reference.len() as i64
-            };
-            let given = merging.first(index, field)?;
-            Arc::new(
-                sites
-                    .iter()
-                    .enumerate()
-                    .map(|(row, site)| (has_end(site) || given.is_valid(row)).then_some(site.end))
-                    .collect::<Int64Array>(),
-            )
-        }
-        _ => return merging.first(index, field),
-    };
-    Ok(cast(&values, field.data_type())?)
 }
