@@ -29,6 +29,7 @@ use genomdb_genome::{
 };
 
 mod lifecycle;
+mod qualities;
 mod sequences;
 mod variants;
 
@@ -169,6 +170,7 @@ fn write() -> Values {
     write_features(&mut catalog, &mut put);
     variants::write(&mut catalog, &mut put);
     sequences::write(&mut catalog, &mut put);
+    qualities::write(&mut catalog, &mut put);
     lifecycle::write(&mut catalog, &mut values);
     let change = StoredCatalog::default().replaced_by(catalog);
     assert!(change.puts.len() > 1);
@@ -418,6 +420,9 @@ fn every_version_stays_readable() {
         }
         if version >= 10 {
             lifecycle::check(&values);
+        }
+        if version >= 12 {
+            qualities::check(&values);
         }
     }
 }

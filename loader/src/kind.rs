@@ -69,7 +69,8 @@ impl Encoder for AlignmentBlockBuilder {
     type Head = RecordHead;
 
     fn new(form: &BlockForm) -> Self {
-        Self::with_selection(form.config, form.selection.clone())
+        let builder = Self::with_selection(form.config, form.selection.clone());
+        if form.is_held_back { builder.without_groups() } else { builder }
     }
 
     fn push(&mut self, record: &Record<'_>, ordinal: u64) -> Result<(), LayoutError> {

@@ -258,7 +258,7 @@ impl<'a, K: Kind> Job<'a, K> {
         let names = own_names(&header.contigs, &named, &contigs.ids);
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
         let Reservation { table, source, .. } = reservation;
-        let is_held_back = K::TABLE != TableKind::Alignments && crate::upgrade::is_held_back_now(storage)?;
+        let is_held_back = crate::upgrade::is_held_back_now(storage)?;
         let (storage, line_ends) = (storage.clone(), OnceLock::new());
         let target = Target { file, format, samples, storage, table, source, entry, is_held_back, line_ends };
         let kind = PhantomData;

@@ -113,6 +113,8 @@ pub struct AlignmentBlockBuilder {
     selection: Selection,
     /// Whether names, CIGARs, bases, quality scores and tags are collected.
     collects: [bool; 5],
+    /// Whether quality scores may be coded in groups.
+    groups_scores: bool,
     contig: Option<ContigId>,
     end: i64,
     bytes: usize,
@@ -150,6 +152,7 @@ impl AlignmentBlockBuilder {
         Self {
             config,
             collects: texts.map(|column| selection.has(column)),
+            groups_scores: true,
             selection,
             contig: None,
             end: i64::MIN,
@@ -171,6 +174,12 @@ impl AlignmentBlockBuilder {
             tags: Tags::default(),
             scratch: Scratch::default(),
         }
+    }
+
+    /// Codes quality scores one by one, as layouts before 12 do.
+    #[must_use]
+    pub fn without_groups(self) -> Self {
+        Self { groups_scores: false, ..self }
     }
 
     /// Returns the number of records pushed since the last block.
@@ -352,7 +361,7 @@ impl AlignmentBlockBuilder {
                 put(&self.quality_counts, Order::None, out);
                 match is_fast {
                     true => quality_scores::encode_fast(&self.quality_scores, out),
-                    false => quality_scores::encode(&self.quality_scores, out),
+                    false => quality_scores::encode(&self.quality_scores, self.groups_scores, out),
                 }
             }),
             Column::TagLists | Column::RawTags | Column::Tag(_) | Column::Value(_) | Column::Named(_) => {

@@ -4,7 +4,7 @@ use std::{ops::Range, sync::Arc};
 
 use arrow_array::{Array, Int32Array, Int64Array, StringArray, UInt8Array, UInt16Array, UInt64Array};
 use arrow_buffer::{Buffer, NullBuffer, OffsetBuffer, ScalarBuffer};
-use genomdb_genome::alignment::Cigar;
+use genomdb_genome::{alignment::Cigar, put_decimal};
 
 use super::{BlockReader, Column, RowRanges, reader::offsets};
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
         COLUMN_BYTES_MAX, Encoding,
         bases::{Alignments, Bases},
         integers,
-        names::{Names, put_decimal},
+        names::Names,
         quality_scores::QualityScores,
         texts::StringRows,
     },
@@ -32,16 +32,25 @@ impl BlockReader {
 
     /// Returns the 0-based start, NULL without a position.
     pub fn start(&self, rows: &RowRanges) -> Result<Int64Array, LayoutError> {
-        Ok(positions(rows.select(self.starts()?.to_vec())))
+        Ok(positions(rows.copy(self.starts()?)))
     }
 
     /// Returns the exclusive end, NULL without a position.
     pub fn end(&self, rows: &RowRanges) -> Result<Int64Array, LayoutError> {
-        let starts = rows.select(self.starts()?.to_vec());
-        let mut ends = rows.select(self.integers::<i64>(Column::Span)?);
+        let (starts, mut ends) = (rows.copy(self.starts()?), rows.copy(self.spans()?));
         ends.iter_mut().zip(&starts).for_each(|(end, start)| *end = end.wrapping_add(*start));
         let nulls = position_nulls(&starts);
         Ok(Int64Array::new(ends.into(), nulls))
+    }
+
+    /// Returns the shortest range of records with all that touch the bases from `from` to `to`, or have no position.
+    pub fn records_near(&self, from: i64, to: i64) -> Result<Range<usize>, LayoutError> {
+        let records = self.starts()?.iter().zip(self.spans()?);
+        let is_near = |(&start, &span): (&i64, &i64)| {
+            start < 0 || start <= to && from <= start.saturating_add(span.max(0))
+        };
+        let first = records.clone().position(is_near);
+        Ok(first.zip(records.clone().rposition(is_near)).map_or(0..0, |(first, last)| first..last + 1))
     }
 
     /// Returns MAPQ, 255 included.
@@ -61,7 +70,7 @@ impl BlockReader {
         let own = self.entry.contig.map_or(Ok(0), |contig| i32::try_from(contig.0));
         let contigs = match own {
             Ok(own) if rows.len() == all.len() => contig_numbers(all, own),
-            Ok(own) => contig_numbers(&rows.select(all.to_vec()), own),
+            Ok(own) => contig_numbers(&rows.copy(all), own),
             Err(_) => None,
         };
         contigs.ok_or_else(|| self.corrupt(Column::MateContig, "a contig number is out of range"))
@@ -69,7 +78,7 @@ impl BlockReader {
 
     /// Returns the mate's 0-based start, NULL without one.
     pub fn mate_start(&self, rows: &RowRanges) -> Result<Int64Array, LayoutError> {
-        Ok(positions(rows.select(self.mate_starts()?.to_vec())))
+        Ok(positions(rows.copy(self.mate_starts()?)))
     }
 
     /// Returns TLEN.

@@ -19,6 +19,7 @@ pub struct BlockReader {
     pub(super) entry: BlockEntry,
     pieces: BTreeMap<Piece, Bytes>,
     starts: OnceCell<Vec<i64>>,
+    spans: OnceCell<Vec<i64>>,
     base_offsets: OnceCell<Vec<u64>>,
     mate_contigs: OnceCell<Vec<i64>>,
     mate_starts: OnceCell<Vec<i64>>,
@@ -33,6 +34,7 @@ impl BlockReader {
             entry,
             pieces: BTreeMap::new(),
             starts: OnceCell::new(),
+            spans: OnceCell::new(),
             base_offsets: OnceCell::new(),
             mate_contigs: OnceCell::new(),
             mate_starts: OnceCell::new(),
@@ -143,6 +145,10 @@ impl BlockReader {
 
     pub(super) fn starts(&self) -> Result<&[i64], LayoutError> {
         get_or_try(&self.starts, || self.integers(Column::Start)).map(Vec::as_slice)
+    }
+
+    pub(super) fn spans(&self) -> Result<&[i64], LayoutError> {
+        get_or_try(&self.spans, || self.integers(Column::Span)).map(Vec::as_slice)
     }
 
     pub(super) fn mate_contigs(&self) -> Result<&[i64], LayoutError> {

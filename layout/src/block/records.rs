@@ -207,8 +207,9 @@ impl TagBytes {
 /// Appends type and value as BAM stores them.
 fn put_value(kind: TagType, value: TagValue<'_>, out: &mut Vec<u8>) {
     let put_number = |kind: u8, number: i64, out: &mut Vec<u8>| {
-        let width = value_width(kind).unwrap_or(1);
-        out.extend(number.to_le_bytes().iter().take(width));
+        let end = out.len() + value_width(kind).unwrap_or(1);
+        out.extend_from_slice(&number.to_le_bytes());
+        out.truncate(end);
     };
     match (kind, value) {
         (TagType::Single(kind), TagValue::Text(text)) => {

@@ -102,17 +102,24 @@ impl RowRanges {
     /// # Panics
     ///
     /// If the column has fewer rows than the block.
+    pub fn select<T: Copy>(&self, values: Vec<T>) -> Vec<T> {
+        if self.is_all() && values.len() == self.total { values } else { self.copy(&values) }
+    }
+
+    /// As [`RowRanges::select`], of a column that is kept.
     #[expect(
         clippy::indexing_slicing,
         reason = "ranges lie inside the block, whose row count each page is checked against"
     )]
-    pub fn select<T: Copy>(&self, values: Vec<T>) -> Vec<T> {
+    pub(crate) fn copy<T: Copy>(&self, values: &[T]) -> Vec<T> {
         assert_eq!(values.len(), self.total, "a column has a value for each row");
-        if self.is_all() {
-            return values;
-        }
         let mut selected = Vec::with_capacity(self.selected);
-        self.ranges.iter().for_each(|range| selected.extend_from_slice(&values[range.clone()]));
+        for range in &self.ranges {
+            match &values[range.clone()] {
+                [one] => selected.push(*one),
+                several => selected.extend_from_slice(several),
+            }
+        }
         selected
     }
 }

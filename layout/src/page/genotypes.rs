@@ -36,7 +36,7 @@ pub(crate) struct Counts {
 /// The streams of the page of codes.
 struct Codes<'a> {
     numbers: &'a [u32],
-    codes: Cursor<'a>,
+    codes: &'a [u32],
     words: Cursor<'a>,
     /// The start of each plane so far in the packed bytes.
     planes: Vec<usize>,
@@ -59,7 +59,10 @@ impl Counts {
             return Err(cursor.corrupt("its palettes are too long"));
         }
         let of_rows = (0..rows).filter_map(|row| lengths.get(palettes.number(row)));
-        let counts = integers::decode(cursor, of_rows.map(|length| length - 1).sum())?;
+        // The palettes of a single sample have one genotype each.
+        let has_others = lengths.iter().any(|length| *length > 1);
+        let count = if has_others { of_rows.map(|length| length - 1).sum() } else { 0 };
+        let counts = integers::decode(cursor, count)?;
         Ok(Self { samples, palettes, lengths, counts })
     }
 
@@ -77,13 +80,13 @@ impl Counts {
                 .try_for_each(|stream| blob::decode(page, COLUMN_BYTES_MAX).map(|bytes| *stream = bytes))?;
         }
         let [numbers, codes, words] = streams.each_ref().map(|stream| Cursor::new("genotypes", stream));
-        let numbers = numbers.small_varints()?;
-        let mut streams = Codes { numbers: &numbers, codes, words, planes: Vec::new() };
+        let (numbers, codes) = (numbers.small_varints()?, codes.small_varints()?);
+        let mut streams = Codes { numbers: &numbers, codes: &codes, words, planes: Vec::new() };
         let packed = self.packed(Some(&mut streams))?;
-        if !streams.numbers.is_empty() {
+        if !streams.numbers.is_empty() || !streams.codes.is_empty() {
             return Err(invalid("numbers follow the end"));
         }
-        streams.codes.finish().and(streams.words.finish()).map(|()| packed)
+        streams.words.finish().map(|()| packed)
     }
 
     /// Returns the genotype of each variant's code 0, as the calls of so many `samples`. Only the `wanted` are right.
@@ -151,13 +154,9 @@ fn invalid(reason: &'static str) -> LayoutError {
     Cursor::new("genotypes", &[]).corrupt(reason)
 }
 
-/// Returns the samples after these gaps.
-fn samples_after(gaps: &[u32]) -> impl Iterator<Item = usize> {
-    let mut next = 0;
-    gaps.iter().map(move |gap| {
-        next += *gap as usize + 1;
-        next - 1
-    })
+/// Fails unless the sample before `end` is one of so many.
+fn check_end(end: usize, samples: usize) -> Result<(), LayoutError> {
+    if end > samples { Err(invalid("a sample is beyond the last")) } else { Ok(()) }
 }
 
 impl<'a> Codes<'a> {
@@ -165,28 +164,41 @@ impl<'a> Codes<'a> {
         self.numbers.split_off_first().copied().ok_or_else(|| invalid("it is truncated"))
     }
 
-    /// Reads the gaps before `count` of the `samples`.
+    /// Reads the gaps before `count` samples.
     #[inline]
-    fn gaps(&mut self, count: usize, samples: usize) -> Result<&'a [u32], LayoutError> {
-        let gaps = self.numbers.split_off(..count).ok_or_else(|| invalid("it is truncated"))?;
-        let end = gaps.iter().map(|gap| u64::from(*gap)).sum::<u64>() + count as u64;
-        if end > samples as u64 { Err(invalid("a sample is beyond the last")) } else { Ok(gaps) }
+    fn gaps(&mut self, count: usize) -> Result<&'a [u32], LayoutError> {
+        self.numbers.split_off(..count).ok_or_else(|| invalid("it is truncated"))
     }
 
-    #[inline]
+    #[inline(never)]
     fn list(
         &mut self,
         (samples, genotypes): (usize, usize),
         count: usize,
         out: &mut Vec<u8>,
     ) -> Result<(), LayoutError> {
-        for sample in samples_after(self.gaps(count, samples)?) {
-            let code = if genotypes == 2 { 1 } else { self.codes.number(genotypes as u64 - 2)? + 1 };
-            out.extend_from_slice(&(sample as u64 | code << 32).to_le_bytes());
+        let (gaps, start) = (self.gaps(count)?, out.len());
+        out.resize(start + 8 * count, 0);
+        let entries = out.get_mut(start..).unwrap_or_default().as_chunks_mut::<8>().0.iter_mut().zip(gaps);
+        let (mut end, mut largest) = (0, 0);
+        let mut put = |((entry, gap), code): ((&mut [u8; 8], &u32), &u32)| {
+            (end, largest) = (end + u64::from(*gap) + 1, largest.max(*code));
+            *entry = ((end - 1) | (u64::from(*code) + 1) << 32).to_le_bytes();
+        };
+        if genotypes == 2 {
+            entries.for_each(|entry| put((entry, &0)));
+        } else {
+            entries
+                .zip(self.codes.split_off(..count).ok_or_else(|| invalid("it is truncated"))?)
+                .for_each(put);
         }
-        Ok(())
+        if count > 0 && largest as usize + 1 >= genotypes {
+            return Err(invalid("a code has no genotype"));
+        }
+        check_end(end as usize, samples)
     }
 
+    #[inline(never)]
     fn plane(&mut self, samples: usize, out: &mut Vec<u8>) -> Result<(), LayoutError> {
         let (start, bytes) = (out.len(), samples.div_ceil(64) * 8);
         match self.number()? {
@@ -208,9 +220,12 @@ impl<'a> Codes<'a> {
         }
         self.planes.push(start);
         let (plane, count) = (out.get_mut(start..).unwrap_or_default(), self.number()?);
-        for sample in samples_after(self.gaps(count as usize, samples)?) {
+        let mut end = 0;
+        for gap in self.gaps(count as usize)? {
+            let sample = end + *gap as usize;
             plane.get_mut(sample / 8).into_iter().for_each(|byte| *byte ^= 1 << (sample % 8));
+            end = sample + 1;
         }
-        Ok(())
+        check_end(end, samples)
     }
 }

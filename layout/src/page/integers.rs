@@ -17,6 +17,8 @@ const PCO_64: u8 = 6;
 
 /// The fewest values for `pco`: below, a varint for each is smaller than `pco`'s tables.
 const PCO_FROM: usize = 24;
+/// The fewest values for which setting up the decoder of `pco` takes less time than a query of them.
+const PCO_IN_SCANS_FROM: usize = 256;
 
 /// Whether a column's values follow one another closely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +72,11 @@ pub(crate) fn encode(values: &[i64], order: Order, out: &mut Vec<u8>) {
         }
         _ => put_pco::<u64>(PCO_64, min, above.collect(), &config, values, out),
     }
+}
+
+/// Appends values that most scans read, so that a few bytes matter less than the time.
+pub(crate) fn encode_for_scans(values: &[i64], out: &mut Vec<u8>) {
+    if values.len() < PCO_IN_SCANS_FROM { encode_fast(values, out) } else { encode(values, Order::None, out) }
 }
 
 /// Appends values that are read again at once.

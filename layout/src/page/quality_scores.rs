@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use super::{
     blob,
-    rans::{Decoder, Encoder, Frequencies, Shape},
+    rans::{Decoder, Encoder, Frequencies, Shape, groups},
 };
 use crate::{
     LayoutError,
@@ -16,24 +16,31 @@ use crate::{
 
 const BLOB: u8 = 0;
 const RANS: u8 = 1;
+const GROUPS: u8 = 2;
 /// The scores of a chunk: small chunks cost bytes, large ones cost time where few rows are read.
 const CHUNK: usize = 1 << 16;
 /// The fewest scores for rANS: below, the frequencies cost more than they save.
 const RANS_FROM: usize = 2_048;
+/// The fewest scores that are coded in groups, whose frequencies take more bytes.
+const GROUPS_FROM: usize = 1 << 16;
 /// One score in this many is counted, as the frequencies of a page settle long before all scores are counted.
 const SAMPLED: usize = 4;
 
-/// Appends the scores of every row.
-pub(crate) fn encode(scores: &[u8], out: &mut Vec<u8>) {
+/// Appends the scores of every row; without `has_groups`, as layouts before 12 do.
+pub(crate) fn encode(scores: &[u8], has_groups: bool, out: &mut Vec<u8>) {
     let numbers = number(scores);
     let alphabet: Vec<u8> =
         (0..=u8::MAX).filter(|score| numbers.get(usize::from(*score)).is_some_and(Option::is_some)).collect();
-    match Shape::new(alphabet.len()).filter(|_| scores.len() >= RANS_FROM && alphabet.len() > 1) {
-        Some(shape) => encode_rans(scores, &alphabet, &numbers, shape, out),
-        None => {
-            out.push(BLOB);
-            blob::encode(scores, 1, out);
-        }
+    let numbers = numbers.map(Option::unwrap_or_default);
+    let Some(shape) = Shape::new(alphabet.len()).filter(|_| scores.len() >= RANS_FROM && alphabet.len() > 1)
+    else {
+        out.push(BLOB);
+        return blob::encode(scores, 1, out);
+    };
+    let grouped = has_groups && scores.len() >= GROUPS_FROM;
+    match grouped.then(|| groups::Encoder::new(scores, CHUNK, &numbers)).flatten() {
+        Some(encoder) => put_chunks(GROUPS, &alphabet, encoder.table(), encoder.chunks(CHUNK), out),
+        None => encode_rans(scores, &alphabet, &numbers, shape, out),
     }
 }
 
@@ -56,27 +63,34 @@ fn number(scores: &[u8]) -> [Option<u8>; 256] {
     })
 }
 
-fn encode_rans(scores: &[u8], alphabet: &[u8], numbers: &[Option<u8>; 256], shape: Shape, out: &mut Vec<u8>) {
-    let numbers = numbers.map(Option::unwrap_or_default);
+fn encode_rans(scores: &[u8], alphabet: &[u8], numbers: &[u8; 256], shape: Shape, out: &mut Vec<u8>) {
     #[expect(clippy::indexing_slicing, reason = "a byte indexes a table of 256")]
     let symbols: Vec<u8> = scores.iter().map(|&score| numbers[usize::from(score)]).collect();
     let samples = symbols.chunks(CHUNK / SAMPLED).step_by(SAMPLED);
     let frequencies = Frequencies::count(shape, samples);
-    out.push(RANS);
-    put_bytes(out, alphabet);
-    let mut table = Vec::new();
+    let (mut table, mut encoder) = (Vec::new(), Encoder::new(&frequencies));
     frequencies.put(&mut table);
-    blob::encode(&table, 1, out);
-    let mut encoder = Encoder::new(&frequencies);
-    let mut chunks = Vec::with_capacity(scores.len() / 4);
-    let mut ends = Vec::new();
-    for chunk in symbols.chunks(CHUNK) {
-        encoder.encode(chunk, &mut chunks);
-        ends.push(chunks.len());
-    }
-    let mut start = 0;
-    ends.iter().for_each(|&end| put_varint(out, (end - std::mem::replace(&mut start, end)) as u64));
-    out.extend_from_slice(&chunks);
+    let chunks = symbols.chunks(CHUNK).map(|chunk| {
+        let mut bytes = Vec::new();
+        encoder.encode(chunk, &mut bytes);
+        bytes
+    });
+    put_chunks(RANS, alphabet, &table, chunks, out);
+}
+
+fn put_chunks(
+    mode: u8,
+    alphabet: &[u8],
+    table: &[u8],
+    chunks: impl Iterator<Item = Vec<u8>>,
+    out: &mut Vec<u8>,
+) {
+    out.push(mode);
+    put_bytes(out, alphabet);
+    blob::encode(table, 1, out);
+    let chunks: Vec<Vec<u8>> = chunks.collect();
+    chunks.iter().for_each(|chunk| put_varint(out, chunk.len() as u64));
+    chunks.iter().for_each(|chunk| out.extend_from_slice(chunk));
 }
 
 /// Quality scores read back, those of the wanted rows at least.
@@ -98,22 +112,36 @@ impl QualityScores {
                 let right = scores.len() == count;
                 if right { Ok(Self { scores }) } else { Err(cursor.corrupt("its count of scores differs")) }
             }
-            RANS => Self::decode_rans(cursor, count, wanted),
+            mode @ (RANS | GROUPS) => {
+                let (alphabet, table) = (cursor.bytes()?, blob::decode(cursor, 1 << 16)?);
+                let mut table = Cursor::new("page", &table);
+                let mut scores = if mode == GROUPS {
+                    let decoder = groups::Decoder::new(&mut table, alphabet)?;
+                    let decode = |bytes: &mut Cursor<'_>, chunk: &mut [u8]| {
+                        decoder.decode(bytes, chunk.as_chunks_mut().0)
+                    };
+                    Self::decode_chunks(cursor, count.next_multiple_of(groups::SCORES), wanted, decode)?
+                } else {
+                    let shape = Shape::new(alphabet.len())
+                        .ok_or_else(|| cursor.corrupt("its scores are too many"))?;
+                    let decoder = Decoder::new(&Frequencies::read(&mut table, shape)?);
+                    Self::decode_chunks(cursor, count, wanted, |bytes, chunk| {
+                        decoder.decode(bytes, chunk).map(|()| to_scores(chunk, alphabet))
+                    })?
+                };
+                scores.truncate(count);
+                table.finish().map(|()| Self { scores })
+            }
             _ => Err(cursor.corrupt("its mode of quality scores is unknown")),
         }
     }
 
-    fn decode_rans(
+    fn decode_chunks(
         cursor: &mut Cursor<'_>,
         count: usize,
         wanted: impl Iterator<Item = Range<usize>>,
-    ) -> Result<Self, LayoutError> {
-        let alphabet = cursor.bytes()?;
-        let shape = Shape::new(alphabet.len()).ok_or_else(|| cursor.corrupt("its scores are too many"))?;
-        let table = blob::decode(cursor, 1 << 16)?;
-        let mut table = Cursor::new("page", &table);
-        let decoder = Decoder::new(&Frequencies::read(&mut table, shape)?);
-        table.finish()?;
+        decode: impl Fn(&mut Cursor<'_>, &mut [u8]) -> Result<(), LayoutError>,
+    ) -> Result<Vec<u8>, LayoutError> {
         let chunk_count = count.div_ceil(CHUNK);
         // A chunk takes a byte for its length at least: the count is bounded by the bytes.
         let mut lengths = Vec::new();
@@ -129,12 +157,11 @@ impl QualityScores {
         for ((chunk, length), needed) in scores.chunks_mut(CHUNK).zip(lengths).zip(needed) {
             let mut bytes = Cursor::new("page", cursor.take(length)?);
             if needed {
-                decoder.decode(&mut bytes, chunk)?;
+                decode(&mut bytes, chunk)?;
                 bytes.finish()?;
-                to_scores(chunk, alphabet);
             }
         }
-        Ok(Self { scores })
+        Ok(scores)
     }
 
     /// Returns every score.
@@ -178,8 +205,13 @@ mod tests {
     use proptest::prelude::*;
 
     fn check(scores: &[u8], wanted: Range<usize>) -> Vec<u8> {
+        check_with(scores, false, wanted.clone());
+        check_with(scores, true, wanted)
+    }
+
+    fn check_with(scores: &[u8], has_groups: bool, wanted: Range<usize>) -> Vec<u8> {
         let mut bytes = Vec::new();
-        encode(scores, &mut bytes);
+        encode(scores, has_groups, &mut bytes);
         let mut cursor = Cursor::new("test", &bytes);
         let read = QualityScores::decode(&mut cursor, scores.len(), std::iter::once(wanted.clone())).unwrap();
         cursor.finish().unwrap();
@@ -203,8 +235,46 @@ mod tests {
         }
     }
 
+    /// Returns scores of which one in `rarity` differs from the one before.
+    fn binned(count: usize, alphabet: u32, rarity: u32, mut state: u32) -> Vec<u8> {
+        let mut score = 0;
+        let next = |_| {
+            state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
+            if (state >> 8).is_multiple_of(rarity) {
+                score = (state >> 24) % alphabet * 5;
+            }
+            score as u8
+        };
+        (0..count).map(next).collect()
+    }
+
+    #[test]
+    fn binned_scores_are_grouped_at_about_the_same_size() {
+        let scores = binned(600_000, 5, 6, 1);
+        let [single, grouped] =
+            [false, true].map(|has_groups| check_with(&scores, has_groups, 0..scores.len()));
+        assert_eq!((single[0], grouped[0]), (RANS, GROUPS));
+        assert!(grouped.len() * 100 < single.len() * 103, "{} and {}", grouped.len(), single.len());
+        for varied in [binned(GROUPS_FROM, 8, 1, 1), binned(GROUPS_FROM, 9, 6, 1)] {
+            assert_eq!(check(&varied, 0..GROUPS_FROM)[0], RANS);
+        }
+    }
+
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
+
+        #[test]
+        fn groups_come_back_and_damage_is_safe(
+            (more, alphabet, rarity, seed) in (0..70_usize, 2..=8_u32, 12..400_u32, any::<u32>()),
+            flips in prop::collection::vec((prop_oneof![0..300_usize, 0..100_000_usize], any::<u8>()), 1..4),
+        ) {
+            let scores = binned(GROUPS_FROM + more, alphabet, rarity, seed);
+            let mut bytes = check_with(&scores, true, 0..scores.len());
+            prop_assert_eq!(bytes[0], GROUPS);
+            let length = bytes.len();
+            flips.iter().for_each(|(place, byte)| bytes[place % length] = *byte);
+            let _ = QualityScores::decode(&mut Cursor::new("test", &bytes), scores.len(), std::iter::once(0..scores.len()));
+        }
 
         #[test]
         fn scores_come_back_and_damage_is_safe(

@@ -5,6 +5,9 @@
 //! Asymmetric numeral systems: Duda, arXiv:1311.2540; several states over one stream: Giesen, arXiv:1402.3392.
 
 mod few;
+pub(crate) mod groups;
+
+use std::hint::select_unpredictable;
 
 use self::few::FewSymbols;
 use crate::{
@@ -159,15 +162,10 @@ impl Encoder {
         Self { shape, steps, words: Vec::new(), places: Vec::new() }
     }
 
-    /// Appends a chunk: its states, then its words.
-    #[expect(
-        clippy::indexing_slicing,
-        reason = "a lane is below LANES, and steps cover every context and symbol"
-    )]
+    /// Appends a chunk.
     pub(crate) fn encode(&mut self, symbols: &[u8], out: &mut Vec<u8>) {
-        let length = symbols.len().div_ceil(LANES);
         self.places.clear();
-        for lane in symbols.chunks(length.max(1)) {
+        for lane in symbols.chunks(symbols.len().div_ceil(LANES).max(1)) {
             let mut context = 0;
             self.places.extend(lane.iter().map(|&symbol| {
                 let place = context << self.shape.bits | usize::from(symbol);
@@ -175,27 +173,55 @@ impl Encoder {
                 place as u16
             }));
         }
-        self.words.clear();
-        let mut states = [STATE_MIN; LANES];
-        for index in (0..length).rev() {
-            for lane in (0..LANES).rev() {
-                // Only the last lanes may be short.
-                let Some(&place) = self.places.get(lane * length + index) else {
-                    continue;
-                };
-                let step = self.steps[usize::from(place)];
-                let mut state = states[lane];
-                if state >= step.limit {
-                    self.words.push(state as u16);
-                    state >>= 16;
-                }
-                let quotient = ((u64::from(state) * u64::from(step.reciprocal)) >> 32) as u32 >> step.shift;
-                states[lane] = state + step.bias + quotient * step.complement;
-            }
+        put_chunk(&self.steps, &self.places, &mut self.words, out);
+    }
+}
+
+/// Appends the states and then the words of a chunk, given the place of each symbol's step; `words` is a buffer.
+#[expect(
+    clippy::indexing_slicing,
+    reason = "a lane is below LANES, steps cover every place, and a symbol gives at most one word"
+)]
+fn put_chunk(steps: &[Step], places: &[u16], words: &mut Vec<u16>, out: &mut Vec<u8>) {
+    let (length, mut states, mut count) = (places.len().div_ceil(LANES), [STATE_MIN; LANES], 0);
+    words.resize(places.len(), 0);
+    let words = words.as_mut_slice();
+    for index in (0..length).rev() {
+        for lane in (0..LANES).rev() {
+            // Only the last lanes may be short.
+            let Some(&place) = places.get(lane * length + index) else {
+                continue;
+            };
+            let (step, state) = (steps[usize::from(place)], states[lane]);
+            let is_full = state >= step.limit;
+            words[count] = state as u16;
+            count += usize::from(is_full);
+            let state = select_unpredictable(is_full, state >> 16, state);
+            let quotient = ((u64::from(state) * u64::from(step.reciprocal)) >> 32) as u32 >> step.shift;
+            states[lane] = state + step.bias + quotient * step.complement;
         }
-        states.iter().for_each(|state| out.extend_from_slice(&state.to_le_bytes()));
-        put_varint(out, self.words.len() as u64);
-        out.extend(self.words.iter().rev().flat_map(|word| word.to_le_bytes()));
+    }
+    states.iter().for_each(|state| out.extend_from_slice(&state.to_le_bytes()));
+    put_varint(out, count as u64);
+    out.extend(words[..count].iter().rev().flat_map(|word| word.to_le_bytes()));
+}
+
+/// Reads the states and the words of a chunk. `run` decodes them, and returns the number of words that it has used.
+fn read_chunk(
+    cursor: &mut Cursor<'_>,
+    run: impl FnOnce(&[u16], [u32; LANES]) -> Option<usize>,
+) -> Result<(), LayoutError> {
+    let mut states = [0; LANES];
+    for state in &mut states {
+        *state = cursor.u32()?;
+    }
+    let count = cursor.count(2)?;
+    let words: Vec<u16> =
+        cursor.take(count * 2)?.as_chunks().0.iter().map(|&pair| u16::from_le_bytes(pair)).collect();
+    if run(&words, states) == Some(words.len()) {
+        Ok(())
+    } else {
+        Err(cursor.corrupt("its entropy code is damaged"))
     }
 }
 
@@ -251,19 +277,10 @@ impl Decoder {
 
     /// Fills `symbols` from a chunk.
     pub(crate) fn decode(&self, cursor: &mut Cursor<'_>, symbols: &mut [u8]) -> Result<(), LayoutError> {
-        let mut states = [0; LANES];
-        for state in &mut states {
-            *state = cursor.u32()?;
-        }
-        let count = cursor.count(2)?;
-        let bytes = cursor.take(count * 2)?;
-        let (pairs, _) = bytes.as_chunks::<2>();
-        let words: Vec<u16> = pairs.iter().map(|&pair| u16::from_le_bytes(pair)).collect();
-        let used = match &self.few {
-            Some(few) => few.run(&words, states, symbols),
-            None => self.run(&words, states, symbols),
-        };
-        if used == Some(words.len()) { Ok(()) } else { Err(cursor.corrupt("its entropy code is damaged")) }
+        read_chunk(cursor, |words, states| match &self.few {
+            Some(few) => few.run(words, states, symbols),
+            None => self.run(words, states, symbols),
+        })
     }
 
     #[expect(clippy::indexing_slicing, reason = "the table covers every context and part")]
@@ -294,7 +311,7 @@ impl Decoder {
             u32::from(width).wrapping_mul(state >> PRECISION).wrapping_add(part).wrapping_sub(start.into());
         let refill = state < STATE_MIN;
         let word = words.get(run.next).copied().unwrap_or(0);
-        run.states[lane] = if refill { state << 16 | u32::from(word) } else { state };
+        run.states[lane] = select_unpredictable(refill, state << 16 | u32::from(word), state);
         run.next += usize::from(refill);
         run.contexts[lane] = self.shape.next(context, symbol);
         symbol as u8
@@ -310,13 +327,13 @@ const STRIP: usize = 64;
     clippy::indexing_slicing,
     reason = "a strip is not longer than STRIP, and no lane shorter than `shared`"
 )]
-fn in_lockstep(symbols: &mut [u8], mut step: impl FnMut(usize) -> u8) {
+fn in_lockstep<T: Copy + Default>(symbols: &mut [T], mut step: impl FnMut(usize) -> T) {
     let length = symbols.len().div_ceil(LANES);
     let mut lanes = symbols.chunks_mut(length.max(1));
-    let mut lanes: [&mut [u8]; LANES] = std::array::from_fn(|_| lanes.next().unwrap_or_default());
+    let mut lanes: [&mut [T]; LANES] = std::array::from_fn(|_| lanes.next().unwrap_or_default());
     // The last lanes may be short, even empty.
     let shared = lanes.iter().map(|lane| lane.len()).min().unwrap_or(0);
-    let mut strip = [[0_u8; STRIP]; LANES];
+    let mut strip = [[T::default(); STRIP]; LANES];
     for start in (0..shared).step_by(STRIP) {
         let count = STRIP.min(shared - start);
         for index in 0..count {

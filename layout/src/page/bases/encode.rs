@@ -63,7 +63,7 @@ impl BaseRows {
         self.codes.extend(bases.iter().flat_map(|&byte| PAIRS[usize::from(byte)]));
         self.codes.resize(from + count, OTHER);
         let (_, row) = self.codes.split_at(from);
-        if row.contains(&OTHER) {
+        if row.iter().fold(0, |all, code| all | code) & OTHER != 0 {
             self.push_runs(bases, from, count);
         }
     }

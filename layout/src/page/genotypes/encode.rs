@@ -6,8 +6,7 @@ use super::{LISTED, PLANES, SET_BITS, WORDS};
 use crate::{
     cursor::put_varint,
     page::{
-        blob,
-        integers::{self, Order},
+        blob, integers,
         texts::{self, Scratch, Strings},
     },
 };
@@ -16,8 +15,6 @@ use crate::{
 const COMPARED_MAX: usize = 96;
 /// A plane is stored as differences while at most one sample in this many differs: they are slower to read than words.
 const DIFFERING_ONE_IN: usize = 8;
-/// Fewer counts stay uncompressed: setting up their decoder would take longer than a query of them.
-const COMPRESSED_COUNTS_MIN: usize = 256;
 const ZSTD_LEVEL: i32 = 1;
 
 /// Appends the palettes and counts of packed `rows`.
@@ -30,10 +27,7 @@ pub(crate) fn encode_counts(rows: &Strings, samples: usize, scratch: &mut Scratc
     }
     put_varint(out, samples as u64);
     texts::encode(&palettes, ZSTD_LEVEL, scratch, out);
-    if counts.len() < COMPRESSED_COUNTS_MIN {
-        return integers::encode_fast(&counts, out);
-    }
-    integers::encode(&counts, Order::None, out);
+    integers::encode_for_scans(&counts, out);
 }
 
 /// Appends the codes of packed `rows`; `is_small` spends time to save bytes. Returns whether any code is not 0.
