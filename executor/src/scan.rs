@@ -13,12 +13,14 @@ mod genotypes;
 mod merge;
 mod narrowing;
 mod packed;
+mod plan;
 mod read;
 mod read_columns;
 mod read_metrics;
 mod samples;
 mod sorted;
 mod stream;
+mod top;
 mod zones;
 
 use std::sync::Arc;
@@ -54,15 +56,13 @@ use crate::{
 pub(crate) use dynamic_regions::DynamicRegions;
 pub(crate) use genotypes::Wanted;
 pub(crate) use narrowing::{narrowed_below, scan_below};
-use read::{ReadPlan, Stage};
 pub(crate) use read_columns::ReadColumns;
 pub(crate) use samples::{Counting, reading_less};
+pub(crate) use top::TopRowsRule;
 pub(crate) use zones::{retain_zones, zone_predicate};
 
 /// Below this many blocks a scan is not worth dividing.
 const PARTITION_BLOCKS_MIN: usize = 8;
-/// A region query whose values take no more than this gets them all at once.
-const FETCH_AT_ONCE_BYTES_MAX: u64 = 16 << 20;
 /// The number of blocks from which the bytes of all are estimated.
 const SAMPLED_BLOCKS: usize = 4;
 
@@ -79,6 +79,8 @@ pub struct TableScanExec {
     /// The columns of the output, as expressions over the table's schema.
     output: Vec<ProjectionExpr>,
     limit: Option<usize>,
+    /// The first rows of a sort with a limit above.
+    top: Option<Arc<top::Top>>,
     /// Whether the rows leave as one stream in their order, not as several in parallel: by contig and start, or
     /// as they came if they have no places.
     ordered: bool,
@@ -115,6 +117,7 @@ impl TableScanExec {
             filters,
             safe_filters,
             limit,
+            top: None,
             ordered: false,
             target_partitions: config.target_partitions(),
             partitions_min: if config.get_extension::<Dividing>().is_some() { 2 } else { 1 },
@@ -306,43 +309,6 @@ impl TableScanExec {
     pub(crate) fn has_places(&self) -> bool {
         self.dataset.has_places()
     }
-
-    fn stage(&self, exprs: &[Arc<dyn PhysicalExpr>]) -> Result<Stage> {
-        let columns = ReadColumns::of(exprs, &self.dataset.columns)?;
-        let exprs = exprs.iter().map(|expr| columns.rewrite(expr)).collect::<Result<_>>()?;
-        Ok(Stage { columns, exprs })
-    }
-
-    /// Returns the plan for reading each block.
-    fn read_plan(&self) -> Result<ReadPlan> {
-        let mut cheap = Vec::new();
-        let mut dear = Vec::new();
-        let (safe, guarded) = self.filters.split_at(self.safe_filters);
-        for filter in safe {
-            let ReadColumns { columns, counts, .. } = ReadColumns::of([filter], &self.dataset.columns)?;
-            let is_cheap =
-                |column: &usize| self.dataset.columns.origin(*column).is_some_and(Origin::is_cheap);
-            let is_cheap = counts.is_empty() && columns.iter().all(is_cheap);
-            if is_cheap { &mut cheap } else { &mut dear }.push(Arc::clone(filter));
-        }
-        let stages = [cheap, dear].into_iter().filter(|filters| !filters.is_empty());
-        let stages = stages.chain(guarded.iter().map(|filter| vec![Arc::clone(filter)]));
-        let output: Vec<_> = self.output.iter().map(|output| Arc::clone(&output.expr)).collect();
-        let block_bytes = self.block_bytes()?;
-        let selective = self.selection.pruning.regions.is_some() || self.filters.is_empty();
-        Ok(ReadPlan {
-            dataset: Arc::clone(&self.dataset),
-            stages: stages.map(|filters| self.stage(&filters)).collect::<Result<_>>()?,
-            output: self.stage(&output)?,
-            schema: self.schema(),
-            fetch_at_once: selective && self.bytes()? <= FETCH_AT_ONCE_BYTES_MAX,
-            block_bytes,
-            samples: self.read_columns()?.samples,
-            limit: self.limit,
-            shared: Default::default(),
-            keys: self.merges().then_some(Field::Start),
-        })
-    }
 }
 
 fn properties(equivalences: EquivalenceProperties, partitions: usize) -> PlanProperties {
@@ -411,10 +377,11 @@ impl ExecutionPlan for TableScanExec {
         let partitions = self.properties.partitioning.partition_count();
         let whole = args.partition().is_none() || partitions == 1;
         // Every block was kept, and nothing in it is left out: the catalog knows the count.
-        statistics.num_rows = match self.filters.is_empty() && !self.is_dynamic() && whole {
-            true if self.selection.pruning == Pruning::default() => Precision::Exact(rows),
-            _ => Precision::Inexact(if whole { rows } else { rows / partitions }),
-        };
+        statistics.num_rows =
+            match self.filters.is_empty() && !self.is_dynamic() && self.top.is_none() && whole {
+                true if self.selection.pruning == Pruning::default() => Precision::Exact(rows),
+                _ => Precision::Inexact(if whole { rows } else { rows / partitions }),
+            };
         Ok(Arc::new(statistics))
     }
 

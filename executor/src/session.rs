@@ -39,6 +39,7 @@ use crate::{
     large_limit::LargeLimitRule,
     memory::{NodeMemory, QueryMemory},
     projection_pushdown::GuardedProjectionPushdown,
+    scan::TopRowsRule,
     spill::SpillFolder,
     table::StoredTable,
     yielding::YieldingRule,
@@ -277,6 +278,7 @@ fn rules() -> Vec<Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule 
     rules.iter_mut().filter(|rule| rule.name() == guarded.name()).for_each(|rule| *rule = guarded.clone());
     rules.push(Arc::new(GenomeOrderRule));
     rules.push(Arc::new(LargeLimitRule));
+    rules.push(Arc::new(TopRowsRule));
     rules.push(Arc::new(YieldingRule));
     rules
 }

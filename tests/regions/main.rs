@@ -8,6 +8,7 @@
 
 mod bases;
 mod overlaps;
+mod top;
 
 use std::{
     path::{Path, PathBuf},
@@ -80,11 +81,15 @@ async fn loaded(file: &Path, folder: &Path) -> (String, Node) {
     let bam = bam.to_str().unwrap().to_owned();
     samtools(&["index", &bam]);
     let node = Node::open(&folder.join("data"), &Config::default()).unwrap();
+    load(&node, file, "reads").await;
+    (bam, node)
+}
+
+async fn load(node: &Node, file: &Path, table: &str) {
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     let request =
-        LoadRequest { path: Some(file.to_owned()), table: "reads".to_owned(), ..LoadRequest::default() };
+        LoadRequest { path: Some(file.to_owned()), table: table.to_owned(), ..LoadRequest::default() };
     node.load(&request, &observer, &CancelToken::new()).await.unwrap();
-    (bam, node)
 }
 
 async fn rows(node: &Node, text: &str) -> Vec<String> {

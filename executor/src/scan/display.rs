@@ -50,6 +50,9 @@ impl DisplayAs for TableScanExec {
         if let Some(limit) = self.limit {
             write!(f, ", limit={limit}")?;
         }
+        if let Some(top) = &self.top {
+            write!(f, ", top={}", top.count)?;
+        }
         if !self.join_names.is_empty() {
             write!(f, ", sources_from_join=true")?;
         }

@@ -2,6 +2,8 @@
 //!
 //! All functions here block; they run off the reactor.
 
+mod narrow;
+
 use std::{
     collections::{BTreeSet, HashMap},
     sync::Arc,
@@ -9,20 +11,16 @@ use std::{
 
 use arrow::{
     array::{
-        Array, ArrayRef, AsArray, BooleanArray, Int32Array, Int64Array, RecordBatch, RecordBatchOptions,
-        StringArray, StructArray,
+        ArrayRef, AsArray, Int32Array, Int64Array, RecordBatch, RecordBatchOptions, StringArray, StructArray,
     },
-    buffer::BooleanBuffer,
-    compute::{and, filter, prep_null_mask_filter},
     datatypes::{DataType, Int64Type, SchemaRef},
 };
 use bytes::Bytes;
 use datafusion::{
     common::{DataFusionError, Result, internal_err},
-    logical_expr::ColumnarValue,
     physical_expr::PhysicalExpr,
 };
-use genomdb_genome::{ContigId, Interval, RegionSet};
+use genomdb_genome::{ContigId, RegionSet};
 use genomdb_layout::{
     LayoutError,
     block::{
@@ -40,6 +38,7 @@ use super::{
     read_columns::ReadColumns,
     read_metrics::ReadMetrics,
     samples::{BlockCalls, counts_of_samples},
+    top::Top,
 };
 use crate::{
     columns::{Origin, StructField},
@@ -53,6 +52,10 @@ pub(super) struct ReadPlan {
     pub(super) dataset: Arc<Dataset>,
     /// Filters in the order in which they are tried: those of cheap columns first.
     pub(super) stages: Vec<Stage>,
+    /// The regions that every row overlaps, if the filters read starts and ends.
+    pub(super) regions: Option<RegionSet>,
+    /// The first rows of the sort above, and its keys.
+    pub(super) top: Option<(Arc<Top>, Stage)>,
     pub(super) output: Stage,
     pub(super) schema: SchemaRef,
     /// Whether the pages of the output are fetched together with those of the filters.
@@ -171,7 +174,8 @@ impl ReadPlan {
         metrics.rows.add(rows);
         metrics.usage.read_blocks(blocks.len() as u64, rows as u64);
         let mut first = BTreeSet::new();
-        self.stages.iter().for_each(|stage| first.extend(&stage.columns.fields));
+        let tests = self.stages.iter().chain(self.top.as_ref().map(|(_, keys)| keys));
+        tests.for_each(|stage| first.extend(&stage.columns.fields));
         if regions.is_some() {
             first.extend([Field::Start, Field::End]);
         }
@@ -181,16 +185,26 @@ impl ReadPlan {
             first.extend(&last);
         }
         self.fetch(&mut blocks, &first, get, metrics)?;
-        for block in &mut blocks {
-            self.filter(block, regions)?;
-            self.cut(block)?;
-        }
-        blocks.retain(|block| !block.rows.is_empty());
-        if !self.fetch_at_once {
-            self.fetch(&mut blocks, &last, get, metrics)?;
-        }
+        let (mut finished, mut waiting) = (Vec::new(), Vec::new());
         // Each block is freed when it is done, so that the next one reuses memory that is in the cache.
-        blocks.into_iter().map(|mut block| self.finish(&mut block)).collect()
+        for mut block in blocks {
+            self.filter(&mut block, regions)?;
+            self.cut(&mut block)?;
+            self.keep_top(&mut block)?;
+            match (block.rows.is_empty(), last.is_subset(&first)) {
+                (true, _) => {}
+                (false, true) => finished.push(self.finish(&mut block)?),
+                (false, false) => waiting.push(block),
+            }
+        }
+        // Later blocks may have better rows.
+        waiting.iter_mut().try_for_each(|block| self.keep_top(block))?;
+        waiting.retain(|block| !block.rows.is_empty());
+        self.fetch(&mut waiting, &last, get, metrics)?;
+        for mut block in waiting {
+            finished.push(self.finish(&mut block)?);
+        }
+        Ok(finished)
     }
 
     fn begin<'a>(&self, get: &'a BlockGet) -> Result<Block<'a>> {
@@ -240,86 +254,6 @@ impl ReadPlan {
             if let Some(block) = blocks.get_mut(number) {
                 block.reader.insert(piece, value);
             }
-        }
-        Ok(())
-    }
-
-    /// Narrows the rows of a block to those on which every filter is true.
-    fn filter(&self, block: &mut Block<'_>, regions: Option<&RegionSet>) -> Result<()> {
-        if let Some(regions) = regions.filter(|regions| !block.get.is_inside(regions)) {
-            let mask = self.in_regions(block, regions)?;
-            self.narrow(block, &mask)?;
-        }
-        for stage in &self.stages {
-            if block.rows.is_empty() {
-                return Ok(());
-            }
-            let batch = self.batch(block, &stage.columns)?;
-            let mut kept: Option<BooleanArray> = None;
-            for expr in &stage.exprs {
-                let mask = match expr.evaluate(&batch)? {
-                    ColumnarValue::Array(array) => array.as_boolean().clone(),
-                    scalar => scalar.into_array(batch.num_rows())?.as_boolean().clone(),
-                };
-                let mask = if mask.null_count() > 0 { prep_null_mask_filter(&mask) } else { mask };
-                kept = Some(match kept {
-                    Some(kept) => and(&kept, &mask)?,
-                    None => mask,
-                });
-            }
-            if let Some(mask) = kept {
-                self.narrow(block, &mask)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Leaves out the rows of a block beyond the limit: rows of a block come in their order.
-    fn cut(&self, block: &mut Block<'_>) -> Result<()> {
-        let Some(limit) = self.limit.filter(|limit| *limit < block.rows.len()) else { return Ok(()) };
-        let mask = BooleanBuffer::collect_bool(block.rows.len(), |row| row < limit);
-        self.narrow(block, &BooleanArray::new(mask, None))
-    }
-
-    fn in_regions(&self, block: &mut Block<'_>, regions: &RegionSet) -> Result<BooleanArray> {
-        let positions = |of: fn(&BlockReader, &RowRanges) -> Result<Int64Array, LayoutError>| {
-            self.of_records(block, |rows| Ok(Arc::new(of(&block.reader, rows)?)))
-        };
-        let (starts, ends) = (positions(BlockReader::start)?, positions(BlockReader::end)?);
-        let (starts, ends) = (starts.as_primitive::<Int64Type>(), ends.as_primitive::<Int64Type>());
-        let contig = block.get.contig;
-        let row = |(start, end): (Option<i64>, Option<i64>)| {
-            let (Some(contig), Some(start), Some(end)) = (contig, start, end) else { return Some(false) };
-            // A row without bases counts as the base after it, as in the index: none is before the first.
-            let end = end.max(start.saturating_add(1));
-            let interval = Interval::new(u64::try_from(start).ok()?, u64::try_from(end).ok()?).ok()?;
-            Some(regions.overlaps(contig, interval))
-        };
-        Ok(starts.iter().zip(ends.iter()).map(|pair| Some(row(pair).unwrap_or(true))).collect())
-    }
-
-    fn narrow(&self, block: &mut Block<'_>, mask: &BooleanArray) -> Result<()> {
-        if mask.true_count() == mask.len() {
-            return Ok(());
-        }
-        let total = block.rows.total();
-        block.rows = if block.rows.is_all() {
-            RowRanges::from_ranges(total, mask.values().set_slices().map(|(from, to)| from..to))
-        } else {
-            let kept =
-                block.rows.iter().zip(mask.values()).filter(|(_, kept)| *kept).map(|(row, _)| row..row + 1);
-            RowRanges::from_ranges(total, kept)
-        };
-        let last = &self.output.columns;
-        let wanted = |part: &Part| match part {
-            Part::Column(index) => last.columns.contains(index) || self.stages.len() > 1,
-            Part::Field(column, place) => {
-                last.struct_fields.contains(&(*column, *place)) || self.stages.len() > 1
-            }
-        };
-        block.columns.retain(|part, _| wanted(part));
-        for array in block.columns.values_mut() {
-            *array = filter(array, mask)?;
         }
         Ok(())
     }

@@ -1,0 +1,60 @@
+//! Divides the expressions of a scan into the steps in which each block is read.
+
+use std::sync::Arc;
+
+use datafusion::{common::Result, physical_expr::PhysicalExpr, physical_plan::ExecutionPlan as _};
+use genomdb_layout::block::Field;
+
+use super::{
+    ReadColumns, TableScanExec,
+    read::{ReadPlan, Stage},
+};
+use crate::columns::Origin;
+
+/// A region query whose values take no more than this gets them all at once.
+const FETCH_AT_ONCE_BYTES_MAX: u64 = 16 << 20;
+
+impl TableScanExec {
+    fn stage(&self, exprs: &[Arc<dyn PhysicalExpr>]) -> Result<Stage> {
+        let columns = ReadColumns::of(exprs, &self.dataset.columns)?;
+        let exprs = exprs.iter().map(|expr| columns.rewrite(expr)).collect::<Result<_>>()?;
+        Ok(Stage { columns, exprs })
+    }
+
+    /// Returns the plan for reading each block.
+    pub(super) fn read_plan(&self) -> Result<ReadPlan> {
+        let mut cheap = Vec::new();
+        let mut dear = Vec::new();
+        let (safe, guarded) = self.filters.split_at(self.safe_filters);
+        for filter in safe {
+            let ReadColumns { columns, counts, .. } = ReadColumns::of([filter], &self.dataset.columns)?;
+            let is_cheap =
+                |column: &usize| self.dataset.columns.origin(*column).is_some_and(Origin::is_cheap);
+            let is_cheap = counts.is_empty() && columns.iter().all(is_cheap);
+            if is_cheap { &mut cheap } else { &mut dear }.push(Arc::clone(filter));
+        }
+        let stages = [cheap, dear].into_iter().filter(|filters| !filters.is_empty());
+        let stages = stages.chain(guarded.iter().map(|filter| vec![Arc::clone(filter)]));
+        let output: Vec<_> = self.output.iter().map(|output| Arc::clone(&output.expr)).collect();
+        let block_bytes = self.block_bytes()?;
+        let selective = self.selection.pruning.regions.is_some() || self.filters.is_empty();
+        let stages = stages.map(|filters| self.stage(&filters)).collect::<Result<Vec<_>>>()?;
+        let is_tested = |field| stages.iter().any(|stage| stage.columns.fields.contains(field));
+        let has_intervals = [Field::Start, Field::End].iter().all(is_tested);
+        let top = self.top.as_ref().map(|top| self.stage(&top.keys).map(|keys| (Arc::clone(top), keys)));
+        Ok(ReadPlan {
+            dataset: Arc::clone(&self.dataset),
+            regions: self.selection.pruning.regions.clone().filter(|_| has_intervals),
+            stages,
+            top: top.transpose()?,
+            output: self.stage(&output)?,
+            schema: self.schema(),
+            fetch_at_once: selective && self.top.is_none() && self.bytes()? <= FETCH_AT_ONCE_BYTES_MAX,
+            block_bytes,
+            samples: self.read_columns()?.samples,
+            limit: self.limit,
+            shared: Default::default(),
+            keys: self.merges().then_some(Field::Start),
+        })
+    }
+}

@@ -1,0 +1,153 @@
+//! `ORDER BY … LIMIT n` right above a scan: only rows that may be among the first get their other columns decoded.
+//!
+//! The sort still runs. The scan leaves out a row only if it knows `n` rows that come strictly before it, or `n` earlier
+//! rows of its block that do not come after it.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use arrow::{
+    array::{Array as _, ArrayRef, BooleanArray, BooleanBufferBuilder, Scalar, UInt32Array},
+    compute::{SortOptions, kernels::cmp, take_arrays},
+    row::{RowConverter, SortField},
+};
+use datafusion::{
+    common::{
+        Result,
+        config::ConfigOptions,
+        tree_node::{Transformed, TransformedResult as _, TreeNode as _},
+    },
+    physical_expr::{PhysicalExpr, expressions::Column},
+    physical_optimizer::PhysicalOptimizerRule,
+    physical_plan::{ExecutionPlan, sorts::sort::SortExec},
+};
+use genomdb_layout::block::RowRanges;
+use parking_lot::Mutex;
+
+use super::{ReadColumns, TableScanExec};
+use crate::{genome_order::with_input, session::pushdown};
+
+/// With more rows, most blocks have one of them.
+const ROWS_MAX: usize = 4096;
+
+/// The source, the number and the part of a block.
+type BlockId = (usize, u32, Option<u16>);
+
+/// The first rows of a sort so far, among those of all partitions.
+#[derive(Debug)]
+pub(super) struct Top {
+    /// The keys, as expressions over the table's schema.
+    pub(super) keys: Vec<Arc<dyn PhysicalExpr>>,
+    pub(super) count: usize,
+    first_order: SortOptions,
+    converter: RowConverter,
+    /// The keys, the block and the row of each. A row that is offered twice is here once.
+    best: Mutex<BTreeSet<(Vec<u8>, BlockId, usize)>>,
+}
+
+impl Top {
+    /// Takes the keys of some `rows` of a block; returns which of these may be among the first.
+    pub(super) fn offer(&self, keys: &[ArrayRef], block: BlockId, rows: &RowRanges) -> Result<BooleanArray> {
+        let candidates = self.candidates(keys, rows.len())?;
+        let mut mask = BooleanBufferBuilder::new(rows.len());
+        mask.append_n(rows.len(), false);
+        if !candidates.is_empty() {
+            let converted = self.converter.convert_columns(&take_arrays(keys, &candidates, None)?)?;
+            let mut own: Vec<_> = converted.iter().map(|row| row.data()).zip(candidates.values()).collect();
+            if own.len() > self.count {
+                own.select_nth_unstable(self.count);
+                own.truncate(self.count);
+            }
+            let (numbers, mut best) = (Vec::from_iter(rows.iter()), self.best.lock());
+            for (key, index) in &own {
+                best.extend(numbers.get(**index as usize).map(|row| (key.to_vec(), block, *row)));
+                if best.len() > self.count {
+                    best.pop_last();
+                }
+            }
+            let kept =
+                own.iter().filter(|(key, _)| best.last().is_none_or(|(last, ..)| *key <= last.as_slice()));
+            kept.for_each(|(_, index)| mask.set_bit(**index as usize, true));
+        }
+        Ok(BooleanArray::new(mask.finish(), None))
+    }
+
+    /// Returns the rows that one comparison of their first key cannot rule out.
+    fn candidates(&self, keys: &[ArrayRef], rows: usize) -> Result<UInt32Array> {
+        let last = Some(self.best.lock())
+            .filter(|best| best.len() >= self.count)
+            .and_then(|best| best.last().cloned());
+        if let (Some((last, ..)), Some(first)) =
+            (last, keys.first().filter(|key| key.data_type().is_integer()))
+            && let Some(bound) = self.converter.convert_rows([self.converter.parser().parse(&last)])?.first()
+            && bound.is_valid(0)
+        {
+            let compare = if self.first_order.descending { cmp::gt_eq } else { cmp::lt_eq };
+            let (passed, nulls) = compare(first, &Scalar::new(bound))?.into_parts();
+            let passed = nulls.map_or_else(|| passed.clone(), |nulls| &passed | &!nulls.inner());
+            return Ok(UInt32Array::from_iter_values(passed.set_indices_u32()));
+        }
+        Ok(UInt32Array::from_iter_values(0..rows as u32))
+    }
+}
+
+impl TableScanExec {
+    /// Returns the scan for a sort that keeps few rows, if it has columns that only these need.
+    fn below(&self, sort: &SortExec) -> Result<Option<Self>> {
+        let count = sort.fetch().filter(|count| (1..=ROWS_MAX).contains(count));
+        let Some(count) = count.filter(|_| self.limit.is_none() && !self.is_dynamic()) else {
+            return Ok(None);
+        };
+        let keys = sort.expr().iter().map(|key| self.substituted_key(&key.expr));
+        let Some(keys) = keys.collect::<Result<Option<Vec<_>>>>()? else { return Ok(None) };
+        let fields = sort
+            .expr()
+            .iter()
+            .map(|key| Ok(SortField::new_with_options(key.expr.data_type(&self.schema())?, key.options)));
+        let fields = fields.collect::<Result<Vec<_>>>()?;
+        let tested = ReadColumns::of(self.filters.iter().chain(&keys), &self.dataset.columns)?;
+        if self.read_columns()?.fields.is_subset(&tested.fields) || !RowConverter::supports_fields(&fields) {
+            return Ok(None);
+        }
+        let (first_order, converter) = (sort.expr().first().options, RowConverter::new(fields)?);
+        let top = Top { keys, count, first_order, converter, best: Mutex::default() };
+        Ok(Some(Self { top: Some(Arc::new(top)), ..self.fresh() }))
+    }
+
+    /// Returns the expression over the table of a key that is an output column, or is computed from such.
+    fn substituted_key(&self, key: &Arc<dyn PhysicalExpr>) -> Result<Option<Arc<dyn PhysicalExpr>>> {
+        match key.downcast_ref::<Column>() {
+            Some(column) => Ok(self.output.get(column.index()).map(|output| Arc::clone(&output.expr))),
+            None => self.substituted(key),
+        }
+    }
+}
+
+/// Tells scans about the sorts with a limit right above them.
+#[derive(Debug)]
+pub(crate) struct TopRowsRule;
+
+impl PhysicalOptimizerRule for TopRowsRule {
+    fn optimize(
+        &self,
+        plan: Arc<dyn ExecutionPlan>,
+        config: &ConfigOptions,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        plan.transform_up(|plan| {
+            let sort = plan.downcast_ref::<SortExec>().filter(|_| pushdown(config));
+            let scan = sort.and_then(|sort| Some(sort.input().downcast_ref::<TableScanExec>()?.below(sort)));
+            match scan.transpose()?.flatten() {
+                Some(scan) => with_input(&plan, Arc::new(scan)).map(Transformed::yes),
+                None => Ok(Transformed::no(plan)),
+            }
+        })
+        .data()
+    }
+
+    fn name(&self) -> &str {
+        "TopRows"
+    }
+
+    fn schema_check(&self) -> bool {
+        true
+    }
+}
