@@ -28,10 +28,12 @@ enum Inner {
 }
 
 impl Reader<AlignmentCodec> {
-    /// Leaves out long fields that nobody needs, where that saves time: of a BAM.
+    /// Leaves out long fields that nobody needs, where that saves time: of a BAM or a CRAM.
     pub fn read_only(&mut self, fields: LongFields) {
-        if let Inner::Bam(reader) = &mut self.codec_mut().0 {
-            reader.fields = fields;
+        match &mut self.codec_mut().0 {
+            Inner::Bam(reader) => reader.fields = fields,
+            Inner::Cram(reader) => reader.read_only(fields),
+            Inner::Sam(_) => {}
         }
     }
 }

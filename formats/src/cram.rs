@@ -18,6 +18,7 @@ mod mates;
 mod records;
 mod reference_bases;
 mod slice;
+mod unread;
 mod writer;
 
 pub(crate) use self::writer::FILE_END;
@@ -39,7 +40,7 @@ use self::{
     decode::decode_container,
 };
 use crate::{
-    FormatError, Header, KnownSequences, OpenOptions, Tolerance,
+    FormatError, Header, KnownSequences, LongFields, OpenOptions, Tolerance,
     reference::{References, SearchPath},
     set_aside::Findings,
     slip::Slips,
@@ -92,6 +93,7 @@ struct Shared {
     references: References,
     /// The beginning of names for reads without one: the file's own name, without its folder.
     name_prefix: String,
+    wanted: LongFields,
 }
 
 impl Shared {
@@ -124,6 +126,7 @@ impl Reader {
                 read_groups: Vec::new(),
                 references: References::default(),
                 name_prefix: name_prefix(&file),
+                wanted: LongFields::ALL,
             },
             threads: options.threads.clamp(1, 64),
             offset: DEFINITION_BYTES,
@@ -146,6 +149,11 @@ impl Reader {
         let references = references.map_err(|reason| FormatError::Reference { file, reason })?;
         reader.shared.references = references.with_known(known);
         Ok((header, reader))
+    }
+
+    /// Leaves out the other long fields where that saves time.
+    pub(crate) const fn read_only(&mut self, fields: LongFields) {
+        self.shared.wanted = fields;
     }
 
     /// Reads the records of some containers; returns false at the end.

@@ -52,7 +52,7 @@ impl RecordReader<'_> {
     /// Reads a mapped read: its differences, mapping quality, and quality scores.
     pub(super) fn read_mapped(&mut self, parts: &mut Parts, verbatim: Verbatim) -> Result<(), Broken> {
         let has_reference = self.reference.exist() && parts.contig >= 0;
-        let known = parts.cram_flags & SEQUENCE_IS_UNKNOWN == 0;
+        let known = parts.cram_flags & SEQUENCE_IS_UNKNOWN == 0 && self.header.reads_bases();
         let stated = || self.shared.contig(parts.contig).and_then(|contig| contig.length);
         let contig_length = self.reference.contig_length().or_else(stated);
         let mut walk = Walk {
@@ -67,16 +67,18 @@ impl RecordReader<'_> {
             read_position: 1,
             operation: MATCH,
             operation_length: 0,
-            make_md: has_reference && known && !verbatim.md,
-            make_nm: has_reference && known && !verbatim.nm,
+            make_md: has_reference && known && !verbatim.md && self.header.wanted.tags,
+            make_nm: has_reference && known && !verbatim.nm && self.header.wanted.tags,
             mismatches: 0,
             matches: 0,
             md: Vec::new(),
         };
         // htslib leaves `=` where neither the reference nor a difference tells the base.
         let unknown = if self.reference.exist() { b'N' } else { b'=' };
-        self.decoded.sequences.resize(walk.sequence + parts.length, unknown);
-        self.decoded.qualities.resize(walk.qualities + parts.length, NO_QUALITY);
+        if self.header.reads_bases() {
+            self.decoded.sequences.resize(walk.sequence + parts.length, unknown);
+            self.decoded.qualities.resize(walk.qualities + parts.length, NO_QUALITY);
+        }
         self.walk(&mut walk, parts.cram_flags)?;
         parts.end = walk.reference_position.max(parts.start);
         let mapping_quality = self.number(Number::MappingQuality)?;
@@ -201,14 +203,17 @@ impl RecordReader<'_> {
     /// Reads an array of bases into the read at `position`, and returns how many.
     fn bases_of(&mut self, walk: &Walk, series: Array, position: i64) -> Result<i64, Broken> {
         let mut bases = Vec::new();
-        match self.header.series.array(series) {
-            Some(encoding) => encoding.append(&mut self.streams, &mut bases).map(drop)?,
+        let count = match self.header.series.array(series) {
+            Some(encoding) => encoding.append(&mut self.streams, &mut bases)?,
             // Lossy writers drop the bases of soft clips, which are then one N each.
-            None if matches!(series, Array::SoftClip) => bases.push(b'N'),
+            None if matches!(series, Array::SoftClip) => {
+                bases.push(b'N');
+                1
+            }
             None => return Err(Corrupt::from(format!("the data series of {series:?} is missing")).into()),
-        }
+        };
         self.put_bases(walk, position, &bases)?;
-        Ok(i64::try_from(bases.len()).unwrap_or(i64::MAX))
+        Ok(i64::try_from(count).unwrap_or(i64::MAX))
     }
 
     fn put_bases(&mut self, walk: &Walk, position: i64, bases: &[u8]) -> Result<(), Broken> {

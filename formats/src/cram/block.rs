@@ -8,7 +8,7 @@ pub(super) struct Block<'a> {
     pub(super) kind: u8,
     pub(super) content_id: i32,
     method: u8,
-    length: usize,
+    pub(super) length: usize,
     bytes: &'a [u8],
 }
 

@@ -8,11 +8,12 @@ use super::{
     budget::Budget,
     corrupt::Corrupt,
     cursor::Cursor,
-    encoding::{ArrayEncoding, Encoding, Slots},
+    encoding::{ArrayEncoding, Encoding, Slot, Slots},
 };
+use crate::LongFields;
 
 /// The compression header of a container.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct CompressionHeader {
     pub(super) has_names: bool,
     pub(super) starts_are_deltas: bool,
@@ -23,6 +24,10 @@ pub(super) struct CompressionHeader {
     pub(super) tag_lists: Vec<Vec<TagEncoding>>,
     pub(super) series: Series,
     pub(super) slots: Slots,
+    /// The fields that the series still give after [`CompressionHeader::narrow`].
+    pub(super) wanted: LongFields,
+    /// The external blocks of the other fields, ascending.
+    pub(super) unread: Vec<Slot>,
 }
 
 /// A tag of a list: `NM` and `C`, and the encoding of its values.
@@ -80,10 +85,10 @@ pub(super) enum Array {
 pub(super) const ARRAY_KEYS: [&[u8; 2]; 5] = [b"RN", b"IN", b"SC", b"BB", b"QQ"];
 
 /// The data series that a container has.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Series {
-    numbers: [Option<Encoding>; NUMBER_KEYS.len()],
-    arrays: [Option<ArrayEncoding>; ARRAY_KEYS.len()],
+    pub(super) numbers: [Option<Encoding>; NUMBER_KEYS.len()],
+    pub(super) arrays: [Option<ArrayEncoding>; ARRAY_KEYS.len()],
 }
 
 impl Series {
@@ -91,6 +96,14 @@ impl Series {
     pub(super) fn number(&self, series: Number) -> Result<&Encoding, Corrupt> {
         let encoding = self.numbers.get(series as usize).and_then(Option::as_ref);
         encoding.ok_or_else(|| format!("the data series of {series:?} is missing").into())
+    }
+
+    pub(super) fn number_mut(&mut self, series: Number) -> Option<&mut Encoding> {
+        self.numbers.get_mut(series as usize)?.as_mut()
+    }
+
+    pub(super) fn array_mut(&mut self, series: Array) -> Option<&mut ArrayEncoding> {
+        self.arrays.get_mut(series as usize)?.as_mut()
     }
 
     /// Returns a series of byte arrays.
@@ -156,6 +169,8 @@ impl CompressionHeader {
             tag_lists: Vec::new(),
             series: Series::default(),
             slots: Slots::default(),
+            wanted: LongFields::ALL,
+            unread: Vec::new(),
         };
         let tag_lists = header.parse_preservation(&mut map(cursor)?)?;
         header.parse_series(&mut map(cursor)?)?;

@@ -40,7 +40,18 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads an ITF8 number: the leading ones of the first byte tell how many bytes follow.
+    #[inline]
     pub(super) fn itf8(&mut self) -> Result<i32, Corrupt> {
+        let value;
+        (value, self.0) = match *self.0 {
+            [only @ ..0x80, ref rest @ ..] => (only.into(), rest),
+            [high @ ..0xc0, low, ref rest @ ..] => (i32::from(high & 0x3f) << 8 | i32::from(low), rest),
+            _ => return self.long_itf8(),
+        };
+        Ok(value)
+    }
+
+    fn long_itf8(&mut self) -> Result<i32, Corrupt> {
         let first = self.byte()?;
         let follow = first.leading_ones().min(4);
         let mut value =

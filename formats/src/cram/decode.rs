@@ -17,7 +17,7 @@ use super::{
     slice::Slice,
 };
 use crate::{
-    Fault, Place, long_cigar, rules, sam,
+    Fault, LongFields, Place, long_cigar, rules, sam,
     set_aside::{Findings, readable},
     slip::Slips,
 };
@@ -31,10 +31,11 @@ pub(super) fn decode_container(
     let mut block_budget = Budget::of_blocks(container.bytes.len());
     let mut record_budget = Budget::of_records();
     let mut cursor = Cursor(&container.bytes);
-    let header = CompressionHeader::read(&mut cursor, shared.version, &mut block_budget)?;
+    let mut header = CompressionHeader::read(&mut cursor, shared.version, &mut block_budget)?;
+    header.narrow(shared.wanted);
     let (mut records, mut buffers) = (Records::default(), Buffers::default());
     for _ in 0..container.slices {
-        let slice = Slice::read(&mut cursor, shared, &mut block_budget)?;
+        let slice = Slice::read(&mut cursor, (shared, &header), &mut block_budget)?;
         record_budget.grow(slice.byte_count());
         let before = records.len() as u64 + findings.waiting();
         let mut decoded = decode_records(shared, &header, &slice, &mut record_budget, before)?;
@@ -42,7 +43,7 @@ pub(super) fn decode_container(
         // Scores of long reads fill hundreds of megabytes, which are copied by now.
         drop(slice);
         mates::resolve(&mut decoded.records)?;
-        let source = Source { shared, record_counter, decoded: &decoded };
+        let source = Source { shared, wanted: header.wanted, record_counter, decoded: &decoded };
         for number in 0..decoded.records.len() {
             let index = before + number as u64;
             findings.slips.at(Place::Record(index + 1));
@@ -59,6 +60,7 @@ pub(super) fn decode_container(
 /// The decoded parts of a slice, and the sources of names and tags.
 struct Source<'s> {
     shared: &'s Shared,
+    wanted: LongFields,
     record_counter: i64,
     decoded: &'s Decoded,
 }
@@ -85,8 +87,12 @@ impl Source<'_> {
     ) -> Result<(), Fault> {
         buffers.refused.clear();
         let Some(parts) = self.decoded.records.get(index) else { return Ok(()) };
-        self.write_name(index, parts, &mut buffers.name);
-        self.write_tags(parts, &mut buffers.tags);
+        if self.wanted.name {
+            self.write_name(index, parts, &mut buffers.name);
+        }
+        if self.wanted.tags {
+            self.write_tags(parts, &mut buffers.tags);
+        }
         let mut record = self.record(parts, &buffers.name, &mut buffers.bases, &buffers.tags)?;
         if let Some(long) = long_cigar::find(&record) {
             long.drop_tag(record.tags, &mut buffers.fewer_tags);
@@ -139,9 +145,10 @@ impl Source<'_> {
         tags: &'a [u8],
     ) -> Result<Record<'a>, Fault> {
         let decoded = self.decoded;
-        let letters = decoded.sequences.get(parts.sequence.clone()).unwrap_or_default();
+        let wanted = |bytes: Option<&'a [u8]>| bytes.filter(|_| self.wanted.bases).unwrap_or_default();
+        let letters = wanted(decoded.sequences.get(parts.sequence.clone()));
         pack(letters, bases);
-        let scores = decoded.qualities.get(parts.qualities.clone()).unwrap_or_default();
+        let scores = wanted(decoded.qualities.get(parts.qualities.clone()));
         let base_count = u32::try_from(letters.len());
         Ok(Record {
             flag: parts.flag,

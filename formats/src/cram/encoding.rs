@@ -17,6 +17,8 @@ pub(super) enum Encoding {
     Gamma { offset: i32 },
     /// Sub-exponential.
     Subexponential { offset: i32, order: u32 },
+    /// Values that nobody needs: a number is 0, and an array gives no bytes.
+    Unread,
 }
 
 /// Encodings of byte arrays.
@@ -31,7 +33,7 @@ pub(super) enum ArrayEncoding {
 }
 
 /// The number of an external block among those that a compression header names.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Slot(usize);
 
 /// The content ids of external blocks in the order of their slots.
@@ -42,6 +44,10 @@ impl Slots {
     fn slot(&mut self, content_id: i32) -> Slot {
         let next = self.0.len();
         Slot(*self.0.entry(content_id).or_insert(next))
+    }
+
+    pub(super) fn find(&self, content_id: i32) -> Option<Slot> {
+        self.0.get(&content_id).copied().map(Slot)
     }
 
     /// Lays the blocks of a slice, with their content ids, in the order of the slots.
@@ -94,8 +100,17 @@ impl Encoding {
     }
 
     /// Reads a number.
+    #[inline]
     pub(super) fn number(&self, streams: &mut Streams<'_>) -> Result<i32, Corrupt> {
         match self {
+            Self::External(slot) => streams.external(*slot)?.itf8(),
+            _ => self.coded_number(streams),
+        }
+    }
+
+    fn coded_number(&self, streams: &mut Streams<'_>) -> Result<i32, Corrupt> {
+        match self {
+            Self::Unread => Ok(0),
             Self::External(slot) => streams.external(*slot)?.itf8(),
             Self::Huffman(huffman) => huffman.decode(&mut streams.core),
             Self::Beta { offset, bits } => {
@@ -143,15 +158,13 @@ impl Encoding {
         length: usize,
         out: &mut Vec<u8>,
     ) -> Result<(), Corrupt> {
-        if let Self::External(slot) = self {
+        match self {
+            Self::Unread => {}
             // An empty array needs no block.
-            if length > 0 {
-                out.extend_from_slice(streams.external(*slot)?.take(length)?);
+            Self::External(slot) if length > 0 => {
+                out.extend_from_slice(streams.external(*slot)?.take(length)?)
             }
-            return Ok(());
-        }
-        for _ in 0..length {
-            out.push(self.byte(streams)?);
+            _ => (0..length).try_for_each(|_| self.byte(streams).map(|byte| out.push(byte)))?,
         }
         Ok(())
     }
@@ -192,14 +205,13 @@ impl ArrayEncoding {
                 let length = lengths.number(streams)?;
                 let length =
                     usize::try_from(length).map_err(|_| format!("an array has the length {length}"))?;
-                streams.budget.spend(length)?;
+                streams.budget.spend(if matches!(values, Encoding::Unread) { 0 } else { length })?;
                 values.bytes(streams, length, out)?;
                 Ok(length)
             }
             Self::Stop { stop, slot } => {
                 let cursor = streams.external(*slot)?;
-                let length =
-                    cursor.0.iter().position(|byte| byte == stop).ok_or("an array has no stop byte")?;
+                let length = memchr::memchr(*stop, cursor.0).ok_or("an array has no stop byte")?;
                 out.extend_from_slice(cursor.take(length)?);
                 cursor.byte()?;
                 streams.budget.spend(length)?;
@@ -268,6 +280,11 @@ impl Huffman {
             }
         }
         Ok(Self { symbols: codes.into_iter().map(|(_, symbol)| symbol).collect(), lengths })
+    }
+
+    /// Whether its only code has no bits.
+    pub(super) fn is_constant(&self) -> bool {
+        self.lengths.first().is_some_and(|length| length.bits == 0)
     }
 
     fn decode(&self, bits: &mut Bits<'_>) -> Result<i32, Corrupt> {

@@ -19,12 +19,13 @@ pub(super) const DETACHED_UNMAPPED: i32 = 0x2;
 
 /// Fills in the fields that mates take from each other.
 pub(super) fn resolve(records: &mut [Parts]) -> Result<(), Corrupt> {
+    let mut members = Vec::new();
     for index in 0..records.len() {
         if let Some(parts) = records.get(index)
             && parts.mate.is_some()
             && parts.template_length.is_none()
         {
-            resolve_template(records, index)?;
+            resolve_template(records, index, &mut members)?;
         }
         link(records, index)?;
     }
@@ -34,9 +35,10 @@ pub(super) fn resolve(records: &mut [Parts]) -> Result<(), Corrupt> {
     Ok(())
 }
 
-/// Closes the chain of segments that starts at `first`, and computes their TLEN.
-fn resolve_template(records: &mut [Parts], first: usize) -> Result<(), Corrupt> {
-    let mut members = vec![first];
+/// Closes the chain of segments that starts at `first`, and computes their TLEN; `members` is a buffer.
+fn resolve_template(records: &mut [Parts], first: usize, members: &mut Vec<usize>) -> Result<(), Corrupt> {
+    members.clear();
+    members.push(first);
     let mut index = first;
     while let Some(next) = records.get(index).and_then(|parts| parts.mate) {
         if next <= index || next >= records.len() {
@@ -55,7 +57,7 @@ fn resolve_template(records: &mut [Parts], first: usize) -> Result<(), Corrupt> 
     let right = parts().map(|parts| parts.end).max().unwrap_or(0);
     let leftmost = parts().filter(|parts| parts.start == left).count();
     let length = if one_contig { right - left + 1 } else { 0 };
-    for member in members {
+    for member in members.drain(..) {
         if let Some(parts) = records.get_mut(member) {
             // Where several start leftmost, the first segment is taken for the left one.
             let positive = parts.start == left && (leftmost == 1 || parts.flag & FIRST != 0);

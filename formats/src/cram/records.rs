@@ -102,7 +102,11 @@ pub(super) fn decode_records(
             external: header.slots.arrange(external),
             budget: *budget,
         },
-        reference: slice.reference_bases(shared, header.needs_reference)?,
+        reference: if header.reads_bases() {
+            slice.reference_bases(shared, header.needs_reference)?
+        } else {
+            ReferenceBases::None
+        },
         decoded: Decoded::default(),
         slice_contig: slice.header.contig,
         last_start: slice.header.start,
@@ -270,7 +274,7 @@ impl RecordReader<'_> {
             if parts.start == 0 {
                 return Err("the read is mapped, yet has no position".into());
             }
-            if self.slice_contig == SEVERAL_CONTIGS && parts.contig >= 0 {
+            if self.slice_contig == SEVERAL_CONTIGS && parts.contig >= 0 && self.header.reads_bases() {
                 self.reference.turn_to(self.shared, parts.contig)?;
             }
             self.read_mapped(parts, verbatim)?;

@@ -4,6 +4,7 @@ use super::{
     Shared,
     block::{Block, CORE_DATA, EXTERNAL_DATA, MAPPED_SLICE_HEADER, UNMAPPED_SLICE_HEADER},
     budget::Budget,
+    compression_header::CompressionHeader,
     corrupt::{Broken, Corrupt},
     cursor::Cursor,
     reference_bases::ReferenceBases,
@@ -67,18 +68,25 @@ pub(super) struct Slice {
     pub(super) core: Vec<u8>,
     /// Content id and bytes of each external block.
     pub(super) external: Vec<(i32, Vec<u8>)>,
+    /// The length of the blocks that stay compressed.
+    unread_bytes: usize,
 }
 
 impl Slice {
     pub(super) fn read(
         cursor: &mut Cursor<'_>,
-        shared: &Shared,
+        (shared, series): (&Shared, &CompressionHeader),
         budget: &mut Budget,
     ) -> Result<Self, Corrupt> {
         let header = SliceHeader::read(cursor, shared, budget)?;
-        let (mut core, mut external) = (None, Vec::new());
+        let (mut core, mut external, mut unread_bytes) = (None, Vec::new(), 0);
         for _ in 0..header.blocks {
             let block = Block::read(cursor, shared.version)?;
+            if block.kind == EXTERNAL_DATA && series.is_unread(block.content_id) {
+                budget.spend(block.length)?;
+                unread_bytes += block.length;
+                continue;
+            }
             let bytes = block.decompress(budget)?;
             match block.kind {
                 CORE_DATA => core = Some(bytes),
@@ -87,12 +95,14 @@ impl Slice {
             }
         }
         let core = core.ok_or("a slice has no core block")?;
-        Ok(Self { header, core, external })
+        Ok(Self { header, core, external, unread_bytes })
     }
 
     /// Returns the length of all blocks.
     pub(super) fn byte_count(&self) -> usize {
-        self.core.len() + self.external.iter().map(|(_, bytes)| bytes.len()).sum::<usize>()
+        self.unread_bytes
+            + self.core.len()
+            + self.external.iter().map(|(_, bytes)| bytes.len()).sum::<usize>()
     }
 
     /// Returns the source of the reference's bases, and checks that they are the right ones.
