@@ -4,6 +4,7 @@
 //! second table of `subtract` and `coverage` is in memory as a whole, as starts, ends and sums.
 
 mod by_contig;
+mod by_key;
 mod cluster;
 mod cover;
 mod coverage;
@@ -96,6 +97,7 @@ impl IntervalExec {
         // Windows, neighbours and flags belong to rows in any order.
         let needs_sort = match &operation {
             Operation::Genotypes(analysis) => analysis.has_places(),
+            Operation::ByKey(inner) => **inner != Operation::Flagstat,
             other => !matches!(other, Operation::Tile { .. } | Operation::Nearest(_) | Operation::Flagstat),
         };
         let (properties, metrics) = (Arc::new(properties), ExecutionPlanMetricsSet::new());
@@ -133,6 +135,7 @@ impl DisplayAs for IntervalExec {
             Operation::Genotypes(analysis) if let Some(details) = analysis.details() => {
                 write!(f, ": {details}")
             }
+            Operation::ByKey(_) => write!(f, ": by key"),
             _ => Ok(()),
         }
     }

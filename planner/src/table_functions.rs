@@ -12,6 +12,7 @@ mod nearest;
 mod node;
 mod operation;
 mod places;
+mod reads;
 mod relation;
 mod statistics;
 mod trios;
@@ -78,6 +79,8 @@ pub enum ParameterKind {
     Fraction,
     /// A small table, which is read while the query is planned.
     Rows,
+    /// A column of the table `table`, or an expression of its columns.
+    Key,
 }
 
 impl TableFunction {

@@ -86,6 +86,7 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "key_subquery": (3, subqueries.by_key),
     "overlap_subquery": (6, subqueries.by_overlap),
     "depth": (4, _from_relation(table_functions.depth)),
+    "depth by sample": (1, _from_relation(table_functions.depth_by_sample)),
     "coverage": (3, _from_relation(table_functions.coverage)),
     "merge": (1, _from_relation(table_functions.merge)),
     "cluster": (1, _from_relation(table_functions.cluster)),

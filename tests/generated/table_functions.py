@@ -49,6 +49,14 @@ def depth(rng: Choices) -> Relation:
     )
 
 
+def depth_by_sample(rng: Choices) -> Relation:
+    source = table(rng, [READS])
+    bases = f"""(SELECT sample, chrom, base, count(*) AS depth FROM (
+        SELECT sample, chrom, unnest(oracle_aligned) AS base FROM {source.sql} WHERE flag & 1796 = 0) GROUP BY ALL)"""
+    sql = either(f"depth({source.sql}, by => sample)", _runs(bases, "sample, chrom, depth"))
+    return Relation(sql, merged(_with("depth"), {"text": ["$.sample"]}), source.contigs)
+
+
 def coverage(rng: Choices) -> Relation:
     targets = contigs(rng) if rng.percent(10) else table(rng, FEATURE_TABLES)
     source, chosen = _depth_input(rng)
@@ -137,7 +145,8 @@ def pileup(rng: Choices) -> Relation:
 
 
 def flagstat(rng: Choices) -> Relation:
-    sql = gql_only(f"flagstat({table(rng, [READS]).sql})")
+    key = rng.choice(["", "", ", by => sample", ", by => mapq > 20"])
+    sql = gql_only(f"flagstat({table(rng, [READS]).sql}{key})")
     return Relation(sql, {"int": ["$.passed", "$.failed"], "text": ["$.name"]})
 
 

@@ -66,6 +66,32 @@ pub(crate) fn the_flags_are_those_of_samtools() {
 }
 
 #[test]
+pub(crate) fn a_key_gives_the_result_of_each_of_its_values() {
+    let asked = Asked::new();
+    asked.load(&files()[0], "reads");
+    let key = "nullif(pos % 3, 0)";
+    for call in [
+        "flagstat(TABLE BY)",
+        "depth(TABLE BY)",
+        "depth(TABLE, region => '20:6,027,900-6,028,100', zeros => true, per_base => true BY)",
+        "depth(TABLE, min_baseq => 20, mates => 'once' BY)",
+        "coverage(tile(merge(reads), 500), TABLE, thresholds => [3] BY)",
+        "depth_by(TABLE, contigs(reads) BY)",
+    ] {
+        let query =
+            |table: &str, by: &str| format!("FROM {}", call.replace(" BY", by).replace("TABLE", table));
+        let mut expected = Vec::new();
+        for (value, shown) in [("NULL", "."), ("1", "1"), ("2", "2")] {
+            let rows =
+                asked.rows(&query(&format!("(FROM reads WHERE {key} IS NOT DISTINCT FROM {value})"), ""));
+            expected.extend(rows.into_iter().map(|row| [vec![shown.to_owned()], row].concat()));
+        }
+        expected.sort();
+        assert_eq!(asked.sorted(&query("reads", &format!(", by => {key}"))), expected, "{call}");
+    }
+}
+
+#[test]
 fn a_pileup_has_the_bases_of_each_read() {
     let asked = Asked::new();
     asked.load(&files()[0], "reads");

@@ -17,6 +17,7 @@ fn five_nodes_give_the_answers_of_the_tools() {
     deletions::every_planted_deletion_is_found();
     depth::the_depths_are_those_of_samtools();
     depth::the_flags_are_those_of_samtools();
+    depth::a_key_gives_the_result_of_each_of_its_values();
     mosdepth::the_depths_are_those_of_mosdepth();
     CLUSTER.set(None);
     let queries = cluster.node().queries().log().iter().filter(|query| query.used().blocks_read > 0).count();

@@ -7,7 +7,7 @@ use arrow::{
     compute::cast,
     datatypes::{DataType, SchemaRef, UInt8Type, UInt16Type},
 };
-use datafusion::common::{Result, internal_err};
+use datafusion::common::{HashMap, Result, internal_err};
 
 use super::sweep::{Finished, Sweep};
 
@@ -81,17 +81,22 @@ const LINES: &[Line] = &[
 pub(super) struct Flagstat {
     schema: SchemaRef,
     /// The reads by their FLAG.
-    reads: Vec<Reads>,
+    reads: HashMap<u16, Reads>,
 }
 
 impl Flagstat {
     pub(super) fn new(schema: SchemaRef) -> Self {
-        Self { schema, reads: vec![Reads::default(); 1 << 16] }
+        Self { schema, reads: HashMap::new() }
     }
 
     /// Sums up the lines of the reads that passed the quality control, or that failed it.
     fn counts(&self, failed: bool) -> ArrayRef {
-        let reads = || self.reads.iter().enumerate().filter(|(flag, _)| has(*flag, FAILED) == failed);
+        let reads = || {
+            self.reads
+                .iter()
+                .map(|(flag, reads)| (usize::from(*flag), reads))
+                .filter(|(flag, _)| has(*flag, FAILED) == failed)
+        };
         let sum = |(_, count): &Line| reads().map(|(flag, reads)| count(flag, *reads)).sum::<i64>();
         Arc::new(LINES.iter().map(sum).collect::<Int64Array>())
     }
@@ -111,14 +116,12 @@ impl Sweep for Flagstat {
         let (flags, mapqs) = (cast(flags, &DataType::UInt16)?, cast(mapqs, &DataType::UInt8)?);
         let (flags, mapqs) = (flags.as_primitive::<UInt16Type>(), mapqs.as_primitive::<UInt8Type>());
         for flag in flags.values() {
-            if let Some(reads) = self.reads.get_mut(usize::from(*flag)) {
-                reads.all += 1;
-            }
+            self.reads.entry(*flag).or_default().all += 1;
         }
         let elsewhere = elsewhere.as_boolean();
         let is_known = |row: &usize| elsewhere.is_valid(*row);
         for row in elsewhere.values().set_indices().filter(is_known) {
-            let flag = flags.values().get(row).map_or(0, |flag| usize::from(*flag));
+            let flag = flags.values().get(row).unwrap_or(&0);
             let is_sure = mapqs.values().get(row).is_some_and(|mapq| *mapq >= SURE);
             if let Some(reads) = self.reads.get_mut(flag) {
                 reads.elsewhere += 1;

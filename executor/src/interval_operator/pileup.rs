@@ -1,4 +1,6 @@
-//! The bases that reads have at each position.
+//! The bases that reads have at each position. Slices of the reads are counted side by side, and then added up.
+
+mod sums;
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -6,46 +8,58 @@ use arrow::{
     array::{Array, ArrayRef, AsArray, DictionaryArray, Int32Array, Int64Array, RecordBatch, StringArray},
     datatypes::SchemaRef,
 };
-use datafusion::common::{Result, internal_datafusion_err};
+use datafusion::{
+    common::{Result, internal_datafusion_err},
+    execution::SendableRecordBatchStream,
+    physical_plan::metrics::BaselineMetrics,
+};
+use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use genomdb_planner::{
     functions::steps,
     table_functions::{PILEUP_COLUMNS, PLACE_COLUMNS, Stretches},
 };
 
+use self::sums::{Counted, Sums};
 use super::{
     places::{Places, text},
-    sweep::{Finished, Sweep},
+    sweep::{Finished, run_blocking},
 };
 
 /// Positions that are counted together: an intron may be long, and has no bases.
-const PAGE: i64 = 1024;
+const PAGE: i64 = 256;
+/// The bases of the reads of a slice, each of which may give a row of 100 bytes.
+const SLICE_BASES: usize = 1 << 19;
+/// The most slices that are counted at once.
+const AT_ONCE_MAX: usize = 8;
 
-/// The numbers of one position, in the order of [`PILEUP_COLUMNS`].
-type Counts = [i64; PILEUP_COLUMNS.len()];
+/// The counts of one position: A, C, G, T and other bases of the forward strand, those of the reverse strand, and the rest.
+type Counts = [u32; 16];
 
-const DEPTH: usize = 0;
-const DELETIONS: usize = 6;
-const INSERTIONS: usize = 7;
-const FORWARD: usize = 8;
-const REVERSE: usize = 9;
+const REVERSE: usize = 5;
+const DELETIONS: usize = 10;
+const INSERTIONS: usize = 11;
 
-pub(super) struct Pileup {
-    schema: SchemaRef,
-    quality_min: i64,
-    within: Option<Stretches>,
-    contig: Option<String>,
-    /// The pages that later reads may reach, by their numbers.
-    pages: BTreeMap<i64, Vec<Counts>>,
-    rows: Rows,
-}
+/// The place of each letter's count.
+#[expect(clippy::indexing_slicing, reason = "the compiler runs it")]
+const PLACES: [u8; 256] = {
+    let (mut places, mut letter) = ([4; 256], 0);
+    while letter < 256 {
+        places[letter] = match (letter as u8).to_ascii_uppercase() {
+            b'A' => 0,
+            b'C' => 1,
+            b'G' => 2,
+            b'T' | b'U' => 3,
+            _ => 4,
+        };
+        letter += 1;
+    }
+    places
+};
 
-/// Finished positions.
-#[derive(Default)]
-struct Rows {
-    names: Vec<String>,
-    keys: Vec<i32>,
-    starts: Vec<i64>,
-    counts: [Vec<i64>; PILEUP_COLUMNS.len()],
+pub(crate) struct Pileup {
+    pub(super) schema: SchemaRef,
+    pub(super) quality_min: i64,
+    pub(super) within: Option<Stretches>,
 }
 
 /// A read as it is counted.
@@ -53,131 +67,185 @@ struct Read<'a> {
     start: i64,
     cigar: &'a str,
     seq: &'a [u8],
-    /// The qualities as SAM writes them; none if they are not known.
+    /// The qualities as SAM writes them; none if they are not known, or do not matter.
     qual: &'a [u8],
     reverse: bool,
 }
 
 impl Pileup {
-    pub(super) fn new(schema: SchemaRef, quality_min: i64, within: Option<Stretches>) -> Self {
-        let (contig, pages, rows) = (None, BTreeMap::new(), Rows::default());
-        Self { schema, quality_min, within, contig, pages, rows }
+    /// Returns the finished positions of reads in genome order.
+    pub(super) fn batches(
+        self,
+        reads: SendableRecordBatchStream,
+        at_once: usize,
+        metrics: BaselineMetrics,
+    ) -> impl Stream<Item = Result<Finished>> + Send {
+        let (pileup, mut sums) = (Arc::new(self), Sums::default());
+        let slices = reads.map_ok(|batch| futures::stream::iter(slices(&batch)).map(Ok)).try_flatten();
+        let counted = slices.map(move |slice: Result<RecordBatch>| {
+            let pileup = Arc::clone(&pileup);
+            run_blocking(metrics.clone(), move || pileup.count(&slice?))
+        });
+        let all = counted.buffered(at_once.min(AT_ONCE_MAX)).map_ok(Some);
+        all.chain(futures::stream::once(async { Ok(None) })).map(move |counted| {
+            let finished = match counted? {
+                Some(counted) => {
+                    counted.into_iter().map(|counted| sums.add(counted)).collect::<Result<Vec<_>>>()?
+                }
+                None => vec![sums.finish()],
+            };
+            Ok(Box::new(finished.into_iter().flatten().map(Ok)) as Finished)
+        })
     }
 
-    /// Adds one to some of the numbers of a position.
-    fn count(&mut self, position: i64, columns: &[usize]) {
-        let page = self.pages.entry(position.div_euclid(PAGE));
-        let page = page.or_insert_with(|| vec![Counts::default(); PAGE as usize]);
-        let Some(counts) = page.get_mut(position.rem_euclid(PAGE) as usize) else { return };
-        for column in columns {
-            counts.get_mut(*column).into_iter().for_each(|count| *count += 1);
+    fn count(&self, batch: &RecordBatch) -> Result<Vec<Counted>> {
+        let (places, first) = (Places::of(batch)?, PLACE_COLUMNS.len());
+        let (cigars, seqs, quals) = (text(batch, first)?, text(batch, first + 1)?, text(batch, first + 2)?);
+        let reverse = batch.column(first + 3).as_boolean_opt();
+        let reverse = reverse.ok_or_else(|| internal_datafusion_err!("a pileup has no strands"))?;
+        let mut counted = Vec::new();
+        for (contig, range) in places.contigs() {
+            let Some(contig) = contig else { continue };
+            let wanted = self.within.as_ref().map_or(i64::MIN..i64::MAX, |stretches| {
+                stretches
+                    .iter()
+                    .find(|stretch| stretch.0 == contig)
+                    .map_or(0..0, |stretch| stretch.1..stretch.2)
+            });
+            let (mut pages, from) = (Pages { wanted, ..Pages::default() }, places.interval(range.start).0);
+            for row in range.filter(|row| cigars.is_valid(*row) && seqs.is_valid(*row)) {
+                let (start, _) = places.interval(row);
+                let qual = if quals.is_valid(row) { quals.value(row).as_bytes() } else { &[] };
+                let (cigar, seq) = (cigars.value(row), seqs.value(row).as_bytes());
+                pages.finish(start);
+                pages
+                    .add(&Read { start, cigar, seq, qual, reverse: reverse.value(row) }, self.quality_min)?;
+            }
+            pages.finish(i64::MAX);
+            let rows = positions(&self.schema, contig, pages.starts, pages.columns)?;
+            counted.push(Counted { contig: contig.to_owned(), from, rows });
+        }
+        Ok(counted)
+    }
+}
+
+/// Cuts reads into slices of about [`SLICE_BASES`].
+fn slices(batch: &RecordBatch) -> Vec<RecordBatch> {
+    let seqs = batch.columns().get(PLACE_COLUMNS.len() + 1).and_then(|seqs| seqs.as_string_opt::<i32>());
+    let bases = seqs.map_or(0, |seqs| (seqs.offsets().last() - seqs.offsets().first()) as usize);
+    let rows = batch.num_rows().div_ceil(bases.div_ceil(SLICE_BASES).max(1)).max(1);
+    (0..batch.num_rows())
+        .step_by(rows)
+        .map(|from| batch.slice(from, rows.min(batch.num_rows() - from)))
+        .collect()
+}
+
+/// Returns positions of one contig as rows, given the values of [`PILEUP_COLUMNS`].
+fn positions(
+    schema: &SchemaRef,
+    contig: &str,
+    starts: Vec<i64>,
+    counts: [Vec<i64>; PILEUP_COLUMNS.len()],
+) -> Result<RecordBatch> {
+    let (keys, names) = (Int32Array::from_value(0, starts.len()), Arc::new(StringArray::from(vec![contig])));
+    let ends = starts.iter().map(|start| start + 1).collect();
+    let numbers =
+        [starts, ends].into_iter().chain(counts).map(|column| Arc::new(Int64Array::from(column)) as _);
+    let contigs: ArrayRef = Arc::new(DictionaryArray::try_new(keys, names)?);
+    Ok(RecordBatch::try_new(Arc::clone(schema), std::iter::once(contigs).chain(numbers).collect())?)
+}
+
+/// The counts of one slice on one contig.
+#[derive(Default)]
+struct Pages {
+    /// The positions that are returned.
+    wanted: std::ops::Range<i64>,
+    /// The pages that later reads may reach, by their numbers.
+    open: BTreeMap<i64, Vec<Counts>>,
+    /// The finished positions.
+    starts: Vec<i64>,
+    columns: [Vec<i64>; PILEUP_COLUMNS.len()],
+}
+
+impl Pages {
+    /// Calls `add` with the counts of so many positions, page by page, and with the number of positions before them.
+    fn each_page(&mut self, start: i64, count: usize, mut add: impl FnMut(&mut [Counts], usize)) {
+        let mut done = 0;
+        while done < count {
+            let position = start + done as i64;
+            let page = self.open.entry(position.div_euclid(PAGE));
+            let page = page.or_insert_with(|| vec![Counts::default(); PAGE as usize]);
+            let (_, counts) = page.split_at_mut(position.rem_euclid(PAGE) as usize);
+            let (counts, _) = counts.split_at_mut(counts.len().min(count - done));
+            add(counts, done);
+            done += counts.len();
         }
     }
 
-    fn add(&mut self, read: &Read<'_>) -> Result<()> {
+    #[expect(
+        clippy::indexing_slicing,
+        reason = "a byte indexes a table of 256, and the place is a remainder"
+    )]
+    fn add(&mut self, read: &Read<'_>, quality_min: i64) -> Result<()> {
+        let strand = if read.reverse { REVERSE } else { 0 };
+        let place = |letter: &u8| (usize::from(PLACES[usize::from(*letter)]) + strand) % 16;
         for step in steps(read.cigar, read.start) {
             let step = step?;
+            let length = (step.end - step.start) as usize;
             match step.letter {
                 _ if step.is_aligned() => {
-                    let bases = (step.start..step.end).zip(step.offset..);
-                    bases.for_each(|(position, base)| self.base(read, position, base));
+                    let letters = read.seq.get(step.offset..).unwrap_or_default();
+                    self.each_page(step.start, length.min(letters.len()), |counts, before| {
+                        let letters = letters.get(before..).unwrap_or_default();
+                        counts
+                            .iter_mut()
+                            .zip(letters)
+                            .for_each(|(counts, letter)| counts[place(letter)] += 1);
+                        let qualities = read.qual.get(step.offset + before..).unwrap_or_default();
+                        for ((counts, letter), quality) in counts.iter_mut().zip(letters).zip(qualities) {
+                            counts[place(letter)] -=
+                                u32::from(i64::from(quality.saturating_sub(b'!')) < quality_min);
+                        }
+                    });
                 }
-                b'D' => (step.start..step.end).for_each(|position| self.count(position, &[DELETIONS])),
-                b'I' if step.start > read.start => self.count(step.start - 1, &[INSERTIONS]),
+                b'D' => self.each_page(step.start, length, |counts, _| {
+                    counts.iter_mut().for_each(|counts| counts[DELETIONS] += 1);
+                }),
+                b'I' if step.start > read.start => self.each_page(step.start - 1, 1, |counts, _| {
+                    counts.iter_mut().for_each(|counts| counts[INSERTIONS] += 1);
+                }),
                 _ => {}
             }
         }
         Ok(())
     }
 
-    fn base(&mut self, read: &Read<'_>, position: i64, base: usize) {
-        let quality = read.qual.get(base).map(|quality| i64::from(quality.saturating_sub(b'!')));
-        let Some(letter) = read.seq.get(base) else { return };
-        if quality.is_some_and(|quality| quality < self.quality_min) {
-            return;
-        }
-        let column = match letter.to_ascii_uppercase() {
-            b'A' => 1,
-            b'C' => 2,
-            b'G' => 3,
-            b'T' | b'U' => 4,
-            _ => 5,
-        };
-        self.count(position, &[DEPTH, column, if read.reverse { REVERSE } else { FORWARD }]);
-    }
-
     /// Finishes the pages that end before a position.
     fn finish(&mut self, to: i64) {
-        let page = to.div_euclid(PAGE);
-        if self.pages.first_key_value().is_none_or(|(first, _)| page <= *first) {
-            return;
-        }
-        let rest = self.pages.split_off(&page);
-        let finished = std::mem::replace(&mut self.pages, rest);
-        let Some(contig) = &self.contig else { return };
-        let stretch = self.within.as_ref().map(|stretches| {
-            let stretch = stretches.iter().find(|stretch| stretch.0 == *contig);
-            stretch.map_or((0, 0), |stretch| (stretch.1, stretch.2))
-        });
-        for (page, counts) in finished {
-            for (position, counts) in (page * PAGE..).zip(counts) {
-                let is_within = stretch.is_none_or(|(start, end)| start <= position && position < end);
-                if is_within && counts.iter().any(|count| *count > 0) {
-                    self.rows.push(contig, position, &counts);
-                }
+        while let Some(page) = self.open.first_entry().filter(|page| *page.key() < to.div_euclid(PAGE)) {
+            let (page, mut counts) = page.remove_entry();
+            let mut positions = page * PAGE..;
+            counts.retain(|counts| {
+                let position = positions.next().filter(|position| self.wanted.contains(position));
+                let position = position.filter(|_| counts.iter().fold(0, |any, count| any | count) != 0);
+                self.starts.extend(position);
+                position.is_some()
+            });
+            let sum = |counts: &Counts, places: std::ops::Range<usize>| {
+                i64::from(counts.get(places).unwrap_or_default().iter().sum::<u32>())
+            };
+            let [depth, a, c, g, t, n, deletions, insertions, forward, reverse] = &mut self.columns;
+            for (letter, column) in [a, c, g, t, n].into_iter().enumerate() {
+                let (own, other) = (letter..letter + 1, letter + REVERSE..letter + REVERSE + 1);
+                column.extend(
+                    counts.iter().map(|counts| sum(counts, own.clone()) + sum(counts, other.clone())),
+                );
             }
+            depth.extend(counts.iter().map(|counts| sum(counts, 0..DELETIONS)));
+            deletions.extend(counts.iter().map(|counts| i64::from(counts[DELETIONS])));
+            insertions.extend(counts.iter().map(|counts| i64::from(counts[INSERTIONS])));
+            forward.extend(counts.iter().map(|counts| sum(counts, 0..REVERSE)));
+            reverse.extend(counts.iter().map(|counts| sum(counts, REVERSE..DELETIONS)));
         }
-    }
-}
-
-impl Rows {
-    fn push(&mut self, contig: &str, start: i64, counts: &Counts) {
-        if self.names.last().is_none_or(|last| last != contig) {
-            self.names.push(contig.to_owned());
-        }
-        self.keys.push(self.names.len() as i32 - 1);
-        self.starts.push(start);
-        self.counts.iter_mut().zip(counts).for_each(|(column, count)| column.push(*count));
-    }
-
-    fn finish(self, schema: &SchemaRef) -> Result<Finished> {
-        let names = Arc::new(StringArray::from(self.names));
-        let ends: Int64Array = self.starts.iter().map(|start| Some(start + 1)).collect();
-        let mut columns: Vec<ArrayRef> = vec![
-            Arc::new(DictionaryArray::try_new(Int32Array::from(self.keys), names)?),
-            Arc::new(Int64Array::from(self.starts)),
-            Arc::new(ends),
-        ];
-        columns.extend(self.counts.map(|column| Arc::new(Int64Array::from(column)) as ArrayRef));
-        Ok(Box::new(std::iter::once(Ok(RecordBatch::try_new(Arc::clone(schema), columns)?))))
-    }
-}
-
-impl Sweep for Pileup {
-    fn take(&mut self, batch: Option<RecordBatch>) -> Result<Finished> {
-        let Some(batch) = batch else {
-            self.finish(i64::MAX);
-            return std::mem::take(&mut self.rows).finish(&self.schema);
-        };
-        let (places, first) = (Places::of(&batch)?, PLACE_COLUMNS.len());
-        let (cigars, seqs, quals) =
-            (text(&batch, first)?, text(&batch, first + 1)?, text(&batch, first + 2)?);
-        let reverse = batch.column(first + 3).as_boolean_opt();
-        let reverse = reverse.ok_or_else(|| internal_datafusion_err!("a pileup has no strands"))?;
-        for (contig, range) in places.contigs() {
-            let Some(contig) = contig else { continue };
-            if self.contig.as_deref() != Some(contig) {
-                self.finish(i64::MAX);
-                self.contig = Some(contig.to_owned());
-            }
-            for row in range.filter(|row| cigars.is_valid(*row) && seqs.is_valid(*row)) {
-                let (start, _) = places.interval(row);
-                let qual = if quals.is_valid(row) { quals.value(row).as_bytes() } else { &[] };
-                let (cigar, seq) = (cigars.value(row), seqs.value(row).as_bytes());
-                self.finish(start);
-                self.add(&Read { start, cigar, seq, qual, reverse: reverse.value(row) })?;
-            }
-        }
-        std::mem::take(&mut self.rows).finish(&self.schema)
     }
 }

@@ -6,6 +6,8 @@ use std::{cmp::Reverse, collections::BinaryHeap};
 const GROUP: i64 = 64;
 /// Positions ahead whose changes have a place of their own; changes further on wait in a heap.
 const REACH: i64 = GROUP * 256;
+/// The memory of a count.
+pub(super) const BYTES: usize = REACH as usize * size_of::<i64>();
 /// The mark of a start or end at its position, above the change of the depth, which is in the lower half.
 const EVENT: i64 = 1 << 32;
 

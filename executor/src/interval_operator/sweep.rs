@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::{
-    common::{Result, exec_datafusion_err, runtime::SpawnedTask},
+    common::{Result, exec_datafusion_err, internal_err, runtime::SpawnedTask},
     execution::{SendableRecordBatchStream, memory_pool::MemoryReservation},
     physical_plan::metrics::{BaselineMetrics, RecordOutput as _},
 };
@@ -12,8 +12,8 @@ use futures::{Stream, StreamExt, TryStreamExt};
 use genomdb_planner::table_functions::Operation;
 
 use super::{
-    cluster::Cluster, cover::Cover, coverage::Coverage, depth::Depth, disjoin::Disjoin, flagstat::Flagstat,
-    merge::Merge, nearest::Nearest, pileup::Pileup, subtract::Subtract, tile::Tile,
+    by_key::ByKey, cluster::Cluster, cover::Cover, coverage::Coverage, depth::Depth, disjoin::Disjoin,
+    flagstat::Flagstat, merge::Merge, nearest::Nearest, pileup::Pileup, subtract::Subtract, tile::Tile,
 };
 use crate::analysis::{self, SampleClasses};
 
@@ -46,6 +46,7 @@ pub(crate) enum Begun {
     Staged(Box<dyn Staged>),
     Sweep(Box<dyn Sweep>),
     Each(Arc<dyn Each>),
+    Pileup(Pileup),
 }
 
 /// Begins an operation, with the rows of its second table.
@@ -55,13 +56,27 @@ pub(super) async fn begin(
     (other, classes): (&[RecordBatch], Option<Arc<SampleClasses>>),
     memory: MemoryReservation,
 ) -> Result<Begun> {
-    let sweep: Box<dyn Sweep> = match operation {
+    Ok(match operation {
         Operation::Nearest(options) => {
-            let nearest = Nearest::new(schema, options.clone(), other, memory).await?;
-            return Ok(Begun::Each(Arc::new(nearest)));
+            Begun::Each(Arc::new(Nearest::new(schema, options.clone(), other, memory).await?))
         }
-        Operation::Genotypes(analysis) => return analysis::begin(analysis, classes, schema, memory),
-        Operation::Tile { size, step } => return Ok(Begun::Each(Arc::new(Tile::new(schema, *size, *step)))),
+        Operation::Genotypes(analysis) => analysis::begin(analysis, classes, schema, memory)?,
+        Operation::Tile { size, step } => Begun::Each(Arc::new(Tile::new(schema, *size, *step))),
+        Operation::Pileup { quality_min, within } => {
+            Begun::Pileup(Pileup { schema, quality_min: *quality_min, within: within.clone() })
+        }
+        _ => Begun::Sweep(sweep_of(operation, schema, other, memory)?),
+    })
+}
+
+/// Begins an operation that takes its rows in one thread.
+pub(super) fn sweep_of(
+    operation: &Operation,
+    schema: SchemaRef,
+    other: &[RecordBatch],
+    memory: MemoryReservation,
+) -> Result<Box<dyn Sweep>> {
+    Ok(match operation {
         Operation::Merge { distance, by_strand } => Box::new(Merge::new(schema, *distance, *by_strand)),
         Operation::Cluster { distance, by_strand } => Box::new(Cluster::new(schema, *distance, *by_strand)),
         Operation::Subtract { by_strand } => Box::new(Subtract::new(schema, *by_strand, other, memory)?),
@@ -72,11 +87,14 @@ pub(super) async fn begin(
         Operation::Coverage { depth, thresholds } => {
             Box::new(Coverage::new(schema, depth.clone(), thresholds, other, memory)?)
         }
-        Operation::Pileup { quality_min, within } => {
-            Box::new(Pileup::new(schema, *quality_min, within.clone()))
+        Operation::ByKey(operation) => Box::new(ByKey::new(operation, schema, other, memory)?),
+        Operation::Nearest(_)
+        | Operation::Genotypes(_)
+        | Operation::Tile { .. }
+        | Operation::Pileup { .. } => {
+            return internal_err!("{} is not a sweep", operation.name());
         }
-    };
-    Ok(Begun::Sweep(sweep))
+    })
 }
 
 /// Returns the batches of an operation, of at most `rows_max` rows. `at_once` batches are worked on at a time, where rows
@@ -90,6 +108,7 @@ pub(super) fn batches(
     let finished = match begun {
         Begun::Sweep(sweep) => swept(sweep, rows, metrics.clone()).boxed(),
         Begun::Staged(staged) => in_stages(staged, rows, at_once, metrics.clone()).boxed(),
+        Begun::Pileup(pileup) => pileup.batches(rows, at_once, metrics.clone()).boxed(),
         Begun::Each(each) => one_by_one(each, rows, at_once, metrics.clone()).boxed(),
     };
     let counted = finished.map_ok(move |batches| {
@@ -120,17 +139,18 @@ fn in_stages(
     let all = rows.map_ok(Some).chain(futures::stream::once(async { Ok(None) }));
     let stages = all.map(move |rows| {
         let (tasks, metrics) = (staged.take(rows?)?, metrics.clone());
-        let tasks = futures::stream::iter(tasks)
-            .map(move |task| run_blocking(metrics.clone(), || Ok(Box::new(std::iter::once(task())))));
+        let tasks = futures::stream::iter(tasks).map(move |task| {
+            run_blocking(metrics.clone(), || Ok(Box::new(std::iter::once(task())) as Finished))
+        });
         Ok::<_, datafusion::common::DataFusionError>(tasks.buffered(at_once).boxed())
     });
     stages.try_flatten()
 }
 
-async fn run_blocking(
+pub(super) async fn run_blocking<T: Send + 'static>(
     metrics: BaselineMetrics,
-    work: impl FnOnce() -> Result<Finished> + Send + 'static,
-) -> Result<Finished> {
+    work: impl FnOnce() -> Result<T> + Send + 'static,
+) -> Result<T> {
     let task = SpawnedTask::spawn_blocking(move || {
         let _timer = metrics.elapsed_compute().timer();
         work()

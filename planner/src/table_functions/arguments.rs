@@ -43,6 +43,8 @@ pub(super) struct Arguments {
     function: &'static TableFunction,
     tables: Vec<(&'static str, LogicalPlan)>,
     values: Vec<(&'static str, ScalarValue)>,
+    /// The value of `by`.
+    pub(super) key: Option<Expr>,
     planner: BoundTableFunctions,
     /// The tables before a lateral call.
     pub(super) before: Option<Before>,
@@ -67,10 +69,11 @@ impl Arguments {
         planner: BoundTableFunctions,
         before: Option<Before>,
     ) -> Result<Self> {
-        let mut read = Self { function, tables: Vec::new(), values: Vec::new(), planner, before };
+        let mut read = Self { function, tables: Vec::new(), values: Vec::new(), key: None, planner, before };
+        let mut key = None;
         for (place, argument) in arguments.into_iter().enumerate() {
             let (parameter, value) = read.parameter(place, argument, context)?;
-            if read.gives(parameter.name) {
+            if read.gives(parameter.name) || parameter.kind == ParameterKind::Key && key.is_some() {
                 return plan_err!("`{}` is given `{}` twice", function.name, parameter.name);
             }
             match (parameter.kind, value) {
@@ -85,6 +88,7 @@ impl Arguments {
                     let columns = columns.map(|column| context.sql_to_expr(column, before.plan.schema()));
                     before.interval = columns.collect::<Result<Vec<_>>>()?.try_into().ok();
                 }
+                (ParameterKind::Key, value) => key = Some(value),
                 (ParameterKind::Table, _) => {
                     return plan_err!("`{}` of `{}` must be a table", parameter.name, function.name);
                 }
@@ -93,6 +97,9 @@ impl Arguments {
                     read.values.push((parameter.name, read.constant(parameter, value)?));
                 }
             }
+        }
+        if let Some((key, (_, table))) = key.zip(read.tables.iter().find(|(name, _)| *name == "table")) {
+            read.key = Some(context.sql_to_expr(key, table.schema())?);
         }
         let is_missing =
             |parameter: &&TableParameter| parameter.default.is_none() && !read.gives(parameter.name);
@@ -139,6 +146,7 @@ impl Arguments {
                 ParameterKind::Numbers => "a list of integers such as [1, 10]".to_owned(),
                 ParameterKind::Fraction => "a number".to_owned(),
                 ParameterKind::Rows => "a table".to_owned(),
+                ParameterKind::Key => "a column".to_owned(),
                 ParameterKind::Truth => "true or false".to_owned(),
                 ParameterKind::Word(words) => {
                     words.iter().map(|word| format!("'{word}'")).collect::<Vec<_>>().join(" or ")
@@ -227,7 +235,7 @@ impl Arguments {
     /// Returns the samples that a small table names, with a warning of those that a column of genotypes lacks.
     pub(super) fn samples(&self, name: &str, genotypes: &ColumnMetadata) -> Result<SampleSet> {
         let (samples, _) = samples_in(&self.rows(name)?)?;
-        self.binder()?.check_samples(genotypes, &samples.sorted(), None).map(|_| samples)
+        self.binder()?.check_samples(genotypes, &samples, None).map(|_| samples)
     }
 
     /// Returns integers in ascending order, each once.

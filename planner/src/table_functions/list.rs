@@ -1,19 +1,17 @@
 //! The list of all table functions.
 
 use datafusion::{
-    arrow::datatypes::DataType,
     common::{Result, plan_err},
-    functions::string::expr_fn::concat_ws,
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
+    logical_expr::{LogicalPlan, LogicalPlanBuilder},
 };
 
 use super::{
-    Arguments, CoverMode, DepthOptions, IntervalNode, Operation, ParameterKind, Stretches, TableFunction,
-    TableParameter, cohort, nearest,
-    places::{column, interval, needed, placed, placed_at, strand},
+    Arguments, CoverMode, IntervalNode, Operation, ParameterKind, TableFunction, TableParameter, cohort,
+    nearest,
+    places::{interval, placed, placed_at, strand},
+    reads::{coverage, depth, flagstat, pileup},
     statistics, trios,
 };
-use crate::functions::call;
 
 pub(super) const fn parameter(
     name: &'static str,
@@ -33,6 +31,7 @@ const MAPQ: TableParameter = parameter("min_mapq", ParameterKind::Number, "0");
 const FLAGS: TableParameter = parameter("exclude_flags", ParameterKind::Text, "'unmap,secondary,qcfail,dup'");
 const DELETIONS: TableParameter = parameter("deletions", ParameterKind::Truth, "false");
 const BASE_QUALITY: TableParameter = parameter("min_baseq", ParameterKind::Number, "0");
+const BY: TableParameter = parameter("by", ParameterKind::Key, "NULL");
 const MATES: TableParameter = parameter("mates", ParameterKind::Word(&["twice", "once"]), "'twice'");
 
 /// The functions of genotypes.
@@ -111,6 +110,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             DELETIONS,
             MATES,
             BASE_QUALITY,
+            BY,
         ],
         purpose: "Returns each interval with the rows that overlap it, and the depth of its bases; each threshold adds a column with the bases of at least that depth.",
         columns: "all of the intervals, count, covered, fraction, mean_depth, min_depth, max_depth, bases_10x",
@@ -130,6 +130,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             BASE_QUALITY,
             parameter("zeros", ParameterKind::Truth, "false"),
             parameter("per_base", ParameterKind::Truth, "false"),
+            BY,
         ],
         purpose: "Counts the reads over each base as `samtools depth` does, or the rows of any other table; \
                   adjacent bases of equal depth form one row.",
@@ -148,6 +149,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             DELETIONS,
             MATES,
             BASE_QUALITY,
+            BY,
         ],
         purpose: "The same as `coverage`, with the reads first.",
         columns: "as `coverage`",
@@ -165,7 +167,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
     },
     TableFunction {
         name: "flagstat",
-        parameters: &[table("table")],
+        parameters: &[table("table"), BY],
         purpose: "Counts the reads by their flags, as `samtools flagstat` does; `failed` are those that did not pass the quality control.",
         columns: "name, passed, failed",
         example: "flagstat(reads)",
@@ -280,143 +282,4 @@ fn cover(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let min = arguments.number("min", 1)?;
     let max = if arguments.gives("max") { arguments.number("max", min)? } else { i64::MAX };
     one_table(arguments, Operation::Cover { min, max, mode }, false, false)
-}
-
-/// Returns the rows of a table whose depth is counted, with the columns that counting needs.
-fn covering(
-    arguments: &Arguments,
-    table: LogicalPlan,
-    interval: [Expr; 3],
-) -> Result<(LogicalPlan, DepthOptions)> {
-    let function = arguments.function();
-    let (flag, cigar) = (column(&table, "flag"), column(&table, "cigar"));
-    let mates_once = arguments.text("mates") == Some("once");
-    let mut conditions: Vec<Expr> = Vec::new();
-    if let Some(flag) = &flag {
-        let excluded = arguments.text("exclude_flags").unwrap_or_default();
-        conditions.push(call("flags_none", vec![flag.clone(), lit(excluded)])?);
-    }
-    if arguments.number("min_mapq", 0)? > 0 {
-        let Some(mapq) = column(&table, "mapq") else {
-            return plan_err!("`min_mapq` of `{function}` needs a table with a column `mapq`");
-        };
-        conditions.push(mapq.gt_eq(lit(arguments.number("min_mapq", 0)?)));
-    }
-    let mut others = Vec::new();
-    others.extend(cigar.clone().map(|cigar| ("cigar", cigar)));
-    let quality_min = arguments.number("min_baseq", 0)?;
-    if quality_min > 0 {
-        if cigar.is_none() {
-            return plan_err!("`min_baseq` of `{function}` needs a table of alignments");
-        }
-        others.push(("qual", needed(&table, function, "qual")?));
-    }
-    if mates_once {
-        let Some(flag) = flag else {
-            return plan_err!("`mates => 'once'` of `{function}` needs a table of alignments");
-        };
-        let of = |name| needed(&table, function, name);
-        let has_mate = call("is_paired", vec![flag.clone()])?
-            .and(datafusion::logical_expr::not(call("is_mate_unmapped", vec![flag])?))
-            .and(of("mate_chrom")?.eq(of("chrom")?));
-        others.push(("qname", template_name(arguments, &table)?));
-        others.push(("mate_start", when(has_mate, of("mate_start")?).end()?));
-    }
-    let options = DepthOptions {
-        has_cigar: cigar.is_some(),
-        deletions: arguments.is("deletions"),
-        quality_min,
-        mates_once,
-        ..DepthOptions::default()
-    };
-    let rows = match conditions.into_iter().reduce(Expr::and) {
-        Some(condition) => LogicalPlanBuilder::from(table).filter(condition)?.build()?,
-        None => table,
-    };
-    Ok((placed_at(rows, interval, others, false)?, options))
-}
-
-/// Returns a name that only mates share: reads of other files or samples may have the same `qname`.
-fn template_name(arguments: &Arguments, table: &LogicalPlan) -> Result<Expr> {
-    let of = |name| needed(table, arguments.function(), name);
-    let metadata = arguments.metadata(&of("chrom")?, table).filter(|metadata| metadata.is_complete);
-    let contigs = metadata.and_then(|metadata| metadata.contigs);
-    let sources = contigs.as_ref().map(|contigs| &contigs.table().sources);
-    let source = column(table, "source").filter(|_| sources.is_none_or(|sources| sources.len() > 1));
-    let is_merged = sources.is_none_or(|sources| sources.iter().any(|source| source.samples.len() > 1));
-    let owners: Vec<Expr> = source.into_iter().chain(column(table, "sample").filter(|_| is_merged)).collect();
-    let name = of("qname")?;
-    if owners.is_empty() {
-        return Ok(name);
-    }
-    let parts = owners.into_iter().chain([name.clone()]).map(|part| cast(part, DataType::Utf8));
-    when(name.is_not_null(), concat_ws(lit("\t"), parts.collect())).end()
-}
-
-fn depth(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    let table = arguments.table("table")?;
-    let zeros = arguments.is("zeros");
-    let whole = (zeros && !arguments.gives("region")).then(|| arguments.whole_genome(&table)).transpose()?;
-    let (table, region) = in_region(arguments, table)?;
-    let interval = interval(&table, arguments.function())?;
-    let (rows, options) = covering(arguments, table, interval)?;
-    let within = region.or(whole);
-    let options = DepthOptions { within, zeros, ..options };
-    let depth = IntervalNode::plan(Operation::Depth(options), vec![rows])?;
-    if !arguments.is("per_base") {
-        return Ok(depth);
-    }
-    let rows = placed(depth, "depth", Vec::new(), true)?;
-    IntervalNode::plan(Operation::Tile { size: 1, step: 1 }, vec![rows])
-}
-
-/// Returns the rows that overlap the region of a call, and the stretch of that region.
-fn in_region(arguments: &Arguments, table: LogicalPlan) -> Result<(LogicalPlan, Option<Stretches>)> {
-    let Some(region) = arguments.text("region") else { return Ok((table, None)) };
-    let stretch = arguments.stretch(&table, region)?;
-    let [chrom, start, end] = interval(&table, arguments.function())?;
-    let overlaps = call("intersects", vec![chrom, start, end, lit(region)])?;
-    Ok((LogicalPlanBuilder::from(table).filter(overlaps)?.build()?, Some(stretch)))
-}
-
-fn flagstat(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    let table = arguments.table("table")?;
-    let of = |name| match column(&table, name) {
-        Some(column) => Ok(column),
-        None => plan_err!("`flagstat` needs a table of alignments"),
-    };
-    let (flag, mapq, is_elsewhere) = (of("flag")?, of("mapq")?, of("mate_chrom")?.not_eq(of("chrom")?));
-    let rows = LogicalPlanBuilder::from(table).project([flag, mapq, is_elsewhere.alias("__elsewhere")])?;
-    IntervalNode::plan(Operation::Flagstat, vec![rows.build()?])
-}
-
-fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    let table = arguments.table("table")?;
-    let (table, within) = in_region(arguments, table)?;
-    let of = |name| match column(&table, name) {
-        Some(column) => Ok(column),
-        None => plan_err!("`pileup` needs a table of alignments"),
-    };
-    let (flag, mapq) = (of("flag")?, of("mapq")?);
-    let others = vec![
-        ("cigar", of("cigar")?),
-        ("seq", of("seq")?),
-        ("qual", of("qual")?),
-        ("reverse", call("is_reverse", vec![flag.clone()])?),
-    ];
-    let excluded = lit(arguments.text("exclude_flags").unwrap_or_default());
-    let is_counted = call("flags_none", vec![flag, excluded])?;
-    let is_counted = is_counted.and(mapq.gt_eq(lit(arguments.number("min_mapq", 0)?)));
-    let rows = LogicalPlanBuilder::from(table).filter(is_counted)?.build()?;
-    let operation = Operation::Pileup { quality_min: arguments.number("min_baseq", 0)?, within };
-    IntervalNode::plan(operation, vec![placed(rows, "pileup", others, false)?])
-}
-
-fn coverage(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    let (intervals, table) = (arguments.table("intervals")?, arguments.table("table")?);
-    let [own, targets] =
-        arguments.matched_intervals((&table, interval(&table, arguments.function())?), &intervals)?;
-    let (rows, depth) = covering(arguments, table, own)?;
-    let operation = Operation::Coverage { depth, thresholds: arguments.numbers("thresholds")? };
-    IntervalNode::plan(operation, vec![rows, placed_at(intervals, targets, Vec::new(), true)?])
 }

@@ -58,6 +58,10 @@ impl IntervalNode {
             }
             fields.push((name.clone(), field));
         }
+        if let (Operation::ByKey(inner), Some(rows)) = (&operation, inputs.first()) {
+            fields
+                .extend(rows.schema().fields().get(inner.own_columns(0)).map(|key| (None, Arc::clone(key))));
+        }
         let schema = DFSchema::new_with_metadata(fields, HashMap::new())?;
         Ok(Self { schema: Arc::new(schema), operation, inputs })
     }

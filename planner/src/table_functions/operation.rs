@@ -80,6 +80,8 @@ pub enum Operation {
     },
     /// An operation on genotypes.
     Genotypes(Analysis),
+    /// An operation for each value of a key, which follows its own columns in the first table, and those of its result.
+    ByKey(Box<Operation>),
 }
 
 /// The stretch that `cover` returns (GMQL's COVER and its variants).
@@ -178,6 +180,7 @@ impl Operation {
             Self::Pileup { .. } => "Pileup",
             Self::Tile { .. } => "Tile",
             Self::Genotypes(analysis) => analysis.name(),
+            Self::ByKey(operation) => operation.name(),
         }
     }
 
@@ -187,6 +190,7 @@ impl Operation {
             // FLAG, MAPQ, and whether the mate is on another contig.
             Self::Flagstat => return 3,
             Self::Genotypes(analysis) => return analysis.own_columns(input),
+            Self::ByKey(operation) => return operation.own_columns(input) + usize::from(input == 0),
             Self::Merge { by_strand, .. }
             | Self::Cluster { by_strand, .. }
             | Self::Subtract { by_strand } => usize::from(*by_strand),
@@ -207,6 +211,7 @@ impl Operation {
             }
             Self::Coverage { .. } => input == 1,
             Self::Nearest(_) => true,
+            Self::ByKey(operation) => operation.shows(input),
             _ => false,
         }
     }
@@ -221,6 +226,7 @@ impl Operation {
         };
         match self {
             Self::Genotypes(analysis) => return analysis.computed(),
+            Self::ByKey(operation) => return operation.computed(),
             Self::Flagstat => {
                 columns = vec![("name".to_owned(), DataType::Utf8), number("passed"), number("failed")];
             }

@@ -1,0 +1,133 @@
+//! An operation for each value of a key, such as the sample, in one pass over the rows.
+
+use std::sync::Arc;
+
+use arrow::{
+    array::{ArrayRef, RecordBatch, UInt32Array},
+    compute::{SortOptions, take, take_record_batch},
+    datatypes::SchemaRef,
+    row::{RowConverter, SortField},
+};
+use datafusion::{
+    common::{HashMap, Result},
+    execution::memory_pool::MemoryReservation,
+};
+use genomdb_planner::table_functions::Operation;
+
+use super::{
+    runs,
+    sweep::{Finished, Sweep, sweep_of},
+};
+
+/// The memory of a group, without that of its depths and intervals.
+const GROUP_BYTES: usize = 2 << 10;
+
+/// The key is the last column of the rows that come, and of those that leave.
+pub(super) struct ByKey {
+    operation: Operation,
+    schema: SchemaRef,
+    /// The schema without the key.
+    inner: SchemaRef,
+    other: Vec<RecordBatch>,
+    memory: MemoryReservation,
+    converter: RowConverter,
+    groups: Vec<Group>,
+    /// The index of each group by the bytes of its key.
+    indexes: HashMap<Vec<u8>, usize>,
+}
+
+struct Group {
+    /// One row.
+    key: ArrayRef,
+    sweep: Box<dyn Sweep>,
+    /// Its rows in the present batch.
+    rows: Vec<u32>,
+}
+
+impl ByKey {
+    pub(super) fn new(
+        operation: &Operation,
+        schema: SchemaRef,
+        other: &[RecordBatch],
+        memory: MemoryReservation,
+    ) -> Result<Self> {
+        let width = schema.fields().len() - 1;
+        let order = SortOptions { descending: false, nulls_first: false };
+        let key = SortField::new_with_options(schema.field(width).data_type().clone(), order);
+        memory.try_grow(other.iter().map(RecordBatch::get_array_memory_size).sum())?;
+        Ok(Self {
+            operation: operation.clone(),
+            inner: Arc::new(schema.project(&Vec::from_iter(0..width))?),
+            schema,
+            other: other.to_vec(),
+            memory,
+            converter: RowConverter::new(vec![key])?,
+            groups: Vec::new(),
+            indexes: HashMap::default(),
+        })
+    }
+
+    /// Gives each row to its group; returns the groups that have one.
+    fn divide(&mut self, keys: &ArrayRef) -> Result<Vec<usize>> {
+        let mut found = Vec::new();
+        for (key, row) in self.converter.convert_columns(&[Arc::clone(keys)])?.iter().zip(0..) {
+            let index = self.indexes.get(key.data()).copied().unwrap_or(self.groups.len());
+            if index == self.groups.len() {
+                let depths = if self.operation == Operation::Flagstat { 0 } else { runs::BYTES };
+                self.memory.try_grow(GROUP_BYTES + depths + 2 * key.data().len())?;
+                let sweep =
+                    sweep_of(&self.operation, Arc::clone(&self.inner), &self.other, self.memory.new_empty())?;
+                self.indexes.insert(key.data().to_vec(), index);
+                let key = take(keys, &UInt32Array::from_value(row, 1), None)?;
+                self.groups.push(Group { key, sweep, rows: Vec::new() });
+            }
+            if let Some(group) = self.groups.get_mut(index) {
+                found.extend(group.rows.is_empty().then_some(index));
+                group.rows.push(row);
+            }
+        }
+        Ok(found)
+    }
+}
+
+impl Group {
+    /// Returns what its operation does, with the key.
+    fn take(&mut self, rows: Option<RecordBatch>, schema: &SchemaRef) -> Result<Vec<RecordBatch>> {
+        let with_key = |batch: Result<RecordBatch>| {
+            let batch = batch?;
+            let keys = take(&self.key, &UInt32Array::from_value(0, batch.num_rows()), None)?;
+            Ok(RecordBatch::try_new(
+                Arc::clone(schema),
+                batch.columns().iter().cloned().chain([keys]).collect(),
+            )?)
+        };
+        self.sweep.take(rows)?.map(with_key).collect()
+    }
+}
+
+impl Sweep for ByKey {
+    fn take(&mut self, batch: Option<RecordBatch>) -> Result<Finished> {
+        let schema = Arc::clone(&self.schema);
+        let Some(batch) = batch else {
+            // The groups end in the order of their keys, each when its rows are asked for.
+            let mut keys = Vec::from_iter(self.indexes.drain());
+            keys.sort_unstable_by_key(|(_, index)| *index);
+            let mut groups: Vec<_> = keys.into_iter().zip(self.groups.drain(..)).collect();
+            groups.sort_unstable_by(|(left, _), (right, _)| left.cmp(right));
+            return Ok(Box::new(groups.into_iter().flat_map(move |(_, mut group)| {
+                match group.take(None, &schema) {
+                    Ok(batches) => batches.into_iter().map(Ok).collect(),
+                    Err(error) => vec![Err(error)],
+                }
+            })));
+        };
+        let mut finished = Vec::new();
+        for index in self.divide(batch.column(self.operation.own_columns(0)))? {
+            if let Some(group) = self.groups.get_mut(index) {
+                let rows = take_record_batch(&batch, &UInt32Array::from(std::mem::take(&mut group.rows)))?;
+                finished.extend(group.take(Some(rows), &schema)?);
+            }
+        }
+        Ok(Box::new(finished.into_iter().map(Ok)))
+    }
+}

@@ -1,0 +1,182 @@
+//! The table functions that count reads: depth, coverage, pileup and flagstat.
+
+use datafusion::{
+    arrow::datatypes::DataType,
+    common::{Result, ScalarValue, plan_err},
+    functions::string::expr_fn::concat_ws,
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
+};
+
+use super::{
+    Arguments, DepthOptions, IntervalNode, Operation, Stretches,
+    places::{column, interval, needed, placed, placed_at},
+};
+use crate::{expressions::string_literal, functions::call};
+
+/// Plans an operation, for each value of the argument `by` if there is one. That value is then the first column.
+fn by_key(arguments: &Arguments, operation: Operation, inputs: Vec<LogicalPlan>) -> Result<LogicalPlan> {
+    let Some(key) = &arguments.key else { return IntervalNode::plan(operation, inputs) };
+    let function = arguments.function();
+    let name = match key.clone().unalias() {
+        Expr::Column(column) => column.name,
+        _ if !key.any_column_refs() => {
+            return plan_err!("`by` of `{function}` must be a column, as in by => sample");
+        }
+        Expr::ScalarFunction(call) if call.name() == "get_field" => {
+            call.args.last().and_then(string_literal).unwrap_or("key").to_owned()
+        }
+        _ => "key".to_owned(),
+    };
+    let rows = IntervalNode::plan(Operation::ByKey(Box::new(operation)), inputs)?;
+    if rows.schema().has_column_with_unqualified_name(&name) {
+        return plan_err!(
+            "`{function}` has a column `{name}` already: give that of `by` another name in a subquery"
+        );
+    }
+    let mut columns: Vec<Expr> = rows.schema().columns().into_iter().map(Expr::Column).collect();
+    let key = columns.pop().map(|key| key.alias(name));
+    LogicalPlanBuilder::from(rows).project(key.into_iter().chain(columns))?.build()
+}
+
+/// Returns the rows of a table whose depth is counted, with the columns that counting needs.
+fn covering(
+    arguments: &Arguments,
+    table: LogicalPlan,
+    interval: [Expr; 3],
+) -> Result<(LogicalPlan, DepthOptions)> {
+    let function = arguments.function();
+    let (flag, cigar) = (column(&table, "flag"), column(&table, "cigar"));
+    let mates_once = arguments.text("mates") == Some("once");
+    let mut conditions: Vec<Expr> = Vec::new();
+    if let Some(flag) = &flag {
+        let excluded = arguments.text("exclude_flags").unwrap_or_default();
+        conditions.push(call("flags_none", vec![flag.clone(), lit(excluded)])?);
+    }
+    if arguments.number("min_mapq", 0)? > 0 {
+        let Some(mapq) = column(&table, "mapq") else {
+            return plan_err!("`min_mapq` of `{function}` needs a table with a column `mapq`");
+        };
+        conditions.push(mapq.gt_eq(lit(arguments.number("min_mapq", 0)?)));
+    }
+    let mut others = Vec::new();
+    others.extend(cigar.clone().map(|cigar| ("cigar", cigar)));
+    let quality_min = arguments.number("min_baseq", 0)?;
+    if quality_min > 0 {
+        if cigar.is_none() {
+            return plan_err!("`min_baseq` of `{function}` needs a table of alignments");
+        }
+        others.push(("qual", needed(&table, function, "qual")?));
+    }
+    if mates_once {
+        let Some(flag) = flag else {
+            return plan_err!("`mates => 'once'` of `{function}` needs a table of alignments");
+        };
+        let of = |name| needed(&table, function, name);
+        let has_mate = call("is_paired", vec![flag.clone()])?
+            .and(datafusion::logical_expr::not(call("is_mate_unmapped", vec![flag])?))
+            .and(of("mate_chrom")?.eq(of("chrom")?));
+        others.push(("qname", template_name(arguments, &table)?));
+        others.push(("mate_start", when(has_mate, of("mate_start")?).end()?));
+    }
+    others.extend(arguments.key.clone().map(|key| ("key", key)));
+    let options = DepthOptions {
+        has_cigar: cigar.is_some(),
+        deletions: arguments.is("deletions"),
+        quality_min,
+        mates_once,
+        ..DepthOptions::default()
+    };
+    let rows = match conditions.into_iter().reduce(Expr::and) {
+        Some(condition) => LogicalPlanBuilder::from(table).filter(condition)?.build()?,
+        None => table,
+    };
+    Ok((placed_at(rows, interval, others, false)?, options))
+}
+
+/// Returns a name that only mates share: reads of other files or samples may have the same `qname`.
+fn template_name(arguments: &Arguments, table: &LogicalPlan) -> Result<Expr> {
+    let of = |name| needed(table, arguments.function(), name);
+    let metadata = arguments.metadata(&of("chrom")?, table).filter(|metadata| metadata.is_complete);
+    let contigs = metadata.and_then(|metadata| metadata.contigs);
+    let sources = contigs.as_ref().map(|contigs| &contigs.table().sources);
+    let source = column(table, "source").filter(|_| sources.is_none_or(|sources| sources.len() > 1));
+    let is_merged = sources.is_none_or(|sources| sources.iter().any(|source| source.samples.len() > 1));
+    let owners: Vec<Expr> = source.into_iter().chain(column(table, "sample").filter(|_| is_merged)).collect();
+    let name = of("qname")?;
+    if owners.is_empty() {
+        return Ok(name);
+    }
+    let parts = owners.into_iter().chain([name.clone()]).map(|part| cast(part, DataType::Utf8));
+    when(name.is_not_null(), concat_ws(lit("\t"), parts.collect())).end()
+}
+
+pub(super) fn depth(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let table = arguments.table("table")?;
+    let zeros = arguments.is("zeros");
+    let whole = (zeros && !arguments.gives("region")).then(|| arguments.whole_genome(&table)).transpose()?;
+    let (table, region) = in_region(arguments, table)?;
+    let interval = interval(&table, arguments.function())?;
+    let (rows, options) = covering(arguments, table, interval)?;
+    let within = region.or(whole);
+    let options = DepthOptions { within, zeros, ..options };
+    let depth = by_key(arguments, Operation::Depth(options), vec![rows])?;
+    if !arguments.is("per_base") {
+        return Ok(depth);
+    }
+    let rows = placed(depth, "depth", Vec::new(), true)?;
+    IntervalNode::plan(Operation::Tile { size: 1, step: 1 }, vec![rows])
+}
+
+/// Returns the rows that overlap the region of a call, and the stretch of that region.
+fn in_region(arguments: &Arguments, table: LogicalPlan) -> Result<(LogicalPlan, Option<Stretches>)> {
+    let Some(region) = arguments.text("region") else { return Ok((table, None)) };
+    let stretch = arguments.stretch(&table, region)?;
+    let [chrom, start, end] = interval(&table, arguments.function())?;
+    let overlaps = call("intersects", vec![chrom, start, end, lit(region)])?;
+    Ok((LogicalPlanBuilder::from(table).filter(overlaps)?.build()?, Some(stretch)))
+}
+
+pub(super) fn flagstat(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let table = arguments.table("table")?;
+    let of = |name| match column(&table, name) {
+        Some(column) => Ok(column),
+        None => plan_err!("`flagstat` needs a table of alignments"),
+    };
+    let (flag, mapq, is_elsewhere) = (of("flag")?, of("mapq")?, of("mate_chrom")?.not_eq(of("chrom")?));
+    let key = arguments.key.clone().map(|key| key.alias("__key"));
+    let columns = [flag, mapq, is_elsewhere.alias("__elsewhere")].into_iter().chain(key);
+    let rows = LogicalPlanBuilder::from(table).project(columns)?;
+    by_key(arguments, Operation::Flagstat, vec![rows.build()?])
+}
+
+pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let table = arguments.table("table")?;
+    let (table, within) = in_region(arguments, table)?;
+    let of = |name| match column(&table, name) {
+        Some(column) => Ok(column),
+        None => plan_err!("`pileup` needs a table of alignments"),
+    };
+    let (flag, mapq) = (of("flag")?, of("mapq")?);
+    let (quality_min, qual) = (arguments.number("min_baseq", 0)?, of("qual")?);
+    let others = vec![
+        ("cigar", of("cigar")?),
+        ("seq", of("seq")?),
+        ("qual", if quality_min > 0 { qual } else { lit(ScalarValue::Utf8(None)) }),
+        ("reverse", call("is_reverse", vec![flag.clone()])?),
+    ];
+    let excluded = lit(arguments.text("exclude_flags").unwrap_or_default());
+    let is_counted = call("flags_none", vec![flag, excluded])?;
+    let is_counted = is_counted.and(mapq.gt_eq(lit(arguments.number("min_mapq", 0)?)));
+    let rows = LogicalPlanBuilder::from(table).filter(is_counted)?.build()?;
+    let operation = Operation::Pileup { quality_min, within };
+    IntervalNode::plan(operation, vec![placed(rows, "pileup", others, false)?])
+}
+
+pub(super) fn coverage(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let (intervals, table) = (arguments.table("intervals")?, arguments.table("table")?);
+    let [own, targets] =
+        arguments.matched_intervals((&table, interval(&table, arguments.function())?), &intervals)?;
+    let (rows, depth) = covering(arguments, table, own)?;
+    let operation = Operation::Coverage { depth, thresholds: arguments.numbers("thresholds")? };
+    by_key(arguments, operation, vec![rows, placed_at(intervals, targets, Vec::new(), true)?])
+}
