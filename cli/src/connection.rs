@@ -62,12 +62,15 @@ impl Connection {
     /// If the folder cannot be opened, or the address is wrong. A server that does not answer is an error of
     /// the first statement.
     pub fn open(place: &Place) -> Result<Self, OpenFailure> {
-        let config = Config::default();
+        Self::open_with(place, &Config::default())
+    }
+
+    fn open_with(place: &Place, config: &Config) -> Result<Self, OpenFailure> {
         let node = match place {
-            Place::Folder(folder) => Node::share(folder, &config)?,
-            Place::Cluster(addresses) => Node::connect(addresses, &config)?,
+            Place::Folder(folder) => Node::share(folder, config)?,
+            Place::Cluster(addresses) => Node::connect(addresses, config)?,
             Place::ClusterWithTls(addresses, tls) => {
-                Node::connect_with(addresses, &config, Some(tls.clone()))?
+                Node::connect_with(addresses, config, Some(tls.clone()))?
             }
             Place::Server(server) => return Ok(Self::Remote(Remote::new(Client::new(server)?))),
         };
@@ -140,10 +143,22 @@ pub enum OpenFailure {
 ///
 /// With the exit code; the reason has been printed.
 pub fn open(place: &Place) -> Result<(Runtime, Connection), ExitCode> {
+    open_with(place, &Config::default())
+}
+
+/// As [`open`], for a process that reads most pages once: memory to keep them costs more time than it saves.
+pub(crate) fn open_briefly(place: &Place) -> Result<(Runtime, Connection), ExitCode> {
+    let mut config = Config::default();
+    config.storage.cache_bytes = 4 << 20;
+    open_with(place, &config)
+}
+
+fn open_with(place: &Place, config: &Config) -> Result<(Runtime, Connection), ExitCode> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(|error| exit::fail(exit::FAILED, &error))?;
     let entered = runtime.enter();
-    let connection = Connection::open(place).map_err(|error| exit::fail(exit::UNREACHABLE, &error))?;
+    let connection =
+        Connection::open_with(place, config).map_err(|error| exit::fail(exit::UNREACHABLE, &error))?;
     drop(entered);
     Ok((runtime, connection))
 }

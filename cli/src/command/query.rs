@@ -36,7 +36,7 @@ pub(super) fn run_text(
         Err(error) => return error.report(),
     };
     printer.expect_only(text, context, output);
-    let (runtime, connection) = match connection::open(&place) {
+    let (runtime, connection) = match connection::open_briefly(&place) {
         Ok(opened) => opened,
         Err(code) => return code,
     };
