@@ -47,7 +47,10 @@ impl Node {
         request: &RestoreRequest,
         watch: Watch<'_>,
     ) -> Result<BackupInfo, LoadError> {
-        genomdb_loader::restore(self.storage(), target, (request, &self.loader_config()), watch)
+        let restored =
+            genomdb_loader::restore(self.storage(), target, (request, &self.loader_config()), watch)?;
+        crate::value_indexes::update((self.executor(), self.storage()), &|_| true, watch.cancel);
+        Ok(restored)
     }
 
     /// Reads every stored value of every table; returns a line for each source that lacks one. Blocks.

@@ -6,6 +6,7 @@ pub(crate) mod create;
 pub(crate) mod describe;
 pub(crate) mod drop;
 mod history;
+mod index;
 pub(crate) mod insert;
 pub(crate) mod kill;
 pub(crate) mod maintain;

@@ -16,7 +16,7 @@ use crate::{
     admission::{Lane, Permit},
     catalog::{Pin, retain},
     heavy::HeavyThreads,
-    query,
+    query, value_indexes,
 };
 
 /// A statement that is to run.
@@ -152,8 +152,10 @@ impl<'a> Context<'a> {
     /// Loads the records that a query wrote, unless the statement is stopped.
     pub(crate) async fn load_records(&self, records: QueryRecords) -> Result<(), QueryError> {
         self.session.require(Role::Writer, "an ingest")?;
+        let (executor, name) = (self.node.executor().clone(), records.table.name.clone());
         self.write(move |storage, cancel| {
             genomdb_loader::load_records(storage, records, cancel)?.into_iter().for_each(retain);
+            value_indexes::update((&executor, storage), &|table| table.name == name, cancel);
             Ok(())
         })
         .await

@@ -41,6 +41,7 @@ mod statement;
 mod system;
 mod token;
 mod upkeep;
+mod value_indexes;
 
 pub use accounts::{Account, AccountError, Accounts, REVOKED_WITHIN};
 pub use admission::{AdmissionConfig, Busy};

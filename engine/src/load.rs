@@ -10,7 +10,7 @@ use std::{
 use genomdb_formats::{Aliases, OnBadRecord, Source, Tolerance};
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Progress};
 
-use crate::{Node, blocking::ended, command::DEFAULT_DATASET, files::redacted};
+use crate::{Node, blocking::ended, command::DEFAULT_DATASET, files::redacted, value_indexes};
 
 /// The file to load, and its destination.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -130,10 +130,12 @@ pub(crate) async fn run_with(
     let label = request.label();
     let (observer, metrics) = (observer.clone(), node.queries().metrics());
     let (_counted, began) = (metrics.load_begins(), Instant::now());
+    let executor = node.executor().clone();
     let work = node.run_writer(cancel, move |storage, cancel| {
         let report = |progress| observer.loading(&label, &progress);
         let (report, replaced) = genomdb_loader::load_with(storage, load, options, &report, cancel)?;
         replaced.into_iter().for_each(crate::catalog::retain);
+        value_indexes::update((&executor, storage), &|table| table.id == report.table, cancel);
         Ok(report)
     });
     let result = work.await;

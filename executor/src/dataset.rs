@@ -12,6 +12,7 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry, TableKind},
     index::{IndexPage, IndexSummary},
     key::SourceId,
+    value_index::ValueIndex,
 };
 use genomdb_planner::{
     BlockGet, ColumnMetadata, ContigNames, FilteredTable, GetCounts, Pruning, TableMetadata, pruning,
@@ -35,6 +36,8 @@ pub(crate) struct Dataset {
     view: View,
     pub(crate) store: Store,
     indexes: Arc<BTreeMap<SourceId, IndexSummary>>,
+    /// The indexes of `CREATE INDEX`.
+    pub(crate) value_indexes: Vec<ValueIndex>,
     /// The names of the contigs: the values of the dictionaries of `chrom` and `mate_chrom`.
     pub(crate) contig_names: ArrayRef,
     /// The names of the sources: the values of the dictionary of `source`.
@@ -72,6 +75,7 @@ impl Dataset {
             entry,
             store,
             indexes,
+            value_indexes: Vec::new(),
         }
     }
 
@@ -85,6 +89,7 @@ impl Dataset {
         let store = (self.store.clone(), Arc::clone(&self.indexes));
         Self {
             contigs: Arc::clone(&self.contigs),
+            value_indexes: self.value_indexes.clone(),
             ..Self::new((Arc::clone(&self.entry), None), store, view, self.files.clone())
         }
     }

@@ -10,6 +10,7 @@ mod dynamic_regions;
 mod feature;
 mod files;
 mod genotypes;
+mod indexing;
 mod merge;
 mod narrowing;
 mod packed;
@@ -55,6 +56,7 @@ use crate::{
 };
 pub(crate) use dynamic_regions::DynamicRegions;
 pub(crate) use genotypes::Wanted;
+pub(crate) use indexing::{build_index, indexed_values};
 pub(crate) use narrowing::{narrowed_below, scan_below};
 pub(crate) use read_columns::ReadColumns;
 pub(crate) use samples::{Counting, reading_less};

@@ -2,6 +2,7 @@
 
 mod cursor;
 mod sources;
+mod values;
 
 use std::{collections::HashSet, sync::Arc};
 
@@ -12,6 +13,8 @@ use datafusion::{
 use genomdb_genome::RegionSet;
 use genomdb_planner::{BlockGet, GetCounts, Pruning};
 
+use self::values::Candidates;
+pub(crate) use self::values::Lookup;
 use crate::{
     columns::Origin,
     dataset::Dataset,
@@ -32,6 +35,8 @@ pub(crate) struct Selection {
     /// The samples whose calls may be rows, if not all.
     samples: Option<Arc<HashSet<String>>>,
     zones: Option<Arc<PruningPredicate>>,
+    /// The blocks that indexes of values leave.
+    pub(crate) candidates: Arc<Candidates>,
     /// The blocks that this node reads, if others read the rest.
     pub(crate) share: Option<Share>,
 }
@@ -51,7 +56,15 @@ impl Selection {
     /// Selects the blocks that `pruning` leaves.
     pub(crate) fn new(dataset: Arc<Dataset>, pruning: Pruning) -> Self {
         let sources = (0..dataset.entry.sources.len()).collect();
-        Self { dataset, pruning, sources, samples: None, zones: None, share: None }
+        Self {
+            dataset,
+            pruning,
+            sources,
+            samples: None,
+            zones: None,
+            candidates: Arc::default(),
+            share: None,
+        }
     }
 
     /// Also leaves out the sources, samples and zones in which no row passes the filters; the first `safe` ones cannot
@@ -79,6 +92,25 @@ impl Selection {
             self.sources = self.sources.iter().copied().filter(has_one).collect();
         }
         Ok(self)
+    }
+
+    /// Narrows to the blocks that indexes of values name. Blocks.
+    pub(crate) fn looked_up(mut self, lookups: &[Lookup]) -> Result<Self> {
+        if !lookups.is_empty() {
+            self.candidates = Arc::new(Candidates::of(&self.dataset, &self.sources, lookups)?);
+            self.sources = self
+                .sources
+                .iter()
+                .copied()
+                .filter(|source| self.candidates.has_one(*source, 0..u32::MAX))
+                .collect();
+        }
+        Ok(self)
+    }
+
+    /// Narrows to one source.
+    pub(crate) fn of_source(self, source: usize) -> Self {
+        Self { sources: Arc::new([source]), ..self }
     }
 
     /// Narrows to rows that also overlap `regions`.
@@ -120,7 +152,10 @@ impl Selection {
             return Ok(survey);
         }
         let mut all = self.dataset.counts_of(self.sources.iter().copied());
-        let is_whole = self.pruning == Pruning::default() && self.zones.is_none() && self.samples.is_none();
+        let is_whole = self.pruning == Pruning::default()
+            && self.zones.is_none()
+            && self.samples.is_none()
+            && self.candidates.indexes.is_empty();
         let enough = if is_whole && all.blocks > LISTED_MAX { 0 } else { LISTED_MAX };
         let mut cursor = BlockCursor::by_source(self.clone(), (0, 1)).caching();
         while survey.is_complete

@@ -54,7 +54,11 @@ impl Snapshot {
             let shared = self.catalog.tables.iter().find(|table| std::ptr::eq(&***table, entry)).cloned();
             let entry = shared.unwrap_or_else(|| Arc::new(entry.clone()));
             let store = (self.store.clone(), Arc::clone(&self.catalog.indexes));
-            Arc::new(Dataset::new((entry, reference), store, view, None))
+            let mut dataset = Dataset::new((entry, reference), store, view, None);
+            let indexes = self.catalog.lifecycle.value_indexes.iter();
+            dataset.value_indexes =
+                indexes.filter(|index| index.table == dataset.entry.id).cloned().collect();
+            Arc::new(dataset)
         });
         Arc::clone(dataset)
     }

@@ -18,8 +18,9 @@ use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, T
 use crate::{
     columns::View,
     dataset::Dataset,
+    distributed::Dividing,
     scan::{TableScanExec, reading_less},
-    selection::Selection,
+    selection::{Lookup, Selection},
 };
 
 /// A table of one catalog version.
@@ -119,6 +120,9 @@ impl TableProvider for StoredTable {
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
         let pruning = self.pruning(filters)?;
+        // The nodes of a distributed query must make the same plan, also while an index is built or dropped.
+        let is_local = state.config().get_extension::<Dividing>().is_none();
+        let lookups = Lookup::all_of(&self.dataset, if is_local { filters } else { &[] });
         // The other filters guard those that can fail.
         let (guarded, safe): (Vec<_>, Vec<_>) = filters.iter().partition(|filter| can_fail(filter, &schema));
         let filters = safe
@@ -128,9 +132,11 @@ impl TableProvider for StoredTable {
         let filters = filters.collect::<Result<Vec<_>>>()?;
         let selection = Selection::new(Arc::clone(&self.dataset), pruning).filtered(&filters, safe.len())?;
         // The first query of a table reads index pages.
-        let surveyed =
-            SpawnedTask::spawn_blocking(move || selection.survey().map(|survey| (selection, survey))).await;
-        let surveyed = surveyed.map_err(|error| exec_datafusion_err!("{error}"))??;
+        let surveyed = SpawnedTask::spawn_blocking(move || {
+            let selection = selection.looked_up(&lookups)?;
+            selection.survey().map(|survey| (selection, survey))
+        });
+        let surveyed = surveyed.await.map_err(|error| exec_datafusion_err!("{error}"))??;
         let scan =
             TableScanExec::try_new(surveyed, (filters, safe.len()), projection, (limit, state.config()))?;
         Ok(Arc::new(scan))

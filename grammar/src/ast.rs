@@ -22,7 +22,7 @@ pub use expression::{
     Access, BinaryOperator, CastStyle, Expr, ExprKind, LikeKind, Literal, LiteralKind, Quantifier,
     RegionOperator, RegionTarget, TrimSide, TruthTest, UnaryOperator,
 };
-pub use maintain::{Maintain, MaintainKind, Moment, TableOrSource};
+pub use maintain::{CreateIndex, Maintain, MaintainKind, Moment, TableOrSource};
 pub use query::{
     Cte, Distinct, GroupBy, Grouping, Join, JoinConstraint, JoinKind, Limit, NamedWindow, OrderBy, OrderItem,
     OrderOptions, Pipe, Query, QueryBody, Sample, Select, SelectItem, SetOperator, SetOperatorKind,

@@ -52,6 +52,8 @@ pub const KEYWORDS: &[&str] = &[
     "HISTORY",
     "ILIKE",
     "IN",
+    "INDEX",
+    "INDEXES",
     "INNER",
     "INSERT",
     "INTERSECT",

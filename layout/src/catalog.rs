@@ -37,6 +37,7 @@ use genomdb_genome::{
 use crate::{
     index::IndexSummary,
     key::{SourceId, TableId},
+    value_index::ValueIndex,
 };
 
 /// The prefix of the keys under which the schema of a plain table stores the genomic metadata of its columns.
@@ -59,7 +60,7 @@ pub struct Catalog {
     pub views: Vec<ViewEntry>,
     /// The summaries of the sources' indexes. A source may lack one; its root is then read instead.
     pub indexes: Arc<BTreeMap<SourceId, IndexSummary>>,
-    /// The history that is kept, the snapshots, and the rules for archiving.
+    /// The history that is kept, the snapshots, and the rules for archiving and indexing.
     pub lifecycle: Lifecycle,
 }
 
@@ -191,6 +192,12 @@ impl Catalog {
     /// Returns the reference that a table names, if it was not dropped.
     pub fn reference_of(&self, table: &TableEntry) -> Option<&Arc<TableEntry>> {
         self.tables.iter().find(|known| Some(known.id) == table.reference)
+    }
+
+    /// Returns the indexes of `CREATE INDEX` with their tables, without those of dropped tables.
+    pub fn value_indexes(&self) -> impl Iterator<Item = (&Arc<TableEntry>, &ValueIndex)> {
+        let indexes = self.lifecycle.value_indexes.iter();
+        indexes.filter_map(|index| Some((self.tables.iter().find(|table| table.id == index.table)?, index)))
     }
 
     /// Adds an empty table; its number was never given before.

@@ -423,6 +423,7 @@ fn every_version_stays_readable() {
         }
         if version >= 12 {
             qualities::check(&values);
+            lifecycle::check_indexes(&values);
         }
     }
 }

@@ -12,7 +12,9 @@ mod lifecycle;
 mod position;
 
 use genomdb_genome::ContigId;
-pub use lifecycle::{Record, archive_key, archives_prefix, reader_key, readers_prefix, restore_key};
+pub use lifecycle::{
+    Record, archive_key, archives_prefix, reader_key, readers_prefix, restore_key, value_indexes_prefix,
+};
 pub use position::{Position, TableKeys, table_keys};
 
 use crate::{LayoutError, block::ColumnGroup};
@@ -153,7 +155,7 @@ const CHUNK: u8 = 8;
 const TOKEN: u8 = 9;
 const CATALOG_TABLE: u8 = 10;
 const CATALOG_PAGE: u8 = 11;
-// `lifecycle` has the kinds from 12 to 15, 18 and 19.
+// `lifecycle` has the kinds from 12 to 15 and from 18 to 20.
 const CLIENT: u8 = 16;
 const REQUEST: u8 = 17;
 

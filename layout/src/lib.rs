@@ -24,6 +24,7 @@ pub mod pack;
 mod page;
 mod request;
 pub mod rows;
+pub mod value_index;
 mod version;
 
 pub use error::LayoutError;

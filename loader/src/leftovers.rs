@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use genomdb_layout::{
     catalog::{Catalog, JournalEntry},
-    key::{Key, SourceId, TableId, archive_key, journal_prefix, journals_prefix, table_prefixes},
+    key::{
+        Key, SourceId, TableId, archive_key, journal_prefix, journals_prefix, table_prefixes,
+        value_indexes_prefix,
+    },
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage, StorageError, WriteBatch};
 
@@ -109,7 +112,7 @@ pub(crate) fn undo(storage: &Storage, table: TableId, source: SourceId, error: &
     }
 }
 
-/// Removes everything that the journals of sources name, and then the journals.
+/// Removes everything that the journals of sources name, their indexes of values, and then the journals.
 pub(crate) fn erase(
     storage: &Storage,
     sources: impl IntoIterator<Item = (TableId, SourceId)>,
@@ -124,6 +127,7 @@ pub(crate) fn erase(
         storage.write_blocking(std::mem::take(entries))
     };
     for (table, source) in sources {
+        named.delete_range(KeyRange::prefix(value_indexes_prefix(table, source)));
         let mut next = Some(KeyRange::prefix(journal_prefix(table, source)));
         while let Some(range) = next {
             let page = storage.scan_blocking(&range, limit)?;

@@ -120,6 +120,11 @@ fn is_whole(regions: &RegionSet, contig: Option<ContigId>) -> bool {
 }
 
 impl BlockGet {
+    /// Returns its number in its source.
+    pub fn number(&self) -> u32 {
+        self.page.summary(self.index).map_or(0, |entry| entry.number)
+    }
+
     /// Returns the index's entry for the block; never `None` for a block that a page named.
     pub fn entry(&self) -> Option<BlockEntry> {
         self.page.entry(self.index)

@@ -14,6 +14,8 @@ FILE_FORMS = ("file", "indexed")
 FORMS = ("view", "cte", "subquery", "copy", "plain", "inserted", "earlier", "archived", *FILE_FORMS)
 KINDS: dict[FileFormat | None, str] = {BAM: "ALIGNMENTS", VCF: "VARIANTS", BED: "FEATURES", GFF3: "FEATURES"}
 
+INDEXES = ["reads (qname)", "variants (id)", "variants (filter)", "peaks (name)", "genes (attributes.ID)"]
+
 
 def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> None:
     for form in FILE_FORMS:
@@ -26,6 +28,8 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
         if table.file_format is VCF:
             rows = [row | {"oracle_split": split_alleles(row)} for row in rows]
         oracle.create(table, rows)
+    for index in INDEXES:
+        server.execute(f"CREATE INDEX ON {index}")
     names = [*TABLES, "variants_calls"]
     for name in names:
         server.execute(f"CREATE VIEW {name}_view AS SELECT * FROM {name}")

@@ -7,6 +7,7 @@
 #![expect(clippy::print_stdout, reason = "seeds and counts are printed")]
 
 mod bases;
+mod indexes;
 mod overlaps;
 mod top;
 

@@ -20,6 +20,10 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     ),
     ("CREATE TABLE", "CREATE TABLE [IF NOT EXISTS] [dataset.]table TYPE ALIGNMENTS | FEATURES"),
     ("CREATE VIEW", "CREATE [OR REPLACE] VIEW [dataset.]view [(column, …)] AS query"),
+    (
+        "CREATE INDEX",
+        "CREATE INDEX [IF NOT EXISTS] [name] ON table ({column | tags.CB | attributes['name']})\nDROP INDEX [IF EXISTS] name",
+    ),
     ("CREATE DATASET", "CREATE DATASET [IF NOT EXISTS] dataset"),
     (
         "DROP",
@@ -30,7 +34,7 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     (
         "SHOW",
         "SHOW TABLES [FROM dataset]\nSHOW {DATASETS | FUNCTIONS | QUERIES | SNAPSHOTS | RETENTION | ALL}\n\
-         SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | COLUMNS | HISTORY | ARCHIVES} [FROM table]\nSHOW … LIKE 'pattern'\nSHOW setting\n\n\
+         SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | COLUMNS | HISTORY | ARCHIVES | INDEXES} [FROM table]\nSHOW … LIKE 'pattern'\nSHOW setting\n\n\
          A table that is listed with capitals is written in quotes: SELECT * FROM \"WGS\"",
     ),
     ("DESCRIBE", "DESCRIBE {table | query}"),

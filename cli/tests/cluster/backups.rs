@@ -76,6 +76,26 @@ fn backups_are_incremental_checked_and_pruned() {
 }
 
 #[test]
+fn indexes_are_built_again_by_a_restore_and_from_an_archive() {
+    let folder = tempfile::tempdir().unwrap();
+    let [old, new] = ["old", "new"].map(|name| Database::in_directory(&folder.path().join(name)));
+    let [target, cold] = ["backup", "cold"].map(|name| folder.path().join(name));
+    old.fill();
+    old.sql(&format!("ARCHIVE TABLE reads TO '{}'; CREATE INDEX names ON reads (qname)", text(&cold)));
+    old.run(&["backup", text(&target)]);
+    new.run(&["restore", text(&target)]);
+    new.run(&["restore", text(&target), "--table", "reads", "--as", "again"]);
+    assert_eq!(new.rows("SHOW INDEXES"), "main reads names qname 1 1; main again again_names qname 1 1");
+    let name = old.rows("SELECT max(qname) FROM reads");
+    let query = |table: &str| format!("SELECT flag, pos FROM {table} WHERE qname = '{name}'");
+    let expected = old.rows(&query("reads").replace("qname", "qname || ''"));
+    for (database, table) in [(&old, "reads"), (&new, "reads"), (&new, "again")] {
+        assert_eq!(database.rows(&query(table)), expected);
+        assert!(database.sql(&format!("EXPLAIN {}", query(table))).contains("names, index_pages=1 of"));
+    }
+}
+
+#[test]
 fn a_restored_database_reuses_no_name_and_no_version() {
     let folder = tempfile::tempdir().unwrap();
     let [old, new, other] =

@@ -108,7 +108,7 @@ fn duration(ms: u64) -> String {
     unit.map_or_else(|| "0".to_owned(), |(length, name)| format!("{}{name}", ms / length))
 }
 
-fn numbers(values: impl IntoIterator<Item = u64>) -> ArrayRef {
+pub(super) fn numbers(values: impl IntoIterator<Item = u64>) -> ArrayRef {
     Arc::new(UInt64Array::from_iter_values(values))
 }
 

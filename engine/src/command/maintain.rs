@@ -5,7 +5,7 @@ use genomdb_grammar::ast::{Maintain, MaintainKind, TableOrSource, Text};
 use genomdb_layout::catalog::ArchiveRule;
 use genomdb_loader::{self as loader, Holder, Kept, Sources};
 
-use super::{qualified, samples, table};
+use super::{index, qualified, samples, table};
 use crate::{
     Answer, Context, ErrorClass, Existence, QueryError, Role,
     files::{is_url, open_bucket},
@@ -19,6 +19,8 @@ pub(crate) const fn role(kind: &MaintainKind) -> Role {
         | MaintainKind::UndropView(_)
         | MaintainKind::CreateSnapshot(..)
         | MaintainKind::DropSnapshot(..)
+        | MaintainKind::CreateIndex(_)
+        | MaintainKind::DropIndex(..)
         | MaintainKind::DropSamples { .. }
         | MaintainKind::RenameSamples(..) => Role::Writer,
         MaintainKind::Vacuum
@@ -42,6 +44,8 @@ pub(super) const fn done(kind: &MaintainKind) -> &'static str {
         MaintainKind::Unarchive(_) => "UNARCHIVE",
         MaintainKind::DropSamples { .. } => "DROP SAMPLE",
         MaintainKind::RenameSamples(..) => "ALTER TABLE",
+        MaintainKind::CreateIndex(_) => "CREATE INDEX",
+        MaintainKind::DropIndex(..) => "DROP INDEX",
     }
 }
 
@@ -63,6 +67,8 @@ pub(crate) async fn run(
                 .with_warnings(samples::drop(context, table, samples, *keeps_alleles).await?));
         }
         MaintainKind::RenameSamples(table, names) => samples::rename(context, table, names).await?,
+        MaintainKind::CreateIndex(create) => index::create(context, create).await?,
+        MaintainKind::DropIndex(name, if_exists) => index::drop(context.node, name, *if_exists).await?,
         MaintainKind::Undrop(what) => {
             let Sources { dataset, table, source } = sources(what)?;
             let undrop = move |storage: &_, _: &_| match source {
@@ -135,6 +141,7 @@ async fn vacuum(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
         };
         list.push(format!("source '{source}' of `{table}` is not erased: {reason}"));
     }
+    index::forget_dropped(context.node).await?;
     let nodes = context.write(|storage, _| Ok(storage.block_on(storage.vacuum())?)).await?;
     failures.extend(nodes.into_iter().filter_map(|done| {
         Some(format!("node {} may still hold dropped data: {}", done.node, done.bytes.err()?))

@@ -26,10 +26,12 @@ pub(super) async fn drop(
         keeps_alleles,
         config: context.node.loader_config(),
     };
+    let (executor, id) = (context.node.executor().clone(), entry.id);
     let dropped = context.write(move |storage, cancel| {
         let (alleles, garbage) = drop_samples(storage, &request, cancel)?;
         std::mem::drop(pin);
         retain(garbage);
+        crate::value_indexes::update((&executor, storage), &|table| table.id == id, cancel);
         Ok(alleles)
     });
     let alleles = dropped.await?;

@@ -81,13 +81,18 @@ async fn show_objects(
         ShowObject::Snapshots => history::show_snapshots(catalog),
         ShowObject::Archives => history::show_archives(context.node, catalog, &tables(catalog, from)?).await,
         ShowObject::Retention => history::show_retention(catalog),
+        ShowObject::Indexes => super::index::show(context.node, catalog, &tables(catalog, from)?).await,
     }
 }
 
 /// Returns the column that LIKE compares.
 const fn name_column(object: ShowObject) -> &'static str {
     match object {
-        ShowObject::Tables | ShowObject::References | ShowObject::History | ShowObject::Snapshots => "name",
+        ShowObject::Tables
+        | ShowObject::References
+        | ShowObject::History
+        | ShowObject::Snapshots
+        | ShowObject::Indexes => "name",
         ShowObject::Retention => "retention",
         ShowObject::Sources | ShowObject::Archives => "source",
         ShowObject::Samples => "sample",

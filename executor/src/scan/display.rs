@@ -19,6 +19,9 @@ impl DisplayAs for TableScanExec {
         if let Some(regions) = &self.selection.pruning.regions {
             write!(f, ", regions=[{}]", crate::explain::regions(regions, &self.dataset.entry.contigs))?;
         }
+        for index in &self.selection.candidates.indexes {
+            write!(f, ", index={index}")?;
+        }
         let is_stored = self.dataset.files.is_none();
         let (sources, sources_known) = (self.selection.source_count(), self.dataset.entry.sources.len());
         if sources < sources_known {

@@ -229,7 +229,8 @@ impl Source {
             let numbers = end.max(from)..end.saturating_add(line.blocks);
             end = numbers.end;
             let is_match = matching.next_if(|next| next.page == line.page).is_some()
-                && selection.share.as_ref().is_none_or(|share| share.may_have(line));
+                && selection.share.as_ref().is_none_or(|share| share.may_have(line))
+                && selection.candidates.has_one(self.place, numbers.clone());
             if !is_match || !numbers.clone().any(|block| is_own(partition, self.place, block)) {
                 continue;
             }
@@ -253,10 +254,13 @@ impl Source {
         numbers: Range<u32>,
         (partition, quota): ((usize, usize), usize),
     ) -> Result<()> {
-        let number = |block: &BlockGet| page.summary(block.index).map_or(0, |entry| entry.number);
         let mut blocks = selection.pruning.blocks(page, self.place);
-        blocks
-            .retain(|block| numbers.contains(&number(block)) && is_own(partition, self.place, number(block)));
+        blocks.retain(|block| {
+            let number = block.number();
+            numbers.contains(&number)
+                && is_own(partition, self.place, number)
+                && selection.candidates.has_one(self.place, number..number.saturating_add(1))
+        });
         blocks.retain(|block| selection.is_in_share(block));
         if let Some(zones) = &selection.zones {
             retain_zones(&selection.dataset.columns.schema, zones, page, &mut blocks)?;
@@ -264,7 +268,7 @@ impl Source {
         // With many sources, the entries of a few blocks must not keep their whole page in memory.
         if selection.dataset.has_places() && selection.sources.len() > SOURCES_MAX && page.len() > 1 {
             if let Some(first_left) = blocks.get(quota) {
-                self.next = Some(number(first_left));
+                self.next = Some(first_left.number());
                 blocks.truncate(quota);
             }
             let own = Arc::new(IndexPage::new(blocks.iter().filter_map(BlockGet::entry).collect()));

@@ -236,7 +236,7 @@ fn a_base_and_its_score_take_two_bytes_of_the_budget() {
             let blocks = &mut Budget::of_blocks(container.bytes.len());
             let header = CompressionHeader::read(&mut cursor, shared.version, blocks).unwrap();
             for _ in 0..container.slices {
-                let slice = Slice::read(&mut cursor, shared, blocks).unwrap();
+                let slice = Slice::read(&mut cursor, (shared, &header), blocks).unwrap();
                 decode_records(shared, &header, &slice, &mut budget, 0).unwrap();
             }
             assert!(budget.spend(2 * bases + 1_000 * records.len()).is_err());

@@ -1,6 +1,6 @@
-//! Statements about history, erasure, samples and archives, and the moments of the history.
+//! Statements about history, erasure, samples, archives and indexes, and the moments of the history.
 
-use super::{Name, Text};
+use super::{Ident, Name, Text};
 use crate::span::At;
 
 /// The version of the database that `AS OF` names.
@@ -60,6 +60,25 @@ pub enum MaintainKind {
     },
     /// `ALTER TABLE t RENAME SAMPLE 'a' TO 'b', 'c' TO 'd'`
     RenameSamples(Name, Vec<[Text; 2]>),
+    /// `CREATE INDEX ON reads (qname)`
+    CreateIndex(CreateIndex),
+    /// `DROP INDEX name`; with `IF EXISTS`.
+    DropIndex(Name, bool),
+}
+
+/// `CREATE INDEX IF NOT EXISTS cells ON reads (tags.CB)`
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CreateIndex {
+    /// Whether the index may exist.
+    pub if_not_exists: bool,
+    /// Its name, if the statement gives one.
+    pub name: Option<Ident>,
+    /// The table.
+    pub table: Name,
+    /// The column.
+    pub column: Ident,
+    /// The tag, field or attribute within the column, in its own case.
+    pub field: Option<Text>,
 }
 
 /// `TABLE t`, or `SOURCE 'a.bam' FROM t`.

@@ -317,6 +317,8 @@ pub enum ShowObject {
     Archives,
     /// `SHOW RETENTION`
     Retention,
+    /// `SHOW INDEXES`
+    Indexes,
 }
 
 /// `DESCRIBE …`

@@ -1,10 +1,10 @@
-//! Builds the statements about history, erasure and archives, and `AS OF`.
+//! Builds the statements about history, erasure, archives and indexes, and `AS OF`.
 
 use super::{
     Build, Result, has,
     statement::{is_name, is_text},
 };
-use crate::ast::{Maintain, MaintainKind, Moment, TableOrSource, Text};
+use crate::ast::{CreateIndex, Maintain, MaintainKind, Moment, Name, TableOrSource, Text};
 use crate::parser::{Node, Rule};
 
 impl Build<'_> {
@@ -38,9 +38,28 @@ impl Build<'_> {
                 let names: Vec<Text> = std::iter::once(first).chain(values).collect();
                 MaintainKind::RenameSamples(table, names.as_chunks().0.to_vec())
             }
+            (Rule::create_index, ..) if let Some(table) = table => {
+                MaintainKind::CreateIndex(self.create_index(node, table)?)
+            }
+            (Rule::drop_index, ..) if let Some(name) = table => {
+                MaintainKind::DropIndex(name, has(&kids, Rule::if_exists))
+            }
             _ => return self.confused(node),
         };
         Ok(Maintain { kind, at: self.at(node) })
+    }
+
+    fn create_index(&self, node: &Node<'_>, table: Name) -> Result<CreateIndex> {
+        let kids = node.clone().into_inner();
+        let mut value = kids.clone().next_back().into_iter().flat_map(Node::into_inner);
+        let Some(column) = value.next() else { return self.confused(node) };
+        Ok(CreateIndex {
+            if_not_exists: has(&kids, Rule::if_not_exists),
+            name: kids.clone().find(|kid| is_name(kid.as_rule())).map(|name| self.ident(&name)),
+            table,
+            column: self.ident(&column),
+            field: value.next().map(|field| self.text_or_word(&field)).transpose()?,
+        })
     }
 
     /// Builds the rule `as_of`.

@@ -383,6 +383,7 @@ fn show_object(rule: Rule) -> Option<ShowObject> {
         Rule::kw_references => ShowObject::References,
         Rule::kw_history => ShowObject::History,
         Rule::kw_snapshots => ShowObject::Snapshots,
+        Rule::kw_indexes => ShowObject::Indexes,
         Rule::kw_archives => ShowObject::Archives,
         Rule::kw_retention => ShowObject::Retention,
         _ => return None,

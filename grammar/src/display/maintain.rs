@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::Quoted;
-use crate::ast::{Maintain, MaintainKind, Moment, TableOrSource};
+use crate::ast::{CreateIndex, Maintain, MaintainKind, Moment, TableOrSource};
 
 impl Display for Moment {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -43,6 +43,15 @@ impl Display for Maintain {
                 let pairs: Vec<_> = pairs.iter().map(|[old, new]| format!("{old} TO {new}")).collect();
                 write!(f, "ALTER TABLE {table} RENAME SAMPLE {}", pairs.join(", "))
             }
+            MaintainKind::CreateIndex(CreateIndex { if_not_exists, name, table, column, field }) => {
+                f.write_str(if *if_not_exists { "CREATE INDEX IF NOT EXISTS" } else { "CREATE INDEX" })?;
+                name.iter().try_for_each(|name| write!(f, " {name}"))?;
+                write!(f, " ON {table} ({column}")?;
+                field.iter().try_for_each(|field| write!(f, "[{field}]"))?;
+                f.write_str(")")
+            }
+            MaintainKind::DropIndex(name, false) => write!(f, "DROP INDEX {name}"),
+            MaintainKind::DropIndex(name, true) => write!(f, "DROP INDEX IF EXISTS {name}"),
         }
     }
 }

@@ -193,6 +193,7 @@ impl Display for ShowObject {
             ShowObject::Snapshots => "SNAPSHOTS",
             ShowObject::Archives => "ARCHIVES",
             ShowObject::Retention => "RETENTION",
+            ShowObject::Indexes => "INDEXES",
         })
     }
 }

@@ -120,7 +120,7 @@ impl Catalog {
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, LayoutError> {
         envelope::read("catalog", bytes, |cursor| {
             let mut catalog = Self::read_head(cursor)?;
-            catalog.lifecycle = Lifecycle::read(cursor)?;
+            catalog.lifecycle = Lifecycle::read(cursor, envelope::version(bytes))?;
             read_parts(cursor, &mut catalog).map(|()| catalog)
         })
     }

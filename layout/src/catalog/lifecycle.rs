@@ -5,12 +5,16 @@ use crate::{
     LayoutError,
     cursor::{Cursor, put_bytes, put_varint},
     key::TableId,
+    value_index::ValueIndex,
 };
 
 /// The retention of a new database: one day.
 const RETENTION_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// The history that is kept, the snapshots, and the rules for archiving. Times are in ms since 1970.
+/// The first layout with indexes of values.
+const FIRST_WITH_INDEXES: u16 = 12;
+
+/// The history that is kept, the snapshots, and the rules for archiving and indexing sources. Times are in ms since 1970.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Lifecycle {
@@ -28,6 +32,8 @@ pub struct Lifecycle {
     pub snapshots: Vec<SnapshotEntry>,
     /// The tables whose sources are archived by age.
     pub archive_rules: Vec<ArchiveRule>,
+    /// The indexes of `CREATE INDEX`, in order of their creation.
+    pub value_indexes: Vec<ValueIndex>,
 }
 
 /// A named version, which is kept until it is dropped.
@@ -63,6 +69,7 @@ impl Default for Lifecycle {
             retention_ms: RETENTION_MS,
             snapshots,
             archive_rules,
+            value_indexes: Vec::new(),
         }
     }
 }
@@ -87,9 +94,15 @@ impl Lifecycle {
             put_bytes(out, rule.target.as_bytes());
             put_varint(out, rule.after_ms);
         });
+        put_list(out, &self.value_indexes, |out, index| {
+            put_varint(out, index.table.0.into());
+            put_bytes(out, index.name.as_bytes());
+            put_bytes(out, index.column.as_bytes());
+            put_list(out, index.field.as_slice(), |out, field| put_bytes(out, field.as_bytes()));
+        });
     }
 
-    pub(super) fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
+    pub(super) fn read(cursor: &mut Cursor<'_>, version: u16) -> Result<Self, LayoutError> {
         Ok(Self {
             database: cursor.varint()?,
             oldest: cursor.varint()?,
@@ -107,6 +120,18 @@ impl Lifecycle {
                 let table = TableId(cursor.number(u32::MAX)?);
                 Ok(ArchiveRule { table, target: read_text(cursor)?, after_ms: cursor.varint()? })
             })?,
+            value_indexes: match version {
+                FIRST_WITH_INDEXES.. => read_list(cursor, |cursor| {
+                    let (table, name) = (TableId(cursor.number(u32::MAX)?), read_text(cursor)?);
+                    Ok(ValueIndex {
+                        table,
+                        name,
+                        column: read_text(cursor)?,
+                        field: read_list(cursor, read_text)?.pop(),
+                    })
+                })?,
+                _ => Vec::new(),
+            },
         })
     }
 }

@@ -211,7 +211,7 @@ impl CatalogReader {
         let mut cursor = Cursor::new(WHAT, &payload);
         let head = match envelope::version(&root) < FIRST_WITH_PAGES {
             true => Root::read_old(&mut cursor)?,
-            false => Root::read(&mut cursor)?,
+            false => Root::read(&mut cursor, envelope::version(&root))?,
         };
         cursor.finish()?;
         let is_same = self.root.replace(root.clone()).is_some_and(|known| known == root);
@@ -243,11 +243,11 @@ struct Root {
 }
 
 impl Root {
-    fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
+    fn read(cursor: &mut Cursor<'_>, version: u16) -> Result<Self, LayoutError> {
         let (mut catalog, places) = (Catalog::read_head(cursor)?, read_list(cursor, PagePlace::read)?);
         // Before layout 10, the root ends here.
         if !cursor.is_empty() {
-            catalog.lifecycle = Lifecycle::read(cursor)?;
+            catalog.lifecycle = Lifecycle::read(cursor, version)?;
         }
         Ok(Self { catalog, places, old: Vec::new() })
     }

@@ -1,4 +1,4 @@
-//! The keys of history, snapshots and archives.
+//! The keys of history, snapshots, archives and indexes of values.
 
 use super::{SourceId, TableId, array};
 use crate::LayoutError;
@@ -9,6 +9,7 @@ const SNAPSHOT: u8 = 14;
 const ARCHIVE: u8 = 15;
 const READER: u8 = 18;
 const RESTORE: u8 = 19;
+const VALUE_INDEX: u8 = 20;
 
 /// The kinds of structures that are stored in pieces under a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +60,11 @@ pub fn archive_key(table: TableId, source: SourceId) -> Vec<u8> {
 /// Returns the bytes with which the keys of a table's archive entries begin.
 pub fn archives_prefix(table: TableId) -> Vec<u8> {
     [&[ARCHIVE][..], &table.0.to_be_bytes()].concat()
+}
+
+/// Returns the bytes with which the keys of all [indexes of values](crate::value_index) of a source begin.
+pub fn value_indexes_prefix(table: TableId, source: SourceId) -> Vec<u8> {
+    [&[VALUE_INDEX][..], &table.0.to_be_bytes(), &source.0.to_be_bytes()].concat()
 }
 
 /// Returns the key of the lease by which a process keeps the catalog version that is its value.

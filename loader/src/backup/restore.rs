@@ -6,6 +6,7 @@ use bytes::Bytes;
 use genomdb_layout::{
     catalog::{Catalog, JournalEntry, SourceSummary, TableEntry, TableKind},
     key::{SourceId, restore_key},
+    value_index::ValueIndex,
 };
 use genomdb_storage::{Storage, WriteBatch};
 
@@ -196,6 +197,15 @@ impl Job<'_> {
                 ..saved.clone()
             };
             table.renumber_sources(&ids);
+            let (table, indexes) = (table.id, &self.saved.lifecycle.value_indexes);
+            for index in indexes.iter().filter(|index| index.table == saved.id) {
+                // The table that was backed up may still be here.
+                let is_taken = catalog
+                    .value_indexes()
+                    .any(|(own, other)| own.dataset == dataset && other.name == index.name);
+                let name = if is_taken { format!("{name}_{}", index.name) } else { index.name.clone() };
+                catalog.lifecycle.value_indexes.push(ValueIndex { table, name, ..index.clone() });
+            }
             Ok(())
         });
         finished.map(drop)
