@@ -11,7 +11,9 @@ mod intervals;
 mod joins;
 pub(crate) mod line;
 pub(crate) mod loads;
+mod long_reads;
 pub(crate) mod machine;
+mod peers;
 pub(crate) mod process;
 mod regions;
 mod scans;
@@ -34,6 +36,12 @@ pub(crate) struct BenchArgs {
     /// Number of reads in the simulated file.
     #[arg(long, default_value_t = 5_000_000)]
     reads: u64,
+    /// A sorted BAM to measure instead, with `--only peers`; it is copied and indexed.
+    #[arg(long, conflicts_with = "long_reads")]
+    bam: Option<PathBuf>,
+    /// Number of simulated reads of 2 to 20 kb to measure instead, with `--only peers`.
+    #[arg(long)]
+    long_reads: Option<u64>,
     /// Number of reads in a second file, whose load must take no more memory; 0 leaves the file out.
     #[arg(long, default_value_t = 0)]
     large_reads: u64,
@@ -49,7 +57,7 @@ pub(crate) struct BenchArgs {
     /// Number of runs of each load; a query runs twice as often.
     #[arg(long, default_value_t = 3)]
     runs: usize,
-    /// Python interpreter with pysam, polars-bio and moto, an S3 server.
+    /// Python interpreter with pysam, polars-bio, DuckDB and moto, an S3 server.
     #[arg(long, env = "GENOMDB_BENCH_PYTHON", default_value = "python3")]
     python: String,
     /// Folder with the built programs `genomdb` and `bench_driver`; by default, both are built for release.
@@ -72,6 +80,8 @@ pub(crate) enum Group {
     Joins,
     /// The depth of each base, and of many intervals.
     Depth,
+    /// Each workload on reads beside its fastest peer, and on one core.
+    Peers,
 }
 
 /// The state of the benchmark, which every group of lines uses.
@@ -102,6 +112,12 @@ pub(crate) fn run(args: &BenchArgs) -> Result<(), TaskError> {
         bench.joins(args.intervals)?;
     }
     if args.only == [Group::Joins] {
+        return bench.report();
+    }
+    if wants(Group::Peers) {
+        bench.peers()?;
+    }
+    if args.only == [Group::Peers] {
         return bench.report();
     }
     if wants(Group::Load) {
@@ -147,9 +163,25 @@ impl Bench {
             let name = if unsorted { format!("{reads}.unsorted.bam") } else { format!("{reads}.bam") };
             simulated(&dir.join(name), reads, unsorted)
         };
+        let is_peers = args.only == [Group::Peers];
+        let sorted = match (&args.bam, args.long_reads) {
+            (None, None) => input(reads, false)?,
+            _ if !is_peers => {
+                return Err(TaskError::Input("--bam and --long-reads need --only peers".to_owned()));
+            }
+            (Some(bam), _) => {
+                let copy = dir.join("given.bam");
+                [&copy, &copy.with_extension("bam.bai")]
+                    .into_iter()
+                    .try_for_each(|path| loads::remove(path))?;
+                fs::copy(bam, &copy).map_err(TaskError::file(bam))?;
+                simulated(&copy, 0, false)?
+            }
+            (None, Some(reads)) => long(&dir.join(format!("{reads}.long.bam")), reads)?,
+        };
         Ok(Self {
-            sorted: input(reads, false)?,
-            unsorted: input(reads, true)?,
+            sorted,
+            unsorted: input(if is_peers { 2 } else { reads }, true)?,
             large: if args.large_reads > 0 { Some(input(args.large_reads, false)?) } else { None },
             dir,
             binaries,
@@ -224,6 +256,19 @@ pub(crate) fn build() -> Result<PathBuf, TaskError> {
     target
         .map(|target| Path::new(target).join("release"))
         .ok_or_else(|| TaskError::Input("cargo metadata names no target directory".to_owned()))
+}
+
+/// Returns a file of long reads: the one that is there, or a new one.
+fn long(path: &Path, reads: u64) -> Result<Input, TaskError> {
+    if !path.try_exists().map_err(TaskError::file(path))? {
+        let (sam, partial) = (path.with_extension("sam"), path.with_extension("partial"));
+        long_reads::write(reads, &sam).map_err(TaskError::file(&sam))?;
+        let [from, to] = [&sam, &partial].map(|path| path.display().to_string());
+        process::run("samtools", &["view", "-b", "-@2", "-o", &to, &from], process::Output::Discard)?;
+        loads::remove(&sam)?;
+        fs::rename(&partial, path).map_err(TaskError::file(path))?;
+    }
+    simulated(path, reads, false)
 }
 
 /// Returns a simulated file: the one that is there, or a new one.

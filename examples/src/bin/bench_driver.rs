@@ -35,8 +35,12 @@ struct Run {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let folder = env::args().nth(1).ok_or("usage: bench_driver DATA_FOLDER")?;
-    let node = Node::open(Path::new(&folder), &Config::default())?;
+    let folder = env::args().nth(1).ok_or("usage: bench_driver DATA_FOLDER [--no-column-cache]")?;
+    let mut config = Config::default();
+    if env::args().any(|argument| argument == "--no-column-cache") {
+        config.executor.column_cache_bytes_max = 0;
+    }
+    let node = Node::open(Path::new(&folder), &config)?;
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     let session = node.session(Principal::local());
     for line in io::stdin().lock().lines() {

@@ -38,10 +38,19 @@ pub(crate) struct Answer {
 impl Driver {
     /// Starts the driver on a data folder.
     pub(crate) fn start(program: &Path, data: &Path) -> Result<Self, TaskError> {
+        Self::start_with(program, data, &[])
+    }
+
+    /// Starts a driver that decodes the columns for each query.
+    pub(crate) fn without_column_cache(program: &Path, data: &Path) -> Result<Self, TaskError> {
+        Self::start_with(program, data, &["--no-column-cache"])
+    }
+
+    fn start_with(program: &Path, data: &Path, options: &[&str]) -> Result<Self, TaskError> {
         let name = program.display().to_string();
         let start = |source| TaskError::Start { program: name.clone(), source };
         let mut command = Command::new(program);
-        command.arg(data).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::inherit());
+        command.arg(data).args(options).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::inherit());
         let mut child = command.spawn().map_err(start)?;
         let (Some(requests), Some(answers)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(TaskError::Input(format!("{name} has no pipes")));

@@ -33,6 +33,7 @@ pub(crate) fn describe(python: &str) -> Machine {
         ("pysam", module("pysam")),
         ("polars_bio", module("polars_bio")),
         ("moto", module("moto")),
+        ("duckdb", module("duckdb")),
     ];
     let missing = tools.iter().filter(|(_, version)| version.is_none()).map(|(name, _)| *name).collect();
     let description = json!({
