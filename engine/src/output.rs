@@ -13,6 +13,7 @@ mod portable;
 mod result_file;
 mod sam;
 mod sequences;
+mod short_cells;
 mod table;
 mod terminal;
 mod text;

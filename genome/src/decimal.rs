@@ -6,16 +6,23 @@ pub fn put_decimal(value: u64, out: &mut Vec<u8>) {
     if value >= 100_000_000 {
         return put_long(value, out);
     }
-    // Eight digits are halved three times within one word, the first digit in its lowest byte. The products
-    // divide each part by 100 and by 10. No branch depends on the number of digits, which is random in names.
+    let (digits, count) = decimal_word(value);
+    out.extend_from_slice(&digits.to_le_bytes());
+    out.truncate(out.len() - (8 - count));
+}
+
+/// Returns the digits of a number below 10^8, the first in the lowest byte and zeros after the last, and their count.
+#[inline]
+pub const fn decimal_word(value: u64) -> (u64, usize) {
+    // Eight digits are halved three times within one word. The products divide each part by 100 and by 10. No branch
+    // depends on the number of digits, which is random in names.
     let fours = (value / 10_000) | ((value % 10_000) << 32);
     let hundreds = ((fours * 10_486) >> 20) & 0x0000_007f_0000_007f;
     let twos = hundreds | ((fours - hundreds * 100) << 16);
     let tens = ((twos * 103) >> 10) & 0x000f_000f_000f_000f;
     let digits = tens | ((twos - tens * 10) << 8);
-    let zeros = (digits.trailing_zeros() as usize / 8).min(7);
-    out.extend_from_slice(&((digits | u64::from_le_bytes([b'0'; 8])) >> (8 * zeros)).to_le_bytes());
-    out.truncate(out.len() - zeros);
+    let zeros = (digits | 1 << 56).trailing_zeros() as usize / 8;
+    ((digits | u64::from_le_bytes([b'0'; 8])) >> (8 * zeros), 8 - zeros)
 }
 
 fn put_long(value: u64, out: &mut Vec<u8>) {

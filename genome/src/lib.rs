@@ -25,7 +25,7 @@ pub mod variant;
 
 pub use arena::{Arena, Head};
 pub use contigs::{Contig, ContigId, Contigs, ContigsError, alias_key};
-pub use decimal::{put_decimal, put_integer};
+pub use decimal::{decimal_word, put_decimal, put_integer};
 pub use header_line::header_lines;
 pub use interval::{Interval, InvertedInterval};
 pub use line::{Line, LineHead, Lines};

@@ -15,6 +15,7 @@ use genomdb_genome::put_integer;
 use super::{
     OutputError, ResultWriter,
     nested::{flat_schema, flatten},
+    short_cells::{self, Cell, LONG},
     text::{Lines, has_byte},
 };
 
@@ -42,42 +43,69 @@ pub(super) struct DelimitedWriter<W: Write> {
 impl<W: Write> DelimitedWriter<W> {
     /// Creates the writer and writes the header line.
     pub(super) fn new(schema: &Schema, output: W, cells: Cells) -> Result<Self, OutputError> {
-        let mut writer = Self { schema: flat_schema(schema), cells, lines: Lines::new(output) };
-        writer.lines.write(1, |_, line| {
-            for (index, field) in writer.schema.fields().iter().enumerate() {
-                line.extend((index > 0).then_some(cells.separator()));
-                cells.put(field.name(), true, line);
-            }
-            Ok(())
-        })?;
-        Ok(writer)
+        let (schema, mut line) = (flat_schema(schema), Vec::new());
+        for (index, field) in schema.fields().iter().enumerate() {
+            line.extend((index > 0).then_some(cells.separator()));
+            cells.put(field.name(), true, &mut line);
+        }
+        line.push(b'\n');
+        let mut lines = Lines::new(output);
+        lines.output.write_all(&line)?;
+        Ok(Self { schema, cells, lines })
     }
+}
+
+/// Appends the lines of a batch without nested columns.
+fn put_lines(batch: &RecordBatch, form: Cells, out: &mut Vec<u8>) -> Result<(), OutputError> {
+    /// The cells that are filled before they are copied; they stay in the fastest cache.
+    const CELLS_MAX: usize = 1024;
+    let widened = |column: &ArrayRef| match column.data_type() {
+        DataType::UInt64 => Ok(column.clone()),
+        other if other.is_integer() => cast(column, &DataType::Int64),
+        _ => Ok(column.clone()),
+    };
+    let (arrays, options) =
+        (batch.columns().iter().map(widened).collect::<Result<Vec<_>, _>>()?, FormatOptions::default());
+    let width = arrays.len();
+    if width == 0 {
+        out.resize(out.len() + batch.num_rows(), b'\n');
+        return Ok(());
+    }
+    let columns = arrays.iter().enumerate().map(|(index, array)| {
+        let separator = if index + 1 == width { b'\n' } else { form.separator() };
+        Ok((
+            array.logical_nulls().filter(|nulls| nulls.null_count() > 0),
+            Values::of(array, form, &options)?,
+            separator,
+        ))
+    });
+    let mut columns: Vec<(Option<NullBuffer>, _, u8)> = columns.collect::<Result<_, ArrowError>>()?;
+    let (step, mut cells) = (CELLS_MAX.div_ceil(width), Vec::new());
+    for from in (0..batch.num_rows()).step_by(step) {
+        cells.resize(step.min(batch.num_rows() - from) * width, LONG);
+        for (index, (nulls, values, separator)) in columns.iter().enumerate() {
+            let own = cells.get_mut(index..).unwrap_or_default();
+            values.fill(from, own.iter_mut().step_by(width), *separator);
+            if let Some(nulls) = nulls {
+                let missing =
+                    own.iter_mut().step_by(width).zip(from..).filter(|(_, row)| nulls.is_null(*row));
+                missing.for_each(|(cell, _)| *cell = short_cells::of_text(&[], 0, *separator));
+            }
+        }
+        short_cells::put(&cells, out, |index, out| {
+            let (row, column) = (index as u32 / width as u32, index as u32 % width as u32);
+            columns.get_mut(column as usize).map_or(Ok(()), |(_, values, separator)| {
+                values.put(from + row as usize, form, out).map(|()| out.push(*separator))
+            })
+        })?;
+    }
+    Ok(())
 }
 
 impl<W: Write + Send> ResultWriter for DelimitedWriter<W> {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
-        let (cells, options) = (self.cells, FormatOptions::default());
-        let widened = |column: &ArrayRef| match column.data_type() {
-            DataType::UInt64 => Ok(column.clone()),
-            other if other.is_integer() => cast(column, &DataType::Int64),
-            _ => Ok(column.clone()),
-        };
-        let arrays =
-            flatten(batch, &self.schema)?.columns().iter().map(widened).collect::<Result<Vec<_>, _>>()?;
-        let columns =
-            arrays.iter().map(|array| Ok((array.logical_nulls(), Values::of(array, cells, &options)?)));
-        let mut columns: Vec<(Option<NullBuffer>, _)> = columns.collect::<Result<_, ArrowError>>()?;
-        let separator = cells.separator();
-        self.lines.write(batch.num_rows(), |row, line| {
-            for (nulls, values) in &mut columns {
-                if nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row)) {
-                    values.put(row, cells, line)?;
-                }
-                line.push(separator);
-            }
-            line.truncate(line.len() - columns.len().min(1));
-            Ok(())
-        })
+        let form = self.cells;
+        self.lines.write(&flatten(batch, &self.schema)?, |batch, out| put_lines(batch, form, out))
     }
 
     fn finish(self: Box<Self>) -> Result<(), OutputError> {
@@ -118,6 +146,31 @@ impl<'a> Values<'a> {
         } else {
             Self::Others(formatter()?, String::new(), is_text(column.data_type()))
         })
+    }
+
+    /// Fills the cells of the rows from one on.
+    fn fill<'c>(&self, from: usize, cells: impl Iterator<Item = &'c mut Cell>, separator: u8) {
+        let text =
+            |texts: &StringArray, row: usize| match texts.value_offsets().get(row..row.saturating_add(2)) {
+                Some(&[start, end]) => {
+                    let bytes = texts.value_data().get(start as usize..).unwrap_or_default();
+                    short_cells::of_text(bytes, (end - start) as usize, separator)
+                }
+                // The key of a missing value may be any number.
+                _ => LONG,
+            };
+        match self {
+            Self::Integers(integers) => cells
+                .zip(integers.get(from..).unwrap_or_default())
+                .for_each(|(cell, value)| *cell = short_cells::of_integer(*value, separator)),
+            Self::Plain(texts) => cells.zip(from..).for_each(|(cell, row)| *cell = text(texts, row)),
+            Self::Keyed(keys, texts) => {
+                cells
+                    .zip(keys.get(from..).unwrap_or_default())
+                    .for_each(|(cell, key)| *cell = text(texts, *key as usize));
+            }
+            Self::Floats(..) | Self::Others(..) => cells.for_each(|cell| *cell = LONG),
+        }
     }
 
     #[inline]

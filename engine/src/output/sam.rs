@@ -50,10 +50,15 @@ enum Missing {
 
 /// Writes a line for each row.
 pub(super) struct SamWriter<W: Write> {
-    /// The indexes of the columns of [`FIELDS`].
+    columns: Columns,
+    lines: Lines<W>,
+}
+
+/// The indexes of the columns that are written.
+struct Columns {
+    /// Those of [`FIELDS`].
     fields: Vec<usize>,
     tags: Option<usize>,
-    lines: Lines<W>,
 }
 
 impl<W: Write> SamWriter<W> {
@@ -71,7 +76,7 @@ impl<W: Write> SamWriter<W> {
         let fields: Vec<usize> =
             fields.into_iter().collect::<Result<_, _>>().map_err(OutputError::NoAlignments)?;
         let tags = schema.index_of("tags").ok();
-        Ok(Self { fields, tags, lines: Lines::new(output) })
+        Ok(Self { columns: Columns { fields, tags }, lines: Lines::new(output) })
     }
 }
 
@@ -84,6 +89,16 @@ fn is_text(data_type: &DataType) -> bool {
 
 impl<W: Write + Send> ResultWriter for SamWriter<W> {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
+        self.lines.write(batch, |batch, out| self.columns.put_lines(batch, out))
+    }
+
+    fn finish(self: Box<Self>) -> Result<(), OutputError> {
+        self.lines.finish()
+    }
+}
+
+impl Columns {
+    fn put_lines(&self, batch: &RecordBatch, line: &mut Vec<u8>) -> Result<(), OutputError> {
         let columns = self.fields.iter().zip(FIELDS).filter_map(|(&index, (_, missing))| {
             let data_type = match missing {
                 Missing::Star => DataType::Utf8,
@@ -98,11 +113,11 @@ impl<W: Write + Send> ResultWriter for SamWriter<W> {
             Missing::Number(missing) => Values::Numbers(column.as_primitive(), missing),
             Missing::Star => Values::Texts(
                 column.as_string(),
-                has_byte(column.as_string(), |byte| byte.is_ascii_control()),
+                has_byte(column.as_string(), |byte| (byte < b' ') | (byte == 0x7f)),
             ),
         });
         let fields: Vec<Values<'_>> = fields.collect();
-        self.lines.write(batch.num_rows(), |row, line| {
+        for row in 0..batch.num_rows() {
             let text = |index: usize| fields.get(index)?.text(row);
             let is_same = text(REFERENCE).is_some_and(|own| Some(own) == text(MATE_REFERENCE));
             for (index, values) in fields.iter().enumerate() {
@@ -114,12 +129,10 @@ impl<W: Write + Send> ResultWriter for SamWriter<W> {
                 line.push(b'\t');
             }
             line.pop();
-            tags.push(row, line)
-        })
-    }
-
-    fn finish(self: Box<Self>) -> Result<(), OutputError> {
-        self.lines.finish()
+            tags.push(row, line)?;
+            line.push(b'\n');
+        }
+        Ok(())
     }
 }
 
