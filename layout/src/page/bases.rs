@@ -22,16 +22,6 @@ const ACGT: &[u8; 4] = b"ACGT";
 /// The two bits of a code that is none of A, C, G and T.
 const OTHER: u8 = 4;
 
-/// Two bits of each 4-bit code, [`OTHER`] where it has none.
-const TWO_BITS: [u8; 16] = {
-    let mut table = [OTHER; 16];
-    table[1] = 0;
-    table[2] = 1;
-    table[4] = 2;
-    table[8] = 3;
-    table
-};
-
 /// The letters of each byte of four bases.
 #[expect(clippy::indexing_slicing, reason = "the compiler runs it")]
 const FOUR_LETTERS: [[u8; 4]; 256] = {

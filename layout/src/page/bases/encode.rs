@@ -1,8 +1,9 @@
 //! Collects the bases of a block, finds their consensus, and writes the differences from it.
 
 use genomdb_genome::alignment::Cigar;
+use multiversion::multiversion;
 
-use super::{Lengths, OTHER, TWO_BITS, Window, walk};
+use super::{Lengths, OTHER, Window, walk};
 use crate::{
     cursor::{put_signed, put_varint},
     page::{
@@ -16,21 +17,21 @@ use crate::{
 const WINDOW_PER_BASE: u64 = 4;
 /// The positions that a window may always hold.
 const WINDOW_FROM: u64 = 1 << 16;
-/// The most positions of any window: votes take 8 bytes a position, and thin coverage gains nothing from
-/// them.
+/// The most positions of any window: thin coverage gains nothing from a consensus.
 const WINDOW_MAX: u64 = 1 << 22;
 
-/// The codes of each byte of two 4-bit codes.
-#[expect(clippy::indexing_slicing, reason = "the compiler runs it")]
-const PAIRS: [[u8; 2]; 256] = {
-    let mut table = [[0; 2]; 256];
-    let mut byte = 0;
-    while byte < 256 {
-        table[byte] = [TWO_BITS[byte >> 4], TWO_BITS[byte & 15]];
-        byte += 1;
+/// Returns 0 to 3 for the 4-bit codes of A, C, G and T, and [`OTHER`] for the rest, without a branch or a table.
+const fn two_bits(code: u8) -> u8 {
+    let is_one_base = (code != 0) & (code & code.wrapping_sub(1) == 0);
+    if is_one_base { (code >> 1) - (code >> 3) } else { OTHER }
+}
+
+#[multiversion(targets("x86_64+avx2"))]
+fn unpack_codes(bases: &[u8], pairs: &mut [[u8; 2]]) {
+    for (pair, byte) in pairs.iter_mut().zip(bases) {
+        *pair = [two_bits(byte >> 4), two_bits(byte & 15)];
     }
-    table
-};
+}
 
 /// The bases of a block being built, one byte a base: 0 to 3, or 4 for a code on top.
 #[derive(Debug, Default)]
@@ -39,7 +40,8 @@ pub(crate) struct BaseRows {
     run_starts: Vec<i64>,
     run_lengths: Vec<i64>,
     run_codes: Vec<i64>,
-    votes: Vec<[u16; 4]>,
+    /// The lead of each base of the consensus over all others.
+    leads: Vec<u8>,
     consensus: Vec<u8>,
     literals: Packer,
     counts: Vec<i64>,
@@ -58,9 +60,8 @@ impl BaseRows {
     /// Appends a row of `count` bases, two 4-bit codes a byte.
     pub(crate) fn push(&mut self, bases: &[u8], count: u32) {
         let (from, count) = (self.codes.len(), count as usize);
-        self.codes.reserve(count + 1);
-        #[expect(clippy::indexing_slicing, reason = "a byte indexes a table of 256")]
-        self.codes.extend(bases.iter().flat_map(|&byte| PAIRS[usize::from(byte)]));
+        self.codes.resize(from + 2 * bases.len(), OTHER);
+        unpack_codes(bases, self.codes.split_at_mut(from).1.as_chunks_mut().0);
         self.codes.resize(from + count, OTHER);
         let (_, row) = self.codes.split_at(from);
         if row.iter().fold(0, |all, code| all | code) & OTHER != 0 {
@@ -116,10 +117,12 @@ impl BaseRows {
         self.literals.put(out);
     }
 
-    /// Finds the base that most reads have at each position of the window.
+    /// Finds the base that most reads have at each position of the window, by Boyer and Moore's majority vote.
     fn vote(&mut self, window: Window, rows: &[RowLengths], cigars: &Strings) {
-        self.votes.clear();
-        self.votes.resize(window.length as usize, [0; 4]);
+        for bytes in [&mut self.consensus, &mut self.leads] {
+            bytes.clear();
+            bytes.resize(window.length as usize, 0);
+        }
         let mut base = 0;
         for (row, cigar) in rows.iter().zip(cigars.iter()) {
             let from = base;
@@ -131,30 +134,14 @@ impl BaseRows {
             walk(Cigar::from_bytes(cigar), |offset, length| {
                 if let Some(offset) = offset {
                     let first = place + offset as usize;
-                    let votes = self.votes.get_mut(first..first + length).unwrap_or_default();
-                    let codes = self.codes.get(query..query + length).unwrap_or_default();
-                    for (votes, code) in votes.iter_mut().zip(codes) {
-                        if let Some(vote) = votes.get_mut(usize::from(*code)) {
-                            *vote = vote.saturating_add(1);
-                        }
-                    }
+                    let bases = self.consensus.get_mut(first..first + length).unwrap_or_default();
+                    let leads = self.leads.get_mut(first..first + length).unwrap_or_default();
+                    vote(self.codes.get(query..query + length).unwrap_or_default(), bases, leads);
                 }
                 query += length;
             });
         }
-        self.consensus.clear();
-        self.consensus.extend(self.votes.iter().map(|[a, c, g, t]| {
-            let most = a.max(c).max(g.max(t));
-            if most == a {
-                0
-            } else if most == c {
-                1
-            } else if most == g {
-                2
-            } else {
-                3
-            }
-        }));
+        self.consensus.iter_mut().for_each(|base| *base &= 3);
     }
 
     /// Collects the differences from the consensus, and the bases that it does not predict.
@@ -180,20 +167,11 @@ impl BaseRows {
                             Some(offset) => {
                                 let first = place + offset as usize;
                                 let expected = consensus.get(first..first + length).unwrap_or_default();
-                                // Most reads agree with most others: then one comparison of bytes does.
-                                if found != expected {
-                                    for (position, (found, expected)) in
-                                        (query..).zip(found.iter().zip(expected))
-                                    {
-                                        if found != expected && *found != OTHER {
-                                            gaps.push((position - last) as i64);
-                                            changes.push(i64::from(
-                                                found.wrapping_sub(*expected).wrapping_sub(1) & 3,
-                                            ));
-                                            last = position;
-                                        }
-                                    }
-                                }
+                                differences(found, expected, |offset, change| {
+                                    gaps.push((query + offset - last) as i64);
+                                    changes.push(change.into());
+                                    last = query + offset;
+                                });
                             }
                         }
                         query += length;
@@ -203,6 +181,33 @@ impl BaseRows {
             counts.push((gaps.len() - before) as i64);
         }
     }
+}
+
+/// Counts the bases of a read, many in one instruction.
+#[multiversion(targets("x86_64+avx2"))]
+fn vote(codes: &[u8], bases: &mut [u8], leads: &mut [u8]) {
+    for ((base, lead), code) in bases.iter_mut().zip(leads).zip(codes) {
+        *base = if *lead == 0 { *code } else { *base };
+        *lead = if *base == *code { lead.saturating_add(1) } else { lead.wrapping_sub(1) };
+    }
+}
+
+/// Reports the offset and the change of each base that is not the expected one. Few are, so eight are compared at once.
+fn differences(found: &[u8], expected: &[u8], mut report: impl FnMut(usize, u8)) {
+    let mut by_base = |from: usize, found: &[u8], expected: &[u8]| {
+        for (offset, (found, expected)) in (from..).zip(found.iter().zip(expected)) {
+            if found != expected && *found != OTHER {
+                report(offset, found.wrapping_sub(*expected).wrapping_sub(1) & 3);
+            }
+        }
+    };
+    let ((words, rest), (expected, expected_rest)) = (found.as_chunks::<8>(), expected.as_chunks::<8>());
+    for (index, (word, expected)) in
+        words.iter().zip(expected).enumerate().filter(|(_, (word, expected))| word != expected)
+    {
+        by_base(8 * index, word, expected);
+    }
+    by_base(8 * words.len(), rest, expected_rest);
 }
 
 /// A row's place and lengths.
