@@ -1,5 +1,6 @@
 //! The blocks that a scan reads. Few are listed when the query is planned; many are found as the scan advances.
 
+pub(crate) mod bounds;
 mod cursor;
 mod sources;
 mod values;
@@ -35,6 +36,8 @@ pub(crate) struct Selection {
     /// The samples whose calls may be rows, if not all.
     samples: Option<Arc<HashSet<String>>>,
     zones: Option<Arc<PruningPredicate>>,
+    /// The same for the zones of blocks of records.
+    bounds: Option<Arc<bounds::Test>>,
     /// The blocks that indexes of values leave.
     pub(crate) candidates: Arc<Candidates>,
     /// The blocks that this node reads, if others read the rest.
@@ -62,6 +65,7 @@ impl Selection {
             sources,
             samples: None,
             zones: None,
+            bounds: None,
             candidates: Arc::default(),
             share: None,
         }
@@ -73,6 +77,9 @@ impl Selection {
         if self.dataset.files.is_some() || filters.is_empty() {
             return Ok(self);
         }
+        self.bounds = bounds::Test::of(filters, &self.dataset.columns)
+            .filter(|_| self.dataset.has_places())
+            .map(Arc::new);
         if !self.dataset.has_places() {
             self.zones = zone_predicate(&self.dataset.columns.schema, filters)?.map(Arc::new);
         } else if let Some(passing) =
@@ -154,6 +161,7 @@ impl Selection {
         let mut all = self.dataset.counts_of(self.sources.iter().copied());
         let is_whole = self.pruning == Pruning::default()
             && self.zones.is_none()
+            && self.bounds.is_none()
             && self.samples.is_none()
             && self.candidates.indexes.is_empty();
         let enough = if is_whole && all.blocks > LISTED_MAX { 0 } else { LISTED_MAX };

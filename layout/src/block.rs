@@ -4,6 +4,7 @@
 //! rows without places. [`BlockReader`] reads the columns that are named from the pieces that
 //! [`BlockEntry::pieces`] asks for.
 
+mod bounds;
 mod build;
 mod build_genotypes;
 mod build_texts;
@@ -25,6 +26,7 @@ mod tags;
 mod typed;
 mod values;
 
+pub(crate) use bounds::Bounds;
 pub use build::{AlignmentBlockBuilder, BlockConfig, EncodedBlock};
 pub use build_texts::TextBlockBuilder;
 pub use build_variants::{SampleParts, VariantBlockBuilder};

@@ -49,11 +49,14 @@ impl<'a> Collector<'a> {
 
     pub(crate) fn push(&mut self, block: EncodedBlock) {
         self.writer.put_block(&block);
-        let EncodedBlock { entry, tags_seen, fields_seen, .. } = block;
+        let EncodedBlock { mut entry, tags_seen, fields_seen, .. } = block;
         self.written.records += u64::from(entry.records);
         self.written.blocks += 1;
         self.written.tags_seen.extend(tags_seen);
         fields::add(&mut self.written.fields_seen, fields_seen);
+        if self.target.is_held_back {
+            entry.directory.clear_zones();
+        }
         if !self.page.accepts(&entry) {
             self.finish_page();
         }

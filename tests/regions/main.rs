@@ -10,6 +10,7 @@ mod bases;
 mod indexes;
 mod overlaps;
 mod top;
+mod zones;
 
 use std::{
     path::{Path, PathBuf},

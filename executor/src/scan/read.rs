@@ -122,7 +122,9 @@ impl ReadPlan {
         metrics: &ReadMetrics,
     ) -> Result<Vec<BlockRows>> {
         let _timer = metrics.time.timer();
-        let blocks = gets.iter().map(|get| self.begin(get)).collect::<Result<Vec<_>>>()?;
+        let mut gets = Vec::from_iter(gets);
+        self.top.iter().try_for_each(|(top, _)| top.retain(&mut gets))?;
+        let blocks = gets.into_iter().map(|get| self.begin(get)).collect::<Result<Vec<_>>>()?;
         let get = |keys: &[Bytes]| Ok(self.dataset.store.blocks.values(keys).map_err(ExecutorError::from)?);
         self.read_blocks(blocks, &get, regions, metrics)
     }

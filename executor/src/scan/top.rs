@@ -16,15 +16,18 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TransformedResult as _, TreeNode as _},
     },
+    logical_expr::Operator,
     physical_expr::{PhysicalExpr, expressions::Column},
     physical_optimizer::PhysicalOptimizerRule,
     physical_plan::{ExecutionPlan, sorts::sort::SortExec},
+    scalar::ScalarValue,
 };
-use genomdb_layout::block::RowRanges;
+use genomdb_layout::block::{Field, RowRanges};
+use genomdb_planner::BlockGet;
 use parking_lot::Mutex;
 
 use super::{ReadColumns, TableScanExec};
-use crate::{genome_order::with_input, session::pushdown};
+use crate::{genome_order::with_input, selection::bounds, session::pushdown};
 
 /// With more rows, most blocks have one of them.
 const ROWS_MAX: usize = 4096;
@@ -39,6 +42,8 @@ pub(super) struct Top {
     pub(super) keys: Vec<Arc<dyn PhysicalExpr>>,
     pub(super) count: usize,
     first_order: SortOptions,
+    /// The field of the first key, if its zones tell which blocks have no row among the first.
+    zoned: Option<Field>,
     converter: RowConverter,
     /// The keys, the block and the row of each. A row that is offered twice is here once.
     best: Mutex<BTreeSet<(Vec<u8>, BlockId, usize)>>,
@@ -71,15 +76,35 @@ impl Top {
         Ok(BooleanArray::new(mask.finish(), None))
     }
 
-    /// Returns the rows that one comparison of their first key cannot rule out.
-    fn candidates(&self, keys: &[ArrayRef], rows: usize) -> Result<UInt32Array> {
+    /// Returns the first key of the last row among the first, once there are enough, unless it is NULL.
+    fn bound(&self) -> Result<Option<ArrayRef>> {
         let last = Some(self.best.lock())
             .filter(|best| best.len() >= self.count)
             .and_then(|best| best.last().cloned());
-        if let (Some((last, ..)), Some(first)) =
-            (last, keys.first().filter(|key| key.data_type().is_integer()))
-            && let Some(bound) = self.converter.convert_rows([self.converter.parser().parse(&last)])?.first()
-            && bound.is_valid(0)
+        let Some((last, ..)) = last else { return Ok(None) };
+        let keys = self.converter.convert_rows([self.converter.parser().parse(&last)])?;
+        Ok(keys.into_iter().next().filter(|key| key.is_valid(0)))
+    }
+
+    /// Leaves out the blocks whose zones are behind the first rows so far.
+    pub(super) fn retain(&self, blocks: &mut Vec<&BlockGet>) -> Result<()> {
+        if let Some(field) = self.zoned
+            && let Some(bound) = self.bound()?
+            && let Some(bound) = bounds::number(&ScalarValue::try_from_array(&bound, 0)?)
+        {
+            let operator = if self.first_order.descending { Operator::GtEq } else { Operator::LtEq };
+            let test = bounds::Test::Compare(field, operator, bound);
+            blocks.retain(|block| {
+                block.page.directories().get(block.index).is_none_or(|block| test.may_hold(block))
+            });
+        }
+        Ok(())
+    }
+
+    /// Returns the rows that one comparison of their first key cannot rule out.
+    fn candidates(&self, keys: &[ArrayRef], rows: usize) -> Result<UInt32Array> {
+        if let Some(first) = keys.first().filter(|key| key.data_type().is_integer())
+            && let Some(bound) = self.bound()?
         {
             let compare = if self.first_order.descending { cmp::gt_eq } else { cmp::lt_eq };
             let (passed, nulls) = compare(first, &Scalar::new(bound))?.into_parts();
@@ -109,7 +134,10 @@ impl TableScanExec {
             return Ok(None);
         }
         let (first_order, converter) = (sort.expr().first().options, RowConverter::new(fields)?);
-        let top = Top { keys, count, first_order, converter, best: Mutex::default() };
+        // A zone does not tell whether there are NULLs; TLEN has none.
+        let zoned = keys.first().and_then(|key| bounds::zoned_field(key, &self.dataset.columns));
+        let zoned = zoned.filter(|field| !first_order.nulls_first || *field == Field::Tlen);
+        let top = Top { keys, count, first_order, zoned, converter, best: Mutex::default() };
         Ok(Some(Self { top: Some(Arc::new(top)), ..self.fresh() }))
     }
 

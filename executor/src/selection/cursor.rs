@@ -262,6 +262,10 @@ impl Source {
                 && selection.candidates.has_one(self.place, number..number.saturating_add(1))
         });
         blocks.retain(|block| selection.is_in_share(block));
+        if let Some(test) = &selection.bounds {
+            blocks
+                .retain(|block| page.directories().get(block.index).is_none_or(|block| test.may_hold(block)));
+        }
         if let Some(zones) = &selection.zones {
             retain_zones(&selection.dataset.columns.schema, zones, page, &mut blocks)?;
         }

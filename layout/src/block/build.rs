@@ -11,7 +11,8 @@ use genomdb_genome::{
 };
 
 use super::{
-    BlockEntry, Column, ColumnGroup, PageDirectory, Piece, Selection, pieces, places::Page, tags::Tags,
+    BlockEntry, Bounds, Column, ColumnGroup, PageDirectory, Piece, Selection, pieces, places::Page,
+    tags::Tags,
 };
 use crate::{
     LayoutError,
@@ -282,8 +283,16 @@ impl AlignmentBlockBuilder {
     pub fn finish(&mut self, number: u32) -> EncodedBlock {
         assert!(!self.is_empty(), "BLK-3: a block holds a record at least");
         let tags_seen = self.tags.take_seen();
-        let pages = self.encode_pages();
-        let (directory, groups) = assembled(pages);
+        let mut zones = Vec::new();
+        if self.selection.has_zones(self.len()) {
+            let rows = self.tlens.iter().zip(&self.mate_starts).zip(&self.mate_contigs);
+            let tlens = rows.map(|((tlen, distance), contig)| {
+                tlen.wrapping_add(if *contig == 1 { *distance } else { 0 })
+            });
+            zones.extend(self.tags.zones().chain([(Column::Tlen, Bounds::of_integers(tlens))]));
+        }
+        let (mut directory, groups) = assembled(self.encode_pages());
+        directory.set_zones(zones);
         let entry = self.entry(number, directory);
         self.clear();
         EncodedBlock { entry, groups, tags_seen, fields_seen: Vec::new(), zones: Vec::new() }

@@ -3,7 +3,7 @@
 use genomdb_genome::ContigId;
 
 use super::{
-    Column, ColumnGroup, EncodedBlock, Selection,
+    Bounds, Column, ColumnGroup, EncodedBlock, Selection,
     build::{OWN_GROUP_FROM, ZSTD_LEVEL, assembled},
     places::Places,
 };
@@ -87,7 +87,9 @@ impl TextBlockBuilder {
                 out,
             ));
         }
-        let (directory, groups) = assembled(pages);
+        let (mut directory, groups) = assembled(pages);
+        let columns = (0..).zip(&self.columns).filter(|_| self.selection.has_zones(rows));
+        directory.set_zones(columns.map(|(place, column)| (Column::Value(place), Bounds::of_texts(column))));
         let entry = self.places.take_entry(number, directory);
         self.columns.iter_mut().for_each(Strings::clear);
         EncodedBlock { entry, groups, tags_seen: Vec::new(), fields_seen: Vec::new(), zones: Vec::new() }

@@ -9,7 +9,7 @@ use genomdb_genome::{
 };
 
 use super::{
-    Column, ColumnGroup, EncodedBlock, NamedColumn, Selection,
+    Bounds, Column, ColumnGroup, EncodedBlock, NamedColumn, Selection,
     build::{ZSTD_LEVEL, assembled},
     build_genotypes::GenotypesBuilder,
     pieces,
@@ -233,10 +233,12 @@ impl VariantBlockBuilder {
         // The texts and INFO lie in one group, and each field of FORMAT in others, which one value holds: the calls of
         // one sample are read with few others.
         let mut last = ColumnGroup::TEXTS;
+        let (has_zones, mut zones) = (self.selection.has_zones(rows), Vec::new());
         let texts = (0..).zip(&self.texts).filter(|(place, _)| self.selection.has(Column::Value(*place)));
         for (place, column) in texts {
             let (page, _) = encode(column, rows, &mut self.scratch);
             pages.push((Column::Value(place), ColumnGroup::TEXTS, page));
+            zones.extend(has_zones.then(|| (Column::Value(place), Bounds::of_texts(column))));
         }
         let mut fields_seen = Vec::new();
         self.genotypes.iter_mut().for_each(|genotypes| genotypes.end_rows(rows, self.parts.samples));
@@ -285,6 +287,8 @@ impl VariantBlockBuilder {
                 }
                 let group = if field.section == Section::Info { ColumnGroup::TEXTS } else { last };
                 pages.push((Column::Named(name), group, page));
+                let has_zone = has_zones && field.section == Section::Info;
+                zones.extend(has_zone.then(|| (Column::Named(name), Bounds::of_texts(&self.part))));
             }
             field.values.clear();
             // A field without any value tells nothing.
@@ -294,7 +298,8 @@ impl VariantBlockBuilder {
                 shape,
             }));
         }
-        let (directory, groups) = assembled(pages);
+        let (mut directory, groups) = assembled(pages);
+        directory.set_zones(zones);
         let entry = self.places.take_entry(number, directory);
         self.texts.iter_mut().for_each(Strings::clear);
         EncodedBlock { entry, groups, tags_seen: Vec::new(), fields_seen, zones: Vec::new() }

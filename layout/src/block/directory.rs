@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::{Column, ColumnGroup, NamedColumn, TagColumn, pieces};
+use super::{Bounds, Column, ColumnGroup, Field, NamedColumn, TagColumn, pieces};
 use genomdb_genome::alignment::tag::TagKey;
 
 /// The locations of a block's pages, in the order in which their groups hold them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PageDirectory {
     pages: Vec<PageLocation>,
+    /// The zones of some columns, each with the index of its page.
+    pub(crate) zones: Vec<(u16, Bounds)>,
 }
 
 /// The location of a page.
@@ -39,6 +41,34 @@ impl PageDirectory {
         let last = self.pages.last().filter(|last| last.group == group);
         let offset = last.map_or(0, |last| last.offset.saturating_add(last.length));
         self.pages.push(PageLocation { column, group, offset, length });
+    }
+
+    /// Sets the zones of columns that have a page.
+    pub(super) fn set_zones(&mut self, zones: impl IntoIterator<Item = (Column, Option<Bounds>)>) {
+        let index = |column| u16::try_from(self.pages.iter().position(|page| page.column == column)?).ok();
+        self.zones = zones.into_iter().filter_map(|(column, bounds)| index(column).zip(bounds)).collect();
+    }
+
+    /// Leaves out the zones, which layouts before 12 lack.
+    pub fn clear_zones(&mut self) {
+        self.zones.clear();
+    }
+
+    /// Returns a lower and an upper bound of all numbers of a field, if they are known.
+    pub fn zone(&self, field: Field) -> Option<[f64; 2]> {
+        let is_own = |column: Column| match (field, column) {
+            (Field::Tlen, Column::Tlen) | (Field::Tag(_), Column::RawTags) => true,
+            (Field::Tag(key), Column::Tag(tag)) => tag.key == key,
+            (Field::Value(own), Column::Value(place)) => own == place,
+            (Field::Named(own, _), Column::Named(column)) => own == column.name,
+            _ => false,
+        };
+        let mut zone = None;
+        for (index, _) in self.pages.iter().enumerate().filter(|(_, page)| is_own(page.column)) {
+            let [low, high] = self.zones.iter().find(|(own, _)| usize::from(*own) == index)?.1.values();
+            zone = Some(zone.map_or([low, high], |[min, max]: [f64; 2]| [min.min(low), max.max(high)]));
+        }
+        zone
     }
 
     /// Returns every page.

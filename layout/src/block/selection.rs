@@ -9,6 +9,11 @@ use super::{Column, Field, NamedColumn, genotypes::GT};
 pub struct Selection(Option<BTreeSet<Field>>);
 
 impl Selection {
+    /// Whether a block of so many rows gets zones.
+    pub(super) fn has_zones(&self, rows: usize) -> bool {
+        rows >= super::bounds::ROWS_MIN && !self.is_for_one_query()
+    }
+
     /// Selects the columns that reading `fields` takes.
     pub const fn of(fields: BTreeSet<Field>) -> Self {
         Self(Some(fields))

@@ -7,7 +7,7 @@ use std::{
 
 use genomdb_genome::alignment::tag::{self, TagKey, TagType, value_width};
 
-use super::{Column, TagColumn};
+use super::{Bounds, Column, TagColumn};
 use crate::{
     cursor::put_varint,
     page::{
@@ -186,6 +186,22 @@ impl Tags {
         self.rows.clear();
         self.raw.clear();
         self.last = None;
+    }
+
+    /// Returns the zones of the tags that are single numbers.
+    pub(super) fn zones(&self) -> impl Iterator<Item = (Column, Option<Bounds>)> {
+        self.columns.iter().filter_map(|(column, values)| {
+            let Values::Numbers(numbers) = values else { return None };
+            let numbers = numbers.iter().copied();
+            let bounds = match column.kind {
+                TagType::Single(b'A') => None,
+                TagType::Single(b'f') => {
+                    Bounds::of_floats(numbers.map(|bits| f32::from_bits(bits as u32).into()))
+                }
+                _ => Bounds::of_integers(numbers),
+            };
+            Some((Column::Tag(*column), bounds))
+        })
     }
 
     /// Returns every key with each exact type seen, of the block that is being finished, and forgets them.

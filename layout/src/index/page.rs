@@ -8,8 +8,10 @@ use super::overlaps;
 use crate::{
     LayoutError,
     block::{
-        BlockEntry, Column, ColumnGroup, NamedColumn, PageDirectory, PageLocation, put_tag_column, tag_column,
+        BlockEntry, Bounds, Column, ColumnGroup, NamedColumn, PageDirectory, PageLocation, put_tag_column,
+        tag_column,
     },
+    catalog::codec::{put_list, read_list},
     cursor::{Cursor, put_varint},
     envelope,
     key::contig_number,
@@ -167,6 +169,8 @@ impl IndexPage {
     pub fn memory_bytes(&self) -> usize {
         let pages: usize = self.directories.iter().map(|directory| directory.pages().len()).sum();
         let zones: usize = self.zones.iter().map(ColumnZones::memory_bytes).sum();
+        let zones =
+            zones + self.directories.iter().map(|directory| size_of_val(&*directory.zones)).sum::<usize>();
         self.len() * (size_of::<PageDirectory>() + 48) + pages * size_of::<PageLocation>() + zones
     }
 
@@ -231,7 +235,16 @@ impl IndexPage {
         put_column(&mut out, self.flag_ands.iter().map(|&value| value.into()).collect(), Order::None);
         put_column(&mut out, self.flag_ors.iter().map(|&value| value.into()).collect(), Order::None);
         put_directories(&mut out, &self.directories);
-        envelope::seal_released(&out)
+        if self.directories.iter().all(|directory| directory.zones.is_empty()) {
+            return envelope::seal_released(&out);
+        }
+        for directory in &self.directories {
+            put_list(&mut out, &directory.zones, |out, (page, Bounds(bits))| {
+                put_varint(out, (*page).into());
+                out.extend(bits.iter().flat_map(|bits| bits.to_le_bytes()));
+            });
+        }
+        envelope::seal(&out)
     }
 
     /// Reads a page back.
@@ -247,7 +260,7 @@ impl IndexPage {
         let starts: Vec<i64> = integers::decode(&mut cursor, count)?;
         let spans: Vec<i64> = integers::decode(&mut cursor, count)?;
         let ends: Vec<i64> = starts.iter().zip(spans).map(|(start, span)| start.wrapping_add(span)).collect();
-        let page = Self {
+        let mut page = Self {
             contig: (contig != u32::MAX).then_some(ContigId(contig)),
             end_maxima: running_maxima(&ends),
             starts,
@@ -261,6 +274,14 @@ impl IndexPage {
             directories: read_directories(&mut cursor, count)?,
             zones: Vec::new(),
         };
+        if !cursor.is_empty() {
+            let zone = |cursor: &mut Cursor<'_>| {
+                Ok((cursor.number(u16::MAX)?, Bounds([cursor.u32()?, cursor.u32()?])))
+            };
+            for directory in &mut page.directories {
+                directory.zones = read_list(&mut cursor, zone)?;
+            }
+        }
         if !page.starts.is_sorted() || page.records.contains(&0) {
             return Err(cursor.corrupt("its blocks are not in order"));
         }

@@ -29,7 +29,7 @@ const MISSING: u8 = u8::MAX;
 
 impl Decimal {
     /// Reads a number; `None` if it would not be written in the same way again.
-    fn parse(text: &[u8]) -> Option<Self> {
+    pub(crate) fn parse(text: &[u8]) -> Option<Self> {
         if text == b"." {
             return Some(Self { style: MISSING, digits: 0, exponent: 0 });
         }
