@@ -14,10 +14,7 @@ use datafusion::{
     logical_expr::{ExplainFormat, ExplainOption, Expr, LogicalPlan, LogicalPlanBuilder},
     optimizer::{AnalyzerRule, analyzer::type_coercion::TypeCoercion},
 };
-use genomdb_layout::{
-    catalog::{Catalog, TableEntry, TableKind},
-    value_index::{Puts, ValueIndex},
-};
+use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
     Bound, ColumnDefinition, ContigNumberRule, Query, RecordPlan, TableMetadata, Warnings, explain_call,
     know_contigs, stored_metadata,
@@ -29,13 +26,11 @@ use crate::{
     Config, Origin, Planned, QueryOptions, Running, SystemTable, Usage,
     cache::Cache,
     column_cache::ColumnCache,
-    columns::{Columns, View},
     contig_names::{of_source, with_contigs},
     files::{FileTable, Files, LinesOf, NoFiles, QueryFiles, no_lines},
     index_cache::IndexCache,
     memory::{NodeMemory, QueryMemory},
     reactor::{awaited_off_the_reactor, off_the_reactor},
-    scan,
     session::{self, Setting},
     setting_bounds,
     snapshot::{Snapshot, SnapshotTables},
@@ -217,35 +212,6 @@ impl Executor {
         }
     }
 
-    /// Checks that a table has the values of an index, and that they can be indexed.
-    ///
-    /// # Errors
-    ///
-    /// With the reason.
-    pub fn check_index(table: &TableEntry, index: &ValueIndex) -> Result<()> {
-        scan::indexed_values(&Columns::of(table, View::Records), index).map(drop)
-    }
-
-    /// Builds the index of the source at a place of a table; `write` gets the keys and values, and is called often. Blocks.
-    ///
-    /// # Errors
-    ///
-    /// If the source cannot be read, or `write` fails.
-    pub fn build_index(
-        &self,
-        catalog: &Arc<Catalog>,
-        (table, source): (&TableEntry, usize),
-        index: &ValueIndex,
-        write: &mut dyn FnMut(Puts) -> Result<()>,
-    ) -> Result<()> {
-        scan::build_index(
-            (&self.snapshot(catalog).dataset(table, View::Records), source),
-            index,
-            &self.state,
-            write,
-        )
-    }
-
     /// Returns the bytes of memory that all queries hold.
     pub fn memory_held(&self) -> usize {
         self.memory.held()
@@ -425,7 +391,7 @@ impl Executor {
         })
     }
 
-    fn snapshot(&self, catalog: &Arc<Catalog>) -> Arc<Snapshot> {
+    pub(crate) fn snapshot(&self, catalog: &Arc<Catalog>) -> Arc<Snapshot> {
         let mut latest = self.latest.lock();
         match &*latest {
             Some((known, snapshot)) if Arc::ptr_eq(known, catalog) => Arc::clone(snapshot),

@@ -1,4 +1,4 @@
-//! A hash join on `sample` or `source` tells the scan of its probe side which names the build side has.
+//! A hash join on `sample`, `source` or an indexed column tells the scan of its probe side which names the build side has.
 //!
 //! The scan does not wait: it uses the names if the build side has ended when it begins, as it usually has.
 
@@ -38,7 +38,7 @@ use datafusion::{
 use futures::StreamExt as _;
 use parking_lot::Mutex;
 
-use crate::{columns::Origin, scan::narrowed_below};
+use crate::scan::narrowed_below;
 
 /// Beyond this many distinct names, the scan reads all sources.
 const NAMES_MAX: usize = 1 << 18;
@@ -127,10 +127,7 @@ fn inputs(join: &HashJoinExec) -> Result<Option<Vec<Arc<dyn ExecutionPlan>>>> {
     for (build, probe) in join.on() {
         let Some(column) = text_column(probe).filter(|_| text_column(build).is_some()) else { continue };
         let names = JoinNames::default();
-        let narrowed = narrowed_below(join.right(), [column], text_column, &|scan, [origin]| {
-            let is_name = matches!(origin, Origin::Source | Origin::Sample | Origin::SampleOfCall);
-            scan.with_join_names(origin, &names).filter(|_| is_name)
-        })?;
+        let narrowed = narrowed_below(join.right(), [column], text_column, &|scan, [origin]| scan.with_join_names(origin, &names))?;
         if let Some(probe) = narrowed {
             let collector = NamesExec { input: Arc::clone(join.left()), key: Arc::clone(build), names };
             return Ok(Some(vec![Arc::new(collector), probe]));

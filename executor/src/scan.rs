@@ -56,7 +56,7 @@ use crate::{
 };
 pub(crate) use dynamic_regions::DynamicRegions;
 pub(crate) use genotypes::Wanted;
-pub(crate) use indexing::{build_index, indexed_values};
+pub(crate) use indexing::indexed_values;
 pub(crate) use narrowing::{narrowed_below, scan_below};
 pub(crate) use read_columns::ReadColumns;
 pub(crate) use samples::{Counting, reading_less};
@@ -259,10 +259,13 @@ impl TableScanExec {
         scan
     }
 
-    /// The same scan for only the sources in which a column may have a name that a join finds; `None` if there is
-    /// nothing to leave out.
+    /// The same scan for only the sources or blocks in which a column may have a name that a join finds; `None` if
+    /// there is nothing to leave out.
     pub(crate) fn with_join_names(&self, column: &Origin, names: &JoinNames) -> Option<Self> {
-        let has_choice = self.selection.source_count() > 1 || self.dataset.has_calls();
+        let has_choice = match column {
+            Origin::Source | Origin::Sample | Origin::SampleOfCall => self.selection.source_count() > 1 || self.dataset.has_calls(),
+            _ => self.selection.index_of(column).is_some(),
+        };
         (has_choice && self.dataset.files.is_none()).then(|| {
             let mut scan = self.fresh();
             scan.join_names.push((column.clone(), names.clone()));

@@ -12,6 +12,7 @@ use datafusion::{
     common::Result, physical_optimizer::pruning::PruningPredicate, physical_plan::PhysicalExpr,
 };
 use genomdb_genome::RegionSet;
+use genomdb_layout::value_index::ValueIndex;
 use genomdb_planner::{BlockGet, GetCounts, Pruning};
 
 use self::values::Candidates;
@@ -25,6 +26,8 @@ use crate::{
 
 /// The most blocks that are listed.
 const LISTED_MAX: usize = 4096;
+/// The most names of a join that are looked up in an index; more are in most blocks.
+const JOIN_NAMES_MAX: usize = 16 << 10;
 
 /// The conditions on the blocks of a table.
 #[derive(Clone, Debug)]
@@ -38,7 +41,9 @@ pub(crate) struct Selection {
     zones: Option<Arc<PruningPredicate>>,
     /// The same for the zones of blocks of records.
     bounds: Option<Arc<bounds::Test>>,
-    /// The blocks that indexes of values leave.
+    /// The indexes of values that may be used.
+    pub(crate) indexes: Arc<[ValueIndex]>,
+    /// The blocks that they leave.
     pub(crate) candidates: Arc<Candidates>,
     /// The blocks that this node reads, if others read the rest.
     pub(crate) share: Option<Share>,
@@ -66,7 +71,7 @@ impl Selection {
             samples: None,
             zones: None,
             bounds: None,
-            candidates: Arc::default(),
+            indexes: Arc::default(), candidates: Arc::default(),
             share: None,
         }
     }
@@ -104,7 +109,7 @@ impl Selection {
     /// Narrows to the blocks that indexes of values name. Blocks.
     pub(crate) fn looked_up(mut self, lookups: &[Lookup]) -> Result<Self> {
         if !lookups.is_empty() {
-            self.candidates = Arc::new(Candidates::of(&self.dataset, &self.sources, lookups)?);
+            self.candidates = Arc::new(Candidates::clone(&self.candidates).narrowed(&self.dataset, &self.sources, lookups)?);
             self.sources = self
                 .sources
                 .iter()
@@ -125,8 +130,20 @@ impl Selection {
         Self { pruning: self.pruning.narrowed(regions), ..self }
     }
 
-    /// Narrows to the sources in which a column of source or sample names may have one of the `names`.
-    pub(crate) fn named(mut self, column: &Origin, names: &HashSet<String>) -> Self {
+    /// Returns the index of a whole column, if there is one to use.
+    pub(crate) fn index_of(&self, column: &Origin) -> Option<&ValueIndex> {
+        let columns = &self.dataset.columns;
+        let origin = |index: &ValueIndex| columns.origin(columns.schema.index_of(&index.column).ok()?);
+        self.indexes.iter().find(|index| index.field.is_none() && origin(index) == Some(column))
+    }
+
+    /// Narrows to the sources or blocks in which a column may have one of the `names`: that of sources, of samples, or
+    /// one with an index. Blocks.
+    pub(crate) fn named(mut self, column: &Origin, names: &HashSet<String>) -> Result<Self> {
+        if let Some(index) = self.index_of(column) {
+            let lookup = (names.len() <= JOIN_NAMES_MAX).then(|| Lookup::new(index, names.iter().map(String::as_str)));
+            return self.looked_up(lookup.as_slice());
+        }
         let has_name = |place: &usize| {
             self.dataset.source(*place).is_some_and(|source| match column {
                 Origin::Source => names.contains(&source.name),
@@ -139,7 +156,7 @@ impl Selection {
                 |name: &&String| self.samples.as_ref().is_none_or(|wanted| wanted.contains(*name));
             self.samples = Some(Arc::new(names.iter().filter(is_wanted).cloned().collect()));
         }
-        self
+        Ok(self)
     }
 
     /// Whether a block is one that this node reads.

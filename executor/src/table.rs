@@ -19,7 +19,7 @@ use crate::{
     columns::View,
     dataset::Dataset,
     distributed::Dividing,
-    scan::{TableScanExec, reading_less},
+    scan::{TableScanExec, indexed_values, reading_less},
     selection::{Lookup, Selection},
 };
 
@@ -119,10 +119,7 @@ impl TableProvider for StoredTable {
         limit: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
-        let pruning = self.pruning(filters)?;
-        // The nodes of a distributed query must make the same plan, also while an index is built or dropped.
-        let is_local = state.config().get_extension::<Dividing>().is_none();
-        let lookups = Lookup::all_of(&self.dataset, if is_local { filters } else { &[] });
+        let (conditions, pruning) = (filters, self.pruning(filters)?);
         // The other filters guard those that can fail.
         let (guarded, safe): (Vec<_>, Vec<_>) = filters.iter().partition(|filter| can_fail(filter, &schema));
         let filters = safe
@@ -130,7 +127,13 @@ impl TableProvider for StoredTable {
             .chain(&guarded)
             .map(|&filter| reading_less(state.create_physical_expr(filter.clone(), &schema)?));
         let filters = filters.collect::<Result<Vec<_>>>()?;
-        let selection = Selection::new(Arc::clone(&self.dataset), pruning).filtered(&filters, safe.len())?;
+        let mut selection = Selection::new(Arc::clone(&self.dataset), pruning).filtered(&filters, safe.len())?;
+        // The nodes of a distributed query must make the same plan, also while an index is built or dropped.
+        if state.config().get_extension::<Dividing>().is_none() {
+            let indexes = self.dataset.value_indexes.iter();
+            selection.indexes = indexes.filter(|index| indexed_values(&self.dataset.columns, index).is_ok()).cloned().collect();
+        }
+        let lookups = Lookup::all_of(&selection.indexes, conditions);
         // The first query of a table reads index pages.
         let surveyed = SpawnedTask::spawn_blocking(move || {
             let selection = selection.looked_up(&lookups)?;

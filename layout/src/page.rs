@@ -19,6 +19,30 @@ use crate::{
     cursor::{Cursor, put_varint},
 };
 
+thread_local! {
+    static IS_UNCOMPRESSED: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+}
+
+/// While it lives, this thread writes numbers and bytes without compression: their block is read once, at once.
+pub(crate) struct Uncompressed(());
+
+impl Uncompressed {
+    pub(crate) fn begin() -> Self {
+        IS_UNCOMPRESSED.set(true);
+        Self(())
+    }
+
+    fn is_wanted() -> bool {
+        IS_UNCOMPRESSED.get()
+    }
+}
+
+impl Drop for Uncompressed {
+    fn drop(&mut self) {
+        IS_UNCOMPRESSED.set(false);
+    }
+}
+
 /// The most rows of a block, whatever its configuration.
 pub(crate) const ROWS_MAX: usize = 1 << 20;
 /// The most bytes of a column of a block before it is encoded.

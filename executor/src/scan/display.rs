@@ -56,9 +56,11 @@ impl DisplayAs for TableScanExec {
         if let Some(top) = &self.top {
             write!(f, ", top={}", top.count)?;
         }
-        if !self.join_names.is_empty() {
+        let indexes = Vec::from_iter(self.join_names.iter().filter_map(|(column, _)| self.selection.index_of(column)));
+        if self.join_names.len() > indexes.len() {
             write!(f, ", sources_from_join=true")?;
         }
+        indexes.iter().try_for_each(|index| write!(f, ", index_from_join={}", index.name))?;
         if let Some(share) = &self.selection.share {
             write!(f, ", share={share}")?;
         }

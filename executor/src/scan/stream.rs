@@ -130,7 +130,10 @@ async fn units(
     let regions = scan.dynamic.as_ref().and_then(|regions| regions.regions(&scan.dataset.entry.contigs));
     let mut selection = regions.iter().cloned().fold(scan.selection.clone(), Selection::within);
     for (column, names) in &scan.join_names {
-        selection = names.get().iter().fold(selection, |selection, names| selection.named(column, names));
+        if let (column, Some(names)) = (column.clone(), names.get()) {
+            let named = SpawnedTask::spawn_blocking(move || selection.named(&column, &names)).await;
+            selection = named.map_err(|error| exec_datafusion_err!("{error}"))??;
+        }
     }
     let listed = |blocks: &[BlockGet]| {
         let blocks: Vec<_> =

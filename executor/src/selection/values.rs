@@ -12,7 +12,6 @@ use genomdb_layout::value_index::{self, ValueIndex};
 use crate::{
     dataset::Dataset,
     error::{ExecutorError, HexKey},
-    scan::indexed_values,
 };
 
 /// The most keys of one get.
@@ -27,7 +26,7 @@ pub(crate) struct Lookup {
 }
 
 /// The result of lookups.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Candidates {
     /// The indexes that at least one source has.
     pub(crate) indexes: Vec<String>,
@@ -36,18 +35,16 @@ pub(crate) struct Candidates {
 }
 
 impl Lookup {
+    pub(super) fn new<'a>(index: &ValueIndex, values: impl IntoIterator<Item = &'a str>) -> Self {
+        let mut hashes: Vec<u32> = values.into_iter().map(|value| value_index::hash(value.as_bytes())).collect();
+        hashes.sort_unstable();
+        Self { index: index.clone(), hashes }
+    }
+
     /// Returns the lookups that filters allow.
-    pub(crate) fn all_of(dataset: &Dataset, filters: &[Expr]) -> Vec<Self> {
-        let usable =
-            dataset.value_indexes.iter().filter(|index| indexed_values(&dataset.columns, index).is_ok());
-        let lookups = usable.filter_map(|index| {
-            let values = filters.iter().filter_map(|filter| values(filter, index)).min_by_key(Vec::len)?;
-            let mut hashes: Vec<u32> =
-                values.iter().map(|value| value_index::hash(value.as_bytes())).collect();
-            hashes.sort_unstable();
-            Some(Self { index: index.clone(), hashes })
-        });
-        lookups.collect()
+    pub(crate) fn all_of(indexes: &[ValueIndex], filters: &[Expr]) -> Vec<Self> {
+        let fewest = |index| filters.iter().filter_map(|filter| values(filter, index)).min_by_key(Vec::len);
+        indexes.iter().filter_map(|index| Some(Self::new(index, fewest(index)?))).collect()
     }
 
     /// Returns the blocks of each of the `sources` that has a complete index. Blocks.
@@ -93,19 +90,18 @@ impl Lookup {
 
 impl Candidates {
     /// Reads the indexes of some sources. Blocks.
-    pub(super) fn of(dataset: &Dataset, sources: &[usize], lookups: &[Lookup]) -> Result<Self> {
-        let mut candidates = Self::default();
+    pub(super) fn narrowed(mut self, dataset: &Dataset, sources: &[usize], lookups: &[Lookup]) -> Result<Self> {
         for lookup in lookups {
             let found = lookup.run(dataset, sources)?;
-            candidates.indexes.extend((!found.is_empty()).then(|| lookup.index.name.clone()));
+            self.indexes.extend((!found.is_empty()).then(|| lookup.index.name.clone()));
             for (source, mut blocks) in found {
                 blocks.sort_unstable();
                 blocks.dedup();
-                blocks.retain(|block| candidates.has_one(source, *block..block.saturating_add(1)));
-                candidates.blocks.insert(source, blocks);
+                blocks.retain(|block| self.has_one(source, *block..block.saturating_add(1)));
+                self.blocks.insert(source, blocks);
             }
         }
-        Ok(candidates)
+        Ok(self)
     }
 
     /// Whether one of some blocks of a source may have rows.

@@ -281,6 +281,7 @@ impl AlignmentBlockBuilder {
     ///
     /// If no record was pushed.
     pub fn finish(&mut self, number: u32) -> EncodedBlock {
+        let _uncompressed = self.selection.is_for_one_query().then(page::Uncompressed::begin);
         assert!(!self.is_empty(), "BLK-3: a block holds a record at least");
         let tags_seen = self.tags.take_seen();
         let mut zones = Vec::new();
@@ -340,12 +341,8 @@ impl AlignmentBlockBuilder {
     fn encode_column(&mut self, column: Column, out: &mut Vec<u8>) -> bool {
         let rows = self.len();
         let (scratch, is_fast) = (&mut self.scratch, self.selection.is_for_one_query());
-        let put = |values: &[i64], order, out: &mut Vec<u8>| match is_fast {
-            true => integers::encode_fast(values, out),
-            false => integers::encode(values, order, out),
-        };
         let numbers = |values: &[i64], order, out: &mut Vec<u8>| {
-            page::write(out, Encoding::Integers, rows, |out| put(values, order, out));
+            page::write(out, Encoding::Integers, rows, |out| integers::encode(values, order, out));
         };
         match column {
             Column::Flag => numbers(&self.flags, Order::None, out),
@@ -360,14 +357,15 @@ impl AlignmentBlockBuilder {
             Column::Cigar => page::write(out, Encoding::Texts, rows, |out| {
                 texts::encode(&self.cigars, ZSTD_LEVEL, scratch, out);
             }),
-            Column::Qname => page::write(out, Encoding::Names, rows, |out| {
-                names::encode(&self.names, ZSTD_LEVEL, scratch, out);
+            Column::Qname => page::write(out, Encoding::Names, rows, |out| match is_fast {
+                true => names::encode_fast(&self.names, scratch, out),
+                false => names::encode(&self.names, ZSTD_LEVEL, scratch, out),
             }),
             Column::Seq => page::write(out, Encoding::Bases, rows, |out| {
                 self.bases.encode((&self.starts, &self.base_counts), &self.cigars, is_fast, out);
             }),
             Column::Qual => page::write(out, Encoding::QualityScores, rows, |out| {
-                put(&self.quality_counts, Order::None, out);
+                integers::encode(&self.quality_counts, Order::None, out);
                 match is_fast {
                     true => quality_scores::encode_fast(&self.quality_scores, out),
                     false => quality_scores::encode(&self.quality_scores, self.groups_scores, out),

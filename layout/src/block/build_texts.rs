@@ -66,6 +66,7 @@ impl TextBlockBuilder {
     ///
     /// If no row was pushed.
     pub fn finish(&mut self, number: u32) -> EncodedBlock {
+        let _uncompressed = self.selection.is_for_one_query().then(page::Uncompressed::begin);
         let rows = self.places.rows();
         let mut pages = self.places.pages();
         let mut own = ColumnGroup::TEXTS.0;

@@ -228,6 +228,7 @@ impl VariantBlockBuilder {
     ///
     /// If no variant was pushed.
     pub fn finish(&mut self, number: u32) -> EncodedBlock {
+        let _uncompressed = self.selection.is_for_one_query().then(page::Uncompressed::begin);
         let rows = self.places.rows();
         let mut pages = self.places.pages();
         // The texts and INFO lie in one group, and each field of FORMAT in others, which one value holds: the calls of

@@ -52,7 +52,7 @@ pub(crate) fn encode(values: &[i64], order: Order, out: &mut Vec<u8>) {
         }
         return;
     }
-    if values.len() < PCO_FROM {
+    if values.len() < PCO_FROM || super::Uncompressed::is_wanted() {
         return encode_fast(values, out);
     }
     let (min, max) =

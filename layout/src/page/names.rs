@@ -6,7 +6,7 @@
 
 mod encode;
 
-pub(crate) use encode::encode;
+pub(crate) use encode::{encode, encode_fast};
 
 use genomdb_genome::put_decimal;
 
@@ -96,7 +96,8 @@ impl Names {
         let Some(&owner) = self.owners.get(row) else {
             return;
         };
-        let index = match self.apart.binary_search(&owner) {
+        let is_all_apart = self.apart.get(owner as usize) == Some(&owner);
+        let index = match if is_all_apart { Ok(owner as usize) } else { self.apart.binary_search(&owner) } {
             Ok(index) => return out.extend_from_slice(self.apart_names.get(index)),
             Err(before) => owner as usize - before,
         };

@@ -14,6 +14,17 @@ use crate::{
 /// The most digits of a number: more might not fit.
 const DIGITS_MAX: usize = 18;
 
+/// Appends names that are read again at once: all are stored apart, and none is split.
+pub(crate) fn encode_fast(names: &Strings, scratch: &mut Scratch, out: &mut Vec<u8>) {
+    integers::encode(&vec![0; names.len()], Order::None, out);
+    put_varint(out, names.len() as u64);
+    integers::encode(&Vec::from_iter(0..names.len() as i64), Order::Delta, out);
+    texts::encode(names, 1, scratch, out);
+    put_bytes(out, &[]);
+    out.push(NUMBERS);
+    integers::encode(&[], Order::None, out);
+}
+
 /// Appends names.
 pub(crate) fn encode(names: &Strings, level: i32, scratch: &mut Scratch, out: &mut Vec<u8>) {
     let (distances, stored) = link(names, scratch);
