@@ -89,7 +89,7 @@ fn put_lines(batch: &RecordBatch, form: Cells, out: &mut Vec<u8>) -> Result<(), 
             if let Some(nulls) = nulls {
                 let missing =
                     own.iter_mut().step_by(width).zip(from..).filter(|(_, row)| nulls.is_null(*row));
-                missing.for_each(|(cell, _)| *cell = short_cells::of_text(&[], 0, *separator));
+                missing.for_each(|(cell, _)| short_cells::set_text(cell, &[], 0, *separator));
             }
         }
         short_cells::put(&cells, out, |index, out| {
@@ -150,24 +150,30 @@ impl<'a> Values<'a> {
 
     /// Fills the cells of the rows from one on.
     fn fill<'c>(&self, from: usize, cells: impl Iterator<Item = &'c mut Cell>, separator: u8) {
-        let text =
-            |texts: &StringArray, row: usize| match texts.value_offsets().get(row..row.saturating_add(2)) {
-                Some(&[start, end]) => {
-                    let bytes = texts.value_data().get(start as usize..).unwrap_or_default();
-                    short_cells::of_text(bytes, (end - start) as usize, separator)
-                }
-                // The key of a missing value may be any number.
-                _ => LONG,
-            };
+        let text = |cell: &mut Cell, texts: &StringArray, row: usize| match texts
+            .value_offsets()
+            .get(row..row.saturating_add(2))
+        {
+            Some(&[start, end]) => {
+                let bytes = texts.value_data().get(start as usize..).unwrap_or_default();
+                short_cells::set_text(cell, bytes, (end - start) as usize, separator);
+            }
+            // The key of a missing value may be any number.
+            _ => *cell = LONG,
+        };
         match self {
             Self::Integers(integers) => cells
                 .zip(integers.get(from..).unwrap_or_default())
-                .for_each(|(cell, value)| *cell = short_cells::of_integer(*value, separator)),
-            Self::Plain(texts) => cells.zip(from..).for_each(|(cell, row)| *cell = text(texts, row)),
+                .for_each(|(cell, value)| short_cells::set_integer(cell, *value, separator)),
+            Self::Plain(texts) => cells.zip(from..).for_each(|(cell, row)| text(cell, texts, row)),
             Self::Keyed(keys, texts) => {
-                cells
-                    .zip(keys.get(from..).unwrap_or_default())
-                    .for_each(|(cell, key)| *cell = text(texts, *key as usize));
+                let (mut last, mut known) = (None, LONG);
+                for (cell, key) in cells.zip(keys.get(from..).unwrap_or_default()) {
+                    if last.replace(key) != Some(key) {
+                        text(&mut known, texts, *key as usize);
+                    }
+                    *cell = known;
+                }
             }
             Self::Floats(..) | Self::Others(..) => cells.for_each(|cell| *cell = LONG),
         }

@@ -20,48 +20,53 @@ static SMALL: [u32; 1000] = {
     table
 };
 
-const fn cell(text: u128, length: usize, separator: u8) -> Cell {
-    (text | (separator as u128) << (8 * length) | (length as u128 + 1) << 120).to_le_bytes()
+/// Ends the text of a cell.
+#[inline]
+fn end(cell: &mut Cell, length: usize, separator: u8) {
+    cell.get_mut(length).into_iter().for_each(|byte| *byte = separator);
+    cell[15] = length as u8 + 1;
 }
 
 #[inline]
-pub(super) fn of_integer(value: i64, separator: u8) -> Cell {
+pub(super) fn set_integer(cell: &mut Cell, value: i64, separator: u8) {
     const EIGHT: u64 = 100_000_000;
+    let mut put = |at: usize, digits: u64| {
+        cell.get_mut(at..at + 8).into_iter().for_each(|place| place.copy_from_slice(&digits.to_le_bytes()))
+    };
     if let Some(small) = SMALL.get(value as usize) {
-        let length = u64::from(small >> 24);
-        let text = u64::from(small & 0xff_ffff) | u64::from(separator) << (8 * length);
-        return (u128::from(text) | u128::from(length + 1) << 120).to_le_bytes();
+        put(0, (*small).into());
+        return end(cell, (small >> 24) as usize, separator);
     }
-    let (text, length) = match value.unsigned_abs() {
+    let sign = usize::from(value < 0);
+    put(0, b'-'.into());
+    let length = match value.unsigned_abs() {
         size @ ..EIGHT => {
             let (digits, count) = decimal_word(size);
-            (u128::from(digits), count)
+            put(sign, digits);
+            count
         }
         size @ ..10_000_000_000_000 => {
             let ((high, count), (low, shown)) = (decimal_word(size / EIGHT), decimal_word(size % EIGHT));
-            let low = low << (8 * (8 - shown)) | u64::from_le_bytes([b'0'; 8]);
-            (u128::from(high) | u128::from(low) << (8 * count), count + 8)
+            put(sign, high);
+            put(sign + count, low << (8 * (8 - shown)) | u64::from_le_bytes([b'0'; 8]));
+            count + 8
         }
-        _ => return LONG,
+        _ => return *cell = LONG,
     };
-    if value < 0 {
-        cell(text << 8 | u128::from(b'-'), length + 1, separator)
-    } else {
-        cell(text, length, separator)
-    }
+    end(cell, sign + length, separator);
 }
 
-/// Returns the cell of the first bytes of `bytes`.
+/// Sets a cell to the first bytes of `bytes`.
 #[inline]
-pub(super) fn of_text(bytes: &[u8], length: usize, separator: u8) -> Cell {
+pub(super) fn set_text(cell: &mut Cell, bytes: &[u8], length: usize, separator: u8) {
     if length > 14 {
-        return LONG;
+        return *cell = LONG;
     }
-    let text = match bytes.first_chunk() {
-        Some(word) => u128::from_le_bytes(*word),
-        None => bytes.iter().rfold(0, |text, byte| text << 8 | u128::from(*byte)),
-    };
-    cell(text & ((1 << (8 * length)) - 1), length, separator)
+    match bytes.first_chunk() {
+        Some(whole) => *cell = *whole,
+        None => cell.iter_mut().zip(bytes).for_each(|(own, byte)| *own = *byte),
+    }
+    end(cell, length, separator);
 }
 
 /// Appends cells; `long` appends the value and the separator of each that is [`LONG`], given its index.
@@ -97,14 +102,19 @@ mod tests {
         let around = |power| [-1, 0, 1, 7].map(|step| 10_i64.pow(power) + step);
         let mut numbers: Vec<i64> = (0..19).flat_map(around).flat_map(|number| [number, -number]).collect();
         numbers.extend((0..3000).chain([i64::MIN, i64::MAX, 1_200_340_056_007]));
+        let cell = |set: &dyn Fn(&mut Cell)| {
+            let mut cell = [b'x'; 16];
+            set(&mut cell);
+            cell
+        };
         let text = "chrUn_é_0123456789";
-        let mut values =
-            Vec::from_iter(numbers.iter().map(|number| (of_integer(*number, b','), number.to_string())));
+        let mut values = Vec::from_iter(
+            numbers.iter().map(|number| (cell(&|cell| set_integer(cell, *number, b',')), number.to_string())),
+        );
         for (from, to) in (0..19).flat_map(|from| (from..20).map(move |to| (from, to))) {
-            values.extend(
-                text.get(from..to)
-                    .map(|part| (of_text(&text.as_bytes()[from..], part.len(), b','), part.into())),
-            );
+            values.extend(text.get(from..to).map(|part| {
+                (cell(&|cell| set_text(cell, &text.as_bytes()[from..], part.len(), b',')), part.into())
+            }));
         }
         let (cells, texts): (Vec<Cell>, Vec<String>) =
             values.into_iter().map(|(cell, text)| (cell, text + ",")).unzip();
