@@ -127,7 +127,9 @@ fn inputs(join: &HashJoinExec) -> Result<Option<Vec<Arc<dyn ExecutionPlan>>>> {
     for (build, probe) in join.on() {
         let Some(column) = text_column(probe).filter(|_| text_column(build).is_some()) else { continue };
         let names = JoinNames::default();
-        let narrowed = narrowed_below(join.right(), [column], text_column, &|scan, [origin]| scan.with_join_names(origin, &names))?;
+        let narrowed = narrowed_below(join.right(), [column], text_column, &|scan, [origin]| {
+            scan.with_join_names(origin, &names)
+        })?;
         if let Some(probe) = narrowed {
             let collector = NamesExec { input: Arc::clone(join.left()), key: Arc::clone(build), names };
             return Ok(Some(vec![Arc::new(collector), probe]));

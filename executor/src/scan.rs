@@ -263,7 +263,9 @@ impl TableScanExec {
     /// there is nothing to leave out.
     pub(crate) fn with_join_names(&self, column: &Origin, names: &JoinNames) -> Option<Self> {
         let has_choice = match column {
-            Origin::Source | Origin::Sample | Origin::SampleOfCall => self.selection.source_count() > 1 || self.dataset.has_calls(),
+            Origin::Source | Origin::Sample | Origin::SampleOfCall => {
+                self.selection.source_count() > 1 || self.dataset.has_calls()
+            }
             _ => self.selection.index_of(column).is_some(),
         };
         (has_choice && self.dataset.files.is_none()).then(|| {

@@ -71,7 +71,8 @@ impl Selection {
             samples: None,
             zones: None,
             bounds: None,
-            indexes: Arc::default(), candidates: Arc::default(),
+            indexes: Arc::default(),
+            candidates: Arc::default(),
             share: None,
         }
     }
@@ -109,7 +110,11 @@ impl Selection {
     /// Narrows to the blocks that indexes of values name. Blocks.
     pub(crate) fn looked_up(mut self, lookups: &[Lookup]) -> Result<Self> {
         if !lookups.is_empty() {
-            self.candidates = Arc::new(Candidates::clone(&self.candidates).narrowed(&self.dataset, &self.sources, lookups)?);
+            self.candidates = Arc::new(Candidates::clone(&self.candidates).narrowed(
+                &self.dataset,
+                &self.sources,
+                lookups,
+            )?);
             self.sources = self
                 .sources
                 .iter()
@@ -141,7 +146,8 @@ impl Selection {
     /// one with an index. Blocks.
     pub(crate) fn named(mut self, column: &Origin, names: &HashSet<String>) -> Result<Self> {
         if let Some(index) = self.index_of(column) {
-            let lookup = (names.len() <= JOIN_NAMES_MAX).then(|| Lookup::new(index, names.iter().map(String::as_str)));
+            let lookup =
+                (names.len() <= JOIN_NAMES_MAX).then(|| Lookup::new(index, names.iter().map(String::as_str)));
             return self.looked_up(lookup.as_slice());
         }
         let has_name = |place: &usize| {

@@ -127,11 +127,15 @@ impl TableProvider for StoredTable {
             .chain(&guarded)
             .map(|&filter| reading_less(state.create_physical_expr(filter.clone(), &schema)?));
         let filters = filters.collect::<Result<Vec<_>>>()?;
-        let mut selection = Selection::new(Arc::clone(&self.dataset), pruning).filtered(&filters, safe.len())?;
+        let mut selection =
+            Selection::new(Arc::clone(&self.dataset), pruning).filtered(&filters, safe.len())?;
         // The nodes of a distributed query must make the same plan, also while an index is built or dropped.
         if state.config().get_extension::<Dividing>().is_none() {
             let indexes = self.dataset.value_indexes.iter();
-            selection.indexes = indexes.filter(|index| indexed_values(&self.dataset.columns, index).is_ok()).cloned().collect();
+            selection.indexes = indexes
+                .filter(|index| indexed_values(&self.dataset.columns, index).is_ok())
+                .cloned()
+                .collect();
         }
         let lookups = Lookup::all_of(&selection.indexes, conditions);
         // The first query of a table reads index pages.

@@ -15,7 +15,7 @@
 /// | 9 | sources that give a VCF field another type; contigs, samples and field definitions of copied tables |
 /// | 10 | history, snapshots, archives, packs and backups; summaries of indexes in the catalog |
 /// | 11 | packed genotypes |
-/// | 12 | quality scores in groups; zones of blocks; indexes of values |
+/// | 12 | quality scores in groups, numbers with a palette; zones of blocks; indexes of values |
 ///
 /// Any change of stored bytes raises the version, changes `docs/on-disk-format.md`, and adds a fixture.
 pub const FORMAT_VERSION: u16 = 12;

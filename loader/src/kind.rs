@@ -70,7 +70,7 @@ impl Encoder for AlignmentBlockBuilder {
 
     fn new(form: &BlockForm) -> Self {
         let builder = Self::with_selection(form.config, form.selection.clone());
-        if form.is_held_back { builder.without_groups() } else { builder }
+        if form.is_held_back { builder.without_fast_codes() } else { builder }
     }
 
     fn push(&mut self, record: &Record<'_>, ordinal: u64) -> Result<(), LayoutError> {

@@ -95,7 +95,10 @@ async fn an_index_reads_few_blocks_for_the_same_rows() {
     assert_eq!(rows(&node, &format!("EXPLAIN {joined}")).await.concat().matches("index=names").count(), 2);
     let mates = "SELECT qname, pos FROM reads WHERE qname IN (SELECT qname FROM reads WHERE interval INTERSECTS 'a:1-11')";
     let found = rows(&node, &format!("{mates} ORDER BY ALL")).await;
-    assert_eq!(found.join(" ").replace('\t', ":"), "x0:1 x0:200001 x1:11 x1:200011 y0:1 y0:200001 y1:11 y1:200011");
+    assert_eq!(
+        found.join(" ").replace('\t', ":"),
+        "x0:1 x0:200001 x1:11 x1:200011 y0:1 y0:200001 y1:11 y1:200011"
+    );
     let plan = rows(&node, &format!("EXPLAIN ANALYZE {mates}")).await.concat();
     let scan = plan.lines().find(|line| line.contains("index_from_join=names")).unwrap();
     assert!(scan.contains("blocks_read=4,"), "{scan}");

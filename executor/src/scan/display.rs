@@ -56,7 +56,8 @@ impl DisplayAs for TableScanExec {
         if let Some(top) = &self.top {
             write!(f, ", top={}", top.count)?;
         }
-        let indexes = Vec::from_iter(self.join_names.iter().filter_map(|(column, _)| self.selection.index_of(column)));
+        let indexes =
+            Vec::from_iter(self.join_names.iter().filter_map(|(column, _)| self.selection.index_of(column)));
         if self.join_names.len() > indexes.len() {
             write!(f, ", sources_from_join=true")?;
         }

@@ -14,7 +14,10 @@ use datafusion::{
     physical_expr::EquivalenceProperties,
     physical_plan::projection::ProjectionExpr,
 };
-use genomdb_layout::{catalog::{Catalog, TableEntry}, value_index::{self, Builder, Puts, ValueIndex}};
+use genomdb_layout::{
+    catalog::{Catalog, TableEntry},
+    value_index::{self, Builder, Puts, ValueIndex},
+};
 use genomdb_planner::{BlockGet, Pruning};
 
 use super::{TableScanExec, properties, read_metrics::ReadMetrics};

@@ -36,7 +36,8 @@ pub(crate) struct Candidates {
 
 impl Lookup {
     pub(super) fn new<'a>(index: &ValueIndex, values: impl IntoIterator<Item = &'a str>) -> Self {
-        let mut hashes: Vec<u32> = values.into_iter().map(|value| value_index::hash(value.as_bytes())).collect();
+        let mut hashes: Vec<u32> =
+            values.into_iter().map(|value| value_index::hash(value.as_bytes())).collect();
         hashes.sort_unstable();
         Self { index: index.clone(), hashes }
     }
@@ -90,7 +91,12 @@ impl Lookup {
 
 impl Candidates {
     /// Reads the indexes of some sources. Blocks.
-    pub(super) fn narrowed(mut self, dataset: &Dataset, sources: &[usize], lookups: &[Lookup]) -> Result<Self> {
+    pub(super) fn narrowed(
+        mut self,
+        dataset: &Dataset,
+        sources: &[usize],
+        lookups: &[Lookup],
+    ) -> Result<Self> {
         for lookup in lookups {
             let found = lookup.run(dataset, sources)?;
             self.indexes.extend((!found.is_empty()).then(|| lookup.index.name.clone()));

@@ -114,8 +114,8 @@ pub struct AlignmentBlockBuilder {
     selection: Selection,
     /// Whether names, CIGARs, bases, quality scores and tags are collected.
     collects: [bool; 5],
-    /// Whether quality scores may be coded in groups.
-    groups_scores: bool,
+    /// Whether quality scores may be coded in groups, and numbers with a palette.
+    has_fast_codes: bool,
     contig: Option<ContigId>,
     end: i64,
     bytes: usize,
@@ -153,7 +153,7 @@ impl AlignmentBlockBuilder {
         Self {
             config,
             collects: texts.map(|column| selection.has(column)),
-            groups_scores: true,
+            has_fast_codes: true,
             selection,
             contig: None,
             end: i64::MIN,
@@ -177,10 +177,10 @@ impl AlignmentBlockBuilder {
         }
     }
 
-    /// Codes quality scores one by one, as layouts before 12 do.
+    /// Uses only the encodings of layouts before 12.
     #[must_use]
-    pub fn without_groups(self) -> Self {
-        Self { groups_scores: false, ..self }
+    pub fn without_fast_codes(self) -> Self {
+        Self { has_fast_codes: false, ..self }
     }
 
     /// Returns the number of records pushed since the last block.
@@ -344,16 +344,20 @@ impl AlignmentBlockBuilder {
         let numbers = |values: &[i64], order, out: &mut Vec<u8>| {
             page::write(out, Encoding::Integers, rows, |out| integers::encode(values, order, out));
         };
+        let mostly_alike = |values: &[i64], out: &mut Vec<u8>| match self.has_fast_codes {
+            true => page::write(out, Encoding::Integers, rows, |out| integers::palette::encode(values, out)),
+            false => numbers(values, Order::None, out),
+        };
         match column {
-            Column::Flag => numbers(&self.flags, Order::None, out),
+            Column::Flag => mostly_alike(&self.flags, out),
             Column::Start => numbers(&self.starts, Order::Delta, out),
-            Column::Span => numbers(&self.spans, Order::None, out),
-            Column::Mapq => numbers(&self.mapqs, Order::None, out),
+            Column::Span => mostly_alike(&self.spans, out),
+            Column::Mapq => mostly_alike(&self.mapqs, out),
             Column::Ordinal => numbers(&self.ordinals, Order::Delta, out),
-            Column::BaseCount => numbers(&self.base_counts, Order::None, out),
-            Column::MateContig => numbers(&self.mate_contigs, Order::None, out),
+            Column::BaseCount => mostly_alike(&self.base_counts, out),
+            Column::MateContig => mostly_alike(&self.mate_contigs, out),
             Column::MateStart => numbers(&self.mate_starts, Order::None, out),
-            Column::Tlen => numbers(&self.tlens, Order::None, out),
+            Column::Tlen => mostly_alike(&self.tlens, out),
             Column::Cigar => page::write(out, Encoding::Texts, rows, |out| {
                 texts::encode(&self.cigars, ZSTD_LEVEL, scratch, out);
             }),
@@ -368,7 +372,7 @@ impl AlignmentBlockBuilder {
                 integers::encode(&self.quality_counts, Order::None, out);
                 match is_fast {
                     true => quality_scores::encode_fast(&self.quality_scores, out),
-                    false => quality_scores::encode(&self.quality_scores, self.groups_scores, out),
+                    false => quality_scores::encode(&self.quality_scores, self.has_fast_codes, out),
                 }
             }),
             Column::TagLists | Column::RawTags | Column::Tag(_) | Column::Value(_) | Column::Named(_) => {

@@ -1,9 +1,9 @@
 //! Tags as Arrow arrays: each record's list of tags says which of a key's columns holds its value.
 
-use std::sync::Arc;
+use std::{collections::HashMap, sync::Arc};
 
 use arrow_array::{
-    ArrayRef, DictionaryArray, Float32Array, Int64Array, ListArray, builder::StringDictionaryBuilder,
+    ArrayRef, DictionaryArray, Float32Array, Int64Array, ListArray, StringArray, builder::Int32Builder,
     new_null_array, types::Int32Type,
 };
 use arrow_schema::{DataType, Field as ArrowField};
@@ -162,13 +162,24 @@ impl BlockReader {
     ///
     /// If a piece is missing or damaged.
     pub fn read_group(&self, rows: &RowRanges) -> Result<DictionaryArray<Int32Type>, LayoutError> {
-        let mut names = StringDictionaryBuilder::<Int32Type>::new();
+        /// A block has few read groups as a rule; comparing so many is faster than a hash.
+        const COMPARED_MAX: usize = 8;
+        let (mut names, mut later) = (Vec::<Vec<u8>>::new(), HashMap::new());
+        let mut keys = Int32Builder::with_capacity(rows.len());
         let is_text = |kind| TagShape::of(kind) == TagShape::Text;
-        self.walk_tag(TagKey(*b"RG"), is_text, rows, |value| match value {
-            Some((_, TagValue::Text(name))) => names.append_value(String::from_utf8_lossy(name)),
-            _ => names.append_null(),
+        self.walk_tag(TagKey(*b"RG"), is_text, rows, |value| {
+            let Some((_, TagValue::Text(name))) = value else { return keys.append_null() };
+            let known = names.iter().take(COMPARED_MAX).position(|known| known == name);
+            let key = known.or_else(|| later.get(name).copied()).unwrap_or_else(|| {
+                later.insert(name.to_vec(), names.len());
+                names.push(name.to_vec());
+                names.len() - 1
+            });
+            keys.append_value(key as i32);
         })?;
-        Ok(names.finish())
+        let names = StringArray::from_iter_values(names.iter().map(|name| String::from_utf8_lossy(name)));
+        DictionaryArray::try_new(keys.finish(), Arc::new(names))
+            .map_err(|error| self.corrupt(Column::TagLists, error))
     }
 
     /// Hands over the first tag of a key of each selected row: of a type that `fits`, if there is one.

@@ -86,7 +86,7 @@ impl Field {
             Self::Cigar => &[Column::Cigar],
             Self::MateContig => &[Column::MateContig],
             Self::MateStart => &[Column::Start, Column::MateContig, Column::MateStart],
-            Self::Tlen => &[Column::Start, Column::MateContig, Column::MateStart, Column::Tlen],
+            Self::Tlen => &[Column::MateContig, Column::MateStart, Column::Tlen],
             Self::Seq => &[Column::Start, Column::BaseCount, Column::Cigar, Column::Seq],
             Self::Qual => &[Column::BaseCount, Column::Qual],
             Self::Ordinal => &[Column::Ordinal],

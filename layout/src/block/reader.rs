@@ -184,9 +184,9 @@ impl BlockReader {
     /// TLEN of each row, no longer relative.
     pub(super) fn tlens(&self) -> Result<Vec<i64>, LayoutError> {
         let mut tlens: Vec<i64> = self.integers(Column::Tlen)?;
-        let rows = tlens.iter_mut().zip(self.mate_contigs()?).zip(self.mate_starts()?).zip(self.starts()?);
-        for (((tlen, _), mate), start) in rows.filter(|(((_, contig), _), _)| **contig == 1) {
-            *tlen = tlen.wrapping_add(mate.wrapping_sub(*start));
+        let distances: Vec<i64> = self.integers(Column::MateStart)?;
+        for ((tlen, contig), distance) in tlens.iter_mut().zip(self.mate_contigs()?).zip(distances) {
+            *tlen = tlen.wrapping_add(if *contig == 1 { distance } else { 0 });
         }
         Ok(tlens)
     }

@@ -1,4 +1,6 @@
-//! Whole numbers: constant, evenly spaced, or through `pco` in the narrowest width.
+//! Whole numbers: constant, evenly spaced, with a palette, or through `pco` in the narrowest width.
+
+pub(crate) mod palette;
 
 use pco::{ChunkConfig, DeltaSpec, ModeSpec, data_types::Number, standalone};
 
@@ -14,6 +16,7 @@ const VARINTS: u8 = 3;
 const PCO_16: u8 = 4;
 const PCO_32: u8 = 5;
 const PCO_64: u8 = 6;
+const PALETTE: u8 = 7;
 
 /// The fewest values for `pco`: below, a varint for each is smaller than `pco`'s tables.
 const PCO_FROM: usize = 24;
@@ -144,6 +147,15 @@ whole!(u8: u8::MAX as i64, u16: u16::MAX as i64, u32: u32::MAX as i64, u64: i64:
 
 /// Reads `count` values, each of which must fit `T`.
 pub(crate) fn decode<T: Whole>(cursor: &mut Cursor<'_>, count: usize) -> Result<Vec<T>, LayoutError> {
+    if cursor.clone().u8()? != PALETTE {
+        return decode_plain(cursor, count);
+    }
+    cursor.u8()?;
+    palette::decode(cursor, count)
+}
+
+/// As [`decode`], for values without a palette.
+fn decode_plain<T: Whole>(cursor: &mut Cursor<'_>, count: usize) -> Result<Vec<T>, LayoutError> {
     let stored = read(cursor, count)?;
     let (least, largest) = T::RANGE;
     let fits = |value: i64| least <= value && value <= largest;

@@ -26,10 +26,18 @@ const fn two_bits(code: u8) -> u8 {
     if is_one_base { (code >> 1) - (code >> 3) } else { OTHER }
 }
 
+/// The bytes that the loops over a read take at once. A read is short, so its last bytes must not be taken one by one.
+const LANES: usize = 16;
+
 #[multiversion(targets("x86_64+avx2"))]
 fn unpack_codes(bases: &[u8], pairs: &mut [[u8; 2]]) {
-    for (pair, byte) in pairs.iter_mut().zip(bases) {
-        *pair = [two_bits(byte >> 4), two_bits(byte & 15)];
+    let pair = |byte: u8| [two_bits(byte >> 4), two_bits(byte & 15)];
+    for (pairs, bytes) in pairs.as_chunks_mut::<LANES>().0.iter_mut().zip(bases.as_chunks::<LANES>().0) {
+        *pairs = bytes.map(pair);
+    }
+    match pairs.last_chunk_mut::<LANES>().zip(bases.last_chunk::<LANES>()) {
+        Some((pairs, bytes)) => *pairs = bytes.map(pair),
+        None => pairs.iter_mut().zip(bases).for_each(|(own, byte)| *own = pair(*byte)),
     }
 }
 
@@ -121,8 +129,9 @@ impl BaseRows {
     fn vote(&mut self, window: Window, rows: &[RowLengths], cigars: &Strings) {
         for bytes in [&mut self.consensus, &mut self.leads] {
             bytes.clear();
-            bytes.resize(window.length as usize, 0);
+            bytes.resize(window.length as usize + LANES, 0);
         }
+        self.codes.extend([OTHER; LANES]);
         let mut base = 0;
         for (row, cigar) in rows.iter().zip(cigars.iter()) {
             let from = base;
@@ -134,13 +143,15 @@ impl BaseRows {
             walk(Cigar::from_bytes(cigar), |offset, length| {
                 if let Some(offset) = offset {
                     let first = place + offset as usize;
-                    let bases = self.consensus.get_mut(first..first + length).unwrap_or_default();
-                    let leads = self.leads.get_mut(first..first + length).unwrap_or_default();
-                    vote(self.codes.get(query..query + length).unwrap_or_default(), bases, leads);
+                    let bases = self.consensus.get_mut(first..).unwrap_or_default();
+                    let leads = self.leads.get_mut(first..).unwrap_or_default();
+                    vote(length, self.codes.get(query..).unwrap_or_default(), bases, leads);
                 }
                 query += length;
             });
         }
+        self.codes.truncate(self.codes.len() - LANES);
+        self.consensus.truncate(window.length as usize);
         self.consensus.iter_mut().for_each(|base| *base &= 3);
     }
 
@@ -183,12 +194,22 @@ impl BaseRows {
     }
 }
 
-/// Counts the bases of a read, many in one instruction.
+/// Counts the first `length` bases of some codes. All three slices reach [`LANES`] bytes beyond these.
 #[multiversion(targets("x86_64+avx2"))]
-fn vote(codes: &[u8], bases: &mut [u8], leads: &mut [u8]) {
-    for ((base, lead), code) in bases.iter_mut().zip(leads).zip(codes) {
-        *base = if *lead == 0 { *code } else { *base };
-        *lead = if *base == *code { lead.saturating_add(1) } else { lead.wrapping_sub(1) };
+fn vote(length: usize, codes: &[u8], bases: &mut [u8], leads: &mut [u8]) {
+    let chunks = bases.as_chunks_mut::<LANES>().0.iter_mut().zip(leads.as_chunks_mut::<LANES>().0);
+    for (done, ((bases, leads), codes)) in
+        (0..length).step_by(LANES).zip(chunks.zip(codes.as_chunks::<LANES>().0))
+    {
+        let (count, mut new_bases, mut new_leads) = ((length - done).min(LANES) as u8, *bases, *leads);
+        for (((base, lead), code), lane) in
+            new_bases.iter_mut().zip(&mut new_leads).zip(codes).zip(0..LANES as u8)
+        {
+            let step = u8::from(lane < count);
+            *base = if (*lead == 0) & (step == 1) { *code } else { *base };
+            *lead = if *base == *code { lead.saturating_add(step) } else { lead.wrapping_sub(step) };
+        }
+        (*bases, *leads) = (new_bases, new_leads);
     }
 }
 
