@@ -11,6 +11,8 @@ use super::{Analysis, Operation};
 
 /// The index of the contig's name in the rows of an input.
 const CHROM: usize = 1;
+/// The prefix of the columns in which DataFusion extracts fields.
+const EXTRACTED: &str = "__datafusion_extracted";
 
 /// The work of a table function on the rows of its tables. Each table's rows begin with the columns that the operation
 /// reads ([`Operation::own_columns`]).
@@ -88,6 +90,13 @@ impl IntervalNode {
         self.shown(column).filter(|_| !(self.is_cohort() || cuts && matches!(name, "start" | "end" | "pos")))
     }
 
+    /// Whether the operation changes the values of a column of its input that has fields or elements.
+    fn changes_fields(&self) -> bool {
+        self.schema.fields().iter().enumerate().any(|(column, field)| {
+            field.data_type().is_nested() && self.shown(column) != self.unchanged(column)
+        })
+    }
+
     /// Whether the node merges the records of several files.
     pub(crate) const fn is_cohort(&self) -> bool {
         matches!(self.operation, Operation::Genotypes(Analysis::Cohort(_)))
@@ -142,8 +151,15 @@ impl UserDefinedLogicalNodeCore for IntervalNode {
         f.write_str(self.operation.name())
     }
 
+    /// DataFusion moves the access to a field below any node that then shows the extracted column. A node that changes
+    /// fields stays as it is, and so does the access.
     fn with_exprs_and_inputs(&self, _: Vec<Expr>, inputs: Vec<LogicalPlan>) -> Result<Self> {
-        Self::new(self.operation.clone(), inputs)
+        let node = Self::new(self.operation.clone(), inputs)?;
+        let is_new = |name: &String| {
+            name.starts_with(EXTRACTED) && !self.schema.has_column_with_unqualified_name(name)
+        };
+        let extracts = node.schema.fields().iter().any(|field| is_new(field.name()));
+        Ok(if extracts && self.changes_fields() { self.clone() } else { node })
     }
 
     /// Columns that nobody asks for need not be read.
