@@ -88,12 +88,12 @@ fn misspelt_words_are_guessed() {
     check(
         "CREATE TABEL t TYPE READS",
         expect![[r#"
-        error: unexpected `TABEL`, expected DATASET, EXTERNAL, OR, REFERENCE or SNAPSHOT
-         --> line 1, column 8
-          |
-        1 | CREATE TABEL t TYPE READS
-          |        ^^^^^ did you mean TABLE?
-    "#]],
+            error: unexpected `TABEL`, expected DATASET, INDEX, EXTERNAL, OR, REFERENCE or SNAPSHOT
+             --> line 1, column 8
+              |
+            1 | CREATE TABEL t TYPE READS
+              |        ^^^^^ did you mean TABLE?
+        "#]],
     );
 }
 

@@ -75,7 +75,7 @@ pub(crate) fn a_key_gives_the_result_of_each_of_its_values() {
         "depth(TABLE BY)",
         "depth(TABLE, region => '20:6,027,900-6,028,100', zeros => true, per_base => true BY)",
         "depth(TABLE, min_baseq => 20, mates => 'once' BY)",
-        "coverage(tile(merge(reads), 500), TABLE, thresholds => [3] BY)",
+        "coverage((SELECT chrom, start, \"end\" FROM tile(merge(reads), 500)), TABLE, thresholds => [3] BY)",
         "depth_by(TABLE, contigs(reads) BY)",
     ] {
         let query =

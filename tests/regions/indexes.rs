@@ -92,7 +92,8 @@ async fn an_index_reads_few_blocks_for_the_same_rows() {
     let joined =
         "WITH one AS (FROM named WHERE n = 'y7') SELECT count(*) FROM one a JOIN reads b ON a.n = b.qname";
     assert_eq!(rows(&node, joined).await, ["4"]);
-    assert_eq!(rows(&node, &format!("EXPLAIN {joined}")).await.concat().matches("index=names").count(), 2);
+    let plan = rows(&node, &format!("EXPLAIN ANALYZE {joined}")).await.concat();
+    assert!(plan.contains("index=names") && plan.contains("index_from_join=names"), "{plan}");
     let mates = "SELECT qname, pos FROM reads WHERE qname IN (SELECT qname FROM reads WHERE interval INTERSECTS 'a:1-11')";
     let found = rows(&node, &format!("{mates} ORDER BY ALL")).await;
     assert_eq!(

@@ -127,7 +127,7 @@ async fn a_join_counts_its_rows_however_few_bytes_they_take() {
 /// Rows of many sources wait for each other; those that are too many are sorted by way of the disk, in the same order.
 #[tokio::test(flavor = "multi_thread")]
 async fn many_sources_come_in_order_in_little_memory() {
-    let store = Store::random(5, 120, 400, 50);
+    let store = Store::random(5, 170, 400, 50);
     let text = "SELECT * EXCLUDE (tags) FROM reads";
     let mut all: Vec<String> = Vec::new();
     let mut peaks = Vec::new();
@@ -138,7 +138,7 @@ async fn many_sources_come_in_order_in_little_memory() {
         let planned = executor.physical(&prepared, None, Arc::clone(&usage)).await.unwrap();
         let batches: Vec<_> = planned.start().unwrap().stream.try_collect().await.unwrap();
         let rows: Vec<_> = batches.iter().flat_map(crate::texts).collect();
-        assert_eq!(rows.len(), 120 * 400);
+        assert_eq!(rows.len(), 170 * 400);
         assert!(all.is_empty() || all == rows, "another order");
         all = rows;
         peaks.push(usage.now().memory_peak);
