@@ -1,4 +1,4 @@
-//! Keeps filters above the nodes whose result they would change.
+//! Keeps filters above the nodes whose result they would change, and moves those on renamed fields to the scan.
 //!
 //! An extension node can only name columns whose filters must stay above it. DataFusion pushes every other filter
 //! into its inputs, such as `random() < 0.1`, which would thin out the reads of `depth` instead of its rows. It does
@@ -9,17 +9,17 @@ use std::sync::Arc;
 
 use datafusion::{
     common::{
-        Result, internal_err,
+        Column, Result, internal_err,
         tree_node::{Transformed, TreeNode as _},
     },
     logical_expr::{
-        Expr, ExpressionPlacement, Filter, Join, LogicalPlan, lit,
+        Expr, ExpressionPlacement, Filter, Join, LogicalPlan, Projection, lit,
         utils::{conjunction, split_conjunction},
     },
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule, push_down_filter::PushDownFilter},
 };
 
-use crate::{can_fail, functions::Call, guard::guard_condition};
+use crate::{can_fail, functions::Call, guard::guard_condition, leaf_pushdown::EXTRACTED};
 
 /// DataFusion's filter pushdown, which stops at extension nodes and leaves volatile conditions where they are.
 #[derive(Debug, Default)]
@@ -49,6 +49,11 @@ impl OptimizerRule for FilterPushdownRule {
         let stays =
             |term: &Expr| term.is_volatile() || fails_on_keys(term, below) || fails_on_fields(term, below);
         if !terms.iter().any(|term| stays(term)) {
+            if let LogicalPlan::Projection(projection) = below
+                && let Some(pushed) = below_fields(&terms, projection)?
+            {
+                return Ok(Transformed::yes(pushed));
+            }
             return self.rewrite_without_failing_keys(plan, config);
         }
         // A condition that stays takes its guards along: the physical plan may move it, too.
@@ -122,8 +127,43 @@ fn fails_on_keys(term: &Expr, below: &LogicalPlan) -> bool {
 /// such a condition there, but not its guards.
 fn fails_on_fields(term: &Expr, below: &LogicalPlan) -> bool {
     let LogicalPlan::Projection(projection) = below else { return false };
-    let expr_of = |column| projection.expr.get(projection.schema.maybe_index_of_column(column)?);
-    let is_field =
-        |expr: &Expr| expr.clone().unalias().placement() == ExpressionPlacement::MoveTowardsLeafNodes;
-    term.column_refs().into_iter().filter_map(expr_of).any(is_field) && can_fail(term, &projection.schema)
+    values_read(term, projection).any(|value| is_field(&value)) && can_fail(term, &projection.schema)
+}
+
+/// Moves conditions on `tags.CB AS cell` below the projection that names the field, so that they reach the index and the
+/// zones of the scan. DataFusion leaves them above, because it would undo its own extraction of fields.
+fn below_fields(terms: &[&Expr], projection: &Projection) -> Result<Option<LogicalPlan>> {
+    let values = || terms.iter().flat_map(|term| values_read(term, projection));
+    let is_extraction = projection.schema.fields().iter().any(|field| field.name().starts_with(EXTRACTED));
+    if is_extraction || !values().any(|value| is_field(&value)) || values().any(|value| value.is_volatile()) {
+        return Ok(None);
+    }
+    let Some(condition) = conjunction(terms.iter().copied().cloned()) else { return Ok(None) };
+    if condition.exists(|expr| Ok(expr.contains_outer() || is_subquery(expr)))? {
+        return Ok(None);
+    }
+    let condition = condition.transform_up(|expr| {
+        let value = expr.try_as_col().and_then(|column| value_of(column, projection));
+        Ok(value.map_or(Transformed::no(expr), Transformed::yes))
+    })?;
+    let mut projection = projection.clone();
+    projection.input = Arc::new(LogicalPlan::Filter(Filter::try_new(condition.data, projection.input)?));
+    Ok(Some(LogicalPlan::Projection(projection)))
+}
+
+/// Returns the expressions of a projection that a condition above it reads.
+fn values_read(term: &Expr, projection: &Projection) -> impl Iterator<Item = Expr> {
+    term.column_refs().into_iter().filter_map(|column| value_of(column, projection))
+}
+
+fn value_of(column: &Column, projection: &Projection) -> Option<Expr> {
+    Some(projection.expr.get(projection.schema.maybe_index_of_column(column)?)?.clone().unalias_nested().data)
+}
+
+fn is_field(value: &Expr) -> bool {
+    value.placement() == ExpressionPlacement::MoveTowardsLeafNodes
+}
+
+const fn is_subquery(expr: &Expr) -> bool {
+    matches!(expr, Expr::Exists(_) | Expr::InSubquery(_) | Expr::ScalarSubquery(_) | Expr::SetComparison(_))
 }

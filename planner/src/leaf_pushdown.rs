@@ -13,6 +13,9 @@ use datafusion::{
     optimizer::{OptimizerConfig, OptimizerRule},
 };
 
+/// The prefix of the columns in which the rules extract fields.
+pub(crate) const EXTRACTED: &str = "__datafusion_extracted";
+
 /// One of these rules, which runs only on plans that it handles correctly.
 #[derive(Debug)]
 pub struct LeafPushdownRule(pub Arc<dyn OptimizerRule + Send + Sync>);

@@ -89,6 +89,9 @@ async fn an_index_reads_few_blocks_for_the_same_rows() {
             "{condition}: {blocks} of {all}"
         );
     }
+    let cells = "WITH cells AS (SELECT pos, tags.CB AS cell FROM reads) SELECT count(*) FROM cells WHERE cell = 'cell99'";
+    assert_eq!(rows(&node, cells).await, ["686"]);
+    assert!(rows(&node, &format!("EXPLAIN {cells}")).await.concat().contains("index=reads_cb_idx"));
     let joined =
         "WITH one AS (FROM named WHERE n = 'y7') SELECT count(*) FROM one a JOIN reads b ON a.n = b.qname";
     assert_eq!(rows(&node, joined).await, ["4"]);

@@ -8,11 +8,10 @@ use datafusion::{
 };
 
 use super::{Analysis, Operation};
+use crate::leaf_pushdown::EXTRACTED;
 
 /// The index of the contig's name in the rows of an input.
 const CHROM: usize = 1;
-/// The prefix of the columns in which DataFusion extracts fields.
-const EXTRACTED: &str = "__datafusion_extracted";
 
 /// The work of a table function on the rows of its tables. Each table's rows begin with the columns that the operation
 /// reads ([`Operation::own_columns`]).
