@@ -108,6 +108,27 @@ fn a_pileup_has_the_bases_of_each_read() {
     assert!(found.len() > 500, "{}", found.len());
 }
 
+/// The counts are those of `samtools mpileup -A -B -x -Q20`.
+#[test]
+fn deletions_and_insertions_have_the_quality_of_a_neighbouring_base() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("gaps.sam");
+    let reads = [
+        ("2M1D2M", "II#I"),
+        ("2M1D2M", "I#II"),
+        ("2M1I1M", "I#II"),
+        ("2M1I1M", "II#I"),
+        ("2M1D1I1M", "II#I"),
+    ];
+    let lines = reads.map(|(cigar, qual)| format!("r\t0\tc\t1\t60\t{cigar}\t*\t0\t0\tACGT\t{qual}\n"));
+    std::fs::write(&path, format!("@SQ\tSN:c\tLN:99\n{}", lines.concat())).unwrap();
+    let asked = Asked::new();
+    asked.load(&path, "gaps");
+    let query =
+        "SELECT end, depth, deletions, insertions FROM pileup(gaps, min_baseq => 20) WHERE end IN (2, 3)";
+    assert_eq!(asked.sorted(query), [["2", "3", "0", "1"], ["3", "2", "1", "0"]]);
+}
+
 /// Counts the letters of a pileup, where insertions, deletions, and the starts and ends of reads stand between them.
 const LETTERS: &str = r#"perl -F'\t' -lane '$b = $F[4]; $b =~ s/\^.//g; $b =~ s/[+-](\d+)(??{"[a-zA-Z*#]{$^N}"})//g; $f = () = $b =~ /[ACGTN]/g; for $l (qw(a c g t)) { $n = () = $b =~ /$l/gi; $s{$F[0]}{$l} += $n; $s{$F[0]}{w} += $n * ($F[1] % 1009) if $l eq "a" } $s{$F[0]}{f} += $f; END { for $k (keys %s) { print join "\t", $k, map { $s{$k}{$_} } qw(a c g t w f) } }'"#;
 

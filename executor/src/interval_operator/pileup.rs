@@ -189,9 +189,18 @@ impl Pages {
     fn add(&mut self, read: &Read<'_>, quality_min: i64) -> Result<()> {
         let strand = if read.reverse { REVERSE } else { 0 };
         let place = |letter: &u8| (usize::from(PLACES[usize::from(*letter)]) + strand) % 16;
+        let passes = |offset: usize| {
+            let quality = read.qual.get(offset).map_or(0, |quality| quality.saturating_sub(b'!'));
+            read.qual.is_empty() || i64::from(quality) >= quality_min
+        };
+        // As in samtools, a deletion has the quality of the next base, and an insertion that of the position before it.
+        let mut last_offset = 0;
         for step in steps(read.cigar, read.start) {
             let step = step?;
             let length = (step.end - step.start) as usize;
+            if length > 0 {
+                last_offset = step.offset + if step.is_aligned() { length - 1 } else { 0 };
+            }
             match step.letter {
                 _ if step.is_aligned() => {
                     let letters = read.seq.get(step.offset..).unwrap_or_default();
@@ -208,12 +217,14 @@ impl Pages {
                         }
                     });
                 }
-                b'D' => self.each_page(step.start, length, |counts, _| {
+                b'D' if passes(last_offset) => self.each_page(step.start, length, |counts, _| {
                     counts.iter_mut().for_each(|counts| counts[DELETIONS] += 1);
                 }),
-                b'I' if step.start > read.start => self.each_page(step.start - 1, 1, |counts, _| {
-                    counts.iter_mut().for_each(|counts| counts[INSERTIONS] += 1);
-                }),
+                b'I' if step.start > read.start && passes(last_offset) => {
+                    self.each_page(step.start - 1, 1, |counts, _| {
+                        counts.iter_mut().for_each(|counts| counts[INSERTIONS] += 1);
+                    })
+                }
                 _ => {}
             }
         }

@@ -192,7 +192,8 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
     TableFunction {
         name: "pileup",
         parameters: &[table("table"), REGION, MAPQ, FLAGS, BASE_QUALITY],
-        purpose: "Counts the bases that reads have at each position, as `samtools mpileup -x -B` shows them; an insertion counts at the base before it.",
+        purpose: "Counts the bases that reads have at each position, as `samtools mpileup -A -B -x -Q0` shows them; `depth` leaves \
+                  out deletions, and an insertion counts at the base before it.",
         columns: "chrom, start, end, depth, a, c, g, t, n, deletions, insertions, forward, reverse",
         example: "pileup(reads, region => 'chr20:1000-2000')",
         plan: pileup,
