@@ -11,7 +11,7 @@ use super::{
     Arguments, DepthOptions, IntervalNode, Operation, Stretches,
     places::{column, interval, needed, placed, placed_at},
 };
-use crate::{expressions::string_literal, functions::call};
+use crate::{distinguish, expressions::string_literal, functions::call};
 
 /// Plans an operation, for each value of the argument `by` if there is one. That value is then the first column.
 fn by_key(arguments: &Arguments, operation: Operation, inputs: Vec<LogicalPlan>) -> Result<LogicalPlan> {
@@ -27,15 +27,24 @@ fn by_key(arguments: &Arguments, operation: Operation, inputs: Vec<LogicalPlan>)
         }
         _ => "key".to_owned(),
     };
-    let rows = IntervalNode::plan(Operation::ByKey(Box::new(operation)), inputs)?;
-    if rows.schema().has_column_with_unqualified_name(&name) {
+    let is_computed = operation.computed().iter().any(|field| *field.name() == name);
+    if is_computed || ["chrom", "start", "end"].contains(&name.as_str()) {
         return plan_err!(
-            "`{function}` has a column `{name}` already: give that of `by` another name in a subquery"
+            "the result of `{function}` has a column `{name}`: rename the key, as in (SELECT *, {name} AS k FROM …)"
         );
     }
-    let mut columns: Vec<Expr> = rows.schema().columns().into_iter().map(Expr::Column).collect();
-    let key = columns.pop().map(|key| key.alias(name));
-    LogicalPlanBuilder::from(rows).project(key.into_iter().chain(columns))?.build()
+    let rows = IntervalNode::plan(Operation::ByKey(Box::new(operation)), inputs)?;
+    let mut columns = rows.schema().columns();
+    columns.rotate_right(1);
+    // The key keeps its name; a column of the intervals with that name, such as `source`, gets a number.
+    let mut names: Vec<_> =
+        std::iter::once(name).chain(columns.iter().skip(1).map(|column| column.name.clone())).collect();
+    distinguish(&mut names);
+    let columns = columns.into_iter().zip(names).map(|(column, name)| match column.name == name {
+        true => Expr::Column(column),
+        false => Expr::Column(column).alias(name),
+    });
+    LogicalPlanBuilder::from(rows).project(columns)?.build()
 }
 
 /// Returns the rows of a table whose depth is counted, with the columns that counting needs.
