@@ -62,7 +62,9 @@ pub(crate) fn unknown_table(catalog: &Catalog, dataset: &str, table: &str, span:
     let names =
         catalog.tables.iter().filter(|entry| entry.dataset == dataset).map(|entry| entry.name.as_str());
     let error = QueryError::of_name(span, Existence::Missing, format!("unknown table `{table}`"));
-    if let Some(near) = suggest(table, names) {
+    if catalog.view(dataset, table).is_some() {
+        error.with_hint("this is a view, and the statement needs a table")
+    } else if let Some(near) = suggest(table, names) {
         error.with_hint(did_you_mean(&written(near)))
     } else if catalog.tables.is_empty() {
         error.with_hint("there is no table yet: `genomdb load FILE`, or COPY … FROM 'file'")

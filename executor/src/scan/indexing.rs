@@ -43,7 +43,12 @@ pub(crate) fn indexed_values(columns: &Columns, index: &ValueIndex) -> Result<Op
         (Some(Origin::Attributes(_)), _, Some(_)) => return Ok(Some("attribute_values")),
         (Some(Origin::Struct(_)), DataType::Struct(fields), Some(name)) => match fields.find(name) {
             Some((_, field)) => (Some("get_field"), field.data_type()),
-            None => return plan_err!("`{}` has no field `{name}`", index.column),
+            None => {
+                let near =
+                    fields.iter().map(|field| field.name()).find(|known| known.eq_ignore_ascii_case(name));
+                let hint = near.map(|near| format!("; did you mean `{near}`?")).unwrap_or_default();
+                return plan_err!("`{}` has no field `{name}`{hint}", index.column);
+            }
         },
         (Some(Origin::Struct(_) | Origin::Attributes(_)), _, None) => {
             return plan_err!("an index is of one field of `{0}`: write {0}['name']", index.column);
@@ -56,6 +61,9 @@ pub(crate) fn indexed_values(columns: &Columns, index: &ValueIndex) -> Result<Op
     };
     match data_type {
         DataType::Utf8 => Ok(getter),
+        DataType::List(_) => {
+            plan_err!("`{}` cannot be indexed: it is a list, not one string", index.expression())
+        }
         _ => plan_err!(
             "`{}` cannot be indexed: an index is of a read name, an ID, an attribute or another stored string",
             index.expression()

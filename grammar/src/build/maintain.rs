@@ -51,6 +51,10 @@ impl Build<'_> {
 
     fn create_index(&self, node: &Node<'_>, table: Name) -> Result<CreateIndex> {
         let kids = node.clone().into_inner();
+        if let Some(other) = kids.clone().find(|kid| kid.as_rule() == Rule::other_index) {
+            let message = "an index is of one column, tag, field or attribute, as in (qname) or (tags.CB), and has no options";
+            return self.invalid(self.span(&other), message);
+        }
         let mut value = kids.clone().next_back().into_iter().flat_map(Node::into_inner);
         let Some(column) = value.next() else { return self.confused(node) };
         Ok(CreateIndex {
