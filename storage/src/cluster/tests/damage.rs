@@ -115,15 +115,17 @@ fn a_damaged_value_costs_one_replica() {
 #[test]
 fn damage_that_nobody_reads_is_found_by_the_scrub() {
     let folder = tempfile::tempdir().unwrap();
-    let mut config = NodeConfig::new(folder.path());
-    config.storage.cache_bytes = 1 << 20;
-    let node = ClusterNode::start(config).unwrap();
+    let config = NodeConfig::new(folder.path());
+    let node = ClusterNode::start(config.clone()).unwrap();
     let storage = node.storage();
     for number in 0..200 {
         let value = if number == 100 { b'!' } else { b'.' };
         storage.block_on(storage.put(format!("key {number:03}"), vec![value; 60_000])).unwrap();
     }
-    storage.block_on(storage.checkpoint()).unwrap();
+    // A page in the cache is not read again, and a cache of any size may keep this one.
+    node.stop().unwrap();
+    drop((storage, node));
+    let node = ClusterNode::start(config).unwrap();
     let state = folder.path().join("state/0.redb");
     let pages = fs::read(&state).unwrap();
     let pages = (0..).zip(pages.chunks(4096)).filter(|(_, page)| *page == [b'!'; 4096]);
