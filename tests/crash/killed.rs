@@ -86,7 +86,11 @@ fn check(sorted: bool, seed: u64) {
         key_count(&storage)
     };
     let mut leftovers = 0;
-    for round in 0..5 {
+    for round in 0..60 {
+        // On a busy machine, several kills in a row may come before the first write.
+        if round >= 5 && (!sorted || leftovers > 0) {
+            break;
+        }
         // The text has some 100 pieces; other phases of the load have steps, too.
         let (loaded, seen) =
             kill_after(start_child("killed::child", CHILD, folder), random.random_range(1..100));
