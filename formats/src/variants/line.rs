@@ -1,6 +1,6 @@
 //! One line of a VCF: its place, its texts, and the same line again.
 
-use std::{borrow::Cow, io::Write as _, ops::Range};
+use std::{borrow::Cow, io::Write as _};
 
 use genomdb_genome::{
     Line,
@@ -183,12 +183,11 @@ pub fn texts<'a>(line: &Line<'a>) -> VariantTexts<'a> {
     };
     let (format, samples) = calls.map_or((b"".as_slice(), None), |calls| split(calls, b'\t'));
     let (keys, has_plain_info) = keys(info);
-    let mut number = Vec::new();
-    // Writing to a vector cannot fail.
-    let _ = write!(number, "{}", line.start + 1);
+    let is_canonical = matches!(pos, [b'0'] | [b'1'..=b'9', ..]);
     let is_plain = text.len() == trimmed.len()
         && has_plain_info
-        && pos == number
+        && is_canonical
+        && std::str::from_utf8(pos).is_ok_and(|pos| pos.parse() == Ok(line.start + 1))
         && contig.iter().all(u8::is_ascii_graphic)
         && [id, reference, alternate, quality, filter].iter().all(|text| !text.is_empty())
         && calls.is_none_or(|_| !format.is_empty())
@@ -204,6 +203,20 @@ pub fn texts<'a>(line: &Line<'a>) -> VariantTexts<'a> {
     }
 }
 
+/// A bit for each name so far, which spares most lines the comparison of their names.
+#[derive(Default)]
+struct Seen([u64; 8]);
+
+impl Seen {
+    /// Adds a name; returns whether it may have come before.
+    fn may_have(&mut self, name: &[u8]) -> bool {
+        let hash =
+            name.iter().fold(0_u32, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x9e37_79b1)) >> 23;
+        let bit = 1 << (hash % 64);
+        self.0.get_mut(hash as usize / 64).is_none_or(|word| std::mem::replace(word, *word | bit) & bit != 0)
+    }
+}
+
 /// Returns the keys of INFO, and whether they and their values give the same text again.
 fn keys(info: &[u8]) -> (Cow<'_, [u8]>, bool) {
     if info == b"." {
@@ -211,17 +224,17 @@ fn keys(info: &[u8]) -> (Cow<'_, [u8]>, bool) {
     }
     let mut keys = Vec::with_capacity(info.len() / 2);
     let mut is_plain = true;
-    let mut ranges: Vec<Range<usize>> = Vec::new();
+    let mut seen = Seen::default();
     for field in info.split(|&byte| byte == b';') {
         let (key, value) = split(field, b'=');
         if !keys.is_empty() {
             keys.push(b';');
         }
-        let range = keys.len()..keys.len() + key.len();
         is_plain &=
             !key.is_empty() && key != b"." && value != Some(b"".as_slice()) && value != Some(NO_VALUE);
-        is_plain &= !ranges.iter().any(|known| keys.get(known.clone()) == Some(key));
-        ranges.push(range);
+        is_plain = is_plain
+            && !(seen.may_have(key)
+                && keys.split(|byte| matches!(byte, b';' | b'=')).any(|known| known == key));
         keys.extend_from_slice(key);
         keys.extend(value.map(|_| b'='));
     }
@@ -230,12 +243,15 @@ fn keys(info: &[u8]) -> (Cow<'_, [u8]>, bool) {
 
 /// Tells whether the fields of all calls give the same text again.
 fn has_plain_calls(format: &[u8], samples: Option<&[u8]>) -> bool {
-    let mut ids: Vec<&[u8]> = format.split(|&byte| byte == b':').collect();
-    let most = ids.len();
-    ids.sort_unstable();
-    ids.dedup();
-    ids.retain(|id| !id.is_empty() || format.is_empty());
-    let Some(samples) = samples else { return ids.len() == most };
+    let (ids, mut seen) = (|| format.split(|&byte| byte == b':'), Seen::default());
+    let (most, mut is_plain) = (ids().count(), format.is_empty() || ids().all(|id| !id.is_empty()));
+    if ids().any(|id| seen.may_have(id)) {
+        let mut ids = Vec::from_iter(ids());
+        ids.sort_unstable();
+        ids.dedup();
+        is_plain &= ids.len() == most;
+    }
+    let Some(samples) = samples else { return is_plain };
     if most == 1 && memchr(b':', samples).is_none() {
         let is_empty = |call: Option<&u8>| call.is_none_or(|byte| *byte == b'\t');
         return !is_empty(samples.first())
@@ -244,7 +260,6 @@ fn has_plain_calls(format: &[u8], samples: Option<&[u8]>) -> bool {
     }
     // The colons of the call so far, and the byte before, for which a tab stands at the beginning of a call.
     let (mut colons, mut before) = (0, b'\t');
-    let mut is_plain = ids.len() == most;
     for &byte in samples {
         if byte == b'\t' {
             is_plain &= !matches!(before, b'\t' | b':') && colons < most;

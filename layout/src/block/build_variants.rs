@@ -82,6 +82,8 @@ pub struct VariantBlockBuilder {
     fields: Vec<Field>,
     /// The place in `fields` of each field of INFO.
     info: HashMap<Vec<u8>, usize>,
+    /// The place after that of the last field of INFO.
+    next_info: usize,
     /// The place in `fields` of each field of FORMAT.
     calls: HashMap<Vec<u8>, usize>,
     /// FORMAT of the last variant, and the places of its fields.
@@ -120,6 +122,7 @@ impl VariantBlockBuilder {
             texts: vec![Strings::default(); texts],
             fields: Vec::new(),
             info: HashMap::new(),
+            next_info: 0,
             calls: HashMap::new(),
             format: Default::default(),
             part: Strings::default(),
@@ -161,7 +164,15 @@ impl VariantBlockBuilder {
     /// Sets the value of a field of INFO of the last variant. Of several with one name, the first counts.
     pub fn info(&mut self, id: &[u8], value: &[u8]) {
         let row = self.places.rows() - 1;
-        let place = self.place(Section::Info, id);
+        // Most variants have their fields in one order.
+        let is_next =
+            |field: &Field| field.section == Section::Info && field.id.as_bytes() == id && id.is_ascii();
+        let place = if self.fields.get(self.next_info).is_some_and(is_next) {
+            self.next_info
+        } else {
+            self.place(Section::Info, id)
+        };
+        self.next_info = place + 1;
         self.fields.get_mut(place).into_iter().for_each(|field| field.set(row, value));
     }
 
@@ -237,9 +248,9 @@ impl VariantBlockBuilder {
         let (has_zones, mut zones) = (self.selection.has_zones(rows), Vec::new());
         let texts = (0..).zip(&self.texts).filter(|(place, _)| self.selection.has(Column::Value(*place)));
         for (place, column) in texts {
-            let (page, _) = encode(column, rows, &mut self.scratch);
+            let (page, _, bounds) = encode(column, (rows, has_zones), &mut self.scratch);
             pages.push((Column::Value(place), ColumnGroup::TEXTS, page));
-            zones.extend(has_zones.then(|| (Column::Value(place), Bounds::of_texts(column))));
+            zones.extend(has_zones.then_some((Column::Value(place), bounds)));
         }
         let mut fields_seen = Vec::new();
         self.genotypes.iter_mut().for_each(|genotypes| genotypes.end_rows(rows, self.parts.samples));
@@ -248,8 +259,9 @@ impl VariantBlockBuilder {
             if let Some(genotypes) = genotypes.take_if(|_| field.is_packed) {
                 let is_small = !self.selection.is_for_one_query();
                 let (distinct, packed) = genotypes.finish(self.parts.samples, is_small, &mut self.scratch);
-                let shape =
-                    encode(&distinct, distinct.len(), &mut self.scratch).1.filter(|_| !packed.is_empty());
+                let shape = encode(&distinct, (distinct.len(), false), &mut self.scratch)
+                    .1
+                    .filter(|_| !packed.is_empty());
                 fields_seen.extend(shape.map(|shape| VariantField {
                     section: field.section,
                     id: field.id.clone(),
@@ -276,7 +288,8 @@ impl VariantBlockBuilder {
                 if self.part.bytes.is_empty() {
                     continue;
                 }
-                let (page, found) = encode(&self.part, rows * width, &mut self.scratch);
+                let has_zone = has_zones && field.section == Section::Info;
+                let (page, found, bounds) = encode(&self.part, (rows * width, has_zone), &mut self.scratch);
                 shape = shape.map_or(found, |shape| Some(found.map_or(shape, |found| shape.or(found))));
                 let name = NamedColumn { part: part as u16, ..NamedColumn::of(field.section, &field.id) };
                 if field.section == Section::Format {
@@ -288,8 +301,7 @@ impl VariantBlockBuilder {
                 }
                 let group = if field.section == Section::Info { ColumnGroup::TEXTS } else { last };
                 pages.push((Column::Named(name), group, page));
-                let has_zone = has_zones && field.section == Section::Info;
-                zones.extend(has_zone.then(|| (Column::Named(name), Bounds::of_texts(&self.part))));
+                zones.extend(has_zone.then_some((Column::Named(name), bounds)));
             }
             field.values.clear();
             // A field without any value tells nothing.
@@ -350,21 +362,29 @@ impl Strings {
     }
 }
 
-/// Encodes a column; returns the form of its values as well, if there is one.
-fn encode(column: &Strings, rows: usize, scratch: &mut Scratch) -> (Vec<u8>, Option<Shape>) {
+/// Encodes a column; returns the form of its values as well, and their bounds if it `has_zone`.
+fn encode(
+    column: &Strings,
+    (rows, has_zone): (usize, bool),
+    scratch: &mut Scratch,
+) -> (Vec<u8>, Option<Shape>, Option<Bounds>) {
     let mut out = Vec::new();
     let mut found = None;
     page::write(&mut out, Encoding::Decimals, rows, |out| found = decimals::encode(column, out));
-    if let Some((has_fraction, is_list)) = found {
+    if let Some((numbers, is_list)) = found {
+        let numbers = || numbers.iter().filter(|number| !number.is_missing());
+        let has_fraction = numbers().any(|number| number.whole().is_none());
         let kind = if has_fraction { ValueKind::Float } else { ValueKind::Integer };
-        let has_value = column.iter().any(|text| !text.is_empty() && text != b".");
-        return (out, has_value.then_some(Shape { kind, is_list }));
+        let has_value = is_list || numbers().next().is_some();
+        let bounds =
+            has_zone.then(|| Bounds::of_floats(numbers().map(|number| number.float().unwrap_or(f64::NAN))));
+        return (out, has_value.then_some(Shape { kind, is_list }), bounds.flatten());
     }
     out.clear();
     page::write(&mut out, Encoding::Texts, rows, |out| {
         texts::encode_sparse(column, ZSTD_LEVEL, scratch, out);
     });
-    (out, Some(shape(column)))
+    (out, Some(shape(column)), has_zone.then(|| Bounds::of_texts(column)).flatten())
 }
 
 /// Tells the form of values that are not all plain numbers.

@@ -29,6 +29,7 @@ const MISSING: u8 = u8::MAX;
 
 impl Decimal {
     /// Reads a number; `None` if it would not be written in the same way again.
+    #[inline]
     pub(crate) fn parse(text: &[u8]) -> Option<Self> {
         if text == b"." {
             return Some(Self { style: MISSING, digits: 0, exponent: 0 });
@@ -141,8 +142,8 @@ fn parse_exponent(text: &[u8]) -> Option<i64> {
 
 /// Appends texts if all of them are lists of numbers; otherwise appends nothing and returns `None`.
 ///
-/// Returns whether there is a number that is not whole, and whether there is a list of several.
-pub(crate) fn encode(strings: &Strings, out: &mut Vec<u8>) -> Option<(bool, bool)> {
+/// Returns the numbers, and whether there is a list of several.
+pub(crate) fn encode(strings: &Strings, out: &mut Vec<u8>) -> Option<(Vec<Decimal>, bool)> {
     let (mut counts, mut numbers) = (Vec::with_capacity(strings.len()), Vec::with_capacity(strings.len()));
     for text in strings.iter() {
         let before = numbers.len();
@@ -159,8 +160,7 @@ pub(crate) fn encode(strings: &Strings, out: &mut Vec<u8>) -> Option<(bool, bool
     integers::encode(&column(|number| number.style.into()), Order::None, out);
     integers::encode(&column(|number| number.digits), Order::None, out);
     integers::encode(&exponents.collect::<Vec<_>>(), Order::None, out);
-    let has_fraction = numbers.iter().any(|number| number.style != 0 && !number.is_missing());
-    Some((has_fraction, counts.iter().any(|&count| count > 1)))
+    Some((numbers, counts.iter().any(|&count| count > 1)))
 }
 
 /// Lists of numbers read back.
