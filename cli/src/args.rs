@@ -2,6 +2,7 @@
 
 pub mod backup;
 pub mod cluster;
+mod duckdb;
 mod export;
 pub mod kv;
 mod load;
@@ -9,6 +10,7 @@ mod node_address;
 mod parameter;
 pub mod serve;
 pub mod token;
+mod view;
 
 use std::{path::PathBuf, time::Duration};
 
@@ -22,6 +24,7 @@ pub use export::Export;
 pub use load::Load;
 pub use node_address::node_address;
 pub use parameter::{Parameter, parse_duration};
+pub use view::View;
 
 use crate::connection::Reach;
 
@@ -75,6 +78,8 @@ pub enum Command {
     /// Restores a backup, or one table of it, into a data directory or a cluster.
     #[command(after_help = backup::EXAMPLES)]
     Restore(backup::Restore),
+    /// Prints the records of a table or of regions with their header, as `samtools view -h` and `bcftools view` do.
+    View(View),
 }
 
 const QUERY_EXAMPLES: &str = "\
@@ -191,10 +196,18 @@ pub struct Gql {
     pub reach: Reach,
 }
 
+impl Gql {
+    /// Reads the arguments of the process, which may be written as for DuckDB: `gql DIR -csv`.
+    pub fn of_process() -> Self {
+        Self::parse_from(duckdb::translated(std::env::args_os()))
+    }
+}
+
 const GQL_EXAMPLES: &str = "\
 Examples:
   gql                                   a prompt; statements end in `;`, \\? lists its commands
   gql -c 'SHOW TABLES'
+  gql DIR -csv -c 'FROM samples'        as in DuckDB: a data directory, and a format
   gql -f queries.gql --format csv
   gql --host http://127.0.0.1:7480      the same on a server
   gql --connect 127.0.0.1:7400

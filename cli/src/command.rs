@@ -8,6 +8,7 @@ pub mod load;
 pub mod query;
 pub mod serve;
 pub mod token;
+pub mod view;
 
 use std::{path::Path, process::ExitCode};
 

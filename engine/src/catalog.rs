@@ -5,7 +5,7 @@ mod pinned;
 
 use std::sync::Arc;
 
-use genomdb_layout::catalog::{Catalog, StoredCatalog};
+use genomdb_layout::catalog::{Catalog, StoredCatalog, TableEntry, ViewEntry};
 use genomdb_loader::{
     Garbage, VersionPin, catalog_at_version, is_held_back, latest_catalog, note_catalog, replace_catalog_as,
 };
@@ -24,11 +24,36 @@ pub(crate) struct CatalogStore {
 pub(crate) struct Pin {
     catalog: Arc<Catalog>,
     versions: Vec<Arc<VersionPin>>,
+    /// Whether the catalog has objects that only this statement or its session knows.
+    is_private: bool,
 }
 
 impl Pin {
     pub(crate) fn catalog(&self) -> &Arc<Catalog> {
         &self.catalog
+    }
+
+    pub(crate) const fn is_private(&self) -> bool {
+        self.is_private
+    }
+
+    fn of(storage: &Storage, catalog: Arc<Catalog>) -> Self {
+        Self { versions: vec![Arc::new(VersionPin::of(storage, &catalog))], catalog, is_private: false }
+    }
+
+    /// Adds tables and views, which hide stored ones of their names.
+    pub(crate) fn with(mut self, tables: Vec<Arc<TableEntry>>, views: Vec<ViewEntry>) -> Self {
+        let catalog = Arc::make_mut(&mut self.catalog);
+        let names = tables
+            .iter()
+            .map(|own| (&own.dataset, &own.name))
+            .chain(views.iter().map(|own| (&own.dataset, &own.name)));
+        let names: Vec<_> = names.collect();
+        catalog.tables.retain(|stored| !names.contains(&(&stored.dataset, &stored.name)));
+        catalog.views.retain(|stored| !names.contains(&(&stored.dataset, &stored.name)));
+        catalog.tables.extend(tables);
+        catalog.views.extend(views);
+        Self { is_private: true, ..self }
     }
 }
 
@@ -52,12 +77,19 @@ impl CatalogStore {
 
     /// Returns the catalog as it is now, with the earlier versions of tables that a statement reads, and keeps
     /// their rows from being deleted.
-    pub(crate) async fn pin(&self, statement: &Statement) -> Result<Pin, QueryError> {
+    pub(crate) async fn pin(
+        &self,
+        statement: &Statement,
+        temporary: Option<Catalog>,
+    ) -> Result<Pin, QueryError> {
         // Between reading and pinning, a drop must not find the version unused.
         let _known = VersionPin::before_reading(&self.storage);
-        let catalog = self.read().await?.catalog;
-        let pin = Pin { versions: vec![Arc::new(VersionPin::of(&self.storage, &catalog))], catalog };
-        pin.with_earlier_versions(&self.storage, statement).await
+        let stored = self.read().await?.catalog;
+        let mut pin = Pin::of(&self.storage, Arc::clone(&stored));
+        if let Some(Catalog { tables, views, .. }) = temporary {
+            pin = pin.with(tables, views);
+        }
+        pin.with_earlier_versions((&self.storage, stored), statement).await
     }
 
     /// As [`CatalogStore::pin`], for the version that another node has read.
@@ -70,8 +102,9 @@ impl CatalogStore {
             catalog =
                 Arc::new(earlier.ok_or_else(|| QueryError::invalid("the catalog has changed meanwhile"))?);
         }
-        let pin = Pin { versions: vec![Arc::new(VersionPin::of(&self.storage, &catalog))], catalog };
-        pin.with_earlier_versions(&self.storage, statement).await
+        Pin::of(&self.storage, Arc::clone(&catalog))
+            .with_earlier_versions((&self.storage, catalog), statement)
+            .await
     }
 
     /// Changes the catalog; `change` runs again if another writer came first.

@@ -1,5 +1,6 @@
 //! Statements that are not queries: one file for each verb.
 
+pub(crate) mod change;
 pub(crate) mod copy;
 pub(crate) mod copy_to;
 pub(crate) mod create;
@@ -9,7 +10,9 @@ mod history;
 mod index;
 pub(crate) mod insert;
 pub(crate) mod kill;
+mod macros;
 pub(crate) mod maintain;
+mod rename;
 mod samples;
 pub(crate) mod set;
 pub(crate) mod show;
@@ -38,6 +41,7 @@ pub fn told(statement: &Statement, session: &Session, catalog: &Catalog) -> Stri
         ast::Statement::Create(create) => (create::done(&create.kind), rows(&create.name)),
         ast::Statement::Drop(drop) => (drop::done(&drop.kind), None),
         ast::Statement::Maintain(maintain) => (maintain::done(&maintain.kind), None),
+        ast::Statement::Change(change) => (change::done(&change.kind), None),
         _ => ("DONE", None),
     };
     rows.map_or_else(|| done.to_owned(), |rows| format!("{done} {rows}"))
@@ -49,6 +53,11 @@ pub(crate) fn qualified(name: &Name) -> Result<(String, String), QueryError> {
         Some(TableName { dataset, name }) => Ok((dataset, name)),
         None => Err(QueryError::at(name.at.0, "a table is named as `table` or `dataset.table`")),
     }
+}
+
+/// Returns the full name of a table or view.
+fn full_name(name: &Name) -> Result<TableName, QueryError> {
+    qualified(name).map(|(dataset, name)| TableName { dataset, name })
 }
 
 /// Finds the table that a statement names.

@@ -44,7 +44,15 @@ impl Wanted {
         };
         match self {
             Self::Tables => vec!["SHOW TABLES".to_owned()],
-            Self::Columns(tables) => each("DESCRIBE", tables),
+            Self::Columns(tables) | Self::Fields(_, tables) => each("DESCRIBE", tables),
+            Self::Attributes(tables) => {
+                let keys = |table| {
+                    format!(
+                        "SELECT DISTINCT unnest(map_keys(attributes)) AS key, '' AS about FROM (FROM {table} LIMIT 5000) ORDER BY 1"
+                    )
+                };
+                tables.iter().map(keys).collect()
+            }
             Self::Functions => vec!["SHOW FUNCTIONS".to_owned()],
             Self::Contigs(tables) if tables.is_empty() => vec!["SHOW CONTIGS".to_owned()],
             Self::Contigs(tables) => each("SHOW CONTIGS FROM", tables),
@@ -64,6 +72,13 @@ impl Wanted {
                 names.zip(texts(rows, "kind")).map(|(name, about)| Offer { name, about }).collect()
             }
             Self::Columns(_) => listed("column", "type"),
+            Self::Fields(column, _) => {
+                let own = |(name, about): (String, String)| {
+                    Some(Offer::new(name.strip_prefix(column)?.strip_prefix('.')?, about))
+                };
+                pairs("column", "type").filter_map(own).collect()
+            }
+            Self::Attributes(_) => listed("key", "about"),
             Self::Functions => pairs("function", "purpose")
                 .map(|(usage, purpose)| {
                     let name = usage.split('(').next().unwrap_or_default();

@@ -3,11 +3,14 @@
 
 use std::sync::Arc;
 
+use arrow::array::RecordBatch;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
+use futures::TryStreamExt as _;
 use genomdb_executor::{Prepared, QueryOptions};
 use genomdb_grammar::ast::Query;
+use genomdb_layout::catalog::Catalog;
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, QueryRecords};
-use genomdb_planner::Parameters;
+use genomdb_planner::{Parameters, TableName};
 use genomdb_storage::Storage;
 
 use crate::{
@@ -16,7 +19,9 @@ use crate::{
     admission::{Lane, Permit},
     catalog::{Pin, retain},
     heavy::HeavyThreads,
-    query, value_indexes,
+    query,
+    temporary::Gathered,
+    value_indexes,
 };
 
 /// A statement that is to run.
@@ -77,7 +82,7 @@ impl<'a> Context<'a> {
 
     /// Pins the catalog that the statement reads.
     pub(crate) async fn pin(&self) -> Result<Pin, QueryError> {
-        self.node.pin_catalog(self.statement).await
+        self.node.pin_catalog(self.session, self.statement).await
     }
 
     /// Plans a query of the statement.
@@ -124,12 +129,14 @@ impl<'a> Context<'a> {
         let permit = self.registration.admitted(admission, lane, &options).await?;
         let heavy = self.node.heavy().filter(|_| lane == Lane::Heavy);
         #[cfg(feature = "distributed")]
-        if let Some(job) = crate::distributed::Job::new(
-            self,
-            (&executor, prepared, parameters.as_ref()),
-            &planned,
-            heavy.cloned(),
-        )? {
+        if !pin.is_private()
+            && let Some(job) = crate::distributed::Job::new(
+                self,
+                (&executor, prepared, parameters.as_ref()),
+                &planned,
+                heavy.cloned(),
+            )?
+        {
             return Ok(Started { rows: pin.until_the_end_of(job.rows()), permit, options });
         }
         let rows = HeavyThreads::run_on(heavy.map(Arc::as_ref), planned)?;
@@ -147,6 +154,36 @@ impl<'a> Context<'a> {
         let written = self.registration.write(&cancel, written).await?;
         self.registration.query().count_written(written);
         Ok(written)
+    }
+
+    /// Changes the temporary objects of the session, or else the stored catalog.
+    pub(crate) async fn update(
+        &self,
+        is_temporary: bool,
+        change: impl FnMut(&mut Catalog) -> Result<(), QueryError>,
+    ) -> Result<(), QueryError> {
+        if is_temporary {
+            return self.session.change_temporary(|own| own.update(change));
+        }
+        self.node.catalogs().update(change).await
+    }
+
+    /// Returns the future rows of a temporary table: the `first` ones, and then those of a stream.
+    pub(crate) async fn gather(
+        &self,
+        table: &TableName,
+        first: Vec<RecordBatch>,
+        mut rows: SendableRecordBatchStream,
+    ) -> Result<(Vec<RecordBatch>, u64), QueryError> {
+        let (bytes, bytes_max) =
+            (self.session.temporary().bytes_beside(table), self.session.query_options().max_memory);
+        let (mut gathered, mut count) = (Gathered { batches: Vec::new(), bytes, bytes_max }, 0);
+        first.into_iter().try_for_each(|batch| gathered.push(batch))?;
+        while let Some(batch) = self.registration.unless_stopped(rows.try_next()).await? {
+            count += batch.num_rows() as u64;
+            gathered.push(batch)?;
+        }
+        Ok((gathered.batches, count))
     }
 
     /// Loads the records that a query wrote, unless the statement is stopped.

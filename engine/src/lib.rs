@@ -39,6 +39,7 @@ mod script_text;
 mod session;
 mod statement;
 mod system;
+mod temporary;
 mod token;
 mod upkeep;
 mod value_indexes;

@@ -401,8 +401,13 @@ impl Node {
         self.storage.batch_get(vec![key.into()]).await.map(drop)
     }
 
-    pub(crate) async fn pin_catalog(&self, statement: &Statement) -> Result<Pin, QueryError> {
-        self.catalogs.pin(statement).await
+    pub(crate) async fn pin_catalog(
+        &self,
+        session: &Session,
+        statement: &Statement,
+    ) -> Result<Pin, QueryError> {
+        let temporary = session.temporary().catalog().cloned();
+        self.catalogs.pin(statement, temporary).await
     }
 
     pub(crate) fn catalogs(&self) -> &CatalogStore {

@@ -4,6 +4,7 @@ mod bed;
 mod bytes;
 mod cells;
 mod delimited;
+mod dialect;
 mod feather;
 mod file_name;
 mod json;
@@ -37,7 +38,9 @@ use parquet::{
     file::properties::WriterProperties,
 };
 
+pub(crate) use delimited::writer_of_dialect;
 use delimited::{Cells, DelimitedWriter};
+pub(crate) use dialect::Dialect;
 pub(crate) use file_name::ending;
 pub use file_name::{FileFormat, FileNameError};
 use json::Integers;

@@ -50,10 +50,15 @@ async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
     context.session.allow(statement)?;
     let takes_parameters = match statement {
         ast::Statement::Copy(copy) => matches!(copy.source, ast::CopySource::Query(_)),
-        other => matches!(other, ast::Statement::Query(_) | ast::Statement::Insert(_)),
+        other => {
+            matches!(other, ast::Statement::Query(_) | ast::Statement::Insert(_) | ast::Statement::Change(_))
+        }
     };
     if context.parameters.are_bound() && !takes_parameters {
-        return Err(QueryError::at(statement.at().0, "only a query and INSERT take parameters"));
+        return Err(QueryError::at(
+            statement.at().0,
+            "only a query, INSERT, UPDATE and DELETE take parameters",
+        ));
     }
     let answer = match statement {
         ast::Statement::Query(query) => return rows(context, query).await,
@@ -65,7 +70,8 @@ async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
         ast::Statement::Show(show) => command::show::run(context, show).await,
         ast::Statement::Create(create) => command::create::run(context, create).await,
         ast::Statement::Insert(insert) => command::insert::run(context, insert).await,
-        ast::Statement::Drop(drop) => command::drop::run(context.node, drop).await,
+        ast::Statement::Drop(drop) => command::drop::run(context, drop).await,
+        ast::Statement::Change(change) => command::change::run(context, change).await,
         ast::Statement::Copy(copy) => command::copy::run(context, copy).await,
         ast::Statement::Set(set) => command::set::set(context.session, set),
         ast::Statement::Reset(reset) => command::set::reset(context.session, reset),
@@ -121,6 +127,22 @@ pub async fn parameters_of_insert(
     parameters.map_err(|error| statement.error(error))
 }
 
+/// Returns the parameters of an `UPDATE` or `DELETE`, without changing anything.
+///
+/// # Errors
+///
+/// If the statement is wrong.
+pub async fn parameters_of_change(
+    node: &Node,
+    session: &Session,
+    statement: &Statement,
+    change: &ast::Change,
+) -> Result<ParameterTypes, QueryError> {
+    let pin = node.pin_catalog(session, statement).await?;
+    let plan = session.executor().prepare(pin.catalog(), &change.query(), &statement.text);
+    plan.and_then(|plan| plan.parameters()).map_err(|error| statement.error(error))
+}
+
 /// Plans a query.
 ///
 /// # Errors
@@ -130,7 +152,7 @@ pub async fn prepare(node: &Node, session: &Session, statement: &Statement) -> R
     let ast::Statement::Query(query) = &statement.ast else {
         return Err(QueryError::at(statement.ast.at().0, "only a query can be prepared"));
     };
-    let pin = node.pin_catalog(statement).await?;
+    let pin = node.pin_catalog(session, statement).await?;
     let plan = session.executor().prepare(pin.catalog(), query, &statement.text)?;
     Ok(Prepared { statement: statement.clone(), plan })
 }
@@ -217,7 +239,7 @@ impl Prepared {
     ) -> Result<Started, QueryError> {
         let pin = context.pin().await?;
         let renewed;
-        let prepared = if pin.catalog().version == self.plan.catalog().version {
+        let prepared = if !pin.is_private() && pin.catalog().version == self.plan.catalog().version {
             self
         } else {
             renewed = prepare(context.node, context.session, &self.statement).await?;

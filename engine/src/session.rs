@@ -5,9 +5,9 @@ use std::sync::Arc;
 use genomdb_executor::{Executor, Origin, QueryOptions, Setting};
 use genomdb_grammar::ast;
 use genomdb_layout::catalog::Catalog;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 
-use crate::{Node, QueryError, Registration, files::DataFiles, system};
+use crate::{Node, QueryError, Registration, files::DataFiles, kv, system, temporary::Temporary};
 
 /// The rights of a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,6 +90,11 @@ pub struct Session {
     files: DataFiles,
     /// The name of the source that the rows of a request become, if the request may be sent again.
     source_name: Option<String>,
+    /// That request, if it has a name.
+    request: Option<kv::Request>,
+    temporary: Arc<Mutex<Arc<Temporary>>>,
+    /// Whether the user is a client of a server, which keeps no objects for it.
+    is_of_client: bool,
 }
 
 impl Node {
@@ -101,13 +106,25 @@ impl Node {
     /// Begins the session of a client of a server: its queries read only files in the [folders](Node::load_folders)
     /// from which clients may load.
     pub fn session_of_client(&self, principal: Principal) -> Session {
-        self.session_with(principal, self.files().within(self.load_folders()))
+        Session {
+            is_of_client: true,
+            ..self.session_with(principal, self.files().within(self.load_folders()))
+        }
     }
 
     fn session_with(&self, principal: Principal, files: DataFiles) -> Session {
         let defaults = self.executor_of(&principal.name).with_files(Arc::new(files.clone()));
         let defaults = defaults.with_system_tables(system::tables(self.queries(), &principal));
-        Session { principal, executor: RwLock::new(defaults.clone()), defaults, files, source_name: None }
+        Session {
+            principal,
+            executor: RwLock::new(defaults.clone()),
+            defaults,
+            files,
+            source_name: None,
+            request: None,
+            temporary: Arc::default(),
+            is_of_client: false,
+        }
     }
 }
 
@@ -121,6 +138,30 @@ impl Session {
     #[must_use]
     pub fn of_request(self, source_name: String) -> Self {
         Self { source_name: Some(source_name), ..self }
+    }
+
+    /// As [`Session::of_request`]; an `UPDATE` or `DELETE` of the request also takes effect only once.
+    #[must_use]
+    pub fn of_named_request(self, request: kv::Request) -> Self {
+        let source_name = request.source_name();
+        Self { request: Some(request), ..self.of_request(source_name) }
+    }
+
+    pub(crate) const fn request(&self) -> Option<&kv::Request> {
+        self.request.as_ref()
+    }
+
+    /// Returns the temporary objects as they are now.
+    pub(crate) fn temporary(&self) -> Arc<Temporary> {
+        Arc::clone(&self.temporary.lock())
+    }
+
+    pub(crate) fn change_temporary<T>(&self, change: impl FnOnce(&mut Temporary) -> T) -> T {
+        change(Arc::make_mut(&mut self.temporary.lock()))
+    }
+
+    pub(crate) const fn is_of_client(&self) -> bool {
+        self.is_of_client
     }
 
     /// Returns the number of rows that this request wrote to a table before, if it did.
@@ -141,7 +182,8 @@ impl Session {
 
     /// Returns the executor with the settings of the session.
     pub(crate) fn executor(&self) -> Executor {
-        self.executor.read().clone()
+        let tables = Arc::clone(self.temporary().tables());
+        self.executor.read().clone().with_temporary_tables(tables)
     }
 
     /// Returns the same executor for a query, which can be stopped while it is planned.
@@ -193,7 +235,9 @@ impl Session {
     pub fn with_setting(&self, name: &str, value: &str) -> Result<Self, QueryError> {
         let (principal, executor) = (self.principal.clone(), RwLock::new(self.executor()));
         let (defaults, source_name) = (self.defaults.clone(), self.source_name.clone());
-        let session = Self { principal, executor, defaults, files: self.files.clone(), source_name };
+        let (files, request, temporary) =
+            (self.files.clone(), self.request.clone(), Arc::clone(&self.temporary));
+        let session = Self { principal, executor, defaults, files, source_name, request, temporary, ..*self };
         session.set(name, value)?;
         Ok(session)
     }
@@ -252,7 +296,7 @@ fn needed(statement: &ast::Statement) -> Role {
         | ast::Statement::Reset(_)
         // The owner of the query is checked later.
         | ast::Statement::Kill(_) => Role::Reader,
-        ast::Statement::Create(_) | ast::Statement::Drop(_) | ast::Statement::Insert(_) => Role::Writer,
+        ast::Statement::Create(_) | ast::Statement::Drop(_) | ast::Statement::Insert(_) | ast::Statement::Change(_) => Role::Writer,
         ast::Statement::Maintain(maintain) => crate::command::maintain::role(&maintain.kind),
         ast::Statement::Copy(_) => Role::Admin,
     }

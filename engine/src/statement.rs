@@ -159,6 +159,7 @@ impl Statement {
                     | ast::Statement::Drop(_)
                     | ast::Statement::Copy(_)
                     | ast::Statement::Maintain(_)
+                    | ast::Statement::Change(_)
             )
     }
 

@@ -23,7 +23,7 @@ use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
 
 use crate::{
-    Config, Origin, Planned, QueryOptions, Running, SystemTable, Usage,
+    Config, Origin, Planned, QueryOptions, Running, SystemTable, TemporaryTables, Usage,
     cache::Cache,
     column_cache::ColumnCache,
     contig_names::{of_source, with_contigs},
@@ -50,6 +50,7 @@ pub struct Executor {
     pub(crate) state: Arc<SessionState>,
     memory: Arc<NodeMemory>,
     system: Arc<Vec<SystemTable>>,
+    temporary: Arc<TemporaryTables>,
     files: Arc<dyn Files>,
     /// The warnings of the statement for which [`Executor::plan`] plans, if anybody reads them.
     warnings: Option<Warnings>,
@@ -107,6 +108,7 @@ impl Executor {
             state,
             memory,
             system,
+            temporary: Arc::default(),
             files,
             warnings: None,
             origin: None,
@@ -130,6 +132,12 @@ impl Executor {
     #[must_use]
     pub fn with_system_tables(&self, tables: Vec<SystemTable>) -> Self {
         Self { system: Arc::new(tables), ..self.clone() }
+    }
+
+    /// The same executor for a session with temporary tables, whose entries are in the catalogs of its queries.
+    #[must_use]
+    pub fn with_temporary_tables(self, temporary: Arc<TemporaryTables>) -> Self {
+        Self { temporary, ..self }
     }
 
     /// The same executor for queries that read files where they lie.
@@ -168,6 +176,11 @@ impl Executor {
     /// The tables of the dataset `system`.
     pub fn system_tables(&self) -> &[SystemTable] {
         &self.system
+    }
+
+    /// Whether a function or a table function has this name.
+    pub fn has_function(&self, name: &genomdb_planner::Name) -> bool {
+        genomdb_planner::macros::is_built_in(name, &self.state)
     }
 
     /// Returns every setting: its name, its value and what it does.
@@ -274,6 +287,7 @@ impl Executor {
         SnapshotTables {
             snapshot: self.snapshot(catalog),
             system: &self.system,
+            temporary: &self.temporary,
             pushdown: session::pushdown(options),
             has_raw_tags: session::has_raw_tags(options),
             files,

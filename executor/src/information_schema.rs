@@ -53,7 +53,7 @@ fn schemata(catalog: &Catalog) -> Rows {
 
 fn tables(catalog: &Catalog, system: &[SystemTable]) -> Rows {
     let stored = catalog.tables.iter().map(|table| (&*table.dataset, &*table.name, "BASE TABLE"));
-    let views = catalog.views.iter().map(|view| (&*view.dataset, &*view.name, "VIEW"));
+    let views = catalog.named_queries().map(|view| (&*view.dataset, &*view.name, "VIEW"));
     let system = system.iter().map(|table| (SYSTEM_DATASET, table.name(), "VIEW"));
     let own = TABLES.into_iter().map(|name| (DATASET, name, "VIEW"));
     let all: Vec<_> = stored.chain(views).chain(system).chain(own).collect();

@@ -24,6 +24,7 @@ mod interval_operator;
 mod join_names;
 mod large_limit;
 mod memory;
+mod nulls_first;
 mod origin;
 mod planned;
 mod projection_pushdown;
@@ -40,6 +41,7 @@ mod spill;
 mod store;
 mod system;
 mod table;
+mod temporary;
 mod usage;
 mod yielding;
 
@@ -57,4 +59,5 @@ pub use query_options::{ByteCount, Distribution, Priority, QueryOptions, Timeout
 pub use scan::TableScanExec;
 pub use session::{Config, GenomdbOptions, Setting, settings};
 pub use system::{SYSTEM_DATASET, SystemTable};
+pub use temporary::{TemporaryTable, TemporaryTables};
 pub use usage::{Usage, Used};

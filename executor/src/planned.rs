@@ -15,8 +15,9 @@ use datafusion::{
         recursive_query::RecursiveQueryExec,
     },
 };
+use genomdb_planner::Warnings;
 
-use crate::{TableScanExec, explain, memory::QueryMemory};
+use crate::{TableScanExec, explain, memory::QueryMemory, nulls_first};
 
 /// A query with its physical plan, ready to start.
 #[derive(Clone, Debug)]
@@ -62,7 +63,11 @@ impl Planned {
     /// # Errors
     ///
     /// If the plan cannot begin.
-    pub fn start(self) -> Result<Running> {
+    pub fn start(mut self) -> Result<Running> {
+        self.plan = nulls_first::watched(
+            self.plan,
+            &Warnings::from_options(self.context.session_config().options()),
+        )?;
         let stream = execute_stream(Arc::clone(&self.plan), self.context)?;
         let analysis = self.plan.downcast_ref::<AnalyzeExec>();
         let stream = match analysis.filter(|analysis| *analysis.format() == ExplainFormat::Indent) {

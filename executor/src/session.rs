@@ -148,6 +148,9 @@ pub(crate) fn state(config: &Config, node: &Arc<NodeMemory>) -> Result<SessionSt
     for function in functions::scalar_functions() {
         FunctionRegistry::register_udf(&mut state, function)?;
     }
+    for function in functions::aggregate_functions() {
+        FunctionRegistry::register_udaf(&mut state, function)?;
+    }
     for function in functions::sample_functions() {
         FunctionRegistry::register_higher_order_function(&mut state, function)?;
     }

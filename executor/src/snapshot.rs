@@ -15,7 +15,7 @@ use genomdb_planner::{FILES, HeaderTable, References, TableMetadata, TableName, 
 use parking_lot::Mutex;
 
 use crate::{
-    SYSTEM_DATASET, SystemTable,
+    SYSTEM_DATASET, SystemTable, TemporaryTable, TemporaryTables,
     columns::View,
     contig_names::headers,
     dataset::Dataset,
@@ -73,6 +73,7 @@ impl Snapshot {
 pub(crate) struct SnapshotTables<'a> {
     pub(crate) snapshot: Arc<Snapshot>,
     pub(crate) system: &'a [SystemTable],
+    pub(crate) temporary: &'a TemporaryTables,
     pub(crate) pushdown: bool,
     /// Whether tables have the columns from which files are written again.
     pub(crate) has_raw_tags: bool,
@@ -97,6 +98,11 @@ impl Tables for SnapshotTables<'_> {
         }
         let catalog = &self.snapshot.catalog;
         let (table, view) = match catalog.table(&name.dataset, &name.name) {
+            Some(table) if table.id >= TemporaryTable::FIRST_ID => {
+                return Some(provider_as_source(Arc::<TemporaryTable>::clone(
+                    self.temporary.get(&table.id)?,
+                )));
+            }
             Some(table) if self.has_raw_tags => (table, View::Raw),
             Some(table) => (table, View::Records),
             None => (catalog.table_of_calls(&name.dataset, &name.name)?, View::Calls),
@@ -139,10 +145,9 @@ impl Tables for SnapshotTables<'_> {
     }
 
     fn metadata(&self, table: &Arc<dyn TableSource>) -> Result<TableMetadata> {
-        Ok(source_as_provider(table)?
-            .downcast_ref::<StoredTable>()
-            .map(StoredTable::metadata)
-            .unwrap_or_default())
+        let table = source_as_provider(table)?;
+        let stored = table.downcast_ref().map(StoredTable::metadata);
+        Ok(stored.or_else(|| table.downcast_ref().map(TemporaryTable::metadata)).unwrap_or_default())
     }
 
     fn rows(&self, plan: datafusion::logical_expr::LogicalPlan) -> Result<arrow::array::RecordBatch> {
@@ -156,7 +161,7 @@ impl Tables for SnapshotTables<'_> {
     fn names(&self) -> Vec<TableName> {
         let catalog = &self.snapshot.catalog;
         let tables = catalog.tables.iter().map(|table| (&table.dataset, &table.name));
-        let views = catalog.views.iter().map(|view| (&view.dataset, &view.name));
+        let views = catalog.named_queries().map(|view| (&view.dataset, &view.name));
         let system = self.system.iter().map(|table| TableName::new(Some(SYSTEM_DATASET), table.name()));
         let stored = tables.chain(views).map(|(dataset, name)| TableName::new(Some(dataset), name));
         let standard = information_schema::TABLES.into_iter();

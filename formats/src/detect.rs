@@ -73,6 +73,9 @@ const LOOKED_AT_BYTES: u64 = 1 << 20;
 /// Inflated bytes that are enough for a file that begins with the mark of its format.
 const MARK_BYTES: u64 = 64;
 
+/// Inflated bytes within which the first chain of a chain file begins.
+const CHAIN_BYTES: usize = 16 << 10;
+
 const ZSTD_MARK: &[u8] = b"\x28\xb5\x2f\xfd";
 
 /// The first bytes of other files, with the names of their formats.
@@ -168,6 +171,21 @@ pub(crate) fn detect_with(
     }
 }
 
+/// Returns some KiB of the text that begins with these bytes, which may be compressed.
+pub(crate) fn first_text(first: &[u8]) -> Vec<u8> {
+    let reader: Box<dyn Read> = match compression_of(first) {
+        Compression::None => Box::new(first),
+        Compression::Zstd => {
+            zstd::Decoder::new(first).map_or(Box::new(std::io::empty()), |decoder| Box::new(decoder))
+        }
+        _ => Box::new(MultiGzDecoder::new(first)),
+    };
+    let mut inflated = Vec::new();
+    // Damage is reported by the reader of the whole file.
+    drop(reader.take(CHAIN_BYTES as u64).read_to_end(&mut inflated));
+    text::unmarked(&inflated).into_owned()
+}
+
 pub(crate) fn compression_of(first: &[u8]) -> Compression {
     match first.starts_with(b"\x1f\x8b") {
         true if bgzf::is_bgzf(first) => Compression::Bgzf,
@@ -236,6 +254,9 @@ fn known(first: &[u8], extension: &str) -> Option<Format> {
     }
     if is_fastq(first) {
         return Some(Format::Fastq);
+    }
+    if features::chain::is_chain(first.get(..CHAIN_BYTES).unwrap_or(first)) {
+        return Some(Format::Features(FeatureFormat::Bedpe));
     }
     let one_column =
         || Dialect::of_one_column(first).filter(|_| matches!(extension, "csv" | "tsv" | "txt" | "list"));

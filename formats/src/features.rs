@@ -1,9 +1,10 @@
-//! Features: BED and its relatives, GFF3, GTF, wiggle, interval lists, PAF, bigWig and bigBed.
+//! Features: BED and its relatives, GFF3, GTF, wiggle, interval lists, PAF, chains, bigWig and bigBed.
 //!
 //! A reader finds the place of each line. The other fields are split by [`texts`], on the threads that encode
 //! blocks. No such file lists its contigs, so a [`Survey`] reads it once before.
 
 pub(crate) mod big;
+pub(crate) mod chain;
 mod detect;
 mod line;
 mod survey;
@@ -52,14 +53,25 @@ pub struct FeatureCodec {
 /// Returns the lines of a file, and the names and lengths of the contigs that a binary one lists.
 fn text_of(mut input: Input, threads: usize) -> Result<(ByteStream, Vec<(String, u64)>), FormatError> {
     let first = input.peek(crate::detect::PEEKED_BYTES)?;
-    if big::format_of(&first).is_none() {
-        return Ok((ByteStream::new(input, compression_of(&first), threads)?, Vec::new()));
-    }
     let name = Arc::clone(&input.name);
+    let converted = |reader| {
+        ByteStream::new(
+            Input::open(Source::Reader { name: name.to_string(), reader })?,
+            Compression::None,
+            threads,
+        )
+    };
+    if big::format_of(&first).is_none() {
+        let bytes = ByteStream::new(input, compression_of(&first), threads)?;
+        let is_chain = chain::is_chain(&crate::detect::first_text(&first));
+        return Ok((
+            if is_chain { converted(Box::new(chain::Blocks::new(bytes)))? } else { bytes },
+            Vec::new(),
+        ));
+    }
     let lines = big::BigLines::open(&name, input.into_file()?)?;
     let contigs = lines.contigs();
-    let input = Input::open(Source::Reader { name: name.to_string(), reader: Box::new(lines) })?;
-    Ok((ByteStream::new(input, Compression::None, threads)?, contigs))
+    Ok((converted(Box::new(lines))?, contigs))
 }
 
 /// Whether a line of a format holds no feature.

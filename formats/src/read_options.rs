@@ -16,10 +16,12 @@ pub struct ReadOptions {
     pub delimiter: Option<u8>,
     /// The name of the worksheet of a workbook.
     pub sheet: Option<String>,
+    /// A text that stands for NULL in all columns of a tabular file.
+    pub null: Option<String>,
 }
 
 impl ReadOptions {
-    /// The names of the options.
+    /// The names of the options, but for `nullstr`.
     pub const NAMES: [&str; 4] = ["format", "header", "delimiter", "sheet"];
 
     /// Sets an option by its name in lower case. As in DuckDB, `delim` and `sep` mean `delimiter`.
@@ -48,7 +50,13 @@ impl ReadOptions {
                 });
             }
             "sheet" => self.sheet = Some(value.to_owned()),
-            _ => return Err(format!("unknown option `{name}`; the options are {}", Self::NAMES.join(", "))),
+            "nullstr" | "null" => self.null = Some(value.to_owned()),
+            _ => {
+                return Err(format!(
+                    "unknown option `{name}`; the options are {}, nullstr",
+                    Self::NAMES.join(", ")
+                ));
+            }
         }
         Ok(())
     }

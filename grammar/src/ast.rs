@@ -7,16 +7,19 @@
 //! recursion is safe: chains of operators of one precedence are flat ([`ExprKind::Chain`]).
 
 mod call;
+mod change;
 mod data_type;
 mod expression;
 mod maintain;
 mod query;
+mod reshape;
 mod statement;
 
 pub use call::{
     Argument, ArgumentValue, FrameBound, FrameUnit, FunctionCall, NullTreatment, Window, WindowFrame,
     WindowSpec,
 };
+pub use change::{Change, ChangeKind};
 pub use data_type::{DataType, DataTypeKind, StructField, StructStyle, TimeZone};
 pub use expression::{
     Access, BinaryOperator, CastStyle, Expr, ExprKind, LikeKind, Literal, LiteralKind, Quantifier,
@@ -28,10 +31,11 @@ pub use query::{
     OrderOptions, Pipe, Query, QueryBody, Sample, Select, SelectItem, SetOperator, SetOperatorKind,
     StarOptions, TableAlias, TableFactor, TableKind, TableWithJoins, Values,
 };
+pub use reshape::{Reshape, ReshapeKind};
 pub use statement::{
     ColumnDefinition, Copy, CopySource, CopyTarget, Create, CreateKind, Describe, DescribeTarget, Drop,
-    DropKind, Explain, Insert, Kill, OptionEntry, OptionValue, OptionValueKind, Reset, SetVariable, Setting,
-    Show, ShowObject, ShowWhat, Statement, TableDefinition, Text,
+    DropKind, Explain, Insert, Key, Kill, Macro, MacroBody, OptionEntry, OptionValue, OptionValueKind, Reset,
+    SetVariable, Setting, Show, ShowObject, ShowWhat, Statement, TableDefinition, Text,
 };
 
 use crate::span::{At, Span};
@@ -51,6 +55,11 @@ impl Ident {
     /// Creates an unquoted name.
     pub fn new(value: impl Into<String>, span: Span) -> Ident {
         Ident { value: value.into(), quote: None, at: At(span) }
+    }
+
+    /// Creates a name that keeps its case.
+    pub fn quoted(value: impl Into<String>, span: Span) -> Ident {
+        Ident { quote: Some('"'), ..Ident::new(value, span) }
     }
 
     /// Returns the name as the catalog knows it: folded to lower case unless it was quoted.

@@ -1,14 +1,17 @@
 //! Builds our syntax tree from pest's parse tree.
 
 mod call;
+mod change;
 mod data_type;
 mod expression;
 mod literal;
+mod macros;
 mod maintain;
 mod operators;
 mod pipe;
 mod query;
 mod region;
+mod reshape;
 mod select;
 mod statement;
 mod table;
@@ -18,6 +21,8 @@ use std::cell::Cell;
 use pest::Parser;
 use pest::iterators::Pairs;
 
+use self::macros::Expansion;
+pub(crate) use self::macros::expand;
 use crate::ast::{Expr, Ident, Name, Statement};
 use crate::error::{ParseError, ParseErrorKind};
 use crate::limits::Limits;
@@ -60,6 +65,7 @@ fn run<'t>(rule: Rule, text: &'t str, place: Span, limits: &Limits) -> Result<(B
         limits: limits.clone(),
         height: Cell::new(0),
         depth: Cell::new(0),
+        expansion: None,
     };
     match pairs.next() {
         Some(root) => Ok((build, root)),
@@ -92,10 +98,15 @@ struct Build<'t> {
     height: Cell<usize>,
     /// The number of open `nest`s; the bound on them also limits the recursion of the builder.
     depth: Cell<usize>,
+    /// The macros, if their calls are replaced.
+    expansion: Option<Expansion<'t>>,
 }
 
 impl Build<'_> {
     fn span(&self, node: &Node<'_>) -> Span {
+        if let Some(call) = self.call_of_macro() {
+            return call;
+        }
         let span = node.as_span();
         // A rule that ends in an optional part also matches the whitespace before it.
         let start = self.base + span.start();

@@ -1,8 +1,10 @@
 //! Writes the canonical text of a tree, which parses to the same tree.
 
+mod change;
 mod expression;
 mod maintain;
 mod query;
+mod reshape;
 mod statement;
 
 use std::fmt::{self, Display, Formatter};

@@ -177,24 +177,39 @@ fn found_at(text: &str, offset: usize, end: usize) -> (Option<String>, Span) {
 
 /// Statements of other databases, and what to write instead.
 const FOREIGN: &[(&str, &str)] = &[
-    ("UPDATE", "loaded rows are never changed; drop the source and load it again"),
-    ("DELETE", "rows are deleted with their source: DROP SOURCE 'file' FROM table"),
-    ("MERGE", "rows are added with COPY table FROM 'file', or INSERT INTO table"),
-    ("TRUNCATE", "use DROP SOURCE or DROP TABLE"),
+    ("MERGE", "write UPDATE, and then INSERT INTO table"),
     (
-        "ALTER",
-        "tables take their columns from what is loaded; samples get new names by ALTER TABLE t RENAME SAMPLE 'a' TO 'b'",
+        "BEGIN",
+        "every statement is a transaction of its own; UNDROP and AS OF bring back what one has changed",
     ),
-    ("BEGIN", "every statement is a transaction of its own"),
-    ("START", "every statement is a transaction of its own"),
+    (
+        "START",
+        "every statement is a transaction of its own; UNDROP and AS OF bring back what one has changed",
+    ),
     ("COMMIT", "every statement is a transaction of its own"),
-    ("ROLLBACK", "every statement is a transaction of its own"),
+    (
+        "ROLLBACK",
+        "every statement is a transaction of its own; UNDROP and AS OF bring back what one has changed",
+    ),
+    ("ATTACH", "query a file by its name, as in FROM 'file.parquet'"),
+    ("PRAGMA", "write SET, SHOW ALL or DESCRIBE"),
+    ("INSTALL", "there are no extensions; SHOW FUNCTIONS lists what is built in"),
+    ("EXPORT", "write COPY table TO 'file', or run `genomdb backup`"),
     ("PREPARE", "prepare through the client, with $1 or $name in the text"),
     ("EXECUTE", "prepare through the client, with $1 or $name in the text"),
     ("GRANT", "there are no grants yet"),
     ("LOAD", "write COPY table FROM 'file'"),
     ("USE", "name the dataset: dataset.table"),
     ("LIST", "write SHOW TABLES"),
+];
+
+/// Words of clauses of other databases, and what to write instead.
+const FOREIGN_CLAUSES: &[(&[&str], &str)] = &[
+    (&["RETURNING"], "there is no RETURNING; run a SELECT afterwards"),
+    (&["CONFLICT"], "there is no ON CONFLICT; write UPDATE, and INSERT … WHERE NOT EXISTS (…)"),
+    (&["CHECK", "FOREIGN", "CONSTRAINT"], "the constraints are NOT NULL, PRIMARY KEY and UNIQUE"),
+    (&["DEFAULT"], "a column has no default; give its value in INSERT"),
+    (&["ASOF"], "there is no ASOF JOIN; `nearest` finds the nearest interval"),
 ];
 
 const STATEMENTS: &[&str] = &[
@@ -206,6 +221,12 @@ const STATEMENTS: &[&str] = &[
     "CREATE",
     "DROP",
     "INSERT",
+    "UPDATE",
+    "DELETE",
+    "ALTER",
+    "PIVOT",
+    "UNPIVOT",
+    "SUMMARIZE",
     "COPY",
     "SHOW",
     "DESCRIBE",
@@ -253,10 +274,21 @@ fn hint(text: &str, statement: Span, span: Span, found: Option<&str>, positives:
     {
         return Some("write table AS OF {VERSION n | TIMESTAMP '…' | SNAPSHOT name} alias; in a function, (FROM table AS OF …)".to_owned());
     }
+    let words_before =
+        text.get(statement.range().start..span.range().start).unwrap_or_default().to_lowercase();
+    if words_before.contains("pivot")
+        && (!words_before.contains(" on ") || found.is_some_and(|word| word.eq_ignore_ascii_case("for")))
+    {
+        return Some("write PIVOT table ON column USING sum(x) GROUP BY key, or UNPIVOT table ON a, b; within a query, in parentheses".to_owned());
+    }
     if statement.text(text).get(..6).is_some_and(|first| first.eq_ignore_ascii_case("undrop")) {
         return Some(
             "write UNDROP TABLE name, UNDROP VIEW name, or UNDROP SOURCE 'name' FROM table".to_owned(),
         );
+    }
+    let is = |word: &&str| [found, last].into_iter().flatten().any(|near| near.eq_ignore_ascii_case(word));
+    if let Some((_, instead)) = FOREIGN_CLAUSES.iter().find(|(words, _)| words.iter().any(is)) {
+        return Some((*instead).to_owned());
     }
     if let Some(meant) = found.and_then(mean) {
         return Some(meant);

@@ -29,7 +29,7 @@ pub use span::{At, LineColumn, LineIndex, Span, line_column, render_caret, rende
 pub use suggest::suggest;
 pub use token::{Token, TokenKind, tokens};
 
-use ast::{Expr, Statement};
+use ast::{Expr, Name, Query, Statement};
 
 /// Parses one statement; a `;` may follow it.
 pub fn parse(text: &str) -> Result<Statement, ParseError> {
@@ -61,4 +61,16 @@ pub fn parse_expression(text: &str) -> Result<Expr, ParseError> {
     limits.check_length(text)?;
     scan::check(text, &limits)?;
     build::expression(text, &limits)
+}
+
+/// Returns a query with the bodies of macros in place of their calls; `None` if it calls none. `text` is what the query
+/// was parsed from, and `find` returns the statement `CREATE MACRO …` of a name.
+///
+/// The expanded text has the default [`Limits`] of a statement.
+pub fn expand(
+    query: &Query,
+    text: &str,
+    find: &dyn Fn(&Name) -> Option<String>,
+) -> Result<Option<Query>, ParseError> {
+    build::expand(query, text, find)
 }

@@ -308,34 +308,14 @@ fn what_is_missing_is_named() {
 #[test]
 fn statements_of_other_databases_get_advice() {
     check(
-        "delete from t",
-        expect![[r#"
-        error: DELETE is not a statement of GQL
-         --> line 1, column 1
-          |
-        1 | delete from t
-          | ^^^^^^ rows are deleted with their source: DROP SOURCE 'file' FROM table
-    "#]],
-    );
-    check(
-        "UPDATE t SET a = 1",
-        expect![[r#"
-        error: UPDATE is not a statement of GQL
-         --> line 1, column 1
-          |
-        1 | UPDATE t SET a = 1
-          | ^^^^^^ loaded rows are never changed; drop the source and load it again
-    "#]],
-    );
-    check(
         "BEGIN",
         expect![[r#"
-        error: BEGIN is not a statement of GQL
-         --> line 1, column 1
-          |
-        1 | BEGIN
-          | ^^^^^ every statement is a transaction of its own
-    "#]],
+            error: BEGIN is not a statement of GQL
+             --> line 1, column 1
+              |
+            1 | BEGIN
+              | ^^^^^ every statement is a transaction of its own; UNDROP and AS OF bring back what one has changed
+        "#]],
     );
     check(
         "hello",

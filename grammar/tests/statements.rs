@@ -181,3 +181,26 @@ fn scripts() {
     let error = parse_script("select 1;\nselect from from").unwrap_err();
     assert_eq!((error.line, error.column), (2, 13));
 }
+
+#[test]
+fn changes_macros_and_reshaping() {
+    for text in [
+        "UPDATE t AS s SET a = a + 1, b = 'x' WHERE s.c > 1",
+        "DELETE FROM d.t WHERE a IS NULL",
+        "ALTER TABLE t ADD COLUMN IF NOT EXISTS a INT DEFAULT 0",
+        "ALTER TABLE t DROP COLUMN IF EXISTS a",
+        "ALTER TABLE t RENAME COLUMN a TO b",
+        "ALTER TABLE t ALTER COLUMN a TYPE TEXT USING upper(a)",
+        "ALTER TABLE t RENAME TO u",
+        "CREATE TABLE t (a INT, b TEXT, PRIMARY KEY (a), UNIQUE (a, b))",
+        "CREATE OR REPLACE MACRO m(a, b := 1) AS a + b",
+        "CREATE MACRO m(t) AS TABLE SELECT * FROM t",
+        "DROP MACRO IF EXISTS m",
+        "PIVOT t ON a IN (1, 2), b USING sum(x) AS s GROUP BY g ORDER BY 1",
+        "UNPIVOT t ON a, b INTO NAME k VALUE v",
+        "SELECT * FROM (SUMMARIZE t)",
+        "SELECT pivot, update, key FROM summarize",
+    ] {
+        check(text, "");
+    }
+}

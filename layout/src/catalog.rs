@@ -5,6 +5,7 @@
 //! [`JournalEntry`]s until the catalog names the source.
 
 pub(crate) mod codec;
+mod keys;
 mod lease;
 mod lifecycle;
 mod merge;
@@ -13,6 +14,7 @@ mod source;
 mod stored;
 mod token;
 
+pub use keys::{unique_keys, with_unique_key};
 pub use lease::LeaseEntry;
 pub use lifecycle::{ArchiveRule, Lifecycle, SnapshotEntry};
 pub use merge::{ContigConflict, MergedContigs, merge_contigs};
@@ -56,7 +58,7 @@ pub struct Catalog {
     pub datasets: Vec<String>,
     /// The tables, in order of their creation. Versions of the catalog share those that are equal.
     pub tables: Vec<Arc<TableEntry>>,
-    /// The views, in order of their creation.
+    /// The views and macros, in order of their creation.
     pub views: Vec<ViewEntry>,
     /// The summaries of the sources' indexes. A source may lack one; its root is then read instead.
     pub indexes: Arc<BTreeMap<SourceId, IndexSummary>>,
@@ -103,15 +105,27 @@ pub enum TableKind {
     Rows,
 }
 
-/// A named query.
+/// A named query, or a macro.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ViewEntry {
     /// The dataset to which it belongs.
     pub dataset: String,
     /// Its name, unique among the tables and views of the dataset.
     pub name: String,
-    /// The query's text.
+    /// The query's text, or the statement that creates the macro.
     pub text: String,
+}
+
+impl ViewEntry {
+    /// Returns the name of the entry of a macro.
+    pub fn name_of_macro(name: &str) -> String {
+        format!("{name}()")
+    }
+
+    /// Whether the text of an entry is that of a macro; no query begins so.
+    pub fn defines_macro(text: &str) -> bool {
+        text.starts_with("CREATE ")
+    }
 }
 
 /// A loaded file, as queries and plans need it.
@@ -187,6 +201,11 @@ impl Catalog {
     /// Returns a view by dataset and exact name.
     pub fn view(&self, dataset: &str, name: &str) -> Option<&ViewEntry> {
         self.views.iter().find(|view| view.dataset == dataset && view.name == name)
+    }
+
+    /// Returns the views, without the macros.
+    pub fn named_queries(&self) -> impl Iterator<Item = &ViewEntry> {
+        self.views.iter().filter(|view| !ViewEntry::defines_macro(&view.text))
     }
 
     /// Returns the reference that a table names, if it was not dropped.

@@ -2,7 +2,9 @@
 
 mod compact;
 mod cut;
+mod keys;
 mod publish;
+mod rewrite;
 mod small;
 
 use arrow_array::RecordBatch;
@@ -29,6 +31,8 @@ use crate::{
 };
 pub use compact::{compact, small_sources};
 use cut::RowCutter;
+use keys::Keys;
+pub use rewrite::{Rewrite, Rewritten};
 
 /// The treatment of a table that exists, and of one that does not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -245,6 +249,7 @@ struct Written {
     journal_parts: u32,
     /// The values that were not written yet, but go with the change of the catalog.
     pending: WriteBatch,
+    keys: Keys,
 }
 
 impl<'a> Job<'a> {
@@ -281,10 +286,12 @@ impl<'a> Job<'a> {
         let mut writer = BlockWriter::new(&self.reservation, writer);
         let mut cutter =
             RowCutter::new(self.schema.clone(), self.request.config.clone().bounded().chunk_bytes);
+        let mut keys = Keys::of(&self.request.table, &self.schema)?;
         while let Some(batch) = next()? {
             cancel.check()?;
             let fitting = crate::columns::fit(&batch, &self.schema);
             let fitting = fitting.map_err(|mismatch| self.request.columns(mismatch))?;
+            keys.add(&fitting)?;
             cutter.push(fitting, &mut |block| writer.push(block))?;
             if writer.writer.has_failed() {
                 // The writer that failed has set the error.
@@ -292,7 +299,7 @@ impl<'a> Job<'a> {
             }
         }
         cutter.finish(&mut |block| writer.push(block))?;
-        Ok(writer.finish())
+        Ok(Written { keys, ..writer.finish() })
     }
 }
 
@@ -335,6 +342,6 @@ impl<'a> BlockWriter<'a> {
         // Blocks are numbered by a u32.
         let blocks = index.len() as u32;
         let (rows, checksum, pending) = (index.rows(), self.checksum, WriteBatch::new());
-        Written { rows, blocks, bytes, checksum, index_bytes, journal_parts, pending }
+        Written { rows, blocks, bytes, checksum, index_bytes, journal_parts, pending, keys: Keys::default() }
     }
 }

@@ -87,7 +87,9 @@ pub use history::{
 pub use in_place::{
     DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, OnWarning, Place, Stopped,
 };
-pub use ingest::{IngestMode, IngestReport, IngestRequest, RowsFile, compact, ingest, small_sources};
+pub use ingest::{
+    IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile, compact, ingest, small_sources,
+};
 pub use leftovers::collect_leftovers;
 pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
 pub use packs::{ObjectInfo, Objects, OpenUrl, Target};

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use genomdb_layout::{
-    catalog::{Catalog, StoredCatalog, TableKind},
+    catalog::{Catalog, StoredCatalog, TableKind, unique_keys},
     history::HistoryEntry,
 };
 use genomdb_storage::{Storage, WriteBatch};
@@ -38,6 +38,10 @@ pub(crate) fn record(batch: &mut WriteBatch, before: &Catalog, next: &mut Catalo
     }
     if widened_fields(next) > widened_fields(before) {
         return Err(refusal("a file that gives an INFO or FORMAT field another type"));
+    }
+    let has_keys = next.tables.iter().any(|table| !unique_keys(&table.schema).is_empty());
+    if has_keys || next.named_queries().count() < next.views.len() {
+        return Err(refusal("macros and keys of tables"));
     }
     if let Some((entry, retired)) = HistoryEntry::between(before, next, 0) {
         history::retire(batch, (&entry, &retired), next);

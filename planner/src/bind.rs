@@ -64,8 +64,12 @@ pub(crate) enum Site {
     Call { is_aggregated: bool },
     /// `a.chrom = b.chrom` of a genomic predicate.
     SameContig,
-    /// A cast, in a query whose keys print alike.
+    /// A cast to an integer, or any cast in a query whose keys print alike.
     Cast,
+    /// A name, followed by what it means if it is no column: the expression of an alias, or another column.
+    OtherMeaning { is_alias: bool },
+    /// The first value of the rows with this number.
+    Constant { rows: usize },
     /// The `cigar` of a table, followed by its `start`, `end` and `attributes`, which stand in for that of features.
     Cigar,
     /// The column `info` of a call of `consequences`, followed by its other arguments.
@@ -83,6 +87,8 @@ pub(crate) struct Findings {
     mixed: BTreeSet<String>,
     /// Whether the query names a column `source` that it does not have.
     lacks_source: bool,
+    /// Whether the query has a name that is no column.
+    lacks_column: bool,
     /// Whether two keys of a GROUP BY print alike, as `f(x)` and `f(x)::TEXT` do.
     has_twin_keys: bool,
     /// The columns that hold an integer divided by a constant, and the spans of these divisions.
@@ -129,6 +135,10 @@ impl Binder {
         self.known.lacks_source
     }
 
+    pub(crate) const fn lacks_column(&self) -> bool {
+        self.known.lacks_column
+    }
+
     pub(crate) const fn has_twin_keys(&self) -> bool {
         self.known.has_twin_keys
     }
@@ -159,9 +169,9 @@ impl Binder {
             Site::Division => self.check_division(&expr, schema, span)?,
             Site::Caret => self.check_caret(&expr, schema, span)?,
             Site::Negated => expr = numbers::negatable(expr, schema),
-            Site::Number => attribute::make_number(&mut expr, schema),
+            Site::Number => numbers::make_summable(&mut expr, schema),
             Site::Fraction => {
-                attribute::make_number(&mut expr, schema);
+                numbers::make_summable(&mut expr, schema);
                 self.truncated_quotient(&expr).map_or(Ok(()), |warning| self.warnings.report(warning))?;
             }
             Site::Comparison => {
@@ -175,7 +185,22 @@ impl Binder {
                     self.same_contig([left, right], schema, span)?;
                 }
             }
-            Site::Cast => self.distinguish_cast(&mut expr),
+            Site::Cast => {
+                self.check_cast(&expr, schema, span)?;
+                if self.has_twin_keys() {
+                    self.distinguish_cast(&mut expr);
+                }
+            }
+            Site::OtherMeaning { is_alias } => {
+                expr = column_case::or_other(expr, arguments.next(), is_alias, schema)?
+            }
+            Site::Constant { rows } => {
+                if let Some(rows) =
+                    self.rows(rows).filter(|rows| rows.num_rows() > 0 && rows.num_columns() > 0)
+                {
+                    expr = Expr::Literal(ScalarValue::try_from_array(rows.column(0), 0)?, None);
+                }
+            }
             Site::Cigar => expr = calls::cigar_of(expr, arguments.collect(), schema)?,
             Site::Consequences => {
                 let metadata = self.metadata(&expr, schema);

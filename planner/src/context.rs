@@ -37,7 +37,7 @@ use crate::{
     field_numbers::FieldNumbers,
     functions, left_aligned,
     lower::{KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan},
-    modifiers,
+    macros, modifiers,
     operators::Operators,
     pattern, result_names, split_fields,
     table_functions::BoundTableFunctions,
@@ -232,6 +232,7 @@ impl<'a> Context<'a> {
 impl Context<'_> {
     /// Plans a query; with `unique`, no two of its columns are called alike.
     fn plan(&self, query: &Query, text: &str, unique: bool) -> Result<LogicalPlan> {
+        let query = &*macros::expanded(query, text, &|name| self.tables.view(&self.current(name)))?;
         let lowered = lower_to_plan(query, text, self.naming, (&self.plain_columns(query, text), self));
         let (mut statement, names) = lowered.map_err(|error| match error {
             LowerError::Unplanned { error, .. } => DataFusionError::Shared(error.0),
@@ -337,7 +338,7 @@ impl KnownTables for Context<'_> {
         let plan = tag_views::resolve(self.sql_to_rel().sql_statement_to_plan(statement)?)?;
         if !plan.get_parameter_names()?.is_empty() {
             return plan_err!(
-                "a query of samples or of a pedigree is run while its statement is planned, and takes no parameters"
+                "a query of samples, a pedigree, a chain or the table of a PIVOT is read while its statement is planned, and takes no parameters"
             );
         }
         self.tables.rows(self.binder.finish(plan)?)
@@ -374,7 +375,15 @@ impl ContextProvider for Context<'_> {
         }
         let wanted = TableName::new(name.schema(), name.table());
         if name.schema() == Some(FILES) {
-            return self.annotated(&wanted, self.tables.file(name.table())?);
+            let bare = self.current(TableName::new(None, name.table()));
+            return match self.tables.file(name.table()) {
+                Ok(file) => self.annotated(&wanted, file),
+                // `depth('reads')`, as other programs write a table.
+                Err(_) if self.tables.table(&bare).is_some() || self.tables.view(&bare).is_some() => {
+                    self.get_table_source(TableReference::bare(name.table()))
+                }
+                Err(error) => Err(error),
+            };
         }
         if name.catalog().is_none_or(|catalog| catalog == CATALOG) {
             if self.moment.is_some() && wanted.moment().is_none() {
@@ -391,11 +400,17 @@ impl ContextProvider for Context<'_> {
             return Err(PlanError::UnknownTable { name: wanted.to_string(), suggestion: None }.into());
         }
         let written = name.to_string();
-        let known = self.tables.names();
+        let mut known = self.tables.names();
+        let calls =
+            known.iter().map(|table| TableName { name: format!("{}_calls", table.name), ..table.clone() });
+        let calls: Vec<_> = calls.filter(|calls| self.tables.table(calls).is_some()).collect();
+        let of_calls =
+            calls.first().filter(|_| ["calls", "genotype", "genotypes"].contains(&name.table())).cloned();
+        known.extend(calls);
         let shown: Vec<String> = known.iter().map(TableName::to_string).collect();
         let near = suggest(&written, shown.iter().map(String::as_str));
         let near = near.and_then(|near| shown.iter().position(|shown| shown == near));
-        let suggestion = near.and_then(|place| known.get(place)).map(TableName::written);
+        let suggestion = of_calls.as_ref().or_else(|| known.get(near?)).map(TableName::written);
         Err(PlanError::UnknownTable { name: written, suggestion }.into())
     }
 

@@ -36,6 +36,14 @@ pub enum PlanError {
         /// The calls that the function takes, with types.
         usage: String,
     },
+    /// No function or macro of that name.
+    #[error("unknown function `{name}`; {hint}")]
+    UnknownFunction {
+        /// The name.
+        name: String,
+        /// A similar name, or what to write instead.
+        hint: String,
+    },
     /// A text is no region, or can be read as two.
     #[error("{source}")]
     Region {

@@ -5,7 +5,8 @@
 use std::fmt;
 
 use genomdb_grammar::ast::{
-    Argument, ArgumentValue, Expr, ExprKind, LiteralKind, Name, QueryBody, Statement, TableKind,
+    Argument, ArgumentValue, BinaryOperator, Expr, ExprKind, LiteralKind, Name, QueryBody, Statement,
+    TableKind,
 };
 
 const PREFIX: &str = "read_";
@@ -53,10 +54,9 @@ impl FileCall {
         let format = names.first()?.strip_prefix(PREFIX).filter(|_| Self::is_named(function))?;
         let (address, options) = arguments.split_first().filter(|(address, _)| address.name.is_none())?;
         let format = (format != ANY_FORMAT).then(|| Some(("format".to_owned(), format.to_owned())));
-        let options =
-            options.iter().map(|option| Some((option.name.as_ref()?.0.folded(), constant(option)?)));
+        let options = options.iter().map(option);
         Some(Self {
-            address: constant(address)?,
+            address: constant(value(address)?)?,
             options: format.into_iter().chain(options).collect::<Option<_>>()?,
         })
     }
@@ -68,10 +68,29 @@ impl FileCall {
     }
 }
 
-fn constant(argument: &Argument) -> Option<String> {
-    let ArgumentValue::Expr(Expr { kind: ExprKind::Literal(literal), .. }) = &argument.value else {
-        return None;
-    };
+/// Reads `name => value`, or `name = value` as DuckDB writes it.
+fn option(argument: &Argument) -> Option<(String, String)> {
+    let given = value(argument)?;
+    match (&argument.name, &given.kind) {
+        (Some((name, _)), _) => Some((name.folded(), constant(given)?)),
+        (None, ExprKind::Chain { first, rest }) => match (&first.kind, rest.as_slice()) {
+            (ExprKind::Column(name), [(BinaryOperator::Symbol("="), given)])
+                if let [name] = name.as_slice() =>
+            {
+                Some((name.folded(), constant(given)?))
+            }
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+const fn value(argument: &Argument) -> Option<&Expr> {
+    if let ArgumentValue::Expr(value) = &argument.value { Some(value) } else { None }
+}
+
+fn constant(value: &Expr) -> Option<String> {
+    let ExprKind::Literal(literal) = &value.kind else { return None };
     match &literal.kind {
         LiteralKind::Boolean(value) => Some(value.to_string()),
         _ => crate::lower::text_of(literal).map(str::to_owned),

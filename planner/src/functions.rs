@@ -10,14 +10,17 @@ mod contig;
 mod exact_tests;
 mod feature_blocks;
 mod flag;
+mod frequencies;
 mod genotype;
 mod genotype_class;
 mod genotype_counts;
 mod identity;
 mod interval;
 mod list;
+mod printf;
 mod protein;
 mod quality;
+mod regexp;
 mod samples;
 mod sequence;
 mod soft_clips;
@@ -44,6 +47,7 @@ pub(crate) use contig::NO_ORDER;
 pub use contig::PLACE_OF_CONTIG;
 pub(crate) use feature_blocks::FEATURE_CIGAR;
 pub use flag::{FlagTest, flag_test};
+pub use frequencies::aggregate_functions;
 pub use genotype::counts_alleles;
 pub(crate) use genotype::{calls_of, has_genotypes, reads_codes};
 pub use interval::parse_region;
@@ -148,6 +152,16 @@ pub enum Parameter {
     Name,
     /// A number of things.
     Count,
+    /// Any string.
+    Text,
+    /// A regular expression.
+    Pattern,
+    /// The number of a group of a regular expression; 0 is the whole match.
+    Group,
+    /// A format of `printf`.
+    Format,
+    /// A value of any type.
+    Value,
 }
 
 impl Parameter {
@@ -181,6 +195,11 @@ impl Parameter {
             Self::Attributes => "attributes",
             Self::Name => "name",
             Self::Count => "count",
+            Self::Text => "text",
+            Self::Pattern => "pattern",
+            Self::Group => "group",
+            Self::Format => "format",
+            Self::Value => "value",
         }
     }
 
@@ -194,7 +213,9 @@ impl Parameter {
             | Self::Start
             | Self::End
             | Self::Count
+            | Self::Group
             | Self::Pos => "BIGINT",
+            Self::Value => "ANY",
             Self::Genotypes | Self::Attributes => "MAP",
             Self::Read => "TABLE",
             Self::Tags(_) => "STRUCT",
@@ -213,6 +234,9 @@ impl Parameter {
             | Self::Genotype
             | Self::Ref
             | Self::OneAlt
+            | Self::Text
+            | Self::Pattern
+            | Self::Format
             | Self::Reference => "TEXT",
         }
     }
@@ -243,6 +267,9 @@ impl Parameter {
             | Self::Genotype
             | Self::Ref
             | Self::OneAlt
+            | Self::Text
+            | Self::Pattern
+            | Self::Format
             | Self::Reference => text.then_some(DataType::Utf8),
             Self::Position
             | Self::Bases
@@ -250,7 +277,9 @@ impl Parameter {
             | Self::Start
             | Self::End
             | Self::Pos
+            | Self::Group
             | Self::Count => integer.then_some(DataType::Int64),
+            Self::Value => Some(given.clone()),
             // The lowering put the columns of the read in its place.
             Self::Read => None,
             Self::Tags(_) => matches!(given, DataType::Struct(_)).then(|| given.clone()),
@@ -318,7 +347,9 @@ fn scalar() -> impl Iterator<Item = &'static Function> {
         genotype_class::FUNCTIONS,
         &*genotype_counts::FUNCTIONS,
         exact_tests::FUNCTIONS,
+        printf::FUNCTIONS,
         quality::FUNCTIONS,
+        &*regexp::FUNCTIONS,
         sequence::FUNCTIONS,
         &sequence::FUNCTIONS_OF_LISTS,
         variant::FUNCTIONS,

@@ -120,22 +120,33 @@ fn converted(value: Expr, found: &Field, field: &Field, insert: &Insert) -> Resu
     }
 }
 
+/// Finds a column of a table. Without quotes the name may have another case, if only one column does.
+///
+/// # Errors
+///
+/// If there is no such column.
+pub fn column_index(table: &TableEntry, column: &Ident) -> Result<usize, PlanError> {
+    let (schema, name) = (table.columns(false), column.folded());
+    let known = || schema.fields().iter().map(|field| field.name().as_str());
+    let mut others =
+        known().zip(0..).filter(|(known, _)| column.quote.is_none() && known.to_lowercase() == name);
+    let only = || others.next().filter(|_| others.next().is_none()).map(|(_, index)| index);
+    known().position(|known| known == name).or_else(only).ok_or_else(|| {
+        let message = format!("table `{}` has no column `{name}`", table.name);
+        let near = suggest(&name, known()).map(|near| did_you_mean(&written(near)));
+        let hint = near.unwrap_or_else(|| format!("DESCRIBE {} lists them", table.name));
+        PlanError::Mistake { message, at: column.at.0, hint: Some(hint) }
+    })
+}
+
 /// Returns the indexes of the named columns in the table; all of them if none is named.
 fn places(table: &TableEntry, columns: &[Ident]) -> Result<Vec<usize>, PlanError> {
-    let schema = table.columns(false);
-    let known = || schema.fields().iter().map(|field| field.name().as_str());
     if columns.is_empty() {
-        return Ok((0..known().count()).collect());
+        return Ok((0..table.columns(false).fields().len()).collect());
     }
     let mut places = Vec::with_capacity(columns.len());
     for column in columns {
-        let name = column.folded();
-        let Some(place) = known().position(|known| known == name) else {
-            let message = format!("table `{}` has no column `{name}`", table.name);
-            let near = suggest(&name, known()).map(|near| did_you_mean(&written(near)));
-            let hint = near.unwrap_or_else(|| format!("DESCRIBE {} lists them", table.name));
-            return Err(PlanError::Mistake { message, at: column.at.0, hint: Some(hint) });
-        };
+        let (name, place) = (column.folded(), column_index(table, column)?);
         if places.contains(&place) {
             return Err(PlanError::mistake(column.at.0, format!("column `{name}` is given twice")));
         }

@@ -36,11 +36,12 @@
 //! | `x LIKE p ESCAPE 'e'`, `x SIMILAR TO p` | `x LIKE q`, `x ~ q`, the pattern written anew (`planner/src/pattern.rs`) |
 //! | `x RLIKE p`, `x REGEXP p`; `x IN UNNEST(a)` | `x ~ p`; `x = ANY (a)` |
 //! | `x BETWEEN SYMMETRIC a AND b` | `x BETWEEN a AND b OR x BETWEEN b AND a` |
+//! | `a ** b` | `power(CAST(a AS DOUBLE), b)` |
 //! | `a[:2]`, `a[2:]` | `a[1:2]`, `a[2:-1]` |
 //! | `UNNEST(a) WITH ORDINALITY` | a query of two columns, `unnest` and `ordinality` |
 //!
 //! Some rewrites need the columns of the tables (`scope`): `* RENAME`, `EXCEPT ALL`, `ORDER BY ALL`, named
-//! windows.
+//! windows, `COLUMNS(…)`, PIVOT, UNPIVOT and SUMMARIZE.
 //!
 //! `ANY` and `ALL` work with `CONTAINS`, `WITHIN` and `WITHIN n OF` in the same way, as OR and AND of calls.
 //! The functions needed are therefore `intersects(chrom, start, end, region, …)`,
@@ -56,7 +57,9 @@
 
 mod call;
 mod column_name;
+mod columns;
 mod data_type;
+mod earlier_alias;
 mod error;
 mod expression;
 mod file;
@@ -64,6 +67,7 @@ mod marker;
 mod names;
 mod operator;
 mod pipe;
+mod pivot;
 mod predicate;
 mod query;
 mod records;
@@ -74,8 +78,8 @@ mod scope;
 mod select;
 mod set_operation;
 mod star;
+mod summarize;
 mod table;
-mod table_argument;
 mod table_function;
 mod table_sample;
 mod unnest;
@@ -168,6 +172,21 @@ struct Lower<'t> {
     is_aggregated: Cell<bool>,
     /// The names and aliases of the tables so far, also of those in subqueries of expressions.
     tables: RefCell<HashSet<String>>,
+    /// The items of the SELECT that is lowered; neither a subquery nor a lambda sees those around it.
+    items: RefCell<Items>,
+    /// The bytes of the expressions that have stood in for their aliases.
+    repeated_bytes: Cell<usize>,
+    /// The items that `COLUMNS(…)` has made several of.
+    repeated_items: RefCell<Vec<Span>>,
+}
+
+/// The state of lowering the items of one SELECT.
+#[derive(Default)]
+struct Items {
+    /// The aliases so far, with their expressions.
+    earlier: Vec<(String, sql::Expr)>,
+    /// The columns of the present item; `None` outside of an item.
+    each: Option<columns::EachColumn>,
 }
 
 impl<'t> Lower<'t> {
@@ -182,6 +201,9 @@ impl<'t> Lower<'t> {
             is_in_condition: Cell::new(false),
             is_aggregated: Cell::new(false),
             tables: RefCell::default(),
+            items: RefCell::default(),
+            repeated_bytes: Cell::new(0),
+            repeated_items: RefCell::default(),
         }
     }
 }
@@ -194,6 +216,14 @@ impl Lower<'_> {
             Location::new(u64::from(place.line), u64::from(place.column))
         };
         SqlSpan::new(location(span.range().start), location(span.range().end))
+    }
+
+    /// Lowers a part of a query that has names of its own.
+    fn apart<T>(&self, lower: impl FnOnce() -> T) -> T {
+        let outside = self.items.take();
+        let lowered = lower();
+        self.items.replace(outside);
+        lowered
     }
 
     fn ident(&self, ident: &Ident) -> sql::Ident {

@@ -1,14 +1,15 @@
 //! Operators whose meaning depends on the types of their operands, where the engine lacks them: `//`, `DIV`, `XOR`,
-//! `^@`, `&&`, and subscripts of any whole number.
+//! `^@`, `&&`, subscripts of any whole number, and subscripts of strings.
 
 use datafusion::{
     arrow::datatypes::{DataType, TimeUnit},
-    common::{DFSchema, Result},
-    functions::expr_fn::{starts_with, trunc},
+    common::{DFSchema, Result, ScalarValue},
+    functions::expr_fn::{character_length, starts_with, substring, trunc},
     functions_nested::expr_fn::array_has_any,
     logical_expr::{
-        Expr, ExprSchemable, GetFieldAccess, cast,
+        Expr, ExprSchemable, GetFieldAccess, cast, lit,
         planner::{ExprPlanner, PlannerResult, RawBinaryExpr, RawFieldAccessExpr},
+        when,
     },
     sql::sqlparser::ast::BinaryOperator,
 };
@@ -63,6 +64,19 @@ impl ExprPlanner for Operators {
             Ok(known) if is_whole(&known) => Box::new(cast(*index, DataType::Int64)),
             _ => index,
         };
+        let is_text = match expr.expr.get_type(schema) {
+            Ok(DataType::Dictionary(_, values)) => values.is_string(),
+            known => known.is_ok_and(|known| known.is_string()),
+        };
+        match &expr.field_access {
+            GetFieldAccess::ListIndex { key } if is_text => {
+                return part(expr.expr, key, key).map(PlannerResult::Planned);
+            }
+            GetFieldAccess::ListRange { start, stop, stride } if is_text && **stride == lit(1_i64) => {
+                return part(expr.expr, start, stop).map(PlannerResult::Planned);
+            }
+            _ => {}
+        }
         let is_map = matches!(expr.expr.get_type(schema), Ok(DataType::Map(..)));
         let field_access = match expr.field_access {
             GetFieldAccess::ListIndex { key } if !is_map => GetFieldAccess::ListIndex { key: index(key) },
@@ -72,6 +86,30 @@ impl ExprPlanner for Operators {
             other => other,
         };
         Ok(PlannerResult::Original(RawFieldAccessExpr { field_access, ..expr }))
+    }
+}
+
+/// Returns the characters of a string from `first` to `last`; negative positions count from its end.
+fn part(text: Expr, first: &Expr, last: &Expr) -> Result<Expr> {
+    if let Some((first, last)) = positive(first).zip(positive(last)) {
+        return Ok(substring(cast(text, DataType::Utf8), lit(first), lit((last - first + 1).max(0))));
+    }
+    let number = |expr: Expr| cast(expr, DataType::Int64);
+    let at_least = |value: Expr, least: i64| when(value.clone().lt(lit(least)), lit(least)).otherwise(value);
+    let position = |given: &Expr| {
+        let given = number(given.clone());
+        let from_end = number(character_length(text.clone())) + given.clone() + lit(1_i64);
+        when(given.clone().lt(lit(0_i64)), from_end).otherwise(given)
+    };
+    let first = at_least(position(first)?, 1)?;
+    let length = at_least(position(last)? - first.clone() + lit(1_i64), 0)?;
+    Ok(substring(cast(text, DataType::Utf8), first, length))
+}
+
+const fn positive(expr: &Expr) -> Option<i64> {
+    match expr {
+        Expr::Literal(ScalarValue::Int64(Some(number @ 1..)), _) => Some(*number),
+        _ => None,
     }
 }
 

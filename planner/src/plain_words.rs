@@ -10,6 +10,8 @@ const NO_OPERATION: [(&str, &str); 3] = [
     ("Cannot get result type for ", ""),
 ];
 
+const OPERATION: &str = "there is no operation ";
+
 /// Phrases of the engine about types and planning stages, each with the words of a user.
 const PHRASES: [(&str, &str); 7] = [
     ("Internal error: ", ""),
@@ -21,23 +23,43 @@ const PHRASES: [(&str, &str); 7] = [
     ("coerce", "convert"),
 ];
 
-/// Replaces the engine's names of types by those that a query can write, and leaves out its request for a report.
+/// Replaces the engine's names of types by those that a query can write, and leaves out its request for a report. Text
+/// in quotes is the user's, and stays.
 pub fn in_plain_words(message: &str) -> String {
-    let message = operation(&without_report(message));
-    with_type_names(&PHRASES.iter().fold(message, |text, (said, plain)| text.replace(said, plain)))
+    let message = reworded(&operation(&without_report(message)));
+    match message.split_once(OPERATION) {
+        Some((_, types)) if types.matches("[]").count() == 1 => {
+            format!(
+                "{message}: one side is a list; write alt[1] or info.AF[1] for its first element, or array_has(alt, 'T') for any"
+            )
+        }
+        _ => message,
+    }
+}
+
+/// Returns the length of the quoted text at the beginning of a message, with its quotes.
+fn quoted_length(text: &str) -> Option<usize> {
+    let quote = text.chars().next().filter(|first| matches!(first, '\'' | '"'))?;
+    // A value may have quotes of its own, as in `string 'it's' to`.
+    let is_end =
+        |(at, _): &(usize, &str)| !text.get(at + 1..).unwrap_or_default().starts_with(char::is_alphanumeric);
+    text.match_indices(quote).skip(1).find(is_end).map(|(at, _)| at + 1)
 }
 
 /// Turns the engine's message for a missing operator into `there is no operation Utf8 + Boolean`.
 fn operation(message: &str) -> String {
     for (before, behind) in NO_OPERATION {
-        let Some((context, rest)) = message.split_once(before) else { continue };
+        let Some((context, rest)) = message.split_once(before).filter(|(context, _)| !context.contains('\''))
+        else {
+            continue;
+        };
         let rest = if behind.is_empty() {
             rest.split_once(" operation ").map(|(_, types)| types)
         } else {
             Some(rest)
         };
         if let Some(types) = rest {
-            return format!("{context}there is no operation {}", types.trim_end_matches(behind));
+            return format!("{context}{OPERATION}{}", types.trim_end_matches(behind));
         }
     }
     message.to_owned()
@@ -53,10 +75,28 @@ fn without_report(message: &str) -> String {
     kept + rest
 }
 
-fn with_type_names(message: &str) -> String {
+fn reworded(message: &str) -> String {
     let mut written = String::with_capacity(message.len());
     let mut rest = message;
     while let Some(next) = rest.chars().next() {
+        // The engine names a column after its expression.
+        let is_own =
+            |length: &usize| written.ends_with("on column ") && rest.split_at(*length).0.contains('(');
+        if let Some(length) =
+            quoted_length(rest).filter(|length| !written.ends_with(char::is_alphanumeric) && !is_own(length))
+        {
+            let (quoted, behind) = rest.split_at(length);
+            written.push_str(quoted);
+            rest = behind;
+            continue;
+        }
+        if let Some((behind, plain)) =
+            PHRASES.iter().find_map(|(said, plain)| Some((rest.strip_prefix(said)?, plain)))
+        {
+            written.push_str(plain);
+            rest = behind;
+            continue;
+        }
         let word_length = rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
         if word_length == 0 {
             written.push(next);
@@ -212,6 +252,10 @@ mod tests {
             (
                 "Failed to coerce then (List(Int64)) and else (Int64) to common types in CASE",
                 "there is no common type for then (BIGINT[]) and else (BIGINT) in CASE",
+            ),
+            (
+                "Cannot cast string 'it's Int64, coerce' to value of Int32 type",
+                "Cannot cast string 'it's Int64, coerce' to value of INT type",
             ),
             ("Cannot infer common sense", "Cannot infer common sense"),
         ] {

@@ -7,6 +7,7 @@ mod analysis;
 mod arguments;
 mod cohort;
 mod contigs;
+mod liftover;
 mod list;
 mod nearest;
 mod node;
@@ -14,6 +15,7 @@ mod operation;
 mod places;
 mod reads;
 mod relation;
+mod resize;
 mod statistics;
 mod trios;
 mod variants;
@@ -124,6 +126,6 @@ mod tests {
     #[test]
     fn a_call_is_written_with_its_defaults() {
         let merge = find("MERGE").unwrap();
-        assert_eq!(usage(merge), "merge(table, distance => 0, strand => 'any')");
+        assert_eq!(usage(merge), "merge(table, distance => 0, strand => 'any', by => NULL)");
     }
 }

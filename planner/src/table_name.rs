@@ -11,7 +11,7 @@ use genomdb_grammar::{
     is_reserved,
 };
 
-use crate::lower::lower_query;
+use crate::{lower::lower_query, macros};
 
 /// The dataset that a name without one belongs to.
 pub const DEFAULT_DATASET: &str = "main";
@@ -104,7 +104,13 @@ impl TableName {
 
     /// Returns the tables that a query reads, also through views.
     pub fn read_by(catalog: &Catalog, query: &Query, text: &str) -> BTreeSet<Self> {
-        Self::through_views(catalog, Self::all_of(query, text))
+        Self::through_views(catalog, Self::named_by(catalog, query, text))
+    }
+
+    /// Returns the tables and views that a query names, also within its macros.
+    pub fn named_by(catalog: &Catalog, query: &Query, text: &str) -> Vec<Self> {
+        let stored = |name: Self| Some(catalog.view(&name.dataset, &name.name)?.text.clone());
+        Self::all_of(macros::expanded(query, text, &stored).as_deref().unwrap_or(query), text)
     }
 
     /// Replaces the names of views by those of the tables that they read.
@@ -116,7 +122,7 @@ impl TableName {
                     if let Ok(genomdb_grammar::ast::Statement::Query(query)) =
                         genomdb_grammar::parse(&view.text)
                     {
-                        let read = Self::all_of(&query, &view.text).into_iter();
+                        let read = Self::named_by(catalog, &query, &view.text).into_iter();
                         match name.moment() {
                             Some((_, moment)) => waiting.extend(read.map(|read| read.as_of(&moment))),
                             None => waiting.extend(read),

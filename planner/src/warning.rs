@@ -57,6 +57,12 @@ pub enum WarningCode {
     NotWritten,
     /// A cohort takes samples without a record for no-calls, and the query did not say so.
     AbsentCalls,
+    /// A cast to an integer drops the fraction.
+    CastTruncates,
+    /// A descending order puts NULL first.
+    NullsFirst,
+    /// PIVOT has no column for NULL.
+    PivotNulls,
 }
 
 impl WarningCode {
@@ -79,6 +85,9 @@ impl WarningCode {
         (Self::ColumnCase, "column_case"),
         (Self::NotWritten, "not_written"),
         (Self::AbsentCalls, "absent_calls"),
+        (Self::CastTruncates, "cast_truncates"),
+        (Self::NullsFirst, "nulls_first"),
+        (Self::PivotNulls, "pivot_nulls"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.
@@ -255,6 +264,11 @@ impl Warnings {
         let mut collected = self.0.lock();
         let known = collected.watches.entry((code, subject.to_owned())).or_default();
         *known = known.or(span);
+    }
+
+    /// Whether the statement has a part that may cause a warning of this code, once the data is seen.
+    pub fn watches(&self, code: WarningCode) -> bool {
+        self.watched(code, "").is_some()
     }
 
     /// Returns the span of a watch; `None` if there is no such watch.

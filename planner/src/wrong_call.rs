@@ -2,7 +2,7 @@
 
 use datafusion::{common::DataFusionError, execution::SessionState};
 
-use crate::{PlanError, accepted_types::usage_of, in_plain_words};
+use crate::{PlanError, accepted_types::usage_of, in_plain_words, unknown_function};
 
 /// The engine's words around a call that it refuses: `argument types 'left(Boolean)'. You might …`.
 const CALL: (&str, &str) = ("argument types '", ")'.");
@@ -17,6 +17,14 @@ pub fn explain_call(error: DataFusionError, state: &SessionState) -> DataFusionE
         }
         _ => return error,
     };
+    if let Some((name, _)) = text.strip_prefix("Invalid function '").and_then(|rest| rest.split_once("'.\n"))
+    {
+        return PlanError::UnknownFunction {
+            name: name.to_owned(),
+            hint: unknown_function::hint(name, state),
+        }
+        .into();
+    }
     let Some((function, given)) = blamed(text) else { return error };
     let Some(usage) = usage_of(function, state) else { return error };
     let (function, given) = (function.to_owned(), in_plain_words(&given));

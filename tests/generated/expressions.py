@@ -91,6 +91,7 @@ _PRODUCTIONS = {
         "length({text})",
         "length({texts_term})",
         "({ints_term})[{index}]",
+        "if({bool}, {int}, {int})",
         *_conditionals("int"),
     ],
     "float": [
@@ -108,6 +109,9 @@ _PRODUCTIONS = {
         "({text} || {text})",
         "concat({text}, {text})",
         "upper({text})",
+        "regexp_extract({text}, {regex})",
+        "string_split({text}, 'r')[{index}]",
+        "printf('%s:%03d', {text}, {int})",
         "substr({text}, {positive}, {positive})",
         "replace({text}, 'chr', '')",
         "CAST({int} AS TEXT)",

@@ -46,6 +46,18 @@ def _set_operation(rng: Choices) -> Query:
     return replace(left, suffix=f" {operator} {right.sql}")
 
 
+def _pivot(rng: Choices) -> Query:
+    """Makes a column for each of two values, and sometimes rows of these again."""
+    scope = selects.filtered(rng, table(rng).scope(rng))
+    columns = expand(rng, scope, "{text} AS g, CASE WHEN {bool} THEN 'x' ELSE 'y' END AS k, {int} AS v")
+    function = rng.choice(["sum", "max", "count"])
+    sql = f"(PIVOT (SELECT {columns} {scope.clauses()}) ON k IN ('x', 'y') USING {function}(v) GROUP BY g)"
+    terms = {"text": ["$.g"], "int": ["$.x", "$.y"]}
+    if rng.percent(40):
+        sql, terms = f"(UNPIVOT {sql} ON x, y)", {"text": ["$.g", "$.name"], "int": ["$.value"]}
+    return selects.select(rng, Relation(sql, terms).scope(rng))
+
+
 def _overlap_count(rng: Choices) -> Query:
     """Counts the overlaps of each group, which the optimizer does without listing them."""
     left, right = (table_functions.intervals(rng).scope(rng) for _ in range(2))
@@ -74,6 +86,7 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "top": (3, _over_table(selects.top)),
     "arithmetic": (2, _arithmetic),
     "set_operation": (3, _set_operation),
+    "pivot": (2, _pivot),
     "nested": (6, _nested),
     "key_join": (4, _from_scope(joins.key_join)),
     "interval_join": (8, _from_scope(joins.interval_join)),
@@ -89,6 +102,7 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "depth by sample": (1, _from_relation(table_functions.depth_by_sample)),
     "coverage": (3, _from_relation(table_functions.coverage)),
     "merge": (1, _from_relation(table_functions.merge)),
+    "slop": (1, _from_relation(table_functions.slop)),
     "cluster": (1, _from_relation(table_functions.cluster)),
     "cover": (1, _from_relation(table_functions.cover)),
     "disjoin": (1, _from_relation(table_functions.disjoin)),

@@ -28,6 +28,7 @@ _AGGREGATES = _WINDOW_AGGREGATES | {
     "bool_or({bool})": "bool",
     "bool_and({bool})": "bool",
     "median({float})": "float",
+    "arg_max({int1} + 1, {int1})": "int",
     "string_agg({text1}, ',' ORDER BY {text1} || '')": "text",
 }
 _DIRECTIONS = ["", "", " DESC", " NULLS FIRST", " DESC NULLS LAST"]

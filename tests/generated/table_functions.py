@@ -49,6 +49,12 @@ def depth(rng: Choices) -> Relation:
     )
 
 
+def slop(rng: Choices) -> Relation:
+    source, bases = table(rng, FEATURE_TABLES), rng.choice([0, 7, 500])
+    definition = f"""(SELECT chrom, greatest(start - {bases}, 0) AS start, "end" FROM {source.sql})"""
+    return Relation(either(f"slop({source.sql}, left => {bases})", definition), INTERVAL, source.contigs)
+
+
 def depth_by_sample(rng: Choices) -> Relation:
     source = table(rng, [READS])
     bases = f"""(SELECT sample, chrom, base, count(*) AS depth FROM (

@@ -15,7 +15,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 fn main() -> ExitCode {
     let called = std::env::args_os().next().unwrap_or_default();
     if Path::new(&called).file_stem().is_some_and(|name| name == "gql") {
-        return shell::run(&Gql::parse());
+        return shell::run(&Gql::of_process());
     }
     match Genomdb::parse().command {
         Command::Load(arguments) => command::load::run(&arguments),
@@ -26,6 +26,7 @@ fn main() -> ExitCode {
         Command::Cluster(arguments) => command::cluster::run(&arguments),
         Command::Token(arguments) => command::token::run(&arguments),
         Command::Backup(arguments) => command::backup::run(&arguments),
+        Command::View(arguments) => command::view::run(&arguments),
         Command::Restore(arguments) => command::backup::restore(&arguments),
     }
 }

@@ -6,7 +6,7 @@ use genomdb_engine::output::Format;
 
 use crate::{
     args::Query,
-    connection::{self, Reach, Settings},
+    connection::{self, Connection, Failure, Reach, Settings},
     exit,
     printer::{Printer, Style},
     script::{self, Context},
@@ -25,6 +25,25 @@ pub(super) fn run_text(
     (format, output): (Option<Format>, Option<&Path>),
     context: &Context,
 ) -> ExitCode {
+    let expect = |printer: &mut Printer| printer.expect_only(text, context, output);
+    run_with(reach, (format, output), context, expect, async |_| Ok(text.to_owned()))
+}
+
+/// Runs the statements that `make` writes when it has looked at the data.
+pub(super) fn run_made(
+    reach: &Reach,
+    make: impl AsyncFnOnce(&Connection) -> Result<String, Failure>,
+) -> ExitCode {
+    run_with(reach, (None, None), &Context::default(), |_| (), make)
+}
+
+fn run_with(
+    reach: &Reach,
+    (format, output): (Option<Format>, Option<&Path>),
+    context: &Context,
+    prepare: impl FnOnce(&mut Printer),
+    make: impl AsyncFnOnce(&Connection) -> Result<String, Failure>,
+) -> ExitCode {
     let place = match reach.place(&Settings::default()) {
         Ok(place) => place,
         Err(error) => return exit::fail(exit::USAGE, &error),
@@ -35,13 +54,13 @@ pub(super) fn run_text(
         Ok(printer) => printer,
         Err(error) => return error.report(),
     };
-    printer.expect_only(text, context, output);
+    prepare(&mut printer);
     let (runtime, connection) = match connection::open_briefly(&place) {
         Ok(opened) => opened,
         Err(code) => return code,
     };
     let result = runtime.block_on(async {
-        script::run(&connection, &mut printer, text, context).await?;
+        script::run(&connection, &mut printer, &make(&connection).await?, context).await?;
         printer.finish()
     });
     let closed = runtime.block_on(connection.close());

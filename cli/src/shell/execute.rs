@@ -110,7 +110,7 @@ impl<'r> Shell<'r> {
 
     /// Runs a text.
     pub(super) fn run(&mut self, text: &str) -> Result<(), Stop> {
-        for segment in segment::segments(text) {
+        for segment in segment::segments(&super::plain_words::without_dot_commands(text)) {
             let done = match segment {
                 Segment::Statements(text) if self.is_unfinished(&text) => {
                     self.prefill = Some(text.trim().to_owned());

@@ -30,16 +30,31 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
         "DROP {TABLE | VIEW | DATASET} [IF EXISTS] name [CASCADE | RESTRICT]\nDROP SOURCE 'source' FROM table\n\
          DROP SAMPLE 'sample', … FROM table [KEEP ALLELES]",
     ),
-    ("ALTER TABLE", "ALTER TABLE table RENAME SAMPLE 'old' TO 'new', …"),
+    ("INSERT", "INSERT INTO table [(column, …)] {VALUES (value, …), … | query}"),
+    ("UPDATE", "UPDATE table SET column = value, … [WHERE condition]"),
+    ("DELETE", "DELETE FROM table [WHERE condition]"),
+    (
+        "ALTER TABLE",
+        "ALTER TABLE table RENAME TO name\nALTER TABLE table ADD COLUMN column type [DEFAULT value]\n\
+         ALTER TABLE table {DROP COLUMN column | RENAME COLUMN column TO name}\n\
+         ALTER TABLE table ALTER COLUMN column TYPE type [USING value]\nALTER TABLE table RENAME SAMPLE 'old' TO 'new', …",
+    ),
+    (
+        "CREATE MACRO",
+        "CREATE [OR REPLACE] [TEMP] MACRO name(parameter [:= default], …) AS {value | TABLE query}\nDROP MACRO [IF EXISTS] name",
+    ),
+    ("PIVOT", "PIVOT table ON column [IN (value, …)] USING aggregate, … [GROUP BY column, …]"),
+    ("UNPIVOT", "UNPIVOT table ON column, … [INTO NAME name VALUE name]"),
+    ("SUMMARIZE", "SUMMARIZE {table | query}"),
     (
         "SHOW",
-        "SHOW TABLES [FROM dataset]\nSHOW {DATASETS | FUNCTIONS | QUERIES | SNAPSHOTS | RETENTION | ALL}\n\
+        "SHOW TABLES [FROM dataset]\nSHOW {DATASETS | FUNCTIONS | MACROS | QUERIES | SNAPSHOTS | RETENTION | ALL}\n\
          SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | COLUMNS | HISTORY | ARCHIVES | INDEXES} [FROM table]\nSHOW … LIKE 'pattern'\nSHOW setting\n\n\
          A table that is listed with capitals is written in quotes: SELECT * FROM \"WGS\"",
     ),
     ("DESCRIBE", "DESCRIBE {table | query}"),
     ("EXPLAIN", "EXPLAIN [ANALYZE] [VERBOSE] query"),
-    ("SET", "SET setting = value"),
+    ("SET", "SET setting = value\nSET VARIABLE name = value"),
     ("RESET", "RESET {setting | ALL}"),
     ("KILL QUERY", "KILL QUERY 'id'"),
     ("AS OF", "SELECT … FROM table AS OF {VERSION n | TIMESTAMP 'time' | SNAPSHOT name}"),
@@ -84,7 +99,7 @@ mod tests {
     fn statements_by_the_beginning_of_their_names() {
         assert!(help("").unwrap().contains("CREATE VIEW"));
         assert!(help("select").unwrap().starts_with("[WITH"));
-        assert_eq!(help("create").unwrap().matches("CREATE").count(), 5);
+        assert_eq!(help("create").unwrap().matches("CREATE").count(), 6);
         assert!(help(" kill  query;").unwrap().starts_with("KILL"));
         assert!(help("SELCT").unwrap_err().contains("did you mean SELECT?"));
         assert!(help("frobnicate").unwrap_err().contains("\\h lists them"));

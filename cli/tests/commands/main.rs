@@ -245,3 +245,21 @@ fn nodes_that_cannot_be_reached_are_named_and_so_is_what_is_no_node() {
         assert!(err.contains("--host"), "{err}");
     }
 }
+
+#[test]
+fn the_habits_of_duckdb_and_samtools_work() {
+    let (folder, elsewhere) = (loaded(), Path::new("no such directory"));
+    let (_, out, err) = gql(
+        elsewhere,
+        &[folder.path().to_str().unwrap(), "-csv"],
+        "SELECT count(*) AS n, 1 AS m FROM reads;\n.tables\n",
+    );
+    assert!(out.starts_with("n,m\n3278,1\n") && out.contains("reads,alignments"), "{out}{err}");
+    let (_, out, err) =
+        genomdb(folder.path(), &["view", "reads", "20:6,028,000-6,028,040", "20:6,028,000-6,028,001"]);
+    assert!(out.starts_with("@HD"), "{out}{err}");
+    assert_eq!(out.lines().filter(|line| !line.starts_with('@')).count(), 8);
+    for (flag, expected) in [("-csv", "h\n\"{\"\"60\"\":1}\"\n"), ("-jsonlines", "{\"h\":{\"60\":1}}\n")] {
+        assert_eq!(gql(folder.path(), &[flag, "-c", "SELECT histogram(60) AS h"], "").1, expected);
+    }
+}

@@ -16,7 +16,7 @@ impl Pin {
     /// Adds the versions that a statement reads, also through views.
     pub(super) async fn with_earlier_versions(
         mut self,
-        storage: &Storage,
+        (storage, current): (&Storage, Arc<Catalog>),
         statement: &Statement,
     ) -> Result<Self, QueryError> {
         if !may_name_moment(&statement.text)
@@ -24,8 +24,8 @@ impl Pin {
         {
             return Ok(self);
         }
-        let (current, named, mut added) =
-            (Arc::clone(&self.catalog), names_read(&statement.ast, &statement.text), BTreeSet::new());
+        let (named, mut added) =
+            (names_read(&self.catalog, &statement.ast, &statement.text), BTreeSet::new());
         loop {
             let read = TableName::through_views(&self.catalog, named.clone());
             let Some((_, moment)) =
@@ -49,9 +49,10 @@ fn may_name_moment(text: &str) -> bool {
 }
 
 /// Returns the tables and views whose rows or columns a statement reads.
-fn names_read(statement: &ast::Statement, text: &str) -> Vec<TableName> {
+fn names_read(catalog: &Catalog, statement: &ast::Statement, text: &str) -> Vec<TableName> {
     let query = match statement {
-        ast::Statement::Explain(explain) => return names_read(&explain.statement, text),
+        ast::Statement::Explain(explain) => return names_read(catalog, &explain.statement, text),
+        ast::Statement::Change(change) => return TableName::named_by(catalog, &change.query(), text),
         ast::Statement::Copy(ast::Copy { source: CopySource::Table(name), .. })
         | ast::Statement::Describe(ast::Describe { target: DescribeTarget::Table(name), .. })
         | ast::Statement::Show(ast::Show { what: ast::ShowWhat::Objects { from: Some(name), .. }, .. }) => {
@@ -67,7 +68,7 @@ fn names_read(statement: &ast::Statement, text: &str) -> Vec<TableName> {
         }) => query,
         _ => return Vec::new(),
     };
-    TableName::all_of(query, text)
+    TableName::named_by(catalog, query, text)
 }
 
 fn catalog_at(

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use genomdb_formats::OnBadRecord;
 use genomdb_grammar::ast::{Copy, CopySource, CopyTarget, OptionEntry, OptionValue, OptionValueKind};
 
-use super::qualified;
+use super::{full_name, qualified};
 use crate::{Answer, Context, LoadOptions, LoadRequest, QueryError};
 
 /// The options that `COPY … FROM` takes.
-const OPTIONS: [&str; 12] = [
+const OPTIONS: [&str; 13] = [
     "format",
     "reference",
     "name",
@@ -17,6 +17,7 @@ const OPTIONS: [&str; 12] = [
     "header",
     "delimiter",
     "sheet",
+    "nullstr",
     "replace",
     "force",
     "threads",
@@ -36,6 +37,7 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Answer
             return Err(QueryError::at(copy.at.0, "files are loaded into a table"));
         }
     };
+    context.session.temporary().expect_free(&full_name(table)?, table)?;
     let (dataset, table) = qualified(table)?;
     let mut template = LoadRequest { dataset, table, ..LoadRequest::default() };
     let mut options = LoadOptions::default();
@@ -70,7 +72,7 @@ fn set_option(
         text.ok_or_else(|| QueryError::at(option.at.0, format!("`{name}` needs a value")))
     };
     match name.as_str() {
-        "format" | "delimiter" | "sheet" => {
+        "format" | "delimiter" | "delim" | "sep" | "sheet" | "nullstr" | "null" => {
             options.read.set(&name, &text()?).map_err(|reason| QueryError::at(option.at.0, reason))?;
         }
         "replace" => options.replace = is_on(option)?,

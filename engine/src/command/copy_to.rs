@@ -29,7 +29,7 @@ use crate::{
     blocking::ended,
     context::Started,
     files::DataFiles,
-    output::{self, FileFormat, ResultFile},
+    output::{self, Dialect, FileFormat, ResultFile},
 };
 use target::{FileKind, Target};
 
@@ -57,6 +57,7 @@ struct Options {
     partition: Option<String>,
     /// The version of a CRAM, and a FASTA with its reference; for other formats, the lengths of the contigs.
     cram: CramOptions,
+    dialect: Dialect,
 }
 
 impl Options {
@@ -77,6 +78,20 @@ impl Options {
                     let tags = tags(&text()?).map_err(|reason| QueryError::at(option.at.0, reason))?;
                     read.tags = Some(tags);
                 }
+                "header" => read.dialect.header = Some(is_on(option)?),
+                "delimiter" | "delim" | "sep" => {
+                    read.dialect.delimiter = Some(match *text()?.as_bytes() {
+                        [b'\\', b't'] => b'\t',
+                        [byte] if b",;|: \t".contains(&byte) => byte,
+                        _ => {
+                            return Err(QueryError::at(
+                                option.at.0,
+                                "the delimiter must be one of , ; | : a space or \\t",
+                            ));
+                        }
+                    });
+                }
+                "null" | "nullstr" => read.dialect.null = Some(text()?),
                 "index" => read.index = Some(is_on(option)?),
                 "program" => read.has_program = is_on(option)?,
                 "partition_by" => read.partition = Some(text()?),
@@ -91,10 +106,19 @@ impl Options {
                 _ => {
                     let message = format!("`{name}` is not an option of COPY … TO");
                     return Err(QueryError::at(option.at.0, message).with_hint(
-                        "the options are format, source, samples, tags, index, program, partition_by, reference, version",
+                        "the options are format, header, delimiter, null, source, samples, tags, index, program, partition_by, reference, version",
                     ));
                 }
             }
+        }
+        let is_special = |letter: char| {
+            "\"\n\r\t,".contains(letter) || read.dialect.delimiter.map(char::from) == Some(letter)
+        };
+        if read.dialect.null.as_ref().is_some_and(|null| null.contains(is_special)) {
+            return Err(QueryError::at(
+                copy.at.0,
+                "the text of NULL cannot have a delimiter, a quote or a line break",
+            ));
         }
         Ok(read)
     }
@@ -106,11 +130,18 @@ impl Options {
                 "`samples` selects the samples of a VCF or BCF; a query selects its own columns",
             ));
         }
+        if self.dialect != Dialect::default() && kind.is_some() {
+            return Err(not_delimited());
+        }
         if self.tags.is_some() && kind != Some(TableKind::Alignments) {
             return Err(QueryError::invalid("`tags` selects the tags of a SAM, BAM or CRAM"));
         }
         Ok(())
     }
+}
+
+fn not_delimited() -> QueryError {
+    QueryError::invalid("`header`, `delimiter` and `null` are options of CSV and TSV")
 }
 
 /// Reads tags with commas between them.

@@ -1,15 +1,17 @@
-//! `CREATE`: tables, views, datasets and references.
+//! `CREATE`: tables, views, macros, datasets and references.
 
 use std::{
+    collections::BTreeSet,
     path::{Path, PathBuf},
     sync::Arc,
 };
 
 use arrow::{
     array::RecordBatch,
-    datatypes::{Metadata, Schema, SchemaRef},
+    datatypes::{Field, Metadata, Schema, SchemaRef},
 };
 use datafusion::{
+    error::DataFusionError,
     execution::SendableRecordBatchStream,
     physical_plan::{EmptyRecordBatchStream, stream::RecordBatchStreamAdapter},
 };
@@ -17,15 +19,16 @@ use futures::StreamExt as _;
 use genomdb_formats::Aliases;
 use genomdb_genome::Contigs;
 use genomdb_grammar::ast::{
-    Create, CreateKind, Ident, Name, OptionEntry, OptionValue, Query, TableDefinition, Text,
+    ColumnDefinition, Create, CreateKind, Ident, Key, Name, OptionEntry, OptionValue, Query, TableDefinition,
+    Text,
 };
 use genomdb_layout::{
-    catalog::{Catalog, TableKind, ViewEntry},
+    catalog::{Catalog, TableEntry, TableKind, ViewEntry, with_unique_key},
     key::TableId,
 };
-use genomdb_planner::{distinguish, written};
+use genomdb_planner::{column_index, distinguish, written};
 
-use super::{copy_to, qualified, table};
+use super::{DEFAULT_DATASET, copy_to, full_name, macros, qualified, table};
 use crate::{
     Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError, catalog::Pin,
 };
@@ -33,6 +36,7 @@ use crate::{
 /// Creates the table, view or dataset of the statement.
 pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<Answer, QueryError> {
     refuse_unread(create)?;
+    check_lifetime(context, create).await?;
     let (node, executor, text) =
         (context.node, context.session.executor_for(&context.registration), &context.statement.text);
     match &create.kind {
@@ -51,8 +55,9 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
             let plan = executor.plan(context.pin().await?.catalog(), query, text)?;
             let known = plan.schema().fields().iter().map(|field| field.name().as_str());
             let text = view_text(create, columns, query, &known.collect::<Vec<_>>())?;
-            node.catalogs().update(|catalog| create_view(catalog, create, &text)).await?;
+            context.update(create.temporary, |catalog| create_view(catalog, create, &text)).await?;
         }
+        CreateKind::Macro(definition) => macros::create(context, create, definition).await?,
         CreateKind::Dataset => {
             node.catalogs().update(|catalog| create_dataset(catalog, create)).await?;
         }
@@ -60,13 +65,10 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
             return create_from(context, create, query).await;
         }
         CreateKind::Table(TableDefinition::Columns(columns)) => {
-            if let Some((pin, request)) = new_rows(context, create).await? {
-                let schema = executor.columns(pin.catalog(), columns, text)?;
-                // The pin would keep the rows that OR REPLACE replaces from being deleted.
-                drop(pin);
-                let no_rows = Box::pin(EmptyRecordBatchStream::new(schema.into()));
-                context.ingest(request, no_rows).await?;
-            }
+            create_empty(context, create, columns, &[]).await?
+        }
+        CreateKind::Table(TableDefinition::Keyed(columns, keys)) => {
+            create_empty(context, create, columns, keys).await?
         }
         CreateKind::Reference(file, options) => {
             return create_reference(context, create, file, options).await;
@@ -80,6 +82,7 @@ pub(super) const fn done(kind: &CreateKind) -> &'static str {
     match kind {
         CreateKind::Table(_) => "CREATE TABLE",
         CreateKind::View(..) => "CREATE VIEW",
+        CreateKind::Macro(_) => "CREATE MACRO",
         CreateKind::Dataset => "CREATE DATASET",
         CreateKind::Reference(..) => "CREATE REFERENCE",
     }
@@ -88,8 +91,14 @@ pub(super) const fn done(kind: &CreateKind) -> &'static str {
 /// Refuses options that have no meaning for the new object.
 fn refuse_unread(create: &Create) -> Result<(), QueryError> {
     let is_dataset = matches!(create.kind, CreateKind::Dataset);
-    let refused = if create.temporary {
-        "TEMPORARY objects are not supported"
+    let may_be_temporary = matches!(
+        create.kind,
+        CreateKind::View(..)
+            | CreateKind::Macro(_)
+            | CreateKind::Table(TableDefinition::Query(_) | TableDefinition::Columns(_))
+    );
+    let refused = if create.temporary && !may_be_temporary {
+        "only views, macros, and plain tables without a key can be temporary"
     } else if create.or_replace && create.if_not_exists {
         "OR REPLACE and IF NOT EXISTS are mutually exclusive; use one of them"
     } else if create.or_replace && is_dataset {
@@ -98,6 +107,89 @@ fn refuse_unread(create: &Create) -> Result<(), QueryError> {
         return Ok(());
     };
     Err(QueryError::at(create.at.0, refused))
+}
+
+/// Whether a name is that of the temporary table of a variable.
+pub(super) fn is_variable(name: &Name) -> bool {
+    matches!(name.parts.as_slice(), [only] if only.value.starts_with(Create::VARIABLE))
+}
+
+/// Refuses a temporary object that nothing would keep, and a name for both a temporary and a stored object.
+async fn check_lifetime(context: &Context<'_>, create: &Create) -> Result<(), QueryError> {
+    let name = match create.kind {
+        CreateKind::Dataset => return Ok(()),
+        CreateKind::Macro(_) => macros::entry_name(&create.name)?,
+        _ => full_name(&create.name)?,
+    };
+    if !create.temporary {
+        return context.session.temporary().expect_free(&name, &create.name);
+    }
+    if context.session.is_of_client() {
+        return Err(QueryError::at(
+            create.at.0,
+            "a server keeps no temporary objects or variables for its clients",
+        )
+        .with_hint("use WITH, a parameter such as $1, or CREATE without TEMP"));
+    }
+    if name.dataset != DEFAULT_DATASET {
+        return Err(QueryError::at(create.name.at.0, "a temporary object has a name without a dataset"));
+    }
+    let stored = context.node.catalog().await?;
+    match stored.table(&name.dataset, &name.name).is_some()
+        || stored.view(&name.dataset, &name.name).is_some()
+    {
+        true => {
+            Err(exists(create, &name.name)
+                .with_hint("a temporary object needs a name that no stored one has"))
+        }
+        false => Ok(()),
+    }
+}
+
+/// Creates a plain table without rows.
+async fn create_empty(
+    context: &Context<'_>,
+    create: &Create,
+    columns: &[ColumnDefinition],
+    keys: &[Key],
+) -> Result<(), QueryError> {
+    let Some((pin, request)) = new_rows(context, create).await? else { return Ok(()) };
+    let mut table = TableEntry::new(TableId(0), &request.dataset, &request.table, TableKind::Rows);
+    table.schema =
+        context.session.executor().columns(pin.catalog(), columns, &context.statement.text)?.into();
+    // The pin would keep the rows that OR REPLACE replaces from being deleted.
+    drop(pin);
+    for Key { is_primary, columns } in keys {
+        let indexes = columns.iter().map(|column| column_index(&table, column));
+        let indexes =
+            Vec::from_iter(indexes.collect::<Result<BTreeSet<_>, _>>().map_err(DataFusionError::from)?);
+        let fields = table.schema.fields().iter().enumerate().map(|(index, field)| {
+            Field::clone(field)
+                .with_nullable(field.is_nullable() && !(*is_primary && indexes.contains(&index)))
+        });
+        let schema = Schema::new_with_metadata(Vec::from_iter(fields), table.schema.metadata().clone());
+        table.schema = with_unique_key(schema, &indexes).into();
+    }
+    fill(context, create, request, Box::pin(EmptyRecordBatchStream::new(table.schema))).await.map(drop)
+}
+
+/// Writes the rows of a new table; returns their number.
+async fn fill(
+    context: &Context<'_>,
+    create: &Create,
+    request: IngestRequest,
+    rows: SendableRecordBatchStream,
+) -> Result<u64, QueryError> {
+    if !create.temporary {
+        return context.ingest(request, rows).await;
+    }
+    let (name, schema) = (full_name(&create.name)?, rows.schema());
+    if context.session.temporary().catalog().is_some_and(|own| own.view(&name.dataset, &name.name).is_some())
+    {
+        return Err(exists(create, &name.name));
+    }
+    let (rows, count) = context.gather(&name, Vec::new(), rows).await?;
+    context.session.change_temporary(|own| own.put(&name, schema, rows)).map(|()| count)
 }
 
 /// Returns the text of a view, whose first columns may have names of their own.
@@ -136,7 +228,7 @@ async fn create_from(
     let Some((pin, request)) = new_rows(context, create).await? else { return Ok(Answer::done(done)) };
     let prepared = context.prepare(&pin, query)?;
     let mut warnings = Vec::new();
-    if let Some(kind) = copy_to::table::kind_of(prepared.schema()) {
+    if let Some(kind) = copy_to::table::kind_of(prepared.schema()).filter(|_| !create.temporary) {
         match copy_to::table::create(context, query, kind, request.clone()).await {
             Ok(Some(count)) => return Ok(Answer::wrote(done, count)),
             Ok(None) => {}
@@ -148,8 +240,11 @@ async fn create_from(
     }
     // The query keeps its place until its rows are written.
     let started = context.start(&prepared, None, pin).await?;
-    let count = context.ingest(request, nullable(started.rows, prepared.stored_metadata()?)).await?;
+    let count = fill(context, create, request, nullable(started.rows, prepared.stored_metadata()?)).await?;
     drop(started.permit);
+    if create.temporary && is_variable(&create.name) {
+        return Ok(Answer::done("SET"));
+    }
     Ok(Answer::wrote(done, count).with_warnings(warnings))
 }
 
@@ -240,7 +335,12 @@ fn exists(create: &Create, name: &str) -> QueryError {
 }
 
 /// Returns whether a name is free; fails if it is taken and `IF NOT EXISTS` is not given.
-fn is_free(catalog: &Catalog, create: &Create, dataset: &str, name: &str) -> Result<bool, QueryError> {
+pub(super) fn is_free(
+    catalog: &Catalog,
+    create: &Create,
+    dataset: &str,
+    name: &str,
+) -> Result<bool, QueryError> {
     if !catalog.datasets.iter().any(|known| known == dataset) {
         return Err(QueryError::of_name(
             create.name.at.0,

@@ -7,12 +7,27 @@ use genomdb_layout::catalog::Catalog;
 use genomdb_loader::drop_source;
 use genomdb_planner::TableName;
 
-use super::{DEFAULT_DATASET, qualified, table, unknown_table};
-use crate::{Answer, Existence, Node, QueryError};
+use super::{DEFAULT_DATASET, create::is_variable, full_name, macros, qualified, table, unknown_table};
+use crate::{Answer, Context, Existence, Node, QueryError};
 
 /// Drops the object that the statement names.
-pub(crate) async fn run(node: &Node, drop: &Drop) -> Result<Answer, QueryError> {
+pub(crate) async fn run(context: &Context<'_>, drop: &Drop) -> Result<Answer, QueryError> {
+    let node = context.node;
     match &drop.kind {
+        DropKind::Table(name, _)
+            if drop.if_exists
+                && is_variable(name)
+                && node.catalog().await?.table(DEFAULT_DATASET, &full_name(name)?.name).is_none() =>
+        {
+            context.update(true, |catalog| remove_temporary(catalog, name)).await?;
+            return Ok(Answer::done("RESET"));
+        }
+        DropKind::Table(name, _) | DropKind::View(name, _)
+            if context.session.temporary().has(&full_name(name)?) =>
+        {
+            context.update(true, |catalog| remove_temporary(catalog, name)).await?;
+        }
+        DropKind::Macro(name) => macros::drop(context, name, drop.if_exists).await?,
         DropKind::Table(name, cascade) | DropKind::Reference(name, cascade) => {
             drop_table(node, name, *cascade, drop.if_exists).await?;
         }
@@ -29,9 +44,17 @@ pub(super) const fn done(kind: &DropKind) -> &'static str {
         DropKind::Table(..) => "DROP TABLE",
         DropKind::Source { .. } => "DROP SOURCE",
         DropKind::View(..) => "DROP VIEW",
+        DropKind::Macro(_) => "DROP MACRO",
         DropKind::Dataset(..) => "DROP DATASET",
         DropKind::Reference(..) => "DROP REFERENCE",
     }
+}
+
+fn remove_temporary(catalog: &mut Catalog, name: &Name) -> Result<(), QueryError> {
+    let (_, name) = qualified(name)?;
+    catalog.tables.retain(|table| table.name != name);
+    catalog.views.retain(|view| view.name != name);
+    Ok(())
 }
 
 async fn drop_source_of(node: &Node, source: &Text, name: &Name, if_exists: bool) -> Result<(), QueryError> {
@@ -149,13 +172,17 @@ async fn drop_dataset(
 }
 
 /// Returns the views that read one of the dropped tables or views, directly or through other views.
-fn dependents(catalog: &Catalog, dropped: impl IntoIterator<Item = TableName>) -> BTreeSet<TableName> {
+pub(super) fn dependents(
+    catalog: &Catalog,
+    dropped: impl IntoIterator<Item = TableName>,
+) -> BTreeSet<TableName> {
     let mut gone: BTreeSet<TableName> = dropped.into_iter().collect();
     let mut found = BTreeSet::new();
     let reads = catalog.views.iter().filter_map(|view| match genomdb_grammar::parse(&view.text) {
-        Ok(Statement::Query(query)) => {
-            Some((TableName::new(Some(&view.dataset), &view.name), TableName::all_of(&query, &view.text)))
-        }
+        Ok(Statement::Query(query)) => Some((
+            TableName::new(Some(&view.dataset), &view.name),
+            TableName::named_by(catalog, &query, &view.text),
+        )),
         _ => None,
     });
     let reads: Vec<_> = reads.collect();

@@ -6,6 +6,7 @@ use arrow::array::{ArrayRef, StringArray, TimestampMillisecondArray, UInt64Array
 use genomdb_grammar::ast::Name;
 use genomdb_layout::{
     catalog::{Catalog, TableEntry},
+    history::{Action, Change},
     pack::ArchiveState,
 };
 use genomdb_loader::{archives, history_since};
@@ -30,7 +31,7 @@ pub(super) async fn show_history(
     Answer::from_columns([
         ("version", numbers(rows.iter().map(|(entry, _)| entry.version))),
         ("time", times(rows.iter().map(|(entry, _)| entry.time_ms))),
-        ("action", strings(changes().map(|change| change.action.name()))),
+        ("action", strings(changes().map(action_name))),
         ("dataset", strings(changes().map(|change| &change.dataset))),
         ("name", strings(changes().map(|change| &change.name))),
         (
@@ -40,6 +41,14 @@ pub(super) async fn show_history(
         ("records_added", numbers(changes().map(|change| change.added))),
         ("records_removed", numbers(changes().map(|change| change.removed))),
     ])
+}
+
+fn action_name(change: &&Change) -> &'static str {
+    match (change.action, change.name.ends_with("()")) {
+        (Action::CreateView, true) => "create macro",
+        (Action::DropView, true) => "drop macro",
+        (action, _) => action.name(),
+    }
 }
 
 pub(super) fn show_snapshots(catalog: &Catalog) -> Result<Answer, QueryError> {

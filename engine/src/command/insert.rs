@@ -7,7 +7,7 @@ use genomdb_grammar::ast::Insert;
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{Parameters, check_insert, fit_insert, types_of_cells};
 
-use super::{copy_to, qualified, table};
+use super::{change::without_samples, copy_to, full_name, table};
 use crate::{
     Answer, Context, IngestMode, IngestRequest, Node, QueryError, Session, Statement, query::ParameterTypes,
 };
@@ -23,10 +23,16 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
     }
     let executor = context.session.executor_for(&context.registration);
     let prepared = prepare(&executor, pin.catalog(), (insert, &context.statement.text), &context.parameters)?;
-    let (dataset, table) = qualified(&insert.table)?;
+    let (name, schema) = (full_name(&insert.table)?, Arc::clone(&entry.schema));
     // The query keeps its place until its rows are written.
     let started = context.start(&prepared, None, pin).await?;
-    let request = IngestRequest { dataset, table, mode: IngestMode::Append };
+    if context.session.temporary().has(&name) {
+        let first = context.session.temporary().rows(&name);
+        let (rows, count) = context.gather(&name, first, started.rows).await?;
+        context.session.change_temporary(|own| own.put(&name, Arc::new(without_samples(&schema)), rows))?;
+        return Ok(Answer::wrote("INSERT", count));
+    }
+    let request = IngestRequest { dataset: name.dataset, table: name.name, mode: IngestMode::Append };
     let count = context.ingest(request, started.rows).await?;
     drop(started.permit);
     Ok(Answer::wrote("INSERT", count))
@@ -53,7 +59,7 @@ pub(crate) async fn parameters(
     statement: &Statement,
     insert: &Insert,
 ) -> Result<ParameterTypes, QueryError> {
-    let catalog = Arc::clone(node.pin_catalog(statement).await?.catalog());
+    let catalog = Arc::clone(node.pin_catalog(session, statement).await?.catalog());
     let entry = table(&catalog, &insert.table)?;
     check_insert(entry, insert)?;
     let executor = session.executor();

@@ -5,7 +5,7 @@ use genomdb_grammar::ast::{Maintain, MaintainKind, TableOrSource, Text};
 use genomdb_layout::catalog::ArchiveRule;
 use genomdb_loader::{self as loader, Holder, Kept, Sources};
 
-use super::{index, qualified, samples, table};
+use super::{index, qualified, rename, samples, table};
 use crate::{
     Answer, Context, ErrorClass, Existence, QueryError, Role,
     files::{is_url, open_bucket},
@@ -22,6 +22,7 @@ pub(crate) const fn role(kind: &MaintainKind) -> Role {
         | MaintainKind::CreateIndex(_)
         | MaintainKind::DropIndex(..)
         | MaintainKind::DropSamples { .. }
+        | MaintainKind::Rename(..)
         | MaintainKind::RenameSamples(..) => Role::Writer,
         MaintainKind::Vacuum
         | MaintainKind::SetRetention(_)
@@ -43,7 +44,7 @@ pub(super) const fn done(kind: &MaintainKind) -> &'static str {
         MaintainKind::Archive { .. } => "ARCHIVE",
         MaintainKind::Unarchive(_) => "UNARCHIVE",
         MaintainKind::DropSamples { .. } => "DROP SAMPLE",
-        MaintainKind::RenameSamples(..) => "ALTER TABLE",
+        MaintainKind::RenameSamples(..) | MaintainKind::Rename(..) => "ALTER TABLE",
         MaintainKind::CreateIndex(_) => "CREATE INDEX",
         MaintainKind::DropIndex(..) => "DROP INDEX",
     }
@@ -53,7 +54,7 @@ pub(crate) async fn run(
     context: &Context<'_>,
     Maintain { kind, .. }: &Maintain,
 ) -> Result<Answer, QueryError> {
-    if !matches!(kind, MaintainKind::SetRetention(_)) {
+    if !matches!(kind, MaintainKind::SetRetention(_) | MaintainKind::Rename(..)) {
         context.node.storage().expect_folder()?;
     }
     match kind {
@@ -65,6 +66,9 @@ pub(crate) async fn run(
         MaintainKind::DropSamples { samples, table, keeps_alleles } => {
             return Ok(Answer::done(done(kind))
                 .with_warnings(samples::drop(context, table, samples, *keeps_alleles).await?));
+        }
+        MaintainKind::Rename(old, new) => {
+            return Ok(Answer::done(done(kind)).with_warnings(rename::run(context, old, new).await?));
         }
         MaintainKind::RenameSamples(table, names) => samples::rename(context, table, names).await?,
         MaintainKind::CreateIndex(create) => index::create(context, create).await?,

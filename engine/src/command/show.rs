@@ -15,7 +15,7 @@ use genomdb_grammar::{
 use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind};
 use genomdb_planner::{did_you_mean, functions, table_functions, written};
 
-use super::{history, tables};
+use super::{DEFAULT_DATASET, history, macros, tables};
 use crate::{
     Answer, Context, Existence, Node, QueryError, QueryId, QuerySummary, Session, session::unknown_setting,
 };
@@ -54,6 +54,7 @@ async fn show_objects(
         object,
         ShowObject::Datasets
             | ShowObject::Functions
+            | ShowObject::Macros
             | ShowObject::Queries
             | ShowObject::Snapshots
             | ShowObject::Retention
@@ -62,7 +63,8 @@ async fn show_objects(
         return Err(QueryError::at(from.at.0, "these belong to no table; leave FROM out"));
     }
     match object {
-        ShowObject::Tables => show_tables(catalog, from),
+        ShowObject::Tables => show_tables(context, catalog, from),
+        ShowObject::Macros => macros::show(context.pin().await?.catalog()),
         ShowObject::Datasets => {
             Answer::from_columns([("dataset", strings(catalog.datasets.iter().map(String::as_str)))])
         }
@@ -92,6 +94,7 @@ const fn name_column(object: ShowObject) -> &'static str {
         | ShowObject::References
         | ShowObject::History
         | ShowObject::Snapshots
+        | ShowObject::Macros
         | ShowObject::Indexes => "name",
         ShowObject::Retention => "retention",
         ShowObject::Sources | ShowObject::Archives => "source",
@@ -159,26 +162,41 @@ fn show_settings(session: &Session, name: Option<&str>) -> Result<Answer, QueryE
 }
 
 /// Lists the tables and views, of one dataset if it is named.
-fn show_tables(catalog: &Catalog, dataset: Option<&Name>) -> Result<Answer, QueryError> {
+fn show_tables(
+    context: &Context<'_>,
+    catalog: &Catalog,
+    dataset: Option<&Name>,
+) -> Result<Answer, QueryError> {
     let wanted = dataset.map(|name| dataset_named(catalog, name)).transpose()?;
-    let is_wanted = |dataset: &String| wanted.as_ref().is_none_or(|wanted| wanted == dataset);
-    let tables = || catalog.tables.iter().filter(|table| is_wanted(&table.dataset));
-    let views = || catalog.views.iter().filter(|view| is_wanted(&view.dataset));
-    let names = tables().map(|table| table.name.as_str()).chain(views().map(|view| view.name.as_str()));
-    let datasets =
-        tables().map(|table| table.dataset.as_str()).chain(views().map(|view| view.dataset.as_str()));
-    let kinds = tables().map(|table| table.kind.name()).chain(views().map(|_| "view"));
-    let some = |count: fn(&TableEntry) -> u64| {
-        let counts = tables().map(|table| Some(count(table))).chain(views().map(|_| None));
-        Arc::new(UInt64Array::from_iter(counts)) as ArrayRef
+    let tables = catalog.tables.iter().map(|table| {
+        let bytes = table.sources.iter().map(|source| source.bytes).sum();
+        (
+            &*table.dataset,
+            table.name.clone(),
+            table.kind.name(),
+            Some([table.sources.len() as u64, table.records(), bytes]),
+        )
+    });
+    let views = catalog.named_queries().map(|view| (&*view.dataset, view.name.clone(), "view", None));
+    let mut rows: Vec<_> = tables.chain(views).collect();
+    let temporary = context.session.temporary();
+    let own = temporary.listed().into_iter();
+    rows.extend(
+        own.map(|(name, rows, bytes)| (DEFAULT_DATASET, name, "temporary rows", Some([0, rows, bytes]))),
+    );
+    let own = temporary.catalog().into_iter().flat_map(Catalog::named_queries);
+    rows.extend(own.map(|view| (DEFAULT_DATASET, view.name.clone(), "temporary view", None)));
+    rows.retain(|(dataset, ..)| wanted.as_ref().is_none_or(|wanted| wanted == dataset));
+    let counts = |index: usize| {
+        Arc::new(UInt64Array::from_iter(rows.iter().map(|row| row.3?.get(index).copied()))) as ArrayRef
     };
     Answer::from_columns([
-        ("dataset", strings(datasets)),
-        ("name", strings(names)),
-        ("kind", strings(kinds)),
-        ("sources", some(|table| table.sources.len() as u64)),
-        ("records", some(TableEntry::records)),
-        ("bytes", some(|table| table.sources.iter().map(|source| source.bytes).sum())),
+        ("dataset", strings(rows.iter().map(|row| row.0))),
+        ("name", strings(rows.iter().map(|row| &row.1))),
+        ("kind", strings(rows.iter().map(|row| row.2))),
+        ("sources", counts(0)),
+        ("records", counts(1)),
+        ("bytes", counts(2)),
     ])
 }
 

@@ -19,6 +19,10 @@ pub enum Wanted {
     Settings,
     /// These words.
     Words(&'static [&'static str]),
+    /// Fields of a column such as `tags` or `info`, in these tables.
+    Fields(String, Vec<String>),
+    /// Keys of `attributes` in the first rows of these tables.
+    Attributes(Vec<String>),
 }
 
 /// The name at the cursor, and the kinds of names that can stand there.
@@ -40,6 +44,7 @@ const SHOWN: &[&str] = &[
     "DATASETS",
     "FUNCTIONS",
     "HEADER",
+    "MACROS",
     "QUERIES",
     "SAMPLES",
     "SOURCES",
@@ -66,7 +71,16 @@ pub fn context(text: &str, position: usize) -> Context {
             let tables = sources.iter().map(|source| source.table.clone()).collect();
             let prefix = word.text.get(1..).unwrap_or_default().to_owned();
             let is_region = is_region(&words) && !prefix.contains(':');
-            let wanted = if is_region { vec![Wanted::Contigs(tables)] } else { Vec::new() };
+            let wanted = match words.as_slice() {
+                [.., column, open] if open.text == "[" && column.text.eq_ignore_ascii_case("attributes") => {
+                    vec![Wanted::Attributes(tables)]
+                }
+                [.., column, open] if open.text == "[" => {
+                    vec![Wanted::Fields(column.text.to_lowercase(), tables)]
+                }
+                _ if is_region => vec![Wanted::Contigs(tables)],
+                _ => Vec::new(),
+            };
             Context { begin: typed.len() - prefix.len(), prefix, wanted }
         }
         Some(word) if word.is_name() && word.end == typed.len() => {
@@ -106,10 +120,29 @@ fn name(words: Vec<Word<'_>>, typed: Option<Word<'_>>, end: usize, sources: &[So
     if previous.is_some_and(|word| word.text == ".") {
         let qualifier = last.next().map(|word| word.text).unwrap_or_default();
         let table = sources.iter().find(|source| source.alias.eq_ignore_ascii_case(qualifier));
-        return found(table.map(|source| Wanted::Columns(vec![source.table.clone()])).into_iter().collect());
+        let all = || sources.iter().map(|source| source.table.clone()).collect();
+        return found(vec![match table {
+            Some(source) => Wanted::Columns(vec![source.table.clone()]),
+            None => Wanted::Fields(qualifier.to_lowercase(), all()),
+        }]);
     }
     let keyword = previous.map(upper).unwrap_or_default();
-    if ["FROM", "JOIN", "TABLE", "DESCRIBE", "DESC", "INTO", "COPY", "VIEW"].contains(&keyword.as_str()) {
+    if [
+        "FROM",
+        "JOIN",
+        "TABLE",
+        "DESCRIBE",
+        "DESC",
+        "INTO",
+        "COPY",
+        "VIEW",
+        "UPDATE",
+        "SUMMARIZE",
+        "PIVOT",
+        "UNPIVOT",
+    ]
+    .contains(&keyword.as_str())
+    {
         return found(vec![Wanted::Tables]);
     }
     if keyword == "," && is_in_from(&words) {
@@ -165,7 +198,7 @@ fn sources(text: &str, position: usize) -> Vec<Source> {
     while let Some(word) = rest.next() {
         let upper = word.text.to_uppercase();
         match upper.as_str() {
-            "FROM" | "JOIN" => expects = true,
+            "FROM" | "JOIN" | "UPDATE" => expects = true,
             "," => {}
             _ if !expects => {}
             "(" | "LATERAL" => expects = false,
@@ -245,7 +278,11 @@ mod tests {
         check("SELECT a FROM reads WHERE |", "", &[columns(&["reads"]), Keywords, Functions]);
         check("SELECT r.m| FROM d.reads AS r, other o", "m", &[columns(&["d.reads"])]);
         check("SELECT o.| FROM d.reads AS r, other o", "", &[columns(&["other"])]);
-        check("SELECT x.| FROM reads", "", &[]);
+        let fields = |column: &str| [Wanted::Fields(column.to_owned(), vec!["t".to_owned()])];
+        check("SELECT tags.| FROM t", "", &fields("tags"));
+        check("SELECT t.INFO.A| FROM t", "A", &fields("info"));
+        check("FROM t WHERE info['A|", "A", &fields("info"));
+        check("FROM t WHERE attributes['ge|", "ge", &[Wanted::Attributes(vec!["t".to_owned()])]);
         check(
             "SELECT 1 FROM a; SELECT | FROM b; SELECT 1 FROM c",
             "",

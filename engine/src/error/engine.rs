@@ -92,6 +92,11 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
                     let hint = format!("it is called as {usage}");
                     invalid(message, place.or_else(|| find_word(own, function)), Some(hint))
                 }
+                PlanError::UnknownFunction { name, hint } => invalid(
+                    format!("unknown function `{name}`"),
+                    place.or_else(|| find_word(own, name)),
+                    Some(hint.clone()),
+                ),
                 PlanError::Mistake { message, at, hint } => invalid(message.clone(), Some(*at), hint.clone()),
                 PlanError::Region { region, source } => invalid(source.to_string(), find(own, region), None),
                 _ => None,

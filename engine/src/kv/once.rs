@@ -76,6 +76,13 @@ impl Request {
         self.remember(storage, RequestState::Done).await.map(drop)
     }
 
+    /// Returns the condition and the write that let the transaction of a statement take effect only once.
+    pub(crate) fn once(&self, storage: &Storage) -> Transaction {
+        let mut batch = WriteBatch::new();
+        self.put(RequestState::Done, storage, &mut batch);
+        Transaction { conditions: vec![Condition::Absent(self.key.clone())], batch }
+    }
+
     /// Adds the state of the request, under its name, to a batch.
     fn put(&self, state: RequestState, storage: &Storage, batch: &mut WriteBatch) {
         let known_for = u64::try_from(KNOWN_FOR.as_millis()).unwrap_or(u64::MAX);

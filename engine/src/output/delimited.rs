@@ -1,6 +1,6 @@
 //! CSV, quoted as RFC 4180 says, and TSV, quoted not at all.
 
-use std::io::Write;
+use std::{io::Write, sync::Arc};
 
 use arrow::{
     array::{Array as _, ArrayRef, AsArray as _, RecordBatch, StringArray},
@@ -13,7 +13,7 @@ use arrow::{
 use genomdb_genome::put_integer;
 
 use super::{
-    OutputError, ResultWriter,
+    Dialect, Format, OutputError, ResultWriter,
     nested::{flat_schema, flatten},
     short_cells::{self, Cell, LONG},
     text::{Lines, has_byte},
@@ -36,27 +36,59 @@ pub(super) enum Cells {
 /// Writes CSV or TSV with a header line.
 pub(super) struct DelimitedWriter<W: Write> {
     schema: SchemaRef,
-    cells: Cells,
+    form: Form,
     lines: Lines<W>,
+}
+
+/// The form of the cells, the byte between them, and the text of NULL.
+#[derive(Clone, Debug)]
+struct Form {
+    cells: Cells,
+    separator: u8,
+    null: Arc<str>,
+}
+
+/// Creates the writer of a format with options; `None` unless it is CSV or TSV.
+pub(crate) fn writer_of_dialect<W: Write + Send + 'static>(
+    (format, dialect): (Format, &Dialect),
+    schema: &Schema,
+    output: W,
+) -> Option<Result<Box<dyn ResultWriter>, OutputError>> {
+    let cells = match format {
+        Format::Tsv if dialect.delimiter.is_none_or(|byte| byte == b'\t') => Cells::Tabbed,
+        Format::Csv | Format::Tsv => Cells::Plain,
+        Format::CsvQuoted => Cells::Quoted,
+        Format::Spreadsheet => Cells::Guarded,
+        _ => return None,
+    };
+    Some(DelimitedWriter::of(schema, output, cells, dialect).map(|writer| Box::new(writer) as _))
 }
 
 impl<W: Write> DelimitedWriter<W> {
     /// Creates the writer and writes the header line.
     pub(super) fn new(schema: &Schema, output: W, cells: Cells) -> Result<Self, OutputError> {
+        Self::of(schema, output, cells, &Dialect::default())
+    }
+
+    fn of(schema: &Schema, output: W, cells: Cells, dialect: &Dialect) -> Result<Self, OutputError> {
+        let separator = dialect.delimiter.unwrap_or(if cells == Cells::Tabbed { b'\t' } else { b',' });
+        let form = Form { cells, separator, null: dialect.null.as_deref().unwrap_or_default().into() };
         let (schema, mut line) = (flat_schema(schema), Vec::new());
         for (index, field) in schema.fields().iter().enumerate() {
-            line.extend((index > 0).then_some(cells.separator()));
-            cells.put(field.name(), true, &mut line);
+            line.extend((index > 0).then_some(separator));
+            form.put(field.name(), true, &mut line);
         }
         line.push(b'\n');
         let mut lines = Lines::new(output);
-        lines.output.write_all(&line)?;
-        Ok(Self { schema, cells, lines })
+        if dialect.header != Some(false) {
+            lines.output.write_all(&line)?;
+        }
+        Ok(Self { schema, form, lines })
     }
 }
 
 /// Appends the lines of a batch without nested columns.
-fn put_lines(batch: &RecordBatch, form: Cells, out: &mut Vec<u8>) -> Result<(), OutputError> {
+fn put_lines(batch: &RecordBatch, form: &Form, out: &mut Vec<u8>) -> Result<(), OutputError> {
     /// The cells that are filled before they are copied; they stay in the fastest cache.
     const CELLS_MAX: usize = 1024;
     let widened = |column: &ArrayRef| match column.data_type() {
@@ -72,7 +104,7 @@ fn put_lines(batch: &RecordBatch, form: Cells, out: &mut Vec<u8>) -> Result<(), 
         return Ok(());
     }
     let columns = arrays.iter().enumerate().map(|(index, array)| {
-        let separator = if index + 1 == width { b'\n' } else { form.separator() };
+        let separator = if index + 1 == width { b'\n' } else { form.separator };
         Ok((
             array.logical_nulls().filter(|nulls| nulls.null_count() > 0),
             Values::of(array, form, &options)?,
@@ -89,13 +121,20 @@ fn put_lines(batch: &RecordBatch, form: Cells, out: &mut Vec<u8>) -> Result<(), 
             if let Some(nulls) = nulls {
                 let missing =
                     own.iter_mut().step_by(width).zip(from..).filter(|(_, row)| nulls.is_null(*row));
-                missing.for_each(|(cell, _)| short_cells::set_text(cell, &[], 0, *separator));
+                missing.for_each(|(cell, _)| {
+                    short_cells::set_text(cell, form.null.as_bytes(), form.null.len(), *separator)
+                });
             }
         }
         short_cells::put(&cells, out, |index, out| {
             let (row, column) = (index as u32 / width as u32, index as u32 % width as u32);
-            columns.get_mut(column as usize).map_or(Ok(()), |(_, values, separator)| {
-                values.put(from + row as usize, form, out).map(|()| out.push(*separator))
+            columns.get_mut(column as usize).map_or(Ok(()), |(nulls, values, separator)| {
+                match nulls.as_ref().is_some_and(|nulls| nulls.is_null(from + row as usize)) {
+                    true => out.extend_from_slice(form.null.as_bytes()),
+                    false => values.put(from + row as usize, form, out)?,
+                }
+                out.push(*separator);
+                Ok::<_, ArrowError>(())
             })
         })?;
     }
@@ -104,7 +143,7 @@ fn put_lines(batch: &RecordBatch, form: Cells, out: &mut Vec<u8>) -> Result<(), 
 
 impl<W: Write + Send> ResultWriter for DelimitedWriter<W> {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
-        let form = self.cells;
+        let form = &self.form;
         self.lines.write(&flatten(batch, &self.schema)?, |batch, out| put_lines(batch, form, out))
     }
 
@@ -130,7 +169,7 @@ enum Values<'a> {
 }
 
 impl<'a> Values<'a> {
-    fn of(column: &'a ArrayRef, cells: Cells, options: &FormatOptions<'a>) -> Result<Self, ArrowError> {
+    fn of(column: &'a ArrayRef, cells: &Form, options: &FormatOptions<'a>) -> Result<Self, ArrowError> {
         let plain = |column: &'a ArrayRef| column.as_string_opt().filter(|texts| cells.are_plain(texts));
         let keyed =
             column.as_dictionary_opt::<Int32Type>().filter(|keyed| keyed.values().len() <= keyed.len());
@@ -180,7 +219,7 @@ impl<'a> Values<'a> {
     }
 
     #[inline]
-    fn put(&mut self, row: usize, cells: Cells, out: &mut Vec<u8>) -> Result<(), ArrowError> {
+    fn put(&mut self, row: usize, cells: &Form, out: &mut Vec<u8>) -> Result<(), ArrowError> {
         match self {
             Self::Integers(integers) => put_integer(integers.get(row).copied().unwrap_or_default(), out),
             Self::Plain(texts) => out.extend_from_slice(texts.value(row).as_bytes()),
@@ -216,30 +255,33 @@ fn is_text(data_type: &DataType) -> bool {
     }
 }
 
-impl Cells {
-    fn separator(self) -> u8 {
-        if self == Self::Tabbed { b'\t' } else { b',' }
-    }
-
+impl Form {
     /// Whether all strings of a column are written as they are.
-    fn are_plain(self, texts: &StringArray) -> bool {
-        match self {
-            Self::Tabbed => !has_byte(texts, |byte| byte <= b'\r'),
-            Self::Plain => !has_byte(texts, |byte| (byte <= b'\r') | (byte == b',') | (byte == b'"')),
-            Self::Quoted | Self::Guarded => false,
+    fn are_plain(&self, texts: &StringArray) -> bool {
+        let separator = self.separator;
+        match self.cells {
+            Cells::Tabbed => !has_byte(texts, |byte| byte <= b'\r'),
+            Cells::Plain => {
+                self.null.is_empty()
+                    && !has_byte(texts, |byte| (byte <= b'\r') | (byte == separator) | (byte == b'"'))
+            }
+            Cells::Quoted | Cells::Guarded => false,
         }
     }
 
     /// Appends a cell, with the quotes or escapes that its form demands.
-    fn put(self, cell: &str, is_text: bool, out: &mut Vec<u8>) {
+    fn put(&self, cell: &str, is_text: bool, out: &mut Vec<u8>) {
         /// The characters that begin a formula.
         const FORMULA: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
-        let guard = if self == Self::Guarded && is_text && cell.starts_with(FORMULA) { "'" } else { "" };
-        let is_quoted = self != Self::Tabbed && cell.contains([',', '"', '\n', '\r']);
+        let guard =
+            if self.cells == Cells::Guarded && is_text && cell.starts_with(FORMULA) { "'" } else { "" };
+        let is_quoted = self.cells != Cells::Tabbed
+            && (cell.contains([char::from(self.separator), '"', '\n', '\r'])
+                || !cell.is_empty() && *cell == *self.null);
         let mut put = |parts: &[&str]| parts.iter().for_each(|part| out.extend_from_slice(part.as_bytes()));
-        if self == Self::Tabbed && cell.contains(['\t', '\n', '\r']) {
+        if self.cells == Cells::Tabbed && cell.contains(['\t', '\n', '\r']) {
             put(&[&cell.replace('\t', "\\t").replace('\n', "\\n").replace('\r', "\\r")]);
-        } else if is_quoted || (self == Self::Quoted && is_text) {
+        } else if is_quoted || (self.cells == Cells::Quoted && is_text) {
             put(&["\"", guard, &cell.replace('"', "\"\""), "\""]);
         } else {
             put(&[guard, cell]);

@@ -9,6 +9,8 @@ use arrow::{
     json::{LineDelimitedWriter, WriterBuilder, writer::LineDelimited},
 };
 
+use super::portable::Limits;
+
 /// Tells whether values of a type are lists or structs, which a text cell holds as JSON.
 pub(super) fn is_nested(data_type: &DataType) -> bool {
     data_type.is_nested() && !matches!(data_type, DataType::Dictionary(_, _))
@@ -42,7 +44,7 @@ fn json_text(column: &ArrayRef) -> Result<ArrayRef, ArrowError> {
     let batch = RecordBatch::try_new(Arc::new(Schema::new(vec![field])), vec![column.clone()])?;
     let mut lines = Vec::new();
     let mut writer: LineDelimitedWriter<_> = WriterBuilder::new().build::<_, LineDelimited>(&mut lines);
-    writer.write(&batch)?;
+    writer.write(&Limits::KeyTypes.apply(&batch)?)?;
     writer.finish()?;
     let mut texts = StringBuilder::with_capacity(column.len(), lines.len());
     for (row, line) in String::from_utf8_lossy(&lines).lines().enumerate() {

@@ -15,9 +15,11 @@ use arrow::{
 /// The values that a format cannot hold.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Limits {
-    /// JSON: repeated keys, whose values are joined by commas.
+    /// JSON in a cell: keys that are not strings.
+    KeyTypes,
+    /// JSON: also repeated keys, whose values are joined by commas.
     Keys,
-    /// Parquet: also structs without fields, which become NULL.
+    /// Parquet: repeated keys, and structs without fields, which become NULL.
     KeysAndStructs,
     /// Feather: also dictionaries, which cannot change within a file and are decoded.
     All,
@@ -34,10 +36,14 @@ impl Limits {
         RecordBatch::try_new_with_options(Arc::new(schema), columns, &options)
     }
 
+    const fn is_json(self) -> bool {
+        matches!(self, Self::KeyTypes | Self::Keys)
+    }
+
     fn column(self, field: &FieldRef, column: &ArrayRef) -> Result<(FieldRef, ArrayRef), ArrowError> {
         let mut is_nullable = field.is_nullable();
         let column: ArrayRef = match column.data_type() {
-            DataType::Struct(fields) if fields.is_empty() && self != Self::Keys => {
+            DataType::Struct(fields) if fields.is_empty() && !self.is_json() => {
                 is_nullable = true;
                 Arc::new(StringArray::new_null(column.len()))
             }
@@ -50,9 +56,11 @@ impl Limits {
             }
             DataType::Map(entry, is_sorted) => {
                 let maps = column.as_map();
+                let joined = if self == Self::KeyTypes { None } else { joined(maps)? };
                 let (offsets, entries) =
-                    joined(maps)?.unwrap_or_else(|| (maps.offsets().clone(), maps.entries().clone()));
-                let entries = self.fields(&entries)?;
+                    joined.unwrap_or_else(|| (maps.offsets().clone(), maps.entries().clone()));
+                let entries =
+                    self.fields(&if self.is_json() { with_string_keys(entries)? } else { entries })?;
                 let entry = Arc::new(entry.as_ref().clone().with_data_type(entries.data_type().clone()));
                 Arc::new(MapArray::try_new(entry, offsets, entries, maps.nulls().cloned(), *is_sorted)?)
             }
@@ -69,6 +77,18 @@ impl Limits {
         let (fields, columns): (Vec<_>, Vec<_>) = columns.collect::<Result<_, _>>()?;
         StructArray::try_new(fields.into(), columns, structs.nulls().cloned())
     }
+}
+
+fn with_string_keys(entries: StructArray) -> Result<StructArray, ArrowError> {
+    let (fields, mut columns, nulls) = entries.into_parts();
+    let mut fields = fields.to_vec();
+    if let Some((field, keys)) =
+        fields.first_mut().zip(columns.first_mut()).filter(|(field, _)| !field.data_type().is_string())
+    {
+        *keys = arrow::compute::cast(keys, &DataType::Utf8)?;
+        Arc::make_mut(field).set_data_type(DataType::Utf8);
+    }
+    StructArray::try_new(fields.into(), columns, nulls)
 }
 
 /// Joins the values of each key of maps of strings; `None` for other maps.

@@ -73,7 +73,11 @@ impl ByKey {
         for (key, row) in self.converter.convert_columns(&[Arc::clone(keys)])?.iter().zip(0..) {
             let index = self.indexes.get(key.data()).copied().unwrap_or(self.groups.len());
             if index == self.groups.len() {
-                let depths = if self.operation == Operation::Flagstat { 0 } else { runs::BYTES };
+                let depths = if matches!(self.operation, Operation::Flagstat | Operation::Merge { .. }) {
+                    0
+                } else {
+                    runs::BYTES
+                };
                 self.memory.try_grow(GROUP_BYTES + depths + 2 * key.data().len())?;
                 let sweep =
                     sweep_of(&self.operation, Arc::clone(&self.inner), &self.other, self.memory.new_empty())?;

@@ -33,6 +33,8 @@ pub(super) struct Rows {
     pub(super) has_names: bool,
     /// Whether the first row of the table has come.
     has_begun: bool,
+    /// The text that stands for NULL.
+    null: Option<String>,
     /// The rows that could not be read; `None` if such a row is an error.
     pub(super) set_aside: Option<Vec<SetAside>>,
 }
@@ -104,7 +106,17 @@ impl Rows {
                 return Err(FormatError::UnknownFormat { file: findings.file, found });
             }
         };
-        Ok(Self { format, source, columns, progress, findings, has_names, has_begun: false, set_aside })
+        Ok(Self {
+            format,
+            source,
+            columns,
+            progress,
+            findings,
+            has_names,
+            has_begun: false,
+            null: read.null.clone(),
+            set_aside,
+        })
     }
 
     /// Reads the next row that has a value; returns false at the end. One that cannot be read is set aside if it
@@ -151,6 +163,9 @@ impl Rows {
                 return Err(findings.wrong(reason));
             }
             row.cells.resize(columns, String::new());
+            if let Some(null) = &self.null {
+                row.cells.iter_mut().filter(|cell| *cell == null).for_each(String::clear);
+            }
             // A short first row may be a header above row names.
             if self.has_begun {
                 findings.check_length(row)?;

@@ -1,6 +1,6 @@
 //! Function calls and windows.
 
-use super::{Expr, Ident, Name, OrderBy};
+use super::{Expr, Ident, Name, OrderBy, StarOptions};
 use crate::span::At;
 
 /// A function call.
@@ -48,6 +48,8 @@ pub enum ArgumentValue {
     Star,
     /// `t.*`
     QualifiedStar(Name),
+    /// `* EXCLUDE (a)`, as `COLUMNS` takes it.
+    StarWith(Box<StarOptions>),
 }
 
 /// The treatment of NULL by a window function.

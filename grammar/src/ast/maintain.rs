@@ -60,6 +60,8 @@ pub enum MaintainKind {
     },
     /// `ALTER TABLE t RENAME SAMPLE 'a' TO 'b', 'c' TO 'd'`
     RenameSamples(Name, Vec<[Text; 2]>),
+    /// `ALTER TABLE t RENAME TO u`, also of a view or a reference.
+    Rename(Name, Ident),
     /// `CREATE INDEX ON reads (qname)`
     CreateIndex(CreateIndex),
     /// `DROP INDEX name`; with `IF EXISTS`.

@@ -23,6 +23,12 @@ pub struct Query {
 }
 
 impl Query {
+    /// Creates a query that has only a body.
+    pub fn of(body: QueryBody, at: At) -> Self {
+        let limit = Limit::default();
+        Self { recursive: false, ctes: Vec::new(), body, order_by: None, limit, pipes: Vec::new(), at }
+    }
+
     /// Returns whether the query itself orders its rows.
     pub fn is_ordered(&self) -> bool {
         self.order_by.is_some() || self.pipes.iter().any(|pipe| matches!(pipe, Pipe::OrderBy(_)))
@@ -76,6 +82,8 @@ pub enum QueryBody {
     Table(Name),
     /// `(query)`
     Nested(Box<Query>),
+    /// `PIVOT …`, `UNPIVOT …` or `SUMMARIZE …`
+    Reshape(Box<super::Reshape>),
     /// `a UNION b EXCEPT c`: operators of one precedence, from left to right.
     Set {
         /// The first operand.
@@ -150,6 +158,12 @@ pub struct Select {
 }
 
 impl Select {
+    /// Returns `SELECT items FROM table`.
+    pub fn of(items: Vec<SelectItem>, table: Option<TableFactor>, at: At) -> Self {
+        let from = table.map(|table| TableWithJoins { table, joins: Vec::new() });
+        Self { items, from_first: false, select_word: true, ..Self::all_of(from.into_iter().collect(), at) }
+    }
+
     /// Returns `FROM a, b`, which asks for all columns of the tables.
     pub(crate) const fn all_of(from: Vec<TableWithJoins>, at: At) -> Self {
         Self {
@@ -289,6 +303,43 @@ pub struct TableFactor {
     pub sample: Option<Sample>,
     /// The place in the text.
     pub at: At,
+}
+
+impl TableFactor {
+    /// Creates a table without an alias or a sample.
+    pub const fn of(kind: TableKind, at: At) -> Self {
+        Self { lateral: false, kind, samples: Vec::new(), alias: None, sample: None, at }
+    }
+
+    /// Reads an argument as a table: a name, a file, a query, or a call of a table function.
+    pub fn of_argument(expr: &Expr) -> Option<Self> {
+        use super::{
+            ExprKind,
+            LiteralKind::{DollarString, EscapedString, String, UnicodeString},
+        };
+        let at = expr.at;
+        let kind = match &expr.kind {
+            ExprKind::Nested(inner) => return Self::of_argument(inner),
+            ExprKind::Column(parts) => TableKind::Table(Name { parts: parts.clone(), at }, false),
+            ExprKind::Function(call) => TableKind::Function(call.name.clone(), call.arguments.clone(), false),
+            ExprKind::Subquery(query) => TableKind::Query(query.clone()),
+            ExprKind::Literal(literal) => match &literal.kind {
+                String(text) | EscapedString(text) | UnicodeString(text) | DollarString(_, text) => {
+                    TableKind::File(Text { value: text.clone(), at })
+                }
+                _ => return None,
+            },
+            _ => return None,
+        };
+        Some(Self::of(kind, at))
+    }
+
+    /// Returns the table under a name, unless it has one.
+    #[must_use]
+    pub fn or_named(self, name: Ident) -> Self {
+        let alias = self.alias.unwrap_or(TableAlias { name, explicit: true, columns: Vec::new() });
+        Self { alias: Some(alias), ..self }
+    }
 }
 
 /// `TABLESAMPLE BERNOULLI (25) REPEATABLE (42)`

@@ -1,6 +1,6 @@
 //! Statements.
 
-use super::{DataType, Ident, Maintain, Name, Query};
+use super::{Change, DataType, Expr, Ident, Maintain, Name, Query};
 use crate::span::At;
 
 /// A statement.
@@ -30,6 +30,8 @@ pub enum Statement {
     Kill(Kill),
     /// `VACUUM`, `UNDROP …`, `ARCHIVE …`, and the statements of snapshots and retention.
     Maintain(Maintain),
+    /// `UPDATE …`, `DELETE …`, and `ALTER TABLE …` of a column.
+    Change(Box<Change>),
 }
 
 impl Statement {
@@ -48,6 +50,7 @@ impl Statement {
             Statement::Reset(reset) => reset.at,
             Statement::Kill(kill) => kill.at,
             Statement::Maintain(maintain) => maintain.at,
+            Statement::Change(change) => change.at,
         }
     }
 
@@ -99,6 +102,31 @@ pub enum CreateKind {
     Dataset,
     /// A reference, from a file.
     Reference(Text, Vec<OptionEntry>),
+    /// A macro.
+    Macro(Macro),
+}
+
+impl Create {
+    /// The beginning of the name of the temporary table that `SET VARIABLE` creates.
+    pub const VARIABLE: &str = "$";
+}
+
+/// The definition of a macro: `(a, b := 1) AS a + b`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Macro {
+    /// The parameters, each with its default.
+    pub parameters: Vec<(Ident, Option<Expr>)>,
+    /// The replacement of a call.
+    pub body: MacroBody,
+}
+
+/// The replacement of a call of a macro.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MacroBody {
+    /// `AS a + b`
+    Value(Expr),
+    /// `AS TABLE SELECT …`
+    Table(Box<Query>),
 }
 
 /// The definition of a new table.
@@ -118,6 +146,17 @@ pub enum TableDefinition {
     Query(Box<Query>),
     /// `(name type, …)`
     Columns(Vec<ColumnDefinition>),
+    /// `(name type, …, PRIMARY KEY (name))`; at least one key.
+    Keyed(Vec<ColumnDefinition>, Vec<Key>),
+}
+
+/// Columns in which no two rows are equal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Key {
+    /// `PRIMARY KEY`, which also forbids NULL, and not `UNIQUE`.
+    pub is_primary: bool,
+    /// The columns.
+    pub columns: Vec<Ident>,
 }
 
 /// A column of a new table.
@@ -153,6 +192,8 @@ pub enum DropKind {
     Dataset(Name, Option<bool>),
     /// A reference.
     Reference(Name, Option<bool>),
+    /// A macro.
+    Macro(Name),
     /// One source of a table: `DROP SOURCE 'a.bam' FROM reads`.
     Source {
         /// The source's name.
@@ -319,6 +360,8 @@ pub enum ShowObject {
     Retention,
     /// `SHOW INDEXES`
     Indexes,
+    /// `SHOW MACROS`
+    Macros,
 }
 
 /// `DESCRIBE …`

@@ -3,7 +3,7 @@
 use super::{Build, Result, has};
 use crate::ast::{
     Argument, ArgumentValue, Expr, ExprKind, FrameBound, FrameUnit, FunctionCall, Ident, Name, NullTreatment,
-    Window, WindowFrame, WindowSpec,
+    StarOptions, Window, WindowFrame, WindowSpec,
 };
 use crate::parser::{Node, Rule};
 use crate::scan::{Piece, Scanner};
@@ -28,22 +28,30 @@ impl Build<'_> {
         };
         let name_span = first.at.0.to(last.at.0);
         let kind = match tail {
-            None => ExprKind::Column(parts),
+            None => return self.column(parts, span),
             Some(body) if body.as_rule() == Rule::lambda_body => {
                 if parts.len() > 1 {
                     return self.invalid(name_span, "a parameter of a lambda must be a plain name");
                 }
-                let body = Box::new(self.only_expr(body)?);
-                ExprKind::Lambda { parameters: parts, parenthesised: false, body }
+                return self.lambda((parts, false), span, || self.only_expr(body));
             }
             Some(call) => {
-                ExprKind::Function(Box::new(self.call(Name { parts, at: name_span.into() }, call)?))
+                let name = Name { parts, at: name_span.into() };
+                match self.find_macro(&name) {
+                    Some(definition) => return self.expanded_call(name, (call, span), &definition),
+                    None => ExprKind::Function(Box::new(self.call(name, call, |kid| self.argument(kid))?)),
+                }
             }
         };
         Ok(Expr::new(kind, span))
     }
 
-    fn call(&self, name: Name, node: Node<'_>) -> Result<FunctionCall> {
+    pub(super) fn call(
+        &self,
+        name: Name,
+        node: Node<'_>,
+        mut argument: impl FnMut(Node<'_>) -> Result<Argument>,
+    ) -> Result<FunctionCall> {
         let mut call = call_of(name, []);
         // IGNORE NULLS stands inside or after the parentheses; the next `)` tells which.
         let text = node.as_str();
@@ -51,7 +59,7 @@ impl Build<'_> {
         for kid in node.into_inner() {
             match kid.as_rule() {
                 Rule::quantifier => call.distinct = Some(has(&kid.into_inner(), Rule::kw_distinct)),
-                Rule::argument => call.arguments.push(self.argument(kid)?),
+                Rule::argument => call.arguments.push(argument(kid)?),
                 Rule::order_by => call.order_by = Some(self.order_by(kid)?),
                 Rule::limit => call.limit = self.limit_of_call(kid)?.map(Box::new),
                 Rule::null_treatment => {
@@ -112,10 +120,20 @@ impl Build<'_> {
     /// Builds the rule `argument`.
     pub(super) fn argument(&self, node: Node<'_>) -> Result<Argument> {
         let at = self.at(&node);
-        let (mut name, mut value) = (None, None);
+        let (mut name, mut value, mut options) = (None, None, StarOptions::default());
         for kid in node.into_inner() {
             match kid.as_rule() {
                 Rule::star => value = Some(ArgumentValue::Star),
+                Rule::star_option => {
+                    self.star_option(kid, &mut options)?;
+                    value = Some(ArgumentValue::StarWith(Box::new(options.clone())));
+                }
+                Rule::lambda => {
+                    let (span, parameters) = (self.span(&kid), self.idents(kid.clone()));
+                    let are_several = parameters.len() > 1;
+                    let lambda = self.lambda((parameters, are_several), span, || self.only_expr(kid))?;
+                    value = Some(ArgumentValue::Expr(lambda));
+                }
                 Rule::qualified_star => value = Some(ArgumentValue::QualifiedStar(self.star_name(kid)?)),
                 Rule::expr => value = Some(ArgumentValue::Expr(self.expr(kid)?)),
                 Rule::query => {

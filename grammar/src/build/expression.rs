@@ -1,7 +1,7 @@
 //! Builds operands: literals, columns, parentheses, CASE, CAST and the calls with a syntax of their own.
 
-use super::{Build, Result, has};
-use crate::ast::{CastStyle, Expr, ExprKind, Ident, Literal, LiteralKind, Query, QueryBody, TrimSide};
+use super::{Build, Result, call::call_of, has};
+use crate::ast::{CastStyle, Expr, ExprKind, Ident, Literal, LiteralKind, Name, Query, QueryBody, TrimSide};
 use crate::parser::{Node, Rule};
 use crate::span::Span;
 
@@ -21,7 +21,7 @@ impl Build<'_> {
             Rule::placeholder => ExprKind::Placeholder(self.placeholder(&node)),
             Rule::paren => return self.paren(node),
             Rule::name_led | Rule::quoted_led => return self.name_led(node),
-            Rule::array => ExprKind::Array { elements: self.exprs(node)?, word: false },
+            Rule::array => self.array(node, false)?,
             Rule::array_keyword => self.array_keyword(node)?,
             Rule::dictionary => self.dictionary(node)?,
             Rule::map_literal => self.map_literal(node)?,
@@ -67,8 +67,7 @@ impl Build<'_> {
         if let Some(body) = body {
             let row = node.into_inner().filter(|kid| kid.as_rule() == Rule::expr);
             let parameters = row.map(|kid| self.parameter(kid)).collect::<Result<Vec<Ident>>>()?;
-            let body = Box::new(self.only_expr(body)?);
-            return Ok(Expr::new(ExprKind::Lambda { parameters, parenthesised: true, body }, span));
+            return self.lambda((parameters, true), span, || self.only_expr(body));
         }
         let trailing = has(&node.clone().into_inner(), Rule::trailing_comma);
         let kind = match self.list_or_query(node)? {
@@ -86,7 +85,7 @@ impl Build<'_> {
 
     fn parameter(&self, node: Node<'_>) -> Result<Ident> {
         let span = self.span(&node);
-        match self.expr(node)?.kind {
+        match self.without_macros().expr(node)?.kind {
             ExprKind::Column(mut parts) if parts.len() == 1 => match parts.pop() {
                 Some(name) => Ok(name),
                 None => Err(self.missing(span, "a name")),
@@ -127,9 +126,29 @@ impl Build<'_> {
 
     fn array_keyword(&self, node: Node<'_>) -> Result<ExprKind> {
         match node.clone().into_inner().find(|kid| kid.as_rule() == Rule::array) {
-            Some(array) => Ok(ExprKind::Array { elements: self.exprs(array)?, word: true }),
+            Some(array) => self.array(array, true),
             None => self.confused(&node),
         }
+    }
+
+    /// Builds a list, or `[x * 2 FOR x IN list IF x > 0]`, which is calls with lambdas in other words.
+    fn array(&self, node: Node<'_>, word: bool) -> Result<ExprKind> {
+        let Some(source) = node.clone().into_inner().find(|kid| kid.as_rule() == Rule::comprehension) else {
+            return Ok(ExprKind::Array { elements: self.exprs(node)?, word });
+        };
+        let (span, parameter) = (self.span(&node), self.first_ident(&source)?);
+        let mut parts = source.into_inner().filter(|kid| kid.as_rule() == Rule::expr);
+        let mut list = self.expr(parts.next().ok_or_else(|| self.missing(span, "a list"))?)?;
+        for (function, body) in
+            [("array_filter", parts.next()), ("array_transform", node.into_inner().next())]
+        {
+            let Some(body) = body else { continue };
+            let lambda = self.lambda((vec![parameter.clone()], false), span, || self.expr(body))?;
+            let name = Name { parts: vec![Ident::new(function, span)], at: span.into() };
+            self.grow(span)?;
+            list = Expr::new(ExprKind::Function(Box::new(call_of(name, [list, lambda]))), span);
+        }
+        Ok(list.kind)
     }
 
     fn dictionary(&self, node: Node<'_>) -> Result<ExprKind> {

@@ -38,6 +38,9 @@ impl Build<'_> {
                 let names: Vec<Text> = std::iter::once(first).chain(values).collect();
                 MaintainKind::RenameSamples(table, names.as_chunks().0.to_vec())
             }
+            (Rule::rename, ..) if let Some(table) = table => {
+                MaintainKind::Rename(table, self.first_ident(node)?)
+            }
             (Rule::create_index, ..) if let Some(table) = table => {
                 MaintainKind::CreateIndex(self.create_index(node, table)?)
             }

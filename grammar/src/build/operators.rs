@@ -29,7 +29,8 @@ pub(super) mod precedence {
     pub(in crate::build) const XOR: u8 = 24;
     pub(in crate::build) const SUM: u8 = 30;
     pub(in crate::build) const PRODUCT: u8 = 40;
-    pub(in crate::build) const TIME_ZONE: u8 = 41;
+    pub(in crate::build) const POWER: u8 = 41;
+    pub(in crate::build) const TIME_ZONE: u8 = 42;
     pub(in crate::build) const CAST: u8 = 50;
     pub(in crate::build) const FIELD: u8 = 100;
 }
@@ -69,6 +70,7 @@ const SYMBOLS: &[(&str, u8)] = &[
     ("//", p::PRODUCT),
     ("%", p::PRODUCT),
     ("||", p::PRODUCT),
+    ("**", p::POWER),
     ("^@", p::CAST),
     ("->", p::ARROW),
     ("->>", p::ARROW),
@@ -200,8 +202,8 @@ impl Build<'_> {
         }
         let span = self.span(&node);
         let (operator, binds) = match node.as_str() {
-            "-" => (UnaryOperator::Minus, p::PRODUCT),
-            "+" => (UnaryOperator::Plus, p::PRODUCT),
+            "-" => (UnaryOperator::Minus, p::POWER),
+            "+" => (UnaryOperator::Plus, p::POWER),
             "~" => (UnaryOperator::BitwiseNot, p::SUM),
             "!" => (UnaryOperator::Bang, p::NOT),
             _ => (UnaryOperator::Not, p::NOT),

@@ -15,7 +15,7 @@ impl Build<'_> {
     /// Builds the rule `query`.
     pub(super) fn query(&self, node: Node<'_>) -> Result<Query> {
         let span = self.span(&node);
-        self.nest(span, || self.query_parts(None, node, span))
+        self.nest(span, || self.within_query(|| self.query_parts(None, node, span)))
     }
 
     /// Builds a query whose first operand was already read as an expression or a table.
@@ -92,6 +92,9 @@ impl Build<'_> {
     pub(super) fn query_operand(&self, node: Node<'_>) -> Result<QueryBody> {
         match node.as_rule() {
             Rule::select | Rule::from_first => Ok(QueryBody::Select(Box::new(self.select(node)?))),
+            Rule::pivot | Rule::unpivot | Rule::summarize => {
+                Ok(QueryBody::Reshape(Box::new(self.reshape(node)?)))
+            }
             Rule::values => Ok(QueryBody::Values(self.values(node)?)),
             Rule::paren_query => match node.clone().into_inner().next() {
                 Some(query) => Ok(QueryBody::Nested(Box::new(self.query(query)?))),

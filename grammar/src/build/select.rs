@@ -27,6 +27,15 @@ impl Build<'_> {
                     select.windows = windows.map(|kid| self.named_window(kid)).collect::<Result<_>>()?;
                 }
                 Rule::qualify => select.qualify = Some(self.only_expr(kid)?),
+                Rule::using_sample => match select.from.as_mut_slice() {
+                    [only] if only.joins.is_empty() && only.table.sample.is_none() => {
+                        only.table.sample = Some(self.sample(kid)?);
+                    }
+                    _ => {
+                        let message = "USING SAMPLE takes rows of one table, once; for a join, write FROM (SELECT … JOIN …) USING SAMPLE …";
+                        return self.invalid(self.span(&kid), message);
+                    }
+                },
                 _ => return self.confused(&kid),
             }
         }
@@ -59,7 +68,10 @@ impl Build<'_> {
                 Rule::qualified_star => {
                     item = Some(SelectItem::QualifiedStar(self.star_name(kid)?, StarOptions::default()));
                 }
-                Rule::expr => item = Some(SelectItem::Expr(self.expr(kid)?, None)),
+                Rule::expr => {
+                    let (expr, name) = self.named_as_written(kid)?;
+                    item = Some(SelectItem::Expr(expr, name));
+                }
                 Rule::star_option => self.star_option(kid, &mut options)?,
                 Rule::alias => {
                     let alias = kid.into_inner().find(|kid| !kid.as_rule().is_keyword());
@@ -78,7 +90,7 @@ impl Build<'_> {
         }
     }
 
-    fn star_option(&self, node: Node<'_>, options: &mut StarOptions) -> Result<()> {
+    pub(super) fn star_option(&self, node: Node<'_>, options: &mut StarOptions) -> Result<()> {
         let Some(option) = node.clone().into_inner().next() else { return self.confused(&node) };
         match option.as_rule() {
             Rule::exclude_option => {

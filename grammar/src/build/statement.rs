@@ -3,9 +3,9 @@
 use super::{Build, Result, has, table::plain};
 use crate::ast::{
     ColumnDefinition, Copy, CopySource, CopyTarget, Create, CreateKind, Describe, DescribeTarget, Drop,
-    DropKind, Explain, Insert, Kill, OptionEntry, OptionValue, OptionValueKind, QueryBody, Reset, Select,
-    SetVariable, Setting, Show, ShowObject, ShowWhat, Statement, TableDefinition, TableFactor, TableKind,
-    TableWithJoins, Text,
+    DropKind, Explain, Ident, Insert, Key, Kill, Name, OptionEntry, OptionValue, OptionValueKind, QueryBody,
+    Reset, Select, SelectItem, SetVariable, Setting, Show, ShowObject, ShowWhat, Statement, TableDefinition,
+    TableFactor, TableKind, TableWithJoins, Text,
 };
 use crate::parser::{Node, Rule};
 
@@ -21,6 +21,10 @@ impl Build<'_> {
             Rule::show => Ok(Statement::Show(self.show(node)?)),
             Rule::describe => Ok(Statement::Describe(self.describe(node)?)),
             Rule::explain => Ok(Statement::Explain(self.explain(node)?)),
+            Rule::update | Rule::delete | Rule::alter_column => {
+                Ok(Statement::Change(Box::new(self.change(node)?)))
+            }
+            Rule::set_variable | Rule::reset_variable => self.variable(node),
             Rule::set => Ok(Statement::Set(self.set(node)?)),
             Rule::reset => {
                 let at = self.at(&node);
@@ -37,6 +41,27 @@ impl Build<'_> {
             }
             _ => self.maintain(&node).map(Statement::Maintain),
         }
+    }
+
+    /// Builds the statements of a variable, which is a temporary table of one value.
+    fn variable(&self, node: Node<'_>) -> Result<Statement> {
+        let (at, name) = (self.at(&node), self.first_ident(&node)?);
+        let table = Ident::quoted(format!("{}{}", Create::VARIABLE, name.value.to_lowercase()), name.at.0);
+        let name = Name { parts: vec![table], at: name.at };
+        let Some(value) = self.exprs(node)?.pop() else {
+            return Ok(Statement::Drop(Drop { if_exists: true, kind: DropKind::Table(name, None), at }));
+        };
+        let select = Select::of(vec![SelectItem::Expr(value, None)], None, at);
+        let query = Box::new(plain(QueryBody::Select(Box::new(select)), at.0));
+        let kind = CreateKind::Table(TableDefinition::Query(query));
+        Ok(Statement::Create(Create {
+            or_replace: true,
+            if_not_exists: false,
+            temporary: true,
+            name,
+            kind,
+            at,
+        }))
     }
 
     pub(super) fn text_or_word(&self, node: &Node<'_>) -> Result<Text> {
@@ -60,6 +85,7 @@ impl Build<'_> {
                     | Rule::create_view
                     | Rule::create_dataset
                     | Rule::create_reference
+                    | Rule::create_macro
             )
         }) else {
             return self.confused(&node);
@@ -79,12 +105,12 @@ impl Build<'_> {
                 }
             }
             Rule::create_dataset => CreateKind::Dataset,
+            Rule::create_macro => CreateKind::Macro(self.definition_of_macro(what)?),
             Rule::create_external => {
                 let file = kids.clone().find(|kid| is_text(kid.as_rule()));
                 let Some(file) = file else { return self.confused(&what) };
                 let (at, kind) = (self.at(&file), TableKind::File(self.text(&file)?));
-                let (samples, alias, sample) = (Vec::new(), None, None);
-                let table = TableFactor { lateral: false, kind, samples, alias, sample, at };
+                let table = TableFactor::of(kind, at);
                 let select = Select::all_of(vec![TableWithJoins { table, joins: Vec::new() }], at);
                 let query = plain(QueryBody::Select(Box::new(select)), at.0);
                 CreateKind::View(Vec::new(), Box::new(query))
@@ -111,8 +137,7 @@ impl Build<'_> {
             return Ok(TableDefinition::Query(Box::new(self.query(query)?)));
         }
         if let Some(columns) = kids.clone().find(|kid| kid.as_rule() == Rule::column_definitions) {
-            let columns = columns.into_inner().map(|column| self.column_definition(column));
-            return Ok(TableDefinition::Columns(columns.collect::<Result<_>>()?));
+            return self.column_definitions(columns);
         }
         let reference = kids.clone().find(|kid| kid.as_rule() == Rule::references);
         let reference = reference.and_then(|kid| kid.into_inner().find(|kid| kid.as_rule() == Rule::name));
@@ -120,6 +145,27 @@ impl Build<'_> {
             kind: self.first_ident(&node)?,
             reference: reference.map(|kid| self.name(kid)),
             options: self.options_of(&node)?,
+        })
+    }
+
+    fn column_definitions(&self, node: Node<'_>) -> Result<TableDefinition> {
+        let key =
+            |node: Node<'_>, columns| Key { is_primary: has(&node.into_inner(), Rule::kw_primary), columns };
+        let (mut columns, mut keys, mut kids) = (Vec::new(), Vec::new(), node.into_inner());
+        while let Some(kid) = kids.next() {
+            if kid.as_rule() == Rule::key {
+                keys.extend(kids.next().map(|names| key(kid, self.idents(names))));
+                continue;
+            }
+            let column = self.column_definition(kid.clone())?;
+            let own = kid.into_inner().filter(|kid| kid.as_rule() == Rule::key);
+            keys.extend(own.map(|own| key(own, vec![column.name.clone()])));
+            columns.push(column);
+        }
+        Ok(if keys.is_empty() {
+            TableDefinition::Columns(columns)
+        } else {
+            TableDefinition::Keyed(columns, keys)
         })
     }
 
@@ -154,7 +200,9 @@ impl Build<'_> {
         } else {
             has(&kids, Rule::kw_restrict).then_some(false)
         };
-        let kind = if has(&kids, Rule::kw_table) {
+        let kind = if what.as_rule() == Rule::drop_macro {
+            DropKind::Macro(name)
+        } else if has(&kids, Rule::kw_table) {
             DropKind::Table(name, cascade)
         } else if has(&kids, Rule::kw_view) {
             DropKind::View(name, cascade)
@@ -384,6 +432,7 @@ fn show_object(rule: Rule) -> Option<ShowObject> {
         Rule::kw_history => ShowObject::History,
         Rule::kw_snapshots => ShowObject::Snapshots,
         Rule::kw_indexes => ShowObject::Indexes,
+        Rule::kw_macros => ShowObject::Macros,
         Rule::kw_archives => ShowObject::Archives,
         Rule::kw_retention => ShowObject::Retention,
         _ => return None,

@@ -2,7 +2,7 @@
 
 use super::{Build, Result, has};
 use crate::ast::{
-    Join, JoinConstraint, JoinKind, Limit, Query, QueryBody, Sample, TableAlias, TableFactor, TableKind,
+    Join, JoinConstraint, JoinKind, Query, QueryBody, Sample, TableAlias, TableFactor, TableKind,
     TableWithJoins,
 };
 use crate::parser::{Node, Rule};
@@ -52,10 +52,10 @@ impl Build<'_> {
         }
     }
 
-    fn table_factor(&self, node: Node<'_>) -> Result<TableFactor> {
+    pub(super) fn table_factor(&self, node: Node<'_>) -> Result<TableFactor> {
         let at = self.at(&node);
         let (mut lateral, mut kind, mut samples) = (false, None, Vec::new());
-        let (mut alias, mut sample) = (None, None);
+        let (mut alias, mut sample, mut own_name) = (None, None, None);
         for kid in node.into_inner() {
             match kid.as_rule() {
                 Rule::kw_lateral => lateral = true,
@@ -65,6 +65,9 @@ impl Build<'_> {
                     kind = Some(TableKind::Unnest(self.exprs(kid)?, ordinality));
                 }
                 Rule::values_table => kind = Some(self.values_table(kid)?),
+                Rule::table_name if let Some((table, name)) = self.expanded_table(&kid, lateral)? => {
+                    (kind, own_name) = (Some(table), name);
+                }
                 Rule::table_name => kind = Some(self.table_name(kid)?),
                 Rule::table_file => {
                     kind =
@@ -94,20 +97,22 @@ impl Build<'_> {
                 _ => return self.confused(&kid),
             }
         }
-        match kind {
-            Some(kind) => Ok(TableFactor { lateral, kind, samples, alias, sample, at }),
-            None => Err(self.missing(at.0, "a table")),
-        }
+        let kind = kind.ok_or_else(|| self.missing(at.0, "a table"))?;
+        let table = TableFactor { lateral, kind, samples, alias, sample, at };
+        Ok(own_name.into_iter().fold(table, TableFactor::or_named))
     }
 
-    fn sample(&self, node: Node<'_>) -> Result<Sample> {
+    /// Builds TABLESAMPLE, whose size is a percentage by default, and USING SAMPLE, where it is a number of rows.
+    pub(super) fn sample(&self, node: Node<'_>) -> Result<Sample> {
         let at = self.at(&node);
-        let (mut method, mut size, mut is_rows, mut seed) = (None, None, false, None);
+        let (mut method, mut size, mut is_rows, mut seed) =
+            (None, None, node.as_rule() == Rule::using_sample, None);
         for kid in node.into_inner() {
             match kid.as_rule() {
                 Rule::word => method = Some(self.ident(&kid)),
                 Rule::number => size = Some(kid.as_str().to_owned()),
                 Rule::kw_rows => is_rows = true,
+                Rule::percent => is_rows = false,
                 Rule::signed_number => seed = Some(kid.as_str().to_owned()),
                 _ => {}
             }
@@ -201,8 +206,7 @@ impl Build<'_> {
 
 /// Creates a query that has only a body.
 pub(super) fn plain(body: QueryBody, span: Span) -> Query {
-    let limit = Limit::default();
-    Query { recursive: false, ctes: Vec::new(), body, order_by: None, limit, pipes: Vec::new(), at: At(span) }
+    Query::of(body, At(span))
 }
 
 fn join_kind(node: Node<'_>) -> JoinKind {

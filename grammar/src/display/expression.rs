@@ -288,6 +288,7 @@ impl Display for Argument {
         match &self.value {
             ArgumentValue::Expr(expr) => expr.fmt(f),
             ArgumentValue::Star => f.write_str("*"),
+            ArgumentValue::StarWith(options) => write!(f, "*{options}"),
             ArgumentValue::QualifiedStar(name) => write!(f, "{name}.*"),
         }
     }

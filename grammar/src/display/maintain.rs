@@ -43,6 +43,7 @@ impl Display for Maintain {
                 let pairs: Vec<_> = pairs.iter().map(|[old, new]| format!("{old} TO {new}")).collect();
                 write!(f, "ALTER TABLE {table} RENAME SAMPLE {}", pairs.join(", "))
             }
+            MaintainKind::Rename(old, new) => write!(f, "ALTER TABLE {old} RENAME TO {new}"),
             MaintainKind::CreateIndex(CreateIndex { if_not_exists, name, table, column, field }) => {
                 f.write_str(if *if_not_exists { "CREATE INDEX IF NOT EXISTS" } else { "CREATE INDEX" })?;
                 name.iter().try_for_each(|name| write!(f, " {name}"))?;

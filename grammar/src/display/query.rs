@@ -74,6 +74,7 @@ impl Display for QueryBody {
         match self {
             QueryBody::Select(select) => select.fmt(f),
             QueryBody::Values(values) => values.fmt(f),
+            QueryBody::Reshape(reshape) => reshape.fmt(f),
             QueryBody::Table(name) => write!(f, "TABLE {name}"),
             QueryBody::Nested(query) => write!(f, "({query})"),
             QueryBody::Set { first, rest } => {

@@ -5,8 +5,8 @@ use std::fmt::{self, Display, Formatter};
 use super::{Quoted, list, parenthesised};
 use crate::ast::{
     ColumnDefinition, Copy, CopySource, CopyTarget, Create, CreateKind, Describe, DescribeTarget, Drop,
-    DropKind, Explain, Insert, Kill, Name, OptionEntry, OptionValue, OptionValueKind, Reset, SetVariable,
-    Setting, Show, ShowObject, ShowWhat, Statement, TableDefinition, Text,
+    DropKind, Explain, Insert, Key, Kill, Macro, MacroBody, Name, OptionEntry, OptionValue, OptionValueKind,
+    Reset, SetVariable, Setting, Show, ShowObject, ShowWhat, Statement, TableDefinition, Text,
 };
 
 impl Display for Statement {
@@ -24,6 +24,7 @@ impl Display for Statement {
             Statement::Reset(reset) => reset.fmt(f),
             Statement::Kill(kill) => kill.fmt(f),
             Statement::Maintain(maintain) => maintain.fmt(f),
+            Statement::Change(change) => change.fmt(f),
         }
     }
 }
@@ -55,6 +56,7 @@ impl Display for Create {
             CreateKind::View(..) => "VIEW",
             CreateKind::Dataset => "DATASET",
             CreateKind::Reference(..) => "REFERENCE",
+            CreateKind::Macro(_) => "MACRO",
         };
         write!(f, "CREATE {or_replace}{temporary}{what} {if_not_exists}{}", self.name)?;
         match &self.kind {
@@ -63,6 +65,13 @@ impl Display for Create {
                 f.write_str(" ")?;
                 parenthesised(f, columns)
             }
+            CreateKind::Table(TableDefinition::Keyed(columns, keys)) => {
+                let parts =
+                    columns.iter().map(ToString::to_string).chain(keys.iter().map(ToString::to_string));
+                f.write_str(" ")?;
+                parenthesised(f, &Vec::from_iter(parts))
+            }
+            CreateKind::Macro(definition) => definition.fmt(f),
             CreateKind::Table(TableDefinition::Kind { kind, reference, options: entries }) => {
                 write!(f, " TYPE {kind}")?;
                 reference.iter().try_for_each(|name| write!(f, " REFERENCE {name}"))?;
@@ -81,6 +90,27 @@ impl Display for Create {
                 options(f, entries)
             }
         }
+    }
+}
+
+impl Display for Macro {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let parameters = self.parameters.iter().map(|(name, default)| match default {
+            Some(default) => format!("{name} := {default}"),
+            None => name.to_string(),
+        });
+        parenthesised(f, &Vec::from_iter(parameters))?;
+        match &self.body {
+            MacroBody::Value(value) => write!(f, " AS {value}"),
+            MacroBody::Table(query) => write!(f, " AS TABLE {query}"),
+        }
+    }
+}
+
+impl Display for Key {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.is_primary { "PRIMARY KEY " } else { "UNIQUE " })?;
+        parenthesised(f, &self.columns)
     }
 }
 
@@ -118,6 +148,7 @@ impl Display for Drop {
             DropKind::View(name, cascade) => object(f, "VIEW", name, cascade),
             DropKind::Dataset(name, cascade) => object(f, "DATASET", name, cascade),
             DropKind::Reference(name, cascade) => object(f, "REFERENCE", name, cascade),
+            DropKind::Macro(name) => object(f, "MACRO", name, &None),
             DropKind::Source { source, table } => write!(f, "DROP SOURCE {if_exists}{source} FROM {table}"),
         }
     }
@@ -194,6 +225,7 @@ impl Display for ShowObject {
             ShowObject::Archives => "ARCHIVES",
             ShowObject::Retention => "RETENTION",
             ShowObject::Indexes => "INDEXES",
+            ShowObject::Macros => "MACROS",
         })
     }
 }

@@ -3,7 +3,7 @@
 use std::{collections::HashSet, sync::Arc};
 
 use genomdb_layout::{
-    catalog::{Catalog, TableEntry, TableKind},
+    catalog::{Catalog, TableEntry, TableKind, unique_keys},
     history::{Action, Change, Retired},
     key::{Record, SourceId},
 };
@@ -70,6 +70,12 @@ pub fn undrop_source(storage: &Storage, dataset: &str, table: &str, name: &str) 
         let found = found.filter(|(.., action)| *action != Action::Compact);
         let (version, before, _) = found.ok_or_else(|| not_kept(&format!("source '{name}'")))?;
         let old = before.table(dataset, table).ok_or_else(unknown)?;
+        if !unique_keys(&current.schema).is_empty() {
+            return Err(LoadError::refused(format!(
+                "`{table}` has a key, which INSERT checks; the rows of the source are in `{table} AS OF VERSION {}`",
+                before.version
+            )));
+        }
         let restored = place_in(old).and_then(|place| with_source(current, old, place)).ok_or_else(|| {
             LoadError::refused(format!(
                 "the columns or contigs of `{table}` have changed since; its rows are in `{table} AS OF VERSION {}`",

@@ -27,12 +27,14 @@ const SOURCES_PER_READ: usize = 64;
 /// The size from which a source is not small.
 const SMALL_BYTES: u64 = 256 << 10;
 
-/// Whether a source is small, and nobody chose its name.
-fn is_mergeable(source: &SourceSummary) -> bool {
+/// Whether nobody chose the name of a source.
+pub(super) fn is_unnamed(source: &SourceSummary) -> bool {
     let is_own = |numbers: &str| numbers == source.id.0.to_string() || numbers.contains("..");
-    source.bytes < SMALL_BYTES
-        && source.format == "Arrow"
-        && source.name.strip_prefix("ingest-").is_some_and(is_own)
+    source.format == "Arrow" && source.name.strip_prefix("ingest-").is_some_and(is_own)
+}
+
+fn is_mergeable(source: &SourceSummary) -> bool {
+    source.bytes < SMALL_BYTES && is_unnamed(source)
 }
 
 /// Whether a source is the result of a merge.

@@ -1,5 +1,7 @@
 //! Makes an ingest visible: one transaction on the catalog, which also ends its journal.
 
+use std::collections::HashSet;
+
 use genomdb_layout::{
     catalog::{Catalog, JournalEntry, SourceSummary, TableEntry, TableKind},
     index::IndexSummary,
@@ -9,8 +11,8 @@ use genomdb_storage::{StorageError, Transaction};
 
 use super::{IngestMode, Job, Unpublished, Written, compact::is_merged};
 use crate::{
-    Garbage, LoadError,
-    catalog::{change_together, settled, source_numbered},
+    Garbage, LoadError, VersionPin,
+    catalog::{change_together, read_catalog, settled, source_numbered},
     lease::Lease,
     publish::{free_name, now_ms},
     replace::Replaced,
@@ -28,15 +30,27 @@ pub(super) fn publish(
     others: Option<&Unpublished<'_>>,
     replaced: Option<&Replaced>,
 ) -> Result<(Option<String>, Option<Garbage>), LoadError> {
-    let changed = change_together(job.storage, |catalog, transaction| {
-        if let Some(others) = others {
-            others.add_to(catalog, transaction)?;
+    let mut checked = HashSet::new();
+    let changed = loop {
+        job.check_keys(written, replaced, &mut checked)?;
+        let mut is_behind = false;
+        let changed = change_together(job.storage, |catalog, transaction| {
+            if let Some(others) = others {
+                others.add_to(catalog, transaction)?;
+            }
+            if let Some(replaced) = replaced {
+                replaced.remove(catalog);
+            }
+            is_behind = !job.unchecked(catalog, written, &checked).is_empty();
+            if is_behind {
+                return Err(LoadError::Cancelled);
+            }
+            job.add_to(catalog, transaction, (written, name))
+        });
+        if !is_behind {
+            break changed;
         }
-        if let Some(replaced) = replaced {
-            replaced.remove(catalog);
-        }
-        job.add_to(catalog, transaction, (written, name))
-    });
+    };
     let unknown = match &changed {
         Err(LoadError::Storage(error @ StorageError::Unknown { .. })) => Some(error.clone()),
         _ => None,
@@ -51,6 +65,58 @@ pub(super) fn publish(
 }
 
 impl Job<'_> {
+    /// Returns the sources that may have a key of the new rows.
+    fn unchecked(
+        &self,
+        catalog: &Catalog,
+        written: &Written,
+        checked: &HashSet<SourceId>,
+    ) -> Vec<SourceSummary> {
+        if written.keys.is_empty() || self.request.mode == IngestMode::Replace {
+            return Vec::new();
+        }
+        let table = catalog
+            .tables
+            .iter()
+            .filter(|table| table.id == self.reservation.table && table.schema == self.schema);
+        table
+            .flat_map(|table| &table.sources)
+            .filter(|source| !checked.contains(&source.id))
+            .cloned()
+            .collect()
+    }
+
+    /// Compares the keys of the new rows with those of the sources that are not yet `checked`.
+    fn check_keys(
+        &self,
+        written: &Written,
+        replaced: Option<&Replaced>,
+        checked: &mut HashSet<SourceId>,
+    ) -> Result<(), LoadError> {
+        if written.keys.is_empty() {
+            return Ok(());
+        }
+        let _unerased = VersionPin::before_reading(self.storage);
+        let mut catalog = Catalog::clone(&*read_catalog(self.storage)?);
+        replaced.inspect(|replaced| replaced.remove(&mut catalog));
+        for source in self.unchecked(&catalog, written, checked) {
+            written.keys.check(self.storage, self.reservation.table, &source)?;
+            checked.insert(source.id);
+        }
+        Ok(())
+    }
+
+    /// Has a transaction make the written values permanent.
+    pub(super) fn end_journal(&self, transaction: &mut Transaction, written: &Written) {
+        // LOAD-3: data that others have collected must not become visible.
+        transaction.conditions.extend(self.reservation.live.lease().map(Lease::is_held));
+        transaction.batch.append(written.pending.clone());
+        let Reservation { table, source, .. } = self.reservation;
+        for part in 0..written.journal_parts {
+            transaction.batch.delete(JournalEntry::key(table, source, part).to_bytes());
+        }
+    }
+
     /// Returns the name of the new source, if there is one.
     pub(super) fn add_to(
         &self,
@@ -58,8 +124,6 @@ impl Job<'_> {
         transaction: &mut Transaction,
         (written, source_name): (&Written, Option<&str>),
     ) -> Result<Option<String>, LoadError> {
-        // LOAD-3: data that others have collected must not become visible.
-        transaction.conditions.extend(self.reservation.live.lease().map(Lease::is_held));
         let (dataset, name) = (&self.request.dataset, &self.request.table);
         let known = self.request.find(catalog)?;
         let same_table = match known {
@@ -94,11 +158,7 @@ impl Job<'_> {
             *table = TableEntry::new(table.id, dataset, name, TableKind::Rows);
         }
         table.schema = self.schema.clone();
-        let (id, source) = (self.reservation.table, self.reservation.source);
-        transaction.batch.append(written.pending.clone());
-        for part in 0..written.journal_parts {
-            transaction.batch.delete(JournalEntry::key(id, source, part).to_bytes());
-        }
+        self.end_journal(transaction, written);
         if written.rows == 0 {
             return Ok(None);
         }
@@ -131,7 +191,7 @@ impl Job<'_> {
         sources.any(|known| known.id > source && is_merged(known))
     }
 
-    fn summary(&self, written: &Written, name: Option<&str>, table: &TableEntry) -> SourceSummary {
+    pub(super) fn summary(&self, written: &Written, name: Option<&str>, table: &TableEntry) -> SourceSummary {
         let SourceId(number) = self.reservation.source;
         let file = self.request.file.as_ref();
         // No other source has this number.

@@ -151,7 +151,8 @@ impl Binder {
         {
             match &**error {
                 SchemaError::FieldNotFound { field, .. } => {
-                    findings.lacks_source |= field.name == FileCall::SOURCE
+                    findings.lacks_source |= field.name == FileCall::SOURCE;
+                    findings.lacks_column = true;
                 }
                 SchemaError::DuplicateUnqualifiedField { .. } => findings.has_twin_keys = true,
                 _ => {}

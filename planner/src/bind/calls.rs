@@ -46,6 +46,15 @@ pub(super) fn overload(mut call: RawScalarExpr, schema: &DFSchema) -> RawScalarE
         "character_length" if first().is_list() || matches!(first(), DataType::Map(..)) => {
             call.func = Arc::new(ScalarUDF::from(ElementCount(Signature::any(1, Volatility::Immutable))));
         }
+        name @ ("array_avg" | "array_min" | "array_max")
+            if matches!(&call.args[..], [Expr::Column(column)] if column.name == "qual")
+                && first().is_string() =>
+        {
+            let own = functions::call(&format!("{}_qual", name.trim_start_matches("array_")), Vec::new());
+            if let Ok(Expr::ScalarFunction(own)) = own {
+                call.func = own.func;
+            }
+        }
         "map_extract" if attribute::is_string_map(&first()) => call.func = attribute::map_extract(),
         "coalesce" | "nvl" | "nullif" | "least" | "greatest"
             if call.args.iter().any(|argument| value_type(argument, schema).is_numeric()) =>

@@ -1,7 +1,7 @@
 //! An unquoted name finds a column of other case, as `sample` finds `Sample` of a CSV file, if that is unambiguous.
 
 use datafusion::{
-    common::{DFSchema, DataFusionError, Result, SchemaError},
+    common::{DFSchema, DataFusionError, Result, SchemaError, plan_err},
     logical_expr::Expr,
 };
 
@@ -81,4 +81,15 @@ pub(super) fn resolve(folded: Expr, others: Vec<Expr>, schema: &DFSchema) -> Exp
         }
     }
     folded
+}
+
+/// Returns a column if the query has it, and else the `other` meaning of its name.
+pub(super) fn or_other(column: Expr, other: Option<Expr>, is_alias: bool, schema: &DFSchema) -> Result<Expr> {
+    let is_unknown = |expr: &Expr| matches!(expr, Expr::Column(column) if !schema.has_column(column));
+    match other.filter(|other| is_unknown(&column) && (is_alias || !is_unknown(other))) {
+        Some(other) if other.is_volatile() => {
+            plan_err!("`{column}` has another value at each use; compute it in a subquery")
+        }
+        other => Ok(other.unwrap_or(column)),
+    }
 }

@@ -42,6 +42,14 @@ pub(super) fn negatable(mut expr: Expr, schema: &DFSchema) -> Expr {
     expr
 }
 
+/// Reads the argument of an aggregate of numbers as a number: TRUE is 1.
+pub(super) fn make_summable(expr: &mut Expr, schema: &DFSchema) {
+    attribute::make_number(expr, schema);
+    if value_type(expr, schema) == DataType::Boolean {
+        widen(expr);
+    }
+}
+
 /// Reads an attribute as a number where IN or BETWEEN compares it with numbers.
 pub(super) fn compare_attribute(expr: &mut Expr, schema: &DFSchema) {
     let operands: Vec<&mut Expr> = match expr {
@@ -195,6 +203,31 @@ impl Binder {
             Ok(TreeNodeRecursion::Continue)
         })?;
         Ok(())
+    }
+
+    /// Warns of a cast to an integer whose operand may have a fraction.
+    pub(super) fn check_cast(&self, expr: &Expr, schema: &DFSchema, span: Option<Span>) -> Result<()> {
+        let operand = match expr {
+            Expr::Cast(cast) => cast.expr.as_ref(),
+            Expr::TryCast(cast) => cast.expr.as_ref(),
+            _ => return Ok(()),
+        };
+        let has_fraction = match (operand, value_type(operand, schema)) {
+            (Expr::ScalarFunction(call), _) if ["round", "floor", "ceil", "trunc"].contains(&call.name()) => {
+                false
+            }
+            (Expr::Literal(ScalarValue::Float64(Some(number)), _), _) => number.fract() != 0.0,
+            (_, DataType::Decimal128(_, scale) | DataType::Decimal256(_, scale)) => scale > 0,
+            (_, known) => known.is_floating(),
+        };
+        if !has_fraction || !value_type(expr, schema).is_integer() {
+            return Ok(());
+        }
+        let warning = Warning::new(
+            WarningCode::CastTruncates,
+            "a cast to an integer drops the fraction: 1.9 becomes 1",
+        );
+        self.warnings.report(warning.with_hint("write round(x)::INT to round, or trunc(x)::INT").at(span))
     }
 
     /// Warns of `ref || '>' || alt`, which adds an element to a list.

@@ -3,12 +3,16 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{
-    Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident, NullTreatment, OrderBy,
+    Argument, ArgumentValue, Create, Expr, ExprKind, FunctionCall, Ident, NullTreatment, OrderBy,
 };
 
 use super::{Lower, LowerError, Result};
-use super::{expression::trim_side, marker::aggregated_number};
+use super::{
+    expression::trim_side, marker::aggregated_number, query::plain_query, scope::unplanned, select::all_of,
+    table::table_named, text_of,
+};
 use crate::{
+    PlanError,
     bind::Site,
     functions::{self, Parameter},
 };
@@ -83,6 +87,24 @@ impl Lower<'_> {
         }))
     }
 
+    /// Lowers `getvariable('name')` to the value, so that it selects regions and blocks as a literal does.
+    pub(super) fn variable(&self, call: &FunctionCall, span: Span) -> Result<sql::Expr> {
+        let (null, name) = (sql::Expr::Value(sql::Value::Null.into()), only_text(call));
+        let name = name
+            .ok_or_else(|| LowerError::unsupported("getvariable of anything but a name in quotes", span))?;
+        let Some(scope) = &self.scope else { return Ok(null) };
+        let table = self.made(&format!("{}{}", Create::VARIABLE, name.to_lowercase()), span);
+        let query = plain_query(sql::SetExpr::Select(Box::new(all_of(table_named(vec![table].into())))));
+        let unknown = |_| {
+            let hint = Some(format!("SET VARIABLE {name} = … gives it a value"));
+            unplanned(span)(
+                PlanError::Mistake { message: format!("unknown variable `{name}`"), at: span, hint }.into(),
+            )
+        };
+        let rows = scope.binder().number_of(self.rows_of(scope, query, span).map_err(unknown)?);
+        Ok(self.mark(Site::Constant { rows }, null, span))
+    }
+
     fn call_arguments(&self, call: &FunctionCall) -> Result<Vec<sql::FunctionArg>> {
         if let Some(arguments) = self.sample_arguments(call)? {
             return Ok(arguments);
@@ -131,6 +153,12 @@ impl Lower<'_> {
         let arg = match &argument.value {
             ArgumentValue::Expr(expr) => sql::FunctionArgExpr::Expr(self.expr(expr)?),
             ArgumentValue::Star => sql::FunctionArgExpr::Wildcard,
+            ArgumentValue::StarWith(_) => {
+                return Err(LowerError::unsupported(
+                    "a star with options outside of COLUMNS(…)",
+                    argument.at.0,
+                ));
+            }
             ArgumentValue::QualifiedStar(name) => {
                 sql::FunctionArgExpr::QualifiedWildcard(self.object_name(name))
             }
@@ -237,13 +265,12 @@ fn as_place(argument: &mut sql::FunctionArg) {
         && !matches!(expr, sql::Expr::Value(_))
     {
         let place = std::mem::replace(expr, sql::Expr::Value(sql::Value::Null.into()));
-        *expr = sql::Expr::Cast {
-            kind: sql::CastKind::Cast,
-            expr: Box::new(place),
-            data_type: sql::DataType::BigInt(None),
-            format: None,
-        };
+        *expr = cast(place, sql::DataType::BigInt(None));
     }
+}
+
+pub(super) fn cast(expr: sql::Expr, data_type: sql::DataType) -> sql::Expr {
+    sql::Expr::Cast { kind: sql::CastKind::Cast, expr: Box::new(expr), data_type, format: None }
 }
 
 /// Returns the table whose row a call takes, as `r` in `base_at(r, 5000)`, and the columns that the function needs.
@@ -257,6 +284,20 @@ pub(super) fn read_of(call: &FunctionCall) -> Option<(&[Ident], &'static [Parame
     };
     let columns = functions::find(&name.folded())?.columns_of_read(call.arguments.len())?;
     Some((table, columns))
+}
+
+/// Returns the argument of a call, if it has one, which is a string.
+pub(super) fn only_text(call: &FunctionCall) -> Option<&str> {
+    match call.arguments.as_slice() {
+        [
+            Argument {
+                name: None,
+                value: ArgumentValue::Expr(Expr { kind: ExprKind::Literal(text), .. }),
+                ..
+            },
+        ] => text_of(text),
+        _ => None,
+    }
 }
 
 fn null_treatment(treatment: NullTreatment) -> sql::NullTreatment {

@@ -54,7 +54,7 @@ pub(super) fn first_select(query: &Query) -> Option<&Select> {
             QueryBody::Select(select) => return Some(select),
             QueryBody::Nested(query) => &query.body,
             QueryBody::Set { first, .. } => first,
-            QueryBody::Values(_) | QueryBody::Table(_) => return None,
+            QueryBody::Values(_) | QueryBody::Table(_) | QueryBody::Reshape(_) => return None,
         };
     }
 }
@@ -67,6 +67,9 @@ impl Lower<'_> {
         items
             .iter()
             .map(|item| match item {
+                SelectItem::Expr(expr, _) if self.repeated_items.borrow().contains(&expr.at.0) => {
+                    ColumnName::OfTables
+                }
                 SelectItem::Expr(_, Some(alias)) => ColumnName::Named(alias.folded()),
                 SelectItem::Expr(expr, None) if is_field(expr) => ColumnName::Named(self.column_name(expr)),
                 SelectItem::Expr(..) => ColumnName::Kept,
@@ -75,7 +78,7 @@ impl Lower<'_> {
             .collect()
     }
 
-    fn item_name(&self, item: &SelectItem) -> Option<String> {
+    pub(super) fn item_name(&self, item: &SelectItem) -> Option<String> {
         match item {
             SelectItem::Expr(_, Some(alias)) => Some(alias.folded()),
             SelectItem::Expr(expr, None) => Some(self.column_name(expr)),

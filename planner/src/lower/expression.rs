@@ -35,6 +35,12 @@ impl Lower<'_> {
                 Ok(sql::Expr::Exists { subquery: Box::new(self.query(query)?), negated: false })
             }
             ExprKind::Row(items) => self.row(items),
+            ExprKind::Function(call) if matches!(&call.name.parts[..], [name] if name.is("columns")) => {
+                self.each_column(call, span)
+            }
+            ExprKind::Function(call) if matches!(&call.name.parts[..], [name] if name.is("getvariable")) => {
+                self.variable(call, span)
+            }
             ExprKind::Function(call) if let Some(entries) = self.consequences(call, span)? => Ok(entries),
             ExprKind::Function(call) => match self.variants_match(call, span)? {
                 Some(condition) => Ok(condition),
@@ -144,7 +150,7 @@ impl Lower<'_> {
             }
             ExprKind::Column(parts) if self.scope.is_some() => {
                 let (column, fields) = self.column_and_fields(parts, base.at.0);
-                (self.in_any_case(column, base.at.0), fields)
+                (self.in_any_meaning(column, base.at.0), fields)
             }
             ExprKind::Column(parts) => {
                 let mut idents = self.column_idents(parts).into_iter();
@@ -200,7 +206,7 @@ impl Lower<'_> {
         };
         Ok(sql::Expr::Lambda(sql::LambdaFunction {
             params,
-            body: self.boxed(body)?,
+            body: self.apart(|| self.boxed(body))?,
             syntax: sql::LambdaSyntax::Arrow,
         }))
     }

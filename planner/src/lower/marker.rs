@@ -63,7 +63,7 @@ impl Lower<'_> {
         let span = expr.at.0;
         let site = match (&expr.kind, &lowered) {
             (ExprKind::Column(_), sql::Expr::Identifier(_) | sql::Expr::CompoundIdentifier(_)) => {
-                return self.in_any_case(lowered, span);
+                return self.in_any_meaning(lowered, span);
             }
             (ExprKind::Column(_) | ExprKind::Access(..), _) => Site::Access,
             (ExprKind::Function(_), _) => Site::Call { is_aggregated: self.is_aggregated.get() },
@@ -72,8 +72,9 @@ impl Lower<'_> {
                 Site::Comparison
             }
             (ExprKind::Between { .. }, _) => Site::Comparison,
-            (_, sql::Expr::Cast { .. })
-                if self.scope.as_ref().is_some_and(|scope| scope.binder().has_twin_keys()) =>
+            (_, sql::Expr::Cast { data_type, .. })
+                if data_type.to_string().contains("INT")
+                    || self.scope.as_ref().is_some_and(|scope| scope.binder().has_twin_keys()) =>
             {
                 Site::Cast
             }

@@ -74,6 +74,7 @@ impl Names {
                 self.body(first);
                 rest.iter().for_each(|(_, body)| self.body(body));
             }
+            QueryBody::Reshape(reshape) => self.factor(&reshape.table),
             QueryBody::Values(_) | QueryBody::Table(_) => {}
         }
     }

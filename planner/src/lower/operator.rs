@@ -4,7 +4,7 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{BinaryOperator, Expr, UnaryOperator};
 
-use super::{Lower, LowerError, Result};
+use super::{Lower, LowerError, Result, call::cast};
 use crate::bind::Site;
 
 /// Chains of AND and OR up to this long keep the shape that SQL gives them, to the left.
@@ -29,6 +29,11 @@ impl Lower<'_> {
         }
         let mut left = self.expr(first)?;
         for (index, (operator, operand)) in rest.iter().enumerate() {
+            if *operator == BinaryOperator::Symbol("**") {
+                let base = cast(left, sql::DataType::Double(sql::ExactNumberInfo::None));
+                left = self.call("power", vec![base, self.expr(operand)?], span);
+                continue;
+            }
             let (op, so_far) = (binary_operator(*operator, span)?, first.at.0.to(operand.at.0));
             let site = match op {
                 sql::BinaryOperator::Divide => Some(Site::Division),

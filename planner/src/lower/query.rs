@@ -7,6 +7,7 @@ use genomdb_grammar::Span;
 use genomdb_grammar::ast::{Cte, Limit, OrderBy, OrderItem, OrderOptions, Query, QueryBody, Values};
 
 use super::{Lower, LowerError, Result};
+use crate::WarningCode;
 
 /// A query that is nothing but its body.
 pub(super) fn plain_query(body: sql::SetExpr) -> sql::Query {
@@ -26,7 +27,7 @@ pub(super) fn plain_query(body: sql::SetExpr) -> sql::Query {
 
 impl Lower<'_> {
     pub(super) fn query(&self, query: &Query) -> Result<sql::Query> {
-        super::with_stack(|| self.query_parts(query))
+        super::with_stack(|| self.apart(|| self.query_parts(query)))
     }
 
     fn query_parts(&self, query: &Query) -> Result<sql::Query> {
@@ -119,6 +120,7 @@ impl Lower<'_> {
             QueryBody::Select(select) => sql::SetExpr::Select(Box::new(self.select(select)?)),
             QueryBody::Values(values) => sql::SetExpr::Values(self.values(values)?),
             QueryBody::Nested(query) => sql::SetExpr::Query(Box::new(self.query(query)?)),
+            QueryBody::Reshape(reshape) => sql::SetExpr::Select(Box::new(self.reshape(reshape)?)),
             QueryBody::Table(name) => sql::SetExpr::Select(Box::new(self.whole_table(name))),
             QueryBody::Set { first, rest } => {
                 let mut left = self.body(first, span)?;
@@ -169,6 +171,9 @@ impl Lower<'_> {
     }
 
     pub(super) fn order_item(&self, item: &OrderItem) -> Result<sql::OrderByExpr> {
+        if item.options == (OrderOptions { ascending: Some(false), nulls_first: None }) {
+            self.watch(WarningCode::NullsFirst, item.expr.at.0);
+        }
         Ok(sql::OrderByExpr {
             expr: self.expr(&item.expr)?,
             options: order_options(item.options),

@@ -14,8 +14,8 @@ use genomdb_grammar::Span;
 use genomdb_grammar::ast::{Argument, ArgumentValue, TableFactor, TableKind};
 
 use super::{
-    Lower, LowerError, Result, ScopeColumn, column_name::all_columns, query::plain_query, scope::Scope,
-    select::empty_select, table_argument::table_of,
+    Lower, LowerError, Result, ScopeColumn, call::cast, column_name::all_columns, query::plain_query,
+    scope::Scope, select::empty_select,
 };
 use crate::{
     WarningCode, field_numbers::FieldNumbers, left_aligned::LEFT_ALIGNED, split_fields::SPLIT_FIELDS,
@@ -38,7 +38,7 @@ impl Lower<'_> {
             return Err(LowerError::unsupported(usage(normalizes), span));
         };
         let named = match (&table.value, &table.name) {
-            (ArgumentValue::Expr(expr), None) => table_of(expr),
+            (ArgumentValue::Expr(expr), None) => TableFactor::of_argument(expr),
             _ => None,
         };
         let Some(table) = named else {
@@ -99,11 +99,11 @@ impl Lower<'_> {
     fn split(&self, table: sql::TableFactor, scope: &Scope<'_>, span: Span) -> Result<sql::Select> {
         self.watch(WarningCode::FieldLength, span);
         let one = || sql::Expr::Value(sql::Value::Number("1".to_owned(), false).into());
-        let count = || sql::Expr::Cast {
-            kind: sql::CastKind::Cast,
-            expr: Box::new(self.call("cardinality", vec![self.column_named("alt", span)], span)),
-            data_type: sql::DataType::BigInt(None),
-            format: None,
+        let count = || {
+            cast(
+                self.call("cardinality", vec![self.column_named("alt", span)], span),
+                sql::DataType::BigInt(None),
+            )
         };
         // A record without other alleles stays.
         let places = self.call(
@@ -167,7 +167,7 @@ impl Lower<'_> {
         Ok((columns, derived(select, None)))
     }
 
-    fn column_named(&self, name: &str, span: Span) -> sql::Expr {
+    pub(super) fn column_named(&self, name: &str, span: Span) -> sql::Expr {
         sql::Expr::Identifier(self.made(name, span))
     }
 }
@@ -184,7 +184,7 @@ fn is_reference(argument: &Argument) -> bool {
     argument.name.as_ref().is_none_or(|(name, _)| name.is("reference"))
 }
 
-fn derived(select: sql::Select, alias: Option<sql::TableAlias>) -> sql::TableFactor {
+pub(super) fn derived(select: sql::Select, alias: Option<sql::TableAlias>) -> sql::TableFactor {
     let subquery = Box::new(plain_query(sql::SetExpr::Select(Box::new(select))));
     sql::TableFactor::Derived { lateral: false, subquery, alias, sample: None }
 }

@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use arrow::array::RecordBatch;
+use arrow::{array::RecordBatch, datatypes::DataType};
 use datafusion::{
     common::{DFSchema, DataFusionError, TableReference},
     sql::sqlparser::ast as sql,
@@ -41,6 +41,7 @@ pub(crate) struct ScopeColumn {
     /// Its table, if that has a name.
     pub(crate) table: Option<TableReference>,
     pub(crate) metadata: Option<ColumnMetadata>,
+    pub(crate) data_type: DataType,
 }
 
 impl ScopeColumn {
@@ -52,6 +53,7 @@ impl ScopeColumn {
                 name: field.name().clone(),
                 table: table.cloned(),
                 metadata: binder.metadata_of_field(field),
+                data_type: field.data_type().clone(),
             })
             .collect()
     }

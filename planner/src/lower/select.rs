@@ -99,6 +99,8 @@ impl Lower<'_> {
             lowered.flavor = sql::SelectFlavor::Standard;
         }
         lowered.selection = select.predicate.as_ref().map(|expr| self.expr(expr)).transpose()?;
+        // The engine itself finds aliases in the other clauses.
+        self.items.take();
         if let Some(group_by) = &select.group_by {
             lowered.group_by = self.group_by(group_by, select.at.0)?;
         }
@@ -146,13 +148,17 @@ impl Lower<'_> {
                 (SelectItem::QualifiedStar(name, options), Some(scope)) if is_written_out(options) => {
                     items.extend(self.star(scope, Some(name), (options, with_source), (from, name.at.0))?);
                 }
-                (SelectItem::Expr(expr, _), _) => items.push(match alias {
-                    Some(alias) => {
-                        let alias = self.made(&alias, expr.at.0);
-                        sql::SelectItem::ExprWithAlias { expr: self.expr(expr)?, alias }
-                    }
-                    None => self.select_item(item)?,
-                }),
+                (SelectItem::Expr(expr, own), _) => {
+                    let lowered = self.for_each_column((expr, own.as_ref()), from, || match alias {
+                        Some(alias) => {
+                            let alias = self.made(&alias, expr.at.0);
+                            Ok(sql::SelectItem::ExprWithAlias { expr: self.expr(expr)?, alias })
+                        }
+                        None => self.select_item(item),
+                    })?;
+                    lowered.iter().filter(|_| own.is_some()).for_each(|item| self.note_alias(item));
+                    items.extend(lowered);
+                }
                 _ => items.push(self.select_item(item)?),
             }
         }

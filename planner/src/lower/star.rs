@@ -59,7 +59,7 @@ impl Lower<'_> {
     }
 
     /// A column by its full name.
-    fn scope_column(&self, column: &ScopeColumn, span: Span) -> sql::Expr {
+    pub(super) fn scope_column(&self, column: &ScopeColumn, span: Span) -> sql::Expr {
         let name = self.made(&column.name, span);
         let Some(table) = &column.table else { return sql::Expr::Identifier(name) };
         let parts = [table.catalog(), table.schema(), Some(table.table())];

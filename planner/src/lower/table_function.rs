@@ -3,9 +3,9 @@
 //! A table becomes the subquery `SELECT * FROM table`, so that everything that walks over a statement finds it.
 
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, Name, TableKind};
+use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, Name, TableFactor, TableKind};
 
-use super::{Lower, LowerError, Result, query::plain_query, select::all_of, table_argument::table_of};
+use super::{Lower, LowerError, Result, query::plain_query, select::all_of};
 use crate::{
     FileCall, WarningCode,
     table_functions::{ParameterKind, TableFunction, TableParameter, find},
@@ -84,7 +84,7 @@ impl Lower<'_> {
     }
 
     fn table_argument(&self, expr: &Expr, parameter: &TableParameter) -> Result<sql::Expr> {
-        let Some(table) = table_of(expr) else {
+        let Some(table) = TableFactor::of_argument(expr) else {
             return Err(LowerError::unsupported("anything but a table, a file or a query here", expr.at.0));
         };
         let query = match &table.kind {

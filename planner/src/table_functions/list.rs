@@ -7,10 +7,10 @@ use datafusion::{
 
 use super::{
     Arguments, CoverMode, IntervalNode, Operation, ParameterKind, TableFunction, TableParameter, cohort,
-    nearest,
+    liftover, nearest,
     places::{interval, placed, placed_at, strand},
-    reads::{coverage, depth, flagstat, pileup},
-    statistics, trios,
+    reads::{by_key, coverage, depth, flagstat, pileup},
+    resize, statistics, trios,
 };
 
 pub(super) const fn parameter(
@@ -173,12 +173,14 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         example: "flagstat(reads)",
         plan: flagstat,
     },
+    resize::FLANK,
     statistics::KINSHIP,
     statistics::LD,
+    liftover::FUNCTION,
     trios::MENDEL_ERRORS,
     TableFunction {
         name: "merge",
-        parameters: &[table("table"), parameter("distance", ParameterKind::Number, "0"), STRAND],
+        parameters: &[table("table"), parameter("distance", ParameterKind::Number, "0"), STRAND, BY],
         purpose: "Joins rows that overlap, touch, or have at most `distance` bases between them.",
         columns: "chrom, start, end, count; with `strand => 'same'` also strand",
         example: "merge(peaks, distance => 100)",
@@ -200,6 +202,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
     },
     statistics::POLYGENIC_SCORE,
     statistics::SAMPLE_QC,
+    resize::SLOP,
     TableFunction {
         name: "subtract",
         parameters: &[table("table"), table("other"), STRAND],
@@ -240,8 +243,9 @@ fn one_table(
 ) -> Result<LogicalPlan> {
     let table = arguments.table("table")?;
     let strand = by_strand.then(|| strand(&table, arguments.function())).transpose()?;
-    let others = strand.map(|strand| ("strand", strand)).into_iter().collect();
-    IntervalNode::plan(operation, vec![placed(table, arguments.function(), others, shown)?])
+    let others = [("strand", strand), ("key", arguments.key.clone())].into_iter();
+    let others = others.filter_map(|(name, column)| Some((name, column?))).collect();
+    by_key(arguments, operation, vec![placed(table, arguments.function(), others, shown)?])
 }
 
 fn subtract(arguments: &Arguments, table: LogicalPlan, other: LogicalPlan) -> Result<LogicalPlan> {

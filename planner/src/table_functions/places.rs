@@ -88,3 +88,12 @@ pub(super) fn strand(plan: &LogicalPlan, function: &str) -> Result<Expr> {
         }
     }
 }
+
+/// Returns the columns of a plan with other values in some of them.
+pub(super) fn replaced(plan: &LogicalPlan, new: &[(&str, Expr)]) -> Vec<Expr> {
+    let replaced = |column: Column| match new.iter().find(|(name, _)| *name == column.name) {
+        Some((name, value)) => value.clone().alias(*name),
+        None => Expr::Column(column),
+    };
+    plan.schema().columns().into_iter().map(replaced).collect()
+}

@@ -14,7 +14,11 @@ use super::{
 use crate::{distinguish, expressions::string_literal, functions::call};
 
 /// Plans an operation, for each value of the argument `by` if there is one. That value is then the first column.
-fn by_key(arguments: &Arguments, operation: Operation, inputs: Vec<LogicalPlan>) -> Result<LogicalPlan> {
+pub(super) fn by_key(
+    arguments: &Arguments,
+    operation: Operation,
+    inputs: Vec<LogicalPlan>,
+) -> Result<LogicalPlan> {
     let Some(key) = &arguments.key else { return IntervalNode::plan(operation, inputs) };
     let function = arguments.function();
     let name = match key.clone().unalias() {

@@ -31,8 +31,8 @@ use genomdb_layout::{
     key::TableId,
 };
 use genomdb_planner::{
-    ContigNames, Place, References, SampleRule, TableName, Tables, functions, know_contigs, table_functions,
-    usage_of,
+    ContigNames, Place, References, SampleRule, TableName, Tables, functions, know_contigs, macros,
+    table_functions, usage_of,
 };
 
 const HEAD: &str = "\
@@ -61,10 +61,19 @@ const TABLES: &str = "
 
 These are used in FROM, as in `SELECT * FROM merge(peaks, distance => 100)`. A table is a name, a file such as `'peaks.bed'`, a
 query, or another of these functions; its columns `chrom`, `start` and `end` are the intervals. Arguments are named, or
-given in this order. Results are coordinate-sorted.
+given in this order. Results are coordinate-sorted, except those of `slop`, `flank`, `liftover` and calls with `by`.
 
 | function | does | columns | example |
 |---|---|---|---|
+";
+
+const MACROS: &str = "
+## Other names from DuckDB
+
+These are [macros](query-language.md#macros) that every database has.
+
+| macro | stands for |
+|---|---|
 ";
 
 /// Examples of functions for which the engine has none.
@@ -125,6 +134,9 @@ static STATE: LazyLock<SessionState> = LazyLock::new(|| {
     let mut state = state.with_analyzer_rule(Arc::new(SampleRule)).build();
     for function in functions::scalar_functions() {
         FunctionRegistry::register_udf(&mut state, function).unwrap();
+    }
+    for function in functions::aggregate_functions() {
+        FunctionRegistry::register_udaf(&mut state, function).unwrap();
     }
     for function in functions::sample_functions() {
         FunctionRegistry::register_higher_order_function(&mut state, function).unwrap();
@@ -223,6 +235,17 @@ async fn the_page_is_what_the_code_says() {
     for function in table_functions::all() {
         let usage = code(&table_functions::usage(function));
         row(&mut page, &[&usage, function.purpose, function.columns, &code(function.example)]);
+    }
+    page.push_str(MACROS);
+    for known in macros::BUILT_IN {
+        let (name, others) = known.names.split_first().unwrap();
+        row(
+            &mut page,
+            &[
+                &code(&format!("{name}({})", known.parameters)),
+                &format!("{}.{}", code(known.body), also(others)),
+            ],
+        );
     }
     for (section, functions) in of_the_engine() {
         begin(&mut page, &section);

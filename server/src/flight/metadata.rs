@@ -92,7 +92,7 @@ pub(super) fn select(dataset: Option<&str>, table: &str) -> String {
 /// Returns the dataset, name and type of all tables and views.
 fn named(catalog: &Catalog) -> impl Iterator<Item = (&str, &str, &'static str)> {
     let tables = catalog.tables.iter().map(|table| (table.dataset.as_str(), table.name.as_str(), TABLE));
-    tables.chain(catalog.views.iter().map(|view| (view.dataset.as_str(), view.name.as_str(), VIEW)))
+    tables.chain(catalog.named_queries().map(|view| (view.dataset.as_str(), view.name.as_str(), VIEW)))
 }
 
 async fn tables(node: &Node, session: &Session, command: CommandGetTables) -> Result<RecordBatch, Status> {

@@ -83,6 +83,16 @@ pub(super) async fn describe(
         let schema = Arc::new(Schema::empty());
         return Ok(Described { schema, parameters: schema_of(names), prepared: None });
     }
+    if let ast::Statement::Change(change) = statement.ast() {
+        let names = genomdb_engine::query::parameters_of_change(node, session, statement, change)
+            .await
+            .map_err(failed)?;
+        return Ok(Described {
+            schema: Arc::new(Schema::empty()),
+            parameters: schema_of(names),
+            prepared: None,
+        });
+    }
     let schema = match returns_rows(statement) {
         true => {
             let observer: Arc<dyn Observer> = Arc::new(Silent);

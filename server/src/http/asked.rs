@@ -92,7 +92,7 @@ impl Asked {
         };
         let mut session = node.session_of_client(principal.clone());
         if let Some(named) = &named {
-            session = session.of_request(named.source_name());
+            session = session.of_named_request(named.clone());
         }
         for (name, value) in &request.settings {
             let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);

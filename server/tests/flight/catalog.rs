@@ -124,7 +124,7 @@ async fn what_the_server_is_and_which_types_it_has() {
         for name in functions.filter(|_| code != 508) {
             let error = client.execute(format!("SELECT {name}(1, 2, 3, 4, 5, 6, 7)"), None).await;
             let error = error.err().map(|error| error.to_string()).unwrap_or_default();
-            assert!(!error.contains("Invalid function"), "{error}");
+            assert!(!error.contains("unknown function"), "{error}");
         }
     }
     let info = client.get_xdbc_type_info(CommandGetXdbcTypeInfo::default()).await.unwrap();

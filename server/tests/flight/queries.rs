@@ -186,7 +186,7 @@ async fn an_insert_takes_parameters_in_every_kind_of_query() {
     }
     for (text, words) in [
         ("INSERT INTO t VALUES ($1, $2, $4)", "parameter $4 has no value"),
-        ("CREATE TABLE u AS SELECT $1 AS n", "only a query and INSERT take parameters"),
+        ("CREATE TABLE u AS SELECT $1 AS n", "only a query, INSERT, UPDATE and DELETE take parameters"),
     ] {
         let mut prepared = client.prepare(text.to_owned(), None).await.unwrap();
         prepared.set_parameters(two()).unwrap();

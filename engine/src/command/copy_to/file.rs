@@ -15,11 +15,12 @@ use parking_lot::Mutex;
 use super::{
     failed, finish,
     layout::{Encoder, Layout},
+    not_delimited,
     sink::Sink,
 };
 use crate::{
     QueryError,
-    output::{self, Format, ResultFile, ResultWriter},
+    output::{self, Dialect, Format, ResultFile, ResultWriter},
 };
 
 /// A file that is shared with the writer of its format.
@@ -61,9 +62,18 @@ pub(super) struct OpenFile {
 
 impl OpenFile {
     /// Begins a file of rows with any columns.
-    pub(super) fn of_rows(file: ResultFile, format: Format, schema: SchemaRef) -> Result<Self, QueryError> {
+    pub(super) fn of_rows(
+        file: ResultFile,
+        (format, dialect): (Format, &Dialect),
+        schema: SchemaRef,
+    ) -> Result<Self, QueryError> {
         let file = Shared(Arc::new(Mutex::new(file)));
-        let writer = Writer::Rows(output::writer(format, schema, file.clone()).map_err(failed)?);
+        let writer = match *dialect == Dialect::default() {
+            true => output::writer(format, schema, file.clone()),
+            false => output::writer_of_dialect((format, dialect), &schema, file.clone())
+                .ok_or_else(not_delimited)?,
+        };
+        let writer = Writer::Rows(writer.map_err(failed)?);
         Ok(Self { file, writer, layout: None })
     }
 

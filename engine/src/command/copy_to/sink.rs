@@ -295,7 +295,7 @@ impl Files<'_> {
             file.index_sequences();
         }
         let schema = self.own_columns(&RecordBatch::new_empty(Arc::clone(&self.schema)))?.schema();
-        self.open.push(OpenFile::of_rows(file, format, schema)?);
+        self.open.push(OpenFile::of_rows(file, (format, &options.dialect), schema)?);
         Ok(())
     }
 

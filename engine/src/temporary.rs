@@ -1,0 +1,147 @@
+//! The temporary tables, views, macros and variables of a session. They are in memory, in a catalog of their own.
+
+use std::sync::Arc;
+
+use arrow::{
+    array::{RecordBatch, RecordBatchOptions},
+    datatypes::SchemaRef,
+};
+use datafusion::error::DataFusionError;
+use genomdb_executor::{ByteCount, TemporaryTable, TemporaryTables};
+use genomdb_grammar::ast::{Create, Name};
+use genomdb_layout::catalog::{Catalog, TableKind};
+use genomdb_planner::TableName;
+
+use crate::{ErrorClass, Existence, QueryError};
+
+/// The temporary objects of a session.
+#[derive(Clone, Debug)]
+pub(crate) struct Temporary {
+    catalog: Catalog,
+    tables: Arc<TemporaryTables>,
+}
+
+impl Default for Temporary {
+    fn default() -> Self {
+        let catalog = Catalog { next_table: TemporaryTable::FIRST_ID.0, ..Catalog::default() };
+        Self { catalog, tables: Arc::default() }
+    }
+}
+
+impl Temporary {
+    /// Returns the objects; `None` if there never was one.
+    pub(crate) fn catalog(&self) -> Option<&Catalog> {
+        (self.catalog.version > 0).then_some(&self.catalog)
+    }
+
+    pub(crate) const fn tables(&self) -> &Arc<TemporaryTables> {
+        &self.tables
+    }
+
+    pub(crate) fn has(&self, TableName { dataset, name }: &TableName) -> bool {
+        self.catalog.table(dataset, name).is_some() || self.catalog.view(dataset, name).is_some()
+    }
+
+    /// Refuses to store an object that a temporary one would hide.
+    pub(crate) fn expect_free(&self, name: &TableName, written: &Name) -> Result<(), QueryError> {
+        if !self.has(name) {
+            return Ok(());
+        }
+        let message = format!("`{name}` is temporary, and this statement is for stored objects");
+        Err(QueryError::of_name(written.at.0, Existence::Taken, message)
+            .with_hint("DROP it first, or choose another name"))
+    }
+
+    /// Returns the names of the tables that are no variables, with the number of their rows and bytes.
+    pub(crate) fn listed(&self) -> Vec<(String, u64, u64)> {
+        let tables = self.catalog.tables.iter().filter(|table| !table.name.starts_with(Create::VARIABLE));
+        let listed = tables.filter_map(|table| {
+            let batches = self.tables.get(&table.id)?.batches();
+            Some((
+                table.name.clone(),
+                batches.iter().map(|batch| batch.num_rows() as u64).sum(),
+                bytes(batches),
+            ))
+        });
+        listed.collect()
+    }
+
+    /// Changes the names, views or macros; nothing changes if `change` fails.
+    pub(crate) fn update<T>(
+        &mut self,
+        change: impl FnOnce(&mut Catalog) -> Result<T, QueryError>,
+    ) -> Result<T, QueryError> {
+        let mut next = Catalog { version: self.catalog.version + 1, ..self.catalog.clone() };
+        let result = change(&mut next)?;
+        Arc::make_mut(&mut self.tables).retain(|id, _| next.tables.iter().any(|table| table.id == *id));
+        self.catalog = next;
+        Ok(result)
+    }
+
+    /// Returns the rows of a table.
+    pub(crate) fn rows(&self, TableName { dataset, name }: &TableName) -> Vec<RecordBatch> {
+        let table = self.catalog.table(dataset, name).and_then(|table| self.tables.get(&table.id));
+        table.map(|table| table.batches().to_vec()).unwrap_or_default()
+    }
+
+    /// Creates or replaces a table.
+    pub(crate) fn put(
+        &mut self,
+        name: &TableName,
+        schema: SchemaRef,
+        rows: Vec<RecordBatch>,
+    ) -> Result<(), QueryError> {
+        let (entry, rows) = self.update(|catalog| {
+            catalog.tables.retain(|table| table.name != name.name);
+            let entry = catalog.add_table(&name.dataset, &name.name, TableKind::Rows);
+            entry.schema = schema;
+            let columns = entry.columns(false);
+            let fit = |batch: RecordBatch| {
+                let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
+                RecordBatch::try_new_with_options(Arc::clone(&columns), batch.columns().to_vec(), &options)
+            };
+            Ok((
+                entry.clone(),
+                rows.into_iter().map(fit).collect::<Result<_, _>>().map_err(DataFusionError::from)?,
+            ))
+        })?;
+        Arc::make_mut(&mut self.tables).insert(entry.id, Arc::new(TemporaryTable::new(entry, rows)));
+        Ok(())
+    }
+
+    /// Returns the bytes of all tables but one.
+    pub(crate) fn bytes_beside(&self, name: &TableName) -> u64 {
+        self.listed().iter().filter(|(own, ..)| *own != name.name).map(|(.., bytes)| bytes).sum()
+    }
+}
+
+fn bytes(batches: &[RecordBatch]) -> u64 {
+    let columns = batches.iter().flat_map(RecordBatch::columns);
+    columns
+        .map(|column| {
+            column.to_data().get_slice_memory_size().unwrap_or_else(|_| column.get_array_memory_size()) as u64
+        })
+        .sum()
+}
+
+/// Rows for a temporary table; all such tables together may take the memory of one query.
+pub(crate) struct Gathered {
+    pub(crate) batches: Vec<RecordBatch>,
+    pub(crate) bytes: u64,
+    pub(crate) bytes_max: ByteCount,
+}
+
+impl Gathered {
+    pub(crate) fn push(&mut self, batch: RecordBatch) -> Result<(), QueryError> {
+        self.bytes += bytes(std::slice::from_ref(&batch));
+        if self.bytes_max.0 > 0 && self.bytes > self.bytes_max.0 {
+            let message = format!(
+                "temporary tables would take more than query.max_memory, {}; a table without TEMP is stored on disk",
+                self.bytes_max
+            );
+            return Err(QueryError::of_class(ErrorClass::Resources, message));
+        }
+        self.batches.push(batch);
+        Ok(())
+    }
+}

@@ -1,0 +1,118 @@
+//! UPDATE, DELETE and keys beside other clients, and the life of temporary tables.
+
+use std::sync::Arc;
+
+use datafusion::scalar::ScalarValue;
+use futures::future::join_all;
+use genomdb_engine::{Observer, Principal, Session, Silent, Statement, kv};
+
+use crate::node::TestNode;
+
+async fn error_in(test: &TestNode, session: &Session, text: &str) -> Option<String> {
+    let (statement, observer) = (Statement::parse(text).unwrap(), Arc::new(Silent) as Arc<dyn Observer>);
+    test.node.query(session, &statement, &observer).await.err().map(|error| error.to_string())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn concurrent_changes_are_all_kept() {
+    let test = TestNode::new();
+    test.ask("CREATE TABLE t AS SELECT 0 AS id, 0 AS n").await.unwrap();
+    let texts = (1..=6).flat_map(|id| {
+        ["UPDATE t SET n = n + 1 WHERE id = 0".to_owned(), format!("INSERT INTO t VALUES ({id}, 10)")]
+    });
+    let texts = Vec::from_iter(texts);
+    for answer in join_all(texts.iter().map(|text| test.ask(text))).await {
+        assert!(answer.unwrap().ends_with(" 1"));
+    }
+    assert_eq!(test.rows("SELECT count(*), sum(n) FROM t").await, ["7|66"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn of_concurrent_rows_with_one_key_one_is_inserted() {
+    let test = TestNode::new();
+    test.ask("CREATE TABLE t (id INT PRIMARY KEY, client INT)").await.unwrap();
+    let texts =
+        Vec::from_iter((0..24).map(|client| format!("INSERT INTO t VALUES ({}, {client})", client % 3)));
+    let errors = Vec::from_iter(
+        join_all(texts.iter().map(|text| test.ask(text))).await.into_iter().filter_map(Result::err),
+    );
+    assert!(errors.iter().all(|error| error.to_string().starts_with("duplicate key")), "{errors:?}");
+    assert_eq!(
+        (errors.len(), test.rows("SELECT id FROM t ORDER BY 1").await),
+        (21, ["0", "1", "2"].map(str::to_owned).into())
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_sources_with_chosen_rows_are_written() {
+    let test = TestNode::new();
+    // Larger than what is held back.
+    test.ask(
+        "CREATE TABLE t AS SELECT value AS id, repeat('x', 200) AS text FROM generate_series(1, 100000)",
+    )
+    .await
+    .unwrap();
+    test.ask("INSERT INTO t VALUES (0, 'y')").await.unwrap();
+    let before = test.rows("SHOW SOURCES FROM t").await;
+    test.rows_with("UPDATE t SET text = 'z' WHERE id % 1000000 = $1", ScalarValue::from(0)).await;
+    let after = test.rows("SHOW SOURCES FROM t").await;
+    assert!(before[0] == after[0] && before[1] != after[1], "{before:?} {after:?}");
+    assert_eq!(test.ask("DELETE FROM t WHERE id > 99990").await.unwrap(), "DELETE 10");
+    assert_eq!(test.rows("SELECT count(*), max(id), max(text) FROM t").await, ["99991|99990|z"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_update_of_a_named_request_takes_effect_once() {
+    let test = TestNode::new();
+    test.ask("CREATE TABLE t AS SELECT 0 AS n").await.unwrap();
+    let request = kv::Request::new("eva", b"first", 1).unwrap();
+    let session = test.node.session(Principal::local()).of_named_request(request.clone());
+    assert_eq!(error_in(&test, &session, "UPDATE t SET n = n + 1").await, None);
+    assert!(request.was_done(test.node.storage()).await.unwrap());
+    assert!(error_in(&test, &session, "UPDATE t SET n = n + 1").await.is_some());
+    assert_eq!(test.rows("FROM t").await, ["1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_temporary_table_belongs_to_its_session_and_has_its_memory() {
+    let test = TestNode::new();
+    test.ask("CREATE TEMP TABLE t AS VALUES (1), (2)").await.unwrap();
+    assert!(test.rows("SHOW TABLES").await[0].starts_with("main|t|temporary rows|0|2|"));
+    assert_eq!(
+        error_in(&test, &test.node.session(Principal::local()), "FROM t").await.unwrap(),
+        "unknown table `t`"
+    );
+    let client = test.node.session_of_client(Principal::local());
+    assert!(
+        error_in(&test, &client, "SET VARIABLE a = 1")
+            .await
+            .unwrap()
+            .starts_with("a server keeps no temporary")
+    );
+    test.ask("SET query.max_memory = '16MiB'").await.unwrap();
+    assert!(test.error("INSERT INTO t FROM generate_series(1, 3000000)").await.contains("query.max_memory"));
+    assert_eq!(test.rows("FROM t").await, ["1", "2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn delimited_files_take_options() {
+    let test = TestNode::new();
+    let (session, path) = (test.node.session(Principal::local()), test.folder.path().join("out.csv"));
+    let copy = |options| {
+        format!("COPY (VALUES (1, 'a;b'), (NULL, 'NA'), (3, NULL)) TO '{}' ({options})", path.display())
+    };
+    for (options, expected) in [
+        ("HEADER, DELIMITER '\\t'", "column1\tcolumn2\n1\ta;b\n\tNA\n3\t\n"),
+        ("HEADER false, SEP ';', NULL 'NA'", "1;\"a;b\"\nNA;\"NA\"\n3;NA\n"),
+        ("HEADER false, NULL 'not a value at all'", "1,a;b\nnot a value at all,NA\n3,not a value at all\n"),
+    ] {
+        assert_eq!(error_in(&test, &session, &copy(options)).await, None);
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), expected);
+    }
+    assert!(
+        error_in(&test, &session, &copy("FORMAT parquet, HEADER"))
+            .await
+            .unwrap()
+            .contains("options of CSV and TSV")
+    );
+}

@@ -1,0 +1,66 @@
+//! Temporary tables: rows in the memory of one session.
+
+use std::{collections::HashMap, sync::Arc};
+
+use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use async_trait::async_trait;
+use datafusion::{
+    catalog::{Session, TableProvider, memory::MemorySourceConfig},
+    common::Result,
+    logical_expr::{Expr, TableType},
+    physical_plan::ExecutionPlan,
+};
+use genomdb_layout::{catalog::TableEntry, key::TableId};
+use genomdb_planner::{ColumnMetadata, ContigNames, TableMetadata};
+
+/// The temporary tables of a session, by the numbers of their entries in its catalog.
+pub type TemporaryTables = HashMap<TableId, Arc<TemporaryTable>>;
+
+/// The rows of a temporary table.
+#[derive(Debug)]
+pub struct TemporaryTable {
+    entry: Arc<TableEntry>,
+    batches: Vec<RecordBatch>,
+}
+
+impl TemporaryTable {
+    /// The lowest number of a temporary table; no stored table gets so far.
+    pub const FIRST_ID: TableId = TableId(1 << 31);
+
+    /// Creates a plain table; the batches have the [columns](TableEntry::columns) of the entry.
+    pub fn new(entry: TableEntry, batches: Vec<RecordBatch>) -> Self {
+        Self { entry: Arc::new(entry), batches }
+    }
+
+    /// Returns the rows.
+    pub fn batches(&self) -> &[RecordBatch] {
+        &self.batches
+    }
+
+    pub(crate) fn metadata(&self) -> TableMetadata {
+        let contigs = ContigNames::new(Arc::clone(&self.entry), Box::new(|| Ok(Vec::new())));
+        ColumnMetadata::of_table(&Arc::new(contigs), &self.entry.schema)
+    }
+}
+
+#[async_trait]
+impl TableProvider for TemporaryTable {
+    fn schema(&self) -> SchemaRef {
+        self.entry.columns(false)
+    }
+
+    fn table_type(&self) -> TableType {
+        TableType::Temporary
+    }
+
+    async fn scan(
+        &self,
+        _: &dyn Session,
+        projection: Option<&[usize]>,
+        _: &[Expr],
+        _: Option<usize>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let partitions = std::slice::from_ref(&self.batches);
+        Ok(MemorySourceConfig::try_new_exec(partitions, self.schema(), projection.map(<[usize]>::to_vec))?)
+    }
+}

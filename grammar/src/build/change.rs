@@ -1,0 +1,51 @@
+//! Builds the statements that change a plain table.
+
+use super::{Build, Result, has};
+use crate::ast::{Change, ChangeKind};
+use crate::parser::{Node, Rule};
+
+impl Build<'_> {
+    /// Builds one of the rules of `change`.
+    pub(super) fn change(&self, node: Node<'_>) -> Result<Change> {
+        let (at, alias) = (self.at(&node), self.idents(node.clone()).pop());
+        let (mut table, mut assignments, mut predicate, mut kind) =
+            (None, Vec::new(), None, ChangeKind::Delete);
+        for kid in node.into_inner() {
+            match kid.as_rule() {
+                Rule::name => table = Some(self.name(kid)),
+                Rule::assignment => assignments.push((self.first_ident(&kid)?, self.only_expr(kid)?)),
+                Rule::where_clause => predicate = Some(self.only_expr(kid)?),
+                Rule::from => {
+                    let message = "UPDATE has no FROM; write SET a = (SELECT a FROM other WHERE other.id = t.id) WHERE id IN (SELECT id FROM other)";
+                    return self.invalid(self.span(&kid), message);
+                }
+                Rule::add_column | Rule::drop_column | Rule::rename_column | Rule::set_type => {
+                    kind = self.change_of_column(&kid)?;
+                }
+                _ => {}
+            }
+        }
+        if !assignments.is_empty() {
+            kind = ChangeKind::Update(assignments);
+        }
+        Ok(Change { table: table.ok_or_else(|| self.missing(at.0, "a table"))?, alias, kind, predicate, at })
+    }
+
+    fn change_of_column(&self, node: &Node<'_>) -> Result<ChangeKind> {
+        let (kids, column) = (node.clone().into_inner(), self.first_ident(node)?);
+        let data_type = kids.clone().find(|kid| kid.as_rule() == Rule::data_type);
+        let (data_type, value) =
+            (data_type.map(|kid| self.data_type(kid)).transpose()?, self.exprs(node.clone())?.pop());
+        Ok(match (node.as_rule(), data_type) {
+            (Rule::add_column, Some(data_type)) => {
+                let if_not_exists = has(&kids, Rule::if_not_exists);
+                ChangeKind::AddColumn { if_not_exists, column, data_type, default: value }
+            }
+            (_, Some(data_type)) => ChangeKind::SetType(column, data_type, value),
+            (Rule::rename_column, _) if let Some(new) = self.idents(node.clone()).pop() => {
+                ChangeKind::RenameColumn(column, new)
+            }
+            _ => ChangeKind::DropColumn(column, has(&kids, Rule::if_exists)),
+        })
+    }
+}

@@ -1,0 +1,162 @@
+//! Changed copies take the place of sources of a plain table, in one transaction.
+
+use std::sync::Arc;
+
+use arrow_array::RecordBatch;
+use arrow_schema::SchemaRef;
+use genomdb_layout::{
+    catalog::{Catalog, SourceSummary, TableEntry, unique_keys},
+    index::IndexSummary,
+};
+use genomdb_storage::{Storage, Transaction};
+
+use super::{IngestMode, IngestRequest, Keys, Unpublished, compact::is_unnamed, write};
+use crate::{
+    CancelToken, Config, Garbage, LoadError,
+    catalog::{change_catalog, settled, source_numbered},
+};
+
+/// A change of the rows or the columns of a plain table.
+#[derive(Debug)]
+pub struct Rewrite {
+    /// The table as it was read. Its version must stay pinned.
+    pub table: TableEntry,
+    /// Its new columns.
+    pub schema: SchemaRef,
+    /// Conditions and writes that belong to the change.
+    pub transaction: Transaction,
+    /// The limits.
+    pub config: Config,
+}
+
+/// A step of a [`Rewrite`], which goes through the sources in their order.
+#[derive(Debug)]
+pub enum Rewritten {
+    /// Rows of the current source.
+    Rows(RecordBatch),
+    /// The rows since the last end take the place of the source.
+    Changed,
+    /// The source stays, whatever rows were given for it.
+    Unchanged,
+}
+
+/// A source, and its copy.
+type Copies<'a> = Vec<(&'a SourceSummary, Unpublished<'a>)>;
+
+impl Rewrite {
+    /// Writes the copies and makes them visible, all or none; returns the data of the old sources. Blocks.
+    ///
+    /// A copy keeps the place and the name of its source; one without rows removes it.
+    ///
+    /// # Errors
+    ///
+    /// [`LoadError::TableChanged`] if another client has changed the table; if the rows repeat a key; if `next` or
+    /// the storage fails; if cancelled.
+    pub fn run(
+        &self,
+        storage: &Storage,
+        next: &mut dyn FnMut() -> Result<Rewritten, LoadError>,
+        cancel: &CancelToken,
+    ) -> Result<Option<Garbage>, LoadError> {
+        let (dataset, table) = (self.table.dataset.clone(), self.table.name.clone());
+        let (schema, config, mode) = (Arc::clone(&self.schema), self.config.clone(), IngestMode::Replace);
+        let request = IngestRequest { dataset, table, mode, schema, name: None, file: None, config };
+        let mut copies = Vec::new();
+        let done = self
+            .write((storage, &request), next, &mut copies, cancel)
+            .and_then(|()| self.publish(storage, &copies));
+        done.inspect_err(|error| copies.iter().for_each(|(_, copy)| copy.undo(error)))
+    }
+
+    fn write<'a>(
+        &'a self,
+        (storage, request): (&'a Storage, &'a IngestRequest),
+        next: &mut dyn FnMut() -> Result<Rewritten, LoadError>,
+        copies: &mut Copies<'a>,
+        cancel: &CancelToken,
+    ) -> Result<(), LoadError> {
+        let (mut keys, mut unread) = (Keys::of(&self.table.name, &self.schema)?, Vec::new());
+        for source in &self.table.sources {
+            let (mut first, mut is_changed) = (Some(next()?), false);
+            if matches!(first, Some(Rewritten::Unchanged)) {
+                unread.push(source);
+                continue;
+            }
+            let mut rows = || match first.take().map_or_else(&mut *next, Ok)? {
+                Rewritten::Rows(batch) => keys.add(&batch).map(|()| Some(batch)),
+                end => {
+                    is_changed = matches!(end, Rewritten::Changed);
+                    Ok(None)
+                }
+            };
+            let copy = write(storage, request, &mut rows, cancel)?;
+            if is_changed {
+                copies.push((source, copy));
+            } else {
+                copy.undo(&LoadError::Cancelled);
+            }
+        }
+        unread.into_iter().try_for_each(|source| keys.check(storage, self.table.id, source))?;
+        cancel.check()
+    }
+
+    fn publish(&self, storage: &Storage, copies: &Copies<'_>) -> Result<Option<Garbage>, LoadError> {
+        if copies.is_empty() && (!self.table.sources.is_empty() || self.schema == self.table.schema) {
+            return Ok(None);
+        }
+        let changed = change_catalog(storage, |catalog, transaction| {
+            transaction.conditions.extend(self.transaction.conditions.iter().cloned());
+            transaction.batch.append(self.transaction.batch.clone());
+            self.apply(catalog, transaction, copies)
+        });
+        let find = |catalog: &Catalog| {
+            let has = |source| source_numbered(catalog, self.table.id, source).is_some();
+            let is_in_place = |(old, copy): &(&SourceSummary, Unpublished<'_>)| {
+                !has(old.id) && (copy.written.rows == 0 || has(copy.job.reservation.source))
+            };
+            let table = catalog.tables.iter().find(|table| table.id == self.table.id)?;
+            (table.schema == self.schema && copies.iter().all(is_in_place)).then_some(())
+        };
+        Ok(Some(Garbage::new(storage, settled(storage, changed, find)?.0.version)))
+    }
+
+    /// Whether the change applies to the table as it is now. Rows that were inserted meanwhile count as inserted
+    /// afterwards, if these could have been the same.
+    fn applies_to(&self, now: &TableEntry) -> bool {
+        let TableEntry { id, schema, sources, .. } = &self.table;
+        let takes_more = || *schema == self.schema && unique_keys(schema).is_empty();
+        (now.id, &now.schema) == (*id, schema)
+            && now.sources.starts_with(sources)
+            && (now.sources.len() == sources.len() || takes_more())
+    }
+
+    fn apply(
+        &self,
+        catalog: &mut Catalog,
+        transaction: &mut Transaction,
+        copies: &Copies<'_>,
+    ) -> Result<(), LoadError> {
+        let TableEntry { id, dataset, name, .. } = &self.table;
+        let has_own_copies = copies.iter().all(|(_, copy)| copy.job.reservation.table == *id);
+        let table = catalog.table_mut(dataset, name).filter(|now| has_own_copies && self.applies_to(now));
+        let table =
+            table.ok_or_else(|| LoadError::TableChanged { dataset: dataset.clone(), table: name.clone() })?;
+        table.schema = Arc::clone(&self.schema);
+        for (old, Unpublished { job, written }) in copies {
+            job.end_journal(transaction, written);
+            let mut new = job.summary(written, None, table);
+            if !is_unnamed(old) {
+                let SourceSummary { name, format, checksum, samples, loaded_at_ms, .. } =
+                    SourceSummary::clone(old);
+                new = SourceSummary { name, format, checksum, samples, loaded_at_ms, ..new };
+            }
+            if let Some(place) = table.sources.iter().position(|source| source.id == old.id) {
+                table.sources.splice(place..=place, (written.rows > 0).then_some(new));
+            }
+        }
+        for (_, Unpublished { job, written }) in copies.iter().filter(|(_, copy)| copy.written.rows > 0) {
+            catalog.note_index(job.reservation.source, IndexSummary::of_rows(written.blocks));
+        }
+        Ok(())
+    }
+}

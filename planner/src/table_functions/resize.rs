@@ -1,0 +1,122 @@
+//! `slop` and `flank`: intervals with their surroundings, and the surroundings alone.
+
+use std::{collections::HashMap, sync::Arc};
+
+use arrow::{
+    array::{AsArray as _, Int64Array},
+    datatypes::DataType,
+};
+use datafusion::{
+    common::{Result, exec_err, utils::take_function_args},
+    functions_nested::expr_fn::make_array,
+    logical_expr::{
+        ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, Volatility, cast, col, create_udf, lit, when,
+    },
+};
+use genomdb_genome::alias_key;
+
+use super::{
+    Arguments, ParameterKind, TableFunction, TableParameter,
+    list::{parameter, table},
+    places::{interval, replaced, strand},
+};
+
+const PARAMETERS: &[TableParameter] = &[
+    table("table"),
+    parameter("bases", ParameterKind::Number, "0"),
+    parameter("left", ParameterKind::Number, "NULL"),
+    parameter("right", ParameterKind::Number, "NULL"),
+    parameter("stranded", ParameterKind::Truth, "false"),
+    parameter("genome", ParameterKind::Table, "NULL"),
+];
+
+pub(super) const SLOP: TableFunction = TableFunction {
+    name: "slop",
+    parameters: PARAMETERS,
+    purpose: "Widens each row by `bases` on both sides, or by `left` and `right`; with `stranded`, `left` is upstream. \
+              A row ends with its contig, if the table or `genome` has the length.",
+    columns: "all of the table",
+    example: "slop(peaks, 100)",
+    plan: |arguments| {
+        let (table, [outer_start, _, _, outer_end]) = bounds(arguments)?;
+        let columns = replaced(&table, &[("start", outer_start), ("end", outer_end)]);
+        LogicalPlanBuilder::from(table).project(columns)?.build()
+    },
+};
+
+pub(super) const FLANK: TableFunction = TableFunction {
+    name: "flank",
+    parameters: PARAMETERS,
+    purpose: "Returns the two intervals that `slop` would add to each row, unless they are empty.",
+    columns: "all of the table",
+    example: "flank(peaks, left => 2000)",
+    plan: |arguments| {
+        const IS_LEFT: &str = "__is_left";
+        let (table, [outer_start, start, end, outer_end]) = bounds(arguments)?;
+        let (from, to) = (
+            when(col(IS_LEFT), outer_start).otherwise(end)?,
+            when(col(IS_LEFT), start).otherwise(outer_end)?,
+        );
+        let columns = replaced(&table, &[("start", from.clone()), ("end", to.clone())]);
+        let sides =
+            replaced(&table, &[]).into_iter().chain([make_array(vec![lit(true), lit(false)]).alias(IS_LEFT)]);
+        let sides = LogicalPlanBuilder::from(table).project(sides)?.unnest_column(IS_LEFT)?;
+        sides.filter(from.lt(to))?.project(columns)?.build()
+    },
+};
+
+/// Returns the table of a call, and for each row the widened start, its own start and end, and the widened end.
+fn bounds(arguments: &mut Arguments) -> Result<(LogicalPlan, [Expr; 4])> {
+    let table = arguments.table("table")?;
+    let [chrom, start, end] = interval(&table, arguments.function())?;
+    let [start, end] = [start, end].map(|position| cast(position, DataType::Int64));
+    let bases = |side| arguments.number(if arguments.gives(side) { side } else { "bases" }, 0).map(lit);
+    let (mut left, mut right) = (bases("left")?, bases("right")?);
+    if arguments.is("stranded") {
+        let is_reverse = strand(&table, arguments.function())?.eq(lit("-"));
+        (left, right) = (
+            when(is_reverse.clone(), right.clone()).otherwise(left.clone())?,
+            when(is_reverse, left).otherwise(right)?,
+        );
+    }
+    let (first, last, length) =
+        (start.clone() - left, end.clone() + right, length(arguments, &table, chrom)?);
+    let first = when(first.clone().lt(lit(0_i64)), lit(0_i64)).otherwise(first)?;
+    let last = when(last.clone().gt(length.clone()), length).otherwise(last)?;
+    Ok((table, [first, start, end, last]))
+}
+
+/// Returns the length of a row's contig. If it is not known, that is NULL, or an error if the call has a `genome`.
+fn length(arguments: &mut Arguments, table: &LogicalPlan, chrom: Expr) -> Result<Expr> {
+    let is_needed = arguments.gives("genome");
+    let genome = is_needed.then(|| arguments.table("genome")).transpose()?;
+    let contigs = match genome {
+        Some(genome) => Some(arguments.contigs(&genome)?),
+        None => arguments.contigs(table).ok(),
+    };
+    let listed = contigs.iter().flat_map(|contigs| contigs.listed_contigs());
+    let exact: HashMap<String, i64> = listed
+        .filter_map(|contig| Some((contig.name.to_string(), i64::try_from(contig.length?).ok()?)))
+        .collect();
+    let aliases: HashMap<String, i64> =
+        exact.iter().map(|(name, length)| (alias_key(name).to_owned(), *length)).collect();
+    let lengths = move |values: &[ColumnarValue]| {
+        let [names] = take_function_args("contig_length", ColumnarValue::values_to_arrays(values)?)?;
+        let lengths = names.as_string::<i32>().iter().map(|name| {
+            let Some(name) = name else { return Ok(None) };
+            match exact.get(name).or_else(|| aliases.get(alias_key(name))) {
+                None if is_needed => exec_err!("the genome has no length of contig '{name}'"),
+                length => Ok(length.copied()),
+            }
+        });
+        Ok(ColumnarValue::Array(Arc::new(lengths.collect::<Result<Int64Array>>()?)))
+    };
+    let function = create_udf(
+        "contig_length",
+        vec![DataType::Utf8],
+        DataType::Int64,
+        Volatility::Immutable,
+        Arc::new(lengths),
+    );
+    Ok(function.call(vec![cast(chrom, DataType::Utf8)]))
+}

@@ -1,0 +1,41 @@
+//! The hint for a function that does not exist: the same for every run, and none rather than an unrelated one.
+
+use datafusion::execution::SessionState;
+use genomdb_grammar::suggest;
+
+use crate::{did_you_mean, macros::function_names, table_functions};
+
+/// Functions of other databases, and what to write instead.
+const INSTEAD: &[(&[&str], &str)] = &[
+    (&["date_diff", "datediff", "date_sub"], "subtract two dates for the days between them"),
+    (&["date_add", "dateadd"], "add an interval, as in day + INTERVAL '1' MONTH"),
+    (&["format"], "printf formats values, and || joins strings"),
+    (&["quantile", "quantile_disc", "percentile_disc"], "quantile_cont(x, 0.25) interpolates a quantile"),
+    (&["approx_count_distinct"], "write approx_distinct(x)"),
+    (&["typeof"], "write arrow_typeof(x), or DESCRIBE the query"),
+    (&["product"], "write exp(sum(ln(x)))"),
+    (&["list_aggregate", "list_aggr"], "write list_sum, list_avg, list_min or list_max"),
+    (&["struct_pack"], "write {a: 1, b: 2}"),
+    (&["revcomp", "reverse_comp"], "write reverse_complement(seq)"),
+    (&["isnull"], "write x IS NULL, or coalesce(x, y)"),
+];
+
+/// Returns what to do about an unknown function.
+pub(crate) fn hint(name: &str, state: &SessionState) -> String {
+    /// Shorter beginnings of names are related by chance.
+    const BEGINNING_MIN: usize = 4;
+    if let Some((_, instead)) = INSTEAD.iter().find(|(names, _)| names.contains(&name)) {
+        return (*instead).to_owned();
+    }
+    if let Some(function) = table_functions::find(name) {
+        return format!("`{name}` gives a table: SELECT * FROM {}", function.example);
+    }
+    let names = function_names(state);
+    // In a short name, one wrong letter makes another word.
+    let misspelt = suggest(name, names.iter().copied()).filter(|_| name.len() >= BEGINNING_MIN);
+    let longer =
+        || names.iter().copied().find(|known| name.len() >= BEGINNING_MIN && known.starts_with(name));
+    misspelt
+        .or_else(longer)
+        .map_or_else(|| "SHOW FUNCTIONS and SHOW MACROS list the functions".to_owned(), did_you_mean)
+}
