@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use datafusion::{
     common::{Result, config::ConfigOptions},
+    datasource::source::DataSourceExec,
     physical_optimizer::PhysicalOptimizerRule,
     physical_plan::{
         ExecutionPlan, Partitioning,
@@ -55,6 +56,10 @@ impl PhysicalOptimizerRule for GenomeOrderRule {
 fn ordered(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
         return Ok(Some(Arc::new(scan.ordered())));
+    }
+    // Rows in memory, as those of a temporary table, are in order as long as they are one stream.
+    if plan.is::<DataSourceExec>() {
+        return Ok((plan.properties().partitioning.partition_count() == 1).then(|| Arc::clone(plan)));
     }
     if let Some(operator) = plan.downcast_ref::<IntervalExec>() {
         return Ok((!operator.is_by_partition()).then(|| Arc::clone(plan)));

@@ -4,16 +4,18 @@ use std::sync::Arc;
 
 use arrow::{
     array::RecordBatch,
-    datatypes::{Field, Schema},
+    datatypes::{DataType, Field, Schema},
 };
 use datafusion::{
     common::{
-        plan_err,
+        DFSchema, ParamValues, plan_err,
         tree_node::{Transformed, TreeNode as _},
     },
     datasource::{MemTable, provider_as_source},
     error::DataFusionError,
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, TableSource, Union, Values, col},
+    logical_expr::{
+        Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, TableSource, Union, Values, col, lit,
+    },
 };
 
 use super::{Parameters, place};
@@ -24,7 +26,10 @@ const RUNS_MAX: usize = 256;
 /// Returns a plan that yields the rows of all runs.
 pub(super) fn bind(plan: LogicalPlan, parameters: &Parameters) -> Result<LogicalPlan, DataFusionError> {
     if let LogicalPlan::Values(values) = &plan {
-        return of_values(values, parameters.batches());
+        return match of_one_run(values, parameters) {
+            Some(plan) => Ok(plan),
+            None => of_values(values, parameters.batches()),
+        };
     }
     let runs = parameters.runs(plan.get_parameter_types()?.keys().map(String::as_str))?;
     if runs.len() > RUNS_MAX {
@@ -38,6 +43,37 @@ pub(super) fn bind(plan: LogicalPlan, parameters: &Parameters) -> Result<Logical
         plans.push(Arc::new(plan.clone().with_param_values(values)?));
     }
     union(plans, &plan)
+}
+
+/// Puts the values of the only run into the cells of `VALUES`, if that gives each column one type: a union of many rows
+/// takes long to plan, and loses their order.
+fn of_one_run(values: &Values, parameters: &Parameters) -> Option<LogicalPlan> {
+    let is_one_run = parameters.batches().iter().map(RecordBatch::num_rows).sum::<usize>() == 1;
+    if !is_one_run || values.values.len() < 2 {
+        return None;
+    }
+    let Some(ParamValues::List(given)) = parameters.runs(std::iter::empty()).ok()?.pop()? else {
+        return None;
+    };
+    let (mut types, no_columns) = (vec![DataType::Null; values.schema.fields().len()], DFSchema::empty());
+    let mut rows = values.values.clone();
+    for row in &mut rows {
+        for (cell, known) in row.iter_mut().zip(&mut types) {
+            let bound = std::mem::take(cell).transform_up(|part| match &part {
+                Expr::Placeholder(placeholder) => match place(&placeholder.id).and_then(|at| given.get(at)) {
+                    Some(value) => Ok(Transformed::yes(lit(value.value.clone()))),
+                    None => plan_err!("parameter {} has no value", placeholder.id),
+                },
+                _ => Ok(Transformed::no(part)),
+            });
+            *cell = bound.ok()?.data;
+            let own = cell.get_type(&no_columns).ok()?;
+            if !own.is_null() && ![DataType::Null, own.clone()].contains(&std::mem::replace(known, own)) {
+                return None;
+            }
+        }
+    }
+    LogicalPlanBuilder::values(rows).ok()?.build().ok()
 }
 
 /// Plans `VALUES` over the columns of the parameters: once, however many rows there are.
