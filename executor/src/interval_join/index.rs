@@ -174,38 +174,15 @@ fn link(highs: &[i64], group: &Range<usize>, further: &mut [u32]) {
 pub(super) fn partition_near(sorted: &[i64], near: usize, before: impl Fn(i64) -> bool) -> usize {
     /// The values on each side of `near` among which the searches of neighbouring places end.
     const WINDOW: usize = 64;
-    let (mut from, mut to) = (0, sorted.len());
-    let near = near.min(to);
-    let window = near.saturating_sub(WINDOW)..to.min(near + WINDOW);
+    let near = near.min(sorted.len());
+    let window = near.saturating_sub(WINDOW)..sorted.len().min(near + WINDOW);
     let is_behind =
         |place: Option<usize>| place.and_then(|place| sorted.get(place)).is_none_or(|&value| before(value));
     if is_behind(window.start.checked_sub(1)) && sorted.get(window.end).is_none_or(|&value| !before(value)) {
         let values = sorted.get(window.clone()).unwrap_or_default();
         return window.start + values.partition_point(|&value| before(value));
     }
-    let mut step = 1;
-    if sorted.get(near).is_some_and(|&value| before(value)) {
-        from = near + 1;
-        while let Some(&value) = sorted.get(from + step) {
-            if !before(value) {
-                to = from + step;
-                break;
-            }
-            from += step + 1;
-            step *= 2;
-        }
-    } else {
-        to = near;
-        while let Some(place) = to.checked_sub(step) {
-            if sorted.get(place).is_some_and(|&value| before(value)) {
-                from = place + 1;
-                break;
-            }
-            to = place;
-            step *= 2;
-        }
-    }
-    from + sorted.get(from..to).unwrap_or_default().partition_point(|&value| before(value))
+    sorted.partition_point(|&value| before(value))
 }
 
 #[cfg(test)]

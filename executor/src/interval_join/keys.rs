@@ -76,6 +76,19 @@ impl Keys {
         run.name.map(|name| self.names.value(name))
     }
 
+    /// Returns what `find` gives for the name of each run. Unsorted rows have many runs of each name.
+    pub(super) fn of_runs<T: Clone>(
+        &self,
+        runs: &[Run],
+        find: impl Fn(&[u8]) -> Option<T>,
+    ) -> Vec<Option<T>> {
+        if runs.len() <= self.names.len() {
+            return runs.iter().map(|run| find(self.name(run)?)).collect();
+        }
+        let found: Vec<_> = self.names.iter().map(|name| find(name?)).collect();
+        runs.iter().map(|run| found.get(run.name?)?.clone()).collect()
+    }
+
     /// The contig of a run, if it may have partners; one empty name stands for all groups of several keys.
     pub(super) fn contig(&self, run: &Run) -> Option<&[u8]> {
         self.name(run).map(|name| if self.is_contig { name } else { &[] })

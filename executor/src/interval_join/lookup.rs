@@ -1,6 +1,6 @@
 //! The search for the partners of one batch's rows, and the rows that follow from them.
 
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
 use arrow::{
     array::{
@@ -37,6 +37,8 @@ pub(super) struct Lookup {
 #[derive(Default)]
 struct Place {
     part: usize,
+    /// The group of each run in that part.
+    groups: Option<Vec<Option<Range<usize>>>>,
     run: usize,
     row: usize,
     /// The place in the part's order before which partners of the row remain.
@@ -123,8 +125,9 @@ impl Lookup {
     /// Counts the partners of every row in a part.
     fn count(&mut self, part: &Part) {
         let mut all = 0;
-        for run in &self.runs {
-            let Some(group) = self.keys.name(run).and_then(|name| part.index.group(name)) else { continue };
+        for (run, group) in self.runs.iter().zip(self.keys.of_runs(&self.runs, |name| part.index.group(name)))
+        {
+            let Some(group) = group else { continue };
             let mut near = (group.start, 0);
             for row in run.rows.clone() {
                 let Some(interval) = self.keys.interval(row) else { continue };
@@ -144,8 +147,10 @@ impl Lookup {
         let room = || Vec::with_capacity(self.rows_max);
         let mut pairs = Pairs { build: room(), probe: room() };
         let place = &mut self.place;
+        let groups =
+            place.groups.get_or_insert_with(|| self.keys.of_runs(&self.runs, |name| part.index.group(name)));
         while let Some(run) = self.runs.get(place.run) {
-            if let Some(group) = self.keys.name(run).and_then(|name| part.index.group(name)) {
+            if let Some(Some(group)) = groups.get(place.run) {
                 place.row = place.row.max(run.rows.start);
                 while place.row < run.rows.end {
                     let Some((start, end)) = self.keys.interval(place.row) else {
@@ -154,10 +159,10 @@ impl Lookup {
                     };
                     let before = pairs.build.len();
                     let rest = place.rest.take().unwrap_or_else(|| {
-                        place.near.0 = part.index.begun(&group, end, place.near.0);
+                        place.near.0 = part.index.begun(group, end, place.near.0);
                         place.near.0
                     });
-                    let rest = part.index.reaching(&group, rest, start, &mut pairs.build, self.rows_max);
+                    let rest = part.index.reaching(group, rest, start, &mut pairs.build, self.rows_max);
                     // The search goes backwards, but rows are shown in order of their places.
                     pairs.build.get_mut(before..).into_iter().for_each(<[u32]>::reverse);
                     pairs.probe.resize(pairs.build.len(), place.row as u32);
