@@ -33,6 +33,11 @@ export function subquery(query: string): string {
   return `(${query}\n)`;
 }
 
+/** Returns a query as a table whose columns are `c0`, `c1`, …: their own names may repeat. */
+export function numbered(query: string, columns: number): string {
+  return `${subquery(query)} AS result (${Array.from({ length: columns }, (_, index) => `c${index}`)})`;
+}
+
 /** Returns the length of a text as the server counts it: in bytes of UTF-8. */
 export function byteLength(text: string): number {
   return new TextEncoder().encode(text).length;

@@ -2,7 +2,6 @@
 
 import { readFileSync } from "node:fs";
 import { expect } from "@playwright/test";
-import { series } from "../src/ask/series";
 import { BAM, button, cells, ENDLESS, editor, logIn, run, test, view, write } from "./fixture";
 
 test("a log-in needs a valid token, and a reader sees what a reader may", async ({ page, node }) => {
@@ -196,11 +195,89 @@ test("every format is downloaded", async ({ page, node }) => {
   await expect(page.getByRole("alert")).toContainText("read_group");
 });
 
-test("a histogram counts each number once, and tells of the others", () => {
-  const { points, left } = series(
-    "histogram",
-    ["0.3", "0.39", "0", "5", null, "NaN", "inf"].map((cell) => [cell, cell]),
+test("a download that fails after its first rows shows the error", async ({ page, node }) => {
+  await logIn(page, node);
+  await run(page, "SELECT 'c' AS chrom, 60000 - value AS start, 70000 AS end FROM range(70000)");
+  await expect(page.getByRole("status")).toContainText(/^70,000 rows/);
+  await button(page, "Download").click();
+  await button(page, "BED").click();
+  await expect(page.getByRole("alert")).toContainText(/download of result.bed failed.*negative position/);
+  await page.screenshot({ path: "test-results/views/failed-download.png" });
+});
+
+test("a histogram counts any number of rows once, and tells of the others", async ({ page, node }) => {
+  await logIn(page, node);
+  const others = "VALUES (0.3), (0.39), (5), (NULL), ('NaN'::double), ('inf'::double), ('-inf'::double)";
+  await run(page, `SELECT value % 2 AS x FROM range(140000) UNION ALL ${others}`);
+  await expect(page.getByRole("status")).toContainText(/^140,007 rows/);
+  const counted = page.waitForResponse((response) => !!response.request().postData()?.includes("GROUP BY"));
+  await button(page, "Plot").click();
+  const bins = (await (await counted).text()).trim().split("\n").slice(1).sort();
+  expect(bins).toEqual([",4", "0.0,70000", "10.0,70000", "3.0,2", "50.0,1"]);
+  await expect(page.getByText("Not drawn: 4 rows")).toBeVisible();
+  await expect(page.getByRole("alert")).toHaveCount(0);
+  await page.screenshot({ path: "test-results/views/histogram.png" });
+});
+
+test("a click on a heading sorts all rows, and the third one gives the query's order back", async ({
+  page,
+  node,
+}) => {
+  await logIn(page, node);
+  await run(page, "SELECT value AS n, nullif(value * 7 % 5000, 0) AS m, value AS n FROM range(5000) -- all");
+  await expect(cells(page, 0)).toHaveText(["0", "NULL", "0"]);
+  for (const first of [
+    ["2143", "1", "2143"],
+    ["2857", "4999", "2857"],
+    ["0", "NULL", "0"],
+  ]) {
+    await button(page, "m").click();
+    await expect(cells(page, 0)).toHaveText(first);
+    if (first[1] === "4999") await page.screenshot({ path: "test-results/views/sorted.png" });
+  }
+  await expect(page.locator("[aria-sort]")).toHaveCount(0);
+});
+
+test("only the selected statement runs", async ({ page, node }) => {
+  await logIn(page, node);
+  const script = "SELECT 'é' AS a;\nSELECT 2;\nSELECT nothing";
+  await write(page, script);
+  for (const key of ["Shift+Home", "Control+Enter"]) await editor(page).press(key);
+  await expect(page.getByRole("alert")).toContainText("unknown column");
+  await expect(page.locator(".cm-lintRange-error")).toHaveText("nothing");
+  for (const key of ["Control+Home", "ArrowDown", "Shift+End"]) await editor(page).press(key);
+  await button(page, "Run selection").click();
+  await expect(cells(page, 0)).toHaveText("2");
+  await expect(editor(page)).toContainText("SELECT nothing");
+  await page.screenshot({ path: "test-results/views/selection.png" });
+});
+
+test("genotypes are a table that can be searched", async ({ page, node }) => {
+  const samples = Array.from({ length: 300 }, (_, index) => (index === 9 ? "7" : `S${index}`));
+  const calls = samples.map((_, index) =>
+    index % 100 === 9 ? `1|0:3,${index}` : index ? "0/0:9,0" : "./.:.",
   );
-  expect(points.filter(({ y }) => y).map(({ label, y }) => `${label}:${y}`)).toEqual(["0:1", "0.3:2", "5:1"]);
-  expect(left).toBe(3);
+  const header = `##fileformat=VCFv4.2
+##FORMAT=<ID=GT,Number=1,Type=String,Description="">
+##FORMAT=<ID=AD,Number=R,Type=Integer,Description="">
+#CHROM POS ID REF ALT QUAL FILTER INFO FORMAT ${samples.join(" ")}
+c 5 . A C . . . GT:AD ${calls.join(" ")}\n`;
+  await node.call("v1/load?table=cohort", header.replaceAll(" ", "\t"));
+  await logIn(page, node);
+  await run(page, "SELECT chrom, pos, genotypes FROM cohort");
+  await expect(cells(page, 0).last()).toContainText("S0=./. S1=0/0");
+  await cells(page, 0)
+    .last()
+    .click({ position: { x: 20, y: 10 } });
+  const rows = page.getByRole("table", { name: "Genotypes" }).locator("tbody tr");
+  await expect(rows.first().locator("td")).toHaveText(["S0", "./.", "."]);
+  await expect(rows.nth(9).locator("td")).toHaveText(["7", "1|0", "3,9"]);
+  await page.screenshot({ path: "test-results/views/genotypes.png" });
+  await page.getByLabel("Sample or genotype").fill("0/1");
+  await expect(rows.locator("td:first-child")).toHaveText(["7", "S109", "S209"]);
+  await page.getByLabel("Sample or genotype").fill("s20");
+  await expect(page.getByText("11 of 300 samples")).toBeVisible();
+  await page.getByLabel("Carriers").check();
+  await expect(rows.locator("td")).toHaveText(["S209", "1|0", "3,209"]);
+  await node.call("v1/query", "DROP TABLE cohort");
 });

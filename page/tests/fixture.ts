@@ -65,7 +65,7 @@ export const button = (page: Page, name: string) => page.getByRole("button", { n
 export const editor = (page: Page) => page.getByRole("textbox", { name: "GQL" });
 export const cells = (page: Page, row: number) => page.locator(`#row-${row} td`);
 export const tracks = (page: Page) => page.getByRole("region", { name: "Tracks" });
-export const place = (page: Page) => page.getByLabel("Region or gene");
+export const place = (page: Page) => page.getByLabel("Region, gene or rsID");
 export const view = (page: Page, name: string) => page.getByRole("navigation").getByText(name).click();
 
 export async function logIn(page: Page, node: Node, hash = "", token = node.tokens.admin) {

@@ -40,6 +40,36 @@ test("a damaged file names its record; the rest can be loaded, with warnings", a
   await expect(cells(page, 0)).toContainText([/ten/]);
 });
 
+test("a FASTA is offered as the reference, and a failed load can be tried again", async ({ page, fresh }) => {
+  const node = await fresh().start();
+  const fasta = node.write("My Genome.fa", `>c\n${"ACGT".repeat(250)}\n`);
+  node.run(
+    "samtools",
+    "view",
+    "-CT",
+    fasta,
+    "-o",
+    "x.cram",
+    node.write("x.sam", HEADER + samLine("a", "c", "1")),
+  );
+  node.run("mv", fasta, "GRCx.fa");
+  await page.goto(`${node.url}#load`);
+  await drop(page, node, "x.cram");
+  await expect(page.getByRole("alert")).toContainText("reference");
+  await drop(page, node, "GRCx.fa");
+  await expect(page.getByLabel("Name of the reference")).toHaveValue("grcx");
+  await button(page, "Try again").click();
+  await expect(page.getByRole("status")).toHaveText(["waiting", "needs a choice", "not loaded"]);
+  await page.screenshot({ path: "test-results/views/reference.png" });
+  await button(page, "Store as a reference").click();
+  await expect(page.getByRole("status")).toHaveText(["loaded", "loaded", "not loaded"]);
+  await drop(page, node, node.write("x.cram", HEADER + samLine("b", "c", "1")));
+  await button(page, "Replace the earlier file").click();
+  await expect(page.getByRole("status").first()).toHaveText("loaded");
+  const { rows } = await node.call("v1/query", "SELECT qname FROM reads");
+  expect(rows).toEqual([{ qname: "b" }]);
+});
+
 test("a long upload shows its progress or its early error, and leaves nothing if stopped", async ({
   page,
   fresh,

@@ -77,6 +77,34 @@ test("a gene is found by its name, with tracks of every kind", async ({ page, no
   await expect(page.getByRole("alert")).toContainText("has a contig chr99");
 });
 
+test("a variant is found by its rsID, and its samples have their names", async ({ page, node }) => {
+  const header = "##fileformat=VCFv4.2\n#CHROM POS ID REF ALT QUAL FILTER INFO FORMAT mother father child\n";
+  const lines = "c 500 rs1 A C . . . GT 0/1 0/0 0/1\nc 900 rs12;rs2 A C . . . GT 1/1 0/1 1/1\n";
+  await node.call("v1/load?table=trio", (header + lines).replaceAll(" ", "\t"));
+  await page.addInitScript(() => {
+    const [{ fillText }, drawn] = [CanvasRenderingContext2D.prototype, new Set()];
+    Object.assign(window, { drawn });
+    CanvasRenderingContext2D.prototype.fillText = function (...text) {
+      if (this.canvas.width > 30) drawn.add(text[0]);
+      fillText.apply(this, text);
+    };
+  });
+  await logIn(page, node, "#look?track=trio");
+  for (const [id, region] of [
+    ["RS2", "c:850-950"],
+    ["rs1", "c:450-550"],
+  ] as const) {
+    await jump(page, id);
+    await expect(place(page)).toHaveValue(region);
+  }
+  await expect(tracks(page).getByRole("link")).toHaveText("1 variant");
+  await expect
+    .poll(() => page.evaluate("[...drawn]"))
+    .toEqual(expect.arrayContaining(["mother", "father", "child"]));
+  await page.screenshot({ path: "test-results/views/samples.png" });
+  await node.call("v1/query", "DROP TABLE trio");
+});
+
 test("a row leads to its place, with the answer as a track", async ({ page, node }) => {
   await logIn(page, node);
   await run(page, "SELECT * FROM reads WHERE flag & 16 = 16 AND start >= 5012500 ORDER BY start, end");

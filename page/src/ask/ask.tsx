@@ -25,11 +25,15 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
   const host = useRef<HTMLDivElement>(null);
   const current = useRef<{ script: string; run: Run }>(null);
   const [{ isRunning, answer, problem, note }, setOutcome] = useState<Outcome>({});
+  const [hasSelection, setHasSelection] = useState(false);
   const questions = useQuestions(user);
 
-  /** Runs a script. One that the user has not typed, as that of a link, must not change anything unasked. */
-  const start = async (editor: Editor, isTyped: boolean): Promise<void> => {
-    const script = editor.text();
+  /** Begins a run in place of the last one. `work` gets the function that shows its outcome. */
+  const begin = async (
+    script: string,
+    work: (run: Run, show: (change: Outcome) => void) => Promise<void>,
+    onProblem?: (problem: Details) => void,
+  ): Promise<void> => {
     const show = (change: Outcome): void => {
       if (current.current?.run === run) setOutcome((before) => ({ ...before, ...change }));
     };
@@ -37,27 +41,44 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
     current.current?.run.discard();
     current.current = { script, run };
     setOutcome({ isRunning: true });
-    if (isTyped) go("ask", { q: script });
-    let changes = false;
     try {
-      const checked = await check(script);
-      changes = checked.statements.some(({ kind }) => kind === "change");
-      if (changes && !isTyped) return show({ note: "This changes data. Read it, then choose Run." });
-      if (checked.statements.length && !checked.problem) questions.remember(script);
-      await run.all(script, checked);
+      await work(run, show);
     } catch (error) {
       const problem = detailsOf(error);
       show({ answer: undefined, ...(problem.code === "cancelled" ? { note: "Stopped." } : { problem }) });
-      editor.mark(script, problem);
+      onProblem?.(problem);
     } finally {
       show({ isRunning: false });
-      if (changes) refreshTables();
     }
+  };
+
+  /** Runs the selected text, or all. A script that the user has not typed, as that of a link, must not change anything unasked. */
+  const start = (editor: Editor, isTyped: boolean): Promise<void> => {
+    const { script, mark } = editor.chosen();
+    const work = async (run: Run, show: (change: Outcome) => void): Promise<void> => {
+      if (isTyped) go("ask", { q: script });
+      const checked = await check(script);
+      const changes = checked.statements.some(({ kind }) => kind === "change");
+      if (changes && !isTyped) return show({ note: "This changes data. Read it, then choose Run." });
+      if (checked.statements.length && !checked.problem) questions.remember(script);
+      await run.all(script, checked).finally(() => changes && refreshTables());
+    };
+    return begin(script, work, mark);
+  };
+
+  /** Goes from the query's own order to ascending, to descending, and back. */
+  const sortBy = ({ sort, statement }: Answer, column: number): Promise<void> => {
+    const [query, isSame] = [sort?.query ?? statement, sort?.column === column];
+    return begin(current.current?.script ?? query, (run) =>
+      isSame && sort?.isDescending
+        ? run.one(query, true)
+        : run.sorted({ query, column, isDescending: isSame }),
+    );
   };
 
   const { value: editor, problem: unloaded } = useLoaded(async () => {
     const { Editor } = await import("./editor");
-    return host.current && new Editor(host.current, (editor) => start(editor, true));
+    return host.current && new Editor(host.current, (editor) => start(editor, true), setHasSelection);
   }, true);
   const linked = params.get("q");
   useEffect(() => {
@@ -92,7 +113,7 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
               disabled={!editor}
               onClick={() => (isRunning ? current.current?.run.stop() : editor && start(editor, true))}
             >
-              {isRunning ? "Stop" : "Run"}
+              {isRunning ? "Stop" : hasSelection ? "Run selection" : "Run"}
             </button>
             <span class="grow muted keys">
               <kbd>Ctrl</kbd> <kbd>Enter</kbd> runs, <kbd>Ctrl</kbd> <kbd>Space</kbd> completes
@@ -106,7 +127,14 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
             {note}
           </p>
         )}
-        {answer && <Result key={answer.progress.id} answer={answer} params={params} />}
+        {answer && (
+          <Result
+            key={answer.progress.id}
+            answer={answer}
+            params={params}
+            onSort={(column) => sortBy(answer, column)}
+          />
+        )}
         {!linked && !answer && tables && <Examples tables={tables} user={user} />}
       </div>
       <Library tables={tables} questions={questions} />

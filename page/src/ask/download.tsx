@@ -6,7 +6,7 @@ import { hasColumns, type Records, recordsOf } from "../catalog";
 import { literal, subquery } from "../gql";
 import { useAction } from "../hooks";
 import type { Column } from "../rows";
-import { json } from "../server";
+import { request } from "../server";
 import { Dialog } from "../ui/dialog";
 import { Notice } from "../ui/notice";
 import type { Answer } from "./run";
@@ -40,11 +40,19 @@ export function Download({ answer, columns }: { answer: Answer; columns: Column[
   const files = [...(records ? OF_RECORDS[records] : []), ...fitting.map(([label]) => label)];
   const button = (label: string, ending: string, wanted: object): VNode => {
     const download = async (): Promise<void> => {
-      const { path } = await json<{ path: string }>("v1/downloads", {
-        body: { name: `result.${ending}`, ...wanted },
-      });
-      Object.assign(document.createElement("a"), { href: `.${path}`, download: "" }).click();
-      setOpen(false);
+      const lines = linesOf(
+        await request("v1/downloads", {
+          body: { name: `result.${ending}`, ...wanted },
+          headers: { Accept: "application/x-ndjson" },
+        }),
+      );
+      for await (const line of lines) {
+        const { path, error }: { path?: string; error?: string } = JSON.parse(line);
+        // The browser itself would only say that the network failed.
+        setOpen(!path);
+        if (!path) throw new Error(`The download of result.${ending} failed: ${error}`);
+        Object.assign(document.createElement("a"), { href: `.${path}`, download: "" }).click();
+      }
     };
     return (
       <button key={label} type="button" onClick={() => act(download)}>
@@ -80,4 +88,14 @@ export function Download({ answer, columns }: { answer: Answer; columns: Column[
       )}
     </>
   );
+}
+
+async function* linesOf(response: Response): AsyncGenerator<string> {
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let read = await reader?.read(); read && !read.done; read = await reader?.read()) {
+    const lines = (rest + read.value).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
 }

@@ -21,7 +21,7 @@ export class Editor {
   /** The error of the last run, which a check without a run may not find. */
   private failed?: { text: string; problem: Details };
 
-  constructor(host: HTMLElement, onRun: (editor: Editor) => void) {
+  constructor(host: HTMLElement, onRun: (editor: Editor) => void, onSelect: (hasSelection: boolean) => void) {
     const run = (): boolean => {
       onRun(this);
       return true;
@@ -45,6 +45,7 @@ export class Editor {
         autocompletion({ override: [complete], icons: false }),
         linter(() => this.errors(), { delay: 500 }),
         EditorView.domEventHandlers({ beforeinput: typeOver }),
+        EditorView.updateListener.of(({ state }) => onSelect(!state.selection.main.empty)),
         EditorView.lineWrapping,
         EditorView.contentAttributes.of({ "aria-label": "GQL", tabindex: "0" }),
         colours,
@@ -57,13 +58,23 @@ export class Editor {
   }
 
   setText(text: string): void {
-    this.view.dispatch({ changes: { from: 0, to: this.view.state.doc.length, insert: text } });
+    this.view.dispatch({
+      changes: { from: 0, to: this.view.state.doc.length, insert: text },
+      selection: { anchor: 0 },
+    });
   }
 
-  /** Underlines the place of a problem, unless the text has changed since. */
-  mark(text: string, problem: Details): void {
-    this.failed = { text, problem };
-    if (text === this.text()) this.view.dispatch(setDiagnostics(this.view.state, underlined(text, problem)));
+  /** Returns the selected text, or all; and a function that underlines its problem, unless the text has changed since. */
+  chosen(): { script: string; mark: (problem: Details) => void } {
+    const [text, { from, to, empty }] = [this.text(), this.view.state.selection.main];
+    const before = empty ? 0 : byteLength(text.slice(0, from));
+    const mark = ({ offset, end = offset ?? 0, ...rest }: Details): void => {
+      const problem = offset === undefined ? rest : { ...rest, offset: before + offset, end: before + end };
+      this.failed = { text, problem };
+      if (text === this.text())
+        this.view.dispatch(setDiagnostics(this.view.state, underlined(text, problem)));
+    };
+    return { script: empty ? text : text.slice(from, to), mark };
   }
 
   private async errors(): Promise<Diagnostic[]> {

@@ -7,6 +7,7 @@ import { type Cell, type Column, isNumber } from "../rows";
 import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
 import { number } from "../words";
+import { briefly, isGenotypes } from "./genotypes";
 import { type Answer, rowsOf } from "./run";
 import { ROW_PX, useScrolling } from "./scrolling";
 
@@ -15,15 +16,17 @@ const STEP_ROWS = 40;
 /** The most characters for which a column makes room, and the most that a cell holds. */
 const WIDTH_MAX = 44;
 const CELL_LENGTH_MAX = 400;
+const SORT_MARK_LENGTH = 2;
 
 interface Props {
   answer: Answer;
   columns: Column[];
   help: string;
   onChoose: (row: number, cells: Cell[], wantsValues: boolean) => void;
+  onSort: (column: number) => void;
 }
 
-export function Grid({ answer, columns, help, onChoose }: Props): VNode {
+export function Grid({ answer, columns, help, onChoose, onSort }: Props): VNode {
   const frame = useRef<HTMLDivElement>(null);
   const { first, fitting, heightPx, scrollTo } = useScrolling(frame, answer.rows);
   const [chosen, setChosen] = useState(0);
@@ -49,6 +52,7 @@ export function Grid({ answer, columns, help, onChoose }: Props): VNode {
     if (cells) onChoose(row, cells, wantsValues);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.target !== event.currentTarget) return;
     const step = {
       ArrowUp: -1,
       ArrowDown: 1,
@@ -81,7 +85,7 @@ export function Grid({ answer, columns, help, onChoose }: Props): VNode {
             aria-activedescendant={answer.rows ? `row-${active}` : undefined}
             onKeyDown={onKeyDown}
           >
-            <Headings columns={columns} />
+            <Headings answer={answer} columns={columns} onSort={onSort} />
             <tbody>
               {inSight.map((row) => (
                 <Line
@@ -114,22 +118,44 @@ export function Grid({ answer, columns, help, onChoose }: Props): VNode {
 
 /** Returns the widths of the columns in characters. They only grow, so that columns hold still while rows pass. */
 function useWidths(columns: Column[], lines: Cell[][]): number[] {
-  const widths = useRef(columns.map(({ name }) => name.length));
+  const widths = useRef(columns.map(({ name }) => name.length + SORT_MARK_LENGTH));
   widths.current = widths.current.map((width, index) => {
-    const longest = Math.max(width, ...lines.map((cells) => (cells[index] ?? "NULL").length));
+    const longest = Math.max(width, ...lines.map((cells) => shown(columns[index], cells[index]).length));
     return Math.min(longest, index === columns.length - 1 ? CELL_LENGTH_MAX : WIDTH_MAX);
   });
   return widths.current;
 }
 
-function Headings({ columns }: { columns: Column[] }): VNode {
+/** Returns the text of a cell, in one line. */
+function shown(column: Column | undefined, cell: Cell | undefined): string {
+  const text = cell && column && isGenotypes(column) ? briefly(cell) : (cell ?? "NULL");
+  return (text.length > CELL_LENGTH_MAX ? `${text.slice(0, CELL_LENGTH_MAX)}…` : text)
+    .replaceAll("\n", "↵")
+    .replaceAll("\t", "⇥");
+}
+
+function Headings({ answer, columns, onSort }: Pick<Props, "answer" | "columns" | "onSort">): VNode {
+  const { sort, isQuery } = answer;
+  const order = sort?.isDescending ? "descending" : "ascending";
   return (
     <thead>
       <tr aria-rowindex={1}>
         <th scope="col">#</th>
         {columns.map((column, index) => (
-          <th key={index} scope="col" class={isNumber(column) ? "number" : ""} title={column.type}>
-            {column.name}
+          <th
+            key={index}
+            scope="col"
+            class={isNumber(column) ? "number" : ""}
+            title={column.type}
+            aria-sort={sort?.column === index ? order : undefined}
+          >
+            {isQuery && !/Map|Struct/.test(column.type) ? (
+              <button type="button" onClick={() => onSort(index)}>
+                {column.name}
+              </button>
+            ) : (
+              column.name
+            )}
           </th>
         ))}
       </tr>
@@ -147,23 +173,19 @@ interface LineProps {
 }
 
 function Line({ row, cells, columns, isActive, onChoose }: LineProps): VNode {
-  const clicked = (event: MouseEvent): void => {
+  const clicked = ({ target }: MouseEvent): void => {
     // A drag over a value selects it for copying.
-    if (!getSelection()?.toString()) onChoose(row, (event.target as Element).tagName === "TH");
+    if (!getSelection()?.toString()) onChoose(row, (target as Element).matches("th, .calls"));
   };
-  const shown = (cell: string): string =>
-    (cell.length > CELL_LENGTH_MAX ? `${cell.slice(0, CELL_LENGTH_MAX)}…` : cell)
-      .replaceAll("\n", "↵")
-      .replaceAll("\t", "⇥");
   return (
     <tr id={`row-${row}`} aria-rowindex={row + 2} aria-selected={isActive} onClick={clicked}>
       <th scope="row">{number(row + 1)}</th>
       {columns.map((column, index) => (
         <td
           key={index}
-          class={`${isNumber(column) ? "number" : ""} ${cells?.[index] === null ? "null" : ""}`}
+          class={`${isNumber(column) ? "number" : ""} ${cells?.[index] === null ? "null" : ""} ${isGenotypes(column) ? "calls" : ""}`}
         >
-          {cells && shown(cells[index] ?? "NULL")}
+          {cells && shown(column, cells[index])}
         </td>
       ))}
     </tr>

@@ -7,8 +7,9 @@ import { amend } from "../route";
 import { type Cell, type Column, isNumber } from "../rows";
 import { Notice } from "../ui/notice";
 import { count, number } from "../words";
+import { histogram } from "./histogram";
 import { type Answer, rowsOf } from "./run";
-import { KINDS, type Kind, series } from "./series";
+import { KINDS, type Kind, type Series, series } from "./series";
 
 const ROWS_MAX = 100_000;
 const ROWS_AT_ONCE = 10_000;
@@ -24,9 +25,14 @@ export function Plot({ answer, columns, params }: Props): VNode {
   const canvas = useRef<HTMLCanvasElement>(null);
   const names = columns.map(({ name }) => name);
   const numbers = columns.filter(isNumber).map(({ name }) => name);
+  const kinds = KINDS.filter((kind) => answer.isQuery || kind !== "histogram");
   const usual: Kind =
-    columns.length === 1 ? "histogram" : answer.rows <= 100 || numbers.length < 2 ? "bars" : "points";
-  const kind = KINDS.find((kind) => kind === params.get("plot")) ?? usual;
+    columns.length === 1 && answer.isQuery
+      ? "histogram"
+      : answer.rows <= 100 || numbers.length < 2
+        ? "bars"
+        : "points";
+  const kind = kinds.find((kind) => kind === params.get("plot")) ?? usual;
   const across = kind === "bars" ? names : numbers;
   const x = across.find((name) => name === params.get("x")) ?? across[0];
   const y = kind === "histogram" ? x : (numbers.find((name) => name === params.get("y")) ?? numbers.at(-1));
@@ -34,17 +40,12 @@ export function Plot({ answer, columns, params }: Props): VNode {
   const { value: left, problem } = useLoaded(
     async (signal) => {
       if (x === undefined || y === undefined) throw new Error("a plot needs a numeric column");
-      const most = kind === "bars" ? BARS_MAX : ROWS_MAX;
-      if (answer.rows > most) {
-        throw new Error(
-          `this kind of plot takes ${number(most)} rows; summarise them with GROUP BY, or choose some with TABLESAMPLE`,
-        );
-      }
-      const [{ draw }, pairs] = await Promise.all([
+      const [{ draw }, { points, left }] = await Promise.all([
         import("./chart"),
-        pairsOf(answer, names.indexOf(x), names.indexOf(y), signal),
+        kind === "histogram"
+          ? histogram(answer, names.indexOf(x), signal)
+          : seriesOf(answer, kind, names.indexOf(x), names.indexOf(y), signal),
       ]);
-      const { points, left } = series(kind, pairs);
       if (canvas.current && !signal.aborted)
         draw(canvas.current, { kind, x, y: kind === "histogram" ? "rows" : y, points }, signal);
       return left;
@@ -67,7 +68,7 @@ export function Plot({ answer, columns, params }: Props): VNode {
   return (
     <div class="plot">
       <div class="bar">
-        {choice("Kind", "plot", kind, KINDS)}
+        {choice("Kind", "plot", kind, kinds)}
         {choice("X", "x", x, across)}
         {kind !== "histogram" && choice("Y", "y", y, numbers)}
         {!problem && !!left && (
@@ -86,11 +87,23 @@ export function Plot({ answer, columns, params }: Props): VNode {
   );
 }
 
-async function pairsOf(answer: Answer, x: number, y: number, signal: AbortSignal): Promise<[Cell, Cell][]> {
+async function seriesOf(
+  answer: Answer,
+  kind: Kind,
+  x: number,
+  y: number,
+  signal: AbortSignal,
+): Promise<Series> {
+  const most = kind === "bars" ? BARS_MAX : ROWS_MAX;
+  if (answer.rows > most) {
+    throw new Error(
+      `this kind of plot takes ${number(most)} rows; choose a histogram, summarise them with GROUP BY, or choose some with TABLESAMPLE`,
+    );
+  }
   const pairs: [Cell, Cell][] = [];
   for (let offset = 0; offset < answer.rows; offset += ROWS_AT_ONCE) {
     for (const cells of await rowsOf(answer, offset, ROWS_AT_ONCE, signal))
       pairs.push([cells[x] ?? null, cells[y] ?? null]);
   }
-  return pairs;
+  return series(kind, pairs);
 }

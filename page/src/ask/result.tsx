@@ -5,15 +5,21 @@ import { useState } from "preact/hooks";
 import { hasPlaces, locusText, placeOf, withMargin } from "../locus";
 import { amend, go, link } from "../route";
 import { type Cell, type Column, named } from "../rows";
-import { FieldsDialog } from "../ui/dialog";
+import { type Field, FieldsDialog } from "../ui/dialog";
 import { Share } from "../ui/share";
 import { count, duration, number, size } from "../words";
 import { Download } from "./download";
+import { Genotypes, isGenotypes } from "./genotypes";
 import { Grid } from "./grid";
 import { Plot } from "./plot";
 import type { Answer } from "./run";
 
-export function Result({ answer, params }: { answer: Answer; params: URLSearchParams }): VNode {
+interface Props {
+  answer: Answer;
+  onSort: (column: number) => void;
+}
+
+export function Result({ answer, params, onSort }: Props & { params: URLSearchParams }): VNode {
   const { columns, progress, isComplete, message } = answer;
   const isPlot = params.has("plot");
   const rows = count(answer.rows, "row");
@@ -43,7 +49,10 @@ export function Result({ answer, params }: { answer: Answer; params: URLSearchPa
               </button>
             </div>
             {answer.isQuery && hasPlaces(columns) && (
-              <a class="button" href={link("look", { query: answer.statement, locus: undefined })}>
+              <a
+                class="button"
+                href={link("look", { query: answer.sort?.query ?? answer.statement, locus: undefined })}
+              >
                 In the genome
               </a>
             )}
@@ -65,32 +74,39 @@ export function Result({ answer, params }: { answer: Answer; params: URLSearchPa
         (isPlot ? (
           <Plot answer={answer} columns={columns} params={params} />
         ) : (
-          <Rows answer={answer} columns={columns} />
+          <Rows answer={answer} columns={columns} onSort={onSort} />
         ))}
     </section>
   );
 }
 
-function Rows({ answer, columns }: { answer: Answer; columns: Column[] }): VNode {
+function Rows({ answer, columns, onSort }: Props & { columns: Column[] }): VNode {
   const [opened, setOpened] = useState<{ row: number; cells: Cell[] }>();
   const names = columns.map(({ name }) => name);
   const choose = (row: number, cells: Cell[], wantsValues: boolean): void => {
     const place = wantsValues ? undefined : placeOf(named(names, cells));
-    if (place) go("look", { query: answer.statement, locus: locusText(withMargin(place)) });
+    if (place)
+      go("look", { query: answer.sort?.query ?? answer.statement, locus: locusText(withMargin(place)) });
     else setOpened({ row, cells });
   };
+  const fields = columns.map((column, index) => ({ ...column, value: opened?.cells[index] }));
+  const isTable = (field: Column & Field): boolean => isGenotypes(field) && !!field.value;
   const help = hasPlaces(columns)
     ? "Click a row for its locus (Enter), or its number for all values (Space)."
     : "Click a row for all its values (Enter).";
   return (
     <>
-      <Grid answer={answer} columns={columns} help={help} onChoose={choose} />
+      <Grid answer={answer} columns={columns} help={help} onChoose={choose} onSort={onSort} />
       {opened && (
         <FieldsDialog
           title={`Row ${number(opened.row + 1)}`}
-          fields={names.map((name, index) => ({ name, value: opened.cells[index] }))}
+          fields={fields.filter((field) => !isTable(field))}
           onClose={() => setOpened(undefined)}
-        />
+        >
+          {fields.filter(isTable).map(({ name, value }, index) => (
+            <Genotypes key={index} name={name} text={value ?? ""} />
+          ))}
+        </FieldsDialog>
       )}
     </>
   );

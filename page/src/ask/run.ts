@@ -1,6 +1,6 @@
 // Runs statements. Their rows stay on the server, and the page fetches those that it shows.
 
-import { indexAt } from "../gql";
+import { indexAt, subquery } from "../gql";
 import { type Cell, type Column, parseLines } from "../rows";
 import { type Details, detailsOf, json, Problem, request } from "../server";
 
@@ -34,12 +34,20 @@ export interface Warning {
   end: number | null;
 }
 
+/** The order that a click on a heading gave to the rows of `query`. */
+export interface Sort {
+  query: string;
+  column: number;
+  isDescending: boolean;
+}
+
 /** The answer to a statement, as far as it is there. */
 export interface Answer {
   progress: Progress;
   statement: string;
   isQuery: boolean;
   isComplete: boolean;
+  sort?: Sort;
   /** Undefined before the first rows, and for statements without any. */
   columns?: Column[];
   rows: number;
@@ -73,6 +81,12 @@ export class Run {
     }
   }
 
+  /** Runs a query again, in another order. */
+  async sorted(sort: Sort): Promise<void> {
+    const order = `${sort.column + 1} ${sort.isDescending ? "DESC" : "ASC"} NULLS LAST`;
+    await this.one(`SELECT * FROM ${subquery(sort.query)} ORDER BY ${order}`, true, sort);
+  }
+
   /** Stops the statement that runs. Its outcome still comes: a change may have been made by then. */
   async stop(): Promise<void> {
     this.isStopped = true;
@@ -92,7 +106,7 @@ export class Run {
     if (this.answer) request(`v1/queries/${this.answer.progress.id}`, { method: "DELETE" }).catch(() => {});
   }
 
-  private async one(statement: string, isQuery: boolean): Promise<void> {
+  async one(statement: string, isQuery: boolean, sort?: Sort): Promise<void> {
     if (this.isStopped) throw new Problem({ detail: "the script was stopped", code: "cancelled" });
     this.free();
     const progress = await json<Progress>("v1/query", {
@@ -100,7 +114,7 @@ export class Run {
       headers: { Prefer: "respond-async" },
     });
     const earlier = this.answer?.warnings ?? [];
-    this.answer = { progress, statement, isQuery, isComplete: false, rows: 0, warnings: earlier };
+    this.answer = { progress, statement, isQuery, sort, isComplete: false, rows: 0, warnings: earlier };
     if (this.isStopped) await this.stop();
     for (let pause = 5; !this.answer.isComplete; pause = Math.min(pause * 1.5, POLL_MS_MAX)) {
       await new Promise((resolve) => setTimeout(resolve, pause));

@@ -4,6 +4,7 @@ import type { VNode } from "preact";
 import { tableName } from "../gql";
 import { question } from "../route";
 import type { Details } from "../server";
+import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
 import { count, duration, number, size } from "../words";
 import type { Report, Warning } from "./upload";
@@ -16,6 +17,8 @@ export interface Job {
   /** People drop an index along with its file. */
   isIndex: boolean;
   isOver: boolean;
+  /** Takes the options of a FASTA, while the user has not said whether it is a reference. */
+  decide?: (options: Record<string, string>) => void;
   /** The bytes that the server has taken; undefined while the file waits. */
   sent?: number;
   report?: Report;
@@ -54,22 +57,68 @@ export function JobCard({
         </>
       )}
       <Notice problem={problem && maySkip ? { detail: problem.detail } : problem} />
-      {maySkip && (
-        <p>
-          <button type="button" onClick={() => onRetry({ on_bad_record: "skip" })}>
-            Load the rest, and reject such records
-          </button>
-        </p>
+      {problem && (
+        <div class="bar">
+          {remedies(problem).map(([label, more]) => (
+            <button key={label} type="button" onClick={() => onRetry(more)}>
+              {label}
+            </button>
+          ))}
+        </div>
       )}
+      {job.decide && <ReferenceChoice job={job} decide={job.decide} />}
       {report && <Loaded report={report} />}
     </article>
   );
 }
 
-function stateOf({ file, sent, report, problem, isIndex }: Job): [words: string, level: string] {
+/** Returns the ways to load a file after an error, each with the options that it adds. */
+function remedies({ code, detail, hint }: Details): [label: string, more: Record<string, string>][] {
+  const again: [string, Record<string, string>] = ["Try again", {}];
+  if (hint?.includes("on_bad_record"))
+    return [["Load the rest, and reject such records", { on_bad_record: "skip" }], again];
+  return code === "conflict" && detail.includes("has a source")
+    ? [["Replace the earlier file", { replace: "true" }], again]
+    : [again];
+}
+
+function ReferenceChoice({
+  job,
+  decide,
+}: {
+  job: Job;
+  decide: (options: Record<string, string>) => void;
+}): VNode {
+  const stem = job.file.name
+    .replace(/\.\w+(\.b?gz)?$/i, "")
+    .toLowerCase()
+    .replace(/\W+/g, "_");
+  return (
+    <>
+      <p>Is this a reference genome? CRAM files need one, and the genome browser draws mismatches with it.</p>
+      <Form class="bar" onSubmit={({ table = stem }) => decide({ as_reference: "true", table })}>
+        <input
+          name="table"
+          aria-label="Name of the reference"
+          defaultValue={job.options.table || stem}
+          required
+        />
+        <button type="submit" class="primary">
+          Store as a reference
+        </button>
+        <button type="button" onClick={() => decide({})}>
+          Load as a table of sequences
+        </button>
+      </Form>
+    </>
+  );
+}
+
+function stateOf({ file, sent, report, problem, isIndex, decide }: Job): [words: string, level: string] {
   if (report) return ["loaded", "good"];
   if (problem) return ["not loaded", "bad"];
   if (isIndex) return ["an index is not needed", ""];
+  if (decide) return ["needs a choice", "warn"];
   if (sent === undefined) return ["waiting", ""];
   return [sent < file.size ? "loading" : "sorting and storing", ""];
 }

@@ -9,6 +9,7 @@ import { type Job, JobCard } from "./job";
 import { upload } from "./upload";
 
 const INDEX = /\.(bai|crai|csi|tbi|fai|gzi)$/i;
+const FASTA = /\.(fa|fasta|fna|fas)(\.b?gz)?$/i;
 
 export function Load({ user, refreshTables, isActive }: ViewProps): VNode {
   const form = useRef<HTMLFormElement>(null);
@@ -23,18 +24,33 @@ export function Load({ user, refreshTables, isActive }: ViewProps): VNode {
     const isIndex = INDEX.test(file.name);
     setJobs((all) => [{ number: all.length, file, options, stop, isIndex, isOver: isIndex }, ...all]);
     if (isIndex) return;
+    const chosen = new Promise<Record<string, string>>((resolve) => {
+      if (!FASTA.test(file.name) || (options.as_reference && options.table)) return resolve({});
+      const decide = (more: Record<string, string>): void => {
+        change({ decide: undefined });
+        resolve({ as_reference: "", ...more });
+      };
+      change({ decide });
+      stop.signal.addEventListener("abort", () => decide({}));
+    });
     queue.current = queue.current
-      .then(() => upload(file, options, stop.signal, (sent) => change({ sent })))
+      .then(async () =>
+        upload(file, { ...options, ...(await chosen) }, stop.signal, (sent) => change({ sent })),
+      )
       .then(
         (report) => change({ report, isOver: true }),
         (error) => change({ problem: detailsOf(error), isOver: true }),
       )
       .then(refreshTables);
   };
+  const options = (): Record<string, string> =>
+    Object.fromEntries(
+      [...new FormData(form.current ?? undefined)].map(([name, value]) => [name, String(value).trim()]),
+    );
   const take = (files: Iterable<File>): void => {
-    const fields = [...new FormData(form.current ?? undefined)];
-    for (const file of files)
-      add(file, Object.fromEntries(fields.map(([name, value]) => [name, String(value).trim()])));
+    // A CRAM needs its reference before it.
+    const isFasta = ({ name }: File): number => Number(FASTA.test(name));
+    for (const file of [...files].sort((a, b) => isFasta(b) - isFasta(a))) add(file, options());
   };
   const isAbove = useDrop(isActive && mayLoad, take);
   const isBusy = jobs.some((job) => !job.isOver);
@@ -86,7 +102,7 @@ export function Load({ user, refreshTables, isActive }: ViewProps): VNode {
         </label>
       </form>
       {jobs.map((job) => (
-        <JobCard key={job.number} job={job} onRetry={(more) => add(job.file, { ...job.options, ...more })} />
+        <JobCard key={job.number} job={job} onRetry={(more) => add(job.file, { ...options(), ...more })} />
       ))}
     </div>
   );

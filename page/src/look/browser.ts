@@ -15,6 +15,7 @@ import type { Track } from "./tracks";
 
 /** The length of a contig whose tables know none. */
 const LENGTH_MAX = 2 ** 31 - 1;
+const SAMPLE_NAMES_PX_MAX = 200;
 
 /** The content of a track in words, with the question for its rows. */
 export interface Summary {
@@ -51,6 +52,7 @@ export class GenomeBrowser {
     private readonly igv: Igv,
     private readonly listeners: Listeners,
   ) {
+    igv.sampleNameViewportWidth = 0;
     igv.genome.sequence = {
       getSequence: (chr, start, end) => letters(this.tracks, chr, start, end),
       getSequenceRecord: async (chr) => {
@@ -119,10 +121,21 @@ export class GenomeBrowser {
     for (const [known, { igvTrack }] of this.drawn)
       Object.assign(igvTrack, { order: tracks.map(key).indexOf(known) });
     this.igv.reorderTracks();
+    await this.fitSampleNames();
     // Other tracks may give the contig another length.
     this.igv.genome.chromosomes.delete(locus.chr);
     await this.igv.genome.loadChromosome(locus.chr);
     await this.igv.updateLoci([locus]);
+  }
+
+  /** Gives the names of samples their room beside the tracks; igv.js itself would move the view for it. */
+  private async fitSampleNames(): Promise<void> {
+    const names = [...this.drawn.values()].flatMap(({ igvTrack }) => igvTrack.getSamples?.().names ?? []);
+    const longest = names.reduce((most, name) => Math.max(most, name.length), 0);
+    const width = longest && Math.min(12 + 7 * longest, SAMPLE_NAMES_PX_MAX, innerWidth / 5);
+    if (width === this.igv.sampleNameViewportWidth) return;
+    this.igv.sampleNameViewportWidth = width;
+    await this.igv.layoutChange();
   }
 
   private async create(track: Track, columns: Column[], signal: AbortSignal): Promise<IgvTrack> {

@@ -21,6 +21,8 @@ const READS = {
 /** The most bases times samples in view: igv.js keeps an object for each call. */
 const CALL_BASES_MAX = 20_000_000;
 const VARIANT_BASES_MAX = 1_000_000;
+/** More samples get rows that are too low for their names. */
+const NAMED_SAMPLES_MAX = 200;
 
 function variants(header: Uint8Array): object {
   const columns = new TextDecoder().decode(header).trimEnd().split("\n").at(-1) ?? "";
@@ -30,8 +32,9 @@ function variants(header: Uint8Array): object {
     format: "vcf",
     visibilityWindow: Math.min(Math.ceil(CALL_BASES_MAX / samples), VARIANT_BASES_MAX),
     expandQuery: false,
-    displayMode: samples > 20 ? "SQUISHED" : "EXPANDED",
-    height: Math.min(50 + 12 * samples, 290),
+    displayMode: samples > NAMED_SAMPLES_MAX ? "SQUISHED" : "EXPANDED",
+    expandedCallHeight: 13,
+    height: Math.min(50 + 15 * samples, 290),
   };
 }
 

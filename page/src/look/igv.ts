@@ -49,6 +49,7 @@ export interface IgvTrack {
   };
   trackView?: { viewports: { featureCache?: Locus & { features: Alignments | Feature[] } }[] };
   visibilityWindow: number;
+  getSamples?(): { names: string[] };
 }
 
 export interface Igv {
@@ -66,6 +67,8 @@ export interface Igv {
   addTrack(track: IgvTrack): Promise<void>;
   removeTrack(track: IgvTrack): void;
   reorderTracks(): void;
+  sampleNameViewportWidth: number;
+  layoutChange(): Promise<void>;
   updateLoci(loci: Locus[]): Promise<void>;
   on(event: "locuschange" | "featuresloaded", listener: () => void): void;
   on(
@@ -91,6 +94,7 @@ export async function createIgv(host: HTMLElement): Promise<Igv> {
     showIdeogram: false,
     showTrackDragHandles: false,
     showSequence: false,
+    showSampleNames: true,
   });
   // A spinner that turns during a short wait only takes time from the drawing.
   const calm = new CSSStyleSheet();

@@ -107,8 +107,8 @@ function Controls({ locus, onMove, onFind }: ControlsProps): VNode {
       <input
         class="place"
         name="place"
-        aria-label="Region or gene"
-        placeholder="chr1:1,000-2,000 or a gene"
+        aria-label="Region, gene or rsID"
+        placeholder="chr1:1,000-2,000, a gene or an rsID"
         autocomplete="off"
         spellcheck={false}
         required

@@ -1,4 +1,4 @@
-// Finds places: by a region, a contig or a gene that the user typed, or where the data begins.
+// Finds places: by a region, a contig, a gene or the id of a variant that the user typed, or where the data begins.
 
 import { columnsOf } from "../catalog";
 import { literal, subquery } from "../gql";
@@ -23,15 +23,33 @@ export async function find(text: string, shown: Track[], all: Track[]): Promise<
     if (locus.end <= locus.start) throw new Error(`the region ${text} ends before it starts`);
     return locus;
   }
-  for (const { table, query } of new Set([...shown, ...all.filter(({ source }) => !source)])) {
-    if (table?.kind !== "features") continue;
-    // Of a gene and its transcripts and exons, which share its name, the gene is the longest.
-    const [row] = await ask(`SELECT chrom, start, "end" FROM ${subquery(query)}
-      WHERE upper(${literal(text)}) IN (${NAMES.map((name) => `upper(${name})`)}) ORDER BY "end" - start DESC LIMIT 1`);
-    const place = row && placeOf(row);
-    if (place) return withMargin(place);
+  const tracks = [...new Set([...shown, ...all.filter(({ source }) => !source)])];
+  for (const [kind, condition] of searches(text)) {
+    for (const { query } of tracks.filter(({ table }) => table?.kind === kind)) {
+      const [row] = await ask(
+        `SELECT chrom, start, "end" FROM ${subquery(query)} WHERE ${condition} LIMIT 1`,
+      );
+      const place = row && placeOf(row);
+      if (place) return withMargin(place);
+    }
   }
-  throw new Error(`“${text}” is not a region, a contig of these tracks, or a name in a table of features`);
+  throw new Error(
+    `“${text}” is not a region, a contig of these tracks, the id of a variant, or a name in a table of features`,
+  );
+}
+
+/** Returns the kinds of tables in which a name is looked for, in turn, each with what follows WHERE. */
+function searches(text: string): [kind: string, condition: string][] {
+  const isRsId = /^rs\d+$/i.test(text);
+  const id = literal(isRsId ? text.toLowerCase() : text);
+  // Of a gene and its transcripts and exons, which share its name, the gene is the longest.
+  const gene = `upper(${literal(text)}) IN (${NAMES.map((name) => `upper(${name})`)}) ORDER BY "end" - start DESC`;
+  // An index of `id` serves the first condition; the second finds one of several ids.
+  const variants: [string, string][] = [
+    ["variants", `id = ${id}`],
+    ["variants", `id LIKE '%;%' AND array_has(string_to_array(id, ';'), ${id})`],
+  ];
+  return isRsId ? [...variants, ["features", gene]] : [["features", gene], ...variants];
 }
 
 /** Returns the place of the first row, of the first track that has one. */

@@ -14,7 +14,7 @@ export function Dialog({ title, onClose, children }: Props & { children: Compone
   useLayoutEffect(() => {
     const dialog = element.current;
     dialog?.showModal();
-    dialog?.querySelector("input")?.select();
+    dialog?.querySelector<HTMLInputElement>("form input")?.select();
     return () => dialog?.close();
   }, []);
   return (
@@ -36,7 +36,11 @@ export interface Field {
 }
 
 /** Shows all values of a row or a record, at full length. */
-export function FieldsDialog({ fields, ...props }: Props & { fields: Field[] }): VNode {
+export function FieldsDialog({
+  fields,
+  children,
+  ...props
+}: Props & { fields: Field[]; children?: ComponentChildren }): VNode {
   return (
     <Dialog {...props}>
       <dl class="fields">
@@ -47,6 +51,7 @@ export function FieldsDialog({ fields, ...props }: Props & { fields: Field[] }):
           </div>
         ))}
       </dl>
+      {children}
     </Dialog>
   );
 }

@@ -3,26 +3,30 @@
 //!
 //! A request with a token begins the answer. The answer waits under a secret address, which serves once.
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{collections::HashMap, convert::Infallible, sync::Arc, time::Duration};
 
 use axum::{
     Extension, Json,
-    body::Bytes,
+    body::{Body, Bytes},
     extract::{Path, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
+use futures::{StreamExt as _, stream};
 use genomdb_engine::{OwnedTask, Principal, Token};
+use http_body_util::BodyExt as _;
 use parking_lot::Mutex;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
-use tokio::runtime::Handle;
+use serde_json::json;
+use tokio::{runtime::Handle, sync::mpsc};
 use utoipa::ToSchema;
 
 use super::{
     App,
     asked::{self, Asked},
     format,
+    load::LINES,
     openapi::{Asking, Operating},
     problem::Problem,
     query::Request,
@@ -99,6 +103,9 @@ pub(super) struct Download {
 }
 
 /// Prepares a download that a browser then fetches without a token.
+///
+/// With `Accept: application/x-ndjson`, the response stays open during the download; if that fails, a second line has
+/// the reason as `error`.
 #[utoipa::path(
     post, path = "/v1/downloads", tag = "queries",
     request_body = DownloadWanted,
@@ -111,6 +118,7 @@ pub(super) async fn begin_download(
     body: Bytes,
 ) -> Result<Response, Problem> {
     let DownloadWanted { name, format, query, result } = request_body::json(&headers, &body)?;
+    let is_followed = headers.get(header::ACCEPT).is_some_and(|wish| wish == LINES);
     // `Accept` is about the answer to this request, not about the file.
     let no_headers = HeaderMap::new();
     let mut answer = match (query, result) {
@@ -128,8 +136,20 @@ pub(super) async fn begin_download(
     let headers = answer.headers_mut();
     headers.extend(HeaderValue::from_str(&saved).map(|saved| (header::CONTENT_DISPOSITION, saved)));
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    let path = format!("{PREFIX}{}", app.downloads.keep(answer)?);
-    Ok((StatusCode::CREATED, Json(Download { path })).into_response())
+    let (failed, mut failure) = mpsc::channel(1);
+    let report = move |error: axum::Error| {
+        let _nobody_follows = failed.try_send(json!({ "error": error.to_string() }));
+        error
+    };
+    let path = format!("{PREFIX}{}", app.downloads.keep(answer.map(|body| Body::new(body.map_err(report))))?);
+    if !is_followed {
+        return Ok((StatusCode::CREATED, Json(Download { path })).into_response());
+    }
+    let lines = stream::iter([json!(Download { path })])
+        .chain(stream::poll_fn(move |context| failure.poll_recv(context)));
+    let body = Body::from_stream(lines.map(|line| Ok::<_, Infallible>(format!("{line}\n"))));
+    Ok((StatusCode::CREATED, [(header::CONTENT_TYPE, LINES)], Extension(super::Unpacked), body)
+        .into_response())
 }
 
 /// Returns the file of a download, once.

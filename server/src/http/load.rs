@@ -36,7 +36,7 @@ use super::{
 
 /// The longest body that names a file of the server.
 const JSON_BYTES_MAX: usize = 64 << 10;
-const LINES: &str = "application/x-ndjson";
+pub(super) const LINES: &str = "application/x-ndjson";
 
 pub(super) fn router() -> OpenApiRouter<App> {
     OpenApiRouter::new().routes(routes!(load))
@@ -128,6 +128,7 @@ impl Warning {
         ("format" = Option<String>, Query, description = "The format of a text with columns, such as `bed` or `tsv`; detected by default."),
         ("delimiter" = Option<String>, Query, description = "The character between the cells of a tabular file; detected by default."),
         ("sheet" = Option<String>, Query, description = "The worksheet of a workbook; by default the first one with values."),
+        ("nullstr" = Option<String>, Query, description = "The text of a cell that stands for NULL in a tabular file."),
         ("replace" = Option<bool>, Query, description = "Loads the file in place of the table's source with the same name."),
         ("as_reference" = Option<bool>, Query, description = "Stores a FASTA as the new reference `table`, as CREATE REFERENCE does."),
         ("force" = Option<bool>, Query, description = "Loads the file even if the table has the same content already."),
@@ -213,7 +214,7 @@ pub(super) async fn load(
 fn options(parameters: &mut Parameters) -> Result<LoadOptions, Problem> {
     let mut options = LoadOptions::default();
     options.replace = parameters.flag("replace")?;
-    for name in ["format", "delimiter", "sheet"] {
+    for name in ["format", "delimiter", "sheet", "nullstr"] {
         if let Some(value) = parameters.text(name)? {
             options.read.set(name, &value).map_err(Problem::bad_request)?;
         }
