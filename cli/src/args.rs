@@ -199,7 +199,11 @@ pub struct Gql {
 impl Gql {
     /// Reads the arguments of the process, which may be written as for DuckDB: `gql DIR -csv`.
     pub fn of_process() -> Self {
-        Self::parse_from(duckdb::translated(std::env::args_os()))
+        Self::of(std::env::args_os())
+    }
+
+    pub(crate) fn of(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> Self {
+        Self::parse_from(duckdb::translated(arguments))
     }
 }
 

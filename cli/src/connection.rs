@@ -1,6 +1,7 @@
 //! The connection to the data: a folder open in this process, a cluster, or a server over HTTP, all behind
 //! one interface.
 
+mod download;
 mod embedded;
 mod failure;
 mod place;
@@ -16,6 +17,7 @@ use genomdb_engine::{Config, Node, OpenError, Principal, Statement};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 
+pub use download::Download;
 pub use failure::Failure;
 pub use place::{Place, PlaceError, Reach, Settings};
 pub use running::{Event, Progress, Running, Watcher};
@@ -65,7 +67,12 @@ impl Connection {
         Self::open_with(place, &Config::default())
     }
 
-    fn open_with(place: &Place, config: &Config) -> Result<Self, OpenFailure> {
+    /// As [`Connection::open`], with the configuration of the engine in this process.
+    ///
+    /// # Errors
+    ///
+    /// As [`Connection::open`].
+    pub fn open_with(place: &Place, config: &Config) -> Result<Self, OpenFailure> {
         let node = match place {
             Place::Folder(folder) => Node::share(folder, config)?,
             Place::Cluster(addresses) => Node::connect(addresses, config)?,

@@ -12,6 +12,7 @@ pub mod last_result;
 pub mod logging;
 pub mod pager;
 pub mod printer;
+pub mod program;
 pub mod progress;
 pub mod progress_line;
 pub mod script;

@@ -12,7 +12,7 @@ use hyper::{
 use serde::Deserialize;
 
 use crate::{
-    Config, Error, Load, Loaded, Problem, Progress, QueryId, Request, Rows, Warning,
+    Config, Error, Load, LoadReport, Loaded, Problem, Progress, QueryId, Request, Rows, Warning,
     connection::{Body, Connections, Lease},
     load, warning,
 };
@@ -20,15 +20,15 @@ use crate::{
 /// The media type of results.
 const ARROW: &str = "application/vnd.apache.arrow.stream";
 const QUERY_ID: &str = "x-genomdb-query-id";
-/// The longest answer without rows.
-const TEXT_BYTES_MAX: usize = 4 << 20;
+/// The longest answer without rows: a page of values, whose bytes may take six characters each in JSON.
+const TEXT_BYTES_MAX: usize = 128 << 20;
 /// The characters that are quoted of an unexpected answer.
 const QUOTE_CHARACTERS: usize = 200;
 
 /// The client of a server. Clones share their connections.
 #[derive(Clone)]
 pub struct Client {
-    connections: Connections,
+    pub(crate) connections: Connections,
     authorization: Option<HeaderValue>,
 }
 
@@ -111,7 +111,7 @@ impl Client {
         Ok((Answer::Done(done.message), warnings))
     }
 
-    /// Sends a file of alignments into a table: all of it becomes visible at once, or nothing.
+    /// Sends a file into a table: all of it becomes visible at once, or nothing.
     ///
     /// Dropping the future takes back what was loaded.
     ///
@@ -119,7 +119,21 @@ impl Client {
     ///
     /// If the file cannot be read, or the server cannot be reached or refuses.
     pub async fn load(&self, load: &Load, file: &Path) -> Result<Loaded, Error> {
-        let mut request = self.request(Method::POST, &load.path(), Vec::new())?;
+        Ok(self.load_with(load, &[], file).await?.loaded)
+    }
+
+    /// As [`Client::load`], with further options of `/v1/load`, and with the whole report.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::load`].
+    pub async fn load_with(
+        &self,
+        load: &Load,
+        options: &[(String, String)],
+        file: &Path,
+    ) -> Result<LoadReport, Error> {
+        let mut request = self.request(Method::POST, &load.path(options), Vec::new())?;
         *request.body_mut() = load::body(file).await?;
         let headers = request.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
@@ -176,7 +190,12 @@ impl Client {
         }
     }
 
-    fn request(&self, method: Method, path: &str, body: Vec<u8>) -> Result<hyper::Request<Body>, Error> {
+    pub(crate) fn request(
+        &self,
+        method: Method,
+        path: &str,
+        body: Vec<u8>,
+    ) -> Result<hyper::Request<Body>, Error> {
         let body = Full::new(Bytes::from(body)).map_err(|never| match never {}).boxed_unsync();
         let mut request = hyper::Request::builder()
             .method(method)
@@ -201,7 +220,7 @@ fn media_type(response: &Response<Incoming>) -> &str {
 }
 
 /// Reads a short answer to its end.
-async fn text(response: Response<Incoming>, lease: Lease) -> Result<Bytes, Error> {
+pub(crate) async fn text(response: Response<Incoming>, lease: Lease) -> Result<Bytes, Error> {
     let mut body = response.into_body();
     let mut bytes = BytesMut::new();
     while let Some(frame) = body.frame().await {
@@ -217,7 +236,10 @@ async fn text(response: Response<Incoming>, lease: Lease) -> Result<Bytes, Error
 }
 
 /// Reads an answer in JSON; any status but success is an error.
-async fn json<T: for<'de> Deserialize<'de>>(response: Response<Incoming>, lease: Lease) -> Result<T, Error> {
+pub(crate) async fn json<T: for<'de> Deserialize<'de>>(
+    response: Response<Incoming>,
+    lease: Lease,
+) -> Result<T, Error> {
     let status = response.status();
     if !status.is_success() || media_type(&response) != "application/json" {
         return Err(refusal(response, lease).await);
@@ -227,7 +249,7 @@ async fn json<T: for<'de> Deserialize<'de>>(response: Response<Incoming>, lease:
 }
 
 /// Reads the error from an answer without success.
-async fn refusal(response: Response<Incoming>, lease: Lease) -> Error {
+pub(crate) async fn refusal(response: Response<Incoming>, lease: Lease) -> Error {
     let status = response.status();
     let is_problem = media_type(&response) == "application/problem+json";
     match text(response, lease).await {

@@ -1,4 +1,4 @@
-//! Sends files of alignments to be loaded into a table.
+//! Sends files to be loaded into a table.
 
 use std::path::Path;
 
@@ -17,7 +17,7 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// The target and the options of a load.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Load {
-    /// The table; created if there is none.
+    /// The table; created if there is none. Empty is the usual table for the kind of the file.
     pub table: String,
     /// Its dataset; none is the default one.
     pub dataset: Option<String>,
@@ -43,6 +43,42 @@ pub struct Loaded {
     pub elapsed_ms: u64,
 }
 
+/// The whole report of a load.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LoadReport {
+    /// The source and its figures.
+    #[serde(flatten)]
+    pub loaded: Loaded,
+    /// The table.
+    pub table: String,
+    warnings: Vec<Violation>,
+    set_aside: u64,
+    set_aside_table: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+struct Violation {
+    reason: String,
+    count: u64,
+}
+
+impl LoadReport {
+    /// Returns the warnings, in one line each.
+    pub fn warnings(&self) -> Vec<String> {
+        let violations = self.warnings.iter().map(|Violation { reason, count }| match count {
+            1 => reason.clone(),
+            _ => format!("{reason} ({count} times)"),
+        });
+        let rejected = self
+            .set_aside_table
+            .iter()
+            .map(|table| format!("{} rejected, see table `{table}`", self.set_aside));
+        violations.chain(rejected).map(|warning| format!("{}: {warning}", self.loaded.source)).collect()
+    }
+}
+
 impl Load {
     /// Creates a load into a table, without options.
     pub fn into_table(table: impl Into<String>) -> Self {
@@ -50,18 +86,18 @@ impl Load {
     }
 
     /// Returns the path and the query string of the request.
-    pub(crate) fn path(&self) -> String {
-        let mut path = format!("/v1/load?table={}", encoded(&self.table));
-        let optional = [("dataset", &self.dataset), ("name", &self.name), ("sample", &self.sample)];
-        for (key, value) in optional {
-            if let Some(value) = value {
-                path.push_str(&format!("&{key}={}", encoded(value)));
-            }
-        }
-        if self.force {
-            path.push_str("&force=true");
-        }
-        path
+    pub(crate) fn path(&self, options: &[(String, String)]) -> String {
+        let own = [
+            ("table", Some(self.table.as_str()).filter(|table| !table.is_empty())),
+            ("dataset", self.dataset.as_deref()),
+            ("name", self.name.as_deref()),
+            ("sample", self.sample.as_deref()),
+            ("force", self.force.then_some("true")),
+        ];
+        let own = own.into_iter().filter_map(|(key, value)| Some((key, value?)));
+        let all = own.chain(options.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+        let pairs: Vec<_> = all.map(|(key, value)| format!("{}={}", encoded(key), encoded(value))).collect();
+        format!("/v1/load?{}", pairs.join("&"))
     }
 }
 
@@ -96,8 +132,8 @@ mod tests {
 
     #[test]
     fn what_is_said_stands_in_the_address() {
-        assert_eq!(Load::into_table("reads").path(), "/v1/load?table=reads");
+        assert_eq!(Load::into_table("reads").path(&[]), "/v1/load?table=reads");
         let load = Load { name: Some("a b&c=é".to_owned()), force: true, ..Load::into_table("t") };
-        assert_eq!(load.path(), "/v1/load?table=t&name=a%20b%26c%3D%C3%A9&force=true");
+        assert_eq!(load.path(&[]), "/v1/load?table=t&name=a%20b%26c%3D%C3%A9&force=true");
     }
 }

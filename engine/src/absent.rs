@@ -18,7 +18,9 @@ pub(crate) fn check(storage: &Storage, statement: &ast::Statement) -> Result<(),
 /// Replaces the error of an unknown name by that of the missing data folder, if the folder is missing.
 pub(crate) fn explain(storage: &Storage, error: QueryError) -> QueryError {
     match storage.expect_folder() {
-        Err(absent) if error.class() == ErrorClass::NotFound => absent.into(),
+        Err(absent) if error.class() == ErrorClass::NotFound => {
+            QueryError::from(absent).for_lack_of(error.missing_table())
+        }
         _ => error,
     }
 }

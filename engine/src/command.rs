@@ -71,6 +71,8 @@ pub(crate) fn unknown_table(catalog: &Catalog, dataset: &str, table: &str, span:
     let names =
         catalog.tables.iter().filter(|entry| entry.dataset == dataset).map(|entry| entry.name.as_str());
     let error = QueryError::of_name(span, Existence::Missing, format!("unknown table `{table}`"));
+    let error =
+        error.for_lack_of((dataset == DEFAULT_DATASET && !catalog.has_name(dataset, table)).then_some(table));
     if catalog.view(dataset, table).is_some() {
         error.with_hint("this is a view, and the statement needs a table")
     } else if let Some(near) = suggest(table, names) {

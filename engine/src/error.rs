@@ -31,6 +31,7 @@ pub struct QueryError {
     kind: QueryErrorKind,
     /// The text of the script, in which the place is shown.
     text: Option<Arc<str>>,
+    missing_table: Option<Arc<String>>,
 }
 
 /// The reason why a name is refused.
@@ -79,7 +80,7 @@ pub enum QueryErrorKind {
 
 impl QueryError {
     pub(crate) fn new(kind: impl Into<QueryErrorKind>) -> Self {
-        Self { kind: kind.into(), text: None }
+        Self { kind: kind.into(), text: None, missing_table: None }
     }
 
     /// Makes an error at a place of the statement.
@@ -151,10 +152,21 @@ impl QueryError {
         if let QueryErrorKind::Engine(error) = &self.kind
             && let Some(explained) = engine::explain(error, text, statement)
         {
+            self.missing_table = engine::missing_table(error).map(|name| Arc::new(name.to_owned()));
             self.kind = explained;
         }
         self.text.get_or_insert_with(|| text.clone());
         self
+    }
+
+    /// Sets the name of the table that the statement lacks.
+    pub(crate) fn for_lack_of(self, table: Option<&str>) -> Self {
+        Self { missing_table: table.map(|name| Arc::new(name.to_owned())), ..self }
+    }
+
+    /// Returns the name of the table for lack of which the statement failed, before it had any effect.
+    pub fn missing_table(&self) -> Option<&str> {
+        self.missing_table.as_deref().map(String::as_str)
     }
 
     /// Returns the kind of the error.

@@ -56,7 +56,7 @@ pub use distributed::{DistributionCounts, QuerySummary, VERSION};
 pub use error::{ErrorClass, Existence, OpenError, QueryError, QueryErrorKind};
 pub use export::ExportRequest;
 pub use files::file_within;
-pub use genomdb_executor::{ByteCount, Config as ExecutorConfig};
+pub use genomdb_executor::{ByteCount, Config as ExecutorConfig, HostFunction};
 /// Words, spans and carets, for programs that show a text to its writer.
 pub use genomdb_grammar as grammar;
 pub use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Phase as LoadPhase, Progress};
@@ -74,4 +74,5 @@ pub use query::Prepared;
 pub use script_text::script_text;
 pub use session::{Principal, Role, Session, UnknownRole};
 pub use statement::{SettingChange, Statement};
+pub use temporary::MemoryTable;
 pub use token::{NoChance, NoToken, Token};

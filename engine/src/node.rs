@@ -406,7 +406,7 @@ impl Node {
         session: &Session,
         statement: &Statement,
     ) -> Result<Pin, QueryError> {
-        let temporary = session.temporary().catalog().cloned();
+        let temporary = session.readable().catalog().cloned();
         self.catalogs.pin(statement, temporary).await
     }
 

@@ -2,12 +2,15 @@
 
 use std::sync::Arc;
 
-use genomdb_executor::{Executor, Origin, QueryOptions, Setting};
+use genomdb_executor::{Executor, HostFunction, Origin, QueryOptions, Setting};
 use genomdb_grammar::ast;
 use genomdb_layout::catalog::Catalog;
+use genomdb_planner::TableName;
 use parking_lot::{Mutex, RwLock};
 
-use crate::{Node, QueryError, Registration, files::DataFiles, kv, system, temporary::Temporary};
+use crate::{
+    MemoryTable, Node, QueryError, Registration, files::DataFiles, kv, system, temporary::Temporary,
+};
 
 /// The rights of a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -93,6 +96,8 @@ pub struct Session {
     /// That request, if it has a name.
     request: Option<kv::Request>,
     temporary: Arc<Mutex<Arc<Temporary>>>,
+    /// The tables of the embedding program, if it gave any.
+    memory: Option<Arc<Temporary>>,
     /// Whether the user is a client of a server, which keeps no objects for it.
     is_of_client: bool,
 }
@@ -123,6 +128,7 @@ impl Node {
             source_name: None,
             request: None,
             temporary: Arc::default(),
+            memory: None,
             is_of_client: false,
         }
     }
@@ -156,6 +162,47 @@ impl Session {
         Arc::clone(&self.temporary.lock())
     }
 
+    /// Returns the temporary objects with the tables of the embedding program.
+    pub(crate) fn readable(&self) -> Arc<Temporary> {
+        let own = self.temporary();
+        self.memory.as_ref().map(|memory| Arc::new(own.and(memory))).unwrap_or(own)
+    }
+
+    /// Whether a name is that of a table of the embedding program.
+    pub(crate) fn is_in_memory(&self, name: &TableName) -> bool {
+        self.memory.as_ref().is_some_and(|memory| memory.has(name))
+    }
+
+    /// Returns the same session for one statement that reads tables of the embedding program, which hide stored ones.
+    ///
+    /// # Errors
+    ///
+    /// If a batch does not have the columns of its table.
+    pub fn with_tables(&self, tables: Vec<MemoryTable>) -> Result<Self, QueryError> {
+        Ok(Self { memory: Some(Arc::new(Temporary::of_memory(tables)?)), ..self.for_one_statement() })
+    }
+
+    /// Adds a function of the embedding program, or replaces that of the same name.
+    ///
+    /// # Errors
+    ///
+    /// If a built-in function has the name.
+    pub fn add_function(&self, function: HostFunction) -> Result<(), QueryError> {
+        let at = genomdb_grammar::At::default();
+        if self
+            .defaults
+            .has_function(&ast::Name { parts: vec![ast::Ident::quoted(function.name(), at.0)], at })
+        {
+            return Err(QueryError::invalid(format!("`{}` is a built-in function", function.name())));
+        }
+        self.change_temporary(|own| {
+            own.functions.retain(|known| known.name() != function.name());
+            own.functions.push(function);
+            // Like any temporary object, it keeps the session's queries in this process.
+            own.update(|_| Ok(()))
+        })
+    }
+
     pub(crate) fn change_temporary<T>(&self, change: impl FnOnce(&mut Temporary) -> T) -> T {
         change(Arc::make_mut(&mut self.temporary.lock()))
     }
@@ -182,8 +229,12 @@ impl Session {
 
     /// Returns the executor with the settings of the session.
     pub(crate) fn executor(&self) -> Executor {
-        let tables = Arc::clone(self.temporary().tables());
-        self.executor.read().clone().with_temporary_tables(tables)
+        let own = self.readable();
+        self.executor
+            .read()
+            .clone()
+            .with_temporary_tables(Arc::clone(own.tables()))
+            .with_functions(&own.functions)
     }
 
     /// Returns the same executor for a query, which can be stopped while it is planned.
@@ -233,13 +284,24 @@ impl Session {
     ///
     /// As [`Session::set`].
     pub fn with_setting(&self, name: &str, value: &str) -> Result<Self, QueryError> {
-        let (principal, executor) = (self.principal.clone(), RwLock::new(self.executor()));
-        let (defaults, source_name) = (self.defaults.clone(), self.source_name.clone());
-        let (files, request, temporary) =
-            (self.files.clone(), self.request.clone(), Arc::clone(&self.temporary));
-        let session = Self { principal, executor, defaults, files, source_name, request, temporary, ..*self };
+        let session = self.for_one_statement();
         session.set(name, value)?;
         Ok(session)
+    }
+
+    /// Returns a session with a copy of the settings, and the same temporary objects.
+    fn for_one_statement(&self) -> Self {
+        Self {
+            principal: self.principal.clone(),
+            executor: RwLock::new(self.executor.read().clone()),
+            defaults: self.defaults.clone(),
+            files: self.files.clone(),
+            source_name: self.source_name.clone(),
+            request: self.request.clone(),
+            temporary: Arc::clone(&self.temporary),
+            memory: self.memory.clone(),
+            is_of_client: self.is_of_client,
+        }
     }
 
     /// Gives one setting, or all, the value that the session began with.
@@ -259,8 +321,22 @@ impl Session {
         }
     }
 
-    /// Refuses a statement that the role does not allow.
+    /// Refuses a statement that the role does not allow, or that changes a table of the embedding program.
     pub(crate) fn allow(&self, statement: &ast::Statement) -> Result<(), QueryError> {
+        let changed = match statement {
+            ast::Statement::Insert(insert) => Some(&insert.table),
+            ast::Statement::Change(change) => Some(&change.table),
+            _ => None,
+        };
+        if let Some(table) = changed
+            && TableName::resolve(table).is_some_and(|name| self.is_in_memory(&name))
+        {
+            let error = QueryError::at(
+                table.at.0,
+                format!("`{table}` is data of the program, which statements only read"),
+            );
+            return Err(error.with_hint(format!("CREATE TABLE copy AS FROM {table} stores it")));
+        }
         self.require(needed(statement), "this statement")
     }
 

@@ -1,30 +1,42 @@
-//! The temporary tables, views, macros and variables of a session. They are in memory, in a catalog of their own.
+//! The temporary tables, views, macros, variables and functions of a session. They are in memory, in a catalog of their own.
 
 use std::sync::Arc;
 
-use arrow::{
-    array::{RecordBatch, RecordBatchOptions},
-    datatypes::SchemaRef,
-};
+use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::error::DataFusionError;
-use genomdb_executor::{ByteCount, TemporaryTable, TemporaryTables};
+use genomdb_executor::{ByteCount, HostFunction, TemporaryTable, TemporaryTables};
 use genomdb_grammar::ast::{Create, Name};
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::TableName;
 
-use crate::{ErrorClass, Existence, QueryError};
+use crate::{ErrorClass, Existence, QueryError, output::renamed};
+
+/// The lowest number of a [`MemoryTable`], above those of the temporary tables.
+const FIRST_MEMORY_TABLE: u32 = 3 << 30;
+
+/// Rows of the embedding program, which statements read as a plain table without copying them.
+#[derive(Clone, Debug)]
+pub struct MemoryTable {
+    /// The exact name, in the default dataset.
+    pub name: String,
+    /// The columns.
+    pub schema: SchemaRef,
+    /// The rows.
+    pub batches: Vec<RecordBatch>,
+}
 
 /// The temporary objects of a session.
 #[derive(Clone, Debug)]
 pub(crate) struct Temporary {
     catalog: Catalog,
     tables: Arc<TemporaryTables>,
+    pub(crate) functions: Vec<HostFunction>,
 }
 
 impl Default for Temporary {
     fn default() -> Self {
         let catalog = Catalog { next_table: TemporaryTable::FIRST_ID.0, ..Catalog::default() };
-        Self { catalog, tables: Arc::default() }
+        Self { catalog, tables: Arc::default(), functions: Vec::new() }
     }
 }
 
@@ -39,7 +51,7 @@ impl Temporary {
     }
 
     pub(crate) fn has(&self, TableName { dataset, name }: &TableName) -> bool {
-        self.catalog.table(dataset, name).is_some() || self.catalog.view(dataset, name).is_some()
+        self.catalog.has_name(dataset, name)
     }
 
     /// Refuses to store an object that a temporary one would hide.
@@ -96,17 +108,30 @@ impl Temporary {
             let entry = catalog.add_table(&name.dataset, &name.name, TableKind::Rows);
             entry.schema = schema;
             let columns = entry.columns(false);
-            let fit = |batch: RecordBatch| {
-                let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
-                RecordBatch::try_new_with_options(Arc::clone(&columns), batch.columns().to_vec(), &options)
-            };
-            Ok((
-                entry.clone(),
-                rows.into_iter().map(fit).collect::<Result<_, _>>().map_err(DataFusionError::from)?,
-            ))
+            let rows: Result<_, _> = rows.iter().map(|batch| renamed(batch, &columns)).collect();
+            Ok((entry.clone(), rows.map_err(DataFusionError::from)?))
         })?;
         Arc::make_mut(&mut self.tables).insert(entry.id, Arc::new(TemporaryTable::new(entry, rows)));
         Ok(())
+    }
+
+    /// Returns the objects that stand for tables of the embedding program.
+    pub(crate) fn of_memory(tables: Vec<MemoryTable>) -> Result<Self, QueryError> {
+        let catalog = Catalog { next_table: FIRST_MEMORY_TABLE, ..Catalog::default() };
+        let mut own = Self { catalog, ..Self::default() };
+        for MemoryTable { name, schema, batches } in tables {
+            own.put(&TableName::new(None, &name), schema, batches)?;
+        }
+        Ok(own)
+    }
+
+    /// Returns these objects with the tables of others.
+    pub(crate) fn and(&self, other: &Self) -> Self {
+        let mut both = self.clone();
+        both.catalog.version += 1;
+        both.catalog.tables.extend(other.catalog.tables.iter().cloned());
+        Arc::make_mut(&mut both.tables).extend(TemporaryTables::clone(&other.tables));
+        both
     }
 
     /// Returns the bytes of all tables but one.

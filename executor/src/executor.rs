@@ -2,28 +2,23 @@
 
 use std::{fmt, path::Path, sync::Arc};
 
-use arrow::datatypes::{DataType, Schema, SchemaRef};
+use arrow::datatypes::Schema;
 use datafusion::{
-    common::{
-        DataFusionError, ParamValues, Result,
-        config::ConfigOptions,
-        tree_node::{Transformed, TreeNode},
-    },
+    common::{DataFusionError, ParamValues, Result},
     datasource::source_as_provider,
-    execution::{SessionState, TaskContext},
-    logical_expr::{ExplainFormat, ExplainOption, Expr, LogicalPlan, LogicalPlanBuilder},
-    optimizer::{AnalyzerRule, analyzer::type_coercion::TypeCoercion},
+    execution::{FunctionRegistry as _, SessionState, TaskContext},
+    logical_expr::{ExplainFormat, ExplainOption, LogicalPlan, LogicalPlanBuilder},
 };
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
-    Bound, ColumnDefinition, ContigNumberRule, Query, RecordPlan, TableMetadata, Warnings, explain_call,
-    know_contigs, stored_metadata,
+    Bound, ColumnDefinition, Query, RecordPlan, TableMetadata, Warnings, explain_call, know_contigs,
 };
 use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
 
 use crate::{
-    Config, Origin, Planned, QueryOptions, Running, SystemTable, TemporaryTables, Usage,
+    Config, HostFunction, Origin, Planned, Prepared, QueryOptions, Running, SystemTable, TemporaryTables,
+    Usage,
     cache::Cache,
     column_cache::ColumnCache,
     contig_names::{of_source, with_contigs},
@@ -64,17 +59,6 @@ impl fmt::Debug for Executor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Executor").field("config", &self.config).finish_non_exhaustive()
     }
-}
-
-/// A query, planned for one catalog version; it can be run many times with other parameters.
-#[derive(Clone, Debug)]
-pub struct Prepared {
-    plan: LogicalPlan,
-    schema: SchemaRef,
-    catalog: Arc<Catalog>,
-    metadata: TableMetadata,
-    warnings: Warnings,
-    origin: Origin,
 }
 
 /// The options of EXPLAIN.
@@ -138,6 +122,16 @@ impl Executor {
     #[must_use]
     pub fn with_temporary_tables(self, temporary: Arc<TemporaryTables>) -> Self {
         Self { temporary, ..self }
+    }
+
+    /// The same executor with functions of the embedding program.
+    #[must_use]
+    pub fn with_functions(mut self, functions: &[HostFunction]) -> Self {
+        for function in functions {
+            // A session's registry takes every function.
+            let _replaced = Arc::make_mut(&mut self.state).register_udf(Arc::new(function.clone().into()));
+        }
+        self
     }
 
     /// The same executor for queries that read files where they lie.
@@ -241,7 +235,11 @@ impl Executor {
     }
 
     /// Adds warnings to those of the statement.
-    pub(crate) fn adopt(&self, found: &Warnings) -> Result<()> {
+    ///
+    /// # Errors
+    ///
+    /// If the settings make one of them an error.
+    pub fn adopt(&self, found: &Warnings) -> Result<()> {
         self.warnings.iter().try_for_each(|warnings| warnings.adopt(found, &self.query_options().warnings))
     }
 
@@ -415,82 +413,5 @@ impl Executor {
                 snapshot
             }
         }
-    }
-}
-
-/// Computes casts of values: the type of a parameter was not known when the plan was made.
-fn folded(plan: LogicalPlan) -> Result<LogicalPlan> {
-    let folded = plan.transform_up_with_subqueries(|node| {
-        node.map_expressions(|expr| {
-            expr.transform_up(|expr| match &expr {
-                Expr::Cast(cast) => match cast.expr.as_ref() {
-                    Expr::Literal(value, metadata) => {
-                        let value = value.cast_to(cast.field.data_type())?;
-                        Ok(Transformed::yes(Expr::Literal(value, metadata.clone())))
-                    }
-                    _ => Ok(Transformed::no(expr)),
-                },
-                _ => Ok(Transformed::no(expr)),
-            })
-        })
-    })?;
-    Ok(folded.data)
-}
-
-impl Prepared {
-    /// The columns of the result.
-    pub fn schema(&self) -> &SchemaRef {
-        &self.schema
-    }
-
-    /// Returns the schema metadata with which a table of the result keeps its contigs, samples and field definitions.
-    ///
-    /// # Errors
-    ///
-    /// If a header cannot be read.
-    pub fn stored_metadata(&self) -> Result<arrow::datatypes::Metadata> {
-        off_the_reactor(|| stored_metadata(&self.metadata))
-    }
-
-    /// Returns the warnings that planning found; a run may find more.
-    pub const fn warnings(&self) -> &Warnings {
-        &self.warnings
-    }
-
-    /// Returns the time and the seed with which the query was planned.
-    pub const fn origin(&self) -> Origin {
-        self.origin
-    }
-
-    /// The catalog version for which the query was planned.
-    pub fn catalog(&self) -> &Arc<Catalog> {
-        &self.catalog
-    }
-
-    /// The same query with the values of its parameters.
-    ///
-    /// # Errors
-    ///
-    /// If a value is missing or does not fit.
-    pub fn bind(&self, parameters: ParamValues) -> Result<Self> {
-        let plan = self.plan.clone().with_param_values(parameters)?;
-        // A value may be of another type than the column that it is compared with.
-        let options = ConfigOptions::default();
-        let plan = ContigNumberRule.analyze(plan, &options)?;
-        let plan = folded(TypeCoercion::new().analyze(plan, &options)?)?;
-        Ok(Self { schema: Arc::clone(plan.schema().inner()), plan, ..self.clone() })
-    }
-
-    /// The parameters, `$1` or `$name`, with their types where these are known; `$2` before `$10`, names in
-    /// order.
-    ///
-    /// # Errors
-    ///
-    /// If a parameter is used with two types.
-    pub fn parameters(&self) -> Result<Vec<(String, Option<DataType>)>> {
-        let mut parameters: Vec<_> = self.plan.get_parameter_types()?.into_iter().collect();
-        let number = |name: &str| name.trim_start_matches('$').parse::<u32>().unwrap_or(u32::MAX);
-        parameters.sort_by(|(a, _), (b, _)| number(a).cmp(&number(b)).then_with(|| a.cmp(b)));
-        Ok(parameters)
     }
 }

@@ -203,6 +203,11 @@ impl Catalog {
         self.views.iter().find(|view| view.dataset == dataset && view.name == name)
     }
 
+    /// Whether a table or a view has this name.
+    pub fn has_name(&self, dataset: &str, name: &str) -> bool {
+        self.table(dataset, name).is_some() || self.view(dataset, name).is_some()
+    }
+
     /// Returns the views, without the macros.
     pub fn named_queries(&self) -> impl Iterator<Item = &ViewEntry> {
         self.views.iter().filter(|view| !ViewEntry::defines_macro(&view.text))

@@ -14,6 +14,8 @@ use std::{
 use genomdb_formats::Source;
 use parking_lot::Mutex;
 
+use crate::CancelToken;
+
 /// The input of a load.
 pub(crate) enum Input {
     File(PathBuf),
@@ -33,7 +35,7 @@ impl Input {
     pub(crate) fn new(source: Source, folder: &Path) -> Self {
         let stream = |name: &str, reader| {
             let (folder, copy) = (folder.to_owned(), None);
-            let stream = Stream { reader, folder, copy, copied: 0, generation: 0, keeps: true };
+            let stream = Stream { reader, folder, copy, copied: 0, generation: 0, keeps: true, cancel: None };
             Self::Stream { name: name.to_owned(), stream: Arc::new(Mutex::new(stream)) }
         };
         match source {
@@ -48,6 +50,14 @@ impl Input {
             Source::Stdin => stream("standard input", Box::new(io::stdin())),
             Source::Reader { name, reader } => stream(&name, reader),
         }
+    }
+
+    /// Makes a pipe fail once the load is cancelled: the first pass over it would go on to its end.
+    pub(crate) fn until(self, cancel: &CancelToken) -> Self {
+        if let Self::Stream { stream, .. } = &self {
+            stream.lock().cancel = Some(cancel.clone());
+        }
+        self
     }
 
     /// Returns the name of the input in messages.
@@ -128,10 +138,14 @@ pub(crate) struct Stream {
     /// belonged to.
     generation: u32,
     keeps: bool,
+    cancel: Option<CancelToken>,
 }
 
 impl Stream {
     fn read_at(&mut self, position: u64, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.cancel.as_ref().is_some_and(CancelToken::is_cancelled) {
+            return Err(io::Error::other("the load was cancelled"));
+        }
         if let Some(copy) = self.copy.as_mut().filter(|_| position < self.copied) {
             copy.seek(SeekFrom::Start(position))?;
             return copy.read(buffer);

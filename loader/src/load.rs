@@ -88,7 +88,7 @@ pub fn load_with(
         // A query of a few bases reads one piece.
         config.block.records_max = 1;
     }
-    let input = Input::new(source, &config.spill_folder);
+    let input = Input::new(source, &config.spill_folder).until(cancel);
     let options = OpenOptions { reference, threads: config.threads };
     let (finds_contigs, replaced) = (false, replace.then(|| Arc::new(Replaced::new(name.is_some()))));
     let wish = Wish {
@@ -106,7 +106,9 @@ pub fn load_with(
         tolerance,
         config,
     };
-    let report = load_any(storage, (input, wish), Reporter::new(on_progress), cancel, started)?;
+    let report = load_any(storage, (input, wish), Reporter::new(on_progress), cancel, started);
+    let is_cut_off = |error: &LoadError| cancel.is_cancelled() && matches!(error, LoadError::Format(_));
+    let report = report.map_err(|error| if is_cut_off(&error) { LoadError::Cancelled } else { error })?;
     Ok((report, replaced.and_then(|replaced| replaced.garbage(storage))))
 }
 

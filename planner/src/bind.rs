@@ -31,6 +31,7 @@ use datafusion::{
     },
 };
 use genomdb_grammar::Span;
+pub(crate) use numbers::may_have_fraction;
 use parking_lot::Mutex;
 pub(crate) use planned::samples_in;
 pub(crate) use twins::{name_of_conversion, without_marks};

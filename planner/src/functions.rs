@@ -7,6 +7,7 @@ mod blocks;
 mod call;
 mod cigar;
 mod contig;
+mod dosages;
 mod exact_tests;
 mod feature_blocks;
 mod flag;
@@ -346,6 +347,7 @@ fn scalar() -> impl Iterator<Item = &'static Function> {
         genotype::FUNCTIONS,
         genotype_class::FUNCTIONS,
         &*genotype_counts::FUNCTIONS,
+        &*dosages::FUNCTIONS,
         exact_tests::FUNCTIONS,
         printf::FUNCTIONS,
         quality::FUNCTIONS,

@@ -17,7 +17,7 @@ use genomdb_grammar::{
 };
 use genomdb_layout::catalog::{TableEntry, TableKind};
 
-use crate::{PlanError, did_you_mean, written};
+use crate::{PlanError, Warning, WarningCode, Warnings, bind::may_have_fraction, did_you_mean, written};
 
 /// Refuses an `INSERT` into a table that rows cannot be added to.
 ///
@@ -58,6 +58,35 @@ pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Res
         columns.push(value.alias(field.name()));
     }
     LogicalPlanBuilder::from(plan).project(columns)?.build()
+}
+
+/// Returns the warnings about values of the query that the table would change.
+///
+/// # Errors
+///
+/// As [`fit_insert`].
+pub fn insert_warnings(plan: &LogicalPlan, table: &TableEntry, insert: &Insert) -> Result<Warnings> {
+    let warnings = Warnings::default();
+    for (index, place) in given(plan, table, insert)?.into_iter().enumerate() {
+        let (column, field) =
+            (Expr::Column(plan.schema().qualified_field(index).into()), table.schema.field(place));
+        let (values, input) = match plan {
+            LogicalPlan::Values(values) => {
+                (values.values.iter().filter_map(|row| row.get(index)).collect(), plan)
+            }
+            LogicalPlan::Projection(projection) => {
+                (Vec::from_iter(projection.expr.get(index)), &*projection.input)
+            }
+            _ => (vec![&column], plan),
+        };
+        let is_cut = |value: &&Expr| may_have_fraction(&Expr::clone(value).unalias(), input.schema());
+        if field.data_type().is_integer() && values.iter().any(is_cut) {
+            let message = format!("the integer column `{}` drops the fraction: 1.9 becomes 1", field.name());
+            let warning = Warning::new(WarningCode::CastTruncates, message).at(Some(insert.query.at.0));
+            warnings.report(warning.with_hint("write round(x) to round, or trunc(x)"))?;
+        }
+    }
+    Ok(warnings)
 }
 
 /// Gives the columns of the query the names that they have in a table of alignments, variants or features. Without a

@@ -94,11 +94,17 @@ SITE = {
     "texts": ["$.alt", "$.info.CSQ"],
 }
 _CALLS_WITH = "len([1 FOR s IN map_values($.genotypes) IF {}])"
+_DOSAGES = "[len(regexp_extract_all(s.GT, '1')) FOR s IN map_values($.genotypes) IF NOT is_missing(s.GT)]"
 COHORT = {
     "int": [
         "allele_count($.genotypes)",
         "allele_number($.genotypes)",
         either("genotype_counts($.genotypes).het", _CALLS_WITH.format("is_het(s.GT)")),
+        either("array_max(dosages($.genotypes, 1))::BIGINT", f"list_max({_DOSAGES})"),
+        either(
+            "cardinality(array_positions(dosages($.genotypes, 1), 1))",
+            f"len([1 FOR d IN {_DOSAGES} IF d = 1])",
+        ),
         either("cardinality(carriers($.genotypes))", _CALLS_WITH.format("regexp_matches(s.GT, '[1-9]')")),
     ],
     "float": [gql_only("hwe($.genotypes)")],

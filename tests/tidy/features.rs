@@ -19,7 +19,7 @@ fn datafusion_is_compiled_once() {
     let below: BTreeSet<_> =
         packages(&["--package", "datafusion@56"]).iter().map(|line| name(line)).collect();
     let workspace = packages(&["--workspace"]);
-    for package in ["planner", "executor", "engine", "server", "cli", "tests"] {
+    for package in ["planner", "executor", "engine", "server", "cli", "python", "tests"] {
         let own = packages(&["--package", &format!("genomdb-{package}")]);
         let different: Vec<_> =
             own.difference(&workspace).filter(|line| below.contains(&name(line))).collect();

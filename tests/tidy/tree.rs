@@ -9,7 +9,8 @@ pub(crate) struct Tree {
 }
 
 /// Folders without sources: those that git ignores, and git's own.
-const SKIPPED: &[&str] = &["target", ".git", "genomdb-data", "node_modules", "dist", "test-results"];
+const SKIPPED: &[&str] =
+    &["target", ".git", "genomdb-data", "node_modules", "dist", "test-results", "__pycache__", ".venv"];
 /// A file without one of these endings is data, and no rule reads it.
 const ENDINGS: &[&str] = &[
     ".rs", ".toml", ".md", ".pest", ".gql", ".slt", ".sh", ".py", ".ts", ".tsx", ".js", ".css", ".json",

@@ -17,6 +17,9 @@ pub(crate) struct VerifyArgs {
     /// Leave out the tests, for a caller that runs them itself.
     #[arg(long)]
     without_tests: bool,
+    /// Leave out rustdoc, which takes five minutes on two cores.
+    #[arg(long)]
+    without_rustdoc: bool,
 }
 
 /// The environment of a step: warnings of rustdoc are errors.
@@ -27,7 +30,9 @@ pub(crate) fn run(args: &VerifyArgs) -> Result<(), TaskError> {
     let root = workspace_root()?;
     cargo(&root, &["fmt", "--all", "--check"])?;
     cargo(&root, &["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"])?;
-    cargo(&root, &["doc", "--workspace", "--no-deps", "--document-private-items"])?;
+    if !args.without_rustdoc {
+        cargo(&root, &["doc", "--workspace", "--no-deps", "--document-private-items"])?;
+    }
     examples(&root)?;
     if args.without_tests { Ok(()) } else { cargo(&root, &["test", "--workspace"]) }
 }
@@ -65,7 +70,7 @@ fn step(name: &str, command: &mut Command) -> Result<(), TaskError> {
 /// compared byte for byte. The build is that of the tests, which then need no other.
 fn examples(root: &Path) -> Result<(), TaskError> {
     // Without the tests, some crates have other features, and would be compiled twice.
-    cargo(root, &["build", "--workspace", "--tests", "--bin", "gql", "--bin", "load_and_query"])?;
+    cargo(root, &["build", "--workspace", "--lib", "--tests", "--bin", "gql", "--bin", "load_and_query"])?;
     let program = |name| Command::new(target_directory(root).join("debug").join(name));
     step("load_and_query", program("load_and_query").current_dir(root))?;
     say("-- examples/quickstart.gql")?;

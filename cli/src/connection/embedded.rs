@@ -29,8 +29,18 @@ impl Embedded {
         &self.node
     }
 
+    /// Returns the session.
+    pub fn session(&self) -> &Session {
+        &self.session
+    }
+
     pub(super) fn ask(&self, question: Question) -> Running {
-        let (node, session) = (Arc::clone(&self.node), Arc::clone(&self.session));
+        self.ask_in(Arc::clone(&self.session), question)
+    }
+
+    /// Starts to answer a question in another session. It must be called on a runtime.
+    pub fn ask_in(&self, session: Arc<Session>, question: Question) -> Running {
+        let node = Arc::clone(&self.node);
         let whose = Whose::Node(Arc::clone(&node), Arc::clone(question.statement.script()));
         let (writes, loads) = (question.statement.writes(), question.statement.loads());
         let running = Running::start(whose, writes, move |events| async move {

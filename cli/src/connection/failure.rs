@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use genomdb_client::Error;
 use genomdb_engine::{
-    LoadError, QueryError, QueryErrorKind,
+    ErrorClass, LoadError, QueryError, QueryErrorKind,
     grammar::{Span, render_caret},
 };
 use genomdb_server::cluster::StorageError;
@@ -16,6 +16,8 @@ use crate::exit;
 pub struct Failure {
     text: String,
     is_unreachable: bool,
+    code: String,
+    missing_table: Option<String>,
 }
 
 impl std::fmt::Display for Failure {
@@ -29,12 +31,18 @@ impl std::error::Error for Failure {}
 impl Failure {
     /// Creates a failure from a message of one line.
     pub fn new(message: impl std::fmt::Display) -> Self {
-        Self { text: format!("error: {message}"), is_unreachable: false }
+        Self {
+            text: format!("error: {message}"),
+            is_unreachable: false,
+            code: ErrorClass::Failed.code().to_owned(),
+            missing_table: None,
+        }
     }
 
     /// Creates the failure of a query that took too long.
     pub fn of_timeout(timeout: Duration) -> Self {
-        Self::new(format_args!("the query took longer than its timeout of {} ms", timeout.as_millis()))
+        let message = format!("the query took longer than its timeout of {} ms", timeout.as_millis());
+        Self { code: ErrorClass::Timeout.code().to_owned(), ..Self::new(message) }
     }
 
     /// Creates the failure of a statement that is wrong or failed.
@@ -43,7 +51,12 @@ impl Failure {
             QueryErrorKind::Storage(error) | QueryErrorKind::Load(LoadError::Storage(error)) => Some(error),
             _ => None,
         };
-        Self { text: error.render(), is_unreachable: of_store.is_some_and(StorageError::is_out_of_reach) }
+        Self {
+            text: error.render(),
+            is_unreachable: of_store.is_some_and(StorageError::is_out_of_reach),
+            code: error.class().code().to_owned(),
+            missing_table: error.missing_table().map(str::to_owned),
+        }
     }
 
     /// Creates the failure of a statement on a server; it stands in `script` from byte `begin` on.
@@ -66,7 +79,26 @@ impl Failure {
             }
             error => format!("error: {}", exit::chain(error)),
         };
-        Self { text, is_unreachable: error.is_unreachable() }
+        let (code, missing_table) = match error {
+            Error::Refused(problem) => {
+                let name =
+                    problem.detail.strip_prefix("unknown table `").and_then(|rest| rest.strip_suffix('`'));
+                (problem.code.as_str(), name.map(str::to_owned))
+            }
+            Error::File { .. } => (ErrorClass::NotFound.code(), None),
+            _ => (ErrorClass::Unavailable.code(), None),
+        };
+        Self { text, is_unreachable: error.is_unreachable(), code: code.to_owned(), missing_table }
+    }
+
+    /// Returns the kind of the failure in a word, as the `code` of an HTTP error.
+    pub fn kind(&self) -> &str {
+        &self.code
+    }
+
+    /// Returns the name of the table for lack of which the statement failed.
+    pub fn missing_table(&self) -> Option<&str> {
+        self.missing_table.as_deref()
     }
 
     /// Returns the exit code of the failure.

@@ -29,7 +29,8 @@ impl Remote {
         Self { client, settings: Arc::default() }
     }
 
-    pub(super) const fn client(&self) -> &Client {
+    /// Returns the client of the server.
+    pub const fn client(&self) -> &Client {
         &self.client
     }
 

@@ -129,6 +129,11 @@ impl Running {
         self.warnings.clone()
     }
 
+    /// Returns the warnings so far, as the shell prints them.
+    pub fn warning_texts(&self) -> Vec<String> {
+        self.warnings.texts()
+    }
+
     /// Returns the time at which the statement began.
     pub const fn began(&self) -> Instant {
         self.began

@@ -38,13 +38,13 @@ impl Warnings {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = warnings.collect();
     }
 
+    pub(super) fn texts(&self) -> Vec<String> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     /// Prints the warnings on standard error.
     pub(crate) fn print(&self) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .iter()
-            .for_each(|warning| eprintln!("{warning}"));
+        self.texts().iter().for_each(|warning| eprintln!("{warning}"));
     }
 }
 

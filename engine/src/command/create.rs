@@ -135,9 +135,7 @@ async fn check_lifetime(context: &Context<'_>, create: &Create) -> Result<(), Qu
         return Err(QueryError::at(create.name.at.0, "a temporary object has a name without a dataset"));
     }
     let stored = context.node.catalog().await?;
-    match stored.table(&name.dataset, &name.name).is_some()
-        || stored.view(&name.dataset, &name.name).is_some()
-    {
+    match stored.has_name(&name.dataset, &name.name) {
         true => {
             Err(exists(create, &name.name)
                 .with_hint("a temporary object needs a name that no stored one has"))
@@ -287,7 +285,9 @@ async fn new_rows(
 ) -> Result<Option<(Pin, IngestRequest)>, QueryError> {
     let (dataset, table) = qualified(&create.name)?;
     let pin = context.pin().await?;
-    if !create.or_replace && !is_free(pin.catalog(), create, &dataset, &table)? {
+    // A table of the embedding program may be stored under its own name.
+    let is_stored_as_itself = context.session.is_in_memory(&full_name(&create.name)?);
+    if !create.or_replace && !is_stored_as_itself && !is_free(pin.catalog(), create, &dataset, &table)? {
         return Ok(None);
     }
     if let Some(old) = pin.catalog().table(&dataset, &table).filter(|old| !old.is_replaceable()) {
@@ -349,7 +349,7 @@ pub(super) fn is_free(
         )
         .with_hint(format!("CREATE DATASET {dataset}")));
     }
-    let taken = catalog.table(dataset, name).is_some() || catalog.view(dataset, name).is_some();
+    let taken = catalog.has_name(dataset, name);
     if taken && !create.if_not_exists {
         return Err(exists(create, name));
     }

@@ -22,10 +22,10 @@ pub(crate) async fn run(context: &Context<'_>, drop: &Drop) -> Result<Answer, Qu
             context.update(true, |catalog| remove_temporary(catalog, name)).await?;
             return Ok(Answer::done("RESET"));
         }
-        DropKind::Table(name, _) | DropKind::View(name, _)
+        DropKind::Table(name, cascade) | DropKind::View(name, cascade)
             if context.session.temporary().has(&full_name(name)?) =>
         {
-            context.update(true, |catalog| remove_temporary(catalog, name)).await?;
+            drop_temporary(context, name, matches!(drop.kind, DropKind::View(..)), *cascade).await?;
         }
         DropKind::Macro(name) => macros::drop(context, name, drop.if_exists).await?,
         DropKind::Table(name, cascade) | DropKind::Reference(name, cascade) => {
@@ -48,6 +48,29 @@ pub(super) const fn done(kind: &DropKind) -> &'static str {
         DropKind::Dataset(..) => "DROP DATASET",
         DropKind::Reference(..) => "DROP REFERENCE",
     }
+}
+
+async fn drop_temporary(
+    context: &Context<'_>,
+    name: &Name,
+    is_view: bool,
+    cascade: Option<bool>,
+) -> Result<(), QueryError> {
+    let dropped = full_name(name)?;
+    let change = |catalog: &mut Catalog| {
+        if catalog.view(&dropped.dataset, &dropped.name).is_some() != is_view {
+            let (kind, statement) = if is_view { ("table", "DROP TABLE") } else { ("view", "DROP VIEW") };
+            let error = QueryError::at(name.at.0, format!("`{dropped}` is a temporary {kind}"));
+            return Err(error.with_hint(format!("{statement} removes it")));
+        }
+        let views = dependents(catalog, [dropped.clone()]);
+        refuse_dependents(&views, cascade, name)?;
+        if cascade == Some(true) {
+            without_views(catalog, &views);
+        }
+        remove_temporary(catalog, name)
+    };
+    context.update(true, change).await
 }
 
 fn remove_temporary(catalog: &mut Catalog, name: &Name) -> Result<(), QueryError> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use genomdb_executor::{Executor, Prepared};
 use genomdb_grammar::ast::Insert;
 use genomdb_layout::catalog::{Catalog, TableKind};
-use genomdb_planner::{Parameters, check_insert, fit_insert, types_of_cells};
+use genomdb_planner::{Parameters, check_insert, fit_insert, insert_warnings, types_of_cells};
 
 use super::{change::without_samples, copy_to, full_name, table};
 use crate::{
@@ -49,7 +49,9 @@ pub(crate) fn prepare(
     if parameters.are_bound() {
         plan = parameters.bind(plan)?;
     }
-    Ok(executor.optimize(catalog, fit_insert(plan, table(catalog, &insert.table)?, insert)?)?)
+    let entry = table(catalog, &insert.table)?;
+    executor.adopt(&insert_warnings(&plan, entry, insert)?)?;
+    Ok(executor.optimize(catalog, fit_insert(plan, entry, insert)?)?)
 }
 
 /// Returns the parameters of the query, by name; one that is a whole cell has the type of its column.

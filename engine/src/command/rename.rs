@@ -15,9 +15,7 @@ pub(super) async fn run(
 ) -> Result<Vec<String>, QueryError> {
     let old = full_name(written)?;
     let (dataset, name) = (old.dataset.as_str(), new.folded());
-    let expect_free = |catalog: &Catalog| match catalog.table(dataset, &name).is_some()
-        || catalog.view(dataset, &name).is_some()
-    {
+    let expect_free = |catalog: &Catalog| match catalog.has_name(dataset, &name) {
         true => Err(QueryError::of_name(new.at.0, Existence::Taken, format!("`{name}` exists already"))),
         false => Ok(()),
     };

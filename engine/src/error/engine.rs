@@ -113,6 +113,13 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
     }
 }
 
+/// Returns the name of the unknown table that an error is about.
+pub(super) fn missing_table(error: &DataFusionError) -> Option<&str> {
+    let DataFusionError::External(source) = root(error) else { return None };
+    let PlanError::UnknownTable { name, .. } = source.downcast_ref()? else { return None };
+    Some(name)
+}
+
 /// Returns the name of a missing field of a struct column, if the message of the engine is about one.
 fn missing_field(said: &str) -> Option<&str> {
     said.split_once(" not found in struct")?.0.strip_prefix("Field ")

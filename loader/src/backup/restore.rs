@@ -140,9 +140,7 @@ impl Job<'_> {
             |table: &str| LoadError::TableExists { dataset: dataset.to_owned(), table: table.to_owned() };
         let is_complete =
             |table: &TableEntry| is_start_of(table, saved) && table.sources.len() == saved.sources.len();
-        let check_free = |catalog: &Catalog| match catalog.table(dataset, name).is_some()
-            || catalog.view(dataset, name).is_some()
-        {
+        let check_free = |catalog: &Catalog| match catalog.has_name(dataset, name) {
             true => Err(exists(name)),
             false => Ok(()),
         };

@@ -121,7 +121,7 @@ fn with_source(current: &TableEntry, old: &TableEntry, place: usize) -> Option<T
 
 /// Checks that a name is free, and creates its dataset if that was dropped too.
 fn make_room(catalog: &mut Catalog, dataset: &str, name: &str) -> Result<(), LoadError> {
-    if catalog.table(dataset, name).is_some() || catalog.view(dataset, name).is_some() {
+    if catalog.has_name(dataset, name) {
         return Err(LoadError::TableExists { dataset: dataset.to_owned(), table: name.to_owned() });
     }
     catalog.add_dataset(dataset);

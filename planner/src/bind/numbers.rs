@@ -212,15 +212,7 @@ impl Binder {
             Expr::TryCast(cast) => cast.expr.as_ref(),
             _ => return Ok(()),
         };
-        let has_fraction = match (operand, value_type(operand, schema)) {
-            (Expr::ScalarFunction(call), _) if ["round", "floor", "ceil", "trunc"].contains(&call.name()) => {
-                false
-            }
-            (Expr::Literal(ScalarValue::Float64(Some(number)), _), _) => number.fract() != 0.0,
-            (_, DataType::Decimal128(_, scale) | DataType::Decimal256(_, scale)) => scale > 0,
-            (_, known) => known.is_floating(),
-        };
-        if !has_fraction || !value_type(expr, schema).is_integer() {
+        if !may_have_fraction(operand, schema) || !value_type(expr, schema).is_integer() {
             return Ok(());
         }
         let warning = Warning::new(
@@ -272,4 +264,21 @@ fn integer_division(span: Option<Span>) -> Warning {
     Warning::new(WarningCode::IntegerDivision, "integer division drops the fraction: 3 / 4 is 0")
         .with_hint("write a * 1.0 / b for the ratio, or a // b for the integer quotient")
         .at(span)
+}
+
+/// Whether the value of an expression may be a number that is not whole.
+pub(crate) fn may_have_fraction(value: &Expr, schema: &DFSchema) -> bool {
+    match (value, value_type(value, schema)) {
+        (Expr::ScalarFunction(call), _) if ["round", "floor", "ceil", "trunc"].contains(&call.name()) => {
+            false
+        }
+        (Expr::Literal(ScalarValue::Float64(number), _), _) => {
+            number.is_some_and(|number| number.fract() != 0.0)
+        }
+        (Expr::Cast(cast), known) if known.is_floating() && value_type(&cast.expr, schema).is_integer() => {
+            false
+        }
+        (_, DataType::Decimal128(_, scale) | DataType::Decimal256(_, scale)) => scale > 0,
+        (_, known) => known.is_floating(),
+    }
 }

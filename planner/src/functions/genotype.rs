@@ -9,7 +9,7 @@ use arrow::{
 use datafusion::common::Result;
 use genomdb_genome::variant::{Calls, alleles};
 
-use super::{Arguments, Function, Parameter, exact_tests, genotype_counts};
+use super::{Arguments, Function, Parameter, dosages, exact_tests, genotype_counts};
 use crate::genotypes::counts_of;
 
 const FORMS: &[&[Parameter]] = &[&[Parameter::Genotypes], &[Parameter::Genotypes, Parameter::Allele]];
@@ -121,10 +121,15 @@ pub(crate) fn has_genotypes(data_type: &DataType) -> bool {
 
 /// Whether a function counts the alleles of genotypes, its first argument.
 pub fn counts_alleles(name: &str) -> bool {
-    FUNCTIONS.iter().chain(&*genotype_counts::FUNCTIONS).any(|function| function.name == name)
+    FUNCTIONS
+        .iter()
+        .chain(&*genotype_counts::FUNCTIONS)
+        .chain(&*dosages::FUNCTIONS)
+        .any(|function| function.name == name)
 }
 
 /// For a function that takes packed genotypes, returns whether it needs more than their counts.
 pub(crate) fn reads_codes(name: &str) -> Option<bool> {
-    counts_alleles(name).then_some(name == genotype_counts::CARRIERS)
+    let lists_samples = dosages::FUNCTIONS.iter().any(|function| function.name == name);
+    counts_alleles(name).then_some(lists_samples || name == genotype_counts::CARRIERS)
 }

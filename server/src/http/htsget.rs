@@ -308,9 +308,7 @@ async fn ticket(
 
 /// Returns an id as it stands behind FROM. A dot follows a dataset, unless only a name with the dot exists.
 fn relation(catalog: &Catalog, id: &str) -> String {
-    let exists = |TableName { dataset, name }: &TableName| {
-        catalog.table(dataset, name).is_some() || catalog.view(dataset, name).is_some()
-    };
+    let exists = |TableName { dataset, name }: &TableName| catalog.has_name(dataset, name);
     let whole = TableName::new(None, id);
     let divided = id.split_once('.').map(|(dataset, name)| TableName::new(Some(dataset), name));
     match divided.filter(exists) {

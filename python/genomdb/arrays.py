@@ -1,0 +1,97 @@
+"""Genotypes and depth as NumPy arrays."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ._lazy import np, pa
+from ._text import Source, literal, relation
+from .errors import DataError, ProgrammingError
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from .result import Result
+
+_SITE = ["chrom", "pos", "id", "ref", "alt"]
+
+
+class GenotypeMatrix(NamedTuple):
+    """The genotypes of variants."""
+
+    dosages: NDArray[np.int8]
+    """A row for each variant, a column for each sample: the number of ALT alleles, or -1 without a call."""
+    variants: pa.Table
+    """`chrom`, `pos`, `id`, `ref` and `alt` of each row."""
+    samples: list[str]
+    """The name of each column."""
+
+
+def genotype_query(source: Source, region: str | None, samples: Sequence[str] | None) -> str:
+    query = f"SELECT {', '.join(_SITE)}, sample_names(genotypes), dosages(genotypes) FROM {relation(source)}"
+    if samples is not None:
+        if isinstance(samples, str) or not 0 < len(samples) == len(set(samples)):
+            raise ProgrammingError("`samples` must be a list of one or more different names")
+        query += f" SAMPLES ({', '.join(map(literal, samples))})"
+    return query if region is None else f"{query} WHERE interval INTERSECTS {literal(region)}"
+
+
+def genotype_matrix(result: Result, samples: Sequence[str] | None) -> GenotypeMatrix:
+    """Reads the result of `genotype_query`, whose rows may have different samples."""
+    index = {str(name): column for column, name in enumerate([] if samples is None else samples)}
+    columns: dict[str, list[int]] = {}
+    parts: deque[tuple[int, Any, list[int], Any]] = deque()
+    sites, count = [], 0
+    for batch in result.batches():
+        names: Any = batch.column(len(_SITE))
+        dosages: Any = batch.column(len(_SITE) + 1)
+        keys = names.indices.unique().drop_null().to_pylist()
+        for key in keys:
+            joined = names.dictionary[key].as_py()
+            if joined not in columns:
+                columns[joined] = [
+                    index.setdefault(name, len(index)) for name in joined.split("\t") if joined
+                ]
+            rows = np.flatnonzero(names.indices.to_numpy(zero_copy_only=False) == key)
+            parts.append(
+                (count, rows, columns[joined], dosages if len(rows) == len(batch) else dosages.take(rows))
+            )
+        sites.append(batch.select(_SITE))
+        count += len(batch)
+
+    everyone = list(range(len(index)))
+    is_complete = sum(len(rows) * len(own) for _, rows, own, _ in parts) == count * len(index)
+    matrix = (
+        np.empty((count, len(index)), np.int8) if is_complete else np.full((count, len(index)), -1, np.int8)
+    )
+    while parts:
+        first, rows, own, dosages = parts.popleft()
+        values = dosages.flatten()
+        values = (
+            (values.fill_null(-1) if values.null_count else values).to_numpy().reshape(len(rows), len(own))
+        )
+        if own == everyone:
+            matrix[first + rows] = values
+        else:
+            matrix[np.ix_(first + rows, np.array(own, np.intp))] = values
+    schema = pa.schema([result.schema.field(name) for name in _SITE])
+    return GenotypeMatrix(matrix, pa.Table.from_batches(sites, schema), list(index))
+
+
+def depth_query(source: Source, region: str, options: dict[str, object]) -> str:
+    if fixed := {"by", "zeros", "per_base"} & options.keys():
+        raise ProgrammingError(
+            f"the array has one value for each base; for `{min(fixed)}`, query depth(…) with sql()"
+        )
+    named = "".join(f", {name} => {literal(value)}" for name, value in options.items())
+    return f'SELECT start, "end", depth FROM depth({relation(source)}, region => {literal(region)}, zeros => true{named})'
+
+
+def depth(result: Result) -> NDArray[np.int32]:
+    """Reads the result of `depth_query`."""
+    start, end, depths = (column.to_numpy() for column in result.arrow().columns)
+    if not np.array_equal(start[1:], end[:-1]):
+        raise DataError("the region is not one stretch of one contig")
+    return np.repeat(depths.astype(np.int32), end - start)

@@ -1,0 +1,298 @@
+"""The connection to a data directory, a cluster or a server."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+import threading
+import weakref
+from collections.abc import Callable, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from . import _caller, _fork, _frames, _native, _text, arrays, errors
+from ._functions import Function
+from ._lazy import pa
+from ._parameters import Parameters, bind
+from ._progress import Progress
+from ._run import Run
+from ._text import Source
+from .cursor import Cursor
+from .keys import KeyValues
+from .result import Result
+
+if TYPE_CHECKING:
+    import numpy as np
+    from numpy.typing import NDArray
+
+_open: weakref.WeakSet[Connection] = weakref.WeakSet()
+
+
+class LoadReport(NamedTuple):
+    """What a load has stored."""
+
+    table: str
+    source: str
+    records: int
+
+
+class Connection:
+    """A connection; `connect` makes one. Threads may share it, and the child of a fork may use it."""
+
+    def __init__(self, flags: dict[str, Any], temporary: str | None = None) -> None:
+        self._flags, self._temporary, self._creator = flags, temporary, os.getpid()
+        self._frames: dict[str, _native.Table] = {}
+        self._functions: dict[str, Function] = {}
+        self._is_closed = False
+        self._reopening = threading.Lock()
+        self._own: _native.Session | None = None
+        session = self._session()
+        self._flags["data"], self._place = session.directory, session.place
+
+    def _session(self) -> _native.Session:
+        with self._reopening:
+            if self._is_closed:
+                raise errors.InterfaceError("the connection is closed")
+            if not self._own:
+                self._own = _native.Session(self._flags)
+                temporary = self._temporary if self._creator == os.getpid() else None
+                self._release = weakref.finalize(self, _close, self._own, temporary, os.getpid())
+                _open.add(self)
+                for name, function in self._functions.items():
+                    self._own.add_function(name, function, function.returns, function.is_volatile)
+            return self._own
+
+    def sql(self, query: str, parameters: Parameters | None = None) -> Result:
+        """Runs statements, and returns the result of the last one.
+
+        `parameters` is a list for `?` and `$1`, or a dict for `$name`. A table that the database lacks is looked for
+        among the registered data frames, and then among the caller's variables.
+        """
+        return Result(*self._execute(*bind(query, parameters)))
+
+    def _execute(self, text: str, parameters: str) -> tuple[Run, Callable[[], Run]]:
+        """Returns the run of the last statement, and a function that gives its rows again."""
+        statements = _native.parse(text)
+        if not statements:
+            raise errors.ProgrammingError("there is no statement")
+        *earlier, last = statements
+        if earlier and parameters != "[]":
+            raise errors.ProgrammingError("parameters need a text with one statement")
+        for statement in earlier:
+            for _ in self._start(statement, parameters, {}).batches():
+                pass
+        tables: dict[str, _native.Table] = {}
+        run = self._start(last, parameters, tables)
+        if not last.writes and not run.message:
+            return run, lambda: self._start(last, parameters, tables)
+        run.peek(float("inf"))
+        return run.replay(), run.replay
+
+    def _start(self, statement: _native.Statement, parameters: str, tables: dict[str, _native.Table]) -> Run:
+        while True:
+            try:
+                return Run(self._session().ask(statement, parameters, list(tables.items())), self._explain)
+            except errors.Error as error:
+                name = error._missing_table
+                if name is None or name in tables or not (frame := self._frame(name)):
+                    raise
+                tables[name] = frame
+
+    def _frame(self, name: str) -> _native.Table | None:
+        if registered := self._frames.get(name):
+            return registered
+        found = [
+            (own, value)
+            for own, value in _caller.variables()
+            if name in (own, str(own).lower()) and _frames.is_frame(value)
+        ]
+        if not found:
+            return None
+        own, value = found[0]
+        if others := {other for other, _ in found} - {own}:
+            raise errors.ProgrammingError(
+                f"`{name}` may be the variable `{own}` or `{min(others)}`; register() gives one a name"
+            )
+        if isinstance(value, pa.RecordBatchReader | Cursor):
+            raise errors.ProgrammingError(
+                f"`{own}` can be read only once; register() keeps its rows for queries"
+            )
+        return _native.Table(_frames.reader(value).read_all())
+
+    def _explain(self, error: errors.Error) -> errors.Error:
+        if self._is_closed:
+            return errors.InterfaceError("the connection is closed")
+        for name, function in list(self._functions.items()):
+            if f"function `{name}` failed" in str(error):
+                error.__cause__, function.exception = function.exception, None
+        return error
+
+    def register(self, name: str, frame: object) -> None:
+        """Lets queries read a data frame as the table `name`, which no table of the database may have."""
+        [describe] = _native.parse('DESCRIBE "' + name.lower().replace('"', '""') + '"')
+        try:
+            Run(self._session().ask(describe, "[]", []), self._explain)
+        except errors.Error as error:
+            if error._missing_table is None:
+                raise
+        else:
+            raise errors.ProgrammingError(f"there is a table `{name}` already")
+        self._frames[name] = self._frames[name.lower()] = _native.Table(_frames.reader(frame).read_all())
+
+    def unregister(self, name: str) -> None:
+        """Forgets a registered data frame."""
+        self._frames.pop(name, None)
+        self._frames.pop(name.lower(), None)
+
+    def create_function(
+        self, name: str, function: Callable[..., Any], returns: pa.DataType | type, *, volatile: bool = False
+    ) -> None:
+        """Lets queries call a function that takes a pyarrow array for each argument, and returns as many values.
+
+        Unless it is `volatile`, the same arguments must give the same value.
+        """
+        own = Function(function, returns, volatile)
+        self._session().add_function(name.lower(), own, own.returns, volatile)
+        self._functions[name.lower()] = own
+
+    def load(
+        self, source: object, table: str | None = None, **options: str | bool | os.PathLike[str] | None
+    ) -> LoadReport:
+        """Loads a file or a data frame into a table, whole or not at all.
+
+        The options are those of `genomdb load`, such as `sample`, `replace`, `strict` and `on_bad_record`.
+        """
+        if isinstance(source, str | os.PathLike):
+            file = os.path.expanduser(source)
+            if "://" not in file and not os.path.exists(file):
+                raise errors._create("not_found", f"there is no file `{file}`", None)
+            return self._load(file, table, options)
+        rows = _frames.reader(source)
+        if table is None:
+            raise errors.ProgrammingError("a data frame needs the name of its table")
+        with tempfile.TemporaryDirectory() as directory:
+            file = os.path.join(directory, "frame.arrow")
+            with pa.ipc.new_stream(file, rows.schema) as writer:
+                for batch in rows:
+                    writer.write_batch(batch)
+            return self._load(file, table, {"name": f"frame-{os.urandom(4).hex()}", **options})
+
+    def _load(self, file: str, table: str | None, options: dict[str, Any]) -> LoadReport:
+        given = {"table": table, **options}
+        texts = {
+            name: str(value).lower() if isinstance(value, bool) else str(value)
+            for name, value in given.items()
+            if value is not None
+        }
+        progress = Progress()
+        with progress:
+            table, source, records, warnings = self._session().load(file, list(texts.items()), progress)
+        for warning in warnings:
+            errors._warn(warning)
+        return LoadReport(table, source, records)
+
+    def export(self, source: Source, file: Source, **options: object) -> int:
+        """Writes a table, a query or a file in the format of the file extension; returns the number of records.
+
+        The options are those of `COPY … TO`.
+        """
+        return self.sql(_text.copy_to(source, os.path.expanduser(file), options)).rowcount
+
+    def genotype_matrix(
+        self, source: Source = "variants", region: str | None = None, samples: Sequence[str] | None = None
+    ) -> arrays.GenotypeMatrix:
+        """Returns the genotypes of a table, a query or a file as a NumPy matrix."""
+        return arrays.genotype_matrix(self.sql(arrays.genotype_query(source, region, samples)), samples)
+
+    def depth(self, source: Source, region: str, **options: object) -> NDArray[np.int32]:
+        """Returns the depth at each base of a region; the options are those of `depth(…)` in GQL."""
+        return arrays.depth(self.sql(arrays.depth_query(source, region, options)))
+
+    @property
+    def kv(self) -> KeyValues:
+        """The key-value store."""
+        return KeyValues(lambda: self._session().keys())
+
+    def cursor(self) -> Cursor:
+        """Returns a cursor of DB-API 2."""
+        self._session()
+        return Cursor(self)
+
+    def execute(self, operation: str, parameters: Parameters | None = None) -> Cursor:
+        """Runs a statement in a new cursor."""
+        return self.cursor().execute(operation, parameters)
+
+    def executemany(self, operation: str, seq_of_parameters: Iterable[Parameters]) -> Cursor:
+        """Runs a statement for each row of parameters, in a new cursor."""
+        return self.cursor().executemany(operation, seq_of_parameters)
+
+    def commit(self) -> None:
+        """Has no effect: each statement is committed when it ends."""
+        self._session()
+
+    def close(self) -> None:
+        """Ends the queries, and releases the data directory."""
+        with self._reopening:
+            self._is_closed, self._own = True, None
+        self._release()
+
+    def __enter__(self) -> Connection:  # noqa: PYI034
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f"<{'closed ' * self._is_closed}genomdb.Connection to {self._place}>"
+
+
+def connect(
+    target: Source | Sequence[str] | None = None,
+    *,
+    token: str | None = None,
+    ca_file: Source | None = None,
+    cluster_tls: Source | None = None,
+) -> Connection:
+    """Connects to a data directory, the URL of a server, or a list of the `host:port` of a cluster's nodes.
+
+    `":memory:"` is a temporary directory that is deleted with the connection. Without a target, the place is that of the
+    commands: `GENOMDB_HOST`, `GENOMDB_CONNECT`, `GENOMDB_DATA`, or else `./genomdb-data`.
+    """
+    flags: dict[str, Any] = {
+        "data": None,
+        "host": None,
+        "connect": [],
+        "token": token,
+        "ca_file": ca_file,
+        "cluster_tls": cluster_tls,
+    }
+    temporary = None
+    match target:
+        case ":memory:":
+            temporary = tempfile.mkdtemp(prefix="genomdb-")
+            flags["data"] = os.path.join(temporary, "data")
+        case str() if "://" in target:
+            flags["host"] = target
+        case str() | os.PathLike():
+            flags["data"] = os.path.expanduser(target)
+        case _ if target is not None:
+            flags["connect"] = list(target)
+    return Connection(flags, temporary)
+
+
+def _close(session: _native.Session, temporary: str | None, process: int) -> None:
+    try:
+        session.close()
+    finally:
+        if temporary and process == os.getpid():
+            shutil.rmtree(temporary, ignore_errors=True)
+
+
+def _after_fork() -> None:
+    connections = [connection for connection in _open if connection._own]
+    _fork.release([connection._flags["data"] for connection in connections if connection._flags["data"]])
+    for connection in connections:
+        connection._own, connection._reopening = None, threading.Lock()
+
+
+os.register_at_fork(after_in_child=_after_fork)
