@@ -126,10 +126,11 @@ impl QueryError {
     }
 
     /// Sets the place in the text, if none is known yet. An error of the engine is replaced by its message,
-    /// unless it would lose its class.
+    /// unless it would lose its class, or the table that it misses.
     pub(crate) fn place(mut self, place: Span) -> Self {
         if let (QueryErrorKind::Engine(error), ErrorClass::Invalid | ErrorClass::Failed) =
             (&self.kind, self.class())
+            && engine::missing_table(error).is_none()
         {
             let message = engine::message(error);
             self.kind = QueryErrorKind::Invalid { message, span: None, hint: None, existence: None };

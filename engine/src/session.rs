@@ -321,7 +321,7 @@ impl Session {
         }
     }
 
-    /// Refuses a statement that the role does not allow, or that changes a table of the embedding program.
+    /// Refuses a statement that the role does not allow, or that takes a table of the embedding program for a stored one.
     pub(crate) fn allow(&self, statement: &ast::Statement) -> Result<(), QueryError> {
         let changed = match statement {
             ast::Statement::Insert(insert) => Some(&insert.table),
@@ -336,6 +336,14 @@ impl Session {
                 format!("`{table}` is data of the program, which statements only read"),
             );
             return Err(error.with_hint(format!("CREATE TABLE copy AS FROM {table} stores it")));
+        }
+        if let ast::Statement::Create(create @ ast::Create { kind: ast::CreateKind::View(..), .. }) =
+            statement
+            && !create.temporary
+            && self.memory.is_some()
+        {
+            let error = QueryError::at(create.at.0, "a stored view cannot read data of the program");
+            return Err(error.with_hint("write CREATE TEMP VIEW, or CREATE TABLE"));
         }
         self.require(needed(statement), "this statement")
     }

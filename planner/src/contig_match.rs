@@ -15,7 +15,7 @@ use arrow::{
     datatypes::{DataType, Int32Type},
 };
 use datafusion::{
-    common::{Result, utils::take_function_args},
+    common::{Result, plan_err, utils::take_function_args},
     logical_expr::{
         ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
     },
@@ -28,6 +28,14 @@ use crate::{ColumnMetadata, ContigNames, Warning, WarningCode, Warnings, bind::n
 
 /// The most names that are remembered of columns without a list of contigs, to word a warning.
 const SEEN_MAX: usize = 1 << 14;
+
+/// Refuses contig names that are floating-point numbers: as text, `20.0` would match no contig.
+pub(crate) fn expect_names(data_type: &DataType) -> Result<()> {
+    if data_type.is_floating() {
+        return plan_err!("`chrom` has floating-point numbers; write chrom::INT AS chrom");
+    }
+    Ok(())
+}
 
 /// An expression that names contigs.
 pub(crate) struct ContigColumn {
@@ -247,6 +255,7 @@ impl ScalarUDFImpl for Rename {
     }
 
     fn return_type(&self, types: &[DataType]) -> Result<DataType> {
+        types.iter().try_for_each(expect_names)?;
         Ok(types.first().filter(|_| self.aliases == Aliases::Differ).cloned().unwrap_or_else(dictionary))
     }
 

@@ -1,26 +1,19 @@
 //! Requests run on threads of their own, so that any thread can wait for them.
 
-use std::{io, sync::mpsc, time::Duration};
+use std::{
+    io,
+    sync::{LazyLock, mpsc},
+    time::Duration,
+};
 
-use parking_lot::Mutex;
-use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::runtime::{Builder, Runtime};
 
 use crate::OwnedTask;
 
-/// Returns the runtime of this process.
-fn runtime() -> io::Result<Handle> {
-    /// The child of a fork has none of its parent's threads, and must not wait for them to end.
-    static RUNTIMES: Mutex<Vec<(u32, Runtime)>> = Mutex::new(Vec::new());
-    let (mut runtimes, process) = (RUNTIMES.lock(), std::process::id());
-    if let Some((_, runtime)) = runtimes.last().filter(|(owner, _)| *owner == process) {
-        return Ok(runtime.handle().clone());
-    }
-    let runtime =
-        Builder::new_multi_thread().worker_threads(2).thread_name("requests").enable_all().build()?;
-    let handle = runtime.handle().clone();
-    runtimes.push((process, runtime));
-    Ok(handle)
-}
+/// `None` if the system has no threads left.
+static RUNTIME: LazyLock<Option<Runtime>> = LazyLock::new(|| {
+    Builder::new_multi_thread().worker_threads(2).thread_name("requests").enable_all().build().ok()
+});
 
 /// A request in flight; dropping it cancels it.
 pub(super) struct Request<T> {
@@ -30,12 +23,13 @@ pub(super) struct Request<T> {
 
 impl<T: Send + 'static> Request<T> {
     pub(super) fn begin(work: impl Future<Output = T> + Send + 'static) -> io::Result<Self> {
+        let runtime = RUNTIME.as_ref().ok_or_else(|| io::Error::other("no threads are left for requests"))?;
         let (sender, response) = mpsc::channel();
         let work = async move {
             // The query that waits for the response may have ended.
             let _gone = sender.send(work.await);
         };
-        Ok(Self { response, work: OwnedTask::spawn(&runtime()?, work) })
+        Ok(Self { response, work: OwnedTask::spawn(runtime.handle(), work) })
     }
 
     pub(super) fn wait(self) -> io::Result<T> {

@@ -324,12 +324,18 @@ impl Arguments {
         }
     }
 
-    /// Returns the stretch of a region, read with the contigs of a table.
-    pub(super) fn stretch(&self, plan: &LogicalPlan, region: &str) -> Result<Stretches> {
-        match self.contigs(plan)?.region(region)? {
+    /// Returns the stretch of a region, read with the contigs of a table. With `zeros`, it ends with its contig.
+    pub(super) fn stretch(&self, plan: &LogicalPlan, region: &str, zeros: bool) -> Result<Stretches> {
+        let contigs = self.contigs(plan)?;
+        match contigs.region(region)? {
             Region::Placed { contig, interval } => {
                 let clamp = |position: u64| i64::try_from(position).unwrap_or(i64::MAX);
-                Ok(Arc::new(vec![(contig, clamp(interval.start()), clamp(interval.end()))]))
+                let length = contigs.find(&contig)?.and_then(|known| known.length).filter(|_| zeros);
+                let end = clamp(interval.end().min(length.unwrap_or(u64::MAX)));
+                if zeros && end == i64::MAX {
+                    return plan_err!("the length of contig `{contig}` is not known; give the region an end");
+                }
+                Ok(Arc::new(vec![(contig, clamp(interval.start()).min(end), end)]))
             }
             Region::Unplaced => plan_err!("unplaced reads have no depth"),
         }

@@ -85,7 +85,8 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         .call(place.clone());
     let field = |name: &str| get_field(col(LIFTED), name);
     let mut new = Vec::from(["chrom", "start", "end"].map(|name| (name, field(name))));
-    if let Some(strand) = column(&table, "strand").map(|strand| cast(strand, DataType::Utf8)) {
+    if column(&table, "strand").is_some() {
+        let strand = super::places::strand(&table, "liftover")?;
         let was = |sign: &str| field("is_reversed").and(strand.clone().eq(lit(sign)));
         new.push(("strand", when(was("+"), lit("-")).when(was("-"), lit("+")).otherwise(strand.clone())?));
     }

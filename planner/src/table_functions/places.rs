@@ -3,12 +3,12 @@
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{Column, Result, plan_err},
-    logical_expr::{Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, cast},
+    logical_expr::{Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
 use genomdb_genome::schema::alignment::dictionary;
 
 use super::PLACE_COLUMNS;
-use crate::functions;
+use crate::{contig_match::expect_names, functions};
 
 /// Returns a column of a plan by its name, if it has one of that name.
 pub(super) fn column(plan: &LogicalPlan, name: &str) -> Option<Expr> {
@@ -41,6 +41,7 @@ pub(super) fn placed(
 /// Returns the columns `chrom`, `start` and `end` of a plan.
 pub(super) fn interval(plan: &LogicalPlan, function: &str) -> Result<[Expr; 3]> {
     let of = |name| needed(plan, function, name);
+    expect_names(&of("chrom")?.get_type(plan.schema())?)?;
     Ok([of("chrom")?, of("start")?, of("end")?])
 }
 
@@ -81,6 +82,10 @@ pub(super) fn place_columns(plan: &LogicalPlan, [chrom, start, end]: [Expr; 3]) 
 /// Returns the strand of each row: of the column `strand`, or of the flags of a read.
 pub(super) fn strand(plan: &LogicalPlan, function: &str) -> Result<Expr> {
     match (column(plan, "strand"), column(plan, "flag")) {
+        // Ensembl writes strands as 1 and -1.
+        (Some(strand), _) if strand.get_type(plan.schema())?.is_numeric() => {
+            when(strand.clone().lt(lit(0)), lit("-")).when(strand.gt(lit(0)), lit("+")).end()
+        }
         (Some(strand), _) => Ok(cast(strand, DataType::Utf8)),
         (None, Some(flag)) => Ok(functions::call("strand", vec![flag])?),
         (None, None) => {

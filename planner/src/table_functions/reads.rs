@@ -127,7 +127,7 @@ pub(super) fn depth(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let table = arguments.table("table")?;
     let zeros = arguments.is("zeros");
     let whole = (zeros && !arguments.gives("region")).then(|| arguments.whole_genome(&table)).transpose()?;
-    let (table, region) = in_region(arguments, table)?;
+    let (table, region) = in_region(arguments, table, zeros)?;
     let interval = interval(&table, arguments.function())?;
     let (rows, options) = covering(arguments, table, interval)?;
     let within = region.or(whole);
@@ -141,9 +141,13 @@ pub(super) fn depth(arguments: &mut Arguments) -> Result<LogicalPlan> {
 }
 
 /// Returns the rows that overlap the region of a call, and the stretch of that region.
-fn in_region(arguments: &Arguments, table: LogicalPlan) -> Result<(LogicalPlan, Option<Stretches>)> {
+fn in_region(
+    arguments: &Arguments,
+    table: LogicalPlan,
+    zeros: bool,
+) -> Result<(LogicalPlan, Option<Stretches>)> {
     let Some(region) = arguments.text("region") else { return Ok((table, None)) };
-    let stretch = arguments.stretch(&table, region)?;
+    let stretch = arguments.stretch(&table, region, zeros)?;
     let [chrom, start, end] = interval(&table, arguments.function())?;
     let overlaps = call("intersects", vec![chrom, start, end, lit(region)])?;
     Ok((LogicalPlanBuilder::from(table).filter(overlaps)?.build()?, Some(stretch)))
@@ -164,7 +168,7 @@ pub(super) fn flagstat(arguments: &mut Arguments) -> Result<LogicalPlan> {
 
 pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let table = arguments.table("table")?;
-    let (table, within) = in_region(arguments, table)?;
+    let (table, within) = in_region(arguments, table, false)?;
     let of = |name| match column(&table, name) {
         Some(column) => Ok(column),
         None => plan_err!("`pileup` needs a table of alignments"),

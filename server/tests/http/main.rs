@@ -199,6 +199,18 @@ fn values_are_bound_never_pasted() {
 }
 
 #[test]
+fn bound_rows_keep_their_order_and_their_digits() {
+    let served = Served::start();
+    assert_eq!(served.post("CREATE TABLE t (x DOUBLE)", &[]).status, 200);
+    let values: Vec<f64> = (1..300).map(|number| f64::from(number).sqrt() * 7.0).collect();
+    let rows = vec!["(?)"; values.len()].join(", ");
+    let insert = json!({ "query": format!("INSERT INTO t VALUES {rows}"), "params": values });
+    assert_eq!(served.post(&insert.to_string(), &["Content-Type: application/json"]).status, 200);
+    let stored = served.post("FROM t", &["Accept: text/csv"]).text();
+    assert_eq!(stored.lines().skip(1).map(|line| line.parse().unwrap()).collect::<Vec<f64>>(), values);
+}
+
+#[test]
 fn a_get_only_reads_and_no_request_has_a_session() {
     let served = Served::start();
     let get = |query: &str| {
