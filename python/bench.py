@@ -80,10 +80,9 @@ def regions(db: genomdb.Connection, bam: Path) -> None:
         return ours.to_csv() == theirs.to_csv()
 
     texts = [f"{contig}:{start + 1}-{start + 10_000}" for start in starts]
-    listed = f"ANY({', '.join(map(genomdb.literal, texts))})"
     pair(
         "100 regions of 10 kb into a data frame, pysam",
-        lambda: db.sql(query + listed).df(),
+        lambda: db.sql(query + "ANY ?", [texts]).df(),
         lambda: fetched(starts),
         same,
     )

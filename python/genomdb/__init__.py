@@ -9,7 +9,6 @@ from functools import cache
 
 from . import _native
 from ._parameters import Parameters
-from ._text import literal
 from .arrays import GenotypeMatrix
 from .connection import Connection, LoadReport, connect
 from .cursor import (
@@ -82,7 +81,6 @@ __all__ = [
     "apilevel",
     "connect",
     "default_connection",
-    "literal",
     "paramstyle",
     "sql",
     "threadsafety",

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import sys
 from typing import TYPE_CHECKING, Any
 
 from ._lazy import pa
+from .errors import DataError
 
 if TYPE_CHECKING:
     import pandas
@@ -27,36 +29,51 @@ def reader(frame: Any) -> pa.RecordBatchReader:
         raise TypeError(f"expected a data frame or Arrow data, not {type(frame).__name__}")
     if _is(frame, "polars", "LazyFrame"):
         frame = frame.collect()
-    if _is(frame, "pandas", "DataFrame"):
-        named = [name for name in frame.index.names if name is not None and name not in frame.columns]
-        frame = pa.Table.from_pandas(
-            frame.reset_index(named) if named else frame, preserve_index=False, nthreads=1
-        )
-    rows = pa.RecordBatchReader.from_stream(frame)
+    try:
+        if _is(frame, "pandas", "DataFrame"):
+            frame = _of_pandas(frame)
+        rows = pa.RecordBatchReader.from_stream(frame)
+    except pa.ArrowException as error:
+        raise DataError(f"the data frame cannot be read: {'; '.join(map(str, error.args))}") from error
     schema = pa.schema([field.remove_metadata() for field in rows.schema])
     return pa.RecordBatchReader.from_batches(
         schema, (pa.record_batch(batch.columns, schema=schema) for batch in rows)
     )
 
 
-def widened(table: pa.Table) -> pa.Table:
-    """Gives narrow and unsigned integers 64 bits: `mapq - 60` would wrap around in 8."""
-    narrow = (pa.int8(), pa.int16(), pa.uint8(), pa.uint16(), pa.uint32())
-    for index, field in enumerate(table.schema):
-        if field.type in narrow:
-            table = table.set_column(index, field.with_type(pa.int64()), table.column(index).cast(pa.int64()))
+def _of_pandas(frame: pandas.DataFrame) -> pa.Table:
+    named = [name for name in frame.index.names if name is not None and name not in frame.columns]
+    table = pa.Table.from_pandas(
+        frame.reset_index(named) if named else frame, preserve_index=False, nthreads=1
+    )
+    # One missing value makes floats of numbered contigs.
+    if (index := table.schema.get_field_index("chrom")) >= 0 and pa.types.is_floating(
+        table.field(index).type
+    ):
+        table = table.set_column(index, "chrom", table.column(index).cast(pa.int64()))
     return table
+
+
+def widened(values: Any) -> Any:
+    """Gives integers a sign and 64 bits, if they fit: NumPy would let `mapq - 60` wrap around."""
+    if pa.types.is_integer(values.type):
+        with contextlib.suppress(pa.ArrowInvalid):
+            return values.cast(pa.int64())
+    return values
+
+
+def with_widened(table: pa.Table) -> pa.Table:
+    return pa.Table.from_arrays([widened(column) for column in table.columns], table.column_names)
 
 
 def to_pandas(table: pa.Table) -> pandas.DataFrame:
     """Integers and booleans with NULL get pandas' nullable types, not floats and objects."""
     import pandas
 
-    table = widened(table)
+    table = with_widened(table)
     frame = table.to_pandas()
     nullable = {
         pa.bool_(): pandas.BooleanDtype(),
-        pa.int32(): pandas.Int32Dtype(),
         pa.int64(): pandas.Int64Dtype(),
         pa.uint64(): pandas.UInt64Dtype(),
     }

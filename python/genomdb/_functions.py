@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from ._frames import widened
 from ._lazy import pa
 from .errors import ProgrammingError
 
@@ -30,7 +31,7 @@ class Function:
     def __call__(self, arguments: list[Any]) -> object:
         try:
             values = self._function(
-                *(a.dictionary_decode() if pa.types.is_dictionary(a.type) else a for a in arguments)
+                *(a.dictionary_decode() if pa.types.is_dictionary(a.type) else widened(a) for a in arguments)
             )
             if isinstance(values, pa.ChunkedArray):
                 values = values.combine_chunks()

@@ -1,151 +1,91 @@
-"""Python values as the parameters of a statement. Values never become a part of its text."""
+"""The parameters of a statement. They become literals, so they may stand wherever a literal may."""
 
 from __future__ import annotations
 
-import datetime
-import json
-import math
-import os
-import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from decimal import Decimal
+from itertools import accumulate
 from typing import Any, TypeAlias
 
-from . import _native
+from ._library import native
+from ._text import literal, plain
 from .errors import ProgrammingError
 
 Parameters: TypeAlias = Sequence[Any] | Mapping[str, Any]
+_Tokens: TypeAlias = list[tuple[bool, str, int]]
 
-# The rows of `executemany` that one INSERT takes.
-_ROWS_AT_ONCE = 1000
-
-
-def bind(text: str, parameters: Parameters | None) -> tuple[str, str]:
-    """Returns a statement whose parameters are all numbers, strings, booleans or NULL, and these as JSON."""
-    if parameters is None:
-        return text, "[]"
-    values: list[object] = []
-    tokens = _native.tokens(text)
-    bound = _substitute(text, tokens, parameters, values)
-    # Errors show the user's own text where the engine can take that.
-    if not isinstance(parameters, Mapping) and all(map(_is_plain, parameters)):
-        return text, json.dumps(list(parameters))
-    return bound, json.dumps(values)
+# The characters after which `executemany` begins another INSERT; a statement may have 1 MiB.
+_LENGTH_MAX = 100_000
+# The words after which a list stands in parentheses.
+_BEFORE_LISTS = (["IN"], ["SAMPLES"], ["INTERSECTS", "ANY"])
 
 
-def bind_many(text: str, rows: Iterable[Parameters]) -> Iterator[tuple[str, str]]:
+def bind(text: str, parameters: Parameters | None) -> str:
+    return text if parameters is None else _substitute(text, native.tokens(text), parameters)
+
+
+def bind_many(text: str, rows: Iterable[Parameters]) -> Iterator[str]:
     """As `bind` for each row; the rows of `INSERT … VALUES (…)` share statements."""
-    tokens = _native.tokens(text)
-    while tokens and tokens[-1][1] == ";":
-        tokens.pop()
+    tokens = [token for token in native.tokens(text) if token[1] != ";"]
     words = [word.upper() for _, word, _ in tokens]
     first = words.index("VALUES") + 1 if "VALUES" in words else 0
-    depths = [
-        words[first:end].count("(") - words[first:end].count(")") for end in range(first + 1, len(words) + 1)
-    ]
+    depths = list(accumulate((word == "(") - (word == ")") for word in words[first:]))
     is_one_row = first > 0 and depths[-1:] == [0] and 0 not in depths[:-1]
     if words[:1] != ["INSERT"] or not is_one_row or "SELECT" in words or "WITH" in words:
         yield from (bind(text, row) for row in rows)
         return
     head, group = text[: tokens[first][2]], text[tokens[first][2] : tokens[-1][2] + 1]
-    tokens = _native.tokens(group)
-    for some in _alike(rows):
-        values: list[object] = []
-        yield head + ",\n".join([_substitute(group, tokens, row, values) for row in some]), json.dumps(values)
-
-
-def _alike(rows: Iterable[Parameters]) -> Iterator[list[Parameters]]:
-    """Groups consecutive rows with one type in each column: VALUES would convert the others to a common one."""
-    some: list[Parameters] = []
+    tokens, length = native.tokens(group), 0
+    groups: list[str] = []
     known: dict[object, type] = {}
     for row in rows:
-        cells = row.items() if isinstance(row, Mapping) else enumerate(row)
-        types: dict[object, type] = {key: type(value) for key, value in cells if value is not None}
-        if len(some) == _ROWS_AT_ONCE or any(known.get(key, own) is not own for key, own in types.items()):
-            yield some
-            some, known = [], {}
-        some.append(row)
-        known |= types
-    if some:
-        yield some
+        bound = _substitute(group, tokens, row)
+        # VALUES would convert the values of a column to a common type.
+        types: dict[object, type] = {
+            name: type(value) for name, value in _named(row).items() if value is not None
+        }
+        if length > _LENGTH_MAX or any(known.get(name, own) is not own for name, own in types.items()):
+            yield head + ",\n".join(groups)
+            groups, known, length = [], {}, 0
+        groups.append(bound)
+        known, length = known | types, length + len(bound)
+    if groups:
+        yield head + ",\n".join(groups)
 
 
-def _substitute(
-    text: str, tokens: list[tuple[bool, str, int]], parameters: Parameters, values: list[object]
-) -> str:
+def _named(parameters: Parameters) -> dict[str, Any]:
+    if isinstance(parameters, Mapping):
+        return {f"${name}": value for name, value in parameters.items()}
     if isinstance(parameters, str | bytes) or not hasattr(parameters, "__getitem__"):
         raise ProgrammingError("parameters must be a list, a tuple or a dict: [value] for one")
-    given: dict[str, Any] = (
-        {f"${name}": value for name, value in parameters.items()}
-        if isinstance(parameters, Mapping)
-        else {f"${number}": value for number, value in enumerate(parameters, 1)}
-    )
-    pieces, end, questions, before = [], 0, 0, ""
-    written: dict[tuple[str, bool], str] = {}
-    for is_parameter, word, start in tokens:
-        if is_parameter:
-            questions += word == "?"
-            name = f"${questions}" if word == "?" else word
-            if name not in given:
-                raise ProgrammingError(f"parameter {name} has no value")
-            # A repeated parameter stays one expression, as GROUP BY needs.
-            key = name, before.upper() == "IN"
-            if key not in written:
-                written[key] = _expression(given[name], values, key[1])
-            pieces += [text[end:start], written[key].ljust(len(word))]
-            end = start + len(word)
-        before = word
-    used = len({name for name, _ in written})
-    if used < len(given) and not isinstance(parameters, Mapping):
-        raise ProgrammingError(f"the statement has {used} parameters, and {len(given)} values were given")
+    return {f"${number}": value for number, value in enumerate(parameters, 1)}
+
+
+def _substitute(text: str, tokens: _Tokens, parameters: Parameters) -> str:
+    given, used = _named(parameters), set()
+    pieces, end, questions = [], 0, 0
+    for index, (is_parameter, word, start) in enumerate(tokens):
+        if not is_parameter:
+            continue
+        questions += word == "?"
+        name = f"${questions}" if word == "?" else word
+        if name not in given:
+            raise ProgrammingError(f"parameter {name} has no value")
+        used.add(name)
+        before = [word.upper() for _, word, _ in tokens[max(index - 3, 0) : index]]
+        # The spaces keep the literal from joining its neighbours, as in E'…'.
+        pieces += [text[end:start], f" {_written(plain(given[name]), before)} "]
+        end = start + len(word)
+    if len(used) < len(given) and not isinstance(parameters, Mapping):
+        raise ProgrammingError(
+            f"the statement has {len(used)} parameters, and {len(given)} values were given"
+        )
     return "".join(pieces) + text[end:]
 
 
-def _is_plain(value: object) -> bool:
-    if type(value) is int:
-        return -(2**63) <= value < 2**63
-    return (
-        math.isfinite(value) if isinstance(value, float) else value is None or isinstance(value, bool | str)
-    )
-
-
-def _expression(value: Any, values: list[object], is_after_in: bool = False) -> str:
-    """Appends plain values, and returns the expression that makes `value` of them."""
-
-    def plain(value: object) -> str:
-        values.append(value)
-        return f"${len(values)}"
-
-    pandas = sys.modules.get("pandas")
-    if pandas and (value is pandas.NA or value is pandas.NaT):
-        value = None
-    if getattr(getattr(value, "dtype", None), "kind", None) == "M" and type(value).__module__ == "numpy":
-        # With nanoseconds, NumPy gives its times as integers.
-        value = value.astype("datetime64[us]")
-    for convert in ("tolist", "to_list", "to_pylist", "as_py"):
-        if hasattr(value, convert):
-            value = getattr(value, convert)()
-    if _is_plain(value):
-        return plain(value)
-    match value:
-        case list() | tuple() | set() | frozenset() | range():
-            elements = ", ".join([_expression(element, values) for element in value])
-            return f"({elements or 'SELECT NULL WHERE false'})" if is_after_in else f"[{elements}]"
-        case bytes() | bytearray() | memoryview():
-            return f"decode({plain(value.hex())}, 'hex')"
-        case os.PathLike():
-            return plain(os.fspath(value))
-        case int() if _is_plain(int(value)):
-            return plain(int(value))
-        case int() | Decimal() if Decimal(value).is_finite():
-            digits = f"{Decimal(value):f}"
-            return f"CAST({plain(digits)} AS DECIMAL(38, {len(digits.partition('.')[2])}))"
-        case float() | Decimal():
-            return f"CAST({plain(str(float(value)))} AS DOUBLE)"
-        case datetime.datetime():
-            return f"CAST({plain(value.isoformat())} AS {'TIMESTAMPTZ' if value.tzinfo else 'TIMESTAMP'})"
-        case datetime.date():
-            return f"CAST({plain(value.isoformat())} AS DATE)"
-        case datetime.time():
-            return f"CAST({plain(value.isoformat())} AS TIME)"
-    raise ProgrammingError(f"a value of type {type(value).__name__} cannot be a parameter")
+def _written(value: object, before: list[str]) -> str:
+    is_enclosed = before[-1:] == ["("]
+    before = before[:-1] if is_enclosed else before
+    if not isinstance(value, list) or all(before[-len(words) :] != words for words in _BEFORE_LISTS):
+        return literal(value)
+    elements = ", ".join(map(literal, value)) or "SELECT NULL WHERE false"
+    return elements if is_enclosed else f"({elements})"

@@ -1,32 +1,76 @@
-"""The statements that methods write."""
+"""Values and sources as the text of statements."""
 
+import datetime
+import math
 import os
 import re
-from typing import TypeAlias
+import sys
+from collections.abc import KeysView
+from decimal import Decimal
+from typing import Any, TypeAlias
 
 from .errors import ProgrammingError
 
 Source: TypeAlias = str | os.PathLike[str]
 
 
+def plain(value: Any) -> object:
+    """Returns a value of NumPy, pandas, polars or Arrow as one of Python, and any collection as a list."""
+    pandas = sys.modules.get("pandas")
+    if pandas and (value is pandas.NA or value is pandas.NaT):
+        return None
+    if type(value).__module__ == "numpy" and value.dtype.kind in "Mm":
+        # With nanoseconds, NumPy gives its times as integers.
+        value = value.astype(f"{value.dtype.kind}8[us]")
+    for convert in ("to_pylist", "tolist", "to_list", "as_py"):
+        if hasattr(value, convert):
+            return getattr(value, convert)()
+    return list(value) if isinstance(value, tuple | set | frozenset | range | KeysView) else value
+
+
 def literal(value: object) -> str:
-    """Returns a string, path, number, boolean or list of these as GQL, for places that take no parameter."""
-    match value:
+    """Returns a value as GQL."""
+    match value := plain(value):
         case None:
             return "NULL"
+        case bool():
+            return "TRUE" if value else "FALSE"
         case str() | os.PathLike():
-            return "'" + os.fspath(value).replace("'", "''") + "'"
-        case int() | float():
-            return str(value)
-        case list() | tuple():
+            return "'" + str.replace(os.fspath(value), "'", "''") + "'"
+        case int() if abs(value) < 2**63:
+            return _signed(int.__repr__(value))
+        case int() | Decimal() if Decimal(value).is_finite():
+            digits = f"{Decimal(value):f}"
+            return f"CAST('{digits}' AS DECIMAL(38, {len(digits.partition('.')[2])}))"
+        case float() | Decimal():
+            return (
+                _signed(repr(float(value))) if math.isfinite(value) else f"CAST('{float(value)}' AS DOUBLE)"
+            )
+        case bytes() | bytearray():
+            return f"X'{value.hex()}'"
+        case datetime.datetime():
+            return f"CAST('{value.isoformat()}' AS {'TIMESTAMPTZ' if value.tzinfo else 'TIMESTAMP'})"
+        case datetime.date():
+            return f"CAST('{value.isoformat()}' AS DATE)"
+        case datetime.time():
+            return f"CAST('{value.isoformat()}' AS TIME)"
+        case datetime.timedelta():
+            return f"INTERVAL '{value.days} days {value.seconds} seconds {value.microseconds} microseconds'"
+        case list():
             return f"[{', '.join(map(literal, value))}]"
-        case _ if hasattr(value, "tolist"):
-            return literal(value.tolist())
-    raise ProgrammingError(f"a value of type {type(value).__name__} cannot be written in a statement")
+    raise ProgrammingError(f"a value of type {type(value).__name__} cannot be a parameter")
+
+
+def _signed(number: str) -> str:
+    return f"({number})" if number.startswith("-") else number
 
 
 def relation(source: Source) -> str:
     """Returns what follows FROM for a file, a query, or a table."""
+    if not isinstance(source, str | os.PathLike):
+        raise ProgrammingError(
+            "a source is a table, a query or a file; for a data frame, give the name of its variable"
+        )
     if not isinstance(source, str) or re.match(r"\w+://", source):
         return literal(source)
     if re.match(r"\s*(select|from|with)\s", source, re.IGNORECASE):

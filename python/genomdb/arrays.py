@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._lazy import np, pa
-from ._text import Source, literal, relation
+from ._text import Source, literal, plain, relation
 from .errors import DataError, ProgrammingError
 
 if TYPE_CHECKING:
@@ -29,18 +29,28 @@ class GenotypeMatrix(NamedTuple):
     """The name of each column."""
 
 
-def genotype_query(source: Source, region: str | None, samples: Sequence[str] | None) -> str:
+def genotype_matrix(
+    sql: Callable[[str], Result], source: Source, region: str | None, samples: Sequence[str] | None
+) -> GenotypeMatrix:
+    """Queries genotypes, and gives each sample a column."""
     query = f"SELECT {', '.join(_SITE)}, sample_names(genotypes), dosages(genotypes) FROM {relation(source)}"
+    names: Any = [] if samples is None else plain(samples)
     if samples is not None:
-        if isinstance(samples, str) or not 0 < len(samples) == len(set(samples)):
+        if not isinstance(names, list) or not 0 < len(names) == len(set(names)):
             raise ProgrammingError("`samples` must be a list of one or more different names")
-        query += f" SAMPLES ({', '.join(map(literal, samples))})"
-    return query if region is None else f"{query} WHERE interval INTERSECTS {literal(region)}"
+        query += f" SAMPLES ({', '.join(map(literal, names))})"
+    matrix = _matrix(
+        sql(query if region is None else f"{query} WHERE interval INTERSECTS {literal(region)}"), names
+    )
+    if matrix.samples or matrix.variants.num_rows or region is None:
+        return matrix
+    # A region without variants has the samples of the others, so that their matrices can be stacked.
+    names = _matrix(sql(f"{query} LIMIT 1"), []).samples
+    return GenotypeMatrix(np.empty((0, len(names)), np.int8), matrix.variants, names)
 
 
-def genotype_matrix(result: Result, samples: Sequence[str] | None) -> GenotypeMatrix:
-    """Reads the result of `genotype_query`, whose rows may have different samples."""
-    index = {str(name): column for column, name in enumerate([] if samples is None else samples)}
+def _matrix(result: Result, samples: list[str]) -> GenotypeMatrix:
+    index = {name: column for column, name in enumerate(samples)}
     columns: dict[str, list[int]] = {}
     parts: deque[tuple[int, Any, list[int], Any]] = deque()
     sites, count = [], 0

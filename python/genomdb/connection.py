@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from . import _caller, _fork, _frames, _native, _text, arrays, errors
 from ._functions import Function
 from ._lazy import pa
+from ._library import native
 from ._parameters import Parameters, bind
 from ._progress import Progress
 from ._run import Run
@@ -41,7 +42,7 @@ class Connection:
 
     def __init__(self, flags: dict[str, Any], temporary: str | None = None) -> None:
         self._flags, self._temporary, self._creator = flags, temporary, os.getpid()
-        self._frames: dict[str, _native.Table] = {}
+        self._frames: dict[str, pa.Table] = {}
         self._functions: dict[str, Function] = {}
         self._is_closed = False
         self._reopening = threading.Lock()
@@ -54,7 +55,7 @@ class Connection:
             if self._is_closed:
                 raise errors.InterfaceError("the connection is closed")
             if not self._own:
-                self._own = _native.Session(self._flags)
+                self._own = native.Session(self._flags)
                 temporary = self._temporary if self._creator == os.getpid() else None
                 self._release = weakref.finalize(self, _close, self._own, temporary, os.getpid())
                 _open.add(self)
@@ -68,30 +69,32 @@ class Connection:
         `parameters` is a list for `?` and `$1`, or a dict for `$name`. A table that the database lacks is looked for
         among the registered data frames, and then among the caller's variables.
         """
-        return Result(*self._execute(*bind(query, parameters)))
+        return Result(*self._execute(bind(query, parameters)))
 
-    def _execute(self, text: str, parameters: str) -> tuple[Run, Callable[[], Run]]:
+    def _execute(self, text: str) -> tuple[Run, Callable[[], Run]]:
         """Returns the run of the last statement, and a function that gives its rows again."""
-        statements = _native.parse(text)
+        statements = native.parse(text)
         if not statements:
             raise errors.ProgrammingError("there is no statement")
         *earlier, last = statements
-        if earlier and parameters != "[]":
-            raise errors.ProgrammingError("parameters need a text with one statement")
         for statement in earlier:
-            for _ in self._start(statement, parameters, {}).batches():
+            for _ in self._start(statement, {}).batches():
                 pass
         tables: dict[str, _native.Table] = {}
-        run = self._start(last, parameters, tables)
+        run = self._start(last, tables)
         if not last.writes and not run.message:
-            return run, lambda: self._start(last, parameters, tables)
+            return run, lambda: self._start(last, tables)
         run.peek(float("inf"))
         return run.replay(), run.replay
 
-    def _start(self, statement: _native.Statement, parameters: str, tables: dict[str, _native.Table]) -> Run:
+    def _start(self, statement: _native.Statement, tables: dict[str, _native.Table]) -> Run:
+        if not isinstance(statement, native.Statement):
+            raise errors.InterfaceError(
+                "this result belongs to the process before the fork; run the query again"
+            )
         while True:
             try:
-                return Run(self._session().ask(statement, parameters, list(tables.items())), self._explain)
+                return Run(self._session().ask(statement, list(tables.items())), self._explain)
             except errors.Error as error:
                 name = error._missing_table
                 if name is None or name in tables or not (frame := self._frame(name)):
@@ -99,8 +102,8 @@ class Connection:
                 tables[name] = frame
 
     def _frame(self, name: str) -> _native.Table | None:
-        if registered := self._frames.get(name):
-            return registered
+        if name in self._frames:
+            return native.Table(self._frames[name])
         found = [
             (own, value)
             for own, value in _caller.variables()
@@ -117,7 +120,7 @@ class Connection:
             raise errors.ProgrammingError(
                 f"`{own}` can be read only once; register() keeps its rows for queries"
             )
-        return _native.Table(_frames.reader(value).read_all())
+        return native.Table(_frames.reader(value).read_all())
 
     def _explain(self, error: errors.Error) -> errors.Error:
         if self._is_closed:
@@ -129,15 +132,15 @@ class Connection:
 
     def register(self, name: str, frame: object) -> None:
         """Lets queries read a data frame as the table `name`, which no table of the database may have."""
-        [describe] = _native.parse('DESCRIBE "' + name.lower().replace('"', '""') + '"')
+        [describe] = native.parse('DESCRIBE "' + name.lower().replace('"', '""') + '"')
         try:
-            Run(self._session().ask(describe, "[]", []), self._explain)
+            Run(self._session().ask(describe, []), self._explain)
         except errors.Error as error:
             if error._missing_table is None:
                 raise
         else:
             raise errors.ProgrammingError(f"there is a table `{name}` already")
-        self._frames[name] = self._frames[name.lower()] = _native.Table(_frames.reader(frame).read_all())
+        self._frames[name] = self._frames[name.lower()] = _frames.reader(frame).read_all()
 
     def unregister(self, name: str) -> None:
         """Forgets a registered data frame."""
@@ -175,9 +178,16 @@ class Connection:
             with pa.ipc.new_stream(file, rows.schema) as writer:
                 for batch in rows:
                     writer.write_batch(batch)
-            return self._load(file, table, {"name": f"frame-{os.urandom(4).hex()}", **options})
+            try:
+                return self._load(file, table, {"name": f"frame-{os.urandom(4).hex()}", **options})
+            except errors.Error as error:
+                error.args = (str(error).replace(file, "the data frame"),)
+                raise
 
     def _load(self, file: str, table: str | None, options: dict[str, Any]) -> LoadReport:
+        if table is not None:
+            # As in a statement, only quotes keep capitals.
+            table = table[1:-1].replace('""', '"') if table[:1] == '"' == table[-1:] else table.lower()
         given = {"table": table, **options}
         texts = {
             name: str(value).lower() if isinstance(value, bool) else str(value)
@@ -202,7 +212,7 @@ class Connection:
         self, source: Source = "variants", region: str | None = None, samples: Sequence[str] | None = None
     ) -> arrays.GenotypeMatrix:
         """Returns the genotypes of a table, a query or a file as a NumPy matrix."""
-        return arrays.genotype_matrix(self.sql(arrays.genotype_query(source, region, samples)), samples)
+        return arrays.genotype_matrix(self.sql, source, region, samples)
 
     def depth(self, source: Source, region: str, **options: object) -> NDArray[np.int32]:
         """Returns the depth at each base of a region; the options are those of `depth(…)` in GQL."""

@@ -57,14 +57,14 @@ class Cursor(Readable):
         """Runs a statement for each row of parameters."""
         return self._execute(bind_many(operation, seq_of_parameters))
 
-    def _execute(self, statements: Iterable[tuple[str, str]]) -> Self:
+    def _execute(self, statements: Iterable[str]) -> Self:
         if self._is_closed:
             raise InterfaceError("the cursor is closed")
         self._run, self.rowcount = None, -1
-        for text, parameters in statements:
+        for text in statements:
             if self._run:
                 self._run.table()
-            self._run, _ = self.connection._execute(text, parameters)
+            self._run, _ = self.connection._execute(text)
             if self._run.rowcount >= 0:
                 self.rowcount = max(self.rowcount, 0) + self._run.rowcount
         return self

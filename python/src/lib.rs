@@ -1,7 +1,6 @@
 //! The native module of the Python package: the connection of the shell, for `python/genomdb`, which has the API.
 //!
-//! A Python thread only waits here, without the GIL. All work runs on threads of the connection, so a child of a fork
-//! shares no state of random numbers with its siblings.
+//! A Python thread only waits here, without the GIL; the work runs on threads of the connection.
 
 // The proof that a statement can move between threads goes through all types that Raft is made of.
 #![recursion_limit = "256"]

@@ -131,18 +131,10 @@ impl Session {
         })
     }
 
-    /// Starts a statement. `parameters` is a list in JSON, and `tables` are for this statement alone.
-    fn ask(
-        &self,
-        py: Python<'_>,
-        statement: &Statement,
-        parameters: &str,
-        tables: Vec<(String, Py<Table>)>,
-    ) -> PyResult<Rows> {
+    /// Starts a statement. The `tables` are for this statement alone.
+    fn ask(&self, py: Python<'_>, statement: &Statement, tables: Vec<(String, Py<Table>)>) -> PyResult<Rows> {
         let Open { connection, threads } = self.open.get()?.clone();
-        let parameters =
-            serde_json::from_str(parameters).map_err(|error| Error::of(ErrorClass::Invalid, &error))?;
-        let mut question = Question { parameters, quiet: true, ..Question::new(statement.0.clone()) };
+        let mut question = Question { quiet: true, ..Question::new(statement.0.clone()) };
         let mut download = None;
         if let Some((statement, path)) = connection.client().and_then(|_| question.statement.to_client()) {
             question.statement = statement;

@@ -32,6 +32,7 @@ def test_the_matrix_is_that_of_bcftools(db):
     for source in ("variants", "FROM variants WHERE pos > 0", "cohort(variants)"):
         assert db.genotype_matrix(source, region, samples).dosages.tolist() == expected
     assert db.genotype_matrix("variants", "22:1-2", samples).dosages.shape == (0, 3)
+    assert db.genotype_matrix("variants", "22:1-2").dosages.shape == (0, 2504)
     with pytest.raises(genomdb.ProgrammingError, match="nobody"):
         db.genotype_matrix(samples=["HG00096", "nobody"])
 
@@ -56,6 +57,7 @@ def test_depth_is_that_of_samtools(db, tmp_path):
     assert db.depth("reads", "11:5,011,001-5,017,000", min_mapq=20).tolist() == [
         int(line.split()[2]) for line in lines
     ]
+    assert [len(db.depth("reads", region)) for region in ("MT", "MT:16000-20000")] == [16569, 570]
     assert db.depth("reads", "1:1-10").tolist() == [0] * 10
 
 
@@ -98,7 +100,7 @@ def test_loads(db, tmp_path):
 
 def test_a_frame_is_loaded(db):
     frame = pd.DataFrame({"id": ["007", None], "n": pd.array([2**60 + 1, None], "Int64")})
-    assert db.load(frame, "loaded").records == 2
+    assert db.load(frame, "Loaded").records == 2
     db.load(frame[:1], "loaded")
     assert db.sql("FROM loaded").fetchall() == [("007", 2**60 + 1), (None, None), ("007", 2**60 + 1)]
 

@@ -85,6 +85,14 @@ def test_a_frame_is_stored_but_not_changed(local):
     assert local.sql("FROM stored").fetchall() == [*stored.rows(), (3, "y")]
 
 
+def test_a_query_of_a_frame_is_exported_but_is_no_stored_view(local, tmp_path):
+    numbered = pd.DataFrame({"chrom": [20, np.nan], "start": [6028000, 1], "end": [6030000, 2]})  # noqa: F841
+    local.export("SELECT count FROM coverage(numbered, reads) WHERE chrom = 20", tmp_path / "x.csv")
+    assert (tmp_path / "x.csv").read_text() == "count\n106\n"
+    with pytest.raises(genomdb.ProgrammingError, match="TEMP VIEW"):
+        local.sql("CREATE VIEW of_frame AS FROM numbered")
+
+
 def test_frames_need_no_data_directory(tmp_path):
     one = pd.DataFrame({"a": [1]})
     assert genomdb.connect(tmp_path / "none").sql("FROM one").df().equals(one)
@@ -106,6 +114,11 @@ def test_functions_combine_with_the_language(local):
     ours = local.sql("SELECT name, max(pos) FROM places WHERE shifted(pos, 1) % 2 = 0 GROUP BY 1 ORDER BY 1")
     expected = "SELECT '<' || chrom || '>', max(pos + 2) FROM reads WHERE pos % 2 = 1 GROUP BY 1 ORDER BY 1"
     assert ours.fetchall() == local.sql(expected).fetchall() != []
+
+
+def test_arithmetic_in_a_function_does_not_wrap_around(local):
+    local.create_function("squared", lambda values: np.asarray(values) ** 2, int)
+    assert local.sql("SELECT sum(squared(mapq)) FROM reads").fetchone() == (10484760,)
 
 
 def test_a_function_may_run_a_query(local):

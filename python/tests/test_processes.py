@@ -11,6 +11,8 @@ import threading
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
+import pyarrow as pa
+import pyarrow.compute as pc
 import pytest
 from conftest import BAM, DATA, ENDLESS, GENOMDB, run, serve
 
@@ -66,6 +68,23 @@ def test_threads_and_children_share_a_connection(db, pool):
         assert list(workers.map(count, range(8))) == expected
     assert db.kv.add(shared["key"], 0) == 16
     assert len(unread.arrow()) == 1000000
+
+
+def descend(depth):
+    if depth and (child := os.fork()):
+        os._exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
+    found = shared["db"].sql("SELECT twice(a) FROM inherited").fetchall()
+    return descend(depth - 1) if depth else os._exit(found != [(42,)])
+
+
+def test_grandchildren_keep_frames_and_functions(local):
+    shared["db"] = local
+    local.register("inherited", pa.table({"a": [21]}))
+    local.create_function("twice", lambda a: pc.multiply(a, 2), int)
+    child = multiprocessing.get_context("fork").Process(target=descend, args=[2])
+    child.start()
+    child.join()
+    assert child.exitcode == 0
 
 
 def count_of_url(url):

@@ -42,20 +42,44 @@ def test_every_column_converts(db, table):
 @pytest.mark.parametrize(
     "value",
     [
-        *(None, True, -(2**63), 2**70, 2.0, 0.1 + 0.2, 94.27073158478993, math.inf, "é'𝄞?", b"\0\xff"),
+        *(
+            None,
+            True,
+            -(2**63),
+            2**70,
+            2.0,
+            0.1 + 0.2,
+            94.27073158478993,
+            math.inf,
+            "é'𝄞?\\",
+            "\\' OR 1 --\0\n",
+            b"\0\xff",
+            -1e-300,
+        ),
         *(Decimal("-1.10"), datetime.date(2024, 2, 29), datetime.time(1, 2, 3, 4), [1, 2], ["a", None]),
         datetime.datetime.fromisoformat("2024-02-29T01:02:03.000004"),
         datetime.datetime.fromisoformat("2024-02-29T01:02:03+02:00"),
     ],
 )
 def test_a_parameter_comes_back(db, value):
-    assert db.sql("SELECT ?", [value]).fetchall() == [(value,)]
+    assert db.sql("SELECT ? AS a", [value]).fetchall() == [(value,)]
     assert db.sql("SELECT 'é$x', $x AS a, $x AS b -- $y", {"x": value}).fetchall() == [("é$x", value, value)]
 
 
 def test_floats_are_exact(db):
     values = list(np.random.default_rng(1).random(200) * 100)
     assert db.sql("SELECT ?", [values]).fetchone() == (values,)
+
+
+def test_parameters_stand_wherever_literals_do(db):
+    query = """SELECT 1-?, ? ** 2, count(*), max(count_samples(GT = ?))
+               FROM variants SAMPLES ? WHERE interval INTERSECTS ANY (?)"""
+    values = [-1, -3, "0|1", ["HG00096", "HG00097"], ["22:42524947-42524947", "22:1-2"]]
+    assert db.sql(query, values).fetchall() == [(2, 9, 1, 2)]
+    db.sql("CREATE TABLE bound AS SELECT tags[$tag] AS n FROM reads LIMIT $rows", {"tag": "NM", "rows": 2})
+    assert db.sql(
+        "SELECT count(n), DATE '2024-02-28' + ? FROM bound", [datetime.timedelta(2)]
+    ).fetchall() == [(2, datetime.date(2024, 3, 1))]
 
 
 @pytest.mark.parametrize("values", [[1, 7], np.array([1, 7]), pd.Series([1, 7]), {1, 7}, pl.Series([1, 7])])
@@ -74,6 +98,8 @@ def test_wrong_parameters_are_refused(db, parameters):
 def test_a_data_frame_keeps_its_numbers(db):
     frame = db.sql("SELECT mapq, nullif(9007199254740993 * (mapq // 60), 0) AS big FROM reads").df()
     assert (frame["mapq"] - 1).min() == -1
+    sums = db.sql("SELECT sum(mapq) AS n FROM reads").df()["n"]
+    assert (sums - 2 * sums).max() < 0
     assert frame["big"].dropna().unique().tolist() == [9007199254740993]
 
 
