@@ -29,9 +29,14 @@ pub enum OpenError {
 #[derive(Debug)]
 pub struct QueryError {
     kind: QueryErrorKind,
+    details: Box<Details>,
+}
+
+#[derive(Debug, Default)]
+struct Details {
     /// The text of the script, in which the place is shown.
     text: Option<Arc<str>>,
-    missing_table: Option<Arc<String>>,
+    missing_table: Option<String>,
 }
 
 /// The reason why a name is refused.
@@ -80,7 +85,7 @@ pub enum QueryErrorKind {
 
 impl QueryError {
     pub(crate) fn new(kind: impl Into<QueryErrorKind>) -> Self {
-        Self { kind: kind.into(), text: None, missing_table: None }
+        Self { kind: kind.into(), details: Box::default() }
     }
 
     /// Makes an error at a place of the statement.
@@ -153,21 +158,22 @@ impl QueryError {
         if let QueryErrorKind::Engine(error) = &self.kind
             && let Some(explained) = engine::explain(error, text, statement)
         {
-            self.missing_table = engine::missing_table(error).map(|name| Arc::new(name.to_owned()));
+            self.details.missing_table = engine::missing_table(error).map(str::to_owned);
             self.kind = explained;
         }
-        self.text.get_or_insert_with(|| text.clone());
+        self.details.text.get_or_insert_with(|| text.clone());
         self
     }
 
     /// Sets the name of the table that the statement lacks.
-    pub(crate) fn for_lack_of(self, table: Option<&str>) -> Self {
-        Self { missing_table: table.map(|name| Arc::new(name.to_owned())), ..self }
+    pub(crate) fn for_lack_of(mut self, table: Option<&str>) -> Self {
+        self.details.missing_table = table.map(str::to_owned);
+        self
     }
 
     /// Returns the name of the table for lack of which the statement failed, before it had any effect.
     pub fn missing_table(&self) -> Option<&str> {
-        self.missing_table.as_deref().map(String::as_str)
+        self.details.missing_table.as_deref()
     }
 
     /// Returns the kind of the error.
@@ -207,7 +213,7 @@ impl QueryError {
 
     /// Writes the error for a person: with the line, the column, and the place underlined where it is known.
     pub fn render(&self) -> String {
-        match (&self.text, self.span()) {
+        match (&self.details.text, self.span()) {
             (Some(text), Some(span)) => {
                 render_caret(text, span, &self.kind.to_string(), self.hint()).trim_end().to_owned()
             }

@@ -55,8 +55,8 @@ def _of_pandas(frame: pandas.DataFrame) -> pa.Table:
 
 
 def widened(values: Any) -> Any:
-    """Gives integers a sign and 64 bits, if they fit: NumPy would let `mapq - 60` wrap around."""
-    if pa.types.is_integer(values.type):
+    """Gives narrow and unsigned integers a sign and 64 bits, if they fit: NumPy would let `mapq - 60` wrap around."""
+    if pa.types.is_integer(values.type) and values.type not in (pa.int32(), pa.int64()):
         with contextlib.suppress(pa.ArrowInvalid):
             return values.cast(pa.int64())
     return values
@@ -74,6 +74,7 @@ def to_pandas(table: pa.Table) -> pandas.DataFrame:
     frame = table.to_pandas()
     nullable = {
         pa.bool_(): pandas.BooleanDtype(),
+        pa.int32(): pandas.Int32Dtype(),
         pa.int64(): pandas.Int64Dtype(),
         pa.uint64(): pandas.UInt64Dtype(),
     }

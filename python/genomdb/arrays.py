@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -52,42 +51,40 @@ def genotype_matrix(
 def _matrix(result: Result, samples: list[str]) -> GenotypeMatrix:
     index = {name: column for column, name in enumerate(samples)}
     columns: dict[str, list[int]] = {}
-    parts: deque[tuple[int, Any, list[int], Any]] = deque()
-    sites, count = [], 0
+    matrix, sites = np.empty((0, len(index)), np.int8), []
     for batch in result.batches():
         names: Any = batch.column(len(_SITE))
         dosages: Any = batch.column(len(_SITE) + 1)
-        keys = names.indices.unique().drop_null().to_pylist()
-        for key in keys:
-            joined = names.dictionary[key].as_py()
+        # Rows from different files have different samples.
+        groups = {
+            key: names.dictionary[key].as_py() for key in names.indices.unique().drop_null().to_pylist()
+        }
+        for joined in groups.values():
             if joined not in columns:
                 columns[joined] = [
                     index.setdefault(name, len(index)) for name in joined.split("\t") if joined
                 ]
-            rows = np.flatnonzero(names.indices.to_numpy(zero_copy_only=False) == key)
-            parts.append(
-                (count, rows, columns[joined], dosages if len(rows) == len(batch) else dosages.take(rows))
-            )
-        sites.append(batch.select(_SITE))
-        count += len(batch)
-
-    everyone = list(range(len(index)))
-    is_complete = sum(len(rows) * len(own) for _, rows, own, _ in parts) == count * len(index)
-    matrix = (
-        np.empty((count, len(index)), np.int8) if is_complete else np.full((count, len(index)), -1, np.int8)
-    )
-    while parts:
-        first, rows, own, dosages = parts.popleft()
-        values = dosages.flatten()
-        values = (
-            (values.fill_null(-1) if values.null_count else values).to_numpy().reshape(len(rows), len(own))
-        )
-        if own == everyone:
-            matrix[first + rows] = values
+        first, width = matrix.shape
+        if width < len(index):
+            matrix = np.pad(matrix, ((0, 0), (0, len(index) - width)), constant_values=-1)
+        # The memory grows in place, so that the matrix is never held twice.
+        matrix.resize((first + len(batch), len(index)), refcheck=False)
+        if not names.null_count and [columns[joined] for joined in groups.values()] == [list(index.values())]:
+            matrix[first:] = _numbers(dosages, len(index))
         else:
-            matrix[np.ix_(first + rows, np.array(own, np.intp))] = values
+            matrix[first:] = -1
+            for key, joined in groups.items():
+                rows = np.flatnonzero(names.indices.to_numpy(zero_copy_only=False) == key)
+                own = np.array(columns[joined], np.intp)
+                matrix[np.ix_(first + rows, own)] = _numbers(dosages.take(rows), len(own))
+        sites.append(batch.select(_SITE))
     schema = pa.schema([result.schema.field(name) for name in _SITE])
     return GenotypeMatrix(matrix, pa.Table.from_batches(sites, schema), list(index))
+
+
+def _numbers(dosages: Any, samples: int) -> Any:
+    values = dosages.flatten()
+    return (values.fill_null(-1) if values.null_count else values).to_numpy().reshape(len(dosages), samples)
 
 
 def depth_query(source: Source, region: str, options: dict[str, object]) -> str:

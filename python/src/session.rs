@@ -145,6 +145,10 @@ impl Session {
             MemoryTable { name, schema: Arc::clone(schema), batches: batches.clone() }
         };
         let tables: Vec<_> = tables.into_iter().map(table).collect();
+        if !tables.is_empty() && !question.statement.writes() && question.statement.sent_format().is_none() {
+            // The strings of polars go back to it without a conversion.
+            question.setting = Some(("datafusion.optimizer.expand_views_at_output", "false"));
+        }
         let running = threads.run(py, async move {
             match (&*connection, tables.first()) {
                 (_, None) => Ok(connection.ask(question)),

@@ -206,7 +206,7 @@ fn bound_rows_keep_their_order_and_their_digits() {
     let rows = vec!["(?)"; values.len()].join(", ");
     let insert = json!({ "query": format!("INSERT INTO t VALUES {rows}"), "params": values });
     assert_eq!(served.post(&insert.to_string(), &["Content-Type: application/json"]).status, 200);
-    let stored = served.post("FROM t", &["Accept: text/csv"]).text();
+    let stored = served.post("FROM t", &["Accept: text/csv"]).text().to_owned();
     assert_eq!(stored.lines().skip(1).map(|line| line.parse().unwrap()).collect::<Vec<f64>>(), values);
 }
 

@@ -121,8 +121,8 @@ def overlap(db: genomdb.Connection) -> None:
         "overlap of data frames of 2,000,000 and 200,000 intervals, polars-bio",
         ours,
         lambda: polars_bio.overlap(reads, genes, output_type="polars.DataFrame"),
-        lambda own, peer: np.array_equal(
-            own.sort(own.columns).to_numpy(), peer.sort(peer.columns).to_numpy()
+        lambda own, peer: own.sort(own.columns).equals(
+            peer.sort(peer.columns).rename({"chrom_1": "chrom", "start_1": "start", "end_1": "end"})
         ),
     )
 
