@@ -72,7 +72,7 @@ def same_alleles(outcome: Outcome) -> int:
                     [names.get(part, part) for part in re.split("([/|])", call["GT"])]
                     for call in calls.values()
                 )
-                found[*line[:2], *real] = list(zip(calls, spelled, strict=True))
+                found[(*line[:2], *real)] = list(zip(calls, spelled, strict=True))
         return found
 
     return same(read(outcome.shell.run("bcftools view out.vcf")), read(outcome.printed))
