@@ -5,9 +5,7 @@ from __future__ import annotations
 import datetime
 from collections.abc import Iterable
 from itertools import islice
-from typing import TYPE_CHECKING, TypeVar
-
-from typing_extensions import Self
+from typing import TYPE_CHECKING
 
 from ._lazy import pa
 from ._parameters import Parameters, bind, bind_many
@@ -16,9 +14,9 @@ from .errors import InterfaceError
 from .result import Readable
 
 if TYPE_CHECKING:
-    from .connection import Connection
+    from typing_extensions import Self
 
-_Self = TypeVar("_Self", bound="Cursor")
+    from .connection import Connection
 
 
 class Cursor(Readable):
@@ -91,7 +89,7 @@ class Cursor(Readable):
         """Ends the query."""
         self._run, self._is_closed = None, True
 
-    def __enter__(self: _Self) -> _Self:  # noqa: PYI019
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

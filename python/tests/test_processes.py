@@ -25,6 +25,11 @@ def endless_queries(db):
     return db.sql("SELECT count(*) FROM system.queries WHERE text LIKE 'SELECT sum%'").fetchone()[0]
 
 
+def test_the_import_needs_no_other_package():
+    folder = os.path.dirname(genomdb.__path__[0])
+    subprocess.run([sys.executable, "-S", "-c", "import genomdb"], cwd=folder, check=True)
+
+
 def test_ctrl_c_stops_a_query_while_other_threads_run(db):
     def interrupt():
         while not endless_queries(db):
