@@ -20,8 +20,8 @@ use crate::{
 /// The media type of results.
 const ARROW: &str = "application/vnd.apache.arrow.stream";
 const QUERY_ID: &str = "x-genomdb-query-id";
-/// The longest answer without rows: a page of values, whose bytes may take six characters each in JSON.
-const TEXT_BYTES_MAX: usize = 128 << 20;
+/// The longest answer without rows or stored values.
+pub(crate) const TEXT_BYTES_MAX: usize = 4 << 20;
 /// The characters that are quoted of an unexpected answer.
 const QUOTE_CHARACTERS: usize = 200;
 
@@ -107,7 +107,7 @@ impl Client {
         struct Done {
             message: String,
         }
-        let done: Done = json(response, lease).await?;
+        let done: Done = json(response, lease, TEXT_BYTES_MAX).await?;
         Ok((Answer::Done(done.message), warnings))
     }
 
@@ -139,7 +139,7 @@ impl Client {
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
         headers.insert(header::ACCEPT, HeaderValue::from_static("application/json"));
         let (response, lease) = self.connections.send(request).await?;
-        json(response, lease).await
+        json(response, lease, TEXT_BYTES_MAX).await
     }
 
     /// Returns the progress of a query; `None` if no query with this id runs.
@@ -152,10 +152,10 @@ impl Client {
         let (response, lease) = self.connections.send(request).await?;
         match response.status() {
             StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED => {
-                text(response, lease).await?;
+                text(response, lease, TEXT_BYTES_MAX).await?;
                 Ok(None)
             }
-            _ => json(response, lease).await.map(Some),
+            _ => json(response, lease, TEXT_BYTES_MAX).await.map(Some),
         }
     }
 
@@ -169,7 +169,7 @@ impl Client {
         let (response, lease) = self.connections.send(request).await?;
         match response.status() {
             status if status.is_success() || status == StatusCode::NOT_FOUND => {
-                text(response, lease).await?;
+                text(response, lease, TEXT_BYTES_MAX).await?;
                 Ok(status.is_success())
             }
             _ => Err(refusal(response, lease).await),
@@ -185,7 +185,7 @@ impl Client {
         let request = self.request(Method::GET, "/readyz", Vec::new())?;
         let (response, lease) = self.connections.send(request).await?;
         match response.status().is_success() {
-            true => text(response, lease).await.map(drop),
+            true => text(response, lease, TEXT_BYTES_MAX).await.map(drop),
             false => Err(refusal(response, lease).await),
         }
     }
@@ -219,13 +219,17 @@ fn media_type(response: &Response<Incoming>) -> &str {
     value.unwrap_or_default().split(';').next().unwrap_or_default().trim()
 }
 
-/// Reads a short answer to its end.
-pub(crate) async fn text(response: Response<Incoming>, lease: Lease) -> Result<Bytes, Error> {
+/// Reads an answer to its end.
+pub(crate) async fn text(
+    response: Response<Incoming>,
+    lease: Lease,
+    bytes_max: usize,
+) -> Result<Bytes, Error> {
     let mut body = response.into_body();
     let mut bytes = BytesMut::new();
     while let Some(frame) = body.frame().await {
         if let Ok(data) = frame.map_err(Error::Broken)?.into_data() {
-            if bytes.len() + data.len() > TEXT_BYTES_MAX {
+            if bytes.len() + data.len() > bytes_max {
                 return Err(Error::Truncated("it exceeds the size limit for this response"));
             }
             bytes.extend_from_slice(&data);
@@ -239,12 +243,13 @@ pub(crate) async fn text(response: Response<Incoming>, lease: Lease) -> Result<B
 pub(crate) async fn json<T: for<'de> Deserialize<'de>>(
     response: Response<Incoming>,
     lease: Lease,
+    bytes_max: usize,
 ) -> Result<T, Error> {
     let status = response.status();
     if !status.is_success() || media_type(&response) != "application/json" {
         return Err(refusal(response, lease).await);
     }
-    let bytes = text(response, lease).await?;
+    let bytes = text(response, lease, bytes_max).await?;
     serde_json::from_slice(&bytes).map_err(|_| unexpected(status, &bytes))
 }
 
@@ -252,7 +257,7 @@ pub(crate) async fn json<T: for<'de> Deserialize<'de>>(
 pub(crate) async fn refusal(response: Response<Incoming>, lease: Lease) -> Error {
     let status = response.status();
     let is_problem = media_type(&response) == "application/problem+json";
-    match text(response, lease).await {
+    match text(response, lease, TEXT_BYTES_MAX).await {
         Err(error) => error,
         Ok(bytes) => match serde_json::from_slice::<Problem>(&bytes) {
             Ok(problem) if is_problem => Error::Refused(Box::new(problem)),

@@ -16,9 +16,12 @@ use serde::Deserialize;
 
 use crate::{
     Client, Error,
-    client::{json, refusal, text},
+    client::{TEXT_BYTES_MAX, json, refusal, text},
     connection::Lease,
 };
+
+/// The longest answer with stored values: a page of them, whose bytes may take six characters each in JSON.
+const VALUES_BYTES_MAX: usize = 128 << 20;
 
 /// The keys and values of a server. Each method fails if the server cannot be reached, or refuses.
 #[derive(Clone, Copy, Debug)]
@@ -115,7 +118,7 @@ impl KeyValues<'_> {
         }
         let (response, lease) =
             self.send(Method::POST, &path(key, "/add", ""), delta.to_string().into()).await?;
-        json(response, lease).await.map(|Counter { value }| value)
+        json(response, lease, TEXT_BYTES_MAX).await.map(|Counter { value }| value)
     }
 
     /// Adds an element to a deque, and returns its length.
@@ -126,7 +129,7 @@ impl KeyValues<'_> {
         }
         let (response, lease) =
             self.send(Method::POST, &path(key, "/push", side.parameter()), element).await?;
-        json(response, lease).await.map(|Length { length }| length)
+        json(response, lease, TEXT_BYTES_MAX).await.map(|Length { length }| length)
     }
 
     /// Removes an element from a deque, and returns it.
@@ -150,7 +153,7 @@ impl KeyValues<'_> {
             from.map(|key| format!("&continue={}", BASE64_URL_SAFE_NO_PAD.encode(key))).unwrap_or_default();
         let path = format!("/v1/kv?prefix_base64={}{from}", BASE64_URL_SAFE_NO_PAD.encode(prefix));
         let (response, lease) = self.send(Method::GET, &path, Vec::new()).await?;
-        let Sent { entries, r#continue } = json(response, lease).await?;
+        let Sent { entries, r#continue } = json(response, lease, VALUES_BYTES_MAX).await?;
         let entries = entries.into_iter().map(|Entry { key, value }| Ok((key.decode()?, value.decode()?)));
         let page = || -> Result<Page, base64::DecodeError> {
             let next = r#continue.map(|key| BASE64_URL_SAFE_NO_PAD.decode(key)).transpose()?;
@@ -177,7 +180,8 @@ fn path(key: &[u8], operation: &str, parameters: &str) -> String {
 async fn body((response, lease): (Response<Incoming>, Lease)) -> Result<Option<Bytes>, Error> {
     match response.status() {
         status if status.is_success() => {
-            Ok(Some(text(response, lease).await?).filter(|_| status != StatusCode::NO_CONTENT))
+            Ok(Some(text(response, lease, VALUES_BYTES_MAX).await?)
+                .filter(|_| status != StatusCode::NO_CONTENT))
         }
         _ => Err(refusal(response, lease).await),
     }
