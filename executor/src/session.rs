@@ -134,7 +134,7 @@ pub(crate) fn state(config: &Config, node: &Arc<NodeMemory>) -> Result<SessionSt
     // Such a filter waits for all partitions of its join, for ever if a join above needs only some. Our scans get their
     // regions from joins in another way.
     settings.optimizer.enable_join_dynamic_filter_pushdown = false;
-    // It would divide rows in memory in a way that loses their order.
+    // Repartitioning a scan of rows in memory loses their order.
     settings.optimizer.repartition_file_scans = false;
     settings.optimizer.expand_views_at_output = true;
     let mut state = SessionStateBuilder::new()

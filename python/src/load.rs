@@ -93,9 +93,9 @@ async fn here(
             "strict" => request.strict = is_on,
             "replace" => options.replace = is_on,
             "on_bad_record" => {
-                let wish = OnBadRecord::of_name(&value);
+                let action = OnBadRecord::of_name(&value);
                 request.on_bad_record =
-                    wish.ok_or_else(|| invalid(format!("`{name}` must be fail or skip")))?;
+                    action.ok_or_else(|| invalid(format!("`{name}` must be fail or skip")))?;
             }
             _ => options.read.set(&name, &value).map_err(invalid)?,
         }

@@ -4,6 +4,7 @@ import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ViewProps } from "../route";
 import { detailsOf } from "../server";
+import { valuesOf } from "../ui/form";
 import { Notice } from "../ui/notice";
 import { type Job, JobCard } from "./job";
 import { upload } from "./upload";
@@ -43,10 +44,7 @@ export function Load({ user, refreshTables, isActive }: ViewProps): VNode {
       )
       .then(refreshTables);
   };
-  const options = (): Record<string, string> =>
-    Object.fromEntries(
-      [...new FormData(form.current ?? undefined)].map(([name, value]) => [name, String(value).trim()]),
-    );
+  const options = (): Record<string, string> => valuesOf(form.current ?? undefined);
   const take = (files: Iterable<File>): void => {
     // A CRAM needs its reference before it.
     const isFasta = ({ name }: File): number => Number(FASTA.test(name));

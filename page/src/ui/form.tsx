@@ -9,14 +9,18 @@ interface Props {
   children: ComponentChildren;
 }
 
+/** Returns the values of a form's fields by their names, without surrounding spaces. */
+export function valuesOf(form: HTMLFormElement | undefined): Record<string, string> {
+  return Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value).trim()]));
+}
+
 export function Form({ onSubmit, ...rest }: Props): VNode {
   return (
     <form
       {...rest}
       onSubmit={(event) => {
         event.preventDefault();
-        const fields = [...new FormData(event.currentTarget)];
-        onSubmit(Object.fromEntries(fields.map(([name, value]) => [name, String(value).trim()])));
+        onSubmit(valuesOf(event.currentTarget));
       }}
     />
   );

@@ -41,8 +41,9 @@ pub(super) fn placed(
 /// Returns the columns `chrom`, `start` and `end` of a plan.
 pub(super) fn interval(plan: &LogicalPlan, function: &str) -> Result<[Expr; 3]> {
     let of = |name| needed(plan, function, name);
-    expect_names(&of("chrom")?.get_type(plan.schema())?)?;
-    Ok([of("chrom")?, of("start")?, of("end")?])
+    let chrom = of("chrom")?;
+    expect_names(&chrom.get_type(plan.schema())?)?;
+    Ok([chrom, of("start")?, of("end")?])
 }
 
 /// The same as [`placed`] for rows whose intervals are in other columns.

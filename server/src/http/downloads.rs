@@ -118,7 +118,7 @@ pub(super) async fn begin_download(
     body: Bytes,
 ) -> Result<Response, Problem> {
     let DownloadWanted { name, format, query, result } = request_body::json(&headers, &body)?;
-    let is_followed = headers.get(header::ACCEPT).is_some_and(|wish| wish == LINES);
+    let is_followed = headers.get(header::ACCEPT).is_some_and(|accept| accept == LINES);
     // `Accept` is about the answer to this request, not about the file.
     let no_headers = HeaderMap::new();
     let mut answer = match (query, result) {
