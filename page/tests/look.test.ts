@@ -161,7 +161,10 @@ test("files of a table are tracks, and letters come by refget", async ({ page, f
       `${header}${contig}\t12${reads}\t.\tA\tC\t.\t.\t.\tGT\t0/1\n`,
     );
   }
-  const letters = page.waitForResponse(/refget.*end=2\d\d/);
+  const letters = page.waitForResponse((response) => {
+    const { pathname, searchParams } = new URL(response.url());
+    return pathname.startsWith("/refget") && Number(searchParams.get("end")) >= 200;
+  });
   await page.goto(`${node.url}#look?locus=${encodeURIComponent(`${contig}:101-200`)}`);
   expect(await (await letters).text()).toContain("ACGTACGT");
   await expect(tracks(page).getByRole("link")).toHaveText(["2 variants", "2 mapped reads"]);
