@@ -1,4 +1,4 @@
-//! Builds the page for browsers with npm, and lists its files for `src/http/page.rs`.
+//! Compiles `proto/kv.proto`, builds the page for browsers with npm, and lists its files for `src/http/page.rs`.
 //!
 //! | `GENOMDB_PAGE` | the server has |
 //! |---|---|
@@ -14,7 +14,7 @@ use std::{
 };
 
 /// The files and folders of `page/` from which the page is built.
-const SOURCES: [&str; 5] = ["package.json", "package-lock.json", "tsconfig.json", "build", "src"];
+const SOURCES: [&str; 6] = ["package.json", "package-lock.json", "tsconfig.json", "build", "src", "client/src"];
 
 const NOTICE: &str = "\
     <!doctype html><html lang=en><title>GenomDB</title><h1>GenomDB</h1><p>This server accepts queries, but \
@@ -24,6 +24,7 @@ const NOTICE: &str = "\
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-env-changed=GENOMDB_PAGE");
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("cargo sets OUT_DIR"))?);
+    compile_proto(&out)?;
     let built = match env::var("GENOMDB_PAGE").unwrap_or_default().as_str() {
         "" => build(&out.join("page"))
             .inspect_err(|error| {
@@ -47,6 +48,15 @@ fn main() -> io::Result<()> {
         None => format!("(\"/\", b{NOTICE:?})"),
     };
     fs::write(out.join("page.rs"), format!("&[{files}]"))
+}
+
+/// Writes the code of the gRPC service, and its descriptors for reflection.
+fn compile_proto(out: &Path) -> io::Result<()> {
+    println!("cargo::rerun-if-changed=proto");
+    let mut compiler = protox::Compiler::new(["proto"]).map_err(io::Error::other)?;
+    compiler.include_source_info(true).open_file("kv.proto").map_err(io::Error::other)?;
+    fs::write(out.join("kv.descriptors"), compiler.encode_file_descriptor_set())?;
+    tonic_prost_build::configure().build_client(false).bytes(".").compile_fds(compiler.file_descriptor_set())
 }
 
 /// Builds the page in a copy of its sources, as a build must not write into the checkout. Returns its folder.
@@ -81,7 +91,7 @@ fn replace(target: &Path, source: &Path) -> io::Result<()> {
     if target.try_exists()? {
         fs::remove_dir_all(target)?;
     }
-    fs::create_dir(target)?;
+    fs::create_dir_all(target)?;
     for entry in fs::read_dir(source)? {
         let name = entry?.file_name();
         replace(&target.join(&name), &source.join(&name))?;

@@ -1,5 +1,7 @@
 //! The log of a node on standard error: one line an event, `time level target: message field=value`.
 
+pub(crate) mod traces;
+
 use std::{
     fmt,
     time::{SystemTime, UNIX_EPOCH},

@@ -1,4 +1,11 @@
-//! The access tokens of users: made, listed, revoked and recognised, the same on every node of a cluster.
+//! The access tokens of users: made, listed, revoked and recognised, the same on every node of a cluster. The modules
+//! below decide what the user of a token may do, and record what it did.
+
+pub(crate) mod audit;
+mod authorize;
+pub(crate) mod policy;
+pub(crate) mod quota;
+pub(crate) mod rights;
 
 use std::{
     sync::Arc,
@@ -266,6 +273,8 @@ impl Accounts {
             });
             known.collect::<Arc<[Known]>>()
         });
+        // A new token must not meet a policy from before its user was restricted.
+        policy::forget(&self.storage);
         *self.latest.lock() = Some(Reading { began, tokens: tokens.clone() });
         tokens.map(|tokens| (began, tokens))
     }
@@ -298,7 +307,7 @@ fn entry(value: &[u8]) -> Result<(Account, [u8; 32]), Box<dyn std::error::Error 
     Ok((Account::try_from(&entry)?, entry.hash))
 }
 
-fn check_name(name: &str) -> Result<(), AccountError> {
+pub(crate) fn check_name(name: &str) -> Result<(), AccountError> {
     let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-@".contains(&byte));
     // A secret that is given as a name by mistake must not get into a log.
     let is_free = *name != *Principal::local().name && !name.starts_with("gdb_");

@@ -62,7 +62,7 @@ pub(crate) enum Lane {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}; retry in {} s", .retry_after.as_secs())]
 pub struct Busy {
-    reason: String,
+    pub(crate) reason: String,
     /// The time after which to ask again.
     pub retry_after: Duration,
 }

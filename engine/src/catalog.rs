@@ -3,15 +3,21 @@
 mod as_of;
 mod pinned;
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
+use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, StoredCatalog, TableEntry, ViewEntry};
 use genomdb_loader::{
     Garbage, VersionPin, catalog_at_version, is_held_back, latest_catalog, note_catalog, replace_catalog_as,
 };
 use genomdb_storage::{Outcome, Storage, Transaction};
 
-use crate::{QueryError, Statement, blocking::off_reactor};
+pub(crate) use self::as_of::names_read;
+use crate::{
+    Principal, QueryError, Statement,
+    accounts::{policy, rights::Rights},
+    blocking::off_reactor,
+};
 
 /// Reads and changes the catalog.
 #[derive(Debug)]
@@ -24,6 +30,8 @@ pub(crate) struct CatalogStore {
 pub(crate) struct Pin {
     catalog: Arc<Catalog>,
     versions: Vec<Arc<VersionPin>>,
+    /// The number of each earlier version that the catalog includes.
+    moments: BTreeMap<Moment, u64>,
     /// Whether the catalog has objects that only this statement or its session knows.
     is_private: bool,
 }
@@ -38,7 +46,20 @@ impl Pin {
     }
 
     fn of(storage: &Storage, catalog: Arc<Catalog>) -> Self {
-        Self { versions: vec![Arc::new(VersionPin::of(storage, &catalog))], catalog, is_private: false }
+        Self {
+            versions: vec![Arc::new(VersionPin::of(storage, &catalog))],
+            catalog,
+            moments: BTreeMap::new(),
+            is_private: false,
+        }
+    }
+
+    /// Leaves only what a user may read.
+    pub(crate) fn restricted_to(self, principal: &Principal) -> Self {
+        match Rights::of(&self.catalog.lifecycle.policy, principal) {
+            Some(rights) => Self { catalog: Arc::new(rights.visible(&self.catalog, &self.moments)), ..self },
+            None => self,
+        }
     }
 
     /// Adds tables and views, which hide stored ones of their names.
@@ -125,24 +146,34 @@ impl CatalogStore {
             let is_held_back = !stored.has_lifecycle()
                 && off_reactor(move || Ok::<_, QueryError>(is_held_back(&storage, &read))).await?;
             let next = replace_catalog_as(&mut transaction, &stored, next, is_held_back)?;
+            let began = Instant::now();
             if self.storage.transact(transaction).await? == Outcome::Committed {
                 note_catalog(&self.storage, &next);
+                policy::note(&self.storage, &next.catalog, began);
                 return Ok(result);
             }
         }
     }
 
-    /// Reads the catalog: its root, and more only if that is another. Waits without keeping a thread: its range may
-    /// have no leader.
     async fn read(&self) -> Result<StoredCatalog, QueryError> {
-        let mut reader = latest_catalog(&self.storage).reader();
-        loop {
-            let keys = reader.keys().into_iter().map(|key| key.to_bytes().into()).collect();
-            let values = self.storage.batch_get(keys).await?;
-            if let Some(read) = reader.take(values)? {
-                note_catalog(&self.storage, &read);
-                return Ok(read);
-            }
+        read_stored(&self.storage).await
+    }
+}
+
+/// Reads the catalog: its root, and more only if that is another. Waits without keeping a thread: its range may have no
+/// leader.
+pub(crate) async fn read_stored<E>(storage: &Storage) -> Result<StoredCatalog, E>
+where
+    E: From<genomdb_storage::StorageError> + From<genomdb_layout::LayoutError>,
+{
+    let (mut reader, began) = (latest_catalog(storage).reader(), Instant::now());
+    loop {
+        let keys = reader.keys().into_iter().map(|key| key.to_bytes().into()).collect();
+        let values = storage.batch_get(keys).await?;
+        if let Some(read) = reader.take(values)? {
+            note_catalog(storage, &read);
+            policy::note(storage, &read.catalog, began);
+            return Ok(read);
         }
     }
 }

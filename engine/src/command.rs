@@ -1,12 +1,13 @@
 //! Statements that are not queries: one file for each verb.
 
+mod access;
 pub(crate) mod change;
 pub(crate) mod copy;
 pub(crate) mod copy_to;
 pub(crate) mod create;
 pub(crate) mod describe;
 pub(crate) mod drop;
-mod history;
+pub(crate) mod history;
 mod index;
 pub(crate) mod insert;
 pub(crate) mod kill;

@@ -16,6 +16,7 @@ use genomdb_storage::Storage;
 use crate::{
     Answer, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
     Statement, absent,
+    accounts::quota,
     admission::{Lane, Permit},
     catalog::{Pin, retain},
     heavy::HeavyThreads,
@@ -120,6 +121,7 @@ impl<'a> Context<'a> {
         if let Some(timeout) = options.timeout.limit() {
             self.registration.set_timeout(timeout);
         }
+        self.count_against_quotas(&pin).await?;
         let usage = self.registration.usage();
         let plan =
             async { Ok::<_, QueryError>(executor.physical(prepared, parameters.clone(), usage).await?) };
@@ -141,6 +143,13 @@ impl<'a> Context<'a> {
         }
         let rows = HeavyThreads::run_on(heavy.map(Arc::as_ref), planned)?;
         Ok(Started { rows: pin.until_the_end_of(rows), permit, options })
+    }
+
+    /// Counts the statement against the quotas of its user until it ends, or refuses it.
+    pub(crate) async fn count_against_quotas(&self, pin: &Pin) -> Result<(), QueryError> {
+        let quotas = quota::of_user(&pin.catalog().lifecycle.policy, self.session.principal());
+        let admit = || quota::admit_query(self.node.storage(), quotas, self.registration.usage());
+        self.registration.unless_stopped(self.registration.slot.get_or_try_init(admit)).await.map(drop)
     }
 
     /// Writes rows into a table, unless the statement is stopped; returns their number.

@@ -46,6 +46,7 @@ impl Node {
         cancel: &CancelToken,
     ) -> Result<u64, QueryError> {
         session.require(Role::Writer, "an ingest")?;
+        self.authorize_ingest(session.principal(), &request.dataset, &request.table).await?;
         let name = session.source_name();
         if name.is_some()
             && let Some(rows) = self.rows_before(session, &request).await?

@@ -1,17 +1,19 @@
 //! Keys and values of clients, beside the tables and apart from them: whatever its bytes are, a client's key
 //! never names anything else in the store.
 
+mod guard;
 mod once;
 pub mod position;
 pub mod watch;
 
 use genomdb_layout::{LayoutError, key};
-use genomdb_storage::{Freshness, Key, KeyRange, ScanPage, Storage, StorageError};
+use genomdb_storage::{Freshness, Key, KeyRange, Operation, ScanPage, Storage, StorageError};
 
 pub use genomdb_storage::{
     Condition, End, OperationResult, Outcome, ScanLimit, Timestamp, Transaction, Value, WriteBatch,
 };
 
+use self::guard::{Touched, User};
 pub use self::once::Request;
 
 /// The length of the prefix that separates clients' keys from others, by which they are shorter.
@@ -21,6 +23,8 @@ const KIND_BYTES: u64 = 1;
 #[derive(Clone, Debug)]
 pub struct KeyValues {
     storage: Storage,
+    /// The user whose rights apply; `None` for the owner of the store.
+    user: Option<User>,
 }
 
 /// An error of a request about keys and values.
@@ -43,6 +47,9 @@ pub enum KvError {
     /// The position of a watch is malformed.
     #[error("invalid watch position")]
     Position,
+    /// The user lacks the role or the grant.
+    #[error("{0}")]
+    Denied(String),
     /// The store returned an error.
     #[error(transparent)]
     Storage(#[from] StorageError),
@@ -77,13 +84,13 @@ pub struct Page<E> {
 impl KeyValues {
     /// Gives access to the keys and values of clients in a store.
     pub fn new(storage: Storage) -> Self {
-        Self { storage }
+        Self { storage, user: None }
     }
 
     /// Returns the same keys and values, with reads of this freshness.
     #[must_use]
     pub fn with_freshness(&self, freshness: Freshness) -> Self {
-        Self { storage: self.storage.with_freshness(freshness) }
+        Self { storage: self.storage.with_freshness(freshness), user: self.user.clone() }
     }
 
     /// Returns the time of day by which values expire.
@@ -137,7 +144,8 @@ impl KeyValues {
     ///
     /// If the key is empty or too long, or the store does not answer.
     pub async fn get(&self, name: &[u8]) -> Result<Option<Value>, KvError> {
-        Ok(self.storage.get(self.key(name)?).await?)
+        let key = self.key(name)?;
+        self.guarded("get", vec![Touched::Read(key.clone())], self.storage.get(key)).await
     }
 
     /// Returns the values of keys, in the order of `names`; those of one range are of one moment.
@@ -146,8 +154,9 @@ impl KeyValues {
     ///
     /// As [`KeyValues::get`].
     pub async fn get_many(&self, names: &[&[u8]]) -> Result<Vec<Option<Value>>, KvError> {
-        let keys = names.iter().map(|name| self.key(name)).collect::<Result<_, _>>()?;
-        Ok(self.storage.batch_get(keys).await?)
+        let keys: Vec<_> = names.iter().map(|name| self.key(name)).collect::<Result<_, _>>()?;
+        self.guarded("get", keys.iter().cloned().map(Touched::Read).collect(), self.storage.batch_get(keys))
+            .await
     }
 
     /// Returns values of a span, in the order of their keys. `after` is the `next` of the page before.
@@ -162,7 +171,9 @@ impl KeyValues {
         limit: ScanLimit,
     ) -> Result<Page<(Vec<u8>, Value)>, KvError> {
         let Some(range) = self.rest(span, after)? else { return Ok(Page::end()) };
-        let page = self.storage.scan(range, limit).await?;
+        let page = self
+            .guarded("scan", vec![Touched::ReadSpan(range.clone())], self.storage.scan(range, limit))
+            .await?;
         let entries = page.entries.iter().map(|(key, value)| (name(key), value.clone())).collect();
         Ok(Page { entries, next: next(&page) })
     }
@@ -179,7 +190,9 @@ impl KeyValues {
         limit: ScanLimit,
     ) -> Result<Page<Vec<u8>>, KvError> {
         let Some(range) = self.rest(span, after)? else { return Ok(Page::end()) };
-        let page = self.storage.scan_keys(range, limit).await?;
+        let page = self
+            .guarded("scan", vec![Touched::ReadSpan(range.clone())], self.storage.scan_keys(range, limit))
+            .await?;
         Ok(Page { entries: page.entries.iter().map(name).collect(), next: next(&page) })
     }
 
@@ -198,7 +211,8 @@ impl KeyValues {
     ///
     /// As [`KeyValues::get`].
     pub async fn expires(&self, name: &[u8]) -> Result<Option<Timestamp>, KvError> {
-        Ok(self.storage.expires(self.key(name)?).await?)
+        let key = self.key(name)?;
+        self.guarded("ttl", vec![Touched::Read(key.clone())], self.storage.expires(key)).await
     }
 
     /// Returns the length of a deque, and elements from the one numbered `from`, counted from 0.
@@ -212,7 +226,8 @@ impl KeyValues {
         from: u64,
         limit: ScanLimit,
     ) -> Result<(u64, Vec<Value>), KvError> {
-        Ok(self.storage.deque(self.key(name)?, from, limit).await?)
+        let key = self.key(name)?;
+        self.guarded("deque", vec![Touched::Read(key.clone())], self.storage.deque(key, from, limit)).await
     }
 
     /// Changes one key, whose stored form [`KeyValues::key`] gives. With a `request`, the change takes effect
@@ -226,10 +241,15 @@ impl KeyValues {
         transaction: Transaction,
         request: Option<&Request>,
     ) -> Result<(Outcome, Vec<OperationResult>), KvError> {
-        match request {
+        let work = async |transaction| match request {
             Some(request) => once::change(&self.storage, transaction, request).await,
             None => Ok(self.storage.transact_with_results(transaction).await?),
-        }
+        };
+        let transaction = self.with_default_expiry(transaction).await?;
+        self.guarded_change(Touched::by(&transaction), work(transaction), |(outcome, _)| {
+            *outcome == Outcome::Committed
+        })
+        .await
     }
 
     /// Changes keys of any ranges, all or none; returns the number of a condition that did not hold, if there
@@ -243,14 +263,42 @@ impl KeyValues {
         transaction: Transaction,
         request: Option<&Request>,
     ) -> Result<Option<usize>, KvError> {
-        let outcome = match request {
-            Some(request) => return once::transact(&self.storage, transaction, request).await,
-            None => self.storage.transact(transaction).await?,
+        let work = async |transaction| match request {
+            Some(request) => once::transact(&self.storage, transaction, request).await,
+            None => Ok(match self.storage.transact(transaction).await? {
+                Outcome::Committed => None,
+                Outcome::ConditionFailed { condition, .. } => Some(condition),
+            }),
         };
-        Ok(match outcome {
-            Outcome::Committed => None,
-            Outcome::ConditionFailed { condition, .. } => Some(condition),
-        })
+        let transaction = self.with_default_expiry(transaction).await?;
+        self.guarded_change(Touched::by(&transaction), work(transaction), Option::is_none).await
+    }
+
+    /// Gives the values without an expiry that of their prefix.
+    async fn with_default_expiry(&self, transaction: Transaction) -> Result<Transaction, KvError> {
+        if !transaction.batch.operations().iter().any(|operation| matches!(operation, Operation::Put(..))) {
+            return Ok(transaction);
+        }
+        let policy = crate::accounts::policy::recent::<KvError>(&self.storage).await?;
+        if policy.key_ttls.is_empty() {
+            return Ok(transaction);
+        }
+        let mut batch = WriteBatch::new();
+        for operation in transaction.batch.operations().iter().cloned() {
+            match operation {
+                Operation::Put(key, value) if let Some(ttl_ms) = policy.ttl_ms(&name(&key)) => {
+                    batch.put_until(key, value, Timestamp(self.now().0.saturating_add(ttl_ms)))
+                }
+                Operation::Put(key, value) => batch.put(key, value),
+                Operation::PutUntil(key, value, until) => batch.put_until(key, value, until),
+                Operation::Delete(key) => batch.delete(key),
+                Operation::DeleteRange(keys) => batch.delete_range(keys),
+                Operation::Add(key, change) => batch.add(key, change),
+                Operation::Push(key, end, value) => batch.push(key, end, value),
+                Operation::Pop(key, end) => batch.pop(key, end),
+            };
+        }
+        Ok(Transaction { batch, ..transaction })
     }
 }
 

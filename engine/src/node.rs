@@ -22,7 +22,7 @@ use crate::{
     Statement, absent,
     admission::Admission,
     blocking::off_reactor,
-    catalog::{CatalogStore, Pin, retain},
+    catalog::{CatalogStore, retain},
     distributed::Peers,
     files::{DataFiles, lines_of, open_bucket},
     heavy::HeavyThreads,
@@ -399,15 +399,6 @@ impl Node {
     pub async fn ready(&self) -> Result<(), StorageError> {
         let key = genomdb_layout::key::Key::Catalog.to_bytes();
         self.storage.batch_get(vec![key.into()]).await.map(drop)
-    }
-
-    pub(crate) async fn pin_catalog(
-        &self,
-        session: &Session,
-        statement: &Statement,
-    ) -> Result<Pin, QueryError> {
-        let temporary = session.readable().catalog().cloned();
-        self.catalogs.pin(statement, temporary).await
     }
 
     pub(crate) fn catalogs(&self) -> &CatalogStore {

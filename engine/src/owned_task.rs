@@ -16,7 +16,7 @@ pub struct OwnedTask<T>(JoinHandle<T>);
 impl<T: Send + 'static> OwnedTask<T> {
     /// Does the work on the threads of `runtime`.
     pub fn spawn(runtime: &Handle, work: impl Future<Output = T> + Send + 'static) -> Self {
-        Self(runtime.spawn(work))
+        Self(runtime.spawn(opentelemetry::context::FutureExt::with_current_context(work)))
     }
 }
 

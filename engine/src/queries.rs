@@ -2,6 +2,7 @@
 
 mod rows;
 mod running;
+pub(crate) mod trace;
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -19,6 +20,7 @@ use self::rows::Rows;
 pub use self::running::{Interruption, NoQueryId, Outcome, QueryId, QueryState, RunningQuery};
 use crate::{
     Principal, QueryError, Role,
+    accounts::{audit::Audit, quota::Slot},
     admission::{Admission, Lane, Permit},
     context::Started,
     metrics::Metrics,
@@ -37,6 +39,7 @@ struct Lists {
     /// The queries that ended, the latest last.
     ended: VecDeque<Arc<RunningQuery>>,
     metrics: Metrics,
+    audit: Audit,
 }
 
 impl Queries {
@@ -55,6 +58,10 @@ impl Queries {
     /// Returns the counters of the queries, and of everything else on the node.
     pub fn metrics(&self) -> Metrics {
         self.0.lock().metrics.clone()
+    }
+
+    pub(crate) fn audit(&self) -> Audit {
+        self.0.lock().audit.clone()
     }
 
     /// Returns a query that runs, or one of the last that ended, if `principal` may see it.
@@ -92,7 +99,7 @@ impl Queries {
             return None;
         }
         lists.running.insert(id, Arc::clone(&query));
-        Some(Registration { list: self.clone(), query, deadline: None })
+        Some(Registration { list: self.clone(), query, deadline: None, slot: tokio::sync::OnceCell::new() })
     }
 }
 
@@ -107,6 +114,8 @@ pub struct Registration {
     list: Queries,
     query: Arc<RunningQuery>,
     deadline: Option<(Instant, Duration)>,
+    /// Set once the quotas of its user have admitted the query.
+    pub(crate) slot: tokio::sync::OnceCell<Option<Slot>>,
 }
 
 impl Drop for Registration {
@@ -118,6 +127,11 @@ impl Drop for Registration {
             Some(timeout) => Outcome::of(Some(&timeout), &timeout),
             None => Outcome::Abandoned,
         });
+        self.query.trace.end_query(&self.query);
+        let audit = self.list.audit();
+        if audit.is_on() {
+            audit.add(self.query.audit_entry());
+        }
         let mut lists = self.list.0.lock();
         lists.running.remove(&self.query.id);
         lists.metrics.query_ended(&self.query);

@@ -47,7 +47,8 @@ fn finish(begun: Result<Begun, QueryError>, registration: Registration) -> Resul
 
 async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
     let Statement { ast: statement, .. } = context.statement;
-    context.session.allow(statement)?;
+    let granted = context.node.authorize(context.registration.query(), context.statement).await;
+    context.session.allow(statement).and(granted)?;
     let takes_parameters = match statement {
         ast::Statement::Copy(copy) => matches!(copy.source, ast::CopySource::Query(_)),
         other => {
@@ -107,6 +108,8 @@ pub(crate) fn values(
 pub struct Prepared {
     statement: Statement,
     plan: genomdb_executor::Prepared,
+    /// The user with whose rights it was planned.
+    principal: crate::Principal,
 }
 
 /// The parameters of a statement, by name, with their types where these are known.
@@ -153,8 +156,11 @@ pub async fn prepare(node: &Node, session: &Session, statement: &Statement) -> R
         return Err(QueryError::at(statement.ast.at().0, "only a query can be prepared"));
     };
     let pin = node.pin_catalog(session, statement).await?;
-    let plan = session.executor().prepare(pin.catalog(), query, &statement.text)?;
-    Ok(Prepared { statement: statement.clone(), plan })
+    let plan = session.executor().prepare(pin.catalog(), query, &statement.text).map_err(QueryError::from);
+    if let Err(error) = &plan {
+        node.audit_unplanned(session.principal(), statement, error).await;
+    }
+    Ok(Prepared { statement: statement.clone(), plan: plan?, principal: session.principal().clone() })
 }
 
 impl Prepared {
@@ -237,9 +243,11 @@ impl Prepared {
         context: &mut Context<'_>,
         parameters: Option<ParamValues>,
     ) -> Result<Started, QueryError> {
+        context.node.authorize(context.registration.query(), &self.statement).await?;
         let pin = context.pin().await?;
+        let is_current = !pin.is_private() && pin.catalog().version == self.plan.catalog().version;
         let renewed;
-        let prepared = if !pin.is_private() && pin.catalog().version == self.plan.catalog().version {
+        let prepared = if is_current && self.principal == *context.session.principal() {
             self
         } else {
             renewed = prepare(context.node, context.session, &self.statement).await?;

@@ -77,6 +77,15 @@ impl Principal {
     pub fn local() -> Self {
         Self { name: Arc::from("local"), role: Role::Admin }
     }
+
+    /// Returns the refusal of what needs a higher role; `what` is its subject.
+    pub(crate) fn require(&self, needed: Role, what: &str) -> Result<(), String> {
+        let Self { name, role } = self;
+        if *role >= needed {
+            return Ok(());
+        }
+        Err(format!("{name} is {}; {what} needs {}", role.with_article(), needed.with_article()))
+    }
 }
 
 /// The state that the statements of one client share.
@@ -119,7 +128,9 @@ impl Node {
 
     fn session_with(&self, principal: Principal, files: DataFiles) -> Session {
         let defaults = self.executor_of(&principal.name).with_files(Arc::new(files.clone()));
-        let defaults = defaults.with_system_tables(system::tables(self.queries(), &principal));
+        let mut tables = system::tables(self.queries(), &principal);
+        tables.extend((principal.role == Role::Admin).then(|| crate::accounts::audit::table(self)));
+        let defaults = defaults.with_system_tables(tables);
         Session {
             principal,
             executor: RwLock::new(defaults.clone()),
@@ -350,12 +361,7 @@ impl Session {
 
     /// Refuses what needs a higher role; `what` is the subject of the message.
     pub(crate) fn require(&self, needed: Role, what: &str) -> Result<(), QueryError> {
-        let Principal { name, role } = &self.principal;
-        if *role >= needed {
-            return Ok(());
-        }
-        let (role, needed) = (role.with_article(), needed.with_article());
-        Err(QueryError::denied(format!("{name} is {role}; {what} needs {needed}")))
+        self.principal.require(needed, what).map_err(QueryError::denied)
     }
 }
 

@@ -11,7 +11,7 @@ use genomdb_layout::catalog::{SourceEntry, SourceSummary, TableEntry};
 use genomdb_planner::{ContigNames, Warnings, check_contig_equality, know_contigs_and_warn, needs_contigs};
 use genomdb_storage::Storage;
 
-use crate::{index_cache::read, table::StoredTable};
+use crate::{index_cache::read, shared_view::SharedView, table::StoredTable};
 
 /// The contigs of a table, whose other names are in its headers and in that of its reference; headers are read when
 /// a name asks for it.
@@ -68,5 +68,6 @@ pub(crate) async fn with_contigs(plan: LogicalPlan, warnings: Warnings) -> Resul
 /// Returns the contigs of a table of the store, or of files.
 pub(crate) fn of_source(source: &Arc<dyn TableSource>) -> Option<Arc<ContigNames>> {
     let provider = source_as_provider(source).ok()?;
-    provider.downcast_ref::<StoredTable>().and_then(StoredTable::contigs)
+    let stored = provider.downcast_ref().and_then(StoredTable::contigs);
+    stored.or_else(|| provider.downcast_ref().and_then(SharedView::contigs))
 }

@@ -6,8 +6,11 @@ use arrow::datatypes::Schema;
 use datafusion::{
     common::{DataFusionError, ParamValues, Result},
     datasource::source_as_provider,
-    execution::{FunctionRegistry as _, SessionState, TaskContext},
+    execution::{
+        FunctionRegistry as _, SendableRecordBatchStream, SessionState, TaskContext, runtime_env::RuntimeEnv,
+    },
     logical_expr::{ExplainFormat, ExplainOption, LogicalPlan, LogicalPlanBuilder},
+    physical_plan::{ExecutionPlan, execute_stream},
 };
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
@@ -22,7 +25,7 @@ use crate::{
     cache::Cache,
     column_cache::ColumnCache,
     contig_names::{of_source, with_contigs},
-    files::{FileTable, Files, LinesOf, NoFiles, QueryFiles, no_lines},
+    files::{FileTable, Files, ForbiddenFiles, LinesOf, NoFiles, QueryFiles, no_lines},
     index_cache::IndexCache,
     memory::{NodeMemory, QueryMemory},
     reactor::{awaited_off_the_reactor, off_the_reactor},
@@ -43,6 +46,10 @@ pub struct Executor {
     store: Store,
     config: Config,
     pub(crate) state: Arc<SessionState>,
+    /// The session with the default settings.
+    defaults: Arc<SessionState>,
+    /// Whether it plans a shared view, which must not run what restricted users wrote.
+    pub(crate) is_of_shared_view: bool,
     memory: Arc<NodeMemory>,
     system: Arc<Vec<SystemTable>>,
     temporary: Arc<TemporaryTables>,
@@ -89,6 +96,8 @@ impl Executor {
         Ok(Self {
             store: Store { blocks: Arc::new(storage.clone()), storage, cache, lines: no_lines },
             config,
+            defaults: Arc::clone(&state),
+            is_of_shared_view: false,
             state,
             memory,
             system,
@@ -156,6 +165,11 @@ impl Executor {
     #[must_use]
     pub fn with_blocks(&self, blocks: Arc<dyn ValueStore>) -> Self {
         Self { store: Store { blocks, ..self.store.clone() }, latest: Arc::default(), ..self.clone() }
+    }
+
+    /// The same executor without the settings of its session, which could add raw columns to a view or change its meaning.
+    pub(crate) fn for_shared_view(&self) -> Self {
+        Self { state: Arc::clone(&self.defaults), is_of_shared_view: true, warnings: None, ..self.clone() }
     }
 
     /// Opens files that queries read where they lie. Blocks.
@@ -243,8 +257,10 @@ impl Executor {
         self.warnings.iter().try_for_each(|warnings| warnings.adopt(found, &self.query_options().warnings))
     }
 
-    fn bind(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {
-        let files = &QueryFiles::new(Arc::clone(&self.files), text);
+    pub(crate) fn bind(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {
+        let files = Arc::clone(&self.files);
+        let files = if catalog.unrestricted.is_some() { Arc::new(ForbiddenFiles(files)) } else { files };
+        let files = &QueryFiles::new(files, text);
         let tables = self.tables(catalog, files);
         off_the_reactor(|| {
             let plan = || genomdb_planner::bind(query, text, &self.state, &tables);
@@ -283,7 +299,9 @@ impl Executor {
     fn tables<'a>(&'a self, catalog: &'a Arc<Catalog>, files: &'a QueryFiles<'a>) -> SnapshotTables<'a> {
         let options = self.state.config_options();
         SnapshotTables {
+            executor: self,
             snapshot: self.snapshot(catalog),
+            shared_views: Mutex::default(),
             system: &self.system,
             temporary: &self.temporary,
             pushdown: session::pushdown(options),
@@ -382,28 +400,44 @@ impl Executor {
         let memory = Arc::new(QueryMemory::new(options.max_memory, Arc::clone(&self.memory)));
         let runtime = session::runtime(Arc::clone(&memory), &self.config.spill_folder)?;
         usage.begin(Arc::clone(&runtime.memory_pool), options.max_bytes_scanned.0);
+        let state = self.state_of_run(&usage, usage.warnings(), &options)?;
+        let logical = Arc::new(with_contigs(plan, usage.warnings().clone()).await?);
+        let (plan, context) = (operators(&logical, &state).await?, task_context(&state, runtime, usage));
+        Ok(Planned { plan, context, memory, logical, state: Arc::new(state) })
+    }
+
+    /// Runs a query with the memory and the usage of another one, which does not get its warnings.
+    pub(crate) async fn run_within(
+        &self,
+        prepared: Prepared,
+        outer: &TaskContext,
+    ) -> Result<SendableRecordBatchStream> {
+        let (usage, warnings) = (Usage::of(outer), Warnings::default());
+        let state =
+            self.state_of_run(&usage, &warnings, &QueryOptions::of(outer.session_config().options()))?;
+        let plan = operators(&with_contigs(prepared.plan, warnings).await?, &state).await?;
+        execute_stream(plan, task_context(&state, outer.runtime_env(), usage))
+    }
+
+    fn state_of_run(
+        &self,
+        usage: &Arc<Usage>,
+        warnings: &Warnings,
+        options: &QueryOptions,
+    ) -> Result<SessionState> {
         let mut state = self.state.as_ref().clone();
         let settings = state.config_mut().options_mut();
-        settings.extensions.insert(RunOptions(Arc::clone(&usage)));
-        settings.extensions.insert(usage.warnings().clone());
+        settings.extensions.insert(RunOptions(Arc::clone(usage)));
+        settings.extensions.insert(warnings.clone());
         session::fit_memory(settings, options.max_memory)?;
         state.mark_start_execution();
-        let logical = Arc::new(with_contigs(plan, usage.warnings().clone()).await?);
-        // The plan is optimised already; `SessionState::create_physical_plan` would do it again.
-        let planning = state.query_planner().create_physical_plan(&logical, &state);
-        let plan = awaited_off_the_reactor(planning).await?;
-        let context = TaskContext::from(&state).with_runtime(runtime);
-        let config = context.session_config().clone().with_extension(usage);
-        Ok(Planned {
-            plan,
-            context: Arc::new(context.with_session_config(config)),
-            memory,
-            logical,
-            state: Arc::new(state),
-        })
+        Ok(state)
     }
 
     pub(crate) fn snapshot(&self, catalog: &Arc<Catalog>) -> Arc<Snapshot> {
+        if let Some(whole) = &catalog.unrestricted {
+            return Arc::new(self.snapshot(whole).restricted_to(Arc::clone(catalog)));
+        }
         let mut latest = self.latest.lock();
         match &*latest {
             Some((known, snapshot)) if Arc::ptr_eq(known, catalog) => Arc::clone(snapshot),
@@ -414,4 +448,15 @@ impl Executor {
             }
         }
     }
+}
+
+async fn operators(optimized: &LogicalPlan, state: &SessionState) -> Result<Arc<dyn ExecutionPlan>> {
+    // `SessionState::create_physical_plan` would optimize it again.
+    awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await
+}
+
+fn task_context(state: &SessionState, runtime: Arc<RuntimeEnv>, usage: Arc<Usage>) -> Arc<TaskContext> {
+    let context = TaskContext::from(state).with_runtime(runtime);
+    let config = context.session_config().clone().with_extension(usage);
+    Arc::new(context.with_session_config(config))
 }

@@ -128,6 +128,24 @@ impl Files for NoFiles {
     }
 }
 
+/// The files of a restricted user: none, as those of the server may hold what the grants hide.
+#[derive(Debug)]
+pub(crate) struct ForbiddenFiles(pub(crate) Arc<dyn Files>);
+
+impl Files for ForbiddenFiles {
+    fn open(&self, address: &str) -> Result<Arc<dyn FileTable>> {
+        plan_err!("`{address}`: a restricted user cannot query files; upload the file into a table")
+    }
+
+    fn sequences(&self, address: &str) -> Result<Arc<dyn Sequences>> {
+        plan_err!("unknown reference `{address}`")
+    }
+
+    fn interruption(&self) -> Option<datafusion::common::DataFusionError> {
+        self.0.interruption()
+    }
+}
+
 /// The files that one query names.
 #[derive(Debug)]
 pub(crate) struct QueryFiles<'a> {

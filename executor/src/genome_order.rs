@@ -21,6 +21,7 @@ use datafusion::{
         limit::{GlobalLimitExec, LocalLimitExec},
         projection::ProjectionExec,
         repartition::RepartitionExec,
+        streaming::StreamingTableExec,
     },
 };
 
@@ -57,8 +58,8 @@ fn ordered(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan
     if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
         return Ok(Some(Arc::new(scan.ordered())));
     }
-    // Rows in memory, as those of a temporary table, are in order as long as they are one stream.
-    if plan.is::<DataSourceExec>() {
+    // The rows of a temporary table or a shared view are in order as long as they are one stream.
+    if plan.is::<DataSourceExec>() || plan.is::<StreamingTableExec>() {
         return Ok((plan.properties().partitioning.partition_count() == 1).then(|| Arc::clone(plan)));
     }
     if let Some(operator) = plan.downcast_ref::<IntervalExec>() {

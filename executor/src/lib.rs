@@ -38,6 +38,7 @@ mod scan;
 mod selection;
 mod session;
 mod setting_bounds;
+mod shared_view;
 mod snapshot;
 mod spill;
 mod store;

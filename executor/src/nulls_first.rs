@@ -9,14 +9,19 @@ use datafusion::{
         tree_node::{Transformed, TransformedResult, TreeNode, TreeNodeRecursion},
     },
     execution::{SendableRecordBatchStream, TaskContext},
-    physical_expr::PhysicalExpr,
+    physical_expr::{PhysicalExpr, PhysicalSortExpr},
     physical_plan::{
-        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties, analyze::AnalyzeExec,
-        sorts::sort::SortExec, stream::RecordBatchStreamAdapter,
+        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties,
+        aggregates::{AggregateExec, AggregateInputMode},
+        analyze::AnalyzeExec,
+        sorts::sort::SortExec,
+        stream::RecordBatchStreamAdapter,
     },
 };
 use futures::StreamExt as _;
 use genomdb_planner::{Warning, WarningCode, Warnings};
+
+use crate::genome_order::with_input;
 
 /// Returns a plan whose descending sorts report NULL, if the statement has one that does not say where NULL goes.
 pub(crate) fn watched(plan: Arc<dyn ExecutionPlan>, warnings: &Warnings) -> Result<Arc<dyn ExecutionPlan>> {
@@ -24,22 +29,44 @@ pub(crate) fn watched(plan: Arc<dyn ExecutionPlan>, warnings: &Warnings) -> Resu
         return Ok(plan);
     }
     plan.transform_up(|plan| {
-        let keys = plan.downcast_ref::<SortExec>().into_iter().flat_map(|sort| sort.expr().iter());
-        let keys = keys
-            .filter(|key| key.options.descending && key.options.nulls_first)
-            .map(|key| Arc::clone(&key.expr));
-        let keys: Vec<_> = keys.filter(|key| key.nullable(&plan.schema()).unwrap_or(true)).collect();
-        Ok(match keys.is_empty() {
-            true => Transformed::no(plan),
-            false => Transformed::yes(Arc::new(NullsFirstExec { sort: plan, keys }) as _),
-        })
+        if let Some(sort) = plan.downcast_ref::<SortExec>() {
+            return Ok(watching(Arc::clone(&plan), sort.expr().iter()));
+        }
+        // `first(x ORDER BY y DESC)` and DISTINCT ON compare rows without a sort.
+        let first = plan
+            .downcast_ref::<AggregateExec>()
+            .filter(|own| own.mode().input_mode() == AggregateInputMode::Raw);
+        let Some(aggregate) = first else { return Ok(Transformed::no(plan)) };
+        let input = watching(
+            Arc::clone(aggregate.input()),
+            aggregate.aggr_expr().iter().flat_map(|call| call.order_bys()),
+        );
+        if input.transformed {
+            with_input(&plan, input.data).map(Transformed::yes)
+        } else {
+            Ok(Transformed::no(plan))
+        }
     })
     .data()
 }
 
+fn watching<'k>(
+    input: Arc<dyn ExecutionPlan>,
+    keys: impl Iterator<Item = &'k PhysicalSortExpr>,
+) -> Transformed<Arc<dyn ExecutionPlan>> {
+    let keys =
+        keys.filter(|key| key.options.descending && key.options.nulls_first).map(|key| Arc::clone(&key.expr));
+    let keys: Vec<_> = keys.filter(|key| key.nullable(&input.schema()).unwrap_or(true)).collect();
+    if keys.is_empty() {
+        Transformed::no(input)
+    } else {
+        Transformed::yes(Arc::new(NullsFirstExec { input, keys }))
+    }
+}
+
 #[derive(Debug)]
 struct NullsFirstExec {
-    sort: Arc<dyn ExecutionPlan>,
+    input: Arc<dyn ExecutionPlan>,
     keys: Vec<Arc<dyn PhysicalExpr>>,
 }
 
@@ -67,11 +94,11 @@ impl ExecutionPlan for NullsFirstExec {
     }
 
     fn properties(&self) -> &Arc<PlanProperties> {
-        self.sort.properties()
+        self.input.properties()
     }
 
     fn children(&self) -> Vec<&Arc<dyn ExecutionPlan>> {
-        vec![&self.sort]
+        vec![&self.input]
     }
 
     fn apply_expressions(
@@ -85,14 +112,14 @@ impl ExecutionPlan for NullsFirstExec {
         self: Arc<Self>,
         mut children: Vec<Arc<dyn ExecutionPlan>>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
-        let Some(sort) = children.pop() else { return internal_err!("one sort is watched") };
-        Ok(Arc::new(Self { sort, keys: self.keys.clone() }))
+        let Some(input) = children.pop() else { return internal_err!("one input is watched") };
+        Ok(Arc::new(Self { input, keys: self.keys.clone() }))
     }
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
         let (keys, warnings) =
             (self.keys.clone(), Warnings::from_options(context.session_config().options()));
-        let rows = self.sort.execute(partition, context)?;
+        let rows = self.input.execute(partition, context)?;
         let rows =
             rows.map(move |batch| batch.and_then(|batch| check(&batch, &keys, &warnings).map(|()| batch)));
         Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), rows)))

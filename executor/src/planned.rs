@@ -13,6 +13,7 @@ use datafusion::{
         joins::{CrossJoinExec, NestedLoopJoinExec},
         memory::LazyMemoryExec,
         recursive_query::RecursiveQueryExec,
+        streaming::StreamingTableExec,
     },
 };
 use genomdb_planner::Warnings;
@@ -80,7 +81,11 @@ impl Planned {
 
 fn bytes(plan: &Arc<dyn ExecutionPlan>) -> Option<u64> {
     let multiplies = plan.is::<NestedLoopJoinExec>() || plan.is::<CrossJoinExec>();
-    if multiplies || plan.is::<RecursiveQueryExec>() || plan.is::<LazyMemoryExec>() {
+    if multiplies
+        || plan.is::<RecursiveQueryExec>()
+        || plan.is::<LazyMemoryExec>()
+        || plan.is::<StreamingTableExec>()
+    {
         return None;
     }
     let own = plan.downcast_ref::<TableScanExec>().map_or(Some(0), TableScanExec::work_bytes)?;

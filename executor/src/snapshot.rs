@@ -15,7 +15,7 @@ use genomdb_planner::{FILES, HeaderTable, References, TableMetadata, TableName, 
 use parking_lot::Mutex;
 
 use crate::{
-    SYSTEM_DATASET, SystemTable, TemporaryTable, TemporaryTables,
+    Executor, SYSTEM_DATASET, SystemTable, TemporaryTable, TemporaryTables,
     columns::View,
     contig_names::headers,
     dataset::Dataset,
@@ -24,6 +24,7 @@ use crate::{
     header_table::header_table,
     information_schema,
     references::SnapshotReferences,
+    shared_view::SharedView,
     store::Store,
     table::StoredTable,
 };
@@ -36,11 +37,17 @@ pub(crate) struct Snapshot {
     /// The datasets, by table and by the form in which a query sees it. Earlier versions of a table are in datasets of
     /// the catalog with other names.
     datasets: Mutex<HashMap<(String, TableId, View), Arc<Dataset>>>,
+    /// The snapshot that has the datasets, if this one has only the tables of a user.
+    whole: Option<Arc<Snapshot>>,
 }
 
 impl Snapshot {
     pub(crate) fn new(catalog: Arc<Catalog>, store: Store) -> Self {
-        Self { catalog, store, datasets: Mutex::default() }
+        Self { catalog, store, datasets: Mutex::default(), whole: None }
+    }
+
+    pub(crate) fn restricted_to(self: Arc<Self>, catalog: Arc<Catalog>) -> Self {
+        Self { catalog, store: self.store.clone(), datasets: Mutex::default(), whole: Some(self) }
     }
 
     pub(crate) fn catalog(&self) -> &Catalog {
@@ -48,6 +55,9 @@ impl Snapshot {
     }
 
     pub(crate) fn dataset(&self, entry: &TableEntry, view: View) -> Arc<Dataset> {
+        if let Some(whole) = &self.whole {
+            return whole.dataset(entry, view);
+        }
         let mut datasets = self.datasets.lock();
         let dataset = datasets.entry((entry.dataset.clone(), entry.id, view)).or_insert_with(|| {
             let reference = self.catalog.reference_of(entry).cloned();
@@ -71,7 +81,10 @@ impl Snapshot {
 
 /// The tables of a snapshot, as a query with given settings reads them.
 pub(crate) struct SnapshotTables<'a> {
+    pub(crate) executor: &'a Executor,
     pub(crate) snapshot: Arc<Snapshot>,
+    /// Those that were planned; a query asks for each several times.
+    pub(crate) shared_views: Mutex<HashMap<TableName, Arc<dyn TableSource>>>,
     pub(crate) system: &'a [SystemTable],
     pub(crate) temporary: &'a TemporaryTables,
     pub(crate) pushdown: bool,
@@ -111,6 +124,21 @@ impl Tables for SnapshotTables<'_> {
         Some(provider_as_source(Arc::new(StoredTable::new(dataset, self.pushdown))))
     }
 
+    fn shared_view(&self, name: &TableName) -> Result<Option<Arc<dyn TableSource>>> {
+        let catalog = &self.snapshot.catalog;
+        let whole =
+            catalog.unrestricted.as_ref().filter(|_| catalog.is_shared_view(&name.dataset, &name.name));
+        let Some(whole) = whole else { return Ok(None) };
+        let mut known = self.shared_views.lock();
+        if !known.contains_key(name) {
+            known.insert(
+                name.clone(),
+                provider_as_source(Arc::new(SharedView::new(self.executor, whole, name)?)),
+            );
+        }
+        Ok(known.get(name).cloned())
+    }
+
     fn file(&self, address: &str) -> Result<Arc<dyn TableSource>> {
         let (address, view) = match address.strip_suffix("_calls") {
             Some(variants) => (variants, View::Calls),
@@ -146,7 +174,8 @@ impl Tables for SnapshotTables<'_> {
 
     fn metadata(&self, table: &Arc<dyn TableSource>) -> Result<TableMetadata> {
         let table = source_as_provider(table)?;
-        let stored = table.downcast_ref().map(StoredTable::metadata);
+        let shared = table.downcast_ref::<SharedView>().map(|view| Arc::clone(&view.metadata));
+        let stored = table.downcast_ref().map(StoredTable::metadata).or(shared);
         Ok(stored.or_else(|| table.downcast_ref().map(TemporaryTable::metadata)).unwrap_or_default())
     }
 
@@ -155,7 +184,8 @@ impl Tables for SnapshotTables<'_> {
     }
 
     fn view(&self, name: &TableName) -> Option<String> {
-        self.snapshot.catalog.view(&name.dataset, &name.name).map(|view| view.text.clone())
+        let view = self.snapshot.catalog.view(&name.dataset, &name.name)?;
+        (view.is_trusted() || !self.executor.is_of_shared_view).then(|| view.text.clone())
     }
 
     fn names(&self) -> Vec<TableName> {

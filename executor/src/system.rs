@@ -9,21 +9,30 @@ use datafusion::{
     common::Result,
     config::ConfigOptions,
     logical_expr::{Expr, TableType},
-    physical_plan::ExecutionPlan,
+    physical_plan::{
+        ExecutionPlan,
+        streaming::{PartitionStream, StreamingTableExec},
+    },
 };
 
 /// The dataset of these tables; no other has its name.
 pub const SYSTEM_DATASET: &str = "system";
 
 /// A function that makes the rows of a table, from the settings of the session that asks.
-type Rows = dyn Fn(&ConfigOptions) -> Result<RecordBatch> + Send + Sync;
+type MakeBatch = dyn Fn(&ConfigOptions) -> Result<RecordBatch> + Send + Sync;
+
+#[derive(Clone)]
+enum Rows {
+    Batch(Arc<MakeBatch>),
+    Stream(Arc<dyn PartitionStream>),
+}
 
 /// A table whose rows are made anew for each scan.
 #[derive(Clone)]
 pub struct SystemTable {
     name: &'static str,
     schema: SchemaRef,
-    rows: Arc<Rows>,
+    rows: Rows,
 }
 
 impl SystemTable {
@@ -33,7 +42,12 @@ impl SystemTable {
         schema: SchemaRef,
         rows: impl Fn(&ConfigOptions) -> Result<RecordBatch> + Send + Sync + 'static,
     ) -> Self {
-        Self { name, schema, rows: Arc::new(rows) }
+        Self { name, schema, rows: Rows::Batch(Arc::new(rows)) }
+    }
+
+    /// A table in [`SYSTEM_DATASET`] whose rows may not fit in memory.
+    pub fn streamed(name: &'static str, rows: Arc<dyn PartitionStream>) -> Self {
+        Self { name, schema: Arc::clone(rows.schema()), rows: Rows::Stream(rows) }
     }
 
     /// Returns the table's name.
@@ -70,8 +84,20 @@ impl TableProvider for SystemTable {
         _: &[Expr],
         _: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
-        let rows = (self.rows)(state.config_options())?;
-        let projection = projection.map(<[usize]>::to_vec);
-        Ok(MemorySourceConfig::try_new_exec(&[vec![rows]], Arc::clone(&self.schema), projection)?)
+        let schema = Arc::clone(&self.schema);
+        Ok(match &self.rows {
+            Rows::Batch(make) => {
+                let projection = projection.map(<[usize]>::to_vec);
+                MemorySourceConfig::try_new_exec(&[vec![make(state.config_options())?]], schema, projection)?
+            }
+            Rows::Stream(rows) => Arc::new(StreamingTableExec::try_new(
+                schema,
+                vec![Arc::clone(rows)],
+                projection,
+                [],
+                false,
+                None,
+            )?),
+        })
     }
 }

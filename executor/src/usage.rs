@@ -31,6 +31,9 @@ pub struct Usage {
     memory_peak: AtomicU64,
     /// The most bytes that the query may read; 0 is no limit.
     bytes_max: AtomicU64,
+    /// The most bytes that a quota lets the query read, with the message of its refusal.
+    quota: parking_lot::Mutex<Option<(u64, String)>>,
+    has_exceeded_quota: AtomicBool,
     has_ended: AtomicBool,
     warnings: Warnings,
     pool: OnceLock<Arc<dyn MemoryPool>>,
@@ -136,6 +139,37 @@ impl Usage {
         self.pool.get()
     }
 
+    /// Lets the query read `bytes_max` in all; beyond these, it fails with `refusal`.
+    pub fn set_quota(&self, bytes_max: u64, refusal: String) {
+        *self.quota.lock() = Some((bytes_max, refusal));
+    }
+
+    /// Whether a quota has stopped the query.
+    pub fn has_exceeded_quota(&self) -> bool {
+        self.has_exceeded_quota.load(Ordering::Relaxed)
+    }
+
+    /// Counts the bytes of a source that is about to be copied without a scan; only a quota limits these.
+    ///
+    /// # Errors
+    ///
+    /// If the quota does not allow them.
+    pub fn copy_bytes(&self, bytes: u64) -> Result<()> {
+        self.check_quota(bytes)?;
+        self.bytes_read.fetch_add(bytes, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn check_quota(&self, bytes: u64) -> Result<()> {
+        match &*self.quota.lock() {
+            Some((bytes_max, refusal)) if bytes > *bytes_max => {
+                self.has_exceeded_quota.store(true, Ordering::Relaxed);
+                resources_err!("{refusal}")
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Counts bytes that were read.
     ///
     /// # Errors
@@ -150,7 +184,7 @@ impl Usage {
                 "the query has read {sum} bytes of stored values, and query.max_bytes_scanned is {max}"
             );
         }
-        Ok(())
+        self.check_quota(sum)
     }
 
     /// Returns the usage of the run to which a scan belongs.

@@ -6,6 +6,7 @@
 //! A tree is never deeper than [`crate::Limits::depth_max`] levels, so that walking or dropping one by
 //! recursion is safe: chains of operators of one precedence are flat ([`ExprKind::Chain`]).
 
+mod access;
 mod call;
 mod change;
 mod data_type;
@@ -15,6 +16,7 @@ mod query;
 mod reshape;
 mod statement;
 
+pub use access::{AccessControl, Grant, Grantee, Privilege, Property, Securable, Subject};
 pub use call::{
     Argument, ArgumentValue, FrameBound, FrameUnit, FunctionCall, NullTreatment, Window, WindowFrame,
     WindowSpec,

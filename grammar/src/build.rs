@@ -1,5 +1,6 @@
 //! Builds our syntax tree from pest's parse tree.
 
+mod access;
 mod call;
 mod change;
 mod data_type;

@@ -1,5 +1,6 @@
 //! Writes the canonical text of a tree, which parses to the same tree.
 
+mod access;
 mod change;
 mod expression;
 mod maintain;

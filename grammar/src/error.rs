@@ -197,7 +197,6 @@ const FOREIGN: &[(&str, &str)] = &[
     ("EXPORT", "write COPY table TO 'file', or run `genomdb backup`"),
     ("PREPARE", "prepare through the client, with $1 or $name in the text"),
     ("EXECUTE", "prepare through the client, with $1 or $name in the text"),
-    ("GRANT", "there are no grants yet"),
     ("LOAD", "write COPY table FROM 'file'"),
     ("USE", "name the dataset: dataset.table"),
     ("LIST", "write SHOW TABLES"),
@@ -238,6 +237,8 @@ const STATEMENTS: &[&str] = &[
     "UNDROP",
     "ARCHIVE",
     "UNARCHIVE",
+    "GRANT",
+    "REVOKE",
 ];
 
 fn not_a_statement(text: &str, found: Option<String>, span: Span) -> ParseError {

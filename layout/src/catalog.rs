@@ -64,6 +64,8 @@ pub struct Catalog {
     pub indexes: Arc<BTreeMap<SourceId, IndexSummary>>,
     /// The history that is kept, the snapshots, and the rules for archiving and indexing.
     pub lifecycle: Lifecycle,
+    /// The whole catalog, if this one has only what a user may see. Only shared views read it; it is never stored.
+    pub unrestricted: Option<Arc<Catalog>>,
 }
 
 /// A table.
@@ -117,6 +119,14 @@ pub struct ViewEntry {
 }
 
 impl ViewEntry {
+    /// Ends the text of a view or macro that a restricted user wrote. As a comment, it passes through history and backups.
+    pub const UNTRUSTED: &str = "\n-- SECURITY INVOKER";
+
+    /// Whether the author may read all data, so that the text may run with more rights than its reader has.
+    pub fn is_trusted(&self) -> bool {
+        !self.text.ends_with(Self::UNTRUSTED)
+    }
+
     /// Returns the name of the entry of a macro.
     pub fn name_of_macro(name: &str) -> String {
         format!("{name}()")
@@ -176,6 +186,7 @@ impl Default for Catalog {
             views: Vec::new(),
             indexes: Arc::default(),
             lifecycle: Lifecycle::default(),
+            unrestricted: None,
         }
     }
 }
@@ -201,6 +212,12 @@ impl Catalog {
     /// Returns a view by dataset and exact name.
     pub fn view(&self, dataset: &str, name: &str) -> Option<&ViewEntry> {
         self.views.iter().find(|view| view.dataset == dataset && view.name == name)
+    }
+
+    /// Whether this is the catalog of a user, who gets the rows of this view without access to its tables.
+    pub fn is_shared_view(&self, dataset: &str, name: &str) -> bool {
+        let is_shared = |view: &ViewEntry| view.is_trusted() && !ViewEntry::defines_macro(&view.text);
+        self.unrestricted.is_some() && self.view(dataset, name).is_some_and(is_shared)
     }
 
     /// Whether a table or a view has this name.

@@ -28,6 +28,7 @@ use genomdb_genome::{
     alignment::{Cigar, CigarOperation, Record, Records},
 };
 
+mod access;
 mod lifecycle;
 mod qualities;
 mod sequences;
@@ -171,6 +172,7 @@ fn write() -> Values {
     variants::write(&mut catalog, &mut put);
     sequences::write(&mut catalog, &mut put);
     qualities::write(&mut catalog, &mut put);
+    access::write(&mut catalog, &mut values);
     lifecycle::write(&mut catalog, &mut values);
     let change = StoredCatalog::default().replaced_by(catalog);
     assert!(change.puts.len() > 1);
@@ -424,6 +426,9 @@ fn every_version_stays_readable() {
         if version >= 12 {
             qualities::check(&values);
             lifecycle::check_indexes(&values);
+        }
+        if version >= 13 {
+            access::check(&values);
         }
     }
 }

@@ -155,7 +155,7 @@ const CHUNK: u8 = 8;
 const TOKEN: u8 = 9;
 const CATALOG_TABLE: u8 = 10;
 const CATALOG_PAGE: u8 = 11;
-// `lifecycle` has the kinds from 12 to 15 and from 18 to 20.
+// `lifecycle` has the kinds from 12 to 15 and from 18 to 20, `access` 21 and 22.
 const CLIENT: u8 = 16;
 const REQUEST: u8 = 17;
 

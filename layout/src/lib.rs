@@ -10,6 +10,7 @@
 //! `docs/on-disk-format.md` describes the bytes; [`FORMAT_VERSION`] guards them. Bytes that are read are
 //! hostile: each decoder checks each length and answers with a [`LayoutError`] that says what is damaged.
 
+pub mod access;
 pub mod block;
 pub mod catalog;
 mod cursor;

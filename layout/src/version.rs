@@ -16,6 +16,7 @@
 /// | 10 | history, snapshots, archives, packs and backups; summaries of indexes in the catalog |
 /// | 11 | packed genotypes |
 /// | 12 | quality scores in groups, numbers with a palette; zones of blocks; indexes of values |
+/// | 13 | users, grants and quotas in the catalog; the use of quotas; the audit log |
 ///
 /// Any change of stored bytes raises the version, changes `docs/on-disk-format.md`, and adds a fixture.
-pub const FORMAT_VERSION: u16 = 12;
+pub const FORMAT_VERSION: u16 = 13;

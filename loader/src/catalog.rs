@@ -1,5 +1,6 @@
 //! Reads the catalog, and changes it by compare-and-set.
 
+pub(crate) mod policy;
 mod round;
 
 use std::sync::Arc;
@@ -147,6 +148,7 @@ fn record(
     next: &mut Catalog,
     is_held_back: bool,
 ) -> Result<(), LoadError> {
+    policy::apply(before, next)?;
     if is_held_back {
         return upgrade::record(&mut transaction.batch, before, next);
     }

@@ -11,7 +11,7 @@ import { Login } from "./login";
 import { Look } from "./look/look";
 import { Operate } from "./operate/operate";
 import { link, useView, VIEWS, type View, type ViewProps, visited } from "./route";
-import { authorization, json, REFUSED, setToken, type User } from "./server";
+import { api, authorization, data, REFUSED, setToken, type User } from "./server";
 import { Notice } from "./ui/notice";
 
 const COMPONENTS: Record<View, ComponentType<ViewProps>> = {
@@ -24,7 +24,7 @@ const COMPONENTS: Record<View, ComponentType<ViewProps>> = {
 export function App(): VNode {
   const view = useView();
   const session = useLoaded(
-    async () => (await Promise.all([json<User>("v1/user"), learnKeywords()]))[0],
+    async () => (await Promise.all([data(api.GET("/v1/user")), learnKeywords()]))[0],
     true,
   );
   const user = session.problem ? undefined : session.value;

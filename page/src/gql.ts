@@ -1,17 +1,12 @@
 // Names and texts as statements write them.
 
-import { json } from "./server";
+import { api, data } from "./server";
 
 /** The words of the language in upper case, once {@link learnKeywords} has ended. */
 export const keywords = new Set<string>();
 
-export interface Completions {
-  offset: number;
-  names: { name: string; about: string }[];
-}
-
 export async function learnKeywords(): Promise<void> {
-  const { names } = await json<Completions>("v1/complete", { body: { query: "" } });
+  const { names } = await data(api.POST("/v1/complete", { body: { query: "" } }));
   for (const { name } of names) keywords.add(name);
 }
 

@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { useAction } from "./hooks";
-import { request, setToken } from "./server";
+import { api, setToken } from "./server";
 import { Form } from "./ui/form";
 import { Notice } from "./ui/notice";
 
@@ -10,7 +10,7 @@ export function Login({ onToken }: { onToken: () => void }): VNode {
   const [problem, act] = useAction();
   const logIn = async (token: string): Promise<void> => {
     if (!/^gdb_\w+$/.test(token)) throw new Error("a token is gdb_ followed by 72 hexadecimal digits");
-    await request("v1/user", { headers: { Authorization: `Bearer ${token}` } });
+    await api.GET("/v1/user", { headers: { Authorization: `Bearer ${token}` } });
     setToken(token);
     onToken();
   };

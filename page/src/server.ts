@@ -1,31 +1,15 @@
 // Requests to the server, with the user's token.
 
+import { connect, type Details, data, Problem, type Schemas } from "../client/src";
+
+export { type Details, data, Problem, type Schemas };
+
 const TOKEN = "genomdb.token";
 
 /** The event of `window` when the server refuses the token. */
 export const REFUSED = "genomdb-refused";
 
-export interface User {
-  name: string;
-  role: "reader" | "writer" | "admin";
-  limits: Record<string, string>;
-}
-
-/** An error as the server describes it. `offset` and `end` count bytes of the statement. */
-export interface Details {
-  detail: string;
-  status?: number;
-  code?: string;
-  hint?: string;
-  offset?: number;
-  end?: number;
-}
-
-export class Problem extends Error {
-  constructor(readonly details: Details) {
-    super(details.detail);
-  }
-}
+export type User = Schemas["User"];
 
 export function detailsOf(error: unknown): Details {
   if (error instanceof Problem) return error.details;
@@ -43,28 +27,14 @@ export function authorization(): { Authorization?: string } {
   return token ? { Authorization: `Bearer ${token}` } : {};
 }
 
-interface Options {
-  /** By default POST with a body, and GET without. */
-  method?: "DELETE";
-  body?: object;
-  headers?: Record<string, string>;
-  signal?: AbortSignal;
-}
-
-/** Sends a request; throws a {@link Problem} unless it succeeds. */
-export async function request(
-  path: string,
-  { method, body, headers, signal }: Options = {},
-): Promise<Response> {
-  const response = await fetch(path, {
-    method: method ?? (body ? "POST" : "GET"),
-    body: body && JSON.stringify(body),
-    headers: { ...authorization(), ...(body && { "Content-Type": "application/json" }), ...headers },
+async function send(request: Request): Promise<Response> {
+  const { Authorization } = authorization();
+  if (Authorization && !request.headers.has("Authorization")) request.headers.set("Authorization", Authorization);
+  const response = await fetch(request, {
     // With credentials, the browser would answer a 401 with a dialog of its own.
     credentials: "omit",
     cache: "no-store",
-    keepalive: method === "DELETE",
-    signal,
+    keepalive: request.method === "DELETE",
   }).catch(() => {
     throw new Problem({ detail: "the server does not respond", code: "unreachable" });
   });
@@ -72,18 +42,19 @@ export async function request(
   throw refusal(response.status, await response.text());
 }
 
-export async function json<T>(path: string, options?: Options): Promise<T> {
-  return (await request(path, options)).json();
+/** The routes of the server, with their types. A call throws a {@link Problem} unless it succeeds. */
+export const api = connect(".", { fetch: send });
+
+/** Sends a request for a file, a stream, or a URL that the server gave; a body makes it a POST. */
+export function request(
+  path: string,
+  { body, headers, signal }: { body?: object; headers?: Record<string, string>; signal?: AbortSignal } = {},
+): Promise<Response> {
+  const posted = body && { method: "POST", body: JSON.stringify(body) };
+  return send(new Request(path, { ...posted, headers: { ...(body && { "Content-Type": "application/json" }), ...headers }, signal }));
 }
 
-/** Reads the body of a failed request: a problem, an error of htsget, or the words of a proxy. */
 export function refusal(status: number, body: string): Problem {
   if (status === 401) dispatchEvent(new Event(REFUSED));
-  const unknown = `the server responded with status ${status}`;
-  try {
-    const said = JSON.parse(body);
-    return new Problem({ detail: said.htsget?.message ?? unknown, ...said, status });
-  } catch {
-    return new Problem({ detail: unknown, status });
-  }
+  return Problem.of(status, body);
 }

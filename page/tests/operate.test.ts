@@ -1,7 +1,7 @@
 // The view of an operator.
 
 import { expect } from "@playwright/test";
-import { button, ENDLESS, logIn, run, test } from "./fixture";
+import { BAM, button, ENDLESS, logIn, run, test, tracks, view } from "./fixture";
 
 test("a killed node is seen first, with its lag", async ({ page, fresh }) => {
   const first = await fresh().start();
@@ -51,4 +51,32 @@ test("an admin makes a token, stops its query, and revokes it", async ({ page, n
   await expect(page.getByRole("row", { name: /^guest/ })).toHaveCount(0);
   await guest.goto(`${node.url}#operate`);
   await expect(button(guest, "Log in")).toBeVisible();
+});
+
+test("graphs grow, quotas show their use, and a restricted user sees its own", async ({ page, node }) => {
+  for (const statement of [
+    "CREATE TENANT lab",
+    "CREATE USER member IN TENANT lab",
+    "CREATE VIEW lab.good AS FROM reads WHERE mapq >= 30",
+    "ALTER TENANT lab SET bytes_scanned = '1GB/day', concurrent_queries = 8",
+  ])
+    await node.call("v1/query", statement);
+  await logIn(page, node, "#operate");
+  const quotas = page.getByRole("table", { name: "Quotas" });
+  await expect(quotas).toContainText(/tenant lab.*concurrent queries.*0 of 8/);
+  await expect(async () => {
+    await node.call("v1/query", "SELECT 1");
+    const lines = await page.locator(".graphs path[d*='L']").count();
+    expect(lines).toBe(5);
+  }).toPass();
+  await page.screenshot({ path: "test-results/views/operate-graphs.png" });
+  const token = node.genomdb("token", "create", "member", "--role", "reader", "--connect", node.address);
+  const member = await page.context().newPage();
+  await logIn(member, node, "#look?track=lab.good&locus=20:6028001-6029000", token.trim());
+  const count = Number(node.run("samtools", "view", "-c", "-F4", "-q30", BAM, "20:6028001-6029000"));
+  await expect(tracks(member).getByRole("link")).toHaveText(`${count} mapped reads`);
+  await view(member, "Admin");
+  await expect(member.getByRole("table", { name: "Quotas" })).toContainText(/bytes scanned.*[1-9][\d.]* [kK]i?B of/);
+  await expect(member.locator(".notice:visible, .graphs")).toHaveCount(0);
+  for (const statement of ["DROP USER member", "DROP TENANT lab", "DROP DATASET lab CASCADE"]) await node.call("v1/query", statement);
 });

@@ -14,7 +14,7 @@ use genomdb_genome::variant::{Number, Section};
 use genomdb_layout::catalog::TableKind;
 pub use stored::stored_metadata;
 
-use crate::{ContigNames, field_numbers::FieldNumbers, genotypes::SampleSet};
+use crate::{ContigNames, TableName, field_numbers::FieldNumbers, genotypes::SampleSet};
 
 /// The metadata of each column of a table or a result.
 pub type TableMetadata = Arc<[Option<ColumnMetadata>]>;
@@ -101,6 +101,22 @@ impl ColumnMetadata {
     /// Returns the metadata of a column that names these contigs.
     pub(crate) fn of_contigs(contigs: Arc<ContigNames>) -> Self {
         Self { is_complete: !contigs.is_copy(), contigs: Some(contigs), ..Self::default() }
+    }
+
+    /// Returns the metadata for the readers of a shared view, who learn neither its tables nor the samples that it hides.
+    #[must_use]
+    pub fn of_shared_view(self, view: &TableName) -> Self {
+        // A filter of rows does not shorten the list of samples. SAMPLES does, and the genotypes of one file have all.
+        let is_shown = |samples: &Samples| match samples {
+            Samples::InCatalog(contigs) => contigs.table().sources.len() == 1,
+            Samples::Known(_) => true,
+        };
+        let is_of_genotypes = self.is_complete && self.definitions.is_some();
+        Self {
+            contigs: self.contigs.map(|contigs| Arc::new(contigs.renamed(view.clone()))),
+            samples: self.samples.filter(|samples| is_of_genotypes && is_shown(samples)),
+            ..self
+        }
     }
 
     /// Returns the contigs that the column names.

@@ -1,9 +1,6 @@
 //! The meaning of names in a query: tables of one catalog version, functions of the session.
 
-use std::{
-    hash::{BuildHasher as _, RandomState},
-    sync::Arc,
-};
+use std::sync::Arc;
 
 use datafusion::{
     arrow::datatypes::{DataType, Schema, SchemaRef},
@@ -28,14 +25,10 @@ use genomdb_grammar::{
 };
 
 use crate::{
-    CATALOG, ColumnMetadata, DEFAULT_DATASET, FILES, HeaderTable, PlanError, References, TableMetadata,
-    TableName, Warnings,
+    CATALOG, DEFAULT_DATASET, FILES, HeaderTable, PlanError, TableMetadata, TableName, Tables, Warnings,
     bind::{self, Binder, Findings},
-    column_metadata::Definitions,
     data_types::{DataTypes, keep_digits},
-    explain_call,
-    field_numbers::FieldNumbers,
-    functions, left_aligned,
+    explain_call, functions, left_aligned,
     lower::{KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan},
     macros, modifiers,
     operators::Operators,
@@ -47,83 +40,6 @@ use crate::{
 
 /// The most levels of views that name other views.
 const VIEW_DEPTH_MAX: usize = 16;
-
-/// The tables that a query may name.
-pub trait Tables {
-    /// Returns a table; `None` if there is none of that name.
-    fn table(&self, name: &TableName) -> Option<Arc<dyn TableSource>>;
-
-    /// Returns the text of a view; `None` if there is none of that name.
-    fn view(&self, name: &TableName) -> Option<String>;
-
-    /// Returns the table of a file, or of several, that are read where they lie.
-    ///
-    /// # Errors
-    ///
-    /// If they cannot be read, or no files can.
-    fn file(&self, address: &str) -> Result<Arc<dyn TableSource>> {
-        plan_err!("`{address}`: files cannot be queried here")
-    }
-
-    /// Returns a part of the headers of a table, or of files, as a table; `None` if there is no table of that name.
-    ///
-    /// # Errors
-    ///
-    /// If the headers cannot be read.
-    fn header(&self, header: HeaderTable, of: &TableName) -> Result<Option<Arc<dyn TableSource>>> {
-        plan_err!("`{}({of})`: headers cannot be queried here", header.name())
-    }
-
-    /// Returns the seed of the first TABLESAMPLE without one; by default a random number.
-    fn sample_seed(&self) -> u32 {
-        RandomState::new().hash_one(()) as u32
-    }
-
-    /// Returns the names of the samples of a table, if they are known.
-    fn samples(&self, _: &Arc<dyn TableSource>) -> Option<Vec<String>> {
-        None
-    }
-
-    /// Returns the headers of the files in a table; it may block.
-    ///
-    /// # Errors
-    ///
-    /// If the store fails.
-    fn headers(&self, _: &Arc<dyn TableSource>) -> Result<Vec<Vec<u8>>> {
-        Ok(Vec::new())
-    }
-
-    /// Returns the metadata of the columns of a table. By default it follows from its samples and headers.
-    ///
-    /// # Errors
-    ///
-    /// If the store fails.
-    fn metadata(&self, table: &Arc<dyn TableSource>) -> Result<TableMetadata> {
-        let (samples, headers) =
-            (self.samples(table).map(|names| [names].into_iter().collect()), self.headers(table)?);
-        let numbers = |section| {
-            Definitions::Known(FieldNumbers::from_headers(headers.iter().map(|header| ("", header)), section))
-        };
-        Ok(ColumnMetadata::by_name(&table.schema(), None, samples, numbers))
-    }
-
-    /// Returns the rows of a subquery that planning needs, such as the names after SAMPLES; it may block.
-    ///
-    /// # Errors
-    ///
-    /// If the query fails, or none can be run here.
-    fn rows(&self, _: LogicalPlan) -> Result<arrow::array::RecordBatch> {
-        plan_err!("a query of samples cannot be run here")
-    }
-
-    /// Names every table and view.
-    fn names(&self) -> Vec<TableName>;
-
-    /// Returns the references, which functions read; `None` if there is no store to read them from.
-    fn references(&self) -> Option<Arc<dyn References>> {
-        None
-    }
-}
 
 /// Plans a query, whose names are those of `tables` and of the session; `text` is what it was parsed from.
 ///
@@ -389,7 +305,7 @@ impl ContextProvider for Context<'_> {
             if self.moment.is_some() && wanted.moment().is_none() {
                 return self.earlier(self.current(wanted));
             }
-            if let Some(table) = self.tables.table(&wanted) {
+            if let Some(table) = self.tables.shared_view(&wanted)?.or_else(|| self.tables.table(&wanted)) {
                 return self.annotated(&wanted, table);
             }
             if let Some(text) = self.tables.view(&wanted) {

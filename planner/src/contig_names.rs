@@ -10,7 +10,7 @@ use datafusion::common::{Result, plan_err};
 use genomdb_genome::{Contig, ContigId, ParseRegionError, Region, other_names};
 use genomdb_layout::catalog::TableEntry;
 
-use crate::{PlanError, Warnings, contig_match::Aliases, pruning::suggest_contig};
+use crate::{PlanError, TableName, Warnings, contig_match::Aliases, pruning::suggest_contig};
 
 /// Returns the header of each source of a table; it may block.
 pub type ReadHeaders = Box<dyn Fn() -> Result<Vec<Vec<u8>>> + Send + Sync>;
@@ -41,6 +41,12 @@ impl ContigNames {
 
     pub(crate) fn of_copy(table: TableEntry) -> Self {
         Self { is_copy: true, ..Self::new(Arc::new(table), Box::new(|| Ok(Vec::new()))) }
+    }
+
+    /// Returns the same contigs, with another name of their table in messages.
+    pub(crate) fn renamed(self: Arc<Self>, TableName { dataset, name }: TableName) -> Self {
+        let table = Arc::new(TableEntry { dataset, name, ..TableEntry::clone(&self.table) });
+        Self { is_copy: self.is_copy, ..Self::new(table, Box::new(move || self.headers())) }
     }
 
     pub(crate) const fn is_copy(&self) -> bool {

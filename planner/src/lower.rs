@@ -64,6 +64,7 @@ mod error;
 mod expression;
 mod file;
 mod marker;
+mod merged_key;
 mod names;
 mod operator;
 mod pipe;
@@ -178,6 +179,8 @@ struct Lower<'t> {
     repeated_bytes: Cell<usize>,
     /// The items that `COLUMNS(…)` has made several of.
     repeated_items: RefCell<Vec<Span>>,
+    /// The keys of the outer joins with USING in the SELECT that is lowered.
+    merged_keys: RefCell<Vec<merged_key::MergedKey>>,
 }
 
 /// The state of lowering the items of one SELECT.
@@ -204,6 +207,7 @@ impl<'t> Lower<'t> {
             items: RefCell::default(),
             repeated_bytes: Cell::new(0),
             repeated_items: RefCell::default(),
+            merged_keys: RefCell::default(),
         }
     }
 }
@@ -220,9 +224,10 @@ impl Lower<'_> {
 
     /// Lowers a part of a query that has names of its own.
     fn apart<T>(&self, lower: impl FnOnce() -> T) -> T {
-        let outside = self.items.take();
+        let (outside, keys) = (self.items.take(), self.merged_keys.take());
         let lowered = lower();
         self.items.replace(outside);
+        self.merged_keys.replace(keys);
         lowered
     }
 

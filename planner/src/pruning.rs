@@ -4,14 +4,14 @@
 //! expression that is not understood reaches everything.
 
 use datafusion::{
-    common::{Result, ScalarValue},
+    common::{Result, ScalarValue, tree_node::TreeNode as _},
     logical_expr::{BinaryExpr, Expr, Operator, expr::InList},
 };
 use genomdb_genome::{Contigs, Interval, Region, RegionSet};
 
 use crate::{
     PlanError,
-    functions::{FlagTest, flag_test, parse_region},
+    functions::{Call, FlagTest, flag_test, parse_region},
     reach::Reach,
     zone::Zone,
 };
@@ -51,6 +51,24 @@ pub fn pruning<'a>(filters: impl IntoIterator<Item = &'a Expr>, table: FilteredT
         zone = zone.and(filter_zone);
     }
     Ok(Pruning { regions: reach.regions(table.contigs), zone })
+}
+
+/// Whether a filter only compares coordinates with constants, so that it cannot fail for any row.
+pub fn is_coordinate_filter(filter: &Expr) -> bool {
+    let is_plain = |expr: &Expr| match expr {
+        Expr::Column(column) => ["chrom", "start", "end", "pos"].contains(&column.name()),
+        Expr::BinaryExpr(BinaryExpr { op, .. }) => {
+            use Operator::{And, Eq, Gt, GtEq, Lt, LtEq, Or};
+            matches!(op, And | Or | Eq | Lt | LtEq | Gt | GtEq)
+        }
+        Expr::ScalarFunction(call) => {
+            let first =
+                call.func.inner().downcast_ref::<Call>().and_then(|own| own.first_region(call.args.len()));
+            first.is_some_and(|first| call.args.iter().skip(first).all(|region| literal(region).is_some()))
+        }
+        _ => matches!(expr, Expr::Literal(..) | Expr::InList(_) | Expr::Between(_) | Expr::IsNull(_)),
+    };
+    filter.exists(|expr| Ok(!is_plain(expr))).is_ok_and(|has_other| !has_other)
 }
 
 impl FilteredTable<'_> {

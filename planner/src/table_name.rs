@@ -93,6 +93,19 @@ impl TableName {
         if self.dataset == DEFAULT_DATASET { name } else { format!("{}.{name}", written(&self.dataset)) }
     }
 
+    /// Returns the query of all rows of the table, and its text.
+    ///
+    /// # Errors
+    ///
+    /// If no statement can name the table.
+    pub fn query_of_rows(&self) -> datafusion::common::Result<(Box<Query>, String)> {
+        let text = format!("SELECT * FROM {}", self.written());
+        match genomdb_grammar::parse(&text) {
+            Ok(genomdb_grammar::ast::Statement::Query(query)) => Ok((query, text)),
+            _ => datafusion::common::plan_err!("invalid table name `{self}`"),
+        }
+    }
+
     /// The tables and views that a query reads, without those that it defines itself; `text` is what it was parsed
     /// from.
     pub fn all_of(query: &Query, text: &str) -> Vec<Self> {

@@ -63,6 +63,8 @@ pub enum WarningCode {
     NullsFirst,
     /// PIVOT has no column for NULL.
     PivotNulls,
+    /// `length(alt)` counts alleles.
+    AlleleCount,
 }
 
 impl WarningCode {
@@ -88,6 +90,7 @@ impl WarningCode {
         (Self::CastTruncates, "cast_truncates"),
         (Self::NullsFirst, "nulls_first"),
         (Self::PivotNulls, "pivot_nulls"),
+        (Self::AlleleCount, "allele_count"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.

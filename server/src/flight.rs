@@ -14,6 +14,7 @@
 //! it takes to run its statement ([`handle`]), so that any node can answer it at any time.
 
 mod action;
+mod append;
 mod begun;
 mod body;
 mod caller;

@@ -13,6 +13,7 @@
 //! | `POST /v1/complete`, `/v1/check` | names at a cursor, and errors of a script, for editors |
 //! | `GET /v1/user` | the name, role and limits of the sender |
 //! | `POST /v1/load` | loads a file: the body, or one of the server |
+//! | `POST /graphql` | tables as GraphQL types |
 //! | `/htsget/…` | whole records of a region, for samtools, IGV and igv.js |
 //! | `/refget/sequence/{digest}` | the letters of a stored sequence |
 //! | `/v1/cluster…` | the state of the cluster, and changes of it |
@@ -27,6 +28,7 @@
 //! connection within the body, so that no client takes a part for the whole.
 
 mod activity;
+mod admission;
 mod asked;
 mod auth;
 mod body;
@@ -35,6 +37,7 @@ mod cluster;
 mod downloads;
 mod editor;
 mod format;
+mod graphql;
 mod health;
 mod htsget;
 mod idempotency;
@@ -110,6 +113,7 @@ pub struct Options {
 /// cancellation or another reader waiting.
 #[derive(Debug)]
 pub struct Server {
+    node: Arc<Node>,
     runtime: Runtime,
     queries: Runtime,
     address: SocketAddr,
@@ -152,8 +156,12 @@ impl Server {
         let (queries_on, traffic) = (queries.handle().clone(), Traffic::default());
         let kept = Arc::clone(&node);
         drop(queries.spawn(async move { kept.keep_up().await }));
+        if options.authentication {
+            drop(runtime.spawn(node.start_audit()));
+        }
         let app = App {
-            node,
+            node: Arc::clone(&node),
+            schemas: graphql::Schemas::default(),
             queries: queries_on,
             results,
             downloads: Downloads::default(),
@@ -169,7 +177,7 @@ impl Server {
         };
         let (stop, stopping) = watch::channel(false);
         let serving = runtime.spawn(listen::serve(listener, router(app, gate), (options, traffic), stopping));
-        Ok(Self { runtime, queries, address, stop, serving })
+        Ok(Self { node, runtime, queries, address, stop, serving })
     }
 
     /// Returns the address at which the server listens.
@@ -183,7 +191,14 @@ impl Server {
         // Requests that take longer are cut off with the threads.
         let serving = self.serving;
         let _late = self.runtime.block_on(async { tokio::time::timeout(STOP_TIMEOUT, serving).await });
-        self.queries.shutdown_background();
+        // The queries that are cut off leave their audit entries.
+        self.queries.shutdown_timeout(Duration::from_millis(100));
+        let audit = self
+            .runtime
+            .block_on(async { tokio::time::timeout(STOP_TIMEOUT, self.node.flush_audit()).await });
+        if !matches!(audit, Ok(Ok(()))) {
+            tracing::error!("the last entries of the audit log were not written");
+        }
         self.runtime.shutdown_background();
     }
 }
@@ -196,6 +211,7 @@ struct App {
     queries: Handle,
     results: Results,
     downloads: Downloads,
+    schemas: graphql::Schemas,
     /// The free places for requests that watch keys.
     watches: Arc<Semaphore>,
     /// The longest time that an answer waits for a reader that takes nothing.
@@ -220,6 +236,7 @@ fn router(app: App, gate: Gate) -> Router {
     let origins = Arc::clone(&gate.origins);
     let router = openapi::with_document(routes())
         .merge(flight::routes(Arc::clone(&app.node), app.queries.clone(), app.write_timeout))
+        .merge(kv::grpc::router(app.clone()))
         .merge(page::router())
         .fallback(async || Problem::not_found("there is nothing at this path"))
         .method_not_allowed_fallback(async || Problem::method_not_allowed())
@@ -228,6 +245,7 @@ fn router(app: App, gate: Gate) -> Router {
         .layer(middleware::map_response(problem::instead_of_text))
         // For clients that take gzip; gRPC has a compression of its own.
         .layer(CompressionLayer::new().compress_when(DefaultPredicate::new().and(may_be_packed)))
+        .layer(middleware::from_fn_with_state(app.clone(), admission::admit))
         .layer(middleware::from_fn_with_state(app.clone(), metrics::count))
         .layer(middleware::from_fn_with_state(gate, auth::authenticate))
         .layer(middleware::map_response(browser::protect))
@@ -247,6 +265,7 @@ fn routes() -> OpenApiRouter<App> {
         .routes(routes!(downloads::download))
         .routes(routes!(editor::complete))
         .routes(routes!(editor::check_script))
+        .routes(routes!(graphql::graphql))
         .routes(routes!(user::user))
         .routes(routes!(health::live))
         .routes(routes!(health::ready))

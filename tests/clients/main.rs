@@ -192,3 +192,16 @@ fn generate(script: &str, options: &[&str]) {
     println!("{}", String::from_utf8_lossy(&output.stdout));
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
+
+/// Grants, quotas, the audit log, traces, gRPC, GraphQL, Node, R and streams.
+#[test]
+fn shared_service() {
+    let Some(python) = python("tests/service") else { return };
+    let output = Command::new(python)
+        .args(["-B", "-m", "pytest", "--quiet", "-p", "no:cacheprovider", "tests/service"])
+        .current_dir(repository())
+        .env("GENOMDB_PROGRAM", GENOMDB)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+}

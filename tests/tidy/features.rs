@@ -2,27 +2,28 @@
 
 use std::{collections::BTreeSet, process::Command};
 
-/// Returns a line with the version and the features of each package that a selection builds.
-fn packages(selection: &[&str]) -> BTreeSet<String> {
+/// Returns a line with the version and the features of each package below DataFusion, as some packages build it.
+fn below_datafusion(packages: &[&str]) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
         .args(["tree", "--frozen", "--prefix", "none", "--format", "{p} [{f}]"])
-        .args(selection)
+        .args(packages.iter().map(|package| format!("--package=genomdb-{package}")))
+        .arg("--package=datafusion@56")
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap().lines().map(|line| line.replace(" (*)", "")).collect()
+    // Its tree comes first, and ends with an empty line.
+    let trees = String::from_utf8(output.stdout).unwrap();
+    assert!(trees.starts_with("datafusion v56"), "{trees}");
+    trees.lines().take_while(|line| !line.is_empty()).map(|line| line.replace(" (*)", "")).collect()
 }
 
 #[test]
 fn datafusion_is_compiled_once() {
-    let name = |line: &str| line.split('[').next().unwrap().to_owned();
-    let below: BTreeSet<_> =
-        packages(&["--package", "datafusion@56"]).iter().map(|line| name(line)).collect();
-    let workspace = packages(&["--workspace"]);
-    for package in ["planner", "executor", "engine", "server", "cli", "python", "tests"] {
-        let own = packages(&["--package", &format!("genomdb-{package}")]);
-        let different: Vec<_> =
-            own.difference(&workspace).filter(|line| below.contains(&name(line))).collect();
+    let packages = ["planner", "executor", "engine", "server", "cli", "python", "tests"];
+    let together = below_datafusion(&packages);
+    for package in packages {
+        let own = below_datafusion(&[package]);
+        let different: Vec<_> = own.difference(&together).collect();
         assert!(different.is_empty(), "{package} lacks features; add them to workspace-hack: {different:#?}");
     }
 }

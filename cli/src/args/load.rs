@@ -21,6 +21,15 @@ pub struct Load {
     /// tabular file.
     #[arg(long, value_name = "TABLE")]
     pub into: Option<String>,
+    /// The dataset of the table; by default `main`.
+    #[arg(long, value_name = "NAME")]
+    pub dataset: Option<String>,
+    /// Keep loading: the files that appear in a directory, or the records of a pipe in batches.
+    #[arg(long, requires = "into", conflicts_with_all = ["name", "replace", "force"])]
+    pub follow: bool,
+    /// The files of a followed directory, by the ends of their names; by default FASTQ, SAM, BAM, CRAM, VCF and BCF.
+    #[arg(long, value_name = "SUFFIX", requires = "follow", value_delimiter = ',')]
+    pub suffix: Vec<String>,
     /// The reference sequences (FASTA) of a CRAM that does not carry its own.
     #[arg(long, short = 'T', value_name = "FASTA")]
     pub reference: Option<PathBuf>,
@@ -88,6 +97,7 @@ Examples:
   zcat reads.sam.gz | genomdb load - --name reads.sam
   genomdb load --connect node1:7400,node2:7400 *.bam
   genomdb load damaged.bam --on-bad-record skip
+  genomdb load --follow run7/fastq_pass --into run7
 
 Each file becomes one source of the table and appears atomically.
 Unsorted input is sorted on the way in.

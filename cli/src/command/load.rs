@@ -1,9 +1,12 @@
 //! `genomdb load`: loads files into a table, each whole or not at all.
 
+mod directory;
+mod pipe;
+
 use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
 
 use genomdb_engine::{CancelToken, LoadError, LoadOptions, LoadReport, LoadRequest, Node, Observer};
-use genomdb_formats::OnBadRecord;
+use genomdb_formats::{OnBadRecord, Source};
 use indicatif::{HumanBytes, HumanCount};
 
 use crate::{args::Load, command, exit, progress::LoadBar};
@@ -12,6 +15,10 @@ use crate::{args::Load, command, exit, progress::LoadBar};
 pub fn run(arguments: &Load) -> ExitCode {
     if arguments.name.is_some() && arguments.files.len() > 1 {
         eprintln!("error: --name gives one source its name, and there are {} files", arguments.files.len());
+        return ExitCode::from(exit::USAGE);
+    }
+    if arguments.follow && arguments.files.len() > 1 {
+        eprintln!("error: --follow takes one directory or pipe");
         return ExitCode::from(exit::USAGE);
     }
     let options = match options(arguments) {
@@ -27,10 +34,8 @@ pub fn run(arguments: &Load) -> ExitCode {
     };
     let cancel = CancelToken::new();
     let watcher = runtime.spawn(watch(cancel.clone()));
-    let code = arguments
-        .files
-        .iter()
-        .try_for_each(|file| runtime.block_on(load_file(&node, (arguments, &options), file, &cancel)));
+    let loader = Loader { node: &node, arguments, options, cancel };
+    let code = arguments.files.iter().try_for_each(|file| runtime.block_on(loader.run(file)));
     watcher.abort();
     let closed = runtime.block_on(node.close());
     match (code, closed) {
@@ -60,46 +65,73 @@ async fn watch(cancel: CancelToken) {
     }
 }
 
-async fn load_file(
-    node: &Node,
-    (arguments, options): (&Load, &LoadOptions),
-    file: &Path,
-    cancel: &CancelToken,
-) -> Result<(), ExitCode> {
-    let request = LoadRequest {
-        path: (file.as_os_str() != "-").then(|| file.to_owned()),
-        table: arguments.into.clone().unwrap_or_default(),
-        name: arguments.name.clone(),
-        sample: arguments.sample.clone(),
-        reference: arguments.reference.clone(),
-        header: arguments.header,
-        force: arguments.force,
-        threads: arguments.threads,
-        strict: arguments.strict,
-        on_bad_record: arguments.on_bad_record,
-        ..LoadRequest::default()
-    };
-    let bar: Arc<dyn Observer> = Arc::new(LoadBar::new(arguments.quiet));
-    let result = node.load_with((&request, options.clone()), None, &bar, cancel).await;
-    drop(bar);
-    match result {
-        Ok(report) => {
-            if !arguments.quiet {
-                report.warnings().iter().for_each(|warning| eprintln!("warning: {warning}"));
-                println!("{}", summary(&report));
-            }
-            Ok(())
-        }
-        Err(_) if cancel.is_cancelled() => Err(ExitCode::from(exit::INTERRUPTED)),
-        Err(error) => {
-            let is_out_of_reach = matches!(&error, LoadError::Storage(error) if error.is_out_of_reach());
-            let code = exit::fail(if is_out_of_reach { exit::UNREACHABLE } else { exit::FAILED }, &error);
-            if let Some(hint) = hint(&error, arguments) {
-                eprintln!("hint: {hint}");
-            }
-            Err(code)
+/// The loads of one command.
+struct Loader<'a> {
+    node: &'a Node,
+    arguments: &'a Load,
+    options: LoadOptions,
+    cancel: CancelToken,
+}
+
+impl Loader<'_> {
+    async fn run(&self, file: &Path) -> Result<(), ExitCode> {
+        let path = (file.as_os_str() != "-").then(|| file.to_owned());
+        match self.arguments.follow {
+            true if file.is_dir() => directory::follow(self, file).await,
+            true => pipe::follow(self, path).await,
+            false => self
+                .load(LoadRequest { path, ..self.request() }, None)
+                .await
+                .map_err(|error| self.fail(&error)),
         }
     }
+
+    fn request(&self) -> LoadRequest {
+        let arguments = self.arguments;
+        LoadRequest {
+            dataset: arguments.dataset.clone().unwrap_or_else(|| "main".to_owned()),
+            table: arguments.into.clone().unwrap_or_default(),
+            name: arguments.name.clone(),
+            sample: arguments.sample.clone(),
+            reference: arguments.reference.clone(),
+            header: arguments.header,
+            force: arguments.force,
+            threads: arguments.threads,
+            strict: arguments.strict,
+            on_bad_record: arguments.on_bad_record,
+            ..LoadRequest::default()
+        }
+    }
+
+    /// Loads one source, and prints its report.
+    async fn load(&self, request: LoadRequest, source: Option<Source>) -> Result<(), LoadError> {
+        let bar: Arc<dyn Observer> = Arc::new(LoadBar::new(self.arguments.quiet));
+        let report =
+            self.node.load_with((&request, self.options.clone()), source, &bar, &self.cancel).await?;
+        drop(bar);
+        if !self.arguments.quiet {
+            report.warnings().iter().for_each(|warning| eprintln!("warning: {warning}"));
+            println!("{}", summary(&report));
+        }
+        Ok(())
+    }
+
+    /// Prints an error, and returns its exit code.
+    fn fail(&self, error: &LoadError) -> ExitCode {
+        if self.cancel.is_cancelled() {
+            return ExitCode::from(exit::INTERRUPTED);
+        }
+        let is_out_of_reach = matches!(error, LoadError::Storage(error) if error.is_out_of_reach());
+        let code = exit::fail(if is_out_of_reach { exit::UNREACHABLE } else { exit::FAILED }, error);
+        if let Some(hint) = hint(error, self.arguments) {
+            eprintln!("hint: {hint}");
+        }
+        code
+    }
+}
+
+fn failed(error: impl std::error::Error + 'static) -> ExitCode {
+    exit::fail(exit::FAILED, &error)
 }
 
 /// Returns a hint on how the file loads all the same, if it can.

@@ -60,13 +60,28 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     ("AS OF", "SELECT … FROM table AS OF {VERSION n | TIMESTAMP 'time' | SNAPSHOT name}"),
     ("UNDROP", "UNDROP {TABLE | VIEW} name\nUNDROP SOURCE 'source' FROM table"),
     ("CREATE SNAPSHOT", "CREATE SNAPSHOT [IF NOT EXISTS] name\nDROP SNAPSHOT [IF EXISTS] name"),
-    ("ALTER DATABASE", "ALTER DATABASE SET retention = '7d'"),
+    ("ALTER DATABASE", "ALTER DATABASE SET {retention | audit_retention} = '7d'"),
     ("VACUUM", "VACUUM\n\nErases the history and all dropped data, and returns their space."),
     (
         "ARCHIVE",
         "ARCHIVE TABLE table TO 'path or URL' [AFTER '30d']\nARCHIVE SOURCE 'source' FROM table TO 'path or URL'",
     ),
     ("UNARCHIVE", "UNARCHIVE {TABLE table | SOURCE 'source' FROM table}"),
+    ("CREATE TENANT", "CREATE TENANT [IF NOT EXISTS] name\nDROP TENANT [IF EXISTS] name"),
+    ("CREATE USER", "CREATE USER [IF NOT EXISTS] name [IN TENANT tenant]\nDROP USER [IF EXISTS] name"),
+    (
+        "GRANT",
+        "GRANT {SELECT | WRITE} ON {table | view | DATASET name | KEYS 'prefix'} TO {user | TENANT name | PUBLIC}",
+    ),
+    (
+        "REVOKE",
+        "REVOKE {ALL | WRITE} ON {table | view | DATASET name | KEYS 'prefix'} FROM {user | TENANT name | PUBLIC}",
+    ),
+    (
+        "ALTER USER",
+        "ALTER USER name SET tenant = name\nALTER {USER | TENANT} name SET bytes_stored = '1TB', bytes_scanned = '5TB/day', requests = '100/s', concurrent_queries = 8",
+    ),
+    ("ALTER KEYS", "ALTER KEYS 'prefix' SET ttl = {'1h' | NULL}"),
 ];
 
 /// Returns the text that `\h` prints.

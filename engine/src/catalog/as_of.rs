@@ -1,6 +1,6 @@
 //! `AS OF`: the earlier versions that a statement names join its catalog, each in datasets of its own.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use arrow::compute::kernels::cast_utils::string_to_timestamp_nanos;
 use genomdb_grammar::ast::{self, CopySource, CreateKind, DescribeTarget, Moment, TableDefinition};
@@ -24,12 +24,13 @@ impl Pin {
         {
             return Ok(self);
         }
-        let (named, mut added) =
-            (names_read(&self.catalog, &statement.ast, &statement.text), BTreeSet::new());
+        let named = names_read(&self.catalog, &statement.ast, &statement.text);
         loop {
             let read = TableName::through_views(&self.catalog, named.clone());
-            let Some((_, moment)) =
-                read.iter().filter_map(TableName::moment).find(|(_, moment)| added.insert(moment.clone()))
+            let Some((_, moment)) = read
+                .iter()
+                .filter_map(TableName::moment)
+                .find(|(_, moment)| !self.moments.contains_key(moment))
             else {
                 return Ok(self);
             };
@@ -38,6 +39,7 @@ impl Pin {
             let earlier = off_reactor(move || catalog_at(&store, &current, &wanted, at.0)).await?;
             self.versions.push(Arc::new(VersionPin::of(storage, &earlier)));
             add(Arc::make_mut(&mut self.catalog), &earlier, &moment);
+            self.moments.insert(moment, earlier.version);
         }
     }
 }
@@ -49,7 +51,7 @@ fn may_name_moment(text: &str) -> bool {
 }
 
 /// Returns the tables and views whose rows or columns a statement reads.
-fn names_read(catalog: &Catalog, statement: &ast::Statement, text: &str) -> Vec<TableName> {
+pub(crate) fn names_read(catalog: &Catalog, statement: &ast::Statement, text: &str) -> Vec<TableName> {
     let query = match statement {
         ast::Statement::Explain(explain) => return names_read(catalog, &explain.statement, text),
         ast::Statement::Change(change) => return TableName::named_by(catalog, &change.query(), text),

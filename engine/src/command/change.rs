@@ -49,6 +49,10 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
     context.registration.query().count_written(count);
     Ok(match change.kind {
         ChangeKind::Update(_) | ChangeKind::Delete => Answer::wrote(done(&change.kind), count),
+        ChangeKind::AddColumn { default: Some(_), .. } => {
+            let warning = "DEFAULT fills the existing rows; a later INSERT without the column stores NULL";
+            Answer::done(done(&change.kind)).with_warnings([warning.to_owned()])
+        }
         _ => Answer::done(done(&change.kind)),
     })
 }

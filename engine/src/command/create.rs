@@ -52,9 +52,10 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
         }
         CreateKind::View(columns, query) => {
             // A view that cannot be planned is refused now, not when it is read.
-            let plan = executor.plan(context.pin().await?.catalog(), query, text)?;
+            let pin = context.pin().await?;
+            let plan = executor.plan(pin.catalog(), query, text)?;
             let known = plan.schema().fields().iter().map(|field| field.name().as_str());
-            let text = view_text(create, columns, query, &known.collect::<Vec<_>>())?;
+            let text = view_text(create, columns, query, &known.collect::<Vec<_>>())? + mark_of_author(&pin);
             context.update(create.temporary, |catalog| create_view(catalog, create, &text)).await?;
         }
         CreateKind::Macro(definition) => macros::create(context, create, definition).await?,
@@ -188,6 +189,11 @@ async fn fill(
     }
     let (rows, count) = context.gather(&name, Vec::new(), rows).await?;
     context.session.change_temporary(|own| own.put(&name, schema, rows)).map(|()| count)
+}
+
+/// Returns the end of the text of a new view or macro.
+pub(super) fn mark_of_author(pin: &Pin) -> &'static str {
+    if pin.catalog().unrestricted.is_some() { ViewEntry::UNTRUSTED } else { "" }
 }
 
 /// Returns the text of a view, whose first columns may have names of their own.

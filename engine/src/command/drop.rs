@@ -8,7 +8,7 @@ use genomdb_loader::drop_source;
 use genomdb_planner::TableName;
 
 use super::{DEFAULT_DATASET, create::is_variable, full_name, macros, qualified, table, unknown_table};
-use crate::{Answer, Context, Existence, Node, QueryError};
+use crate::{Answer, Context, Existence, Node, QueryError, Session, accounts::rights::Rights};
 
 /// Drops the object that the statement names.
 pub(crate) async fn run(context: &Context<'_>, drop: &Drop) -> Result<Answer, QueryError> {
@@ -29,10 +29,10 @@ pub(crate) async fn run(context: &Context<'_>, drop: &Drop) -> Result<Answer, Qu
         }
         DropKind::Macro(name) => macros::drop(context, name, drop.if_exists).await?,
         DropKind::Table(name, cascade) | DropKind::Reference(name, cascade) => {
-            drop_table(node, name, *cascade, drop.if_exists).await?;
+            drop_table(context, name, *cascade, drop.if_exists).await?;
         }
         DropKind::Source { source, table } => drop_source_of(node, source, table, drop.if_exists).await?,
-        DropKind::View(name, cascade) => drop_view(node, name, *cascade, drop.if_exists).await?,
+        DropKind::View(name, cascade) => drop_view(context, name, *cascade, drop.if_exists).await?,
         DropKind::Dataset(name, cascade) => drop_dataset(node, name, *cascade, drop.if_exists).await?,
     }
     Ok(Answer::done(done(&drop.kind)))
@@ -101,7 +101,7 @@ async fn drop_source_of(node: &Node, source: &Text, name: &Name, if_exists: bool
 }
 
 async fn drop_table(
-    node: &Node,
+    Context { node, session, .. }: &Context<'_>,
     name: &Name,
     cascade: Option<bool>,
     if_exists: bool,
@@ -112,7 +112,7 @@ async fn drop_table(
         return if if_exists { Ok(()) } else { Err(unknown_table(&catalog, &dataset, &table, name.at.0)) };
     }
     let dropped = TableName::new(Some(&dataset), &table);
-    let views = dependents(&catalog, [dropped]);
+    let views = droppable_dependents(&catalog, dropped, session);
     refuse_dependents(&views, cascade, name)?;
     node.drop_rows(move |storage| genomdb_loader::drop_table(storage, &dataset, &table)).await?;
     // The views go last: if the drop of the table fails, they are still there.
@@ -120,7 +120,7 @@ async fn drop_table(
 }
 
 async fn drop_view(
-    node: &Node,
+    Context { node, session, .. }: &Context<'_>,
     name: &Name,
     cascade: Option<bool>,
     if_exists: bool,
@@ -136,7 +136,7 @@ async fn drop_view(
                 Err(QueryError::of_name(name.at.0, Existence::Missing, message))
             };
         }
-        let mut views = dependents(catalog, [dropped.clone()]);
+        let mut views = droppable_dependents(catalog, dropped.clone(), session);
         refuse_dependents(&views, cascade, name)?;
         if cascade != Some(true) {
             views.clear();
@@ -216,6 +216,14 @@ pub(super) fn dependents(
         found.insert(view.clone());
     }
     found
+}
+
+/// Returns the dependent views that the user may drop; it must not learn of the others.
+fn droppable_dependents(catalog: &Catalog, dropped: TableName, session: &Session) -> BTreeSet<TableName> {
+    let (mut views, rights) =
+        (dependents(catalog, [dropped]), Rights::of(&catalog.lifecycle.policy, session.principal()));
+    views.retain(|view| rights.as_ref().is_none_or(|rights| rights.may_define(&view.dataset)));
+    views
 }
 
 /// Refuses to drop an object that views read, if RESTRICT is given. Without RESTRICT or CASCADE, the views

@@ -12,20 +12,22 @@ use genomdb_layout::{
 use genomdb_loader::{archives, history_since};
 
 use super::{qualified, show::strings};
-use crate::{Answer, Node, QueryError, blocking::off_reactor};
+use crate::{Answer, Context, Node, QueryError, accounts::rights::Rights, blocking::off_reactor};
 
 /// Lists the changes that are kept, oldest first; of one table or view if it is named, which may be dropped.
 pub(super) async fn show_history(
-    node: &Node,
+    Context { node, session, .. }: &Context<'_>,
     catalog: &Catalog,
     of: Option<&Name>,
 ) -> Result<Answer, QueryError> {
+    let rights = Rights::of(&catalog.lifecycle.policy, session.principal());
     let (of, catalog, storage) = (of.map(qualified).transpose()?, catalog.clone(), node.storage().clone());
     let entries = off_reactor(move || history_since(&storage, &catalog, catalog.lifecycle.oldest)).await?;
     let mut rows: Vec<_> =
         entries.iter().flat_map(|entry| entry.changes.iter().map(move |change| (entry, change))).collect();
-    rows.retain(|(_, change)| {
-        of.as_ref().is_none_or(|(dataset, name)| change.dataset == *dataset && change.name == *name)
+    rows.retain(|(entry, change)| {
+        rights.as_ref().is_none_or(|rights| rights.may_read_at(&change.dataset, &change.name, entry.version))
+            && of.as_ref().is_none_or(|(dataset, name)| change.dataset == *dataset && change.name == *name)
     });
     let changes = || rows.iter().map(|(_, change)| change);
     Answer::from_columns([
@@ -111,17 +113,17 @@ const fn state_name(state: ArchiveState) -> &'static str {
 }
 
 /// Writes a duration in the largest unit that divides it.
-fn duration(ms: u64) -> String {
+pub(crate) fn duration(ms: u64) -> String {
     let units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1_000, "s"), (1, "ms")];
     let unit = units.into_iter().find(|(length, _)| ms > 0 && ms.is_multiple_of(*length));
     unit.map_or_else(|| "0".to_owned(), |(length, name)| format!("{}{name}", ms / length))
 }
 
-pub(super) fn numbers(values: impl IntoIterator<Item = u64>) -> ArrayRef {
+pub(crate) fn numbers(values: impl IntoIterator<Item = u64>) -> ArrayRef {
     Arc::new(UInt64Array::from_iter_values(values))
 }
 
-pub(super) fn times(values: impl Iterator<Item = u64>) -> ArrayRef {
+pub(crate) fn times(values: impl Iterator<Item = u64>) -> ArrayRef {
     let values = values.map(|ms| i64::try_from(ms).unwrap_or(i64::MAX));
     Arc::new(TimestampMillisecondArray::from_iter_values(values).with_timezone("UTC"))
 }

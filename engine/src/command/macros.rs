@@ -28,6 +28,7 @@ pub(super) async fn create(
     let text =
         Create { or_replace: false, if_not_exists: false, temporary: false, ..create.clone() }.to_string();
     let pin = context.pin().await?;
+    let text = text + super::create::mark_of_author(&pin);
     let stored = |wanted: TableName| match wanted == name {
         true => Some(text.clone()),
         false => Some(pin.catalog().view(&wanted.dataset, &wanted.name)?.text.clone()),

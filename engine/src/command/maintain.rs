@@ -5,7 +5,7 @@ use genomdb_grammar::ast::{Maintain, MaintainKind, TableOrSource, Text};
 use genomdb_layout::catalog::ArchiveRule;
 use genomdb_loader::{self as loader, Holder, Kept, Sources};
 
-use super::{index, qualified, rename, samples, table};
+use super::{access, index, qualified, rename, samples, table};
 use crate::{
     Answer, Context, ErrorClass, Existence, QueryError, Role,
     files::{is_url, open_bucket},
@@ -27,6 +27,7 @@ pub(crate) const fn role(kind: &MaintainKind) -> Role {
         MaintainKind::Vacuum
         | MaintainKind::SetRetention(_)
         | MaintainKind::Archive { .. }
+        | MaintainKind::Access(_)
         | MaintainKind::Unarchive(_) => Role::Admin,
     }
 }
@@ -47,6 +48,7 @@ pub(super) const fn done(kind: &MaintainKind) -> &'static str {
         MaintainKind::RenameSamples(..) | MaintainKind::Rename(..) => "ALTER TABLE",
         MaintainKind::CreateIndex(_) => "CREATE INDEX",
         MaintainKind::DropIndex(..) => "DROP INDEX",
+        MaintainKind::Access(statement) => access::done(statement),
     }
 }
 
@@ -54,7 +56,7 @@ pub(crate) async fn run(
     context: &Context<'_>,
     Maintain { kind, .. }: &Maintain,
 ) -> Result<Answer, QueryError> {
-    if !matches!(kind, MaintainKind::SetRetention(_) | MaintainKind::Rename(..)) {
+    if !matches!(kind, MaintainKind::SetRetention(_) | MaintainKind::Rename(..) | MaintainKind::Access(_)) {
         context.node.storage().expect_folder()?;
     }
     match kind {
@@ -62,6 +64,7 @@ pub(crate) async fn run(
         MaintainKind::Archive { what, target, after } => {
             return Ok(Answer::wrote(done(kind), archive(context, what, target, after.as_ref()).await?));
         }
+        MaintainKind::Access(statement) => return access::run(context, statement).await,
         MaintainKind::Unarchive(what) => return unarchive(context, what, done(kind)).await,
         MaintainKind::DropSamples { samples, table, keeps_alleles } => {
             return Ok(Answer::done(done(kind))
@@ -108,17 +111,18 @@ pub(crate) async fn run(
             }
             context.write(|storage, _| loader::expire_history(storage)).await?;
         }
-        MaintainKind::SetRetention(time) => {
-            let retention_ms = duration_ms(time)?;
-            let set = context.node.catalogs().update(|catalog| {
-                catalog.lifecycle.retention_ms = retention_ms;
-                Ok(())
-            });
-            set.await?;
-            context.write(|storage, _| loader::expire_history(storage)).await?;
-        }
+        MaintainKind::SetRetention(time) => set_retention(context, duration_ms(time)?).await?,
     }
     Ok(Answer::done(done(kind)))
+}
+
+async fn set_retention(context: &Context<'_>, retention_ms: u64) -> Result<(), QueryError> {
+    let set = context.node.catalogs().update(|catalog| {
+        catalog.lifecycle.retention_ms = retention_ms;
+        Ok(())
+    });
+    set.await?;
+    context.write(|storage, _| loader::expire_history(storage)).await.map(drop)
 }
 
 /// Erases dropped data; returns a warning for each source that is kept on purpose.
@@ -224,7 +228,7 @@ fn address(Text { value, at }: &Text) -> Result<String, QueryError> {
     Ok(if address == "/" { address } else { address.trim_end_matches('/').to_owned() })
 }
 
-fn duration_ms(Text { value, at }: &Text) -> Result<u64, QueryError> {
+pub(super) fn duration_ms(Text { value, at }: &Text) -> Result<u64, QueryError> {
     // A number alone would be seconds and `m` minutes, where days and months may be meant.
     let has_unit = value.trim() == "0" || ["s", "min", "h", "d"].iter().any(|unit| value.ends_with(unit));
     let time = value.parse().ok().filter(|_| has_unit).map(|Timeout(time)| milliseconds::of(time));

@@ -23,6 +23,7 @@ pub(super) async fn run(
     expect_free(&before)?;
     let rename = |catalog: &mut Catalog| {
         expect_free(catalog)?;
+        super::access::move_grants(catalog, &old, &name);
         if let Some(table) = catalog.table_mut(dataset, &old.name) {
             table.name.clone_from(&name);
             return Ok(());

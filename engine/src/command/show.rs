@@ -15,7 +15,7 @@ use genomdb_grammar::{
 use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind};
 use genomdb_planner::{did_you_mean, functions, table_functions, written};
 
-use super::{DEFAULT_DATASET, history, macros, tables};
+use super::{DEFAULT_DATASET, access, history, macros, tables};
 use crate::{
     Answer, Context, Existence, Node, QueryError, QueryId, QuerySummary, Session, session::unknown_setting,
 };
@@ -24,7 +24,7 @@ use crate::{
 pub(crate) async fn run(context: &Context<'_>, show: &Show) -> Result<Answer, QueryError> {
     match &show.what {
         ShowWhat::Objects { object, from, like } => {
-            let catalog = context.node.catalog().await?;
+            let catalog = context.node.catalog_for(context.session.principal()).await?;
             let answer = match (object, from) {
                 (ShowObject::Columns, Some(table)) => {
                     let describe = Describe { target: DescribeTarget::Table(table.clone()), at: show.at };
@@ -58,6 +58,11 @@ async fn show_objects(
             | ShowObject::Queries
             | ShowObject::Snapshots
             | ShowObject::Retention
+            | ShowObject::Users
+            | ShowObject::Tenants
+            | ShowObject::Grants
+            | ShowObject::Quotas
+            | ShowObject::Ttls
     );
     if let Some(from) = from.filter(|_| is_of_all) {
         return Err(QueryError::at(from.at.0, "these belong to no table; leave FROM out"));
@@ -79,9 +84,14 @@ async fn show_objects(
         ShowObject::Functions => show_functions(),
         ShowObject::Queries => show_queries(context).await,
         ShowObject::References => show_references(&tables(catalog, from)?),
-        ShowObject::History => history::show_history(context.node, catalog, from).await,
+        ShowObject::History => history::show_history(context, catalog, from).await,
         ShowObject::Snapshots => history::show_snapshots(catalog),
         ShowObject::Archives => history::show_archives(context.node, catalog, &tables(catalog, from)?).await,
+        ShowObject::Users => access::show::users(context, catalog).await,
+        ShowObject::Tenants => access::show::tenants(context, catalog),
+        ShowObject::Grants => access::show::grants(context, catalog),
+        ShowObject::Quotas => access::show::quotas(context, catalog).await,
+        ShowObject::Ttls => access::show::ttls(context, catalog),
         ShowObject::Retention => history::show_retention(catalog),
         ShowObject::Indexes => super::index::show(context.node, catalog, &tables(catalog, from)?).await,
     }
@@ -96,6 +106,10 @@ const fn name_column(object: ShowObject) -> &'static str {
         | ShowObject::Snapshots
         | ShowObject::Macros
         | ShowObject::Indexes => "name",
+        ShowObject::Users => "user",
+        ShowObject::Tenants => "tenant",
+        ShowObject::Grants | ShowObject::Quotas => "holder",
+        ShowObject::Ttls => "prefix",
         ShowObject::Retention => "retention",
         ShowObject::Sources | ShowObject::Archives => "source",
         ShowObject::Samples => "sample",

@@ -98,6 +98,12 @@ impl Job {
             catalog_version: prepared.catalog().version,
             time: origin.time.duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as u64,
             seed: origin.seed,
+            restricted_user: prepared
+                .catalog()
+                .unrestricted
+                .as_ref()
+                .map(|_| context.session.principal().name.to_string()),
+            trace: context.registration.query().trace.headers(),
             ..Open::default()
         };
         let (executor, usage, planned) = (executor.clone(), context.registration.usage(), planned.clone());

@@ -70,6 +70,12 @@ pub(super) struct Open {
     pub(super) tables: HashMap<u32, Spans>,
     #[prost(uint64, tag = "13")]
     pub(super) fingerprint: u64,
+    /// The user, if it has only the rights of its grants.
+    #[prost(string, optional, tag = "14")]
+    pub(super) restricted_user: Option<String>,
+    /// The headers that name the coordinator's span.
+    #[prost(map = "string, string", tag = "15")]
+    pub(super) trace: HashMap<String, String>,
 }
 
 #[derive(Clone, PartialEq, Message)]

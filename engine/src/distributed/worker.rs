@@ -27,7 +27,10 @@ use super::{
     Peers, VERSION, exchange,
     protocol::{self, CANCEL, LIST, MESSAGE_BYTES_MAX, OPEN, Open, Progress, REPORT_EVERY, RUN_HEADER},
 };
-use crate::{Node, OwnedTask, QueryError, Statement, catalog::Pin, command, query};
+use crate::{
+    Node, OwnedTask, Principal, QueryError, QueryState, Role, Statement, catalog::Pin, command,
+    queries::trace::Trace, query,
+};
 
 impl Node {
     /// Lets the other nodes of its cluster run parts of their queries on this one, and list and stop its queries.
@@ -126,11 +129,13 @@ struct Registered {
     peers: Arc<Peers>,
     run: u64,
     usage: Arc<Usage>,
+    trace: Trace,
 }
 
 impl Drop for Registered {
     fn drop(&mut self) {
         self.usage.end();
+        self.trace.end(&self.usage.now());
         let worker = self.peers.runs.lock().remove(&self.run);
         drop(worker);
     }
@@ -146,7 +151,8 @@ async fn work(
     let stopping = || Status::unavailable("the node is stopping");
     let (peers, threads) =
         node.peers().cloned().zip(node.heavy().and_then(|heavy| heavy.handle())).ok_or_else(stopping)?;
-    let run = Registered { peers, run: open.run, usage: Arc::default() };
+    let run =
+        Registered { peers, run: open.run, usage: Arc::default(), trace: Trace::of_worker(&open.trace) };
     let planning = plan(Arc::clone(&node), Arc::clone(&run.peers), open, Arc::clone(&run.usage));
     let (mut planning, mut pin) = (OwnedTask::spawn(&threads, planning), None);
     loop {
@@ -156,6 +162,7 @@ async fn work(
                 let (worker, pinned) = planned.map_err(|error| Status::failed_precondition(error.to_string()))?;
                 run.peers.runs.lock().insert(run.run, worker);
                 pin = Some(pinned);
+                run.trace.enter(QueryState::Running);
                 false
             }
             _ended = request.message() => true,
@@ -180,7 +187,9 @@ async fn plan(
     let mut statements = Statement::parse_script(&open.script)?.into_iter();
     let statement =
         statements.find(|statement| statement.span().start as u64 == open.offset).ok_or_else(differs)?;
-    let pin = node.catalogs().pin_version(&statement, open.catalog_version).await?;
+    let user = open.restricted_user.as_deref();
+    let user = user.map_or_else(Principal::local, |name| Principal { name: name.into(), role: Role::Reader });
+    let pin = node.catalogs().pin_version(&statement, open.catalog_version).await?.restricted_to(&user);
     let origin = Origin { time: UNIX_EPOCH + Duration::from_nanos(open.time), seed: open.seed };
     let executor = node
         .executor()

@@ -59,7 +59,12 @@ impl KeyValues {
         if range.is_empty() {
             return Err(KvError::Position);
         }
-        Ok(self.storage.watch_from_now(range).await?)
+        self.guarded(
+            "watch",
+            vec![super::Touched::ReadSpan(range.clone())],
+            self.storage.watch_from_now(range),
+        )
+        .await
     }
 
     /// Returns the changes since `positions`, and the positions to go on from; waits up to `wait` for a
@@ -73,7 +78,14 @@ impl KeyValues {
         positions: Vec<Position>,
         wait: Duration,
     ) -> Result<(Vec<Change>, Vec<Position>), KvError> {
-        let page = self.storage.watch(positions, wait).await?;
+        let spans: Vec<_> =
+            positions.iter().map(|position| super::Touched::ReadSpan(position.keys.clone())).collect();
+        let page = self.storage.watch(positions, wait).await;
+        // The rights are checked after the wait, as they may have been revoked. An idle watch is not recorded.
+        let is_idle =
+            page.as_ref().is_ok_and(|page| page.events.is_empty()) && self.allow(&spans).await.is_ok();
+        let page =
+            if is_idle { page? } else { self.guarded("watch", spans, std::future::ready(page)).await? };
         Ok((page.events.into_iter().filter_map(in_clients_words).collect(), page.positions))
     }
 }

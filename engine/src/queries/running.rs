@@ -11,9 +11,13 @@ use std::{
 
 use datafusion::error::DataFusionError;
 use genomdb_executor::{Priority, Usage, Used};
+use genomdb_layout::access::AuditEntry;
+use genomdb_planner::TableName;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::{Busy, Principal, QueryError, QueryErrorKind, Warning, milliseconds, random};
+use super::trace::Trace;
+use crate::{Busy, ErrorClass, Principal, QueryError, QueryErrorKind, Warning, milliseconds, random};
 
 /// The id of a query: 16 hexadecimal digits, random, so that those of several nodes differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -194,6 +198,9 @@ pub struct RunningQuery {
     queued_ms: AtomicU64,
     outcome: OnceLock<(Outcome, Duration)>,
     pub(super) cancelled: watch::Sender<bool>,
+    /// The objects of the query for the audit log, and the outcome `refused` if it lacks a right.
+    pub(crate) audited: Mutex<AuditEntry>,
+    pub(crate) trace: Trace,
 }
 
 impl RunningQuery {
@@ -214,6 +221,8 @@ impl RunningQuery {
             queued_ms: AtomicU64::new(0),
             outcome: OnceLock::new(),
             cancelled,
+            audited: Mutex::default(),
+            trace: Trace::of_query(),
         }
     }
 
@@ -276,6 +285,7 @@ impl RunningQuery {
 
     pub(super) fn set_state(&self, state: QueryState) {
         self.state.store(state as u8, Ordering::Relaxed);
+        self.trace.enter(state);
     }
 
     pub(super) fn set_queued(&self, priority: Priority) -> Instant {
@@ -297,7 +307,7 @@ impl RunningQuery {
     }
 
     /// Counts rows that were added to a table.
-    pub(crate) fn count_written(&self, rows: u64) {
+    pub fn count_written(&self, rows: u64) {
         self.written.fetch_add(rows, Ordering::Relaxed);
     }
 
@@ -309,7 +319,30 @@ impl RunningQuery {
 
     /// Sets the outcome of a query that failed.
     pub fn fail(&self, error: &QueryError) {
+        if error.class() == ErrorClass::Forbidden {
+            "refused".clone_into(&mut self.audited.lock().outcome);
+        }
         self.end(Outcome::of(Interruption::of_query(error), error));
+    }
+
+    /// Notes the table that the query changes, for the audit log.
+    pub fn changes(&self, dataset: &str, table: &str) {
+        self.audited.lock().changed = vec![TableName::new(Some(dataset), table).to_string()];
+    }
+
+    pub(super) fn audit_entry(&self) -> AuditEntry {
+        let (noted, outcome) =
+            (std::mem::take(&mut *self.audited.lock()), self.outcome().unwrap_or(&Outcome::Abandoned));
+        let is_refused =
+            outcome.error().is_some() && (!noted.outcome.is_empty() || self.usage.has_exceeded_quota());
+        AuditEntry {
+            user: self.principal.name.to_string(),
+            request: self.text.to_string(),
+            outcome: if is_refused { "refused" } else { outcome.name() }.to_owned(),
+            error: outcome.error().unwrap_or_default().to_owned(),
+            rows: self.rows() + self.written(),
+            ..noted
+        }
     }
 
     /// Completes when the query is to stop.

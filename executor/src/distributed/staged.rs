@@ -184,6 +184,7 @@ fn reason_to_stay_local(node: &LogicalPlan) -> Option<&'static str> {
             is_file
                 .then_some("it reads a file")
                 .or(table.is::<SystemTable>().then_some("it reads a system table"))
+                .or(table.is::<crate::shared_view::SharedView>().then_some("it reads a shared view"))
         }
         // Its name is known only while the query runs, and may be that of a file.
         _ => {

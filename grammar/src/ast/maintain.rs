@@ -1,6 +1,6 @@
 //! Statements about history, erasure, samples, archives and indexes, and the moments of the history.
 
-use super::{Ident, Name, Text};
+use super::{AccessControl, Ident, Name, Text};
 use crate::span::At;
 
 /// The version of the database that `AS OF` names.
@@ -14,7 +14,7 @@ pub enum Moment {
     Snapshot(String),
 }
 
-/// A statement that changes how long data is kept, or where.
+/// A statement that changes how long data is kept, where, or for whom.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Maintain {
     /// The action.
@@ -66,6 +66,8 @@ pub enum MaintainKind {
     CreateIndex(CreateIndex),
     /// `DROP INDEX name`; with `IF EXISTS`.
     DropIndex(Name, bool),
+    /// `GRANT …`, and the statements of users, tenants and quotas.
+    Access(AccessControl),
 }
 
 /// `CREATE INDEX IF NOT EXISTS cells ON reads (tags.CB)`

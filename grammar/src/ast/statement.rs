@@ -362,6 +362,16 @@ pub enum ShowObject {
     Indexes,
     /// `SHOW MACROS`
     Macros,
+    /// `SHOW USERS`
+    Users,
+    /// `SHOW TENANTS`
+    Tenants,
+    /// `SHOW GRANTS`
+    Grants,
+    /// `SHOW QUOTAS`
+    Quotas,
+    /// `SHOW TTLS`
+    Ttls,
 }
 
 /// `DESCRIBE …`

@@ -15,6 +15,7 @@ impl Build<'_> {
         let table = kids.clone().find(|kid| kid.as_rule() == Rule::name).map(|name| self.name(name));
         let kind = match (node.as_rule(), self.table_or_source(node)?, values.next()) {
             (Rule::vacuum, ..) => MaintainKind::Vacuum,
+            (Rule::access, ..) if let Some(only) = kids.peek() => MaintainKind::Access(self.access(&only)?),
             (Rule::undrop, Some(what), _) => MaintainKind::Undrop(what),
             (Rule::undrop, None, _) if let Some(name) = kids.clone().next_back() => {
                 MaintainKind::UndropView(self.name(name))
@@ -93,7 +94,7 @@ impl Build<'_> {
     }
 
     /// Returns the strings, numbers and names directly below a node.
-    fn values_of(&self, node: &Node<'_>) -> Result<Vec<Text>> {
+    pub(super) fn values_of(&self, node: &Node<'_>) -> Result<Vec<Text>> {
         let value = |kid: Node<'_>| match kid.as_rule() {
             Rule::number => Some(Ok(Text { value: kid.as_str().to_owned(), at: self.at(&kid) })),
             rule if is_name(rule) => Some(Ok(Text { value: self.ident(&kid).folded(), at: self.at(&kid) })),

@@ -19,6 +19,7 @@ impl Display for Maintain {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match &self.kind {
             MaintainKind::Vacuum => f.write_str("VACUUM"),
+            MaintainKind::Access(access) => access.fmt(f),
             MaintainKind::Undrop(what) => write!(f, "UNDROP {what}"),
             MaintainKind::UndropView(name) => write!(f, "UNDROP VIEW {name}"),
             MaintainKind::CreateSnapshot(name, false) => write!(f, "CREATE SNAPSHOT {name}"),

@@ -226,6 +226,11 @@ impl Display for ShowObject {
             ShowObject::Retention => "RETENTION",
             ShowObject::Indexes => "INDEXES",
             ShowObject::Macros => "MACROS",
+            ShowObject::Users => "USERS",
+            ShowObject::Tenants => "TENANTS",
+            ShowObject::Grants => "GRANTS",
+            ShowObject::Quotas => "QUOTAS",
+            ShowObject::Ttls => "TTLS",
         })
     }
 }

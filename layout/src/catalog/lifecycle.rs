@@ -1,8 +1,11 @@
-//! The parts of a catalog that govern how long data is kept, and where.
+//! The parts of a catalog that govern how long data is kept, where, and for whom.
+
+use std::sync::Arc;
 
 use super::codec::{put_list, read_list, read_text};
 use crate::{
     LayoutError,
+    access::Policy,
     cursor::{Cursor, put_bytes, put_varint},
     key::TableId,
     value_index::ValueIndex,
@@ -13,6 +16,8 @@ const RETENTION_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// The first layout with indexes of values.
 const FIRST_WITH_INDEXES: u16 = 12;
+/// The first layout with users.
+const FIRST_WITH_POLICY: u16 = 13;
 
 /// The history that is kept, the snapshots, and the rules for archiving and indexing sources. Times are in ms since 1970.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +39,8 @@ pub struct Lifecycle {
     pub archive_rules: Vec<ArchiveRule>,
     /// The indexes of `CREATE INDEX`, in order of their creation.
     pub value_indexes: Vec<ValueIndex>,
+    /// The users, their grants and their quotas.
+    pub policy: Arc<Policy>,
 }
 
 /// A named version, which is kept until it is dropped.
@@ -70,6 +77,7 @@ impl Default for Lifecycle {
             snapshots,
             archive_rules,
             value_indexes: Vec::new(),
+            policy: Arc::default(),
         }
     }
 }
@@ -100,6 +108,7 @@ impl Lifecycle {
             put_bytes(out, index.column.as_bytes());
             put_list(out, index.field.as_slice(), |out, field| put_bytes(out, field.as_bytes()));
         });
+        self.policy.put(out);
     }
 
     pub(super) fn read(cursor: &mut Cursor<'_>, version: u16) -> Result<Self, LayoutError> {
@@ -132,6 +141,7 @@ impl Lifecycle {
                 })?,
                 _ => Vec::new(),
             },
+            policy: if version >= FIRST_WITH_POLICY { Policy::read(cursor)?.into() } else { Arc::default() },
         })
     }
 }

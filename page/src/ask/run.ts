@@ -2,37 +2,13 @@
 
 import { indexAt, subquery } from "../gql";
 import { type Cell, type Column, parseLines } from "../rows";
-import { type Details, detailsOf, json, Problem, request } from "../server";
+import { type Details, api, data, detailsOf, Problem, request, type Schemas } from "../server";
 
 const POLL_MS_MAX = 400;
 
-export interface Checked {
-  statements: { offset: number; end: number; kind: "query" | "report" | "change" }[];
-  problem: Details | null;
-}
-
-/** A query as the server lists it. */
-export interface Progress {
-  id: string;
-  node?: number;
-  user: string;
-  text: string;
-  state: string;
-  elapsed_ms: number;
-  rows_read: number;
-  bytes_read: number;
-  memory_bytes: number;
-  warnings?: Warning[];
-}
-
-/** A warning about a statement; the offsets of its cause count bytes. */
-export interface Warning {
-  code: string;
-  message: string;
-  hint: string | null;
-  offset: number | null;
-  end: number | null;
-}
+export type Checked = Omit<Schemas["CheckedScript"], "problem"> & { problem?: Details | null };
+export type Progress = Schemas["ListedQuery"];
+export type Warning = Schemas["QueryWarning"];
 
 /** The order that a click on a heading gave to the rows of `query`. */
 export interface Sort {
@@ -57,7 +33,7 @@ export interface Answer {
 }
 
 export function check(query: string): Promise<Checked> {
-  return json("v1/check", { body: { query } });
+  return data(api.POST("/v1/check", { body: { query } })) as Promise<Checked>;
 }
 
 /** The run of a script: one statement after the other, up to the first that fails. */
@@ -92,7 +68,7 @@ export class Run {
     this.isStopped = true;
     if (!this.answer) return;
     // The statement fails if the query has just ended.
-    await request("v1/query", { body: { query: `KILL QUERY '${this.answer.progress.id}'` } }).catch(() => {});
+    await api.query(`KILL QUERY '${this.answer.progress.id}'`).catch(() => {});
   }
 
   /** Ends the run for good. */
@@ -103,16 +79,13 @@ export class Run {
 
   private free(): void {
     // A result that cannot be deleted expires.
-    if (this.answer) request(`v1/queries/${this.answer.progress.id}`, { method: "DELETE" }).catch(() => {});
+    if (this.answer) api.DELETE("/v1/queries/{id}", { params: { path: this.answer.progress } }).catch(() => {});
   }
 
   async one(statement: string, isQuery: boolean, sort?: Sort): Promise<void> {
     if (this.isStopped) throw new Problem({ detail: "the script was stopped", code: "cancelled" });
     this.free();
-    const progress = await json<Progress>("v1/query", {
-      body: { query: statement },
-      headers: { Prefer: "respond-async" },
-    });
+    const progress = (await data(api.POST("/v1/query", { body: { query: statement }, headers: { Prefer: "respond-async" } }))) as Progress;
     const earlier = this.answer?.warnings ?? [];
     this.answer = { progress, statement, isQuery, sort, isComplete: false, rows: 0, warnings: earlier };
     if (this.isStopped) await this.stop();
@@ -120,7 +93,7 @@ export class Run {
       await new Promise((resolve) => setTimeout(resolve, pause));
       const state = await stateOf(progress.id);
       // A busy node forgets the figures of a query sooner than its result.
-      const latest = await json<Progress>(`v1/queries/${progress.id}`).catch(() => progress);
+      const latest = await data(api.GET("/v1/queries/{id}", { params: { path: progress } })).catch(() => progress);
       const own = (latest.warnings ?? []).map((warning) => ({
         ...warning,
         cause: statement.slice(indexAt(statement, warning.offset ?? 0), indexAt(statement, warning.end ?? 0)),

@@ -4,7 +4,7 @@
 
 import { subquery } from "../gql";
 import { spellings } from "../locus";
-import { detailsOf, json, request } from "../server";
+import { detailsOf, request } from "../server";
 import type { HtsgetReader, Igv, IgvTrack } from "./igv";
 import type { Track } from "./tracks";
 
@@ -47,9 +47,10 @@ export async function recordTrack(
 ): Promise<IgvTrack> {
   const path = `htsget/${records}/${encodeURIComponent(subquery(track.query))}`;
   const fetchFile = async (wish: object): Promise<Uint8Array> => {
-    const ticket = await json<{ htsget: { urls: [{ url: string }] } }>(path, {
+    const response = await request(path, {
       body: { source: track.source, ...wish },
     });
+    const ticket: { htsget: { urls: [{ url: string }] } } = await response.json();
     // Behind a proxy, the server may not know the address under which the page reaches it.
     const [{ url }] = ticket.htsget.urls;
     return new Uint8Array(

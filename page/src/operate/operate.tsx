@@ -5,13 +5,15 @@ import type { Progress } from "../ask/run";
 import { type Loaded, useAction, useLoaded } from "../hooks";
 import { question, type ViewProps } from "../route";
 import { ask, type Row } from "../rows";
-import { json, request } from "../server";
+import { api, data } from "../server";
 import { Listing } from "../ui/listing";
 import { Notice } from "../ui/notice";
 import { count, duration, moment, number, size } from "../words";
 import { findings } from "./attention";
 import { Nodes, Ranges } from "./cluster";
-import { copiesWanted, readCluster, type Token } from "./state";
+import { copiesWanted, readCluster } from "./state";
+import { Graphs } from "./graphs";
+import { Quotas } from "./quotas";
 import { OwnLimits, Users } from "./users";
 
 const OFTEN_MS = 1000;
@@ -21,10 +23,11 @@ const BRIEF_MS = 200;
 
 export function Operate({ user, isActive }: ViewProps): VNode {
   const isAdmin = user.role === "admin";
-  const { value, problem } = useLoaded(readCluster, isActive, OFTEN_MS);
-  const queries = useLoaded(() => json<Progress[]>("v1/queries"), isActive, OFTEN_MS);
-  const tokens = useLoaded(() => json<Token[]>("v1/tokens"), isActive && isAdmin, SELDOM_MS);
+  const { value, problem } = useLoaded(readCluster, isActive && !user.restricted, OFTEN_MS);
+  const queries = useLoaded(() => data(api.GET("/v1/queries")), isActive, user.restricted ? SELDOM_MS : OFTEN_MS);
+  const tokens = useLoaded(() => data(api.GET("/v1/tokens")), isActive && isAdmin, SELDOM_MS);
   const sources = useLoaded(() => ask("SHOW SOURCES"), isActive, SELDOM_MS);
+  const quotas = useLoaded(() => ask("SHOW QUOTAS"), isActive, SELDOM_MS);
   // The last state that came would show nodes as up that nobody hears.
   const cluster = problem ? undefined : value;
   const found = findings(cluster, queries.value ?? [], tokens.value ?? [], Date.now());
@@ -44,8 +47,10 @@ export function Operate({ user, isActive }: ViewProps): VNode {
           </p>
         )}
       </section>
+      {!user.restricted && <Graphs />}
       {cluster && <Nodes cluster={cluster} />}
       <Queries queries={queries} isAdmin={isAdmin} />
+      <Quotas quotas={quotas} />
       {cluster && <Ranges cluster={cluster} />}
       <Sources sources={sources} />
       {isAdmin ? <Users tokens={tokens} /> : <OwnLimits user={user} />}
@@ -56,7 +61,7 @@ export function Operate({ user, isActive }: ViewProps): VNode {
 function Queries({ queries, isAdmin }: { queries: Loaded<Progress[]>; isAdmin: boolean }): VNode {
   const [problem, act] = useAction();
   const stop = (id: string): Promise<void> =>
-    act(() => request(`v1/queries/${id}`, { method: "DELETE" }).then(queries.refresh));
+    act(() => api.DELETE("/v1/queries/{id}", { params: { path: { id } } }).then(queries.refresh));
   return (
     <section class="card">
       <div class="bar">

@@ -1,63 +1,25 @@
 // The state of the cluster and its users, as the server reports it.
 
-import { json, type User } from "../server";
+import { api, data, type Schemas } from "../server";
 
 /** The server gives the placement driver 10 s; one that takes longer than this hangs. */
 const PATIENCE_MS = 15_000;
 
-export interface Node {
-  id: number;
-  address: string;
-  labels: Record<string, string>;
-  state: string;
-  live: boolean;
-  silent_ms: number;
-  capacity_bytes: number;
-  free_bytes: number;
-  replicas: number;
-  leaders: number;
-  version: string | null;
-}
+export type Node = Schemas["Node"];
+export type Token = Schemas["Token"];
 
-export interface Range {
-  id: number;
-  space: string;
-  leader: number | null;
-  voters: number[];
-  learners: number[];
-  healthy: number;
-  available: boolean;
-  bytes: number;
-  writes_per_second: number;
-  reads_per_second: number;
-}
-
-export interface Lag {
-  range: number;
-  node: number;
-  entries: number;
-}
-
-export interface Cluster {
-  replicas: number;
-  nodes: Node[];
-  ranges: Range[];
-  operators: { range: number; reason: string; what: string }[];
+export type Cluster = Omit<Schemas["Cluster"], "ranges"> & {
+  ranges: Schemas["Range"][];
   /** Undefined while a node of an older version leads the placement. */
-  lags?: Lag[];
-}
-
-export interface Token extends User {
-  expires_ms: number | null;
-  expired: boolean;
-}
+  lags?: Schemas["Lag"][];
+};
 
 export async function readCluster(): Promise<Cluster> {
   const signal = AbortSignal.timeout(PATIENCE_MS);
   const [cluster, { ranges }, lags] = await Promise.all([
-    json<Omit<Cluster, "ranges">>("v1/cluster", { signal }),
-    json<{ ranges: Range[] }>("v1/cluster/ranges", { signal }),
-    json<Lag[]>("v1/cluster/lags", { signal }).catch(() => undefined),
+    data(api.GET("/v1/cluster", { signal })),
+    data(api.GET("/v1/cluster/ranges", { signal })),
+    data(api.GET("/v1/cluster/lags", { signal })).catch(() => undefined),
   ]);
   return { ...cluster, ranges, lags };
 }

@@ -1,9 +1,9 @@
-// Users: their tokens, and the quotas of their queries.
+// Users: their tokens, and the limits of their queries.
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { type Loaded, useAction } from "../hooks";
-import { authorization, json, request, type User } from "../server";
+import { api, authorization, data, type User } from "../server";
 import { Dialog } from "../ui/dialog";
 import { Form } from "../ui/form";
 import { Listing } from "../ui/listing";
@@ -14,7 +14,7 @@ import type { Token } from "./state";
 const DAY_S = 86_400;
 
 /** Returns the limits that are set, as `max memory 2GiB · timeout 10min`. */
-function quotas({ limits }: User): string {
+function limitsOf({ limits }: User | Token): string {
   const set = Object.entries(limits).filter(([, value]) => !["0", "none", "normal"].includes(value));
   return (
     set.map(([name, value]) => `${name.replace("query.", "").replaceAll("_", " ")} ${value}`).join(" · ") ||
@@ -25,8 +25,8 @@ function quotas({ limits }: User): string {
 export function OwnLimits({ user }: { user: User }): VNode {
   return (
     <section class="card">
-      <h2>Your quotas for a query</h2>
-      <p>{quotas(user)}</p>
+      <h2>Your limits for a query</h2>
+      <p>{limitsOf(user)}</p>
     </section>
   );
 }
@@ -35,17 +35,17 @@ export function Users({ tokens }: { tokens: Loaded<Token[]> }): VNode {
   const [problem, act] = useAction();
   const [made, setMade] = useState<{ name: string; token: string }>();
   const [doomed, setDoomed] = useState<string>();
-  const create = async ({ name, role, days }: Record<string, string>): Promise<void> => {
+  const create = async ({ name = "", role = "", days }: Record<string, string>): Promise<void> => {
     setMade(
-      await json<typeof made>("v1/tokens", {
+      await data(api.POST("/v1/tokens", {
         body: { name, role, expires_in_s: days ? Number(days) * DAY_S : undefined },
-      }),
+      })),
     );
     tokens.refresh();
   };
   const revoke = async (name: string): Promise<void> => {
     setDoomed(undefined);
-    await request(`v1/tokens/${encodeURIComponent(name)}`, { method: "DELETE" });
+    await api.DELETE("/v1/tokens/{name}", { params: { path: { name } } });
     tokens.refresh();
   };
   return (
@@ -66,7 +66,7 @@ export function Users({ tokens }: { tokens: Loaded<Token[]> }): VNode {
           Role: ({ role }) => role,
           Expires: ({ expired, expires_ms }) =>
             expired ? <span class="badge bad">expired</span> : expires_ms ? moment(expires_ms) : "never",
-          "Quotas for a query": (token) => <span class="wrap">{quotas(token)}</span>,
+          "Limits of a query": (token) => <span class="wrap">{limitsOf(token)}</span>,
           Action: ({ name }) => (
             <button type="button" onClick={() => setDoomed(name)}>
               Revoke

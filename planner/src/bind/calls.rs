@@ -158,6 +158,17 @@ impl Binder {
         if !call.args.iter().any(|argument| value_type(argument, schema).is_list()) {
             return Ok(());
         }
+        if call.func.inner().is::<ElementCount>()
+            && matches!(&call.args[..], [Expr::Column(column)] if column.name == "alt")
+        {
+            let warning = Warning::new(
+                WarningCode::AlleleCount,
+                "`length(alt)` counts the ALT alleles, not their bases",
+            );
+            let hint =
+                "write length(alt[1]) for the bases of the first, or cardinality(alt) for their number";
+            return self.warnings.report(warning.with_hint(hint).at(span));
+        }
         let given = call.args.iter().map(|argument| Ok(argument.to_field(schema)?.1));
         // DataFusion reports an invalid call later.
         let given = given.collect::<Result<Vec<_>>>().unwrap_or_default();

@@ -62,6 +62,6 @@ impl Lower<'_> {
     }
 }
 
-fn folded(name: &sql::Ident) -> String {
+pub(super) fn folded(name: &sql::Ident) -> String {
     if name.quote_style.is_some() { name.value.clone() } else { name.value.to_lowercase() }
 }

@@ -61,9 +61,11 @@ impl Lower<'_> {
     /// A query without its WITH clause.
     fn within_with(&self, query: &Query) -> Result<sql::Query> {
         let mut lowered = plain_query(self.body(&query.body, query.at.0)?);
+        self.keep_keys_for_order(&lowered.body);
         if let Some(order_by) = &query.order_by {
             lowered.order_by = Some(self.order_by(order_by, &lowered.body, query.at.0)?);
         }
+        self.merged_keys.take();
         lowered.limit_clause = self.limit(&query.limit, query.at.0)?;
         let pipes = query.pipes.iter().map(|pipe| self.pipe(pipe, query.at.0));
         lowered.pipe_operators = pipes.collect::<Result<_>>()?;

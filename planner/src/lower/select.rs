@@ -86,16 +86,17 @@ impl Lower<'_> {
             (true, true) => sql::SelectFlavor::FromFirst,
             (true, false) => sql::SelectFlavor::FromFirstNoSelect,
         };
+        self.merged_keys.take();
+        lowered.from = select.from.iter().map(|table| self.joined(table)).collect::<Result<_>>()?;
+        let with_source = self.add_sources(&mut lowered.from, select.at.0)?;
         lowered.distinct = match &select.distinct {
             None => None,
             Some(Distinct::All) => Some(sql::Distinct::All),
             Some(Distinct::Distinct) => Some(sql::Distinct::Distinct),
             Some(Distinct::On(keys)) => Some(sql::Distinct::On(self.exprs(keys)?)),
         };
-        lowered.from = select.from.iter().map(|table| self.joined(table)).collect::<Result<_>>()?;
-        let with_source = self.add_sources(&mut lowered.from, select.at.0)?;
         lowered.projection = self.projection(select, &lowered.from, &with_source)?;
-        if !with_source.is_empty() {
+        if !with_source.is_empty() || !self.merged_keys.borrow().is_empty() {
             lowered.flavor = sql::SelectFlavor::Standard;
         }
         lowered.selection = select.predicate.as_ref().map(|expr| self.expr(expr)).transpose()?;
@@ -127,13 +128,16 @@ impl Lower<'_> {
     ) -> Result<Vec<sql::SelectItem>> {
         let is_written_out =
             |options: &StarOptions| *options != StarOptions::default() || !with_source.is_empty();
+        let has_keys = !self.merged_keys.borrow().is_empty();
         // The planner would make `FROM t` a table without columns.
         if select.from_first
             && !select.select_word
             && let Some(scope) = &self.scope
         {
             return match with_source {
-                [] => Ok(vec![sql::SelectItem::Wildcard(sql::WildcardAdditionalOptions::default())]),
+                [] if !has_keys => {
+                    Ok(vec![sql::SelectItem::Wildcard(sql::WildcardAdditionalOptions::default())])
+                }
                 _ => self.star(scope, None, (&StarOptions::default(), with_source), (from, select.at.0)),
             };
         }
@@ -142,7 +146,7 @@ impl Lower<'_> {
         for item in &select.items {
             let alias = aliases.next().flatten();
             match (item, &self.scope) {
-                (SelectItem::Star(options, at), Some(scope)) if is_written_out(options) => {
+                (SelectItem::Star(options, at), Some(scope)) if has_keys || is_written_out(options) => {
                     items.extend(self.star(scope, None, (options, with_source), (from, at.0))?);
                 }
                 (SelectItem::QualifiedStar(name, options), Some(scope)) if is_written_out(options) => {
@@ -177,7 +181,7 @@ impl Lower<'_> {
                     let alias = self.made("interval", expr.at.0);
                     sql::SelectItem::ExprWithAlias { expr: self.expr(expr)?, alias }
                 }
-                _ => sql::SelectItem::UnnamedExpr(self.expr(expr)?),
+                _ => self.named_if_merged(self.expr(expr)?, expr.at.0),
             },
             SelectItem::Expr(expr, Some(alias)) => {
                 sql::SelectItem::ExprWithAlias { expr: self.expr(expr)?, alias: self.ident(alias) }

@@ -31,7 +31,17 @@ impl Lower<'_> {
             name != crate::FileCall::SOURCE || !with_source.iter().any(is_given)
         });
         let options = &resolved(options, &columns)?;
-        let names = StringArray::from_iter_values(columns.iter().map(|column| column.name.as_str()));
+        let columns = match table {
+            None => self.with_merged_keys(columns, span),
+            Some(_) => {
+                columns.iter().map(|column| (column.clone(), self.scope_column(column, span))).collect()
+            }
+        };
+        // Without aliases, two tables may have columns of one name.
+        if *options == StarOptions::default() && with_source.is_empty() {
+            return Ok(columns.into_iter().map(|(_, value)| self.named_if_merged(value, span)).collect());
+        }
+        let names = StringArray::from_iter_values(columns.iter().map(|(column, _)| column.name.as_str()));
         let like = match &options.ilike {
             Some(pattern) => ilike(&names, &StringArray::new_scalar(pattern.as_str())).ok(),
             None => None,
@@ -40,16 +50,21 @@ impl Lower<'_> {
         let kept = columns
             .iter()
             .enumerate()
-            .filter(|(place, column)| is_like(*place) && !is_left_out(options, column));
+            .filter(|(place, (column, _))| is_like(*place) && !is_left_out(options, column));
         kept.map(|(_, column)| self.star_item(options, column, span)).collect()
     }
 
-    fn star_item(&self, options: &StarOptions, column: &ScopeColumn, span: Span) -> Result<sql::SelectItem> {
+    fn star_item(
+        &self,
+        options: &StarOptions,
+        (column, value): &(ScopeColumn, sql::Expr),
+        span: Span,
+    ) -> Result<sql::SelectItem> {
         let replaced = options.replace.iter().flatten().find(|(_, name, _)| is(name, column));
         let renamed = options.rename.iter().flat_map(|(names, _)| names).find(|(name, _)| is(name, column));
         let expr = match replaced {
             Some((expr, ..)) => self.expr(expr)?,
-            None => self.scope_column(column, span),
+            None => value.clone(),
         };
         let alias = match renamed {
             Some((_, name)) => self.ident(name),

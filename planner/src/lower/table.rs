@@ -50,6 +50,7 @@ impl Lower<'_> {
                 sql::JoinConstraint::Natural
             }
         };
+        let constraint = self.merge_keys(join, (left, &relation), constraint)?;
         let operator = match join.kind {
             JoinKind::Plain => Op::Join,
             JoinKind::Inner => Op::Inner,

@@ -77,7 +77,7 @@ impl Lower<'_> {
                 within_group: Vec::new(),
             }));
         }
-        Ok(sql::Expr::Identifier(ident))
+        Ok(self.merged_value(&ident).unwrap_or(sql::Expr::Identifier(ident)))
     }
 
     /// Divides `v.info.DP` into a column and subscripts: the planner has no dotted fields of outer columns.

@@ -35,7 +35,7 @@ pub(super) const SLOP: TableFunction = TableFunction {
     parameters: PARAMETERS,
     purpose: "Widens each row by `bases` on both sides, or by `left` and `right`; with `stranded`, `left` is upstream. \
               A row ends with its contig, if the table or `genome` has the length.",
-    columns: "all of the table",
+    columns: "all of the table, but `cigar`",
     example: "slop(peaks, 100)",
     plan: |arguments| {
         let (table, [outer_start, _, _, outer_end]) = bounds(arguments)?;
@@ -47,8 +47,8 @@ pub(super) const SLOP: TableFunction = TableFunction {
 pub(super) const FLANK: TableFunction = TableFunction {
     name: "flank",
     parameters: PARAMETERS,
-    purpose: "Returns the two intervals that `slop` would add to each row, unless they are empty.",
-    columns: "all of the table",
+    purpose: "Returns the two intervals that `slop` would add to each row, unless they are empty. With `stranded`, a row without a strand counts as `+`.",
+    columns: "all of the table, but `cigar`",
     example: "flank(peaks, left => 2000)",
     plan: |arguments| {
         const IS_LEFT: &str = "__is_left";
@@ -68,6 +68,9 @@ pub(super) const FLANK: TableFunction = TableFunction {
 /// Returns the table of a call, and for each row the widened start, its own start and end, and the widened end.
 fn bounds(arguments: &mut Arguments) -> Result<(LogicalPlan, [Expr; 4])> {
     let table = arguments.table("table")?;
+    // A CIGAR describes the old interval; `depth` would apply it to the new one.
+    let columns = table.schema().columns().into_iter().filter(|column| column.name != "cigar");
+    let table = LogicalPlanBuilder::from(table.clone()).project(columns.map(Expr::Column))?.build()?;
     let [chrom, start, end] = interval(&table, arguments.function())?;
     let [start, end] = [start, end].map(|position| cast(position, DataType::Int64));
     let bases = |side| arguments.number(if arguments.gives(side) { side } else { "bases" }, 0).map(lit);

@@ -9,10 +9,13 @@ use arrow_flight::{
     error::FlightError,
     sql::{CommandStatementIngest, TableExistsOption, TableNotExistOption},
 };
-use datafusion::{error::DataFusionError, physical_plan::stream::RecordBatchStreamAdapter};
+use datafusion::{
+    error::DataFusionError, execution::SendableRecordBatchStream,
+    physical_plan::stream::RecordBatchStreamAdapter,
+};
 use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use genomdb_engine::{
-    CancelToken, IngestMode, IngestRequest, LoadError, Outcome, QueryError, QueryErrorKind,
+    CancelToken, IngestMode, IngestRequest, LoadError, Node, Outcome, QueryError, QueryErrorKind, Session,
 };
 use genomdb_loader::ColumnMismatch;
 use genomdb_planner::DEFAULT_DATASET;
@@ -29,24 +32,31 @@ pub(super) async fn ingest(
 ) -> Result<i64, Status> {
     let request = request(&command)?;
     let (node, session) = (Arc::clone(&flight.node), flight.sessions.find(caller));
-    let text = format!("ingest into {}.{}", request.dataset, request.table);
-    let registration = node.queries().begin(text.into(), &caller.principal);
     let work = async move {
         let (schema, rows) = rows(messages).await?;
-        let rows = Box::pin(RecordBatchStreamAdapter::new(schema, rows));
-        let cancel = CancelToken::new();
-        match registration.write(&cancel, node.ingest(&session, request, rows, &cancel)).await {
-            Ok(count) => {
-                registration.query().end(Outcome::Done);
-                Ok(i64::try_from(count).unwrap_or(i64::MAX))
-            }
-            Err(error) => {
-                registration.query().fail(&error);
-                Err(refused(error))
-            }
-        }
+        let count =
+            commit(&node, &session, request, Box::pin(RecordBatchStreamAdapter::new(schema, rows))).await?;
+        Ok(i64::try_from(count).unwrap_or(i64::MAX))
     };
     flight.run(work).await
+}
+
+/// Writes rows as one listed statement; returns their number.
+pub(super) async fn commit(
+    node: &Node,
+    session: &Session,
+    request: IngestRequest,
+    rows: SendableRecordBatchStream,
+) -> Result<u64, Status> {
+    let text = format!("ingest into {}.{}", request.dataset, request.table);
+    let (registration, cancel) = (node.queries().begin(text.into(), session.principal()), CancelToken::new());
+    let query = registration.query();
+    query.changes(&request.dataset, &request.table);
+    let count = registration.write(&cancel, node.ingest(session, request, rows, &cancel)).await;
+    let count = count.inspect_err(|error| query.fail(error)).map_err(refused)?;
+    query.count_written(count);
+    query.end(Outcome::Done);
+    Ok(count)
 }
 
 /// Returns an error as ADBC clients expect it: a table with other columns counts as one that exists already.
@@ -96,10 +106,7 @@ async fn rows(
     Status,
 > {
     let mut decoded = FlightRecordBatchStream::new_from_flight_data(messages.map_err(FlightError::from));
-    let first = decoded.try_next().await.map_err(|error| match error {
-        FlightError::Tonic(status) => *status,
-        other => Status::invalid_argument(format!("the rows cannot be read: {other}")),
-    })?;
+    let first = decoded.try_next().await.map_err(unreadable)?;
     let given = decoded.schema().cloned();
     let given = given.ok_or_else(|| Status::invalid_argument("no schema came with the rows"))?;
     let schema = wire_schema::of(&given);
@@ -110,4 +117,11 @@ async fn rows(
         Ok(wire_schema::apply(&wanted, &batch)?)
     });
     Ok((schema, batches))
+}
+
+pub(super) fn unreadable(error: FlightError) -> Status {
+    match error {
+        FlightError::Tonic(status) => *status,
+        other => Status::invalid_argument(format!("the rows cannot be read: {other}")),
+    }
 }

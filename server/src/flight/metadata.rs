@@ -33,7 +33,7 @@ pub(super) async fn rows(node: &Node, session: &Session, command: Command) -> Re
         }
         Command::CommandGetDbSchemas(command) => {
             let mut builder = command.into_builder();
-            for dataset in &node.catalog().await.map_err(status::of)?.datasets {
+            for dataset in &node.catalog_for(session.principal()).await.map_err(status::of)?.datasets {
                 builder.append(CATALOG, dataset);
             }
             builder.build().map_err(failed)
@@ -62,7 +62,7 @@ pub(super) async fn rows(node: &Node, session: &Session, command: Command) -> Re
 
 /// Returns every table and view, with a ticket for its rows.
 pub(super) async fn flights(node: &Node, session: &Session) -> Result<Vec<FlightInfo>, Status> {
-    let catalog = node.catalog().await.map_err(status::of)?;
+    let catalog = node.catalog_for(session.principal()).await.map_err(status::of)?;
     let mut flights = Vec::new();
     for (dataset, name, _) in named(&catalog) {
         let Some(schema) = columns(node, session, dataset, name).await else { continue };
@@ -96,7 +96,7 @@ fn named(catalog: &Catalog) -> impl Iterator<Item = (&str, &str, &'static str)> 
 }
 
 async fn tables(node: &Node, session: &Session, command: CommandGetTables) -> Result<RecordBatch, Status> {
-    let catalog = node.catalog().await.map_err(status::of)?;
+    let catalog = node.catalog_for(session.principal()).await.map_err(status::of)?;
     let none = Schema::empty();
     // The tables are filtered first, as the columns of each cost a plan.
     let mut builder = CommandGetTables { include_schema: false, ..command.clone() }.into_builder();

@@ -27,7 +27,7 @@ pub(super) async fn put(
     flight: &Flight,
     caller: &Caller,
     messages: Streaming<FlightData>,
-) -> Result<PutResult, Status> {
+) -> Result<super::Stream<PutResult>, Status> {
     let mut messages = messages.peekable();
     let descriptor = match Pin::new(&mut messages).peek().await {
         Some(Ok(first)) => first.flight_descriptor.clone(),
@@ -36,6 +36,9 @@ pub(super) async fn put(
     };
     let descriptor =
         descriptor.ok_or_else(|| Status::invalid_argument("the first message lacks a descriptor"))?;
+    if !descriptor.path.is_empty() {
+        return super::append::append(flight, caller, &descriptor.path, messages);
+    }
     let command = Any::decode(descriptor.cmd.as_ref()).ok().and_then(|any| Command::try_from(any).ok());
     let app_metadata = match command {
         Some(Command::CommandStatementUpdate(update)) => {
@@ -63,7 +66,7 @@ pub(super) async fn put(
         Some(Command::CommandStatementSubstraitPlan(_)) => return Err(no_substrait()),
         _ => return Err(Status::invalid_argument("the descriptor is not a valid DoPut command")),
     };
-    Ok(PutResult { app_metadata })
+    Ok(futures::stream::iter([Ok(PutResult { app_metadata })]).boxed())
 }
 
 /// Carries out a statement; rows that it returns are read and forgotten.

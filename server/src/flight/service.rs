@@ -65,8 +65,7 @@ impl Flight {
     fn put(self, request: Request<Streaming<FlightData>>) -> Reply<'static, Stream<PutResult>> {
         Box::pin(async move {
             let caller = Caller::of(&request, &self.sessions)?;
-            let result = put::put(&self, &caller, request.into_inner()).await?;
-            Ok(caller.answer(Box::pin(stream::iter([Ok(result)])) as Stream<_>))
+            Ok(caller.answer(put::put(&self, &caller, request.into_inner()).await?))
         })
     }
 

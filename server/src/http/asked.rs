@@ -198,7 +198,7 @@ async fn once(
     let id = registration.id();
     let failed = |error: KvError| Problem::of_kv(&error).of_query(id);
     if named.was_done(node.storage()).await.map_err(failed)? {
-        let catalog = node.catalog().await;
+        let catalog = node.catalog_for(session.principal()).await;
         let catalog = catalog.map_err(|error| Problem::of_statement(&error, "").of_query(id))?;
         registration.query().end(Outcome::Done);
         return Ok(Begun::Done(told(&statement, &session, &catalog)));

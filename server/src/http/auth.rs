@@ -12,8 +12,10 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use genomdb_engine::{AccountError, Node, Principal, Token};
+use genomdb_layout::access::AuditEntry;
 
 use super::{
+    admission::refusal,
     browser::{Origin, is_of_another_page, is_of_the_web},
     downloads,
     listen::Peer,
@@ -89,6 +91,13 @@ pub(super) async fn authenticate(State(gate): State<Gate>, mut request: Request,
             Err(refused) => {
                 let peer = request.extensions().get::<Peer>().map(|peer| peer.address);
                 tracing::debug!(?peer, path, %refused, "a request is refused");
+                let from = peer.map(|peer| format!(" from {}", peer.ip())).unwrap_or_default();
+                gate.node.audit(AuditEntry {
+                    request: format!("{} {path}{from}", request.method()),
+                    outcome: "refused".to_owned(),
+                    error: refused.to_string(),
+                    ..AuditEntry::default()
+                });
                 return refused.answer(request.headers());
             }
         }
@@ -133,14 +142,10 @@ fn token_of(value: &HeaderValue) -> Result<Token, Refused> {
 
 impl Refused {
     fn answer(&self, headers: &HeaderMap) -> Response {
-        let media_type = headers.get(header::CONTENT_TYPE).map(HeaderValue::as_bytes).unwrap_or_default();
-        if media_type.starts_with(b"application/grpc") {
-            return self.grpc_answer();
-        }
         if let Self::Store(error) = self {
-            return Problem::unavailable(error.to_string()).into_response();
+            return refusal(Problem::unavailable(error.to_string()), headers);
         }
-        let mut response = Problem::unauthorized(self.to_string()).into_response();
+        let mut response = refusal(Problem::unauthorized(self.to_string()), headers);
         let bearer = match self {
             Self::Nobody => "Bearer realm=\"genomdb\"",
             _ => "Bearer realm=\"genomdb\", error=\"invalid_token\"",
@@ -149,23 +154,6 @@ impl Refused {
         headers.append(header::WWW_AUTHENTICATE, HeaderValue::from_static(bearer));
         let basic = HeaderValue::from_static("Basic realm=\"genomdb\", charset=\"UTF-8\"");
         headers.append(header::WWW_AUTHENTICATE, basic);
-        response
-    }
-
-    /// Returns a gRPC answer without messages, with its status in the headers.
-    fn grpc_answer(&self) -> Response {
-        const UNAVAILABLE: u16 = 14;
-        const UNAUTHENTICATED: u16 = 16;
-        let status = if matches!(self, Self::Store(_)) { UNAVAILABLE } else { UNAUTHENTICATED };
-        // A message that a header cannot carry is left out; the status says enough.
-        let words: String = self.to_string().replace('…', "...");
-        let mut response = Response::new(axum::body::Body::empty());
-        let headers = response.headers_mut();
-        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-        headers.insert("grpc-status", HeaderValue::from(status));
-        if let Ok(words) = HeaderValue::from_str(&words) {
-            headers.insert("grpc-message", words);
-        }
         response
     }
 }

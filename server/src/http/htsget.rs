@@ -37,12 +37,14 @@ const UNPLACED: &str = "*";
 struct Records {
     name: &'static str,
     kind: TableKind,
+    /// A column that no other kind has.
+    column: &'static str,
     formats: [&'static str; 2],
 }
 
 const ALL: [Records; 2] = [
-    Records { name: "reads", kind: TableKind::Alignments, formats: ["BAM", "CRAM"] },
-    Records { name: "variants", kind: TableKind::Variants, formats: ["VCF", "BCF"] },
+    Records { name: "reads", kind: TableKind::Alignments, column: "cigar", formats: ["BAM", "CRAM"] },
+    Records { name: "variants", kind: TableKind::Variants, column: "alt", formats: ["VCF", "BCF"] },
 ];
 
 /// The records that a client wants.
@@ -265,7 +267,7 @@ async fn ticket(
     if let Some(tag) = wish.tags.iter().find(|tag| wish.notags.contains(tag)) {
         return Err(Refused::input(format!("the tag {tag} is both included and excluded")));
     }
-    let catalog = app.node.catalog().await;
+    let catalog = app.node.catalog_for(principal).await;
     let catalog = catalog
         .map_err(|error| Refused(StatusCode::SERVICE_UNAVAILABLE, "InternalError", error.to_string()))?;
     let from = relation(&catalog, id);
@@ -278,9 +280,14 @@ async fn ticket(
     let mut stored = read.iter().filter_map(|table| catalog.table(&table.dataset, &table.name));
     let entry = stored.find(|entry| entry.kind == records.kind);
     if entry.is_none() && read.iter().all(|table| table.dataset != FILES) {
-        return Err(Refused::absent(format!("there is no table `{id}` of {name}")));
-    }
-    if id.starts_with('(') {
+        // Only its columns tell the kind of a shared view.
+        let plan = on_behalf::plan(app, principal, statement).await;
+        if catalog.unrestricted.is_none()
+            || !plan.is_ok_and(|plan| plan.schema().index_of(records.column).is_ok())
+        {
+            return Err(Refused::absent(format!("there is no table `{id}` of {name}")));
+        }
+    } else if id.starts_with('(') {
         on_behalf::plan(app, principal, statement).await?;
     }
     if let Some((table, source)) = entry.zip(wish.source.as_deref())

@@ -8,6 +8,7 @@ mod conditions;
 mod counter;
 mod deque;
 mod freshness;
+pub(super) mod grpc;
 mod json_bytes;
 mod scan;
 mod span;
@@ -20,7 +21,7 @@ use axum::{
     http::{HeaderMap, HeaderValue, Method, Uri, header},
 };
 use genomdb_engine::{
-    Principal, Role,
+    Principal,
     kv::{KeyValues, Request},
 };
 use genomdb_storage::{Key, Timestamp};
@@ -67,7 +68,7 @@ struct Call {
 
 impl Call {
     /// Takes the key from the path, or from `key_base64`; `operation` follows it in the path.
-    fn of(app: &App, uri: &Uri, operation: &str) -> Result<Self, Problem> {
+    fn of(app: &App, principal: &Principal, uri: &Uri, operation: &str) -> Result<Self, Problem> {
         let mut parameters = Parameters::of(uri)?;
         let path = uri.path().strip_prefix(KEYS).unwrap_or_default();
         let text = path.strip_suffix(operation).unwrap_or(path);
@@ -79,7 +80,7 @@ impl Call {
             }
             None => parameters::decode(text)?,
         };
-        let kv = KeyValues::new(app.node.storage().clone());
+        let kv = app.node.key_values(principal);
         let key = kv.key(&name).map_err(|error| Problem::of_kv(&error))?;
         Ok(Self { kv, name, key, parameters })
     }
@@ -97,10 +98,6 @@ fn request(
     let parts =
         [method.as_str().as_bytes(), target, header(header::IF_MATCH), header(header::IF_NONE_MATCH), body];
     idempotency::request(principal, headers, parts)
-}
-
-fn may_write(principal: &Principal) -> Result<(), Problem> {
-    Problem::unless_allowed(principal, Role::Writer)
 }
 
 /// Returns the time at which a value expires, given as a time or as a duration.

@@ -173,7 +173,7 @@ pub(super) async fn load(
     parameters.finish()?;
     check_names(&request, table.as_deref())?;
     if request.assembly.is_some() {
-        check_new_reference(&app, &request).await?;
+        check_new_reference(&app, &principal, &request).await?;
     }
     let may_come_again = idempotency::is_named(&headers);
     if may_come_again && request.force {
@@ -267,11 +267,11 @@ fn check_names(request: &LoadRequest, table: Option<&str>) -> Result<(), Problem
 }
 
 /// Refuses a reference without a name, or with that of a table: a reference is one file.
-async fn check_new_reference(app: &App, request: &LoadRequest) -> Result<(), Problem> {
+async fn check_new_reference(app: &App, principal: &Principal, request: &LoadRequest) -> Result<(), Problem> {
     if request.table.is_empty() {
         return Err(Problem::bad_request("a reference needs a name: `table`"));
     }
-    let catalog = app.node.catalog().await.map_err(|error| Problem::of_statement(&error, ""))?;
+    let catalog = app.node.catalog_for(principal).await.map_err(|error| Problem::of_statement(&error, ""))?;
     match catalog.table(dataset_of(request), &request.table) {
         Some(table) => Err(Problem::conflict(format!("there is a table `{}` already", table.name))),
         None => Ok(()),
@@ -324,7 +324,8 @@ impl Running {
             let cancel = CancelToken::new();
             let observer: Arc<dyn Observer> = told;
             let done = async {
-                match body {
+                node.authorize_load(registration.query(), &request).await?;
+                let loaded = match body {
                     Some(body) => {
                         let (reader, feed) = upload::pipe(body);
                         // This default name is made unique in the table.
@@ -346,7 +347,11 @@ impl Running {
                         let source = Source::Path(request.path.clone().unwrap_or_default());
                         node.load_with((&request, options), Some(source), &observer, &cancel).await
                     }
-                }
+                };
+                let report = loaded?;
+                registration.query().changes(dataset_of(&request), &report.table_name);
+                registration.query().count_written(report.records);
+                Ok::<_, genomdb_engine::QueryError>(report)
             };
             let mut done = registration.write(&cancel, done).await.map(Loaded::Now);
             if may_come_again

@@ -83,7 +83,9 @@ fn add_what_connections_answer(document: &mut OpenApiDocument) {
         let operations = [&mut item.get, &mut item.put, &mut item.post, &mut item.delete];
         for operation in operations.into_iter().flatten() {
             if needs_token(path) {
-                operation.responses.responses.extend(problems(&[401]));
+                for (status, response) in problems(&[401, 403, 429]) {
+                    operation.responses.responses.entry(status).or_insert(response);
+                }
             }
             if operation.request_body.is_some() {
                 operation.responses.responses.extend(problems(&[408]));
@@ -210,7 +212,9 @@ fn meaning(status: u16) -> &'static str {
         412 => "A condition does not hold; nothing was changed.",
         413 => "The request is too large.",
         415 => "The media type of the request is not supported.",
-        429 => "Too many queries are queued, or the running ones hold all memory; try again.",
+        429 => {
+            "A quota is used up, too many queries are queued, or the running ones hold all memory; try again."
+        }
         422 => "The request is well-formed, but cannot be carried out.",
         503 => "The cluster does not respond, or has no capacity left; try again.",
         504 => "The query took longer than its timeout.",

@@ -139,6 +139,7 @@ impl Problem {
             KvError::KeyLength { .. } | KvError::RequestName | KvError::Position => {
                 Self::bad_request(error.to_string())
             }
+            KvError::Denied(reason) => Self::forbidden(reason),
             KvError::OtherRequest => {
                 Self::new(StatusCode::UNPROCESSABLE_ENTITY, "other_request", error.to_string())
             }
@@ -304,6 +305,26 @@ fn of_storage(error: &StorageError) -> (StatusCode, &'static str) {
     }
 }
 
+impl From<Problem> for tonic::Status {
+    fn from(Problem(details): Problem) -> Self {
+        use tonic::Code;
+        let code = match details.status {
+            400 | 422 => Code::InvalidArgument,
+            401 => Code::Unauthenticated,
+            403 => Code::PermissionDenied,
+            404 => Code::NotFound,
+            409 | 412 => Code::FailedPrecondition,
+            410 => Code::OutOfRange,
+            413 | 429 | 507 => Code::ResourceExhausted,
+            503 if details.retry_after.is_some() => Code::Unavailable,
+            // The change may have taken effect, so a client must not repeat it by itself.
+            503 => Code::Unknown,
+            _ => Code::Internal,
+        };
+        Self::new(code, details.detail)
+    }
+}
+
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let status = StatusCode::from_u16(self.0.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
@@ -315,9 +336,11 @@ impl IntoResponse for Problem {
         if let Some(seconds) = self.0.retry_after {
             headers.insert(header::RETRY_AFTER, HeaderValue::from(seconds));
         }
-        if let Some(id) = self.0.query_id.and_then(|id| HeaderValue::from_str(&id).ok()) {
+        if let Some(id) = self.0.query_id.as_ref().and_then(|id| HeaderValue::from_str(id).ok()) {
             headers.insert(super::query::QUERY_ID, id);
         }
+        // For the audit log.
+        response.extensions_mut().insert(self);
         response
     }
 }

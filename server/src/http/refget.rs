@@ -205,7 +205,7 @@ pub(super) async fn service_info(State(app): State<App>, uri: Uri, headers: Head
 /// Finds a sequence in the references by one of its digests.
 async fn find(app: &App, principal: &Principal, id: &str) -> Result<Sequence, Problem> {
     let unread = |error: genomdb_engine::QueryError| Problem::unavailable(error.to_string());
-    let catalog = app.node.catalog().await.map_err(unread)?;
+    let catalog = app.node.catalog_for(principal).await.map_err(unread)?;
     let digest = id.strip_prefix("md5:").or_else(|| id.strip_prefix("ga4gh:")).unwrap_or(id);
     let is_md5 = digest.len() == 32 && digest.bytes().all(|letter| letter.is_ascii_hexdigit());
     for table in catalog.tables.iter().filter(|table| table.kind == TableKind::Sequences) {

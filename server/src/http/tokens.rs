@@ -107,6 +107,7 @@ pub(super) async fn create(
     let (account, token) = made.map_err(problem)?;
     let made = Made { shown: Shown::of(&app, &account), token: token.reveal() };
     let mut response = (StatusCode::CREATED, Json(made)).into_response();
+    response.extensions_mut().insert(super::admission::Created(format!("{role} token {}", account.name)));
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
 }

@@ -7,7 +7,7 @@ use genomdb_engine::{Node, Principal};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::App;
+use super::{App, problem::Problem};
 
 /// The sender of a request.
 #[derive(Debug, Serialize, ToSchema)]
@@ -16,6 +16,8 @@ pub(super) struct User {
     name: String,
     /// `reader`, `writer` or `admin`.
     role: &'static str,
+    /// Whether the user has only the rights of its grants.
+    restricted: bool,
     /// The settings `query.…` with which the user's queries begin on this node.
     limits: BTreeMap<String, String>,
 }
@@ -25,9 +27,14 @@ pub(super) struct User {
     get, path = "/v1/user", tag = "tokens",
     responses((status = 200, description = "The sender of the request.", body = User)),
 )]
-pub(super) async fn user(State(app): State<App>, Extension(principal): Extension<Principal>) -> Json<User> {
+pub(super) async fn user(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+) -> Result<Json<User>, Problem> {
+    let restricted =
+        app.node.is_restricted(&principal).await.map_err(|error| Problem::of_statement(&error, ""))?;
     let (name, role) = (principal.name.to_string(), principal.role.name());
-    Json(User { name, role, limits: limits(&app.node, principal) })
+    Ok(Json(User { name, role, restricted, limits: limits(&app.node, principal) }))
 }
 
 /// Returns the settings that limit the queries of a user.

@@ -64,7 +64,7 @@ impl Origins {
     ) -> Result<Self, QueryError> {
         let mut found = Vec::new();
         for name in tables {
-            if name.dataset == FILES {
+            if name.dataset == FILES && catalog.unrestricted.is_none() {
                 found.extend(Self::queried_directly(context, name.name, kind).await?);
             } else if let Some(table) =
                 catalog.table(&name.dataset, &name.name).filter(|table| table.kind == kind)

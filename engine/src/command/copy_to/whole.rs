@@ -22,6 +22,8 @@ pub(super) async fn begin(
     let entry = table(pin.catalog(), name)?;
     let source = named_source(entry, name.at.0, source)?;
     let (dataset, table) = qualified(name)?;
+    context.count_against_quotas(&pin).await?;
+    context.registration.usage().copy_bytes(source.bytes)?;
     let form = match target.ending.as_str() {
         "bam" => SourceForm::Bam,
         "cram" => SourceForm::Cram(cram_options(context, options)),

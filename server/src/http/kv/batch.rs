@@ -1,13 +1,13 @@
 //! Reading the values of many keys.
 
 use axum::{
-    Json,
+    Extension, Json,
     body::Bytes,
     extract::{State, rejection::BytesRejection},
     http::{HeaderMap, Uri},
     response::{IntoResponse as _, Response},
 };
-use genomdb_engine::kv::KeyValues;
+use genomdb_engine::{Principal, kv::KeyValues};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -70,6 +70,7 @@ pub(super) struct Values {
 )]
 pub(super) async fn get(
     State(app): State<App>,
+    Extension(principal): Extension<Principal>,
     uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
@@ -79,25 +80,31 @@ pub(super) async fn get(
     let freshness = freshness::choose(&mut parameters)?;
     parameters.finish()?;
     let Wanted { keys } = json(&headers, &body)?;
+    let names: Vec<&[u8]> = keys.iter().map(|key| key.0.as_slice()).collect();
+    let values = first_values(&app.node.key_values(&principal).with_freshness(freshness), &names).await?;
+    let left = keys.len() - values.len();
+    let entries = keys.into_iter().zip(values);
+    let entries = entries
+        .map(|(key, value)| Entry { key, value: value.map(|value| JsonBytes(value.into())) })
+        .collect();
+    let mut response = Json(Values { entries, left }).into_response();
+    response.headers_mut().extend([freshness::header(freshness)]);
+    Ok(response)
+}
+
+/// Returns the values of as many of the first keys as fit into a response.
+pub(super) async fn first_values(kv: &KeyValues, keys: &[&[u8]]) -> Result<Vec<Option<Bytes>>, Problem> {
     if keys.len() > KEYS_MAX {
         return Err(Problem::bad_request(format!("{} keys, more than {KEYS_MAX}", keys.len())));
     }
-    let kv = KeyValues::new(app.node.storage().with_freshness(freshness));
-    let (mut entries, mut bytes) = (Vec::new(), 0);
+    let (mut values, mut bytes) = (Vec::new(), 0);
     for some in keys.chunks(KEYS_AT_ONCE) {
         if bytes >= ANSWER_BYTES_MAX {
             break;
         }
-        let names: Vec<&[u8]> = some.iter().map(|key| key.0.as_slice()).collect();
-        let values = kv.get_many(&names).await.map_err(|error| Problem::of_kv(&error))?;
-        bytes += values.iter().flatten().map(|value| value.len()).sum::<usize>();
-        entries.extend(some.iter().zip(values).map(|(key, value)| Entry {
-            key: key.clone(),
-            value: value.map(|value| JsonBytes(value.to_vec())),
-        }));
+        let found = kv.get_many(some).await.map_err(|error| Problem::of_kv(&error))?;
+        bytes += found.iter().flatten().map(Bytes::len).sum::<usize>();
+        values.extend(found);
     }
-    let left = keys.len() - entries.len();
-    let mut response = Json(Values { entries, left }).into_response();
-    response.headers_mut().extend([freshness::header(freshness)]);
-    Ok(response)
+    Ok(values)
 }

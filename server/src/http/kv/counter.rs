@@ -11,7 +11,7 @@ use genomdb_storage::{OperationResult, Transaction, WriteBatch};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::{Call, may_write, request, whole};
+use super::{Call, request, whole};
 use crate::http::{App, openapi::Changing, problem::Problem};
 
 /// A counter.
@@ -43,9 +43,8 @@ pub(super) async fn add(
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Json<Counter>, Problem> {
-    may_write(&principal)?;
     let body = whole(body)?;
-    let call = Call::of(&app, &uri, "/add")?;
+    let call = Call::of(&app, &principal, &uri, "/add")?;
     call.parameters.finish()?;
     let text = genomdb_formats::text::decode(&body).ok();
     let change: i64 = text.and_then(|text| text.trim().parse().ok()).ok_or_else(|| {

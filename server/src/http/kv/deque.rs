@@ -12,7 +12,7 @@ use genomdb_storage::{End, OperationResult, ScanLimit, Transaction, WriteBatch};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Call, freshness, json_bytes::JsonBytes, may_write, request, whole};
+use super::{Call, freshness, json_bytes::JsonBytes, request, whole};
 use crate::http::{
     App,
     openapi::{Changing, Reading},
@@ -103,9 +103,8 @@ pub(super) async fn push(
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Json<Length>, Problem> {
-    may_write(&principal)?;
     let body = whole(body)?;
-    let mut call = Call::of(&app, &uri, "/push")?;
+    let mut call = Call::of(&app, &principal, &uri, "/push")?;
     let end = side(&mut call.parameters)?;
     call.parameters.finish()?;
     let request = request(&principal, (&method, &uri), &headers, &body)?;
@@ -141,8 +140,7 @@ pub(super) async fn pop(
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    may_write(&principal)?;
-    let mut call = Call::of(&app, &uri, "/pop")?;
+    let mut call = Call::of(&app, &principal, &uri, "/pop")?;
     let end = side(&mut call.parameters)?;
     call.parameters.finish()?;
     let request = request(&principal, (&method, &uri), &headers, b"")?;
@@ -174,8 +172,12 @@ pub(super) async fn pop(
         Reading,
     ),
 )]
-pub(super) async fn peek(State(app): State<App>, uri: Uri) -> Result<Response, Problem> {
-    let mut call = Call::of(&app, &uri, "/deque")?;
+pub(super) async fn peek(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+    uri: Uri,
+) -> Result<Response, Problem> {
+    let mut call = Call::of(&app, &principal, &uri, "/deque")?;
     let freshness = freshness::choose(&mut call.parameters)?;
     let from = call.parameters.number("from")?.unwrap_or(0);
     let entries = call.parameters.number("limit")?.unwrap_or(ELEMENTS_DEFAULT).min(ELEMENTS_MAX);

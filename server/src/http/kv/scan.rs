@@ -1,13 +1,13 @@
 //! Scans: keys in order, with their values.
 
 use axum::{
-    Json,
+    Extension, Json,
     extract::State,
     http::Uri,
     response::{IntoResponse as _, Response},
 };
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
-use genomdb_engine::kv::KeyValues;
+use genomdb_engine::Principal;
 use genomdb_storage::ScanLimit;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -16,9 +16,9 @@ use super::{freshness, json_bytes::JsonBytes, span};
 use crate::http::{App, openapi::Reading, parameters::Parameters, problem::Problem};
 
 /// The default number of entries in a page.
-const ENTRIES_DEFAULT: usize = 1_000;
+pub(super) const ENTRIES_DEFAULT: usize = 1_000;
 /// The most entries in a page.
-const ENTRIES_MAX: usize = 10_000;
+pub(super) const ENTRIES_MAX: usize = 10_000;
 /// The bytes of keys and values after which a page ends; the entry that reaches them is included.
 const PAGE_BYTES_MAX: usize = 4 << 20;
 
@@ -67,7 +67,11 @@ pub(super) struct Page {
         Reading,
     ),
 )]
-pub(super) async fn scan(State(app): State<App>, uri: Uri) -> Result<Response, Problem> {
+pub(super) async fn scan(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+    uri: Uri,
+) -> Result<Response, Problem> {
     let mut parameters = Parameters::of(&uri)?;
     let span = span::choose(&mut parameters)?;
     let freshness = freshness::choose(&mut parameters)?;
@@ -79,7 +83,7 @@ pub(super) async fn scan(State(app): State<App>, uri: Uri) -> Result<Response, P
         return Err(Problem::bad_request("`limit` must be at least 1"));
     }
     let limit = ScanLimit { entries: entries.min(ENTRIES_MAX), bytes: PAGE_BYTES_MAX };
-    let kv = KeyValues::new(app.node.storage().with_freshness(freshness));
+    let kv = app.node.key_values(&principal).with_freshness(freshness);
     let page = match keys_only {
         true => kv.scan_keys(&span, after.as_deref(), limit).await.map(|page| Page {
             entries: page.entries.into_iter().map(|key| Entry { key: JsonBytes(key), value: None }).collect(),

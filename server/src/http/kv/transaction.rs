@@ -11,7 +11,7 @@ use genomdb_storage::{Condition, Transaction, WriteBatch};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{deque::Side, json, json_bytes::JsonBytes, may_write, request, until, whole};
+use super::{deque::Side, json, json_bytes::JsonBytes, request, until, whole};
 use crate::http::{App, openapi::Changing, parameters::Parameters, problem::Problem};
 
 /// The most conditions and writes of a transaction.
@@ -95,19 +95,31 @@ pub(super) async fn transact(
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Json<Outcome>, Problem> {
-    may_write(&principal)?;
     let body = whole(body)?;
     Parameters::of(&uri)?.finish()?;
     let wanted: Wanted = json(&headers, &body)?;
-    if wanted.conditions.len() + wanted.writes.len() > STEPS_MAX {
-        return Err(Problem::too_large(format!("more than {STEPS_MAX} conditions and writes")));
-    }
-    let kv = KeyValues::new(app.node.storage().clone());
+    check_steps(wanted.conditions.len() + wanted.writes.len())?;
+    let kv = app.node.key_values(&principal);
     let transaction = transaction(&kv, wanted)?;
     let request = request(&principal, (&method, &uri), &headers, &body)?;
+    commit(&kv, transaction, request).await.map(|()| Json(Outcome { committed: true }))
+}
+
+pub(super) fn check_steps(count: usize) -> Result<(), Problem> {
+    if count > STEPS_MAX {
+        return Err(Problem::too_large(format!("more than {STEPS_MAX} conditions and writes")));
+    }
+    Ok(())
+}
+
+pub(super) async fn commit(
+    kv: &KeyValues,
+    transaction: Transaction,
+    request: Option<super::Request>,
+) -> Result<(), Problem> {
     let done = kv.transact(transaction, request.as_ref()).await;
     match done.map_err(|error| Problem::of_kv(&error))? {
-        None => Ok(Json(Outcome { committed: true })),
+        None => Ok(()),
         Some(condition) => {
             let detail = format!("condition {condition} (0-based) does not hold; nothing is written");
             Err(Problem::precondition_failed(detail))

@@ -12,7 +12,7 @@ use genomdb_storage::{Condition, Outcome, Transaction, WriteBatch};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::{Call, conditions, freshness, may_write, request, until, whole};
+use super::{Call, conditions, freshness, request, until, whole};
 use crate::http::{
     App,
     openapi::{Changing, Reading},
@@ -23,9 +23,9 @@ use crate::http::{
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct Expiry {
     /// Time when the value expires, in milliseconds since 1970; null if it does not expire.
-    expires_at: Option<u64>,
+    pub(super) expires_at: Option<u64>,
     /// Time until the value expires, in milliseconds; null if it does not expire.
-    ttl_ms: Option<u64>,
+    pub(super) ttl_ms: Option<u64>,
 }
 
 /// Reads the value of a key.
@@ -49,8 +49,13 @@ pub(super) struct Expiry {
         (status = 404, description = "The key has no value.", body = crate::http::problem::Details, content_type = "application/problem+json"),
     ),
 )]
-pub(super) async fn get(State(app): State<App>, uri: Uri, headers: HeaderMap) -> Result<Response, Problem> {
-    let mut call = Call::of(&app, &uri, "")?;
+pub(super) async fn get(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let mut call = Call::of(&app, &principal, &uri, "")?;
     let freshness = freshness::choose(&mut call.parameters)?;
     call.parameters.finish()?;
     let found = call.kv.with_freshness(freshness).get(&call.name).await;
@@ -93,9 +98,8 @@ pub(super) async fn put(
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Response, Problem> {
-    may_write(&principal)?;
     let body = whole(body)?;
-    let mut call = Call::of(&app, &uri, "")?;
+    let mut call = Call::of(&app, &principal, &uri, "")?;
     let until = until(&call.kv, call.parameters.number("expires_at")?, call.parameters.number("ttl_ms")?)?;
     call.parameters.finish()?;
     let mut batch = WriteBatch::new();
@@ -129,8 +133,7 @@ pub(super) async fn delete(
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<StatusCode, Problem> {
-    may_write(&principal)?;
-    let call = Call::of(&app, &uri, "")?;
+    let call = Call::of(&app, &principal, &uri, "")?;
     call.parameters.finish()?;
     let mut batch = WriteBatch::new();
     batch.delete(call.key.clone());
@@ -153,15 +156,21 @@ pub(super) async fn delete(
         (status = 404, description = "The key has no value.", body = crate::http::problem::Details, content_type = "application/problem+json"),
     ),
 )]
-pub(super) async fn expiry(State(app): State<App>, uri: Uri) -> Result<Json<Expiry>, Problem> {
-    let call = Call::of(&app, &uri, "/ttl")?;
+pub(super) async fn expiry(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+    uri: Uri,
+) -> Result<Json<Expiry>, Problem> {
+    let call = Call::of(&app, &principal, &uri, "/ttl")?;
     call.parameters.finish()?;
+    expiry_of(&call.kv, &call.name).await.map(Json)
+}
+
+pub(super) async fn expiry_of(kv: &super::KeyValues, key: &[u8]) -> Result<Expiry, Problem> {
     let failed = |error| Problem::of_kv(&error);
-    let expires = call.kv.expires(&call.name).await.map_err(failed)?;
-    call.kv.get(&call.name).await.map_err(failed)?.ok_or_else(absent)?;
-    let expires_at = expires.map(|moment| moment.0);
-    let ttl_ms = expires_at.map(|moment| moment.saturating_sub(call.kv.now().0));
-    Ok(Json(Expiry { expires_at, ttl_ms }))
+    let expires_at = kv.expires(key).await.map_err(failed)?.map(|moment| moment.0);
+    kv.get(key).await.map_err(failed)?.ok_or_else(absent)?;
+    Ok(Expiry { expires_at, ttl_ms: expires_at.map(|moment| moment.saturating_sub(kv.now().0)) })
 }
 
 /// Changes the key if its conditions hold.
@@ -181,7 +190,7 @@ async fn change(
     }
 }
 
-fn absent() -> Problem {
+pub(super) fn absent() -> Problem {
     Problem::not_found("the key has no value")
 }
 

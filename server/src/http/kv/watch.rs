@@ -14,7 +14,10 @@ use axum::{
 };
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use futures::{Stream, StreamExt as _, stream};
-use genomdb_engine::kv::{KeyValues, KvError, position, watch::Change};
+use genomdb_engine::{
+    Principal,
+    kv::{KeyValues, KvError, position, watch::Change},
+};
 use genomdb_storage::Position;
 use serde::Serialize;
 use tokio::sync::OwnedSemaphorePermit;
@@ -26,7 +29,7 @@ use crate::http::{
 };
 
 /// The longest wait for a change. Then a position is sent, so that both sides know that the other is there.
-const WAIT: Duration = Duration::from_secs(10);
+pub(super) const WAIT: Duration = Duration::from_secs(10);
 /// The header in which a returning reader of server-sent events sends its last position.
 const LAST_EVENT_ID: axum::http::HeaderName = axum::http::HeaderName::from_static("last-event-id");
 const LINES: &str = "application/x-ndjson";
@@ -107,7 +110,12 @@ enum Form {
         (status = 410, description = "The position is too old: start a new watch, then read the keys.", body = crate::http::problem::Details, content_type = "application/problem+json"),
     ),
 )]
-pub(super) async fn watch(State(app): State<App>, uri: Uri, headers: HeaderMap) -> Result<Response, Problem> {
+pub(super) async fn watch(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
     let mut parameters = Parameters::of(&uri)?;
     let mut token = parameters.base64("position")?;
     let timeout = parameters.number("timeout_ms")?.map(Duration::from_millis);
@@ -123,7 +131,7 @@ pub(super) async fn watch(State(app): State<App>, uri: Uri, headers: HeaderMap) 
     let form = form(&headers)?;
     let permit = std::sync::Arc::clone(&app.watches).try_acquire_owned();
     let permit = permit.map_err(|_| Problem::unavailable("too many concurrent watches"))?;
-    let kv = KeyValues::new(app.node.storage().clone());
+    let kv = app.node.key_values(&principal);
     let failed = |error: KvError| Problem::of_kv(&error);
     let (changes, positions) = match token {
         Some(_) if has_keys => {

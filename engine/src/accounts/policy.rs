@@ -1,0 +1,51 @@
+//! The policy for requests that read no catalog, such as those of keys. It is at most [`REVOKED_WITHIN`] old.
+
+use std::{sync::Arc, time::Instant};
+
+use genomdb_layout::{access::Policy, catalog::Catalog};
+use genomdb_storage::{Freshness, Storage};
+use parking_lot::Mutex;
+
+use crate::{REVOKED_WITHIN, catalog::read_stored};
+
+#[derive(Default)]
+struct Cache(Mutex<Latest>);
+
+#[derive(Default)]
+struct Latest {
+    policy: Arc<Policy>,
+    version: u64,
+    /// The policy has all changes from before this moment.
+    read: Option<Instant>,
+    forgotten: Option<Instant>,
+}
+
+/// Notes a catalog whose read or write began at a moment.
+pub(crate) fn note(storage: &Storage, catalog: &Catalog, began: Instant) {
+    let cache = storage.companion::<Cache>();
+    let latest = &mut *cache.0.lock();
+    if catalog.version >= latest.version {
+        (latest.policy, latest.version) = (Arc::clone(&catalog.lifecycle.policy), catalog.version);
+        latest.read = latest.read.max(Some(began));
+    }
+}
+
+/// Makes the next request read the policy again.
+pub(super) fn forget(storage: &Storage) {
+    storage.companion::<Cache>().0.lock().forgotten = Some(Instant::now());
+}
+
+pub(crate) async fn recent<E>(storage: &Storage) -> Result<Arc<Policy>, E>
+where
+    E: From<genomdb_storage::StorageError> + From<genomdb_layout::LayoutError>,
+{
+    {
+        let cache = storage.companion::<Cache>();
+        let latest = cache.0.lock();
+        if latest.read > latest.forgotten && latest.read.is_some_and(|read| read.elapsed() < REVOKED_WITHIN) {
+            return Ok(Arc::clone(&latest.policy));
+        }
+    }
+    let stored = read_stored::<E>(&storage.with_freshness(Freshness::Linearizable)).await?;
+    Ok(Arc::clone(&stored.catalog.lifecycle.policy))
+}

@@ -1,0 +1,129 @@
+//! `SHOW USERS`, `TENANTS`, `GRANTS`, `QUOTAS` and `TTLS`. Only an admin sees what concerns others.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use arrow::array::{ArrayRef, BooleanArray, StringArray};
+use genomdb_layout::{
+    access::{Grantee, Policy, Rate, Securable},
+    catalog::Catalog,
+};
+use genomdb_planner::{TableName, written};
+
+use crate::{
+    Answer, Context, QueryError, Role,
+    accounts::{quota, rights::Rights},
+    command::{
+        history::{duration, numbers},
+        show::strings,
+    },
+};
+
+/// Returns the test whether the user may know about a holder.
+fn visibility(context: &Context<'_>, policy: &Policy) -> impl Fn(&Grantee) -> bool + use<> {
+    let principal = context.session.principal();
+    let (is_admin, own) = (principal.role == Role::Admin, policy.grantees_of(&principal.name));
+    move |holder| is_admin || own.contains(holder)
+}
+
+fn optional<S: AsRef<str>>(values: impl Iterator<Item = Option<S>>) -> ArrayRef {
+    Arc::new(StringArray::from_iter(values))
+}
+
+/// Returns an object as GRANT names it.
+pub(super) fn object(on: &Securable) -> String {
+    match on {
+        Securable::Dataset(name) => format!("DATASET {}", written(name)),
+        Securable::Table(dataset, name) => TableName::new(Some(dataset), name).written(),
+        Securable::Keys(prefix) => format!("KEYS '{}'", prefix.replace('\'', "''")),
+    }
+}
+
+/// Lists the users and the tokens without one; a user without a token has no role.
+pub(crate) async fn users(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+    let (policy, tokens) =
+        (&catalog.lifecycle.policy, context.node.accounts().list().await.map_err(super::unavailable)?);
+    let is_visible = visibility(context, policy);
+    let names = policy.users.keys().chain(tokens.iter().map(|token| &token.name));
+    let names: BTreeSet<_> = names.filter(|name| is_visible(&Grantee::User((*name).clone()))).collect();
+    let role = |name: &str| tokens.iter().find(|token| token.name == name).map(|token| token.role);
+    let restricted = names.iter().map(|name| Some(role(name) != Some(Role::Admin) && policy.restricts(name)));
+    Answer::from_columns([
+        ("user", strings(&names)),
+        ("role", optional(names.iter().map(|name| role(name).map(Role::name)))),
+        ("restricted", Arc::new(BooleanArray::from_iter(restricted))),
+        ("tenant", optional(names.iter().map(|name| policy.users.get(*name)?.as_ref()))),
+    ])
+}
+
+pub(crate) fn tenants(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+    let policy = &catalog.lifecycle.policy;
+    let (is_visible, holder) = (visibility(context, policy), |name: &String| Grantee::Tenant(name.clone()));
+    let names: Vec<_> = policy.tenants.iter().filter(|name| is_visible(&holder(name))).collect();
+    let members = |name: &&String| policy.users.values().flatten().filter(|own| own == name).count() as u64;
+    Answer::from_columns([
+        ("tenant", strings(&names)),
+        ("users", numbers(names.iter().map(members))),
+        ("bytes_stored", numbers(names.iter().map(|name| catalog.bytes_stored_by(&holder(name))))),
+    ])
+}
+
+pub(crate) fn grants(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+    let is_visible = visibility(context, &catalog.lifecycle.policy);
+    let grants = || catalog.lifecycle.policy.grants.iter().filter(|grant| is_visible(&grant.to));
+    Answer::from_columns([
+        ("holder", strings(grants().map(|grant| grant.to.to_string()))),
+        ("privilege", strings(grants().map(|grant| if grant.may_write { "WRITE" } else { "SELECT" }))),
+        ("object", strings(grants().map(|grant| object(&grant.on)))),
+    ])
+}
+
+pub(crate) async fn quotas(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+    let (is_visible, mut rows) = (visibility(context, &catalog.lifecycle.policy), Vec::new());
+    for (holder, quotas) in &catalog.lifecycle.policy.quotas {
+        if !is_visible(holder) {
+            continue;
+        }
+        let (used, now_ms) =
+            quota::update(context.node.storage(), holder, |used, now_ms| (used.clone(), now_ms)).await?;
+        let period = |rate: Rate| Some(duration(rate.period_ms.get()));
+        let own = [
+            quotas.bytes_stored.map(|limit| ("bytes_stored", catalog.bytes_stored_by(holder), limit, None)),
+            quotas.bytes_scanned.map(|rate| {
+                ("bytes_scanned", used.bytes_scanned.used(rate, now_ms), rate.limit, period(rate))
+            }),
+            quotas
+                .requests
+                .map(|rate| ("requests", used.requests.used(rate, now_ms), rate.limit, period(rate))),
+            quotas
+                .concurrent_queries
+                .map(|limit| ("concurrent_queries", used.running.len() as u64, limit, None)),
+        ];
+        rows.extend(own.into_iter().flatten().map(|row| (holder, row)));
+    }
+    Answer::from_columns([
+        ("holder", strings(rows.iter().map(|(holder, _)| holder.to_string()))),
+        ("quota", strings(rows.iter().map(|(_, (name, ..))| name))),
+        ("used", numbers(rows.iter().map(|(_, (_, used, ..))| *used))),
+        ("limit", numbers(rows.iter().map(|(_, (.., limit, _))| *limit))),
+        ("period", optional(rows.iter().map(|(_, (.., period))| period.as_ref()))),
+    ])
+}
+
+pub(crate) fn ttls(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+    let policy = &catalog.lifecycle.policy;
+    let rights = Rights::of(policy, context.session.principal());
+    let concerns = |rights: &Rights<'_>, prefix: &str| {
+        let overlaps = |own: &str| own.starts_with(prefix) || prefix.starts_with(own);
+        rights.0.iter().any(|grant| matches!(&grant.on, Securable::Keys(own) if overlaps(own)))
+    };
+    let ttls = || {
+        policy
+            .key_ttls
+            .iter()
+            .filter(|(prefix, _)| rights.as_ref().is_none_or(|rights| concerns(rights, prefix)))
+    };
+    Answer::from_columns([
+        ("prefix", strings(ttls().map(|(prefix, _)| prefix))),
+        ("ttl", strings(ttls().map(|(_, ttl_ms)| duration(*ttl_ms)))),
+    ])
+}

@@ -1,0 +1,164 @@
+//! Checks each access to keys against the rights of its user, and records it in the audit log.
+
+use genomdb_layout::access::AuditEntry;
+use genomdb_storage::{Key, KeyRange, Operation, StorageError, Transaction};
+
+use super::{KeyValues, KvError, name};
+use crate::{
+    Node, Principal, Role,
+    accounts::{audit::Audit, policy, rights::Rights},
+};
+
+#[derive(Clone, Debug)]
+pub(super) struct User {
+    principal: Principal,
+    audit: Audit,
+}
+
+/// The stored keys that a request reads or changes.
+pub(super) enum Touched {
+    Read(Key),
+    ReadSpan(KeyRange),
+    Changed(Key),
+    ChangedSpan(KeyRange),
+}
+
+impl Touched {
+    pub(super) fn by(transaction: &Transaction) -> Vec<Self> {
+        let read = transaction.conditions.iter().map(|condition| Self::Read(condition.key().clone()));
+        let changed = transaction.batch.operations().iter().map(|operation| match operation {
+            Operation::DeleteRange(keys) => Self::ChangedSpan(keys.clone()),
+            other => Self::Changed(other.key().clone()),
+        });
+        read.chain(changed).collect()
+    }
+
+    const fn is_changed(&self) -> bool {
+        matches!(self, Self::Changed(_) | Self::ChangedSpan(_))
+    }
+
+    fn keys(&self) -> KeyRange {
+        match self {
+            Self::Read(key) | Self::Changed(key) => KeyRange::new(key.clone(), [key, &b"\0"[..]].concat()),
+            Self::ReadSpan(keys) | Self::ChangedSpan(keys) => keys.clone(),
+        }
+    }
+
+    fn description(&self) -> String {
+        let text = |key: &Key| {
+            String::from_utf8(name(key)).unwrap_or_else(|raw| raw.as_bytes().escape_ascii().to_string())
+        };
+        let keys = match self {
+            Self::Read(key) | Self::Changed(key) => return format!("key '{}'", text(key)),
+            Self::ReadSpan(keys) | Self::ChangedSpan(keys) => keys,
+        };
+        match keys.end.as_ref().filter(|_| *keys != KeyRange::prefix(keys.start.clone())) {
+            Some(end) => format!("keys from '{}' to '{}'", text(&keys.start), text(end)),
+            None => format!("keys with the prefix '{}'", text(&keys.start)),
+        }
+    }
+}
+
+impl Node {
+    /// Returns the keys and values as a user may read and change them.
+    pub fn key_values(&self, principal: &Principal) -> KeyValues {
+        let user = User { principal: principal.clone(), audit: self.queries().audit() };
+        KeyValues { storage: self.storage().clone(), user: Some(user) }
+    }
+}
+
+impl KeyValues {
+    pub(super) async fn guarded<T>(
+        &self,
+        request: &str,
+        touched: Vec<Touched>,
+        read: impl Future<Output = Result<T, StorageError>>,
+    ) -> Result<T, KvError> {
+        let result = async { Ok(self.allow(&touched).await.map(|()| read)?.await?) }.await;
+        self.record(request, &touched, result.as_ref().map(|_| true));
+        result
+    }
+
+    pub(super) async fn guarded_change<T>(
+        &self,
+        touched: Vec<Touched>,
+        change: impl Future<Output = Result<T, KvError>>,
+        is_committed: fn(&T) -> bool,
+    ) -> Result<T, KvError> {
+        let role = self.user.iter().try_for_each(|user| user.principal.require(Role::Writer, "this"));
+        let result = async {
+            role.map_err(KvError::Denied)?;
+            self.allow(&touched).await?;
+            // A client that goes away does not take its change back.
+            let mut unfinished = Unfinished(Some((self, &touched)));
+            let result = change.await;
+            unfinished.0.take();
+            result
+        };
+        let result = result.await;
+        self.record("write", &touched, result.as_ref().map(is_committed));
+        result
+    }
+
+    pub(super) async fn allow(&self, touched: &[Touched]) -> Result<(), KvError> {
+        let Some(User { principal, .. }) =
+            self.user.as_ref().filter(|user| user.principal.role < Role::Admin)
+        else {
+            return Ok(());
+        };
+        let policy = policy::recent::<KvError>(&self.storage).await?;
+        let Some(rights) = Rights::of(&policy, principal) else { return Ok(()) };
+        let Some(lacked) = touched.iter().find(|one| !rights.may_use_keys(&one.keys(), one.is_changed()))
+        else {
+            return Ok(());
+        };
+        let right = if lacked.is_changed() { "WRITE" } else { "SELECT" };
+        Err(KvError::Denied(format!(
+            "{} needs {right} on the {}; SHOW GRANTS lists its rights",
+            principal.name,
+            lacked.description()
+        )))
+    }
+
+    /// `result` tells whether the conditions of the request held.
+    fn record(&self, request: &str, touched: &[Touched], result: Result<bool, &KvError>) {
+        let outcome = match result {
+            Ok(true) => ("done", String::new()),
+            Ok(false) => ("failed", "a condition does not hold".to_owned()),
+            Err(KvError::Denied(reason)) => ("refused", reason.clone()),
+            Err(error) => ("failed", error.to_string()),
+        };
+        self.add_entry(request, touched, outcome);
+    }
+
+    fn add_entry(&self, request: &str, touched: &[Touched], (outcome, error): (&str, String)) {
+        let Some(User { principal, audit }) = self.user.as_ref().filter(|user| user.audit.is_on()) else {
+            return;
+        };
+        let names = |is_changed| {
+            touched.iter().filter(|one| one.is_changed() == is_changed).map(Touched::description).collect()
+        };
+        let (user, request, outcome) =
+            (principal.name.to_string(), format!("kv {request}"), outcome.to_owned());
+        audit.add(AuditEntry {
+            user,
+            request,
+            outcome,
+            error,
+            read: names(false),
+            changed: names(true),
+            ..AuditEntry::default()
+        });
+    }
+}
+
+/// Records a change whose future is dropped.
+struct Unfinished<'a>(Option<(&'a KeyValues, &'a [Touched])>);
+
+impl Drop for Unfinished<'_> {
+    fn drop(&mut self) {
+        if let Some((kv, touched)) = self.0 {
+            kv.add_entry("write", touched, ("abandoned", String::new()));
+        }
+    }
+}

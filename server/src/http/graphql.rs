@@ -1,0 +1,101 @@
+//! `/graphql`: tables and views as types. Each page is one GQL query, with the rights and quotas of its user.
+
+mod document;
+mod filter;
+mod page;
+mod schema;
+mod table;
+
+use std::{collections::HashMap, sync::Arc};
+
+use async_graphql::{Variables, dynamic::Schema};
+use axum::{
+    Extension, Json,
+    body::Bytes,
+    extract::{State, rejection::BytesRejection},
+    http::HeaderMap,
+};
+use genomdb_engine::{OwnedTask, Principal};
+use parking_lot::Mutex;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+use utoipa::ToSchema;
+
+use self::page::Run;
+use super::{App, openapi::Asking, problem::Problem, request_body};
+
+const BODY_BYTES_MAX: usize = 256 << 10;
+
+/// The schemas of one catalog version. A restricted user has its own, as introspection shows names.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Schemas(Arc<Mutex<HashMap<SchemaKey, Schema>>>);
+
+/// A catalog version, and a restricted user.
+type SchemaKey = (u64, Option<Arc<str>>);
+
+/// A GraphQL request.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct GraphqlRequest {
+    /// The document.
+    query: String,
+    /// The operation to run, if the document has several.
+    operation_name: Option<String>,
+    /// The values of its variables.
+    #[schema(value_type = Option<Object>)]
+    variables: Option<Map<String, Value>>,
+}
+
+/// Reads tables by GraphQL.
+#[utoipa::path(
+    post, path = "/graphql", tag = "queries", request_body = GraphqlRequest,
+    responses((status = 200, description = "`data`, `errors`, and warnings in `extensions`.", body = Value), Asking),
+)]
+pub(super) async fn graphql(
+    State(app): State<App>,
+    Extension(principal): Extension<Principal>,
+    headers: HeaderMap,
+    body: Result<Bytes, BytesRejection>,
+) -> Result<Json<async_graphql::Response>, Problem> {
+    let body = request_body::whole(body)?;
+    if body.len() > BODY_BYTES_MAX {
+        return Err(Problem::too_large(format!("a GraphQL request has at most {BODY_BYTES_MAX} bytes")));
+    }
+    let work = execute(app.clone(), principal, request_body::json(&headers, &body)?);
+    let done = OwnedTask::spawn(&app.queries, work).await;
+    done.map_err(|_| Problem::internal("the query failed in an unexpected way"))?.map(Json)
+}
+
+async fn execute(
+    app: App,
+    principal: Principal,
+    sent: GraphqlRequest,
+) -> Result<async_graphql::Response, Problem> {
+    let variables = Variables::from_json(sent.variables.unwrap_or_default().into());
+    let mut request = async_graphql::Request::new(sent.query).variables(variables);
+    request.operation_name = sent.operation_name;
+    if let Err(error) = document::check(&mut request) {
+        return Ok(async_graphql::Response::from_errors(vec![error]));
+    }
+    let catalog =
+        app.node.catalog_for(&principal).await.map_err(|error| Problem::of_statement(&error, ""))?;
+    let key = (catalog.version, catalog.unrestricted.as_ref().map(|_| Arc::clone(&principal.name)));
+    let session = app.node.session_of_client(principal);
+    let known = app.schemas.0.lock().get(&key).cloned();
+    let schema = match known {
+        Some(schema) => schema,
+        None => {
+            let tables = table::all(&app.node, &session, &catalog).await;
+            let schema = schema::build(tables).map_err(|error| Problem::internal(&error.to_string()))?;
+            let mut schemas = app.schemas.0.lock();
+            schemas.retain(|(version, _), _| *version == catalog.version);
+            schemas.entry(key).or_insert(schema).clone()
+        }
+    };
+    let run = Arc::new(Run::new(app.node, session, catalog.version));
+    let response = schema.execute(request.data(Arc::clone(&run))).await;
+    Ok(match run.warnings() {
+        warnings if warnings.is_empty() => response,
+        warnings => response.extension("warnings", warnings.into()),
+    })
+}

@@ -1,0 +1,178 @@
+//! Reads one page of a table: the selection becomes the projection of a query.
+
+use std::{collections::HashMap, sync::Arc};
+
+use async_graphql::{Error, ErrorExtensions as _, Result, SelectionField, Value, dynamic::ResolverContext};
+use futures::TryStreamExt as _;
+use genomdb_engine::{
+    Answer, Context, Node, QueryError, Session, Statement,
+    output::{self, Format},
+};
+use parking_lot::Mutex;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::{
+    filter,
+    table::{Column, Kind, Table, quoted},
+};
+
+/// The costs of a request, each with its limit: a response is held in memory.
+const QUERIES: (&str, usize) = ("queries", 20);
+const VALUES: (&str, usize) = ("values (`limit` times fields)", 200_000);
+const BYTES: (&str, usize) = ("bytes", 32 << 20);
+
+/// The selected values of a row, by their expressions in GQL.
+pub(super) type Row = HashMap<String, Value>;
+
+#[derive(Default)]
+pub(super) struct Page {
+    pub(super) rows: Vec<Row>,
+    pub(super) next: Option<String>,
+    pub(super) count: Option<Value>,
+}
+
+/// The state of one request.
+pub(super) struct Run {
+    node: Arc<Node>,
+    session: Session,
+    version: u64,
+    costs: Mutex<HashMap<&'static str, usize>>,
+    warnings: Mutex<Vec<String>>,
+    /// Its queries run one at a time, as one of the user's concurrent queries.
+    turn: tokio::sync::Mutex<()>,
+}
+
+pub(super) async fn read(table: &Table, context: &ResolverContext<'_>) -> Result<Page> {
+    let run = context.data::<Arc<Run>>()?;
+    let argument = |name| context.args.get(name).filter(|value| !value.is_null());
+    let selected =
+        |name: &str| Vec::from_iter(context.field().selection_set().filter(|field| field.name() == name));
+    let limit = usize::try_from(context.args.try_get("limit")?.i64()?).ok().filter(|limit| *limit > 0);
+    let limit = limit.ok_or("`limit` must be at least 1")?;
+    let mut conditions = Vec::from_iter(argument("region").as_ref().map(filter::regions).transpose()?);
+    conditions.extend(
+        argument("where").map(|value| filter::condition(&table.columns, value.as_value())).transpose()?,
+    );
+    let condition =
+        if conditions.is_empty() { String::new() } else { format!(" WHERE {}", conditions.join(" AND ")) };
+
+    let mut columns = Vec::new();
+    let fields: usize =
+        selected("rows").into_iter().map(|rows| project(&table.columns, rows, &mut columns)).sum();
+    // Only a table has an order of its own that is the same for every page.
+    let order = Vec::from_iter((1..=columns.len()).filter(|_| table.is_view).map(|index| index.to_string()));
+    let order = if order.is_empty() { String::new() } else { format!(" ORDER BY {}", order.join(", ")) };
+    let list = if columns.is_empty() { "1".to_owned() } else { columns.join(", ") };
+    let digest = xxh3_64(format!("{} {list} {condition}", table.field).as_bytes());
+    let (version, offset) =
+        argument("after").map_or(Ok((run.version, 0)), |after| cursor(after.string()?, digest))?;
+    let from = match table.has_history {
+        true => format!("{} AS OF VERSION {version}{condition}", table.name.written()),
+        false if version == run.version => table.name.written() + &condition,
+        false => {
+            return Err("the database has changed since the previous page of this view; start again".into());
+        }
+    };
+
+    let mut page = Page::default();
+    if fields > 0 || !selected("next").is_empty() {
+        run.spend(VALUES, limit.saturating_mul(fields.max(1)))?;
+        let text = format!("SELECT {list} FROM {from}{order} LIMIT {} OFFSET {offset}", limit + 1);
+        page.rows = run.rows(&text, fields - columns.len() + 1).await?;
+        page.next = (page.rows.len() > limit)
+            .then(|| format!("{version}.{}.{digest}", offset.saturating_add(limit as u64)));
+        page.rows.truncate(limit);
+    }
+    if page.next.is_some() && selected("next").is_empty() {
+        run.warnings
+            .lock()
+            .push(format!("`{}` has more than these {limit} rows; select `next`", table.field));
+    }
+    if !selected("count").is_empty() {
+        let rows = run.rows(&format!("SELECT count(*) FROM {from}"), 1).await?;
+        page.count = rows.into_iter().flat_map(Row::into_values).next();
+    }
+    Ok(page)
+}
+
+/// Adds the items of a select list, each once; returns the number of selected fields.
+fn project(columns: &[Column], parent: SelectionField<'_>, items: &mut Vec<String>) -> usize {
+    let add = |field: SelectionField<'_>| {
+        let Some(Column { gql, kind, .. }) = columns.iter().find(|column| column.field == field.name())
+        else {
+            return 1;
+        };
+        let item = match kind {
+            Kind::Struct(inner) => return project(inner, field, items),
+            Kind::Decimal => format!("{gql}::VARCHAR AS {}", quoted(gql, '"')),
+            _ => format!("{gql} AS {}", quoted(gql, '"')),
+        };
+        items.extend((!items.contains(&item)).then_some(item));
+        1
+    };
+    parent.selection_set().map(add).sum()
+}
+
+/// Returns the catalog version and the offset of a page.
+fn cursor(text: &str, digest: u64) -> Result<(u64, u64)> {
+    match text.split('.').map(str::parse).collect::<Result<Vec<u64>, _>>().as_deref() {
+        Ok(&[version, offset, own]) if own == digest => Ok((version, offset)),
+        _ => Err("`after` is not the `next` of a page with the same region, filter and fields".into()),
+    }
+}
+
+impl Run {
+    pub(super) fn new(node: Arc<Node>, session: Session, version: u64) -> Self {
+        let (costs, warnings, turn) = Default::default();
+        Self { node, session, version, costs, warnings, turn }
+    }
+
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let mut warnings = self.warnings.lock().clone();
+        warnings.sort();
+        warnings.dedup();
+        warnings
+    }
+
+    fn spend(&self, (name, limit): (&'static str, usize), amount: usize) -> Result<()> {
+        let mut costs = self.costs.lock();
+        let spent = costs.entry(name).or_default();
+        *spent = spent.saturating_add(amount);
+        if *spent > limit {
+            return Err(coded(format!("a request may cost at most {limit} {name}; ask for less"), "limit"));
+        }
+        Ok(())
+    }
+
+    /// Runs a query; by aliases, the response has a value up to `copies` times.
+    async fn rows(&self, text: &str, copies: usize) -> Result<Vec<Row>> {
+        self.spend(QUERIES, 1)?;
+        let _turn = self.turn.lock().await;
+        let statement = Statement::parse(text).map_err(failed)?;
+        let registration = self.node.queries().begin(text.into(), self.session.principal());
+        let (query, mut rows) = (Arc::clone(registration.query()), Vec::new());
+        let answer = Context::new(&self.node, &self.session, &statement, registration).answer().await;
+        let Answer::Rows(mut batches) = answer.map_err(failed)? else { return Ok(rows) };
+        while let Some(batch) = batches.try_next().await.map_err(|error| failed(statement.error(error)))? {
+            let mut json = Vec::new();
+            let mut writer = output::writer(Format::Ndjson, batch.schema(), &mut json)?;
+            writer.write(&batch)?;
+            writer.finish()?;
+            self.spend(BYTES, json.len().saturating_mul(copies))?;
+            for row in serde_json::Deserializer::from_slice(&json).into_iter() {
+                rows.push(row?);
+            }
+        }
+        self.warnings.lock().extend(query.warnings().into_iter().map(|warning| warning.message));
+        Ok(rows)
+    }
+}
+
+fn failed(error: QueryError) -> Error {
+    let hint = error.hint().map(|hint| format!("; {hint}")).unwrap_or_default();
+    coded(format!("{error}{hint}"), error.class().code())
+}
+
+fn coded(message: String, code: &str) -> Error {
+    Error::new(message).extend_with(|_, extensions| extensions.set("code", code))
+}

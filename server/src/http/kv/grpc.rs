@@ -1,0 +1,189 @@
+//! The gRPC service of `proto/kv.proto`, with reflection. It has the limits and the errors of the HTTP routes.
+
+mod convert;
+
+#[allow(unreachable_pub, clippy::all, clippy::pedantic, clippy::restriction, reason = "generated")]
+mod proto {
+    include!(concat!(env!("OUT_DIR"), "/genomdb.kv.v1.rs"));
+}
+
+use std::{sync::Arc, time::Duration};
+
+use axum::Router;
+use futures::{
+    StreamExt as _,
+    stream::{self, BoxStream},
+};
+use genomdb_engine::{
+    Principal,
+    kv::{self, KeyValues, OperationResult, Transaction, WriteBatch, position},
+};
+use tonic::{Request, Response, Status};
+
+use self::{
+    convert::{failed, freshness, limit, side, span},
+    proto::{
+        key_value_server::{KeyValue, KeyValueServer},
+        watch_request::Start,
+        write::Operation,
+    },
+};
+use super::{App, BODY_BYTES_MAX, batch, idempotency, transaction, value::absent, watch::WAIT};
+
+const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/kv.descriptors"));
+
+type Reply<T> = Result<Response<T>, Status>;
+
+pub(in crate::http) fn router(app: App) -> Router<App> {
+    const VALID: &str = "the build has compiled the descriptors";
+    let reflection =
+        || tonic_reflection::server::Builder::configure().register_encoded_file_descriptor_set(DESCRIPTORS);
+    Router::new()
+        .route_service(
+            "/genomdb.kv.v1.KeyValue/{method}",
+            KeyValueServer::new(Service(app)).max_decoding_message_size(BODY_BYTES_MAX),
+        )
+        .route_service("/grpc.reflection.v1.ServerReflection/{method}", reflection().build_v1().expect(VALID))
+        .route_service(
+            "/grpc.reflection.v1alpha.ServerReflection/{method}",
+            reflection().build_v1alpha().expect(VALID),
+        )
+}
+
+struct Service(App);
+
+fn principal<T>(request: &Request<T>) -> Result<&Principal, Status> {
+    request.extensions().get().ok_or_else(|| Status::unauthenticated("the call has no caller identity"))
+}
+
+/// Returns the name of a call that may be sent again.
+fn name<T: prost::Message>(method: &str, request: &Request<T>) -> Result<Option<kv::Request>, Status> {
+    let (headers, body) = (request.metadata().as_ref(), request.get_ref().encode_to_vec());
+    Ok(idempotency::request(principal(request)?, headers, [method.as_bytes(), &body])?)
+}
+
+impl Service {
+    fn open<T>(&self, request: Request<T>) -> Result<(KeyValues, T), Status> {
+        Ok((self.0.node.key_values(principal(&request)?), request.into_inner()))
+    }
+
+    /// Makes the one write of a call.
+    async fn change<T: prost::Message>(
+        &self,
+        method: &str,
+        request: Request<T>,
+        write: impl FnOnce(&KeyValues, T) -> Result<WriteBatch, Status>,
+    ) -> Result<Option<OperationResult>, Status> {
+        let name = name(method, &request)?;
+        let (kv, message) = self.open(request)?;
+        let transaction = Transaction { conditions: Vec::new(), batch: write(&kv, message)? };
+        Ok(kv.change(transaction, name.as_ref()).await.map_err(failed)?.1.pop())
+    }
+}
+
+#[tonic::async_trait]
+impl KeyValue for Service {
+    type WatchStream = BoxStream<'static, Result<proto::WatchResponse, Status>>;
+
+    async fn get(&self, request: Request<proto::GetRequest>) -> Reply<proto::Entry> {
+        let (kv, get) = self.open(request)?;
+        let value = kv.with_freshness(freshness(get.freshness)).get(&get.key).await.map_err(failed)?;
+        Ok(proto::Entry { key: get.key, value: Some(value.ok_or_else(absent)?) }.into())
+    }
+
+    async fn batch_get(&self, request: Request<proto::BatchGetRequest>) -> Reply<proto::BatchGetResponse> {
+        let (kv, get) = self.open(request)?;
+        let names: Vec<&[u8]> = get.keys.iter().map(AsRef::as_ref).collect();
+        let values = batch::first_values(&kv.with_freshness(freshness(get.freshness)), &names).await?;
+        let left = (get.keys.len() - values.len()) as u64;
+        let entries = get.keys.into_iter().zip(values).map(|(key, value)| proto::Entry { key, value });
+        Ok(proto::BatchGetResponse { entries: entries.collect(), left }.into())
+    }
+
+    async fn ttl(&self, request: Request<proto::TtlRequest>) -> Reply<proto::TtlResponse> {
+        let (kv, proto::TtlRequest { key }) = self.open(request)?;
+        let super::value::Expiry { expires_at, ttl_ms } = super::value::expiry_of(&kv, &key).await?;
+        Ok(proto::TtlResponse { expires_at, ttl_ms }.into())
+    }
+
+    async fn scan(&self, request: Request<proto::ScanRequest>) -> Reply<proto::ScanResponse> {
+        let (kv, scan) = self.open(request)?;
+        let (kv, span) = (kv.with_freshness(freshness(scan.freshness)), span(scan.span.unwrap_or_default())?);
+        let entry = |key: Vec<u8>, value| proto::Entry { key: key.into(), value };
+        let (entries, next) = if scan.keys_only {
+            let page = kv.scan_keys(&span, scan.next.as_deref(), limit(scan.limit)).await.map_err(failed)?;
+            (page.entries.into_iter().map(|key| entry(key, None)).collect(), page.next)
+        } else {
+            let page = kv.scan(&span, scan.next.as_deref(), limit(scan.limit)).await.map_err(failed)?;
+            (page.entries.into_iter().map(|(key, value)| entry(key, Some(value))).collect(), page.next)
+        };
+        Ok(proto::ScanResponse { entries, next: next.map(Into::into) }.into())
+    }
+
+    async fn peek(&self, request: Request<proto::PeekRequest>) -> Reply<proto::PeekResponse> {
+        let (kv, peek) = self.open(request)?;
+        let kv = kv.with_freshness(freshness(peek.freshness));
+        let (length, elements) = kv.deque(&peek.key, peek.from, limit(peek.limit)).await.map_err(failed)?;
+        Ok(proto::PeekResponse { length, elements }.into())
+    }
+
+    async fn watch(&self, request: Request<proto::WatchRequest>) -> Reply<Self::WatchStream> {
+        let (kv, proto::WatchRequest { start }) = self.open(request)?;
+        let permit = Arc::clone(&self.0.watches).try_acquire_owned();
+        let permit = permit.map_err(|_| Status::unavailable("too many concurrent watches"))?;
+        let positions = match start.unwrap_or(Start::Span(proto::Span::default())) {
+            Start::Position(bytes) => position::from_bytes(&bytes),
+            Start::Span(keys) => kv.watch_from_now(&span(keys)?).await,
+        };
+        let first = (kv, permit, positions.map_err(failed)?, Duration::ZERO);
+        let responses = stream::try_unfold(first, |(kv, permit, positions, wait)| async move {
+            let (changes, positions) = kv.watch(positions, wait).await.map_err(failed)?;
+            let events = changes.into_iter().map(convert::event).collect();
+            let response = proto::WatchResponse { events, position: position::to_bytes(&positions).into() };
+            Ok(Some((response, (kv, permit, positions, WAIT))))
+        });
+        Ok(Response::new(responses.boxed()))
+    }
+
+    async fn put(&self, request: Request<proto::PutRequest>) -> Reply<proto::Done> {
+        self.change("Put", request, |kv, put| convert::write(kv, Operation::Put(put))).await?;
+        Ok(proto::Done {}.into())
+    }
+
+    async fn delete(&self, request: Request<proto::DeleteRequest>) -> Reply<proto::Done> {
+        self.change("Delete", request, |kv, delete| convert::write(kv, Operation::Delete(delete))).await?;
+        Ok(proto::Done {}.into())
+    }
+
+    async fn add(&self, request: Request<proto::AddRequest>) -> Reply<proto::AddResponse> {
+        match self.change("Add", request, |kv, add| convert::write(kv, Operation::Add(add))).await? {
+            Some(OperationResult::Counter(value)) => Ok(proto::AddResponse { value }.into()),
+            _ => Err(Status::internal("the counter gave no value")),
+        }
+    }
+
+    async fn push(&self, request: Request<proto::PushRequest>) -> Reply<proto::PushResponse> {
+        match self.change("Push", request, |kv, push| convert::write(kv, Operation::Push(push))).await? {
+            Some(OperationResult::Length(length)) => Ok(proto::PushResponse { length }.into()),
+            _ => Err(Status::internal("the deque gave no length")),
+        }
+    }
+
+    async fn pop(&self, request: Request<proto::PopRequest>) -> Reply<proto::PopResponse> {
+        let write = |kv: &KeyValues, pop: proto::PopRequest| {
+            Ok(WriteBatch::new().pop(kv.key(&pop.key).map_err(failed)?, side(pop.side())?).clone())
+        };
+        match self.change("Pop", request, write).await? {
+            Some(OperationResult::Element(value)) => Ok(proto::PopResponse { value }.into()),
+            _ => Err(Status::internal("the deque gave no element")),
+        }
+    }
+
+    async fn transact(&self, request: Request<proto::TransactRequest>) -> Reply<proto::Done> {
+        let name = name("Transact", &request)?;
+        let (kv, wanted) = self.open(request)?;
+        transaction::check_steps(wanted.conditions.len() + wanted.writes.len())?;
+        transaction::commit(&kv, convert::transaction(&kv, wanted)?, name).await?;
+        Ok(proto::Done {}.into())
+    }
+}

@@ -1,0 +1,153 @@
+"""grpcurl, a GraphQL client, Node and R get the results of the command line."""
+
+import base64
+import json
+import os
+import shutil
+
+import gql
+import pytest
+from gql.transport.requests import RequestsHTTPTransport
+from node import BAM, GENOMDB, ROOT, run
+
+REGION = "20:6,028,000-6,030,000"
+QUERY = f"SELECT qname, pos, mapq FROM reads WHERE interval INTERSECTS '{REGION}' AND mapq >= 30"
+
+
+@pytest.fixture(scope="module")
+def node(start):
+    node = start()
+    for file in (BAM, BAM.with_name("calls.vcf"), BAM.with_name("genes.gff3")):
+        node.load(file.read_bytes())
+    return node
+
+
+def encoded(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def test_grpcurl(node):
+    def call(method, *options, **message):
+        message = {name: encoded(value) if name in ("key", "value") else value for name, value in message.items()}
+        return json.JSONDecoder().raw_decode(node.grpcurl(method, message, "admin", *options))[0]
+
+    def shell(*arguments):
+        return run(GENOMDB, "kv", *arguments, "--connect", node.address).strip()
+
+    position = json.loads(node.call("GET /v1/kv/watch?timeout_ms=1").text.splitlines()[0])["position"]
+    call("Put", key="a", value="1", ttl_ms=3_600_000)
+    shell("put", "b", "2")
+    assert (shell("get", "a"), call("Get", key="b", freshness={"nearby": True})["value"]) == ("1", encoded("2"))
+    assert 0 < int(call("Ttl", key="a")["ttlMs"]) <= 3_600_000
+    assert [call("Add", "-H=idempotency-key: once", key="b", delta=5) for _ in range(2)] == [{"value": "7"}] * 2
+    first = call("Scan", limit=1)
+    assert first["entries"] + call("Scan", next=first["next"])["entries"] == call("BatchGet", keys=[encoded("a"), encoded("b")])["entries"]
+    assert call("Push", key="q", value="x", side="SIDE_BACK") == {"length": "1"}
+    assert call("Peek", key="q")["elements"] == [call("Pop", key="q", side="SIDE_FRONT")["value"]] == [encoded("x")]
+    swap = {"conditions": [{"key": encoded("b"), "equals": encoded("7")}], "writes": [{"delete": {"key": encoded("b")}}]}
+    assert call("Transact", **swap) == call("Delete", key="a") == {}
+    assert shell("scan") == ""
+    events = call("Watch", "-max-time=5", position=base64.b64encode(base64.urlsafe_b64decode(position + "==")).decode())["events"]
+    assert [event["kind"][5:] for event in events] == ["PUT", "PUT", "PUT", "PUSHED", "POPPED", "DELETED", "DELETED"]
+    for method, message, refusal in [
+        ("Transact", swap, "FailedPrecondition"),
+        ("Get", {"key": encoded("a")}, "NotFound"),
+        ("Get", {}, "a key of 0 bytes"),
+        ("Pop", {"key": encoded("q")}, "`side` is required"),
+        ("Watch", {"position": encoded("?")}, "invalid watch position"),
+        ("Put", {"key": encoded("a"), "value": encoded("x" * (17 << 20))}, "too large"),
+    ]:
+        assert refusal in node.grpcurl(method, message)
+
+
+def test_values_get_the_expiry_of_their_longest_prefix(node):
+    node.sql("ALTER KEYS 's' SET ttl = '10h'; ALTER KEYS 'st' SET ttl = 0")
+    run(GENOMDB, "kv", "put", "shell", "x", "--connect", node.address)
+    for key in ("session", "stay", "other", "short?ttl_ms=3600000"):
+        node.call(f"PUT /v1/kv/{key}")
+    ttls = [node.call(f"GET /v1/kv/{key}/ttl").json()["ttl_ms"] for key in ("shell", "session", "stay", "other", "short")]
+    assert [ttl and round(ttl / 3_600_000) for ttl in ttls] == [10, 10, None, None, 1]
+
+
+def graphql(node):
+    """Returns a function that runs a document; the client first validates it against the introspected schema."""
+    transport = RequestsHTTPTransport(f"{node.url}/graphql", headers=node.authorization())
+    client = gql.Client(transport=transport, fetch_schema_from_transport=True)
+    return lambda text, **variables: client.execute(gql.GraphQLRequest(text, variable_values=variables))
+
+
+def test_graphql_pages_are_of_one_version(node):
+    node.load(BAM.read_bytes(), table="paged")
+    execute, rows, after = graphql(node), [], None
+    text = """query($region: [String!], $after: String) {
+        paged(region: $region, where: {mapq: {gte: 30}}, limit: 40, after: $after) { count next rows { qname ...rest } }
+    } fragment rest on paged_row { pos mapq }"""
+    while after or not rows:
+        page = execute(text, region=[REGION], after=after)["paged"]
+        rows, after = rows + page["rows"], page["next"]
+        node.sql("DROP SOURCE IF EXISTS 'upload' FROM paged")
+    assert rows == node.shell(QUERY)
+    assert page["count"] == len(rows) > 80
+    assert all('"seq"' not in text for (text,) in node.sql("SELECT text FROM system.query_log"))
+
+
+def test_graphql_filters_and_types(node):
+    node.sql("""CREATE TABLE "1000G" AS SELECT 'it''s' AS "a b", 5000000000 AS a_b, 1.50::DECIMAL(30, 2) AS d;
+        CREATE VIEW sites AS FROM variants""")
+    execute = graphql(node)
+    for selection, query in [
+        ("reads(where: {tags: {NM: {in: [7, 8]}}, _not: {chrom: {eq: \"11\"}}}) { rows { tags { NM } } }", "SELECT {'NM': tags.NM} AS tags FROM reads WHERE tags.NM IN (7, 8) AND chrom <> '11'"),
+        ('features(where: {attributes: {key: "ID", like: "gene%"}}) { rows { start attributes } }', "SELECT start, attributes FROM features WHERE attributes['ID'] LIKE 'gene%'"),
+        ('sites(where: {_or: [{alt: {has: "T"}}, {pos: {gt: 6000000}}]}) { rows { pos alt genotypes } }', "SELECT pos, alt, genotypes FROM variants WHERE array_has(alt, 'T') OR pos > 6000000"),
+        ('variants_calls(region: "11") { rows { pos sample } }', "SELECT pos, sample FROM variants_calls WHERE chrom = '11'"),
+        ("""x1000G(where: {a_b_2: {eq: "it's"}}) { rows { a_b d } }""", "SELECT 5000000000 AS a_b, '1.50' AS d"),
+    ]:
+        assert execute(f"{{ page: {selection} }}")["page"]["rows"] == node.shell(query) != []
+
+
+BOMB = "{ ...f0 } fragment f30 on Query { _tables }" + "".join(f"fragment f{i} on Query {{ ...f{i + 1} ...f{i + 1} }}" for i in range(30))
+REFUSALS = {
+    "expected": "{ reads {",
+    "mutation": "mutation { x }",
+    "nested more than": "{ reads(region: " + '["]"' * 20_000,
+    "more than 1000 fields": BOMB,
+    "at most 200000 values": "{ reads(limit: 2000000000) { rows { pos } } }",
+    "at most 20 queries": "{" + " ".join(f"a{i}: variants {{ count }}" for i in range(21)) + "}",
+    "at most 262144 bytes": " " * 300_000,
+    "`after` is not": '{ reads(after: "1.2.3") { next } }',
+    "nowhere": '{ reads(region: "nowhere") { count } }',
+    "`isNull` tests for null": "{ reads(where: {mapq: {eq: null}}) { count } }",
+}
+
+
+@pytest.mark.parametrize("message", REFUSALS)
+def test_graphql_refusals(node, message):
+    response = node.call("POST /graphql", json={"query": REFUSALS[message]}).json()
+    assert message in (response.get("detail") or response["errors"][0]["message"])
+
+
+def example(node, language, tmp_path, name):
+    """Writes the manual's example in a language to a file; returns the options that run it against the node."""
+    (tmp_path / name).write_text((ROOT / "docs/clients.md").read_text().split(f"```{language}\n")[1].split("```")[0])
+    return {"cwd": tmp_path, "env": os.environ | {"GENOMDB_HOST": node.url, "GENOMDB_TOKEN": node.tokens["admin"]}}
+
+
+def test_the_typescript_client_is_current_and_works_in_node(node, tmp_path):
+    client, install = tmp_path / "client", ["--prefer-offline", "--no-audit", "--no-fund"]
+    shutil.copytree(ROOT / "page/client", client, ignore=shutil.ignore_patterns("node_modules", "dist"))
+    (tmp_path / "openapi.json").write_text(node.call("GET /openapi.json").text)
+    run("npm", "ci", *install, cwd=client)
+    run("npm", "run", "generate", "--", tmp_path / "openapi.json", "--check", cwd=client)
+    package = run("npm", "pack", cwd=client).split()[-1]
+    run("npm", "install", "--prefix", tmp_path, *install, client / package)
+    assert json.loads(run("node", "example.mjs", **example(node, "js", tmp_path, "example.mjs"))) == node.shell(QUERY)
+
+
+def test_r(node, tmp_path):
+    options = example(node, "r", tmp_path, "example.R")
+    script = """source('example.R')
+        odd <- gql("SELECT '007' AS id, 'NA' AS name, NULL::INT AS age, 5000000000 AS big")
+        stopifnot(odd$id == '007', odd$name == 'NA', is.na(odd$age), odd$big == 5e9, names(gql('SELECT 1 AS a LIMIT 0')) == 'a')
+        stopifnot(grepl('unknown table', tryCatch(gql('FROM absent'), error = conditionMessage)))
+        cat(jsonlite::toJSON(reads))"""
+    assert json.loads(run("Rscript", "-e", script, **options)) == node.shell(QUERY)
