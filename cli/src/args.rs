@@ -3,6 +3,7 @@
 pub mod backup;
 pub mod cluster;
 mod duckdb;
+pub mod encryption;
 mod export;
 pub mod kv;
 mod load;
@@ -80,6 +81,8 @@ pub enum Command {
     Restore(backup::Restore),
     /// Prints the records of a table or of regions with their header, as `samtools view -h` and `bcftools view` do.
     View(View),
+    /// Encrypts an existing data directory that no process has open, also that of a stopped node.
+    Encrypt(encryption::Encrypt),
 }
 
 const QUERY_EXAMPLES: &str = "\
@@ -203,7 +206,7 @@ impl Gql {
     }
 
     pub(crate) fn of(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> Self {
-        Self::parse_from(duckdb::translated(arguments))
+        encryption::parse(duckdb::translated(arguments))
     }
 }
 

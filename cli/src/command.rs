@@ -2,6 +2,7 @@
 
 pub mod backup;
 pub mod cluster;
+pub(crate) mod encrypt;
 pub mod export;
 pub mod kv;
 pub mod load;
@@ -16,7 +17,10 @@ use genomdb_engine::{Config, Node};
 use genomdb_server::cluster::{ClusterTls, StorageError};
 use tokio::runtime::Runtime;
 
-use crate::{args::Data, exit};
+use crate::{
+    args::{Data, encryption::add_keys},
+    exit,
+};
 
 /// Builds the runtime, and opens the data folder or connects to the cluster.
 ///
@@ -28,7 +32,8 @@ pub fn open(data: &Data) -> Result<(Runtime, Node), ExitCode> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(|error| exit::fail(exit::FAILED, &error))?;
     let entered = runtime.enter();
-    let config = Config::default();
+    let mut config = Config::default();
+    add_keys(&mut config.storage).map_err(|error| exit::fail(exit::UNREACHABLE, &error))?;
     let addresses = present(&data.connect);
     let node = match addresses.is_empty() {
         true => Node::share(&data.data, &config),

@@ -9,11 +9,12 @@ mod remote;
 mod running;
 mod warnings;
 
-use std::{process::ExitCode, sync::Arc, time::Duration};
+use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
 
 use arrow::array::RecordBatch;
 use genomdb_client::Client;
 use genomdb_engine::{Config, Node, OpenError, Principal, Statement};
+use genomdb_server::cluster::StorageError;
 use serde_json::Value;
 use tokio::runtime::Runtime;
 
@@ -23,7 +24,7 @@ pub use place::{Place, PlaceError, Reach, Settings};
 pub use running::{Event, Progress, Running, Watcher};
 
 use self::{embedded::Embedded, remote::Remote};
-use crate::exit;
+use crate::{args::encryption::add_keys, exit};
 
 /// A statement with its parameters and options.
 #[derive(Clone, Debug)]
@@ -74,10 +75,10 @@ impl Connection {
     /// As [`Connection::open`].
     pub fn open_with(place: &Place, config: &Config) -> Result<Self, OpenFailure> {
         let node = match place {
-            Place::Folder(folder) => Node::share(folder, config)?,
-            Place::Cluster(addresses) => Node::connect(addresses, config)?,
+            Place::Folder(folder) => Node::share(folder, &with_keys(config, folder)?)?,
+            Place::Cluster(addresses) => Node::connect(addresses, &with_keys(config, addresses.join(","))?)?,
             Place::ClusterWithTls(addresses, tls) => {
-                Node::connect_with(addresses, config, Some(tls.clone()))?
+                Node::connect_with(addresses, &with_keys(config, addresses.join(","))?, Some(tls.clone()))?
             }
             Place::Server(server) => return Ok(Self::Remote(Remote::new(Client::new(server)?))),
         };
@@ -131,6 +132,13 @@ impl Connection {
             Self::Remote(_) => Ok(()),
         }
     }
+}
+
+/// Returns a configuration with the encryption keys of the flags or the environment; an error names `place`.
+fn with_keys(config: &Config, place: impl AsRef<Path>) -> Result<Config, OpenError> {
+    let mut config = config.clone();
+    add_keys(&mut config.storage).map_err(|error| StorageError::from_key_error(place.as_ref(), error))?;
+    Ok(config)
 }
 
 /// The connection cannot be opened.

@@ -2,10 +2,8 @@
 
 use std::{ffi::OsString, path::Path, process::ExitCode};
 
-use clap::Parser as _;
-
 use crate::{
-    args::{Command, Genomdb, Gql},
+    args::{Command, Genomdb, Gql, encryption},
     command, shell,
 };
 
@@ -14,7 +12,7 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
     if arguments.first().and_then(|called| Path::new(called).file_stem()).is_some_and(|name| name == "gql") {
         return shell::run(&Gql::of(arguments));
     }
-    match Genomdb::parse_from(arguments).command {
+    match encryption::parse::<Genomdb>(arguments).command {
         Command::Load(arguments) => command::load::run(&arguments),
         Command::Export(arguments) => command::export::run(&arguments),
         Command::Query(arguments) => command::query::run(&arguments),
@@ -23,6 +21,7 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
         Command::Cluster(arguments) => command::cluster::run(&arguments),
         Command::Token(arguments) => command::token::run(&arguments),
         Command::Backup(arguments) => command::backup::run(&arguments),
+        Command::Encrypt(arguments) => command::encrypt::run(&arguments),
         Command::View(arguments) => command::view::run(&arguments),
         Command::Restore(arguments) => command::backup::restore(&arguments),
     }

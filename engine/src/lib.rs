@@ -61,6 +61,7 @@ pub use genomdb_executor::{ByteCount, Config as ExecutorConfig, HostFunction};
 pub use genomdb_grammar as grammar;
 pub use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Phase as LoadPhase, Progress};
 pub use genomdb_planner::{Parameters, Warning, WarningCode};
+pub use genomdb_storage::{KeyError, Keyring, encrypt};
 pub use ingest::{IngestMode, IngestRequest};
 pub use json_value::sql_value;
 pub use load::{LoadRequest, Observer, Silent};

@@ -1,9 +1,8 @@
 //! Files for data that a query cannot hold in memory. The files have no names, so none outlives its process.
 
 use std::{
-    fs::{self, File},
+    fs,
     io::{self, Write},
-    os::unix::fs::FileExt as _,
     path::PathBuf,
     pin::Pin,
     sync::{
@@ -18,6 +17,7 @@ use datafusion::{
     execution::{SpillFile, SpillWriter, TempFileFactory},
 };
 use futures::Stream;
+use genomdb_storage::TempFile;
 
 /// Bytes that are read at a time.
 const PIECE_BYTES: usize = 256 << 10;
@@ -30,7 +30,7 @@ impl TempFileFactory for SpillFolder {
     fn create_temp_file(&self, _description: &str) -> Result<Arc<dyn SpillFile>> {
         let create = || {
             fs::create_dir_all(&self.0)?;
-            tempfile::tempfile_in(&self.0)
+            TempFile::new_in(&self.0)
         };
         let file = create().map_err(|error| {
             exec_datafusion_err!(
@@ -38,13 +38,13 @@ impl TempFileFactory for SpillFolder {
                 self.0.display()
             )
         })?;
-        Ok(Arc::new(Spill { file: Arc::new(file), bytes: Arc::default() }))
+        Ok(Arc::new(Spill { file, bytes: Arc::default() }))
     }
 }
 
 #[derive(Clone)]
 struct Spill {
-    file: Arc<File>,
+    file: TempFile,
     bytes: Arc<AtomicU64>,
 }
 
@@ -54,9 +54,9 @@ impl SpillFile for Spill {
     }
 
     fn read_stream(&self) -> Result<Pin<Box<dyn Stream<Item = Result<Bytes>> + Send>>> {
-        let file = Arc::clone(&self.file);
+        let file = self.file.clone();
         Ok(Box::pin(futures::stream::try_unfold(0, move |place| {
-            let file = Arc::clone(&file);
+            let file = file.clone();
             async move {
                 let piece = SpawnedTask::spawn_blocking(move || read(&file, place)).await;
                 let piece = piece.map_err(|error| exec_datafusion_err!("{error}"))??;
@@ -71,7 +71,7 @@ impl SpillFile for Spill {
     }
 }
 
-fn read(file: &File, place: u64) -> io::Result<Bytes> {
+fn read(file: &TempFile, place: u64) -> io::Result<Bytes> {
     let mut piece = vec![0; PIECE_BYTES];
     loop {
         match file.read_at(&mut piece, place) {
@@ -86,7 +86,7 @@ fn read(file: &File, place: u64) -> io::Result<Bytes> {
 
 impl Write for Spill {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.file.write_at(bytes, self.bytes.load(Ordering::Relaxed))?;
+        let written = self.file.write(bytes)?;
         self.bytes.fetch_add(written as u64, Ordering::Relaxed);
         Ok(written)
     }

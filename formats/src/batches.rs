@@ -1,7 +1,8 @@
 //! Files whose columns have names and types: Parquet, Arrow and JSON lines.
 
+mod parquet_file;
+
 use std::{
-    fs::File,
     io::{Read as _, Seek as _},
     sync::Arc,
 };
@@ -10,11 +11,13 @@ use arrow_array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array};
 use arrow_cast::{CastOptions, cast_with_options};
 use arrow_ipc::reader::{FileReader, StreamReader};
 use arrow_schema::{ArrowError, DataType, Field, Schema, SchemaRef};
+use genomdb_encryption::TempFile;
 use parquet::arrow::{
     ProjectionMask,
     arrow_reader::{ParquetRecordBatchReaderBuilder, statistics::StatisticsConverter},
 };
 
+use self::parquet_file::ParquetFile;
 use crate::{Format, FormatError, OpenOptions, Source, json};
 
 /// The most rows of a batch that is made of text.
@@ -39,7 +42,7 @@ pub struct BatchReader {
     places: Vec<Option<usize>>,
     batches: Batches,
     /// A Parquet file of which no batch is read yet.
-    unread: Option<ParquetRecordBatchReaderBuilder<File>>,
+    unread: Option<ParquetRecordBatchReaderBuilder<ParquetFile>>,
 }
 
 impl BatchReader {
@@ -49,19 +52,19 @@ impl BatchReader {
     ///
     /// If it cannot be read or is damaged, or has a column that the table lacks.
     pub fn open(
-        file: File,
+        file: impl Into<TempFile>,
         name: &str,
         format: Format,
         table: Option<SchemaRef>,
     ) -> Result<Self, FormatError> {
         let name: Arc<str> = name.into();
         if format == Format::Parquet {
-            let unread = ParquetRecordBatchReaderBuilder::try_new(file);
+            let unread = ParquetFile::new(file.into()).and_then(ParquetRecordBatchReaderBuilder::try_new);
             let unread = unread.map_err(|error| damaged(&name, format, &error.into()))?;
             let found = (Arc::clone(unread.schema()), Box::new(std::iter::empty()) as Batches);
             return Ok(Self { unread: Some(unread), ..Self::of(name, format, found, table)? });
         }
-        let found = open_arrow(file).map_err(|error| damaged(&name, format, &error))?;
+        let found = open_arrow(file.into()).map_err(|error| damaged(&name, format, &error))?;
         Self::of(name, format, found, table)
     }
 
@@ -241,7 +244,7 @@ fn cast_exactly(values: &ArrayRef, to: &DataType) -> Result<ArrayRef, ArrowError
     Ok(cast)
 }
 
-fn open_arrow(mut file: File) -> Result<(SchemaRef, Batches), ArrowError> {
+fn open_arrow(mut file: TempFile) -> Result<(SchemaRef, Batches), ArrowError> {
     let mut first = [0; 4];
     file.read_exact(&mut first)?;
     file.rewind()?;

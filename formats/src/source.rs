@@ -3,13 +3,15 @@
 use std::{
     fmt,
     fs::File,
-    io::{self, Cursor, Read, Seek as _},
+    io::{self, Cursor, Read},
     path::PathBuf,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
     },
 };
+
+use genomdb_encryption::TempFile;
 
 use crate::{FormatError, plink};
 
@@ -87,13 +89,15 @@ impl Input {
     }
 
     /// Returns all bytes as a file, which is a temporary copy unless the source is a regular one.
-    pub(crate) fn into_file(mut self) -> Result<File, FormatError> {
+    pub(crate) fn into_file(mut self) -> Result<TempFile, FormatError> {
         let copy = |reader: &mut dyn Read| {
-            let mut file = tempfile::tempfile()?;
-            io::copy(reader, &mut file)?;
-            file.rewind().map(|()| file)
+            let mut file = TempFile::new_in(std::env::temp_dir())?;
+            io::copy(reader, &mut file).map(|_| file)
         };
-        let file = self.path.as_ref().map_or_else(|| copy(&mut self.reader), File::open);
+        let file = self
+            .path
+            .as_ref()
+            .map_or_else(|| copy(&mut self.reader), |path| File::open(path).map(Into::into));
         self.bytes_read.fetch_max(self.bytes_total.unwrap_or(0), Ordering::Relaxed);
         file.map_err(|source| FormatError::Io { file: self.name, source })
     }

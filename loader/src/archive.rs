@@ -20,12 +20,12 @@ use genomdb_layout::{
     pack::{ArchiveEntry, ArchiveState, PackManifest},
 };
 use genomdb_storage::{
-    Condition, KeyRange, Outcome, ScanLimit, Storage, StorageError, Transaction, WriteBatch,
+    Condition, KeyError, KeyRange, Outcome, ScanLimit, Storage, StorageError, Transaction, WriteBatch,
 };
 pub use tiered::TieredStore;
 
 use crate::{
-    CancelToken, LoadError, VersionPin,
+    CancelToken, LoadError, Target, VersionPin,
     drop::{find_source, unknown_table},
     history::write_reclaiming,
     lease::random,
@@ -41,6 +41,8 @@ const WRITE_BYTES: u64 = 4 << 20;
 
 /// The file that tells a target from the empty directory of a volume that is not mounted.
 const MARKER: &str = "archive/GENOMDB";
+/// The last line of the marker once a process with keys has archived there.
+const ENCRYPTED: &str = "They are encrypted.\n";
 
 /// A table, or one source of it.
 #[derive(Clone, Debug)]
@@ -77,10 +79,20 @@ pub fn archive(
 ///
 /// If it cannot be written.
 pub fn create_archive(storage: &Storage, target: &str) -> Result<(), StorageError> {
-    storage
-        .companion::<Tiers>()
-        .target(target)?
-        .put(MARKER, "This directory holds the only copy of archived rows.\n")
+    let target = storage.companion::<Tiers>().target(storage, target)?;
+    if let Ok(marker) = target.get(MARKER) {
+        check_keys(&target, &marker)?;
+    }
+    let last_line = target.keys().map_or("", |_| ENCRYPTED);
+    target.put_raw(MARKER, format!("This directory holds the only copy of archived rows.\n{last_line}"))
+}
+
+/// Keeps a client of a cluster that has no key from adding plain packs to an encrypted archive.
+fn check_keys(target: &Target, marker: &[u8]) -> Result<(), StorageError> {
+    if target.keys().is_none() && marker.ends_with(ENCRYPTED.as_bytes()) {
+        return Err(StorageError::from_key_error(target.address(), KeyError::Missing));
+    }
+    Ok(())
 }
 
 /// Brings archived sources back and deletes their packs; returns their number. Blocks.
@@ -161,13 +173,16 @@ pub(crate) fn discard(
 }
 
 fn folder_of(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
-    Ok(PackFolder { target: storage.companion::<Tiers>().target(&entry.target)?, path: entry.path() })
+    Ok(PackFolder {
+        target: storage.companion::<Tiers>().target(storage, &entry.target)?,
+        path: entry.path(),
+    })
 }
 
 /// Returns the folder of an entry if its target is there: in an absent one, writes and deletes would seem to succeed.
 fn folder_to_change(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
     let folder = folder_of(storage, entry)?;
-    folder.target.get(MARKER, None).map(|_| folder)
+    check_keys(&folder.target, &folder.target.get(MARKER)?).map(|()| folder)
 }
 
 fn new_entry(target: &str) -> ArchiveEntry {
@@ -302,5 +317,5 @@ impl Step<'_> {
 /// Lets a store reach archives in object stores, and cache their segments in a folder.
 pub fn configure_archives(storage: &Storage, open_url: crate::OpenUrl, cache: Option<std::path::PathBuf>) {
     let tiers: Arc<Tiers> = storage.companion();
-    tiers.configure(open_url, cache);
+    tiers.configure(open_url, cache, storage.config().disk.keys());
 }

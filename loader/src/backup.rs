@@ -5,11 +5,13 @@
 //! sources/<identity>/…pack     shared by all backups that have the source
 //! sources/<identity>/manifest  written when all packs of the source are there
 //! items/<checksum>             tokens and the keys of clients
+//! keys/<id>                    the key of all files, if they are encrypted
 //! locks/                       keep a prune and a backup apart
 //! ```
 
 mod inspect;
 mod items;
+mod key;
 mod lock;
 mod restore;
 
@@ -85,7 +87,9 @@ pub fn backup(
     watch: Watch<'_>,
 ) -> Result<(BackupInfo, u64), LoadError> {
     storage.expect_folder()?;
+    let target = &target.for_store(storage);
     lock::holding(target, lock::BACKUP, || {
+        key::claim(target)?;
         let time_ms = now_ms();
         let (_pin, catalog) = VersionPin::newest(storage)?;
         inspect::check_owner(target, &catalog)?;
@@ -130,7 +134,7 @@ impl Copy<'_> {
     fn source(&self, table: &TableEntry, source: &SourceSummary) -> Result<u64, LoadError> {
         let folder = folder_of(self.target, table, source);
         let is_whole = |pack| {
-            self.present.get(&folder.name_of(pack)) == Some(&pack.bytes)
+            self.present.get(&folder.name_of(pack)) == Some(&self.target.stored_bytes(pack.bytes))
                 && (!self.verifies || folder.check(pack).is_ok())
         };
         let known =

@@ -5,13 +5,13 @@
 
 use std::{
     fs::{self, File},
-    io::{self, Read, Seek, SeekFrom, Write},
-    os::unix::fs::FileExt as _,
+    io::{self, Read, Write},
     path::{Path, PathBuf},
     sync::Arc,
 };
 
 use genomdb_formats::Source;
+use genomdb_storage::TempFile;
 use parking_lot::Mutex;
 
 use crate::CancelToken;
@@ -26,7 +26,7 @@ pub(crate) enum Input {
     /// A file without a path.
     Temporary {
         name: String,
-        file: Arc<File>,
+        file: TempFile,
     },
 }
 
@@ -80,14 +80,13 @@ impl Input {
     }
 
     /// Returns the whole input as a file, which can be read in any order.
-    pub(crate) fn file(&self, folder: &Path) -> io::Result<File> {
+    pub(crate) fn file(&self, folder: &Path) -> io::Result<TempFile> {
         let Source::Reader { mut reader, .. } = self.source(true) else {
-            return File::open(self.path());
+            return File::open(self.path()).map(Into::into);
         };
         fs::create_dir_all(folder)?;
-        let mut file = tempfile::tempfile_in(folder)?;
+        let mut file = TempFile::new_in(folder)?;
         io::copy(&mut reader, &mut file)?;
-        file.rewind()?;
         Ok(file)
     }
 
@@ -98,7 +97,7 @@ impl Input {
         match self {
             Self::File(path) => Source::Path(path.clone()),
             Self::Temporary { name, file } => {
-                let reader = FromStart { file: Arc::clone(file), position: 0 };
+                let reader = file.reader_at(0);
                 Source::Reader { name: name.clone(), reader: Box::new(reader) }
             }
             Self::Stream { name, stream } => {
@@ -114,25 +113,11 @@ impl Input {
     }
 }
 
-/// Reads a file that others read, too.
-struct FromStart {
-    file: Arc<File>,
-    position: u64,
-}
-
-impl Read for FromStart {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let length = self.file.read_at(buffer, self.position)?;
-        self.position += length as u64;
-        Ok(length)
-    }
-}
-
 /// A pipe, and the copy of the bytes read so far.
 pub(crate) struct Stream {
     reader: Box<dyn Read + Send>,
     folder: PathBuf,
-    copy: Option<File>,
+    copy: Option<TempFile>,
     copied: u64,
     /// The number of the [`Replay`] that may read: a codec's threads may outlive the reader that they
     /// belonged to.
@@ -146,9 +131,8 @@ impl Stream {
         if self.cancel.as_ref().is_some_and(CancelToken::is_cancelled) {
             return Err(io::Error::other("the load was cancelled"));
         }
-        if let Some(copy) = self.copy.as_mut().filter(|_| position < self.copied) {
-            copy.seek(SeekFrom::Start(position))?;
-            return copy.read(buffer);
+        if let Some(copy) = self.copy.as_ref().filter(|_| position < self.copied) {
+            return copy.read_at(buffer, position);
         }
         let length = self.reader.read(buffer)?;
         if self.keeps {
@@ -166,7 +150,7 @@ impl Stream {
             Some(copy) => copy,
             None => {
                 fs::create_dir_all(&self.folder)?;
-                self.copy.insert(tempfile::tempfile_in(&self.folder)?)
+                self.copy.insert(TempFile::new_in(&self.folder)?)
             }
         };
         copy.write_all(bytes)?;

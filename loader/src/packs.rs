@@ -1,10 +1,11 @@
 //! Writing and reading the packs of a source, in a directory or an object store.
 
 mod cache;
+mod encrypted;
 mod objects;
 mod read;
 
-use std::{collections::HashSet, sync::Arc};
+use std::{collections::HashMap, sync::Arc};
 
 use bytes::Bytes;
 use genomdb_layout::{
@@ -38,7 +39,7 @@ impl PackFolder {
         (table, source): (TableId, SourceId),
     ) -> Result<Vec<(Key, Bytes)>, StorageError> {
         let name = self.name_of(pack);
-        pack.values(&self.target.get(&name, None)?, table, source)
+        pack.values(&self.target.get(&name)?, table, source)
             .map_err(|error| self.target.damaged(&name, &error))
     }
 
@@ -57,7 +58,8 @@ impl PackFolder {
 #[derive(Debug)]
 pub(crate) struct PackWriter {
     folder: PackFolder,
-    present: HashSet<String>,
+    /// The sizes of the files in the folder.
+    present: HashMap<String, u64>,
     /// Whether each pack is read back, and a damaged one from before is replaced.
     verifies: bool,
     builder: PackBuilder,
@@ -68,10 +70,7 @@ pub(crate) struct PackWriter {
 impl PackWriter {
     pub(crate) fn begin(folder: PackFolder, verifies: bool) -> Result<Self, StorageError> {
         let files = folder.target.list(&folder.path)?.into_iter();
-        let present = files
-            .filter(|file| file.name.ends_with(&format!("-{}.pack", file.bytes)))
-            .map(|file| file.name)
-            .collect();
+        let present = files.map(|file| (file.name, file.bytes)).collect();
         let (builder, manifest) = Default::default();
         Ok(Self { folder, present, verifies, builder, manifest, written_bytes: 0 })
     }
@@ -95,7 +94,8 @@ impl PackWriter {
         let Some((pack, file)) = self.builder.finish() else { return Ok(()) };
         let name = self.folder.name_of(&pack);
         let verify = || if self.verifies { self.folder.check(&pack) } else { Ok(()) };
-        if !self.present.contains(&name) || verify().is_err() {
+        if self.present.get(&name) != Some(&self.folder.target.stored_bytes(pack.bytes)) || verify().is_err()
+        {
             self.folder.target.put(&name, file)?;
             verify()?;
             self.written_bytes += pack.bytes;
@@ -112,7 +112,7 @@ impl Target {
         name: &str,
         decode: impl FnOnce(&[u8]) -> Result<T, LayoutError>,
     ) -> Result<T, StorageError> {
-        decode(&self.get(name, None)?).map_err(|error| self.damaged(name, &error))
+        decode(&self.get(name)?).map_err(|error| self.damaged(name, &error))
     }
 
     pub(crate) fn damaged(&self, name: &str, error: &LayoutError) -> StorageError {

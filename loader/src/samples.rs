@@ -2,13 +2,13 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    fs::{self, File},
+    fs,
     io::{self, BufWriter, Write},
 };
 
 use genomdb_formats::{BgzfWriter, Withdrawal};
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
-use genomdb_storage::Storage;
+use genomdb_storage::{Storage, TempFile};
 
 use crate::{
     CancelToken, Config, Export, ExportError, Garbage, LoadError,
@@ -79,10 +79,9 @@ fn copy_without(
     catalog: &Catalog,
     (DropSamples { dataset, table, samples, keeps_alleles, config }, source): (&DropSamples, &SourceSummary),
     cancel: &CancelToken,
-) -> Result<(File, u64), LoadError> {
+) -> Result<(TempFile, u64), LoadError> {
     let failed = |source| LoadError::Spill { folder: config.spill_folder.clone(), source };
-    let file =
-        fs::create_dir_all(&config.spill_folder).and_then(|()| tempfile::tempfile_in(&config.spill_folder));
+    let file = fs::create_dir_all(&config.spill_folder).and_then(|()| TempFile::new_in(&config.spill_folder));
     let mut copy = Copy {
         withdrawal: Withdrawal::new(&source.samples, samples, *keeps_alleles),
         output: BgzfWriter::with_threads(BufWriter::new(file.map_err(failed)?), config.threads),
@@ -111,7 +110,7 @@ fn copy_without(
 /// Takes the text of a VCF, and writes what remains of it.
 struct Copy {
     withdrawal: Withdrawal,
-    output: BgzfWriter<BufWriter<File>>,
+    output: BgzfWriter<BufWriter<TempFile>>,
     line: Vec<u8>,
     rest: Vec<u8>,
 }

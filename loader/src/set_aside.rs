@@ -4,8 +4,8 @@
 //! (LOAD-1): there is no load whose records are missing in both tables.
 
 use std::{
-    fs::{self, File},
-    io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write},
+    fs,
+    io::{self, BufReader, BufWriter, Read, Write},
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -14,7 +14,7 @@ use arrow_array::{ArrayRef, RecordBatch, StringArray, UInt64Array};
 use arrow_schema::{DataType, Field, Schema, SchemaRef};
 use genomdb_formats::SetAside;
 use genomdb_layout::catalog::Catalog;
-use genomdb_storage::Storage;
+use genomdb_storage::{Storage, TempFile};
 
 use crate::{
     CancelToken, Config, IngestMode, IngestRequest, LoadError, SetAsideRows,
@@ -33,7 +33,7 @@ const BATCH_BYTES: usize = 4 << 20;
 pub(crate) struct Log {
     folder: PathBuf,
     /// The file of the records, created for the first of them.
-    file: Option<BufWriter<File>>,
+    file: Option<BufWriter<TempFile>>,
     records: u64,
 }
 
@@ -60,7 +60,7 @@ impl Log {
             Some(file) => file,
             None => {
                 fs::create_dir_all(&self.folder)?;
-                self.file.insert(BufWriter::new(tempfile::tempfile_in(&self.folder)?))
+                self.file.insert(BufWriter::new(TempFile::new_in(&self.folder)?))
             }
         };
         for SetAside { record, name, reason, text } in records {
@@ -77,12 +77,10 @@ impl Log {
     }
 
     /// Opens the file at the first record.
-    fn read(&mut self) -> io::Result<Option<BufReader<File>>> {
+    fn read(&mut self) -> io::Result<Option<BufReader<TempFile>>> {
         let Some(file) = &mut self.file else { return Ok(None) };
         file.flush()?;
-        let mut file = file.get_ref().try_clone()?;
-        file.seek(SeekFrom::Start(0))?;
-        Ok(Some(BufReader::new(file)))
+        Ok(Some(BufReader::new(file.get_ref().reader_at(0))))
     }
 }
 

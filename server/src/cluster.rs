@@ -5,9 +5,22 @@
 pub mod key_text;
 pub mod report;
 
+use std::time::Duration;
+
+use genomdb_layout::key::client_prefix;
 pub use genomdb_storage::{
     Admin, ClusterNode, ClusterTls, Config as StorageConfig, Key, KeyRange, NodeConfig, NodeId, NodeOptions,
-    RangeDescriptor, RangeId, RecoveredRange, ReplicaChecksum, Space, StorageError,
+    RangeDescriptor, RangeId, RecoveredRange, RelaxedDurability, ReplicaChecksum, Space, StorageError,
     placement::{NodeState, NodeStatus, OperatorStatus, RangeStatus, Reason, Settings, Status},
     recover,
 };
+
+/// Returns the policy that acknowledges writes to clients' keys up to `window` before their fsync. Tables and tokens
+/// stay synchronous: UNARCHIVE, for one, deletes files once its writes are acknowledged.
+///
+/// # Errors
+///
+/// As [`RelaxedDurability::new`].
+pub fn relaxed_durability(window: Duration) -> Result<RelaxedDurability, StorageError> {
+    RelaxedDurability::new(window, KeyRange::prefix(client_prefix()))
+}

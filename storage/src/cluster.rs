@@ -33,6 +33,7 @@ use crate::{
     block_on::block_on,
     client::Client,
     config::Config,
+    durability::RelaxedDurability,
     error::StorageError,
     network::{self, AddressBook, ClusterTls, Extension, NetworkOptions, TcpTransport},
     placement::Settings,
@@ -91,11 +92,14 @@ pub struct NodeOptions {
     pub tls: Option<ClusterTls>,
     /// The version that [`Admin::versions`] shows. Default: that of this crate.
     pub version: String,
+    /// The writes that are acknowledged before they are durable. A node with such a policy does not start in a
+    /// cluster of several, and lets no other join. Default: none.
+    pub relaxed_durability: Option<RelaxedDurability>,
 }
 
 impl Default for NodeOptions {
     fn default() -> Self {
-        Self { tls: None, version: env!("CARGO_PKG_VERSION").to_owned() }
+        Self { tls: None, version: env!("CARGO_PKG_VERSION").to_owned(), relaxed_durability: None }
     }
 }
 

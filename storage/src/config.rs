@@ -2,10 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
+use genomdb_encryption::{Keyring, TempFile};
+
 use crate::{
     clock::{Clock, SystemClock},
     command,
-    disk::{Disk, LocalDisk},
+    disk::{Disk, LocalDisk, with_keys},
     error::StorageError,
 };
 
@@ -160,6 +162,16 @@ impl Default for Config {
 }
 
 impl Config {
+    /// Encrypts the data folder, its archives and its backups, and from now on all temporary files of this process.
+    ///
+    /// The keys are kept with [`Config::disk`], so set that first. A new folder is created encrypted; an
+    /// unencrypted one is refused until [`encrypt`](crate::encrypt) has converted it.
+    #[must_use]
+    pub fn with_encryption(self, keys: Keyring) -> Self {
+        TempFile::encrypt_all();
+        Self { disk: with_keys(self.disk, Some(keys)), ..self }
+    }
+
     /// Returns the largest size of an encoded proposal: every permitted batch fits.
     pub(crate) fn proposal_bytes_max(&self) -> u64 {
         /// The least limit: the store's own proposals fit, however small the batches of callers must be.

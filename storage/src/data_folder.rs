@@ -1,5 +1,7 @@
 //! The data folder: its lock and its format.
 
+pub(crate) mod conversion;
+pub(crate) mod keys;
 pub(crate) mod socket;
 
 use std::{
@@ -19,11 +21,14 @@ use crate::{
 const FORMAT_VERSION: u32 = 2;
 /// Format of a folder whose ranges may take part in merges.
 const MERGES_VERSION: u32 = 3;
+/// Added to the format of an encrypted folder, so that versions without encryption refuse it.
+const ENCRYPTED_STEP: u32 = 2;
+const NEWEST_VERSION: u32 = MERGES_VERSION + ENCRYPTED_STEP;
 /// The oldest format that this version reads; opening such a folder upgrades it.
 const OLDEST_VERSION: u32 = 1;
 
-/// The most bytes that are read of `LOCK` and of `FORMAT`.
-const TEXT_BYTES_MAX: u64 = 1024;
+/// The most bytes that are read of `LOCK`, `FORMAT` and `KEYS`.
+const TEXT_BYTES_MAX: u64 = 64 << 10;
 
 /// An open data folder; no other process has it.
 #[derive(Debug)]
@@ -35,13 +40,14 @@ pub(crate) struct DataFolder {
 }
 
 impl DataFolder {
-    /// Locks the folder, creating it if absent, and checks its format.
+    /// Locks the folder, creating it if absent, and checks its format and its keys.
     pub(crate) fn open(path: &Path, disk: &dyn Disk) -> Result<Self, StorageError> {
         for folder in [path, &path.join("wal"), &path.join("state"), &path.join("incoming")] {
             disk.create_dir(folder).map_err(|error| StorageError::io(CREATE_FOLDER, folder, error))?;
         }
         let lock = lock(path, disk)?;
-        check_format(path, disk)?;
+        keys::admit(path, disk)?;
+        conversion::settle(path, disk)?;
         crate::recovery::finish(path, disk)?;
         Ok(Self { path: path.to_owned(), entrance: None, _lock: lock })
     }
@@ -53,8 +59,9 @@ impl DataFolder {
 
     /// Opens a folder without changing anything in it; the second value says whether no process can write to
     /// it as long as the first one lives.
-    pub(crate) fn look(path: &Path) -> Result<(Self, bool), StorageError> {
-        check_format(path, &ReadOnlyDisk)?;
+    pub(crate) fn look(path: &Path, disk: &dyn Disk) -> Result<(Self, bool), StorageError> {
+        keys::check(path, disk)?;
+        conversion::expect_settled(path, disk)?;
         let file = path.join("LOCK");
         let failed = |error| StorageError::io("open", &file, error);
         let lock = ReadOnlyDisk.open(&file, false).map_err(failed)?;
@@ -194,47 +201,67 @@ pub(crate) fn allow_merges(folder: &Path, disk: &dyn Disk) -> Result<(), Storage
 
 /// Returns whether [`allow_merges`] has marked a folder.
 pub(crate) fn allows_merges(folder: &Path, disk: &dyn Disk) -> bool {
-    check_format(folder, disk).is_ok_and(|version| version >= MERGES_VERSION)
+    check_format(folder, disk).is_ok_and(|format| format.version >= MERGES_VERSION)
 }
 
 fn raise_format(folder: &Path, version: u32, disk: &dyn Disk) -> Result<(), StorageError> {
-    if check_format(folder, disk)? < version { write_format(folder, version, disk) } else { Ok(()) }
+    let format = check_format(folder, disk)?;
+    if format.version < version { write_format(folder, Format { version, ..format }, disk) } else { Ok(()) }
+}
+
+/// The content of `FORMAT`.
+#[derive(Clone, Copy, Debug)]
+struct Format {
+    /// The version, without [`ENCRYPTED_STEP`].
+    version: u32,
+    is_encrypted: bool,
 }
 
 /// Reads `FORMAT`, or writes it if the folder is new.
-fn check_format(folder: &Path, disk: &dyn Disk) -> Result<u32, StorageError> {
+fn check_format(folder: &Path, disk: &dyn Disk) -> Result<Format, StorageError> {
     let path = folder.join("FORMAT");
-    let failed = |error| StorageError::io("read", &path, error);
-    let text = match disk.open(&path, false) {
-        Ok(file) => read_text(file.as_ref()).map_err(failed)?,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            return write_format(folder, FORMAT_VERSION, disk).map(|()| FORMAT_VERSION);
-        }
-        Err(error) => return Err(failed(error)),
+    let Some(text) = read_if_present(&path, disk)? else {
+        let format = Format { version: FORMAT_VERSION, is_encrypted: keys::initialize(folder, disk)? };
+        return write_format(folder, format, disk).map(|()| format);
     };
     let version = text.strip_prefix("genomdb data folder, format ").map(str::trim_end);
     match version.map(str::parse::<u32>) {
-        Some(Ok(version @ OLDEST_VERSION..=MERGES_VERSION)) => Ok(version),
+        Some(Ok(version @ OLDEST_VERSION..=NEWEST_VERSION)) => {
+            let is_encrypted = version > MERGES_VERSION;
+            Ok(Format { version: version - if is_encrypted { ENCRYPTED_STEP } else { 0 }, is_encrypted })
+        }
         _ => Err(StorageError::UnknownFormat {
             path,
             found: version.unwrap_or(text.trim_end()).to_owned(),
-            known: MERGES_VERSION,
+            known: NEWEST_VERSION,
         }),
     }
 }
 
-fn write_format(folder: &Path, version: u32, disk: &dyn Disk) -> Result<(), StorageError> {
-    // Renamed when complete: a crash leaves either no FORMAT or a whole one.
-    let (path, draft) = (folder.join("FORMAT"), folder.join("FORMAT.new"));
+fn write_format(folder: &Path, format: Format, disk: &dyn Disk) -> Result<(), StorageError> {
+    let version = format.version + if format.is_encrypted { ENCRYPTED_STEP } else { 0 };
+    write_text(folder, "FORMAT", &format!("genomdb data folder, format {version}\n"), disk)
+}
+
+/// Replaces a file durably; a crash leaves the old text or the new one.
+fn write_text(folder: &Path, name: &str, text: &str, disk: &dyn Disk) -> Result<(), StorageError> {
+    let (path, draft) = (folder.join(name), folder.join(name).with_extension("new"));
     let written = (|| {
         let file = disk.open(&draft, true)?;
         file.set_len(0)?;
-        file.write_all_at(format!("genomdb data folder, format {version}\n").as_bytes(), 0)?;
+        file.write_all_at(text.as_bytes(), 0)?;
         file.sync_data()?;
         disk.rename(&draft, &path)?;
         disk.sync_dir(folder)
     })();
     written.map_err(|error| StorageError::io("write", &path, error))
+}
+
+fn read_if_present(path: &Path, disk: &dyn Disk) -> Result<Option<String>, StorageError> {
+    match disk.open(path, false).and_then(|file| read_text(file.as_ref())) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        text => text.map(Some).map_err(|error| StorageError::io("read", path, error)),
+    }
 }
 
 fn read_text(file: &dyn DiskFile) -> io::Result<String> {

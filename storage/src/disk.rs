@@ -2,6 +2,7 @@
 //!
 //! All files of the store pass through it: log, state store and checksums.
 
+mod keyed;
 mod local;
 mod read_only;
 
@@ -12,6 +13,8 @@ use std::{
     sync::Arc,
 };
 
+use genomdb_encryption::Keyring;
+pub(crate) use keyed::with_keys;
 pub use local::LocalDisk;
 pub(crate) use read_only::ReadOnlyDisk;
 
@@ -20,6 +23,11 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Whether every change is refused; another process may then change the files that are read.
     fn is_read_only(&self) -> bool {
         false
+    }
+    /// Returns the keys with which the store encrypts data before it writes to this disk; see
+    /// [`Config::with_encryption`](crate::Config::with_encryption).
+    fn keys(&self) -> Option<&Keyring> {
+        None
     }
     /// Creates a folder and its parents, if absent; the new names are durable when it returns.
     fn create_dir(&self, path: &Path) -> io::Result<()>;

@@ -2,6 +2,8 @@
 
 use std::{io, path::PathBuf, sync::Arc};
 
+use genomdb_encryption::KeyError;
+
 use crate::range::{NodeId, RangeId};
 
 /// An error of the store.
@@ -247,6 +249,17 @@ pub enum StorageError {
 pub(crate) const CREATE_FOLDER: &str = "create directory";
 
 impl StorageError {
+    /// Returns the error for a folder or file that cannot be opened because of its encryption keys.
+    pub fn from_key_error(path: impl Into<PathBuf>, error: KeyError) -> Self {
+        Self::io("open", path, io::Error::other(error))
+    }
+
+    /// Returns the cause if this is an error of the encryption keys; the data is intact then.
+    pub fn key_error(&self) -> Option<&KeyError> {
+        let Self::Io { source, .. } = self else { return None };
+        source.get_ref()?.downcast_ref()
+    }
+
     /// Whether the data folder is out of reach: it is not there and cannot be made, it may not be written to, or
     /// another process has it and does not answer.
     pub fn is_out_of_reach(&self) -> bool {

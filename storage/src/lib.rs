@@ -25,6 +25,7 @@ mod companions;
 mod config;
 mod data_folder;
 mod disk;
+mod durability;
 mod error;
 mod fields;
 mod health;
@@ -54,14 +55,16 @@ pub use clock::{Clock, SystemClock};
 pub use cluster::{Admin, ClusterNode, NodeConfig, NodeOptions, ReplicaChecksum};
 pub use config::{Config, RaftConfig, Sabotage};
 pub use disk::{Disk, DiskFile, LocalDisk};
+pub use durability::RelaxedDurability;
 pub use error::StorageError;
+pub use genomdb_encryption::{KeyError, KeyId, Keyring, TRAILER_BYTES, TempFile};
 pub use kv::{
     Condition, End, Key, KeyRange, Operation, Outcome, ScanLimit, ScanPage, Timestamp, Transaction, Value,
     WriteBatch,
 };
 pub use log_id::LogId;
 pub use network::{ClusterTls, Extension};
-pub use node::Figures;
+pub use node::{Figures, encrypt};
 pub use range::{NodeId, RangeDescriptor, RangeId, Space};
 pub use recovery::{RecoveredRange, recover};
 pub use rpc::NodeVacuum;

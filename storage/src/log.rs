@@ -14,7 +14,11 @@
 //! - In the last segment, bad bytes are damage if a record behind them says that they were durable when it
 //!   was written. Otherwise they are a tail that a crash cut off.
 //! - Opening never continues an old segment, and writes nothing but a tail that may not be durable yet.
+//! - In an encrypted folder the payloads of entries are encrypted; checksums are those of the stored bytes.
+//! - Under [`RelaxedDurability`](crate::RelaxedDurability), some entries are acknowledged before their fsync.
 
+mod copy;
+mod encoder;
 mod handle;
 mod hard_state;
 mod memory;
@@ -115,6 +119,11 @@ pub(crate) struct LogOptions {
 }
 
 impl LogOptions {
+    /// Returns the bytes by which the stored payload of an entry is longer than its own.
+    fn trailer_bytes(&self) -> u32 {
+        self.disk.keys().map_or(0, |_| genomdb_encryption::TRAILER_BYTES as u32)
+    }
+
     /// Returns the size of a new segment for `bytes` on a disk with `free` bytes, or the number of bytes
     /// that are missing.
     ///

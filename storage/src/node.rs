@@ -40,7 +40,8 @@ use tokio::sync::mpsc;
 
 pub use figures::Figures;
 pub(crate) use identity::NodeIdentity;
-pub(crate) use open::{Opened, sole_group};
+pub use open::encrypt;
+pub(crate) use open::{Opened, has_all_alone, sole_group};
 pub(crate) use replicas::Listed;
 pub(crate) use service::NodeHandler;
 pub(crate) use sleep::WAKES_MAX;

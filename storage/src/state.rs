@@ -42,7 +42,7 @@ pub(crate) use self::{
     listing::Listing,
     merge::FROZEN_BYTES_MAX,
     page_file::Detachment,
-    rewrite::Rewrite,
+    rewrite::{NEXT, Rewrite},
     snapshot::SnapshotReader,
     store::Store,
     view::{LockFound, Read, View},

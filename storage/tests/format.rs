@@ -4,13 +4,15 @@
 
 use std::{fs, path::Path};
 
-use genomdb_storage::{Config, KeyRange, ScanLimit, Storage, WriteBatch};
+use genomdb_storage::{Config, KeyRange, Keyring, ScanLimit, Storage, WriteBatch};
 
 /// A folder that the last version of format 1 wrote and closed: 20 keys, of which one was deleted.
 const FORMAT_1: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format1");
 /// The same keys, on a node that was killed after one merge and within another: the range from `key05` on is expected in
 /// the state, and frozen in the log.
 const FORMAT_3: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format3");
+/// That folder after `genomdb encrypt`, with the key of 64 times `a`.
+const FORMAT_5: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format5");
 
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
@@ -54,14 +56,23 @@ fn a_folder_of_format_1_becomes_one_of_format_2() {
 
 #[test]
 fn a_folder_of_format_3_finishes_its_merge() {
+    check_merge(FORMAT_3, Config::default());
+}
+
+#[test]
+fn a_folder_of_format_5_is_decrypted() {
+    check_merge(FORMAT_5, Config::default().with_encryption(Keyring::parse(&"a".repeat(64)).unwrap()));
+}
+
+fn check_merge(fixture: &str, config: Config) {
     let folder = tempfile::tempdir().unwrap();
-    copy(Path::new(FORMAT_3), folder.path());
-    let storage = Storage::open(folder.path(), Config::default()).unwrap();
+    copy(Path::new(fixture), folder.path());
+    let storage = Storage::open(folder.path(), config.clone()).unwrap();
     expect_all(&storage);
     let mut batch = WriteBatch::new();
     batch.put("key07", "in the frozen range").delete("key07");
     storage.write_blocking(batch).unwrap();
     storage.close_blocking().unwrap();
     drop(storage);
-    expect_all(&Storage::open(folder.path(), Config::default()).unwrap());
+    expect_all(&Storage::open(folder.path(), config).unwrap());
 }

@@ -1,6 +1,7 @@
 //! A power cut at any I/O: acknowledged batches are there afterwards, and no batch is there in part.
 //!
-//! A failure prints its seed; `GENOMDB_SEED=n` runs that one alone, `GENOMDB_SEEDS=n` that many.
+//! A failure prints its seed; `GENOMDB_SEED=n` runs that one alone, `GENOMDB_SEEDS=n` that many. Every third seed
+//! runs with encryption.
 
 #![allow(clippy::unwrap_used, reason = "a test")]
 
@@ -140,7 +141,7 @@ fn run(
 /// Runs one life after another, each ended by a power cut; the error says what was lost.
 fn check(seed: u64, mutation: Option<Fault>, sabotage: Sabotage) -> Result<(), String> {
     let mut random = StdRng::seed_from_u64(seed);
-    let mut disk = SimulatedDisk::new();
+    let mut disk = if seed.is_multiple_of(3) { SimulatedDisk::encrypted() } else { SimulatedDisk::new() };
     let mut history = History { known: Model::new(), in_flight: Vec::new() };
     for life in 0..3 {
         mutation.into_iter().for_each(|fault| disk.inject(fault));

@@ -31,6 +31,7 @@ const PAGES: &[&str] = &[
     "README.md",
     "docs/backup.md",
     "docs/cohorts.md",
+    "docs/encryption.md",
     "docs/history.md",
     "docs/query-language.md",
     "docs/recipes.md",

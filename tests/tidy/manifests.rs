@@ -20,10 +20,11 @@ const fn rule(layer: u8, name: &'static str, may_use: &'static [&'static str]) -
 const CRATES: &[Rule] = &[
     rule(0, "test-support", &[]),
     rule(0, "workspace-hack", &[]),
+    rule(0, "encryption", &[]),
     rule(1, "genome", &[]),
     rule(1, "grammar", &[]),
-    rule(1, "storage", &[]),
-    rule(2, "formats", &["genome"]),
+    rule(1, "storage", &["encryption"]),
+    rule(2, "formats", &["encryption", "genome"]),
     rule(2, "layout", &["genome"]),
     rule(3, "planner", &["genome", "grammar", "layout"]),
     rule(4, "executor", &["genome", "layout", "planner", "storage"]),

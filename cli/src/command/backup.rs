@@ -6,12 +6,14 @@ use genomdb_engine::{
     CancelToken, LoadError, Node,
     backup::{BackupInfo, RestoreRequest, Watch, check_backups, list_backups, prune_backups, target},
 };
+use genomdb_server::cluster::StorageError;
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 
 use crate::{
     args::{
         Data,
         backup::{Action, Backup, Restore},
+        encryption,
     },
     command, exit,
 };
@@ -96,6 +98,10 @@ fn with_progress<T>(cancel: &CancelToken, work: impl FnOnce(Watch<'_>) -> T) -> 
 
 /// Runs a command that needs no database; returns the faults that it found.
 fn inspect(action: &Action) -> Result<Vec<String>, LoadError> {
+    let target = |address: &str| {
+        let keys = encryption::keys().map_err(|error| StorageError::from_key_error(address, error))?;
+        target(address).map(|target| target.with_keys(keys))
+    };
     let mut faults = Vec::new();
     match action {
         Action::List { target: address } => {

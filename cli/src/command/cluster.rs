@@ -93,7 +93,11 @@ fn found(folder: &Path) -> ExitCode {
     if let Err(error) = remembered::forget(folder) {
         return exit::fail(exit::FAILED, &error);
     }
-    let node = match ClusterNode::start(NodeConfig::new(folder)) {
+    let mut config = NodeConfig::new(folder);
+    if let Err(error) = crate::args::encryption::add_keys(&mut config.storage) {
+        return exit::fail(exit::UNREACHABLE, &error);
+    }
+    let node = match ClusterNode::start(config) {
         Ok(node) => node,
         Err(error) => return exit::fail(exit::UNREACHABLE, &error),
     };

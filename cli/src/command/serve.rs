@@ -19,15 +19,21 @@ use genomdb_server::{
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use self::settings::{Http, Settings};
-use crate::{args::serve::Serve, exit, logging};
+use crate::{
+    args::{encryption::add_keys, serve::Serve},
+    exit, logging,
+};
 
 /// Runs `genomdb serve`.
 pub fn run(arguments: &Serve) -> ExitCode {
-    let settings = match Settings::of(arguments) {
+    let mut settings = match Settings::of(arguments) {
         Ok(settings) => settings,
         Err(error) => return exit::fail(exit::USAGE, &error),
     };
     small_pages::ensure();
+    if let Err(error) = add_keys(&mut settings.node.storage) {
+        return exit::fail(exit::UNREACHABLE, &error);
+    }
     if let Err(reason) = logging::begin() {
         eprintln!("error: {reason}");
         return ExitCode::from(exit::USAGE);

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
 
+mod encryption;
 mod exporting;
 mod kinds;
 mod remote;

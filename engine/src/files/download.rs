@@ -1,14 +1,13 @@
 //! A file of a web server that does not support ranges: one response, copied into a temporary file as far as it is read.
 
 use std::{
-    fs::File,
     io::{self, Write as _},
     ops::Range,
-    os::unix::fs::FileExt as _,
     time::Duration,
 };
 
 use bytes::Bytes;
+use genomdb_storage::TempFile;
 use reqwest::{Client, Response, StatusCode};
 use tokio::sync::Mutex;
 use url::Url;
@@ -29,7 +28,7 @@ pub(super) struct Download {
 #[derive(Debug)]
 struct Progress {
     response: Response,
-    copy: File,
+    copy: TempFile,
     copied_bytes: u64,
 }
 
@@ -46,7 +45,8 @@ impl Download {
             }
         }
         let stated = response.content_length();
-        let mut progress = Progress { response, copy: tempfile::tempfile()?, copied_bytes: 0 };
+        let mut progress =
+            Progress { response, copy: TempFile::new_in(std::env::temp_dir())?, copied_bytes: 0 };
         if stated.is_none() && progress.copy_up_to(UNSTATED_BYTES_MAX).await? {
             let message =
                 format!("the server states no length, and sent more than {} GiB", UNSTATED_BYTES_MAX >> 30);

@@ -1,11 +1,11 @@
 //! The records of a file or of a zoom level, in compressed blocks with their index.
 
 use std::{
-    fs::File,
-    io::{self, Seek as _, Write},
+    io::{self, Write},
     path::Path,
 };
 
+use genomdb_encryption::TempFile;
 use libdeflater::{CompressionLvl, Compressor};
 
 use super::tree;
@@ -25,7 +25,7 @@ pub(super) struct Span {
 
 /// Blocks in a temporary file.
 pub(super) struct Blocks {
-    file: File,
+    file: TempFile,
     /// Whether each block begins with the header of a bigWig's section.
     are_sections: bool,
     /// The span and the compressed size of each block.
@@ -41,8 +41,7 @@ pub(super) struct Blocks {
 
 impl Blocks {
     pub(super) fn new(directory: &Path, are_sections: bool) -> io::Result<Self> {
-        let (file, compressor) =
-            (tempfile::tempfile_in(directory)?, Compressor::new(CompressionLvl::default()));
+        let (file, compressor) = (TempFile::new_in(directory)?, Compressor::new(CompressionLvl::default()));
         let (written, bytes) = Default::default();
         Ok(Self { file, are_sections, written, open: None, bytes, records: 0, block_bytes: 0, compressor })
     }
@@ -95,7 +94,7 @@ impl Blocks {
 /// Blocks with their offsets in the file.
 pub(super) struct Part {
     count: Vec<u8>,
-    blocks: File,
+    blocks: TempFile,
     index: Vec<u8>,
     pub(super) index_offset: u64,
     /// The size of the largest block before compression.
@@ -109,7 +108,6 @@ impl Part {
 
     pub(super) fn write(mut self, output: &mut impl Write) -> io::Result<()> {
         output.write_all(&self.count)?;
-        self.blocks.rewind()?;
         io::copy(&mut self.blocks, output)?;
         output.write_all(&self.index)
     }

@@ -4,10 +4,11 @@
 use std::{
     cmp::Reverse,
     collections::BinaryHeap,
-    fs::File,
     io::{self, BufReader, BufWriter, Read as _, Seek as _, Write as _},
     path::{Path, PathBuf},
 };
+
+use genomdb_encryption::TempFile;
 
 use super::blocks::{Blocks, Span};
 
@@ -39,7 +40,7 @@ impl Summary {
 /// Intervals with their values, in a temporary file until their mean length is known.
 pub(super) struct Signal {
     directory: PathBuf,
-    file: BufWriter<File>,
+    file: BufWriter<TempFile>,
     intervals: u64,
     summary: Summary,
     /// The ends of the features over the current position, and its contig and start.
@@ -49,7 +50,7 @@ pub(super) struct Signal {
 
 impl Signal {
     pub(super) fn new(directory: &Path) -> io::Result<Self> {
-        let file = BufWriter::new(tempfile::tempfile_in(directory)?);
+        let file = BufWriter::new(TempFile::new_in(directory)?);
         let (intervals, summary, ends, position) = Default::default();
         Ok(Self { directory: directory.to_owned(), file, intervals, summary, ends, position })
     }
@@ -108,7 +109,7 @@ impl Signal {
 
 /// Summarizes intervals in windows, each of which begins at a base that has a value.
 fn level(
-    file: &mut BufReader<File>,
+    file: &mut BufReader<TempFile>,
     (intervals, window): (u64, u32),
     mut blocks: Blocks,
 ) -> io::Result<Blocks> {

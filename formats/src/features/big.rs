@@ -4,13 +4,12 @@
 
 use std::{
     collections::HashMap,
-    fs::File,
     io::{self, Cursor, Read, Write as _},
-    os::unix::fs::FileExt as _,
     sync::Arc,
 };
 
 use flate2::read::ZlibDecoder;
+use genomdb_encryption::TempFile;
 use genomdb_genome::feature::FeatureFormat;
 
 use super::{begins_sequences, is_comment};
@@ -59,12 +58,12 @@ pub(super) struct BigLines {
 
 impl BigLines {
     /// Reads the header and the indexes of a file.
-    pub(super) fn open(name: &Arc<str>, file: File) -> Result<Self, FormatError> {
+    pub(super) fn open(name: &Arc<str>, file: TempFile) -> Result<Self, FormatError> {
         Self::read_indexes(name, file).map_err(|error| failed(name, error))
     }
 
-    fn read_indexes(name: &Arc<str>, file: File) -> io::Result<Self> {
-        let length = file.metadata()?.len();
+    fn read_indexes(name: &Arc<str>, file: TempFile) -> io::Result<Self> {
+        let length = file.size()?;
         let mut file = Parts { file, length, left: length };
         let header = file.read(0, 64)?;
         let field = |offset: usize, bytes| Numbers(header.get(offset..).unwrap_or_default()).next(bytes);
@@ -187,7 +186,7 @@ fn put_feature(contig: &str, block: &mut Numbers<'_>, out: &mut Vec<u8>) -> io::
 
 /// A file of which each part is read at most once, so that a cycle in an index ends.
 struct Parts {
-    file: File,
+    file: TempFile,
     length: u64,
     /// The number of bytes that may still be read.
     left: u64,

@@ -8,7 +8,7 @@ use std::{
 use genomdb_layout::{catalog::Catalog, pack::BackupManifest};
 use genomdb_storage::StorageError;
 
-use super::{Meter, Watch, each, folder_of, items, lock, read_packs, sources};
+use super::{Meter, Watch, each, folder_of, items, key, lock, read_packs, sources};
 use crate::{LoadError, Target};
 
 /// The summary of a backup.
@@ -48,9 +48,10 @@ pub struct Pruned {
     pub bytes: u64,
 }
 
-/// Returns the names of the backups, oldest first; an error if there is none.
+/// Returns the names of the backups, oldest first; an error if there is none, or their key is not given.
 pub(super) fn names(target: &Target) -> Result<Vec<String>, LoadError> {
     let files = target.list("backups")?;
+    key::check(target)?;
     let names = files.iter().filter_map(|file| file.name.strip_prefix("backups/"));
     // The draft of an interrupted write is hidden.
     let mut names: Vec<_> = names.filter(|name| !name.starts_with('.')).map(str::to_owned).collect();

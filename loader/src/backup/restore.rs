@@ -46,6 +46,7 @@ pub fn restore(
     (request, config): (&RestoreRequest, &Config),
     watch: Watch<'_>,
 ) -> Result<BackupInfo, LoadError> {
+    let target = &target.for_store(storage);
     let name = inspect::choose(target, request.backup.as_deref())?;
     let mut manifest = inspect::read(target, &name)?;
     let saved = manifest.catalog.clone();

@@ -1,13 +1,13 @@
 //! The records of a query become sources of one table, in one transaction.
 
-use std::{fs::File, sync::Arc};
+use std::sync::Arc;
 
 use genomdb_formats::{AlignmentCodec, FeatureCodec, Format, FormatError, ReadOptions, VariantCodec};
 use genomdb_layout::{
     catalog::{Catalog, TableEntry, TableKind},
     key::{SourceId, TableId},
 };
-use genomdb_storage::Storage;
+use genomdb_storage::{Storage, TempFile};
 
 use super::{Job, Wish};
 use crate::{
@@ -49,7 +49,7 @@ pub struct RecordsFile {
     /// The format of the file.
     pub format: Format,
     /// The file.
-    pub file: File,
+    pub file: TempFile,
 }
 
 /// Loads all files or none; returns the data of the sources that they replace. Blocks.
@@ -88,7 +88,7 @@ fn load<K: Kind>(
         let wish = Wish::to_read(storage, &records.config, read, None);
         let wish = Wish { dataset, table, name, sample, ..wish };
         let name = wish.name.clone().unwrap_or_else(|| "the result".to_owned());
-        let input = Input::Temporary { name, file: Arc::new(file) };
+        let input = Input::Temporary { name, file };
         let (mut job, reader) =
             Job::<K>::prepare(storage, (input, wish), Some(&planned), Reporter::new(&|_| ()), cancel)?;
         reserved.push((job.target.table, job.target.source));

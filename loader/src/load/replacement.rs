@@ -1,13 +1,11 @@
 //! Sources of variants give way to changed copies, in one transaction.
 
-use std::{fs::File, sync::Arc};
-
 use genomdb_formats::{ReadOptions, VariantCodec};
 use genomdb_layout::{
     catalog::{Catalog, SourceSummary, TableEntry},
     key::{SourceId, TableId},
 };
-use genomdb_storage::Storage;
+use genomdb_storage::{Storage, TempFile};
 
 use super::{Job, Wish};
 use crate::{
@@ -20,7 +18,7 @@ use crate::{
 };
 
 /// A source, and the VCF that takes its place, if one does.
-type Change<'a> = (&'a SourceSummary, Option<File>);
+type Change<'a> = (&'a SourceSummary, Option<TempFile>);
 
 /// Removes sources of a table. A file that stands for one gets its place, name, format and checksum. Blocks.
 pub(crate) fn replace_sources(
@@ -47,7 +45,7 @@ fn replace(
             let wish = Wish::to_read(storage, config, ReadOptions::default(), None);
             let wish =
                 Wish { dataset: table.dataset.clone(), table: table.name.clone(), force: true, ..wish };
-            let input = Input::Temporary { name: old.name.clone(), file: Arc::new(file) };
+            let input = Input::Temporary { name: old.name.clone(), file };
             let (mut job, reader) =
                 Job::<VariantCodec>::prepare(storage, (input, wish), None, Reporter::new(&|_| ()), cancel)?;
             reserved.push((job.target.table, job.target.source));

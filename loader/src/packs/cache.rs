@@ -8,7 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use genomdb_storage::{Disk as _, LocalDisk};
+use genomdb_storage::{Disk as _, Keyring, LocalDisk};
 
 /// The most bytes of the cache.
 const BYTES_MAX: u64 = 32 << 30;
@@ -21,17 +21,20 @@ const TRIM_EVERY: u64 = 64 << 20;
 #[derive(Debug)]
 pub(super) struct SegmentCache {
     folder: PathBuf,
+    keys: Option<Keyring>,
     added: AtomicU64,
 }
 
 impl SegmentCache {
-    pub(super) fn new(folder: PathBuf) -> Self {
+    pub(super) fn new(folder: PathBuf, keys: Option<Keyring>) -> Self {
         // The first segment of a process starts a check.
-        Self { folder, added: AtomicU64::new(TRIM_EVERY) }
+        Self { folder, keys, added: AtomicU64::new(TRIM_EVERY) }
     }
 
     pub(super) fn get(&self, name: &str) -> Option<Bytes> {
-        fs::read(self.folder.join(name)).ok().map(Bytes::from)
+        let stored = fs::read(self.folder.join(name)).ok()?;
+        let Some(keys) = &self.keys else { return Some(stored.into()) };
+        keys.decrypt(name.as_bytes(), stored).map(Bytes::from)
     }
 
     pub(super) fn put(&self, name: &str, bytes: &[u8]) {
@@ -51,7 +54,14 @@ impl SegmentCache {
             return Err(io::ErrorKind::StorageFull.into());
         }
         let mut draft = tempfile::NamedTempFile::new_in(&self.folder)?;
-        draft.write_all(bytes)?;
+        match &self.keys {
+            Some(keys) => {
+                let mut stored = Vec::new();
+                keys.encrypt_into(name.as_bytes(), bytes, &mut stored)?;
+                draft.write_all(&stored)?;
+            }
+            None => draft.write_all(bytes)?,
+        }
         Ok(draft.persist(self.folder.join(name)).map(drop)?)
     }
 

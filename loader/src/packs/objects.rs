@@ -1,6 +1,7 @@
 //! The places that hold backups and archives: directories, and object stores.
 
 use std::{
+    collections::HashMap,
     fmt,
     fs::{self, File},
     io::{self, Read as _, Seek as _, SeekFrom, Write as _},
@@ -11,14 +12,20 @@ use std::{
 };
 
 use bytes::Bytes;
-use genomdb_storage::{Disk as _, LocalDisk, StorageError};
+use genomdb_storage::{Disk as _, KeyError, KeyId, Keyring, LocalDisk, Storage, StorageError};
+use parking_lot::Mutex;
+
+use super::encrypted::{self, HEADER_BYTES};
+
+/// The most files of a target whose keys are remembered.
+const HEADERS_MAX: usize = 4096;
 
 /// Named, immutable files. Names have `/` between their parts. All methods block.
 #[allow(clippy::missing_errors_doc, reason = "each fails as its place does")]
 pub trait Objects: fmt::Debug + Send + Sync {
     /// Stores a file durably, whole or not at all.
     fn put(&self, name: &str, bytes: Bytes) -> io::Result<()>;
-    /// Reads a file, or a part of it.
+    /// Reads a file, or a part of it; a part may reach beyond the end.
     fn get(&self, name: &str, range: Option<Range<u64>>) -> io::Result<Bytes>;
     /// Lists all files below a directory; none if it is absent.
     fn list(&self, directory: &str) -> io::Result<Vec<ObjectInfo>>;
@@ -44,7 +51,10 @@ pub type OpenUrl = fn(&str) -> io::Result<Box<dyn Objects>>;
 #[derive(Debug)]
 pub struct Target {
     address: String,
-    objects: Box<dyn Objects>,
+    objects: Arc<dyn Objects>,
+    keys: Option<Keyring>,
+    /// The key of each file of which a part was read; `None` for a plain one.
+    headers: Mutex<HashMap<String, Option<KeyId>>>,
 }
 
 impl Target {
@@ -66,7 +76,28 @@ impl Target {
 
     /// Returns a target of any kind.
     pub fn new(address: &str, objects: Box<dyn Objects>) -> Self {
-        Self { address: address.trim_end_matches('/').to_owned(), objects }
+        Self {
+            address: address.trim_end_matches('/').to_owned(),
+            objects: objects.into(),
+            keys: None,
+            headers: Mutex::default(),
+        }
+    }
+
+    /// Returns the same target with keys, which encrypt every new file; unencrypted ones stay readable.
+    #[must_use]
+    pub fn with_keys(&self, keys: Option<Keyring>) -> Arc<Self> {
+        let (address, objects) = (self.address.clone(), Arc::clone(&self.objects));
+        Arc::new(Self { address, objects, keys, headers: Mutex::default() })
+    }
+
+    /// Returns the same target with the keys of a store, unless it has its own.
+    pub(crate) fn for_store(&self, storage: &Storage) -> Arc<Self> {
+        self.with_keys(self.keys().or(storage.config().disk.keys()).cloned())
+    }
+
+    pub(crate) const fn keys(&self) -> Option<&Keyring> {
+        self.keys.as_ref()
     }
 
     /// Returns the path or URL.
@@ -82,12 +113,81 @@ impl Target {
         StorageError::Io { operation, path: self.address_of(name), source: Arc::new(source) }
     }
 
+    /// Returns the size of the file that [`Target::put`] makes of `bytes`.
+    pub(crate) fn stored_bytes(&self, bytes: u64) -> u64 {
+        self.keys().map_or(bytes, |_| encrypted::stored_bytes(bytes))
+    }
+
     pub(crate) fn put(&self, name: &str, bytes: impl Into<Bytes>) -> Result<(), StorageError> {
+        let Some(keys) = self.keys() else { return self.put_raw(name, bytes) };
+        let stored = encrypted::encrypt(keys, name, &bytes.into());
+        self.put_raw(name, stored.map_err(|error| self.failed("encrypt", name, error))?)
+    }
+
+    /// Stores bytes without encrypting them.
+    pub(crate) fn put_raw(&self, name: &str, bytes: impl Into<Bytes>) -> Result<(), StorageError> {
         self.objects.put(name, bytes.into()).map_err(|error| self.failed("write", name, error))
     }
 
-    pub(crate) fn get(&self, name: &str, range: Option<Range<u64>>) -> Result<Bytes, StorageError> {
+    pub(crate) fn get(&self, name: &str) -> Result<Bytes, StorageError> {
+        let stored = self.get_raw(name, None)?;
+        let Some(key) = encrypted::key_of(&stored) else { return Ok(stored) };
+        self.decrypt(name, key, &(0..u64::MAX), &stored.slice(HEADER_BYTES as usize..))
+    }
+
+    /// Reads a part of a file. Without keys the file is taken to be plain, which saves a request; a caller that
+    /// finds damage then calls [`Target::check_key`].
+    pub(crate) fn get_part(&self, name: &str, range: Range<u64>) -> Result<Bytes, StorageError> {
+        match self.keys().map_or(Ok(None), |_| self.key_of(name))? {
+            Some(key) => {
+                self.decrypt(name, key, &range, &self.get_raw(name, Some(encrypted::stored_range(&range)))?)
+            }
+            None => self.get_raw(name, Some(range)),
+        }
+    }
+
+    /// Reads the header of a file anew, and checks that its key is given, if it has one.
+    pub(crate) fn check_key(&self, name: &str) -> Result<(), StorageError> {
+        self.headers.lock().remove(name);
+        self.key_of(name)?.map_or(Ok(()), |key| self.require(name, key).map(drop))
+    }
+
+    fn get_raw(&self, name: &str, range: Option<Range<u64>>) -> Result<Bytes, StorageError> {
         self.objects.get(name, range).map_err(|error| self.failed("read", name, error))
+    }
+
+    fn key_of(&self, name: &str) -> Result<Option<KeyId>, StorageError> {
+        if let Some(key) = self.headers.lock().get(name) {
+            return Ok(*key);
+        }
+        let key = encrypted::key_of(&self.get_raw(name, Some(0..HEADER_BYTES))?);
+        let mut headers = self.headers.lock();
+        if headers.len() >= HEADERS_MAX {
+            headers.clear();
+        }
+        headers.insert(name.to_owned(), key);
+        Ok(key)
+    }
+
+    /// Returns the keys if they include the one that a file needs.
+    pub(crate) fn require(&self, name: &str, key: KeyId) -> Result<&Keyring, StorageError> {
+        let keys = self.keys().ok_or(KeyError::Missing).and_then(|keys| keys.require(key).map(|()| keys));
+        keys.map_err(|error| StorageError::from_key_error(self.address_of(name), error))
+    }
+
+    fn decrypt(
+        &self,
+        name: &str,
+        key: KeyId,
+        range: &Range<u64>,
+        stored: &[u8],
+    ) -> Result<Bytes, StorageError> {
+        let content = encrypted::decrypt(self.require(name, key)?, name, range, stored);
+        content.map(Bytes::from).map_err(|offset| StorageError::Corrupt {
+            path: self.address_of(name),
+            offset,
+            reason: "an encrypted chunk does not match its checksum".into(),
+        })
     }
 
     pub(crate) fn list(&self, directory: &str) -> Result<Vec<ObjectInfo>, StorageError> {

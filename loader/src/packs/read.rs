@@ -13,7 +13,7 @@ use genomdb_layout::{
     key::Key,
     pack::{PackFooter, PackManifest, PackSummary},
 };
-use genomdb_storage::{StorageError, ValueStore};
+use genomdb_storage::{Keyring, Storage, StorageError, ValueStore};
 use parking_lot::Mutex;
 
 use super::{OpenUrl, PackFolder, Target, cache::SegmentCache};
@@ -35,20 +35,20 @@ pub(crate) struct Tiers {
 }
 
 impl Tiers {
-    /// Sets the way to object stores and the folder of the cache; the first call counts.
-    pub(crate) fn configure(&self, open_url: OpenUrl, cache: Option<PathBuf>) {
+    /// Sets the way to object stores and the folder and the keys of the cache; the first call counts.
+    pub(crate) fn configure(&self, open_url: OpenUrl, cache: Option<PathBuf>, keys: Option<&Keyring>) {
         self.open_url.get_or_init(|| open_url);
         if let Some(folder) = cache {
-            self.cache.get_or_init(|| SegmentCache::new(folder));
+            self.cache.get_or_init(|| SegmentCache::new(folder, keys.cloned()));
         }
     }
 
-    pub(crate) fn target(&self, address: &str) -> Result<Arc<Target>, StorageError> {
+    pub(crate) fn target(&self, storage: &Storage, address: &str) -> Result<Arc<Target>, StorageError> {
         let mut targets = self.targets.lock();
         if let Some(target) = targets.get(address) {
             return Ok(Arc::clone(target));
         }
-        let target = Arc::new(Target::open(address, self.open_url.get().copied())?);
+        let target = Target::open(address, self.open_url.get().copied())?.for_store(storage);
         targets.insert(address.to_owned(), Arc::clone(&target));
         Ok(target)
     }
@@ -76,7 +76,10 @@ impl ValueStore for PackReader {
         for (pack, keys) in by_pack.into_values() {
             // A cached segment may be damaged.
             found.extend(self.of_pack(pack, &keys, true).or_else(|error| match error {
-                StorageError::Corrupt { .. } => self.of_pack(pack, &keys, false),
+                StorageError::Corrupt { .. } => {
+                    self.folder.target.check_key(&self.folder.name_of(pack))?;
+                    self.of_pack(pack, &keys, false)
+                }
                 error => Err(error),
             })?);
         }
@@ -135,7 +138,7 @@ impl PackReader {
         let fetch = |run: &Range<u64>| {
             self.folder
                 .target
-                .get(&name, Some(run.start * SEGMENT_BYTES..pack.bytes.min(run.end * SEGMENT_BYTES)))
+                .get_part(&name, run.start * SEGMENT_BYTES..pack.bytes.min(run.end * SEGMENT_BYTES))
         };
         for runs in runs.chunks(REQUESTS_MAX) {
             for (run, bytes) in runs.iter().zip(in_parallel(runs, fetch)) {

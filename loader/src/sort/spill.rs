@@ -6,15 +6,13 @@
 //! The file lives as long as the load, so its format may change at any time.
 
 use std::{
-    fs::{self, File},
-    io,
+    fs, io,
     marker::PhantomData,
     ops::Range,
-    os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
+use genomdb_storage::TempFile;
 use zstd::bulk::{Compressor, Decompressor};
 
 use super::spill_error;
@@ -31,7 +29,7 @@ const COMPRESSION_LEVEL: i32 = -3;
 #[derive(Debug)]
 pub(super) struct Spill<H> {
     folder: PathBuf,
-    file: Arc<File>,
+    file: TempFile,
     /// The bytes of the file that have the rest of the run.
     rest: Range<u64>,
     kind: PhantomData<fn() -> H>,
@@ -40,7 +38,7 @@ pub(super) struct Spill<H> {
 /// Writes runs, one behind the other.
 pub(super) struct Writer {
     folder: PathBuf,
-    file: Arc<File>,
+    file: TempFile,
     /// The bytes of the file that have the present run.
     run: Range<u64>,
     compressor: Compressor<'static>,
@@ -54,11 +52,11 @@ impl Writer {
             fs::create_dir_all(folder)?;
             let mut compressor = Compressor::new(COMPRESSION_LEVEL)?;
             compressor.include_checksum(true)?;
-            Ok((tempfile::tempfile_in(folder)?, compressor))
+            Ok((TempFile::new_in(folder)?, compressor))
         };
         let (file, compressor) = open().map_err(spill_error(folder))?;
         let (folder, frame, compressed) = (folder.to_owned(), Vec::new(), Vec::new());
-        Ok(Self { folder, file: Arc::new(file), run: 0..0, compressor, frame, compressed })
+        Ok(Self { folder, file, run: 0..0, compressor, frame, compressed })
     }
 
     pub(super) fn push<H: Sortable>(
@@ -84,7 +82,7 @@ impl Writer {
         let narrow = |length| u32::try_from(length).map_err(|_| io::ErrorKind::FileTooLarge);
         *head = (u64::from(narrow(self.frame.len())?) | u64::from(narrow(length)?) << 32).to_le_bytes();
         let written = self.compressed.get(..8 + length).ok_or(io::ErrorKind::Other)?;
-        self.file.write_all_at(written, self.run.end)?;
+        self.file.append(written)?;
         self.run.end += written.len() as u64;
         Ok(())
     }
@@ -96,7 +94,7 @@ impl Writer {
         }
         let end = self.run.end;
         let rest = std::mem::replace(&mut self.run, end..end);
-        Ok(Spill { folder: self.folder.clone(), file: Arc::clone(&self.file), rest, kind: PhantomData })
+        Ok(Spill { folder: self.folder.clone(), file: self.file.clone(), rest, kind: PhantomData })
     }
 }
 

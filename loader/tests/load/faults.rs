@@ -75,7 +75,15 @@ fn a_load_that_is_cancelled() {
 /// A power cut, or the end of the process, after any number of disk operations (LOAD-1, LOAD-2).
 #[test]
 fn a_crash_at_any_moment() {
-    let disk = SimulatedDisk::new();
+    check_crashes(SimulatedDisk::new());
+}
+
+#[test]
+fn a_crash_at_any_moment_with_encryption() {
+    check_crashes(SimulatedDisk::encrypted());
+}
+
+fn check_crashes(disk: SimulatedDisk) {
     let earlier = sam(60, Lie::Sorted, 1);
     let before = {
         let storage = open(&disk);

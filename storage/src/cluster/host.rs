@@ -17,6 +17,7 @@ use super::peers::PeersFile;
 use crate::{
     client::{Client, Transacted},
     clock::Clock as _,
+    durability::ONLY_ALONE,
     kv::{Condition, KeyRange, ScanLimit, Timestamp, Transaction, WriteBatch},
     node::{Node, PlacementService},
     placement::{ClusterId, Driver, NodeRecord, NodeState, Order, PlacementError, RangeRecord, Settings},
@@ -221,6 +222,7 @@ impl Host {
                 })?;
                 Ok(Answer::Bytes(encode_reply(reply)))
             }
+            Request::Join(_) if node.shared.log.is_relaxed() => Err(Failure::Invalid(ONLY_ALONE.into())),
             Request::Join(join) => {
                 let join = decode_join(join).map_err(malformed)?;
                 let (load, (id, number)) = self.with(&node, |Running { driver, load, .. }| {

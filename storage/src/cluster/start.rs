@@ -17,9 +17,10 @@ use crate::{
     block_on::block_on,
     client::{Client, sweep},
     data_folder::DataFolder,
+    durability::{ONLY_ALONE, RelaxedDurability},
     error::StorageError,
     network::{self, AddressBook, ExtensionSlot, NetworkOptions, Server, TcpTransport, Transport},
-    node::{Node, NodeHandler, NodeIdentity, PlacementService},
+    node::{Node, NodeHandler, NodeIdentity, PlacementService, has_all_alone},
     placement::{Join, NodeRecord, NodeState},
     range::NodeId,
     rpc::{Answer, Peer, Request, decode_joined, encode_join},
@@ -33,6 +34,7 @@ pub(crate) struct Current {
     pub(super) network: NetworkOptions,
     pub(super) extension: ExtensionSlot,
     version: String,
+    relaxed_durability: Option<RelaxedDurability>,
     /// Stays open between two lives, so that no other process takes the port.
     listener: Mutex<Option<TcpListener>>,
     /// The address that other nodes are told.
@@ -76,7 +78,7 @@ pub(super) fn listen(at: &str) -> Result<(TcpListener, SocketAddr), StorageError
 impl Current {
     pub(super) fn new(
         config: NodeConfig,
-        NodeOptions { tls, version }: NodeOptions,
+        NodeOptions { tls, version, relaxed_durability }: NodeOptions,
         listener: TcpListener,
         address: SocketAddr,
     ) -> Result<Self, StorageError> {
@@ -85,6 +87,7 @@ impl Current {
             network: NetworkOptions { tls, ..NetworkOptions::of(&config.storage) },
             extension: Arc::default(),
             version,
+            relaxed_durability,
             config,
             threads: Arc::new(Threads::start("storage")?),
             listener: Mutex::new(Some(listener)),
@@ -147,6 +150,9 @@ impl Current {
         let (path, entrance) = (folder.path().to_owned(), folder.entrance());
         let book = AddressBook::new();
         let mut peers = PeersFile::open(&path, who.node, &config.storage.disk)?;
+        if self.relaxed_durability.is_some() && !(config.join.is_empty() && peers.known().is_empty()) {
+            return Err(StorageError::Refused { reason: ONLY_ALONE.into() });
+        }
         peers.known().iter().for_each(|peer| book.set(peer.node, &peer.address));
         let options = self.network.clone();
         if who.cluster == 0 {
@@ -174,6 +180,12 @@ impl Current {
         let listener = listener.ok_or(StorageError::Closed)?.map_err(failed)?;
         let node = healing::start_node(self, folder, (who, founds), &neighbours).await?;
         node.version.get_or_init(|| self.version.clone());
+        // `PEERS` may have been deleted, so the replicas are checked too.
+        if let Some(policy) = &self.relaxed_durability
+            && has_all_alone(node.store(), who.node).unwrap_or(false)
+        {
+            node.shared.log.relax(policy);
+        }
         // Not before: requests to all peers would wait for this node.
         transport.learn(&[Peer { node: who.node, address: self.advertised.clone() }]);
         let handler = Arc::new(NodeHandler(Arc::downgrade(&node)));

@@ -2,6 +2,8 @@
 
 mod checks;
 mod damage;
+mod durability;
+mod encryption;
 mod first_start;
 mod full_disk;
 mod merges;
@@ -15,8 +17,8 @@ use std::{
 
 use super::{Admin, ClusterNode, NodeConfig};
 use crate::{
-    Config, Key, KeyRange, NodeId, RaftConfig, RangeId, ScanLimit, Storage, StorageError, WriteBatch,
-    testing::SimulatedDisk,
+    Config, Key, KeyRange, Keyring, NodeId, RaftConfig, RangeId, ScanLimit, Storage, StorageError,
+    WriteBatch, testing::SimulatedDisk,
 };
 
 /// A timeout that is longer than any step takes.
@@ -28,6 +30,8 @@ struct Cluster {
     /// A simulated disk for each node; none if the disks are real.
     disks: Vec<SimulatedDisk>,
     nodes: Vec<Option<ClusterNode>>,
+    /// The keys of the nodes that start from now on.
+    keys: Option<Keyring>,
 }
 
 impl Cluster {
@@ -40,7 +44,7 @@ impl Cluster {
     }
 
     fn start_on(disks: Vec<SimulatedDisk>) -> Self {
-        let mut cluster = Self { folder: tempfile::tempdir().unwrap(), disks, nodes: Vec::new() };
+        let mut cluster = Self { folder: tempfile::tempdir().unwrap(), disks, nodes: Vec::new(), keys: None };
         for number in 1..=3 {
             let node = ClusterNode::start(cluster.config(number)).unwrap();
             cluster.nodes.push(Some(node));
@@ -74,6 +78,9 @@ impl Cluster {
         if let Some(disk) = self.disks.get(number - 1) {
             config.storage.disk = Arc::new(disk.clone());
             config.storage.segment_bytes = 256 << 10;
+        }
+        if let Some(keys) = &self.keys {
+            config.storage = config.storage.with_encryption(keys.clone());
         }
         config
     }

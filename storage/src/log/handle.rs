@@ -1,6 +1,11 @@
 //! The handles by which the rest of the store uses the log.
 
-use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    fmt,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -11,13 +16,14 @@ use super::{
     open::{Found, open},
     read,
 };
-use crate::{error::StorageError, log_id::LogId, range::RangeId};
+use crate::{durability::RelaxedDurability, error::StorageError, log_id::LogId, range::RangeId};
 
 /// The state that handles and worker share.
 pub(super) struct Shared {
     pub(super) options: LogOptions,
     /// The state in memory; never locked during a read, a write or a callback.
     pub(super) memory: Mutex<Memory>,
+    pub(super) relaxed: OnceLock<RelaxedDurability>,
     /// Wakes the worker.
     pub(super) notify: Notify,
     /// Number of the last finished attempt to write the waiting requests.
@@ -65,6 +71,7 @@ impl Log {
         let shared = Arc::new(Shared {
             options,
             memory: Mutex::new(memory),
+            relaxed: OnceLock::new(),
             notify: Notify::new(),
             tried: watch::Sender::new(0),
         });
@@ -73,7 +80,6 @@ impl Log {
     }
 
     /// The ranges that have a group, ascending.
-    #[cfg(test)]
     pub(crate) fn groups(&self) -> Vec<RangeId> {
         self.memory().lock().groups.keys().copied().collect()
     }
@@ -203,6 +209,20 @@ impl Log {
     pub(crate) fn close(&self) {
         self.memory().lock().closing = true;
         self.wake();
+    }
+
+    /// Acknowledges the entries that a policy covers before their fsync, from now on.
+    pub(crate) fn relax(&self, policy: &RelaxedDurability) {
+        self.0.0.relaxed.get_or_init(|| policy.clone());
+    }
+
+    /// Whether a power cut may take acknowledged entries.
+    pub(crate) fn is_relaxed(&self) -> bool {
+        self.0.0.relaxed.get().is_some()
+    }
+
+    pub(super) fn options(&self) -> &LogOptions {
+        &self.0.0.options
     }
 
     fn memory(&self) -> &Mutex<Memory> {

@@ -69,6 +69,11 @@ impl Request {
         }
     }
 
+    /// Returns the entries that the request appends.
+    pub(super) fn entries(&self) -> &[Entry] {
+        if let Self::Append { entries, .. } = self { entries } else { &[] }
+    }
+
     /// Answers the caller that waits for the request.
     pub(super) fn finish(self, result: &Result<(), StorageError>) {
         match self {

@@ -62,7 +62,7 @@ pub(super) fn open(options: &LogOptions, applied: &BTreeMap<RangeId, LogId>) -> 
         }
         next_segment += 1;
     }
-    let mut replay = Replay::default();
+    let mut replay = Replay { trailer_bytes: options.trailer_bytes(), ..Replay::default() };
     let (mut segments, mut previous_end) = (Segments::new(), 0);
     let ends: Vec<_> = files.iter().skip(1).map(|next| Some(next.header.previous_end)).collect();
     for (segment, end) in files.iter().zip(ends.into_iter().chain([None])) {
@@ -253,6 +253,8 @@ struct Replay {
     /// Always empty: the live entries of each segment are counted at the end.
     segments: Segments,
     next_birth: u64,
+    /// See [`LogOptions::trailer_bytes`].
+    trailer_bytes: u32,
     /// Offset in the segment read last, before which everything is known to be durable.
     durable: u64,
 }
@@ -279,8 +281,9 @@ impl Replay {
                 if next.is_some_and(|next| next != id.index) {
                     return Err(format!("entry {id} of range {range} appears where {next:?} belongs"));
                 }
-                let (length, tag) = (header.length, header.tag);
-                group.push(id.index, Slot { term: id.term, tag, length, place, payload: None });
+                let length =
+                    header.length.checked_sub(self.trailer_bytes).ok_or("an entry is not encrypted")?;
+                group.push(id.index, Slot { term: id.term, tag: header.tag, length, place, payload: None });
             }
             Kind::Vote => {
                 let committed = header.tag == 1;

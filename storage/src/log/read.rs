@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use genomdb_encryption::Keyring;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
@@ -81,7 +82,7 @@ fn collect(
                 let path = segment_path(&shared.options.folder, segment);
                 return Err(StorageError::corrupt(path, offset, "a segment with live entries is gone"));
             };
-            let (number, length) = (entries.len(), slot.length);
+            let (number, length) = (entries.len(), slot.length + shared.options.trailer_bytes());
             let (file, salt) = (Arc::clone(&file.file), file.salt);
             lying.push(Lying { number, segment, offset, file, salt, length });
         }
@@ -119,7 +120,7 @@ fn read(
             let at = (lying.offset - first.offset) as usize;
             let record = bytes.slice(at..at + HEADER_BYTES + lying.length as usize);
             let payload = entries.get_mut(lying.number).and_then(|entry| {
-                entry.payload = check(lying, range, entry, &record)?;
+                entry.payload = check(lying, range, entry, &record, shared.options.disk.keys())?;
                 Some(())
             });
             if payload.is_none() {
@@ -134,11 +135,21 @@ fn read(
 }
 
 /// Returns the payload of a record, if the record is whole and belongs to this entry.
-fn check(lying: &Lying, range: RangeId, entry: &Entry, record: &Bytes) -> Option<Bytes> {
+fn check(
+    lying: &Lying,
+    range: RangeId,
+    entry: &Entry,
+    record: &Bytes,
+    keys: Option<&Keyring>,
+) -> Option<Bytes> {
     let header = Header::decode(record.first_chunk()?, lying.salt, lying.offset)?;
     let found = (header.kind, header.group, header.term, header.index, header.tag, header.length);
     let LogId { term, index } = entry.id;
     let expected = (Kind::Entry, range.0, term, index, entry.tag, lying.length);
     let payload = record.slice(HEADER_BYTES..);
-    (found == expected && xxh3_64(&payload) == header.payload_checksum).then_some(payload)
+    if found != expected || xxh3_64(&payload) != header.payload_checksum {
+        return None;
+    }
+    let Some(keys) = keys else { return Some(payload) };
+    keys.decrypt(header.context().as_flattened(), payload.to_vec()).map(Bytes::from)
 }

@@ -130,6 +130,11 @@ impl Header {
         Some(Self { length, kind, tag, group, term, index, durable, payload_checksum })
     }
 
+    /// Returns the fields that an encrypted payload authenticates.
+    pub(super) fn context(&self) -> [[u8; 8]; 4] {
+        [self.group, self.term, self.index, self.tag.into()].map(u64::to_le_bytes)
+    }
+
     /// Bytes of the record with its header and padding.
     pub(super) fn record_bytes(&self) -> u64 {
         record_bytes(self.length)

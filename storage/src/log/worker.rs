@@ -6,6 +6,8 @@ use std::{
     sync::Arc,
 };
 
+use openraft::{AsyncRuntime, Instant as _};
+
 use super::{
     handle::Shared,
     hard_state::HardState,
@@ -13,7 +15,9 @@ use super::{
     open::Tail,
     writer::{WriteError, Writer},
 };
-use crate::{error::StorageError, range::RangeId};
+use crate::{error::StorageError, range::RangeId, runtime::Runtime};
+
+type Instant = <Runtime as AsyncRuntime>::Instant;
 
 /// Writes the log. It runs as a task of its own, which blocks while the disk works: in production on
 /// a thread of its own.
@@ -25,6 +29,8 @@ pub(crate) struct Worker {
     /// The oldest segment that is still needed when the waiting requests are written.
     oldest_needed: u64,
     wrote: bool,
+    /// The time of the next fsync, while acknowledged entries lack one.
+    sync_due: Option<Instant>,
 }
 
 impl fmt::Debug for Worker {
@@ -36,7 +42,7 @@ impl fmt::Debug for Worker {
 impl Worker {
     pub(super) fn new(shared: Arc<Shared>, tail: Tail, states: BTreeMap<RangeId, HardState>) -> Self {
         let writer = Writer::new(shared.options.clone(), tail, states);
-        Self { shared, writer, waiting: VecDeque::new(), oldest_needed: 0, wrote: false }
+        Self { shared, writer, waiting: VecDeque::new(), oldest_needed: 0, wrote: false, sync_due: None }
     }
 
     /// Runs until the log is closed or its last handle is dropped; then everything asked for is
@@ -48,7 +54,8 @@ impl Worker {
     pub(crate) async fn run(mut self) -> Result<(), StorageError> {
         loop {
             let closing = self.take_inbox();
-            let written = self.write_waiting();
+            let written =
+                self.write_waiting().and_then(|is_all| self.sync_deferred(closing).map(|()| is_all));
             let attempt = {
                 let mut memory = self.shared.memory.lock();
                 memory.writing = self.writer.writing();
@@ -71,7 +78,11 @@ impl Worker {
                 }
             }
             if !self.shared.memory.lock().has_inbox() {
-                self.shared.notify.notified().await;
+                let woken = self.shared.notify.notified();
+                match self.sync_due {
+                    Some(due) => drop(Runtime::timeout_at(due, woken).await),
+                    None => woken.await,
+                }
             }
         }
     }
@@ -99,7 +110,7 @@ impl Worker {
             let count = self.batch();
             let batch = self.waiting.iter().take(count);
             match self.writer.write(batch, false) {
-                Ok(()) => self.answer(count),
+                Ok(()) => self.answer(count)?,
                 Err(WriteError::Full(needed)) => {
                     // The segment may be a new one: memory must know it, to have it removed in its turn.
                     publish(&self.shared, &self.writer, [].iter());
@@ -141,20 +152,46 @@ impl Worker {
         self.waiting.iter().take_while(fits).count().max(1)
     }
 
-    /// Publishes the first `count` requests, which are durable, and answers them in order.
-    fn answer(&mut self, count: usize) {
+    /// Returns the time until which the fsync of the first `count` requests may wait; `None` if it may not.
+    fn deferral(&self, count: usize) -> Option<Instant> {
+        let policy = self.shared.relaxed.get()?;
+        let may_wait = |request: &Request| match request {
+            Request::Append { entries, .. } => entries.iter().all(|entry| policy.covers(entry)),
+            request => matches!(request, Request::Committed { .. }),
+        };
+        let now = Instant::now();
+        let due = self.sync_due.unwrap_or(now + policy.window());
+        (now < due && self.waiting.iter().take(count).all(may_wait)).then_some(due)
+    }
+
+    /// Makes acknowledged entries durable when their window ends, or the log closes.
+    fn sync_deferred(&mut self, closing: bool) -> Result<(), StorageError> {
+        if self.sync_due.take_if(|due| closing || *due <= Instant::now()).is_some() {
+            self.writer.sync()?;
+            self.writer.mark_durable();
+        }
+        Ok(())
+    }
+
+    /// Makes the first `count` requests, which are written, durable; publishes them, and answers them in order.
+    fn answer(&mut self, count: usize) -> Result<(), StorageError> {
+        self.sync_due = self.deferral(count);
+        if self.sync_due.is_none() {
+            self.writer.sync()?;
+        }
         self.wrote = true;
         publish(&self.shared, &self.writer, self.waiting.iter().take(count));
         let idle = self.waiting.len() == count && !self.shared.memory.lock().has_inbox();
-        if idle {
+        if idle && self.sync_due.is_none() {
             // No next batch would say that this one is durable. The mark is written before the answers, so
             // that acknowledged records are known as such.
             self.writer.mark_durable();
         }
-        // LOG-1: answered requests are durable.
+        // LOG-1: answered requests are durable, unless LOG-3 applies.
         for request in self.waiting.drain(..count) {
             request.finish(&Ok(()));
         }
+        Ok(())
     }
 
     /// On a full disk, writes purges ahead of the requests that they waited behind, so that segments go;
@@ -187,7 +224,7 @@ impl Worker {
         purges.drain(..).for_each(|purge| self.waiting.push_front(purge));
         let batch = self.waiting.iter().take(ahead.len());
         match self.writer.write(batch, true) {
-            Ok(()) => self.answer(ahead.len()),
+            Ok(()) => self.answer(ahead.len())?,
             Err(WriteError::Full(_)) => return Ok(false),
             Err(WriteError::Failed(error)) => return Err(error),
         }
@@ -250,6 +287,7 @@ impl Worker {
 
     /// Refuses all waiting requests and all later ones.
     fn stop(&mut self, error: &StorageError) {
+        self.sync_due = None;
         let reason = match error {
             StorageError::Poisoned { .. } | StorageError::Closed => error.clone(),
             error => StorageError::Poisoned { reason: error.to_string().into() },

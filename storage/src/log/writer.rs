@@ -1,32 +1,23 @@
 //! Writing records to segments and making them durable; the worker owns the writer.
 
-use std::{
-    collections::BTreeMap,
-    io::{self, IoSlice},
-    ops::Range,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
 
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
     LogOptions,
+    encoder::write_records,
     hard_state::{self, HardState},
     memory::Request,
     open::Tail,
-    record::{ALIGNMENT, FOLLOWED, HEADER_BYTES, Header, Kind, record_bytes},
+    record::{ALIGNMENT, FOLLOWED, Header, Kind},
     segment::{SEGMENT_HEADER_BYTES, SegmentHeader, segment_path, segment_salt, spare_path},
 };
 use crate::{
     disk::DiskFile,
     error::{StorageError, is_disk_full},
-    log_id::LogId,
     range::RangeId,
 };
-
-/// Size up to which payloads are copied behind their headers: a piece of its own costs the system more.
-const COPIED_BYTES_MAX: usize = 1024;
 
 /// The reason for which a batch was not written.
 #[derive(Debug)]
@@ -46,7 +37,7 @@ pub(super) struct Segment {
     /// Offset of the next record.
     pub(super) end: u64,
     /// Offset before which everything is durable.
-    durable: u64,
+    pub(super) durable: u64,
     /// Offset of the first record after the states.
     begin: u64,
     /// Size at which the segment is full.
@@ -83,14 +74,18 @@ impl Writer {
         Self { options, current: None, tail, states, staged: Vec::new(), offsets: Vec::new(), syncs }
     }
 
-    /// Writes a batch and makes it durable with one fsync; [`Writer::offsets`] has the offset of each entry
+    /// Writes a batch, which [`Writer::sync`] makes durable; [`Writer::offsets`] has the offset of each entry
     /// in the current segment. A batch that `gives_space` may use the last space of the disk.
     pub(super) fn write<'a>(
         &mut self,
         batch: impl Iterator<Item = &'a Request> + Clone,
         gives_space: bool,
     ) -> Result<(), WriteError> {
-        let bytes: u64 = batch.clone().map(Request::bytes).sum();
+        let trailer_bytes = u64::from(self.options.trailer_bytes());
+        let bytes: u64 = batch
+            .clone()
+            .map(|request| request.bytes() + request.entries().len() as u64 * trailer_bytes)
+            .sum();
         if bytes == 0 {
             return Ok(());
         }
@@ -107,7 +102,13 @@ impl Writer {
             self.begin_segment(segment_bytes).map_err(|error| self.refusal(error, needed))?;
         }
         let Some(segment) = &mut self.current else { return Ok(()) };
-        let end = write_records(segment, batch.clone(), &mut self.staged, &mut self.offsets);
+        let end = write_records(
+            segment,
+            self.options.disk.keys(),
+            batch.clone(),
+            &mut self.staged,
+            &mut self.offsets,
+        );
         match end {
             Ok(end) => segment.end = end,
             Err(error) if is_disk_full(&error) => {
@@ -117,7 +118,6 @@ impl Writer {
             }
             Err(error) => return Err(WriteError::Failed(self.failure(error))),
         }
-        self.sync().map_err(WriteError::Failed)?;
         batch.for_each(|request| apply(request, &mut self.states));
         Ok(())
     }
@@ -151,8 +151,10 @@ impl Writer {
 
     /// Makes the written records durable. After an error the log must not be used again: the kernel may have
     /// dropped the pages, and another fsync would falsely succeed.
-    fn sync(&mut self) -> Result<(), StorageError> {
-        let Some(segment) = &mut self.current else { return Ok(()) };
+    pub(super) fn sync(&mut self) -> Result<(), StorageError> {
+        let Some(segment) = self.current.as_mut().filter(|segment| segment.durable < segment.end) else {
+            return Ok(());
+        };
         let begun = self.options.clock.now();
         let synced = if self.options.no_fsync { Ok(()) } else { segment.file.sync_data() };
         self.syncs.0 += 1;
@@ -178,6 +180,8 @@ impl Writer {
     /// Creates a segment, or makes one of a spare file, with the state of every group; the segment is durable
     /// when this returns. After an error the segment before it stays the current one.
     pub(super) fn begin_segment(&mut self, segment_bytes: u64) -> io::Result<()> {
+        // The new header declares all earlier records durable.
+        self.sync().map_err(io::Error::other)?;
         let LogOptions { folder, disk, salt, .. } = &self.options;
         let number = self.tail.next_segment;
         let path = segment_path(folder, number);
@@ -235,6 +239,15 @@ impl Writer {
     pub(super) fn begin_unallocated(&mut self) -> Result<(), WriteError> {
         self.begin_segment(0).map_err(|error| self.refusal(error, 0))?;
         self.mark_durable();
+        Ok(())
+    }
+
+    /// Begins a segment that is never full.
+    pub(super) fn begin_unbounded(&mut self) -> Result<(), WriteError> {
+        self.begin_unallocated()?;
+        if let Some(segment) = &mut self.current {
+            segment.bytes_max = u64::MAX;
+        }
         Ok(())
     }
 
@@ -299,102 +312,6 @@ fn sync(sync: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
 fn empty(kind: Kind) -> Header {
     let payload_checksum = xxh3_64(&[]);
     Header { length: 0, kind, tag: 0, group: 0, term: 0, index: 0, durable: 0, payload_checksum }
-}
-
-/// Writes the records of a batch at the end of a segment; returns the offset at which they end, and the
-/// offset of each entry in `offsets`.
-fn write_records<'a>(
-    segment: &Segment,
-    batch: impl Iterator<Item = &'a Request>,
-    staged: &mut Vec<u8>,
-    offsets: &mut Vec<u64>,
-) -> io::Result<u64> {
-    staged.clear();
-    offsets.clear();
-    let mut encoder = Encoder { segment, staged, pieces: Vec::new(), run: 0, end: segment.end };
-    for request in batch {
-        let (kind, range, tag, id) = match request {
-            Request::Append { range, entries, .. } => {
-                for entry in entries {
-                    offsets.push(encoder.end);
-                    encoder.record((Kind::Entry, *range, entry.tag, entry.id), &entry.payload);
-                }
-                continue;
-            }
-            Request::Vote { range, vote, .. } => {
-                let id = LogId { term: vote.term, index: vote.node.0 };
-                (Kind::Vote, range, u8::from(vote.committed), id)
-            }
-            Request::Committed { range, id } => (Kind::Committed, range, 0, *id),
-            Request::Truncate { range, after } => {
-                let id = LogId { term: 0, index: after.unwrap_or(0) };
-                (Kind::Truncated, range, u8::from(after.is_some()), id)
-            }
-            Request::Purge { range, id } => (Kind::Purged, range, 0, *id),
-            Request::Born { range, floor } => {
-                (Kind::Born, range, u8::from(floor.is_some()), floor.unwrap_or_default())
-            }
-            Request::Remove { range, .. } => (Kind::Removed, range, 0, LogId::default()),
-        };
-        encoder.record((kind, *range, tag, id), &[]);
-    }
-    encoder.write()
-}
-
-/// A part of the bytes that one call writes.
-enum Piece<'a> {
-    /// A range of the staged bytes.
-    Staged(Range<usize>),
-    /// A payload that is not copied.
-    Payload(&'a [u8]),
-}
-
-struct Encoder<'a, 's> {
-    segment: &'s Segment,
-    staged: &'s mut Vec<u8>,
-    pieces: Vec<Piece<'a>>,
-    /// Start of the staged bytes that are in no piece yet.
-    run: usize,
-    /// Offset of the next record.
-    end: u64,
-}
-
-impl<'a> Encoder<'a, '_> {
-    fn record(&mut self, (kind, range, tag, id): (Kind, RangeId, u8, LogId), payload: &'a [u8]) {
-        let header = Header {
-            // The length was checked when the entry was appended.
-            length: u32::try_from(payload.len()).unwrap_or(u32::MAX),
-            kind,
-            tag,
-            group: range.0,
-            term: id.term,
-            index: id.index,
-            durable: self.segment.durable,
-            payload_checksum: xxh3_64(payload),
-        };
-        self.staged.extend(header.encode(self.segment.salt, self.end));
-        if payload.len() <= COPIED_BYTES_MAX {
-            self.staged.extend(payload);
-        } else {
-            self.pieces.push(Piece::Staged(self.run..self.staged.len()));
-            self.pieces.push(Piece::Payload(payload));
-            self.run = self.staged.len();
-        }
-        let padding = record_bytes(header.length) - HEADER_BYTES as u64 - payload.len() as u64;
-        self.staged.resize(self.staged.len() + padding as usize, 0);
-        self.end += header.record_bytes();
-    }
-
-    fn write(mut self) -> io::Result<u64> {
-        self.pieces.push(Piece::Staged(self.run..self.staged.len()));
-        let bytes = |piece: &Piece<'a>| match piece {
-            Piece::Staged(range) => self.staged.get(range.clone()).unwrap_or_default(),
-            Piece::Payload(payload) => payload,
-        };
-        let slices: Vec<IoSlice<'_>> = self.pieces.iter().map(|piece| IoSlice::new(bytes(piece))).collect();
-        self.segment.file.write_vectored_at(&slices, self.segment.end)?;
-        Ok(self.end)
-    }
 }
 
 /// Applies a written request to the state of its group.

@@ -1,5 +1,6 @@
 //! Opening a data folder: every acknowledged write is in the state or in the log behind it.
 
+mod encrypt;
 mod look;
 
 use std::{
@@ -14,6 +15,7 @@ use std::{
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::mpsc;
 
+pub use self::encrypt::encrypt;
 use super::{Node, NodeIdentity};
 use crate::{
     applier::{self, Applier},
@@ -331,7 +333,7 @@ fn open_store(
 }
 
 /// Whether a state has every range, and the only replica of each.
-fn has_all_alone(store: &Store, node: NodeId) -> Result<bool, StorageError> {
+pub(crate) fn has_all_alone(store: &Store, node: NodeId) -> Result<bool, StorageError> {
     let mut groups = store.groups()?;
     groups.retain(|group| !group.descriptor.keys.is_empty());
     let is_own = |group: &Group| group.phase == Phase::Live && is_only(node, &group.membership.bytes);

@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 
 use super::{Node, WAKES_MAX};
 use crate::{
+    data_folder::keys,
     disk::Disk,
     error::StorageError,
     network::Lane,
@@ -120,6 +121,8 @@ impl Node {
         .await?;
         self.renew_log().await?;
         self.rewrite_state().await?;
+        // This process has written every file that is left, which completes a rotation of keys.
+        keys::list_only_current(self.shared.health.folder(), self.shared.config.disk.as_ref())?;
         Ok((before, bytes()?))
     }
 

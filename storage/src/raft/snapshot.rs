@@ -150,6 +150,7 @@ impl Incoming {
         if xxh3_64(&begin) != sum {
             return Err(damaged("how it began does not match its checksum"));
         }
+        let begin = decrypt(disk.as_ref(), &path, bytes, begin)?;
         let (_, begin) = RaftRequest::decode(begin.into()).map_err(damaged)?;
         let RaftRequest::SnapshotBegin { transfer, descriptor, meta } = begin else {
             return Err(damaged("it begins with something else"));
@@ -172,6 +173,7 @@ impl Incoming {
 
     /// Writes the next piece to the file.
     pub(crate) fn push(&mut self, chunk: &Bytes) -> Result<(), StorageError> {
+        let chunk = &self.encrypt(chunk)?;
         let length = u32::try_from(chunk.len()).unwrap_or(u32::MAX).to_le_bytes();
         let slices = [io::IoSlice::new(&length), io::IoSlice::new(chunk)];
         let written = self.file.write_vectored_at(&slices, self.bytes);
@@ -181,12 +183,20 @@ impl Incoming {
         Ok(())
     }
 
+    /// Returns the bytes to store for a piece at the end of the file.
+    fn encrypt(&self, piece: &Bytes) -> Result<Bytes, StorageError> {
+        let Some(keys) = self.disk.keys() else { return Ok(piece.clone()) };
+        let mut stored = Vec::new();
+        let encrypted = keys.encrypt_into(&context(self.bytes), piece, &mut stored);
+        encrypted.map(|()| stored.into()).map_err(|error| StorageError::io("encrypt", &self.path, error))
+    }
+
     /// Makes the snapshot durable, so that a crash during its installation costs no replica.
     pub(crate) fn keep(&mut self) -> Result<(), StorageError> {
         let failed = |error| StorageError::io("write", &self.path, error);
         let (transfer, range) = (self.transfer, self.descriptor.id);
         let (descriptor, meta) = (self.descriptor.clone(), self.meta.clone());
-        let begin = RaftRequest::SnapshotBegin { transfer, descriptor, meta }.encode(range);
+        let begin = self.encrypt(&RaftRequest::SnapshotBegin { transfer, descriptor, meta }.encode(range))?;
         let (sum, start) = (xxh3_64(&begin).to_le_bytes(), self.bytes.to_le_bytes());
         let slices = [io::IoSlice::new(&begin), io::IoSlice::new(&sum), io::IoSlice::new(&start)];
         self.file.write_vectored_at(&slices, self.bytes).map_err(failed)?;
@@ -254,8 +264,19 @@ impl Incoming {
         }
         let mut chunk = vec![0; length as usize];
         self.file.read_exact_at(&mut chunk, start).map_err(failed)?;
-        Ok(Some((chunk.into(), start + length)))
+        Ok(Some((decrypt(self.disk.as_ref(), &self.path, offset, chunk)?.into(), start + length)))
     }
+}
+
+/// Returns the piece that is stored at `offset` of a snapshot's file.
+fn decrypt(disk: &dyn Disk, path: &Path, offset: u64, stored: Vec<u8>) -> Result<Vec<u8>, StorageError> {
+    let Some(keys) = disk.keys() else { return Ok(stored) };
+    let piece = keys.decrypt(&context(offset), stored);
+    piece.ok_or_else(|| StorageError::corrupt(path, offset, "a piece of a snapshot does not decrypt"))
+}
+
+fn context(offset: u64) -> Vec<u8> {
+    [*b"snapshot", offset.to_le_bytes()].concat()
 }
 
 impl Drop for Incoming {

@@ -7,7 +7,7 @@
 //! ```text
 //! b"GDBHELD\x01", length u64, limit u64, blocks u64, slots u64
 //! blocks   number u64, 4096 bytes     bytes of the state file at number · 4096
-//! slots    slot u64, checksum u64     slots of the file of checksums
+//! slots    slot u64, checksum         slots of the file of checksums, as wide as there
 //! xxh3 of everything before
 //! ```
 //! `length` is that of the state file, `limit` the offset at which its own bytes end to count. Integers are
@@ -21,7 +21,10 @@ use std::{
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::{overlay::Overlay, page_checksums::PAGE_BYTES};
+use super::{
+    overlay::Overlay,
+    page_checksums::{Checksum, PAGE_BYTES, UNKNOWN, slot_bytes},
+};
 use crate::{
     disk::{Disk, DiskFile},
     error::StorageError,
@@ -34,7 +37,7 @@ const WORD: usize = 8;
 const PIECE_BYTES: usize = 1 << 20;
 
 /// Slots of checksums, each with its checksum.
-pub(super) type Slots = Vec<(u64, u64)>;
+pub(super) type Slots = Vec<(u64, Checksum)>;
 
 /// The file beside a state file.
 #[derive(Debug)]
@@ -63,7 +66,9 @@ impl HeldFile {
         let length = file.len().map_err(failed)?;
         let mut bytes = vec![0; usize::try_from(length).unwrap_or(usize::MAX)];
         file.read_exact_at(&mut bytes, 0).map_err(failed)?;
-        decode(&bytes).map(Some).map_err(|reason| StorageError::corrupt(&self.path, 0, reason))
+        decode(&bytes, slot_bytes(self.disk.keys()))
+            .map(Some)
+            .map_err(|reason| StorageError::corrupt(&self.path, 0, reason))
     }
 
     /// Keeps the pages, durably. A full disk leaves nothing.
@@ -71,7 +76,7 @@ impl HeldFile {
         let draft = self.draft();
         let written = self.disk.open(&draft, true).and_then(|file| {
             file.set_len(0)?;
-            write(file.as_ref(), overlay, slots)?;
+            write(file.as_ref(), overlay, slots, slot_bytes(self.disk.keys()))?;
             file.sync_data().map_err(io::Error::other)
         });
         if let Err(error) = written {
@@ -94,7 +99,7 @@ impl HeldFile {
     }
 }
 
-fn write(file: &dyn DiskFile, overlay: &Overlay, slots: &Slots) -> io::Result<()> {
+fn write(file: &dyn DiskFile, overlay: &Overlay, slots: &Slots, slot_bytes: usize) -> io::Result<()> {
     let mut out = Pieces { file, hash: Xxh3::new(), piece: Vec::with_capacity(PIECE_BYTES), at: 0 };
     let blocks = overlay.header_last();
     out.put(&MAGIC)?;
@@ -107,7 +112,7 @@ fn write(file: &dyn DiskFile, overlay: &Overlay, slots: &Slots) -> io::Result<()
     }
     for (slot, checksum) in slots {
         out.put(&slot.to_le_bytes())?;
-        out.put(&checksum.to_le_bytes())?;
+        out.put(checksum.split_at(slot_bytes).0)?;
     }
     let hash = out.hash.digest();
     out.put(&hash.to_le_bytes())?;
@@ -137,7 +142,7 @@ impl Pieces<'_> {
     }
 }
 
-fn decode(bytes: &[u8]) -> Result<(Overlay, Slots), Reason> {
+fn decode(bytes: &[u8], slot_bytes: usize) -> Result<(Overlay, Slots), Reason> {
     const SHORT: Reason = "the held pages are truncated";
     let (content, hash) = bytes.split_last_chunk::<WORD>().ok_or(SHORT)?;
     if xxhash_rust::xxh3::xxh3_64(content) != u64::from_le_bytes(*hash) {
@@ -163,7 +168,9 @@ fn decode(bytes: &[u8]) -> Result<(Overlay, Slots), Reason> {
     }
     let mut kept = Slots::new();
     for _ in 0..slots {
-        kept.push((word(&mut rest)?, word(&mut rest)?));
+        let (slot, mut checksum) = (word(&mut rest)?, UNKNOWN);
+        checksum.split_at_mut(slot_bytes).0.copy_from_slice(rest.split_off(..slot_bytes).ok_or(SHORT)?);
+        kept.push((slot, checksum));
     }
     if rest.is_empty() { Ok((overlay, kept)) } else { Err("something follows the held pages") }
 }
@@ -177,7 +184,8 @@ mod tests {
         let mut overlay = Overlay::cut(40_000, 20_000);
         overlay.hold(0, &[1; PAGE_BYTES as usize]);
         overlay.hold(7, &[2; PAGE_BYTES as usize]);
-        (overlay, vec![(7, 99), (3, 1)])
+        let checksum = |byte| std::array::from_fn(|index| if index < slot_bytes(None) { byte } else { 0 });
+        (overlay, vec![(7, checksum(99)), (3, checksum(1))])
     }
 
     fn blocks(overlay: &Overlay) -> Vec<(u64, u8)> {
@@ -188,7 +196,7 @@ mod tests {
     #[test]
     fn a_crash_leaves_all_or_nothing() {
         for number in 0.. {
-            let disk = SimulatedDisk::new();
+            let disk = SimulatedDisk::plain();
             let file = HeldFile::beside(Path::new("/s/0.redb"), Arc::new(disk.clone()));
             disk.inject(crate::testing::Fault::Crash(number));
             let (overlay, slots) = pages();
@@ -211,7 +219,7 @@ mod tests {
 
     #[test]
     fn damaged_bytes_are_an_error() {
-        let disk = SimulatedDisk::new();
+        let disk = SimulatedDisk::plain();
         let file = HeldFile::beside(Path::new("/s/0.redb"), Arc::new(disk.clone()));
         let (overlay, slots) = pages();
         file.write(&overlay, &slots).unwrap();

@@ -5,6 +5,8 @@
 //! completes; reads go on over file and overlay. The same overlay holds the writes that redb makes merely
 //! on opening, so a process that only reads writes nothing.
 //!
+//! Encrypted pages are encrypted in the overlay too, and so in the held file.
+//!
 //! On a disk that is read only, another process may write to the file: reads then see one commit, and fail
 //! once another commit is the current one.
 
@@ -143,7 +145,7 @@ impl PageFile {
     }
 
     /// Ends the writing to a file that another one has replaced, and tells processes that still read it.
-    pub(super) fn retire(&self) {
+    pub(crate) fn retire(&self) {
         let mut mode = self.mode.write();
         if let (Mode::Attached, Ok(length)) = (&*mode, self.file.len()) {
             *mode = Mode::Detached(Overlay::new(length), Detachment::Failed(StorageError::Closed));
@@ -364,19 +366,23 @@ impl PageFile {
                     self.read_file(offset, out, overlay.file_limit())?;
                 }
                 overlay.read(offset, out);
-                return Ok(());
+                return if self.checksums.is_encrypted() { self.decode(offset, out) } else { Ok(()) };
             }
         }
         self.read_raw(out, offset)?;
-        if self.checksums.verify(offset, out)? {
+        self.decode(offset, out)
+    }
+
+    /// Verifies the stored bytes of a page, and decrypts them if they are encrypted.
+    fn decode(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        if self.checksums.decode(offset, out)? {
             return Ok(());
         }
         if self.is_outdated() {
             return Err(outdated());
         }
         if self.repairing.load(Ordering::Acquire) {
-            self.checksums.record(offset, out);
-            return Ok(());
+            return self.checksums.tolerate(offset, out);
         }
         let reason = format!("the page does not match its checksum in `{}`", self.checksums.path().display());
         let error = StorageError::corrupt(&self.path, offset, reason);
@@ -429,8 +435,7 @@ impl redb::StorageBackend for Backend {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.0.checksums.record(offset, data);
-        self.0.write(offset, data)?;
+        self.0.write(offset, &self.0.checksums.encode(offset, data)?)?;
         // The seal is written after the header: if it matches, the header is the last one written.
         match data.get(..HEADER_BYTES).filter(|_| offset == 0) {
             Some(header) => self.0.write(SEAL_OFFSET, &Header::seal(header)),

@@ -36,7 +36,8 @@ use crate::{
 };
 
 const DRAFT: &str = "new.redb";
-const NEXT: &str = "next.redb";
+/// The name of a complete copy, which the next opening makes the state file.
+pub(crate) const NEXT: &str = "next.redb";
 /// Bytes of rows that one transaction copies.
 const PIECE_BYTES: usize = 4 << 20;
 const CACHE_BYTES: u64 = 32 << 20;

@@ -122,9 +122,16 @@ mod tests {
     /// STATE-3: beside a writer that makes a checkpoint after every few writes, each read is of one moment.
     #[test]
     fn what_is_read_beside_a_writer_is_of_one_moment() {
+        check_beside_a_writer(Config::default());
+        check_beside_a_writer(
+            Config::default().with_encryption(crate::Keyring::parse(&"a".repeat(64)).unwrap()),
+        );
+    }
+
+    fn check_beside_a_writer(config: Config) {
         const LAST: u32 = 300;
         let folder = tempfile::tempdir().unwrap();
-        let config = Config { checkpoint_bytes: 1 << 20, cache_bytes: 1 << 20, ..Config::default() };
+        let config = Config { checkpoint_bytes: 1 << 20, cache_bytes: 1 << 20, ..config };
         let storage = Storage::share(folder.path(), config.clone()).unwrap();
         storage.write_blocking(batch(0)).unwrap();
         let began = Instant::now();

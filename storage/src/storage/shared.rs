@@ -219,7 +219,11 @@ impl SharedFolder {
             Ok(holder) => Ok(Role::Holder(Arc::new(holder))),
             Err(error) if is_taken(&error) => match socket::knock(&self.path) {
                 Ok(()) if is_guest => Ok(self.role()),
-                Ok(()) => Ok(Role::Guest(Arc::new(Guest::new(self, &self.path, &self.config)?))),
+                Ok(()) => {
+                    // A guest writes temporary files and archives, and may become the holder.
+                    data_folder::keys::check(&self.path, self.config.disk.as_ref())?;
+                    Ok(Role::Guest(Arc::new(Guest::new(self, &self.path, &self.config)?)))
+                }
                 Err(closed) if closed.kind() == io::ErrorKind::PermissionDenied => onlooker(false),
                 Err(_) => Err(error),
             },

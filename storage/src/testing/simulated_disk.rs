@@ -11,6 +11,7 @@ use std::{
     },
 };
 
+use genomdb_encryption::Keyring;
 use parking_lot::Mutex;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
@@ -35,7 +36,7 @@ pub enum Fault {
 
 /// A disk in memory; clones are the same disk.
 #[derive(Clone, Debug)]
-pub struct SimulatedDisk(Arc<Mutex<Platter>>);
+pub struct SimulatedDisk(Arc<Mutex<Platter>>, Option<Keyring>);
 
 #[derive(Debug)]
 struct Platter {
@@ -61,13 +62,23 @@ impl Default for SimulatedDisk {
 }
 
 impl SimulatedDisk {
-    /// Returns an empty disk of 1 TiB.
+    /// Returns an empty disk of 1 TiB. With `GENOMDB_TEST_ENCRYPTED` in the environment, its stores are encrypted.
     pub fn new() -> Self {
-        Self::with(Vec::new(), BTreeMap::new())
+        if std::env::var_os("GENOMDB_TEST_ENCRYPTED").is_some() { Self::encrypted() } else { Self::plain() }
     }
 
-    fn with(files: Vec<Content>, names: BTreeMap<PathBuf, usize>) -> Self {
-        Self(Arc::new(Mutex::new(Platter {
+    /// Returns an empty disk whose stores are not encrypted.
+    pub fn plain() -> Self {
+        Self::with(Vec::new(), BTreeMap::new(), None)
+    }
+
+    /// Returns an empty disk whose stores are encrypted, with a fixed key.
+    pub fn encrypted() -> Self {
+        Self::with(Vec::new(), BTreeMap::new(), Keyring::parse(&"5a".repeat(32)).ok())
+    }
+
+    fn with(files: Vec<Content>, names: BTreeMap<PathBuf, usize>, keys: Option<Keyring>) -> Self {
+        let platter = Platter {
             files,
             durable_names: names.clone(),
             names,
@@ -77,7 +88,8 @@ impl SimulatedDisk {
             operations: 0,
             capacity_bytes: 1 << 40,
             honest: true,
-        })))
+        };
+        Self(Arc::new(Mutex::new(platter)), keys)
     }
 
     /// Adds a fault.
@@ -123,14 +135,14 @@ impl SimulatedDisk {
             Some(names) => names.clone(),
             None => platter.durable_names.clone(),
         };
-        Self::with(files, names)
+        Self::with(files, names, self.1.clone())
     }
 
     /// Returns the disk as the death of the process would leave it now: with all writes. A power cut may
     /// still take those that no fsync covers.
     pub fn after_kill(&self) -> Self {
         let platter = self.0.lock();
-        let left = Self::with(platter.files.clone(), platter.names.clone());
+        let left = Self::with(platter.files.clone(), platter.names.clone(), self.1.clone());
         {
             let mut left = left.0.lock();
             left.durable_names.clone_from(&platter.durable_names);
@@ -202,6 +214,10 @@ impl Platter {
 }
 
 impl Disk for SimulatedDisk {
+    fn keys(&self) -> Option<&Keyring> {
+        self.1.as_ref()
+    }
+
     fn create_dir(&self, _path: &Path) -> io::Result<()> {
         Ok(())
     }

@@ -3,11 +3,15 @@
 use std::{error::Error, path::PathBuf, process::ExitCode};
 
 use genomdb_engine::{Config, Node};
-use genomdb_server::cluster::{RecoveredRange, StorageConfig, key_text, recover};
+use genomdb_server::cluster::{RecoveredRange, key_text, recover};
 use serde_json::json;
 
 use super::Say;
-use crate::{args::cluster::Recover, command::serve::remembered, exit};
+use crate::{
+    args::{cluster::Recover, encryption::add_keys},
+    command::serve::remembered,
+    exit,
+};
 
 pub(super) fn run(Recover { directories }: &Recover, say: Say) -> ExitCode {
     let (ranges, sources) = match recover_and_check(directories) {
@@ -53,11 +57,13 @@ pub(super) fn run(Recover { directories }: &Recover, say: Say) -> ExitCode {
 
 /// Returns the ranges of the new cluster, and a line for each source that lacks values.
 fn recover_and_check(directories: &[PathBuf]) -> Result<(Vec<RecoveredRange>, Vec<String>), Box<dyn Error>> {
-    let ranges = recover(directories, &StorageConfig::default())?;
+    let mut config = Config::default();
+    add_keys(&mut config.storage)?;
+    let ranges = recover(directories, &config.storage)?;
     directories.iter().try_for_each(|directory| remembered::forget(directory))?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let _entered = runtime.enter();
-    let node = Node::open(directories.first().ok_or("no directory is given")?, &Config::default())?;
+    let node = Node::open(directories.first().ok_or("no directory is given")?, &config)?;
     let sources = node.incomplete_sources().unwrap_or_else(|error| vec![format!("the catalog: {error}")]);
     runtime.block_on(node.close())?;
     Ok((ranges, sources))

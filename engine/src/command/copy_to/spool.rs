@@ -1,8 +1,8 @@
 //! Rows that wait for their file: in memory, and beyond a limit in a file without a name.
 
 use std::{
-    fs::{self, File},
-    io::{self, BufWriter, Seek as _},
+    fs,
+    io::{self, BufWriter},
     path::{Path, PathBuf},
 };
 
@@ -11,6 +11,7 @@ use arrow::{
     error::ArrowError,
     ipc::{reader::StreamReader, writer::StreamWriter},
 };
+use genomdb_storage::TempFile;
 
 use crate::QueryError;
 
@@ -25,7 +26,7 @@ pub(super) struct Spool {
     directory: PathBuf,
     first: Vec<RecordBatch>,
     bytes: usize,
-    rest: Option<StreamWriter<BufWriter<File>>>,
+    rest: Option<StreamWriter<BufWriter<TempFile>>>,
 }
 
 impl Spool {
@@ -49,7 +50,7 @@ impl Spool {
     fn spill(&mut self, batch: &RecordBatch) -> Result<(), ArrowError> {
         if self.rest.is_none() {
             fs::create_dir_all(&self.directory)?;
-            let file = tempfile::tempfile_in(&self.directory)?;
+            let file = TempFile::new_in(&self.directory)?;
             self.rest = Some(StreamWriter::try_new_buffered(file, &batch.schema())?);
         }
         self.rest.iter_mut().try_for_each(|rest| rest.write(batch))
@@ -57,9 +58,8 @@ impl Spool {
 
     pub(super) fn into_batches(self) -> Result<Batches<'static>, QueryError> {
         let Self { directory, first, rest, .. } = self;
-        let read = |writer: StreamWriter<BufWriter<File>>| {
-            let mut file = writer.into_inner()?.into_inner().map_err(io::IntoInnerError::into_error)?;
-            file.rewind()?;
+        let read = |writer: StreamWriter<BufWriter<TempFile>>| {
+            let file = writer.into_inner()?.into_inner().map_err(io::IntoInnerError::into_error)?;
             StreamReader::try_new_buffered(file, None)
         };
         let rest = rest.map(read).transpose().map_err(|error| failed(&directory, &error))?;

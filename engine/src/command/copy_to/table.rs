@@ -13,6 +13,7 @@ use genomdb_layout::{
 };
 use genomdb_loader::{QueryRecords, RecordsFile};
 use genomdb_planner::{RecordPlan, name_insert};
+use genomdb_storage::TempFile;
 use parking_lot::Mutex;
 
 use super::{
@@ -56,8 +57,8 @@ impl Sources {
         let sample =
             origin.filter(|_| !records.plan.changes("sample")).and_then(|own| own.samples.first().cloned());
         let file =
-            fs::create_dir_all(directory).and_then(|()| tempfile::tempfile_in(directory)).map_err(failed)?;
-        let output = Box::new(file.try_clone().map_err(failed)?);
+            fs::create_dir_all(directory).and_then(|()| TempFile::new_in(directory)).map_err(failed)?;
+        let output = Box::new(file.clone());
         self.files.lock().push(RecordsFile { name: name.map(str::to_owned), sample, format, file });
         Ok(ResultFile::to_reader(output, FileFormat { format: None, is_compressed: true }))
     }

@@ -5,10 +5,8 @@
 //! part, and the last rows of millions cost as much as the first.
 
 use std::{
-    fs::File,
-    io::{self, BufReader, BufWriter, Read, Write},
+    io::{self, BufReader, BufWriter, Write},
     ops::Range,
-    os::unix::fs::FileExt as _,
     path::Path,
     sync::{
         Arc,
@@ -26,6 +24,7 @@ use datafusion::{
     execution::SendableRecordBatchStream, physical_plan::stream::RecordBatchReceiverStreamBuilder,
 };
 use genomdb_engine::Statement;
+use genomdb_storage::TempFile;
 use parking_lot::Mutex;
 
 /// The most bytes of all kept results.
@@ -41,7 +40,7 @@ const BUFFER_BYTES: usize = 64 << 10;
 pub(in crate::http) struct Stored {
     pub(in crate::http) statement: Statement,
     schema: SchemaRef,
-    file: File,
+    file: TempFile,
     parts: Mutex<Vec<Part>>,
     bytes: AtomicU64,
     /// The bytes of all results.
@@ -85,7 +84,7 @@ impl Stored {
         let parts: Vec<_> =
             self.parts.lock().iter().filter(|part| !shared(&part.rows).is_empty()).cloned().collect();
         for Part { offset, rows } in parts {
-            let source = BufReader::with_capacity(BUFFER_BYTES, ReadAt { file: &self.file, offset });
+            let source = BufReader::with_capacity(BUFFER_BYTES, self.file.reader_at(offset));
             let mut batches = StreamReader::try_new(source, None)?;
             let mut first = rows.start;
             while first < shared(&rows).end {
@@ -117,7 +116,7 @@ impl Spool {
         held: Arc<AtomicU64>,
     ) -> io::Result<Self> {
         std::fs::create_dir_all(folder)?;
-        let file = tempfile::tempfile_in(folder)?;
+        let file = TempFile::new_in(folder)?;
         let stored =
             Stored { statement, schema, file, parts: Mutex::default(), bytes: AtomicU64::new(0), held };
         Ok(Self { stored: Arc::new(stored), open: None })
@@ -155,28 +154,14 @@ struct Counted(Arc<Stored>);
 impl Write for Counted {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let count = bytes.len() as u64;
-        let offset = self.0.bytes.fetch_add(count, Ordering::Relaxed);
+        self.0.bytes.fetch_add(count, Ordering::Relaxed);
         if self.0.held.fetch_add(count, Ordering::Relaxed) + count > BYTES_MAX {
             return Err(io::Error::other(format!("unfetched results take more than {BYTES_MAX} bytes")));
         }
-        self.0.file.write_all_at(bytes, offset).map(|()| bytes.len())
+        self.0.file.append(bytes).map(|()| bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
-    }
-}
-
-/// A reader of a file from some place on, independent of other readers.
-struct ReadAt<'a> {
-    file: &'a File,
-    offset: u64,
-}
-
-impl Read for ReadAt<'_> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let read = self.file.read_at(buffer, self.offset)?;
-        self.offset += read as u64;
-        Ok(read)
     }
 }

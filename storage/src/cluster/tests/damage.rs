@@ -152,7 +152,8 @@ fn a_node_that_is_the_only_one_refuses_to_open_and_names_the_file() {
 /// HEAL-2: two other nodes are there, but neither has a copy.
 #[test]
 fn what_no_other_node_has_is_not_set_aside() {
-    let mut cluster = Cluster { folder: tempfile::tempdir().unwrap(), disks: Vec::new(), nodes: Vec::new() };
+    let mut cluster =
+        Cluster { folder: tempfile::tempdir().unwrap(), disks: Vec::new(), nodes: Vec::new(), keys: None };
     for number in 1..=3 {
         let mut config = cluster.config(number);
         // The disks of the others are too full for a copy, by a file that is not the node's.

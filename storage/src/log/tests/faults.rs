@@ -161,12 +161,13 @@ fn a_purge_frees_a_full_disk_though_it_waits_behind_what_does_not_fit() {
     disk.set_capacity(10 * 4096, true);
     let mut running = Running::open(&disk, 1).unwrap();
     let group = running.log.group(RANGE, FLOOR);
+    let length = 900 - running.log.options().trailer_bytes() as usize;
     let mut index = 6;
     let mut appended = Vec::new();
     while running.log.full().is_none() {
         let (answer, done) = answer();
         // The entry is so large that there is room for a purge behind the last one that fitted.
-        group.append(vec![entry(1, index, 900)], done);
+        group.append(vec![entry(1, index, length)], done);
         appended.push(answer);
         assert!(running.work().is_pending());
         index += 1;
@@ -177,7 +178,7 @@ fn a_purge_frees_a_full_disk_though_it_waits_behind_what_does_not_fit() {
     assert!(appended.iter().all(|answer| matches!(*answer.lock(), Some(Ok(())))));
     let again = Running::open(&disk.after_power_cut(5), 2).unwrap();
     let found = again.log.group(RANGE, FLOOR).entries(0, 300, u64::MAX).unwrap();
-    assert_eq!(found, [entry(1, index - 2, 900), entry(1, index - 1, 900)]);
+    assert_eq!(found, [entry(1, index - 2, length), entry(1, index - 1, length)]);
 }
 
 /// The process that read the entries may have applied them, or told a leader that they are there.

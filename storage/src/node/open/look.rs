@@ -7,7 +7,7 @@ use crate::{
     clock::ClusterClock,
     config::Config,
     data_folder::DataFolder,
-    disk::ReadOnlyDisk,
+    disk::{ReadOnlyDisk, with_keys},
     error::StorageError,
     health::Health,
     log::Log,
@@ -18,7 +18,7 @@ use crate::{
 impl Opened {
     /// Returns the state of a locked folder with all entries of its log, committed or not. They are applied in memory.
     pub(crate) fn survivor(folder: &DataFolder, config: &Config) -> Result<Arc<Store>, StorageError> {
-        let disk = Arc::new(ReadOnlyDisk);
+        let disk = with_keys(Arc::new(ReadOnlyDisk), config.disk.keys().cloned());
         let config = Config { disk: disk.clone(), ..config.clone() };
         let store = Store::open(folder.state(), disk, config.cache_bytes)?;
         let store = store.ok_or_else(|| StorageError::corrupt(folder.state(), 0, "the file is missing"))?;
@@ -37,9 +37,9 @@ impl Opened {
     ///
     /// As [`Opened::open`]; also if another process changes the folder at the same time.
     pub(crate) fn look(path: &Path, config: &Config) -> Result<(Arc<Store>, bool), StorageError> {
-        let disk = Arc::new(ReadOnlyDisk);
+        let disk = with_keys(Arc::new(ReadOnlyDisk), config.disk.keys().cloned());
         let config = Config { disk: disk.clone(), ..config.clone() };
-        let (folder, is_free) = DataFolder::look(path)?;
+        let (folder, is_free) = DataFolder::look(path, disk.as_ref())?;
         let missing = |file: &str| StorageError::corrupt(path.join(file), 0, "the file is missing");
         let identity = NodeIdentity::read(path, &ReadOnlyDisk)?.ok_or_else(|| missing("NODE"))?;
         let store = Store::open(folder.state(), disk.clone(), config.cache_bytes)?;

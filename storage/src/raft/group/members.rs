@@ -10,6 +10,7 @@ use openraft::{
 
 use super::Group;
 use crate::{
+    durability::ONLY_ALONE,
     raft::{
         membership::decode_membership,
         types::{RaftStoredMembership, TypeConfig, to_raft_log_id},
@@ -163,6 +164,9 @@ impl Group {
 
     /// Makes a node receive the group's log without voting.
     pub(crate) async fn add_learner(&self, node: NodeId) -> Result<(), Failure> {
+        if self.shared.log.is_relaxed() {
+            return Err(Failure::Invalid(ONLY_ALONE.into()));
+        }
         self.changed(self.raft.add_learner(node.0, EmptyNode {}, false)).await
     }
 

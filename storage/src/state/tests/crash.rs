@@ -113,14 +113,19 @@ fn stride() -> usize {
 
 #[test]
 fn after_a_power_cut_the_state_is_one_that_it_had() {
-    let disk = SimulatedDisk::new();
+    check_power_cut(SimulatedDisk::new);
+    check_power_cut(SimulatedDisk::encrypted);
+}
+
+fn check_power_cut(new_disk: fn() -> SimulatedDisk) {
+    let disk = new_disk();
     let bench = Bench { store: new_store(&disk), now: 1000 };
     let before = disk.operations();
     live(&bench, &mut History::default());
     let operations = disk.operations() - before;
     assert!(operations > 100, "{operations}");
     for number in (0..operations).step_by(stride()) {
-        let disk = SimulatedDisk::new();
+        let disk = new_disk();
         let bench = Bench { store: new_store(&disk), now: 1000 };
         let mut history = History::default();
         disk.inject(Fault::Crash(number));
@@ -219,6 +224,11 @@ fn after_a_kill_the_header_is_beyond_doubt() {
 /// without their checksums.
 #[test]
 fn compacting_changes_nothing_wherever_it_ends() {
+    check_compaction(SimulatedDisk::new);
+    check_compaction(SimulatedDisk::encrypted);
+}
+
+fn check_compaction(new_disk: fn() -> SimulatedDisk) {
     let run = |disk: &SimulatedDisk, crash: Option<u64>| {
         let bench = Bench { store: new_store(disk), now: 1000 };
         for round in 1..8 {
@@ -232,10 +242,10 @@ fn compacting_changes_nothing_wherever_it_ends() {
         let _crashed = bench.store.compact();
         (disk.operations() - before, fingerprint(&bench.store))
     };
-    let (operations, _) = run(&SimulatedDisk::new(), None);
+    let (operations, _) = run(&new_disk(), None);
     assert!(operations > 20, "{operations}");
     for number in 0..operations {
-        let disk = SimulatedDisk::new();
+        let disk = new_disk();
         let (_, expected) = run(&disk, Some(number));
         for left in [disk.after_kill(), disk.after_power_cut(number), disk.after_power_cut(number + 1000)] {
             assert_eq!(fingerprint(&open(&left)), expected, "crash at {number}");
@@ -246,6 +256,11 @@ fn compacting_changes_nothing_wherever_it_ends() {
 /// Pages were held back while the disk was full, and the crash comes while they are written.
 #[test]
 fn after_a_full_disk_too() {
+    check_full_disk(SimulatedDisk::new);
+    check_full_disk(SimulatedDisk::encrypted);
+}
+
+fn check_full_disk(new_disk: fn() -> SimulatedDisk) {
     let run = |disk: &SimulatedDisk, free: u64, crash: Option<u64>| {
         let bench = Bench { store: new_store(disk), now: 1000 };
         let mut history = History::default();
@@ -271,11 +286,11 @@ fn after_a_full_disk_too() {
         (disk.operations() - before, history)
     };
     for free in [0, 24 << 10] {
-        let (operations, _) = run(&SimulatedDisk::new(), free, None);
+        let (operations, _) = run(&new_disk(), free, None);
         assert!(operations > 20, "{operations}");
         for number in (0..operations).step_by(stride()) {
             for seed in 0..2 {
-                let disk = SimulatedDisk::new();
+                let disk = new_disk();
                 let (_, history) = run(&disk, free, Some(number));
                 // The opened state must survive another crash before anything is written.
                 let disk = disk.after_power_cut(number * 2 + seed);

@@ -1,0 +1,34 @@
+//! The one key of a target's backups, named by an empty file `keys/<id>`.
+//!
+//! Backups share files. With several keys in a target, a new backup would depend on a retired key, or on plain files.
+
+use genomdb_storage::{KeyId, Keyring, StorageError};
+
+use crate::{LoadError, Target};
+
+/// Checks that the key of the target's backups is given, if they have one.
+pub(super) fn check(target: &Target) -> Result<(), StorageError> {
+    listed(target)?.into_iter().try_for_each(|key| target.require("backups", key).map(drop))
+}
+
+/// Checks that new files would have the key of the earlier ones; a new target gets the current key.
+pub(super) fn claim(target: &Target) -> Result<(), LoadError> {
+    let Some(current) = target.keys().map(Keyring::current) else { return Ok(check(target)?) };
+    let refused = |what| LoadError::refused(format!("{} has {what}; use a new target", target.address()));
+    match listed(target)?.as_slice() {
+        [] => {}
+        [key] if *key == current => return Ok(()),
+        _ => return Err(refused("backups under another encryption key")),
+    }
+    for directory in ["backups", "sources", "items"] {
+        if !target.list(directory)?.is_empty() {
+            return Err(refused("unencrypted backups"));
+        }
+    }
+    Ok(target.put_raw(&format!("keys/{current}"), "")?)
+}
+
+fn listed(target: &Target) -> Result<Vec<KeyId>, StorageError> {
+    let id = |name: &str| u64::from_str_radix(name.strip_prefix("keys/")?, 16).ok().map(KeyId);
+    Ok(target.list("keys")?.iter().filter_map(|file| id(&file.name)).collect())
+}

@@ -1,0 +1,82 @@
+//! The switch from the plain files of a folder to their encrypted copies.
+//!
+//! CRYPT-2: the change of `FORMAT` decides. Before it, an opening deletes the copies; after it, the plain files.
+
+use std::{io, path::Path};
+
+use super::{Format, check_format, keys, write_format};
+use crate::{disk::Disk, error::StorageError, set_aside::remove_quarantined};
+
+/// The folder with the copy of the log, which is one segment. `wal/` may be a file system of its own.
+pub(crate) const LOG_COPY: &str = "wal/encrypted";
+/// The folder with the copy of the state, under the names of a finished VACUUM.
+pub(crate) const STATE_COPY: &str = "state/encrypted";
+
+/// Makes the folder an encrypted one; the copies are complete and durable.
+pub(crate) fn commit(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    remove_quarantined(folder, disk)?;
+    for path in ["cache", "recovered"].map(|name| folder.join(name)) {
+        remove_folder(&path, disk).map_err(|error| StorageError::io("remove", path, error))?;
+    }
+    keys::list_only_current(folder, disk)?;
+    write_format(folder, Format { is_encrypted: true, ..check_format(folder, disk)? }, disk)
+}
+
+/// Finishes or undoes a conversion, if there is one. Can be repeated after a crash.
+pub(crate) fn settle(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let failed = |error| StorageError::io("finish the encryption of", folder, error);
+    if check_format(folder, disk)?.is_encrypted {
+        replace_log(folder, disk).and_then(|()| replace_state(folder, disk)).map_err(failed)?;
+    } else if disk.open(&folder.join(keys::NAME), false).is_ok() {
+        disk.remove(&folder.join(keys::NAME)).map_err(failed)?;
+    }
+    [LOG_COPY, STATE_COPY].iter().try_for_each(|name| remove_folder(&folder.join(name), disk)).map_err(failed)
+}
+
+/// Refuses a folder whose encrypted copies are not in place yet, for a process that cannot move them.
+pub(super) fn expect_settled(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    if disk.keys().is_some() && disk.read_dir(&folder.join(STATE_COPY)).is_ok() {
+        let reason = "its encryption is not finished; a process that may write to it has to open it";
+        return Err(StorageError::io("open", folder, io::Error::other(reason)));
+    }
+    Ok(())
+}
+
+fn replace_log(folder: &Path, disk: &dyn Disk) -> io::Result<()> {
+    let (copy, wal) = (folder.join(LOG_COPY), folder.join("wal"));
+    let Some(segment) = list(&copy, disk)?.unwrap_or_default().pop() else { return Ok(()) };
+    // After a kill, the new `FORMAT` may be visible and not durable.
+    disk.sync_dir(folder)?;
+    for name in disk.read_dir(&wal)?.iter().filter(|name| name.ends_with(".log") || name.ends_with(".spare"))
+    {
+        disk.remove(&wal.join(name))?;
+    }
+    disk.sync_dir(&wal)?;
+    move_file(&segment, &copy, &wal, disk)
+}
+
+fn replace_state(folder: &Path, disk: &dyn Disk) -> io::Result<()> {
+    let (copy, state) = (folder.join(STATE_COPY), folder.join("state"));
+    list(&copy, disk)?.iter().flatten().try_for_each(|name| move_file(name, &copy, &state, disk))
+}
+
+fn move_file(name: &str, from: &Path, to: &Path, disk: &dyn Disk) -> io::Result<()> {
+    disk.rename(&from.join(name), &to.join(name))?;
+    disk.sync_dir(to)?;
+    disk.sync_dir(from)
+}
+
+fn remove_folder(path: &Path, disk: &dyn Disk) -> io::Result<()> {
+    let Some(names) = list(path, disk)? else { return Ok(()) };
+    names.iter().try_for_each(|name| disk.remove(&path.join(name)))?;
+    // An empty folder does no harm, and may be a mount point.
+    let _kept = disk.remove_dir(path);
+    Ok(())
+}
+
+fn list(path: &Path, disk: &dyn Disk) -> io::Result<Option<Vec<String>>> {
+    match disk.read_dir(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        names => names.map(Some),
+    }
+}

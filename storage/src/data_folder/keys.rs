@@ -1,0 +1,65 @@
+//! `KEYS`: the ids of all keys that the files of an encrypted folder may need.
+//!
+//! CRYPT-1: a key is listed before it is used, and the list is checked before the log or the state is read. So bytes
+//! that do not decrypt are damaged, and a wrong key is never taken for damage.
+
+use std::{io, path::Path};
+
+use genomdb_encryption::{KeyError, KeyId};
+
+use super::{check_format, read_if_present, write_text};
+use crate::{disk::Disk, error::StorageError};
+
+pub(super) const NAME: &str = "KEYS";
+
+/// Checks that the disk has all keys of a folder, and none if it is not encrypted; returns their ids.
+pub(crate) fn check(folder: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
+    let checked = match (check_format(folder, disk)?.is_encrypted, disk.keys()) {
+        (false, None) => Ok(Vec::new()),
+        (false, Some(_)) => Err(KeyError::NotEncrypted),
+        (true, None) => Err(KeyError::Missing),
+        (true, Some(keys)) => {
+            read(folder, disk)?.into_iter().map(|id| keys.require(id).map(|()| id)).collect()
+        }
+    };
+    checked.map_err(|error| StorageError::from_key_error(folder, error))
+}
+
+/// As [`check`], for a process that may write: adds its current key to the list.
+pub(super) fn admit(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let mut ids = check(folder, disk)?;
+    let Some(keys) = disk.keys().filter(|keys| !ids.contains(&keys.current())) else { return Ok(()) };
+    ids.push(keys.current());
+    write(folder, &ids, disk)
+}
+
+/// Lists only the current key, if there is one: no file has data under another.
+pub(crate) fn list_only_current(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    disk.keys().map_or(Ok(()), |keys| write(folder, &[keys.current()], disk))
+}
+
+/// Decides whether a folder without `FORMAT` is encrypted: a new one is if the disk has keys.
+pub(super) fn initialize(folder: &Path, disk: &dyn Disk) -> Result<bool, StorageError> {
+    let has = |name| read_if_present(&folder.join(name), disk).map(|text| text.is_some());
+    if !has(NAME)? && !has("NODE")? {
+        list_only_current(folder, disk)?;
+    }
+    has(NAME)
+}
+
+fn read(folder: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
+    let path = folder.join(NAME);
+    let text = read_if_present(&path, disk)?.unwrap_or_default();
+    let ids: Option<Vec<_>> = text.lines().map(|id| u64::from_str_radix(id, 16).ok().map(KeyId)).collect();
+    ids.filter(|ids| !ids.is_empty()).ok_or_else(|| {
+        let given = disk.keys().map(|keys| keys.current().to_string()).unwrap_or_default();
+        let reason =
+            format!("expected a line with the id of each encryption key; the given key has the id {given}");
+        StorageError::io("read", path, io::Error::other(reason))
+    })
+}
+
+fn write(folder: &Path, ids: &[KeyId], disk: &dyn Disk) -> Result<(), StorageError> {
+    let lines: Vec<_> = ids.iter().map(|id| format!("{id}\n")).collect();
+    write_text(folder, NAME, &lines.concat(), disk)
+}
