@@ -149,6 +149,22 @@ impl Accounts {
         role: Role,
         lifetime: Option<Duration>,
     ) -> Result<(Account, Token), AccountError> {
+        let token = Token::random().map_err(|error| AccountError::Chance(Arc::new(error)))?;
+        Ok((self.import(name, role, lifetime, &token).await?, token))
+    }
+
+    /// Registers a token that was generated elsewhere.
+    ///
+    /// # Errors
+    ///
+    /// As [`Self::create`].
+    pub async fn import(
+        &self,
+        name: &str,
+        role: Role,
+        lifetime: Option<Duration>,
+        token: &Token,
+    ) -> Result<Account, AccountError> {
         check_name(name)?;
         let now = self.now();
         let expires = lifetime.and_then(|lifetime| now.checked_add(lifetime));
@@ -158,7 +174,6 @@ impl Accounts {
         if self.entries().await?.len() >= TOKENS_MAX {
             return Err(AccountError::Full);
         }
-        let token = Token::random().map_err(|error| AccountError::Chance(Arc::new(error)))?;
         let entry = TokenEntry {
             name: name.to_owned(),
             role: role.name().to_owned(),
@@ -175,7 +190,7 @@ impl Accounts {
         }
         self.forget();
         tracing::info!(name, %role, "a token was created");
-        Ok((Account { name: name.to_owned(), role, created: now, expires }, token))
+        Ok(Account { name: name.to_owned(), role, created: now, expires })
     }
 
     /// Returns all tokens, sorted by name.
