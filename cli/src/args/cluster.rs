@@ -64,6 +64,22 @@ pub enum Action {
     /// Makes a new cluster of the directories that survive a lost majority.
     #[command(after_help = RECOVER)]
     Recover(Recover),
+    /// Makes the nodes at these addresses the only members: drains all others, and removes them once they stop.
+    Resize(Resize),
+}
+
+/// `genomdb cluster resize`.
+#[derive(Args, Clone, Debug)]
+pub struct Resize {
+    /// The advertised addresses of the nodes that stay; the command waits until they have joined.
+    #[arg(value_name = "HOST:PORT", required = true, value_delimiter = ',', value_parser = super::node_address)]
+    pub members: Vec<String>,
+    /// Return when the other nodes hold nothing and can be stopped; wait for no node to join.
+    #[arg(long)]
+    pub drain_only: bool,
+    /// Maximum time to wait, in seconds.
+    #[arg(long, value_name = "SECONDS", default_value_t = 3600)]
+    pub timeout: u64,
 }
 
 /// `genomdb cluster settings`.
@@ -220,6 +236,7 @@ Examples:
   genomdb cluster certs node1 node2 node3 admin
   genomdb cluster join 4                 waits until node 4 is a member and holds replicas
   genomdb cluster drain 2 --wait 600 && genomdb cluster remove 2
+  genomdb cluster resize node1:7400 node2:7400 node3:7400 --drain-only
   genomdb cluster split 2 --at '\\x06\\x00\\x00\\x00\\x02'
   genomdb cluster transfer-leader 2 3
   genomdb cluster check --all

@@ -117,6 +117,7 @@ The file of --config has the names of the flags, and limits of the store:
   queries: {heavy_max: 8, queue_timeout_s: 30}
   settings: {query.timeout: 10min, query.max_memory: 2GiB}
   users: {alice: {query.priority: high}}
+Instead of `join`, all nodes may have the same `members: [node1:7400, node2:7400, node3:7400]`.
 
 On SIGINT or SIGTERM, the node transfers leadership, writes a checkpoint and exits with code 0; a second
 signal ends it at once.

@@ -1,6 +1,6 @@
 //! The command line of `genomdb token`.
 
-use std::time::Duration;
+use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
 use genomdb_engine::Role;
@@ -30,6 +30,19 @@ pub enum Action {
     List,
     /// Revokes a token; within two seconds, every node refuses it.
     Revoke(Revoke),
+    /// Registers an existing token, such as one from a secret store; succeeds if it is registered already.
+    Import(Import),
+}
+
+/// `genomdb token import`.
+#[derive(Args, Clone, Debug)]
+pub struct Import {
+    /// The name, role and lifetime of the token.
+    #[command(flatten)]
+    pub account: Create,
+    /// File with the token.
+    #[arg(long, value_name = "FILE")]
+    pub file: PathBuf,
 }
 
 /// `genomdb token create`.
@@ -71,6 +84,7 @@ Examples:
   genomdb token create alice --role admin                      on a data directory
   genomdb token create pipeline --role writer --expires 30d --connect 127.0.0.1:7400 > token
   curl -H \"Authorization: Bearer $(cat token)\" -d 'SHOW TABLES' https://localhost:7480/v1/query
+  genomdb token import admin --role admin --file /run/secrets/token
   genomdb token list
   genomdb token revoke pipeline
 

@@ -2,6 +2,7 @@
 
 mod certs;
 mod recover;
+mod resize;
 mod show;
 
 use std::{
@@ -47,6 +48,12 @@ enum ClusterError {
     /// Not every range has all its copies.
     #[error("{under_replicated} ranges have too few replicas, and {unavailable} are unavailable")]
     Unhealthy { under_replicated: usize, unavailable: usize },
+    /// A resize would lower the number of replicas.
+    #[error(
+        "only {nodes} of the members would stay, too few for {replicas} replicas; check the addresses, or first \
+         lower `cluster settings --replicas`"
+    )]
+    TooFewNodes { nodes: usize, replicas: usize },
     #[error(transparent)]
     Key(#[from] BadKey),
 }
@@ -145,6 +152,7 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
             Ok(())
         }
         Action::Drain(options) => drain(admin, options, say),
+        Action::Resize(options) => resize::run(admin, options, say),
         Action::Undrain(options) => {
             admin.drain(NodeId(options.node), false)?;
             say.done(&format!("node {} is back in service", options.node));

@@ -1,5 +1,6 @@
 //! `genomdb serve`: runs a node of a cluster until a signal ends it.
 
+mod members;
 pub(crate) mod remembered;
 pub mod settings;
 mod small_pages;
@@ -9,6 +10,7 @@ use std::{
     path::PathBuf,
     process::ExitCode,
     sync::Arc,
+    time::Duration,
 };
 
 use genomdb_engine::{Node, VERSION};
@@ -18,15 +20,21 @@ use genomdb_server::{
 };
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use self::settings::{Http, Settings};
+use self::{
+    members::StartError,
+    settings::{Http, Settings},
+};
 use crate::{
     args::{encryption::add_keys, serve::Serve},
     exit, logging,
 };
 
+/// The time in which a node that is told to stop may still complete its start.
+const START_GRACE: Duration = Duration::from_secs(2);
+
 /// Runs `genomdb serve`.
 pub fn run(arguments: &Serve) -> ExitCode {
-    let mut settings = match Settings::of(arguments) {
+    let (mut settings, members) = match Settings::with_members(arguments) {
         Ok(settings) => settings,
         Err(error) => return exit::fail(exit::USAGE, &error),
     };
@@ -58,21 +66,14 @@ pub fn run(arguments: &Serve) -> ExitCode {
         Err(error) => return exit::fail(exit::FAILED, &error),
     };
     let _entered = runtime.enter();
-    // From here on a signal stops the node in order, after its start if it is still starting.
     let mut signals = match Signals::new(tls.clone(), options.tls.clone()) {
         Ok(signals) => signals,
         Err(error) => return exit::fail(exit::FAILED, &error),
     };
     let folder = settings.node.folder.clone();
-    if settings.node.join.is_empty()
-        && let Err(emptied) = remembered::check(&folder)
-    {
-        return exit::fail(exit::UNREACHABLE, &emptied);
-    }
-    let node = match ClusterNode::start_with(settings.node, options) {
+    let node = match start(move || members::start(settings.node, options, &members), &runtime, &mut signals) {
         Ok(node) => node,
-        Err(error @ StorageError::InvalidConfig { .. }) => return exit::fail(exit::USAGE, &error),
-        Err(error) => return exit::fail(exit::UNREACHABLE, &error),
+        Err(code) => return code,
     };
     let engine = match Node::within(&node, &folder, &settings.server) {
         Ok(engine) => Arc::new(engine),
@@ -104,7 +105,39 @@ pub fn run(arguments: &Serve) -> ExitCode {
         }
     });
     tracing::info!("stopping: transferring leadership; a second signal exits at once");
-    stop(node, http, &runtime, signals)
+    stop(node, http, &runtime, &mut signals)
+}
+
+/// Starts the node in a thread of its own, since it may wait for other nodes while a signal comes.
+fn start(
+    start_node: impl FnOnce() -> Result<ClusterNode, StartError> + Send + 'static,
+    runtime: &tokio::runtime::Runtime,
+    signals: &mut Signals,
+) -> Result<ClusterNode, ExitCode> {
+    /// As much as the main thread has.
+    const STACK_BYTES: usize = 8 << 20;
+    let (done, mut starting) = tokio::sync::oneshot::channel();
+    let thread = std::thread::Builder::new().name("start".to_owned()).stack_size(STACK_BYTES);
+    thread.spawn(move || drop(done.send(start_node()))).map_err(|error| exit::fail(exit::FAILED, &error))?;
+    let started = runtime.block_on(async {
+        tokio::select! {
+            biased;
+            started = &mut starting => Some(started),
+            () = signals.next() => None,
+        }
+    });
+    let Some(started) = started else {
+        tracing::info!("stopping during the start");
+        return Err(match runtime.block_on(async { tokio::time::timeout(START_GRACE, starting).await }) {
+            Ok(Ok(Ok(node))) => stop(node, None, runtime, signals),
+            // The next start resumes, as after a crash.
+            _ => ExitCode::from(exit::DONE),
+        });
+    };
+    started.map_err(|lost| exit::fail(exit::FAILED, &lost))?.map_err(|error| match error {
+        StartError::Storage(StorageError::InvalidConfig { .. }) => exit::fail(exit::USAGE, &error),
+        _ => exit::fail(exit::UNREACHABLE, &error),
+    })
 }
 
 /// Returns a host and port at which this machine reaches the server: browsers refuse 0.0.0.0.
@@ -138,7 +171,7 @@ fn stop(
     node: ClusterNode,
     http: Option<Server>,
     runtime: &tokio::runtime::Runtime,
-    mut signals: Signals,
+    signals: &mut Signals,
 ) -> ExitCode {
     let (done, stopped) = tokio::sync::oneshot::channel();
     // A stopping node waits for the disk and for other nodes; in its own thread, it leaves this one to

@@ -2,15 +2,17 @@
 
 use std::{
     fmt::Write as _,
+    fs::File,
+    io::{self, Read as _},
     process::ExitCode,
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use genomdb_engine::{Account, AccountError, Node};
+use genomdb_engine::{Account, AccountError, NoToken, Node};
 use serde_json::{Value, json};
 
 use crate::{
-    args::token::{Action, Token},
+    args::token::{Action, Create, Import, Token},
     command, exit, logging,
 };
 
@@ -22,14 +24,23 @@ enum TokenError {
     /// The name is not quoted: it may be a token.
     #[error("there is no token of that name; `genomdb token list` lists the tokens")]
     None,
+    /// The path is not quoted: it may be a token.
+    #[error("cannot read the file of --file")]
+    File(#[from] io::Error),
+    #[error(transparent)]
+    Invalid(#[from] NoToken),
+    #[error("the token is already registered with another name or role")]
+    Registered,
 }
 
 impl TokenError {
     const fn code(&self) -> u8 {
         match self {
             Self::Account(AccountError::Storage(_) | AccountError::Late) => exit::UNREACHABLE,
-            Self::Account(AccountError::Name | AccountError::Expired) => exit::USAGE,
-            Self::Account(_) | Self::None => exit::FAILED,
+            Self::Account(AccountError::Name | AccountError::Expired) | Self::File(_) | Self::Invalid(_) => {
+                exit::USAGE
+            }
+            Self::Account(_) | Self::None | Self::Registered => exit::FAILED,
         }
     }
 }
@@ -71,6 +82,13 @@ async fn act(node: &Node, arguments: &Token) -> Result<(), TokenError> {
                 eprintln!("created `{}`, {role}; the token is shown only once", account.name);
             }
         }
+        Action::Import(options) => {
+            import(node, options).await?;
+            match arguments.json {
+                true => println!("{:#}", json!({ "imported": options.account.name })),
+                false => println!("imported `{}`", options.account.name),
+            }
+        }
         Action::List => {
             let list = accounts.list().await?;
             match arguments.json {
@@ -89,6 +107,18 @@ async fn act(node: &Node, arguments: &Token) -> Result<(), TokenError> {
         }
     }
     Ok(())
+}
+
+async fn import(node: &Node, options: &Import) -> Result<(), TokenError> {
+    const FILE_BYTES_MAX: u64 = 1024;
+    let Create { name, role, expires } = &options.account;
+    let text = io::read_to_string(File::open(&options.file)?.take(FILE_BYTES_MAX))?;
+    let token = genomdb_engine::Token::parse(text.trim())?;
+    match node.accounts().authenticate(&token).await? {
+        Some(known) if *known.name == **name && known.role == *role => Ok(()),
+        Some(_) => Err(TokenError::Registered),
+        None => Ok(node.accounts().import(name, *role, *expires, &token).await.map(drop)?),
+    }
 }
 
 fn shown(account: &Account) -> Value {

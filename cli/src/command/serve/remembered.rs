@@ -35,10 +35,14 @@ fn note(folder: &Path) -> Option<PathBuf> {
     Some(notes.join("genomdb/nodes").join(folder.strip_prefix("/").ok()?).join(NODE))
 }
 
+/// Returns whether a directory belongs to no node yet.
+pub(super) fn is_new(folder: &Path) -> bool {
+    matches!(folder.join(NODE).try_exists(), Ok(false))
+}
+
 /// Refuses to found a cluster in a folder that had one.
 pub(crate) fn check(folder: &Path) -> Result<(), Emptied> {
-    let is_new = matches!(folder.join(NODE).try_exists(), Ok(false));
-    let was = note(folder).filter(|_| is_new).and_then(|note| fs::read_to_string(note).ok());
+    let was = note(folder).filter(|_| is_new(folder)).and_then(|note| fs::read_to_string(note).ok());
     match was {
         Some(was) => Err(Emptied { folder: folder.to_owned(), was: was.trim().to_owned() }),
         None => Ok(()),

@@ -53,6 +53,9 @@ pub enum SettingsError {
     /// A label is not `KEY=VALUE`.
     #[error("label `{0}` is not KEY=VALUE, such as zone=a")]
     Label(String),
+    /// The list of members is invalid.
+    #[error("`members`: {0}")]
+    Members(String),
     /// The number of the node is 0.
     #[error("node ids begin with 1")]
     NodeZero,
@@ -132,6 +135,7 @@ struct File {
     auth: Option<Switch>,
     advertise: Option<String>,
     join: Vec<String>,
+    members: Vec<String>,
     labels: BTreeMap<String, String>,
     replicas: Option<usize>,
     cluster_tls: Option<PathBuf>,
@@ -177,9 +181,22 @@ impl Settings {
     ///
     /// If one of them is wrong; the message says which.
     pub fn of(arguments: &Serve) -> Result<Self, SettingsError> {
+        Self::with_members(arguments).map(|(settings, _)| settings)
+    }
+
+    /// As [`Self::of`], with the addresses that the file lists as `members`.
+    pub(super) fn with_members(arguments: &Serve) -> Result<(Self, Vec<String>), SettingsError> {
         let path = arguments.config.as_deref().filter(|path| !path.as_os_str().is_empty());
         let file = path.map_or_else(|| Ok(File::default()), read)?;
-        merge(arguments, file)
+        let members = super::super::present(&file.members);
+        for member in &members {
+            crate::args::node_address(member).map_err(SettingsError::Members)?;
+        }
+        let settings = merge(arguments, file)?;
+        if !members.is_empty() && !settings.node.join.is_empty() {
+            return Err(SettingsError::Members("cannot be combined with --join".to_owned()));
+        }
+        Ok((settings, members))
     }
 }
 
