@@ -22,7 +22,7 @@ use http_body::{Frame, SizeHint};
 use prometheus_client::{
     encoding::text::encode,
     metrics::counter::ConstCounter,
-    metrics::{counter::Counter, gauge::Gauge, info::Info},
+    metrics::{counter::Counter, family::Family, gauge::Gauge, info::Info},
     registry::{Registry, Unit},
 };
 
@@ -66,6 +66,7 @@ pub(super) async fn page(State(app): State<App>) -> Result<Response, Problem> {
     store(&app, &mut registry).await;
     if let Some(status) = cluster(&app).await {
         of_cluster(&status, &mut registry);
+        of_members(&status, &mut registry);
     }
     if let Ok(figures) = app.node.storage().figures().await {
         of_node(&figures, &mut registry);
@@ -149,6 +150,21 @@ fn of_cluster(status: &Status, registry: &mut Registry) {
         "Approximate bytes of keys and values in all ranges, before replication",
         bytes_in_all,
     );
+}
+
+/// Adds the state of each member of the cluster, labelled with its id.
+fn of_members(status: &Status, registry: &mut Registry) {
+    type ByNode = Family<[(&'static str, String); 1], Gauge<f64, AtomicU64>>;
+    let (live, used) = (ByNode::default(), ByNode::default());
+    for node in &status.nodes {
+        let labels = [("node_id", node.id.to_string())];
+        live.get_or_create(&labels).set(f64::from(node.live));
+        if node.live && node.capacity_bytes > 0 {
+            used.get_or_create(&labels).set(1.0 - node.free_bytes as f64 / node.capacity_bytes as f64);
+        }
+    }
+    registry.register("genomdb_cluster_member_live", "Whether a node reports", live);
+    registry.register("genomdb_cluster_member_disk_used_ratio", "Used part of a node's disk", used);
 }
 
 /// Counts a request, the time until its answer begins, and the bytes of the answer.
