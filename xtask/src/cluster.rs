@@ -1,13 +1,14 @@
 //! `cargo xtask cluster N`: runs a cluster of real processes on this machine, for trying things out.
 
 pub(crate) mod node;
+mod watch;
 
 use std::{
     fs,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     sync::mpsc::{self, Receiver, RecvTimeoutError},
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use clap::Args;
@@ -17,7 +18,7 @@ use signal_hook::{
     iterator::Signals,
 };
 
-use self::node::Node;
+use self::{node::Node, watch::Watch};
 use crate::{TaskError, say, verify::workspace_root};
 
 /// The time that the nodes have to become a cluster.
@@ -40,6 +41,9 @@ pub(crate) struct ClusterArgs {
     /// Run this binary instead of building one.
     #[arg(long, value_name = "FILE", conflicts_with = "release")]
     binary: Option<PathBuf>,
+    /// Rebuild when a source file changes, and restart the nodes one at a time; with --binary, watch that file.
+    #[arg(long)]
+    watch: bool,
 }
 
 /// A message of cargo about something that it built.
@@ -71,10 +75,14 @@ struct Ranges {
 struct Range {
     available: bool,
     voters: Vec<u64>,
+    healthy: usize,
 }
 
 /// Runs a cluster until Ctrl-C.
 pub(crate) fn run(args: &ClusterArgs) -> Result<(), TaskError> {
+    // Before the build, so that no change during it is missed.
+    let watched = args.watch.then(|| args.binary.clone().map_or_else(workspace_root, Ok));
+    let watch = watched.transpose()?.map(Watch::new);
     let binary = match &args.binary {
         Some(binary) => binary.clone(),
         None => build(args.release)?,
@@ -89,7 +97,13 @@ pub(crate) fn run(args: &ClusterArgs) -> Result<(), TaskError> {
     let mut nodes = Vec::new();
     let ended = start(&binary, folder, args.nodes, &mut nodes)
         .and_then(|()| wait_until_ready(&binary, &mut nodes, &stop))
-        .and_then(|is_ready| if is_ready { serve(&binary, &mut nodes, &stop) } else { Ok(()) });
+        .and_then(|is_ready| {
+            if !is_ready {
+                return Ok(());
+            }
+            print_usage(&binary, &nodes)?;
+            supervise(args, watch, &binary, folder, &mut nodes, &stop)
+        });
     say("stopping")?;
     // All nodes get the signal before any is waited for; each hands leadership over as long as others run.
     nodes.iter_mut().for_each(Node::tell_to_stop);
@@ -174,7 +188,8 @@ fn is_ready(binary: &Path, nodes: &[Node]) -> bool {
     // Each range has three voters, or one if there are fewer than three nodes.
     let voters = if nodes.len() < 3 { 1 } else { 3 };
     let live = members.iter().filter(|member| member.live).count();
-    live >= nodes.len() && ranges.iter().all(|range| range.available && range.voters.len() >= voters)
+    live >= nodes.len()
+        && ranges.iter().all(|range| range.available && range.healthy >= range.voters.len().max(voters))
 }
 
 /// Returns the answer of `genomdb cluster`, if there is one.
@@ -189,10 +204,10 @@ fn addresses(nodes: &[Node]) -> String {
     nodes.iter().map(|node| node.address.as_str()).collect::<Vec<_>>().join(",")
 }
 
-/// Prints how to use the cluster, and waits for Ctrl-C.
-fn serve(binary: &Path, nodes: &mut [Node], stop: &Receiver<()>) -> Result<(), TaskError> {
+/// Prints how to use the cluster.
+fn print_usage(binary: &Path, nodes: &[Node]) -> Result<(), TaskError> {
     say("")?;
-    for node in nodes.iter() {
+    for node in nodes {
         let Node { id, address, folder, .. } = node;
         say(&format!("node {id}: {address}, {}, log in {}", folder.display(), node.log.display()))?;
     }
@@ -203,11 +218,30 @@ fn serve(binary: &Path, nodes: &mut [Node], stop: &Receiver<()>) -> Result<(), T
     say(&format!("{binary} load examples/data/NA12878.chr11_chr20.bam"))?;
     say(&format!("{binary} query 'SELECT chrom, count(*) FROM reads GROUP BY chrom'"))?;
     say("")?;
-    say("Ctrl-C stops all nodes")?;
+    say("Ctrl-C stops all nodes")
+}
+
+/// Waits for Ctrl-C; meanwhile reports nodes that end, and follows the changes that `watch` finds.
+fn supervise(
+    args: &ClusterArgs,
+    mut watch: Option<Watch>,
+    binary: &Path,
+    folder: &Path,
+    nodes: &mut [Node],
+    stop: &Receiver<()>,
+) -> Result<(), TaskError> {
+    let mut deployed = watch::modified(binary);
     loop {
         match stop.recv_timeout(LOOK_EVERY) {
             Err(RecvTimeoutError::Timeout) => {}
             Ok(()) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
+        }
+        if watch.as_mut().is_some_and(Watch::has_changed) {
+            match update(args, binary, &mut deployed, folder, nodes, stop) {
+                Ok(true) => say("all nodes are up to date")?,
+                Ok(false) => return Ok(()),
+                Err(error) => say(&format!("{error}; waiting for the next change"))?,
+            }
         }
         for node in nodes.iter_mut() {
             // A node that ends may be the very thing that the user tries: it is reported once, and the others
@@ -219,4 +253,33 @@ fn serve(binary: &Path, nodes: &mut [Node], stop: &Receiver<()>) -> Result<(), T
             }
         }
     }
+}
+
+/// Rebuilds, and restarts one node at a time unless they run that build; false if a signal comes meanwhile.
+fn update(
+    args: &ClusterArgs,
+    binary: &Path,
+    deployed: &mut Option<SystemTime>,
+    folder: &Path,
+    nodes: &mut [Node],
+    stop: &Receiver<()>,
+) -> Result<bool, TaskError> {
+    if args.binary.is_none() && watch::modified(&build(args.release)?) == *deployed {
+        return Ok(true);
+    }
+    let built = watch::modified(binary);
+    // Nodes that are down come first: to stop another one could cost the quorum.
+    let mut order: Vec<_> = nodes.iter_mut().map(|node| node.check_alive().is_ok()).zip(0..).collect();
+    order.sort_unstable();
+    for (is_running, index) in order {
+        if is_running && !wait_until_ready(binary, nodes, stop)? {
+            return Ok(false);
+        }
+        if let Some(node) = nodes.get_mut::<usize>(index) {
+            say(&format!("restarting node {}", node.id))?;
+            node.restart(binary, folder)?;
+        }
+    }
+    *deployed = built;
+    wait_until_ready(binary, nodes, stop)
 }

@@ -142,11 +142,15 @@ mod tests {
         }
         assert_eq!(parts["debian-binary"], b"2.0\n");
         let control = unpacked(&parts["control.tar.gz"]);
+        assert_eq!((control["postinst"].0, control["prerm"].0), (0o755, 0o755));
+        assert_eq!(control["conffiles"].1, b"/etc/genomdb/genomdb.yaml\n");
         let control = String::from_utf8(control["control"].1.clone()).unwrap();
         assert!(control.contains("Depends: libc6 (>= 2.34)") && control.ends_with('\n'), "{control}");
         let files = unpacked(&parts["data.tar.gz"]);
         assert_eq!(files["usr/bin/gql"].1, b"genomdb");
         assert!(files.contains_key("usr/share/doc/genomdb/copyright"));
+        assert!(files.contains_key("usr/lib/systemd/system/genomdb.service"));
+        assert!(files.contains_key("etc/genomdb/genomdb.yaml"));
         // dpkg refuses a file whose folder has no entry before it in the archive.
         for folder in ["usr", "usr/bin", "usr/share/doc/genomdb/examples/data"] {
             assert_eq!(files[folder].0, 0o755, "{folder}");

@@ -49,13 +49,27 @@ impl Node {
         id: u64,
         join: &[String],
     ) -> Result<Self, TaskError> {
-        let (data, log) = (folder.join(format!("node{id}")), folder.join(format!("node{id}.log")));
-        let said = File::options().create(true).append(true).open(&log).map_err(TaskError::file(&log))?;
-        let listen = known_address(folder, id).unwrap_or_else(|| "127.0.0.1:0".to_owned());
         let mut command = Command::new(core.map_or(binary, |_| Path::new("taskset")));
         if let Some(core) = core {
             command.args(["--cpu-list", &core.to_string()]).arg(binary);
         }
+        Self::spawn(command, folder, id, join)
+    }
+
+    /// Stops the node if it runs, and starts `binary` with the same directory and addresses.
+    pub(crate) fn restart(&mut self, binary: &Path, folder: &Path) -> Result<(), TaskError> {
+        self.tell_to_stop();
+        self.process.wait().map_err(TaskError::file(&self.folder))?;
+        let mut command = Command::new(binary);
+        command.env("GENOMDB_HTTP", if self.http.is_empty() { "off" } else { &self.http });
+        *self = Self::spawn(command, folder, self.id, &[])?;
+        Ok(())
+    }
+
+    fn spawn(mut command: Command, folder: &Path, id: u64, join: &[String]) -> Result<Self, TaskError> {
+        let (data, log) = (folder.join(format!("node{id}")), folder.join(format!("node{id}.log")));
+        let said = File::options().create(true).append(true).open(&log).map_err(TaskError::file(&log))?;
+        let listen = known_address(folder, id).unwrap_or_else(|| "127.0.0.1:0".to_owned());
         command.args(["serve", "--node-id", &id.to_string(), "--listen", &listen, "--data"]).arg(&data);
         command.arg("--config").arg(folder.join("cluster.yaml"));
         // Without notes about old nodes, a folder that was removed may begin anew.
@@ -70,8 +84,10 @@ impl Node {
         // The node has a process group of its own: Ctrl-C reaches us alone, and we stop the nodes in order.
         command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(said);
         let process = command.spawn();
-        let process =
-            process.map_err(|source| TaskError::Start { program: binary.display().to_string(), source })?;
+        let process = process.map_err(|source| TaskError::Start {
+            program: command.get_program().display().to_string(),
+            source,
+        })?;
         let mut node = Self {
             id,
             address: String::new(),

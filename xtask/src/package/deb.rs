@@ -5,6 +5,8 @@ use crate::TaskError;
 
 /// The folder of documents, as Debian's policy has it (§ 12.3).
 const DOCUMENTS: &str = "usr/share/doc/genomdb";
+/// The settings of the service; dpkg keeps the changes of an administrator.
+const SETTINGS: &str = "etc/genomdb/genomdb.yaml";
 
 /// Returns the name that Debian gives this architecture, and the package.
 pub(super) fn package(
@@ -20,6 +22,11 @@ pub(super) fn package(
     let mut data = Content::new("");
     data.program("usr/bin/genomdb", program)?;
     data.link("usr/bin/gql", "genomdb")?;
+    data.file(
+        "usr/lib/systemd/system/genomdb.service",
+        include_bytes!("../../../deploy/debian/genomdb.service"),
+    )?;
+    data.file(SETTINGS, include_bytes!("../../../deploy/debian/genomdb.yaml"))?;
     let mut bytes = program.len();
     for (path, content) in documents {
         let path = if path.as_os_str() == "LICENSE" { "copyright".into() } else { path.to_string_lossy() };
@@ -28,6 +35,9 @@ pub(super) fn package(
     }
     let mut control = Content::new("");
     control.file("control", control_text(version, architecture, program, bytes).as_bytes())?;
+    control.file("conffiles", format!("/{SETTINGS}\n").as_bytes())?;
+    control.program("postinst", include_bytes!("../../../deploy/debian/postinst"))?;
+    control.program("prerm", include_bytes!("../../../deploy/debian/prerm"))?;
 
     let mut archive = ar::Builder::new(Vec::new());
     let members = [
@@ -50,7 +60,8 @@ Version: {version}
 Architecture: {architecture}
 Maintainer: GenomDB developers
 Installed-Size: {}
-Depends: libc6 (>= {major}.{minor}), libgcc-s1
+Depends: libc6 (>= {major}.{minor}), libgcc-s1, passwd
+Recommends: ca-certificates
 Section: science
 Priority: optional
 Description: genomic database
