@@ -1,0 +1,3 @@
+# High availability: any one node may fail.
+nodes: 3
+replicationFactor: 3
