@@ -14,7 +14,8 @@ use std::{
 };
 
 /// The files and folders of `page/` from which the page is built.
-const SOURCES: [&str; 6] = ["package.json", "package-lock.json", "tsconfig.json", "build", "src", "client/src"];
+const SOURCES: [&str; 6] =
+    ["package.json", "package-lock.json", "tsconfig.json", "build", "src", "client/src"];
 
 const NOTICE: &str = "\
     <!doctype html><html lang=en><title>GenomDB</title><h1>GenomDB</h1><p>This server accepts queries, but \

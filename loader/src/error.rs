@@ -250,6 +250,18 @@ pub enum LoadError {
         /// The reason.
         reason: String,
     },
+    /// The tables of a user or tenant would exceed its quota.
+    #[error(
+        "quota bytes_stored of {holder} exceeded: {used} of {limit} bytes are in use, and the new rows do not fit"
+    )]
+    Quota {
+        /// The user or tenant.
+        holder: String,
+        /// The quota in bytes.
+        limit: u64,
+        /// The bytes in use.
+        used: u64,
+    },
     /// The load was cancelled.
     #[error("cancelled")]
     Cancelled,

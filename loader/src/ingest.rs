@@ -271,8 +271,13 @@ impl<'a> Job<'a> {
     fn write(&self, next: &mut NextRows<'_>, cancel: &CancelToken) -> Result<Written, LoadError> {
         let config = self.request.config.clone().bounded();
         let ids = (self.reservation.table, self.reservation.source);
+        let quota = crate::catalog::policy::StorageQuota::of_table(
+            self.storage,
+            &self.request.dataset,
+            &self.request.table,
+        );
         write_source(self.storage, ids, &config, |writer| {
-            self.fill(writer.archiving(self.storage)?, next, cancel)
+            self.fill(writer.archiving(self.storage)?.within(quota), next, cancel)
         })
     }
 

@@ -8,7 +8,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 
-use crate::{archive::DirectUpload, pipeline::Failure};
+use crate::{archive::DirectUpload, catalog::policy::StorageQuota, pipeline::Failure};
 
 /// Gathers puts into writes; each write names its keys in a journal entry.
 pub(crate) struct JournaledWriter<'a> {
@@ -19,6 +19,7 @@ pub(crate) struct JournaledWriter<'a> {
     failure: &'a Failure,
     /// The archive that takes the blocks, if any does.
     upload: Option<DirectUpload>,
+    quota: Option<StorageQuota>,
     batch: WriteBatch,
     prefixes: Vec<Vec<u8>>,
     next_part: u32,
@@ -40,6 +41,7 @@ impl<'a> JournaledWriter<'a> {
             writes,
             failure,
             upload: None,
+            quota: None,
             batch: WriteBatch::new(),
             prefixes: Vec::new(),
             next_part: 0,
@@ -51,6 +53,18 @@ impl<'a> JournaledWriter<'a> {
     pub(crate) fn archiving(self, storage: &Storage) -> Result<Self, StorageError> {
         let upload = DirectUpload::begin(storage, self.table, self.source)?;
         Ok(Self { next_part: u32::from(upload.is_some()), upload, ..self })
+    }
+
+    /// Fails once the values exceed a quota, so that an endless input cannot fill the disk.
+    pub(crate) fn within(self, quota: Option<StorageQuota>) -> Self {
+        Self { quota, ..self }
+    }
+
+    fn count(&mut self, bytes: u64) {
+        self.value_bytes += bytes;
+        if let Some(Err(error)) = self.quota.as_ref().map(|quota| quota.check(self.value_bytes)) {
+            self.failure.set(error.into());
+        }
     }
 
     /// Whether a write has failed, so that further values are in vain.
@@ -66,7 +80,7 @@ impl<'a> JournaledWriter<'a> {
     }
 
     fn put(&mut self, key: Key, value: Bytes) {
-        self.value_bytes += value.len() as u64;
+        self.count(value.len() as u64);
         self.batch.put(key.to_bytes(), value);
         // A block of long reads may be larger than a write: the next write names the block again.
         if self.batch.bytes() >= self.write_bytes {
@@ -78,8 +92,8 @@ impl<'a> JournaledWriter<'a> {
 
     pub(crate) fn put_block(&mut self, block: &EncodedBlock) {
         if let Some(upload) = &mut self.upload {
-            self.value_bytes += block.byte_count();
-            return upload.push(block).unwrap_or_else(|error| self.failure.set(error.into()));
+            upload.push(block).unwrap_or_else(|error| self.failure.set(error.into()));
+            return self.count(block.byte_count());
         }
         self.begin(block.entry.prefix(self.table, self.source));
         block.values(self.table, self.source).for_each(|(key, value)| self.put(key, value));

@@ -261,8 +261,10 @@ impl<'a, K: Kind> Job<'a, K> {
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
         let Reservation { table, source, .. } = reservation;
         let is_held_back = crate::upgrade::is_held_back_now(storage)?;
+        let quota = crate::catalog::policy::StorageQuota::of_table(storage, &wish.dataset, &wish.table);
         let (storage, line_ends) = (storage.clone(), OnceLock::new());
-        let target = Target { file, format, samples, storage, table, source, entry, is_held_back, line_ends };
+        let target =
+            Target { file, format, samples, storage, table, source, entry, is_held_back, quota, line_ends };
         let kind = PhantomData;
         Ok((
             Self { input, wish, header, named, target, reservation, contigs, cancel, reporter, kind },

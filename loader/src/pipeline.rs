@@ -167,7 +167,7 @@ fn collect(
     let Ok(writer) = writer.archiving(&target.storage).map_err(|error| failure.set(error.into())) else {
         return Written::default();
     };
-    let mut collector = Collector::new(target, writer);
+    let mut collector = Collector::new(target, writer.within(target.quota.clone()));
     let mut early = BTreeMap::new();
     let mut next = 0;
     while let Ok(Some(block)) = blocks.recv() {

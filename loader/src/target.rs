@@ -27,6 +27,7 @@ pub(crate) struct Target {
     pub(crate) entry: SourceEntry,
     /// Whether a node of the previous release may have to read the source.
     pub(crate) is_held_back: bool,
+    pub(crate) quota: Option<crate::catalog::policy::StorageQuota>,
     /// Set when the last record is read.
     pub(crate) line_ends: OnceLock<LineEnds>,
 }

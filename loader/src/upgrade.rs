@@ -34,7 +34,7 @@ pub(crate) fn refusal(feature: &str) -> LoadError {
 /// Adds the writes of a change that keeps no history: the sources that it removes expire at once.
 pub(crate) fn record(batch: &mut WriteBatch, before: &Catalog, next: &mut Catalog) -> Result<(), LoadError> {
     if next.lifecycle != before.lifecycle {
-        return Err(refusal("snapshots, retention, archives and indexes"));
+        return Err(refusal("snapshots, retention, archives, indexes, users and quotas"));
     }
     if widened_fields(next) > widened_fields(before) {
         return Err(refusal("a file that gives an INFO or FORMAT field another type"));

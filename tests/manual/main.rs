@@ -35,6 +35,7 @@ const PAGES: &[&str] = &[
     "docs/history.md",
     "docs/query-language.md",
     "docs/recipes.md",
+    "docs/tenants.md",
     "docs/warnings.md",
 ];
 

@@ -28,7 +28,9 @@ def encoded(text):
 
 def test_grpcurl(node):
     def call(method, *options, **message):
-        message = {name: encoded(value) if name in ("key", "value") else value for name, value in message.items()}
+        message = {
+            name: encoded(value) if name in ("key", "value") else value for name, value in message.items()
+        }
         return json.JSONDecoder().raw_decode(node.grpcurl(method, message, "admin", *options))[0]
 
     def shell(*arguments):
@@ -37,18 +39,43 @@ def test_grpcurl(node):
     position = json.loads(node.call("GET /v1/kv/watch?timeout_ms=1").text.splitlines()[0])["position"]
     call("Put", key="a", value="1", ttl_ms=3_600_000)
     shell("put", "b", "2")
-    assert (shell("get", "a"), call("Get", key="b", freshness={"nearby": True})["value"]) == ("1", encoded("2"))
+    assert (shell("get", "a"), call("Get", key="b", freshness={"nearby": True})["value"]) == (
+        "1",
+        encoded("2"),
+    )
     assert 0 < int(call("Ttl", key="a")["ttlMs"]) <= 3_600_000
-    assert [call("Add", "-H=idempotency-key: once", key="b", delta=5) for _ in range(2)] == [{"value": "7"}] * 2
+    assert [call("Add", "-H=idempotency-key: once", key="b", delta=5) for _ in range(2)] == [
+        {"value": "7"}
+    ] * 2
     first = call("Scan", limit=1)
-    assert first["entries"] + call("Scan", next=first["next"])["entries"] == call("BatchGet", keys=[encoded("a"), encoded("b")])["entries"]
+    assert (
+        first["entries"] + call("Scan", next=first["next"])["entries"]
+        == call("BatchGet", keys=[encoded("a"), encoded("b")])["entries"]
+    )
     assert call("Push", key="q", value="x", side="SIDE_BACK") == {"length": "1"}
-    assert call("Peek", key="q")["elements"] == [call("Pop", key="q", side="SIDE_FRONT")["value"]] == [encoded("x")]
-    swap = {"conditions": [{"key": encoded("b"), "equals": encoded("7")}], "writes": [{"delete": {"key": encoded("b")}}]}
+    assert (
+        call("Peek", key="q")["elements"]
+        == [call("Pop", key="q", side="SIDE_FRONT")["value"]]
+        == [encoded("x")]
+    )
+    swap = {
+        "conditions": [{"key": encoded("b"), "equals": encoded("7")}],
+        "writes": [{"delete": {"key": encoded("b")}}],
+    }
     assert call("Transact", **swap) == call("Delete", key="a") == {}
     assert shell("scan") == ""
-    events = call("Watch", "-max-time=5", position=base64.b64encode(base64.urlsafe_b64decode(position + "==")).decode())["events"]
-    assert [event["kind"][5:] for event in events] == ["PUT", "PUT", "PUT", "PUSHED", "POPPED", "DELETED", "DELETED"]
+    events = call(
+        "Watch", "-max-time=5", position=base64.b64encode(base64.urlsafe_b64decode(position + "==")).decode()
+    )["events"]
+    assert [event["kind"][5:] for event in events] == [
+        "PUT",
+        "PUT",
+        "PUT",
+        "PUSHED",
+        "POPPED",
+        "DELETED",
+        "DELETED",
+    ]
     for method, message, refusal in [
         ("Transact", swap, "FailedPrecondition"),
         ("Get", {"key": encoded("a")}, "NotFound"),
@@ -65,7 +92,10 @@ def test_values_get_the_expiry_of_their_longest_prefix(node):
     run(GENOMDB, "kv", "put", "shell", "x", "--connect", node.address)
     for key in ("session", "stay", "other", "short?ttl_ms=3600000"):
         node.call(f"PUT /v1/kv/{key}")
-    ttls = [node.call(f"GET /v1/kv/{key}/ttl").json()["ttl_ms"] for key in ("shell", "session", "stay", "other", "short")]
+    ttls = [
+        node.call(f"GET /v1/kv/{key}/ttl").json()["ttl_ms"]
+        for key in ("shell", "session", "stay", "other", "short")
+    ]
     assert [ttl and round(ttl / 3_600_000) for ttl in ttls] == [10, 10, None, None, 1]
 
 
@@ -96,16 +126,33 @@ def test_graphql_filters_and_types(node):
         CREATE VIEW sites AS FROM variants""")
     execute = graphql(node)
     for selection, query in [
-        ("reads(where: {tags: {NM: {in: [7, 8]}}, _not: {chrom: {eq: \"11\"}}}) { rows { tags { NM } } }", "SELECT {'NM': tags.NM} AS tags FROM reads WHERE tags.NM IN (7, 8) AND chrom <> '11'"),
-        ('features(where: {attributes: {key: "ID", like: "gene%"}}) { rows { start attributes } }', "SELECT start, attributes FROM features WHERE attributes['ID'] LIKE 'gene%'"),
-        ('sites(where: {_or: [{alt: {has: "T"}}, {pos: {gt: 6000000}}]}) { rows { pos alt genotypes } }', "SELECT pos, alt, genotypes FROM variants WHERE array_has(alt, 'T') OR pos > 6000000"),
-        ('variants_calls(region: "11") { rows { pos sample } }', "SELECT pos, sample FROM variants_calls WHERE chrom = '11'"),
-        ("""x1000G(where: {a_b_2: {eq: "it's"}}) { rows { a_b d } }""", "SELECT 5000000000 AS a_b, '1.50' AS d"),
+        (
+            'reads(where: {tags: {NM: {in: [7, 8]}}, _not: {chrom: {eq: "11"}}}) { rows { tags { NM } } }',
+            "SELECT {'NM': tags.NM} AS tags FROM reads WHERE tags.NM IN (7, 8) AND chrom <> '11'",
+        ),
+        (
+            'features(where: {attributes: {key: "ID", like: "gene%"}}) { rows { start attributes } }',
+            "SELECT start, attributes FROM features WHERE attributes['ID'] LIKE 'gene%'",
+        ),
+        (
+            'sites(where: {_or: [{alt: {has: "T"}}, {pos: {gt: 6000000}}]}) { rows { pos alt genotypes } }',
+            "SELECT pos, alt, genotypes FROM variants WHERE array_has(alt, 'T') OR pos > 6000000",
+        ),
+        (
+            'variants_calls(region: "11") { rows { pos sample } }',
+            "SELECT pos, sample FROM variants_calls WHERE chrom = '11'",
+        ),
+        (
+            """x1000G(where: {a_b_2: {eq: "it's"}}) { rows { a_b d } }""",
+            "SELECT 5000000000 AS a_b, '1.50' AS d",
+        ),
     ]:
         assert execute(f"{{ page: {selection} }}")["page"]["rows"] == node.shell(query) != []
 
 
-BOMB = "{ ...f0 } fragment f30 on Query { _tables }" + "".join(f"fragment f{i} on Query {{ ...f{i + 1} ...f{i + 1} }}" for i in range(30))
+BOMB = "{ ...f0 } fragment f30 on Query { _tables }" + "".join(
+    f"fragment f{i} on Query {{ ...f{i + 1} ...f{i + 1} }}" for i in range(30)
+)
 REFUSALS = {
     "expected": "{ reads {",
     "mutation": "mutation { x }",
@@ -128,8 +175,13 @@ def test_graphql_refusals(node, message):
 
 def example(node, language, tmp_path, name):
     """Writes the manual's example in a language to a file; returns the options that run it against the node."""
-    (tmp_path / name).write_text((ROOT / "docs/clients.md").read_text().split(f"```{language}\n")[1].split("```")[0])
-    return {"cwd": tmp_path, "env": os.environ | {"GENOMDB_HOST": node.url, "GENOMDB_TOKEN": node.tokens["admin"]}}
+    (tmp_path / name).write_text(
+        (ROOT / "docs/clients.md").read_text().split(f"```{language}\n")[1].split("```")[0]
+    )
+    return {
+        "cwd": tmp_path,
+        "env": os.environ | {"GENOMDB_HOST": node.url, "GENOMDB_TOKEN": node.tokens["admin"]},
+    }
 
 
 def test_the_typescript_client_is_current_and_works_in_node(node, tmp_path):
@@ -140,7 +192,9 @@ def test_the_typescript_client_is_current_and_works_in_node(node, tmp_path):
     run("npm", "run", "generate", "--", tmp_path / "openapi.json", "--check", cwd=client)
     package = run("npm", "pack", cwd=client).split()[-1]
     run("npm", "install", "--prefix", tmp_path, *install, client / package)
-    assert json.loads(run("node", "example.mjs", **example(node, "js", tmp_path, "example.mjs"))) == node.shell(QUERY)
+    assert json.loads(
+        run("node", "example.mjs", **example(node, "js", tmp_path, "example.mjs"))
+    ) == node.shell(QUERY)
 
 
 def test_r(node, tmp_path):

@@ -17,7 +17,9 @@ def collector():
     class Collector(trace_service_pb2_grpc.TraceServiceServicer):
         def Export(self, request, context):
             for part in request.resource_spans:
-                node = {one.key: one.value.string_value for one in part.resource.attributes}["service.instance.id"]
+                node = {one.key: one.value.string_value for one in part.resource.attributes}[
+                    "service.instance.id"
+                ]
                 spans.extend((node, span) for scope in part.scope_spans for span in scope.spans)
             return trace_service_pb2.ExportTraceServiceResponse()
 
@@ -54,9 +56,13 @@ def tenant(nodes, name, quota):
 def assert_refused(members, query, quota, status):
     for node, user in members:
         response = node.post(query, user)
-        assert (response.status_code, f"quota {quota} exceeded" in response.text) == (status, True), response.text
+        assert (response.status_code, f"quota {quota} exceeded" in response.text) == (status, True), (
+            response.text
+        )
         assert ("retry-after" in response.headers) == (status == 429)
-        assert node.sql(f"CREATE OR REPLACE TABLE other.t AS {SCAN}; FROM other.t", "neighbour") == node.sql(SCAN)
+        assert node.sql(f"CREATE OR REPLACE TABLE other.t AS {SCAN}; FROM other.t", "neighbour") == node.sql(
+            SCAN
+        )
 
 
 def used(node, holder):
@@ -69,7 +75,9 @@ def test_bytes_stored(nodes):
 
     def load(member):
         node, user = member
-        return node.call(f"POST /v1/load?dataset=storing&table={user}", user, data=BAM.read_bytes()).status_code
+        return node.call(
+            f"POST /v1/load?dataset=storing&table={user}", user, data=BAM.read_bytes()
+        ).status_code
 
     with ThreadPoolExecutor() as pool:
         assert sorted(pool.map(load, members)) == [200, 422, 422]
@@ -96,7 +104,9 @@ def test_bytes_scanned(nodes):
 def test_requests(nodes):
     members = tenant(nodes, "calling", f"requests = '20/{PERIOD}'")
     with ThreadPoolExecutor(6) as pool:
-        statuses = pool.map(lambda member: member[0].call("GET /v1/user", member[1]).status_code, members * 10)
+        statuses = pool.map(
+            lambda member: member[0].call("GET /v1/user", member[1]).status_code, members * 10
+        )
     assert sorted(statuses) == [200] * 20 + [429] * 10
     assert_refused(members, "SELECT 1", "requests of tenant calling", 429)
     assert "ResourceExhausted" in nodes[0].grpcurl("Scan", {}, "calling_0")
@@ -107,7 +117,11 @@ def test_concurrent_queries(nodes):
     members = tenant(nodes, "running", "concurrent_queries = 2")
     nodes[0].sql("ALTER USER running_0 SET concurrent_queries = 1")
     # A query runs as long as nobody reads its rows.
-    unread = {"json": {"query": "FROM range(1000000000000)", "format": "arrow"}, "stream": True, "headers": {"accept-encoding": "identity"}}
+    unread = {
+        "json": {"query": "FROM range(1000000000000)", "format": "arrow"},
+        "stream": True,
+        "headers": {"accept-encoding": "identity"},
+    }
     with nodes[0].call("POST /v1/query", "running_0", **unread):
         assert_refused([(nodes[1], "running_0")], SCAN, "concurrent_queries of user running_0", 429)
         with nodes[0].call("POST /v1/query", "running_1", **unread) as second:
@@ -118,12 +132,20 @@ def test_concurrent_queries(nodes):
 
 
 def test_a_restricted_query_runs_on_all_nodes_in_one_trace(nodes, collector):
-    trace, query = "ab" * 16, "SELECT chrom, count(*) FROM reads WHERE qname <> 'planted' GROUP BY 1 ORDER BY 1"
-    options = {"headers": {"traceparent": f"00-{trace}-{'cd' * 8}-01"}, "settings": {"query.distributed": "always"}}
+    trace, query = (
+        "ab" * 16,
+        "SELECT chrom, count(*) FROM reads WHERE qname <> 'planted' GROUP BY 1 ORDER BY 1",
+    )
+    options = {
+        "headers": {"traceparent": f"00-{trace}-{'cd' * 8}-01"},
+        "settings": {"query.distributed": "always"},
+    }
     expected = nodes[0].sql(query)
 
     def spans(name):
-        return [(node, span) for node, span in collector[1] if (span.trace_id.hex(), span.name) == (trace, name)]
+        return [
+            (node, span) for node, span in collector[1] if (span.trace_id.hex(), span.name) == (trace, name)
+        ]
 
     def has_several_nodes():
         assert nodes[0].sql(query, "neighbour", **options) == expected

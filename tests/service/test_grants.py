@@ -14,40 +14,46 @@ def node(start):
     return node
 
 
-@pytest.mark.parametrize("query", [
-    "FROM study.reads ORDER BY pos",
-    "FROM study.variants",
-    "SELECT count(*) FROM study.reads",
-    "SELECT qname, tags.XZ FROM study.reads WHERE interval INTERSECTS 'c:1-20'",
-    "SELECT pos, genotypes['open_sample'].GT FROM study.variants LIMIT 1",
-    "SELECT r.qname FROM study.reads r JOIN study.variants v ON r.interval INTERSECTS v.interval",
-    "FROM depth(study.reads) ORDER BY start",
-    "SELECT pos, allele_frequency(genotypes) FROM cohort(study.variants)",
-    "WITH a AS (FROM study.reads) SELECT sample, count(*) FROM a JOIN study.reads USING (sample) GROUP BY ALL",
-    "DESCRIBE study.variants",
-])
+@pytest.mark.parametrize(
+    "query",
+    [
+        "FROM study.reads ORDER BY pos",
+        "FROM study.variants",
+        "SELECT count(*) FROM study.reads",
+        "SELECT qname, tags.XZ FROM study.reads WHERE interval INTERSECTS 'c:1-20'",
+        "SELECT pos, genotypes['open_sample'].GT FROM study.variants LIMIT 1",
+        "SELECT r.qname FROM study.reads r JOIN study.variants v ON r.interval INTERSECTS v.interval",
+        "FROM depth(study.reads) ORDER BY start",
+        "SELECT pos, allele_frequency(genotypes) FROM cohort(study.variants)",
+        "WITH a AS (FROM study.reads) SELECT sample, count(*) FROM a JOIN study.reads USING (sample) GROUP BY ALL",
+        "DESCRIBE study.variants",
+    ],
+)
 def test_a_shared_view_has_the_rows_that_an_admin_gets(node, query):
     assert node.sql(query, "member") == node.sql(query) != []
 
 
-@pytest.mark.parametrize("query", [
-    "FROM study.reads WHERE qname::INT = 1",
-    "FROM study.reads WHERE tags.XZ::INT = 1",
-    "SELECT nullif(sample, 'open_sample')::INT, read_group, sample FROM study.reads",
-    "FROM study.reads WHERE sample = 'sekret_sample'",
-    "SELECT genotypes['sekret_sample'] FROM study.variants",
-    "FROM study.variants SAMPLES ('sekret_sample')",
-    "FROM study.reads WHERE interval INTERSECTS 'nowhere'",
-    "FROM study.reads AS OF VERSION {version}",
-    "FROM study.variants",
-    "FROM contigs(study.reads)",
-    "FROM sample_stats(study.variants)",
-    "EXPLAIN VERBOSE FROM study.reads",
-    "EXPLAIN ANALYZE VERBOSE FROM cohort(study.variants)",
-    "EXPLAIN FORMAT json FROM depth(study.reads, zeros => true)",
-    "COPY study.reads TO STDOUT (FORMAT sam)",
-    "COPY (FROM study.variants WHERE false) TO STDOUT (FORMAT vcf)",
-])
+@pytest.mark.parametrize(
+    "query",
+    [
+        "FROM study.reads WHERE qname::INT = 1",
+        "FROM study.reads WHERE tags.XZ::INT = 1",
+        "SELECT nullif(sample, 'open_sample')::INT, read_group, sample FROM study.reads",
+        "FROM study.reads WHERE sample = 'sekret_sample'",
+        "SELECT genotypes['sekret_sample'] FROM study.variants",
+        "FROM study.variants SAMPLES ('sekret_sample')",
+        "FROM study.reads WHERE interval INTERSECTS 'nowhere'",
+        "FROM study.reads AS OF VERSION {version}",
+        "FROM study.variants",
+        "FROM contigs(study.reads)",
+        "FROM sample_stats(study.variants)",
+        "EXPLAIN VERBOSE FROM study.reads",
+        "EXPLAIN ANALYZE VERBOSE FROM cohort(study.variants)",
+        "EXPLAIN FORMAT json FROM depth(study.reads, zeros => true)",
+        "COPY study.reads TO STDOUT (FORMAT sam)",
+        "COPY (FROM study.variants WHERE false) TO STDOUT (FORMAT vcf)",
+    ],
+)
 def test_nothing_behind_a_shared_view_shows(node, query):
     query = query.format(version=node.sql("SHOW RETENTION")[0][2])
     response = node.post(query, "member", "arrow", settings={"genomdb.raw_tags": True})
@@ -61,7 +67,9 @@ def test_samtools_and_bcftools_read_a_shared_view(node, tmp_path):
         ("variants", ["bcftools", "query", "-f", "%POS[ %SAMPLE %GT]\n"], "8 open_sample 0/1\n"),
     ]:
         ticket = node.call(f"GET /htsget/{records}/study.{records}?referenceName=c&end=20", "member").json()
-        (tmp_path / records).write_bytes(node.call(ticket["htsget"]["urls"][0]["url"].replace(node.url, "GET "), "member").content)
+        (tmp_path / records).write_bytes(
+            node.call(ticket["htsget"]["urls"][0]["url"].replace(node.url, "GET "), "member").content
+        )
         assert sorted(run(*tool, tmp_path / records).split()) == sorted(expected.split())
 
 
@@ -74,9 +82,14 @@ def test_withdrawn_consent_counts_at_once_and_in_the_past(node):
 
 
 def test_what_a_user_writes_never_runs_with_more_rights(node):
-    node.sql("CREATE MACRO lab.pick() AS TABLE SELECT 'x' AS qname; CREATE VIEW study.picked AS FROM lab.pick()")
+    node.sql(
+        "CREATE MACRO lab.pick() AS TABLE SELECT 'x' AS qname; CREATE VIEW study.picked AS FROM lab.pick()"
+    )
     assert node.sql("FROM study.picked", "member") == [("x",)]
-    node.sql("CREATE VIEW lab.own AS FROM lab.pick(); CREATE OR REPLACE MACRO lab.pick() AS TABLE SELECT qname FROM secret_reads", "member")
+    node.sql(
+        "CREATE VIEW lab.own AS FROM lab.pick(); CREATE OR REPLACE MACRO lab.pick() AS TABLE SELECT qname FROM secret_reads",
+        "member",
+    )
     assert "view `study.picked` failed" in node.error("FROM study.picked", "member")
     node.sql("DROP VIEW lab.own; UNDROP VIEW lab.own; ALTER VIEW lab.own RENAME TO renamed")
     assert "unknown table" in node.error("FROM lab.renamed", "member")
@@ -85,14 +98,18 @@ def test_what_a_user_writes_never_runs_with_more_rights(node):
 def test_a_tenant_works_in_its_dataset(node):
     node.load(institute.VCF, "member", dataset="lab")
     node.sql("CREATE TABLE lab.reads AS FROM study.reads; CREATE VIEW lab.v AS FROM lab.reads", "member")
-    assert node.sql("SELECT (SELECT count(*) FROM lab.v), count(*) FROM lab.variants_calls", "member") == [(2, 2)]
+    assert node.sql("SELECT (SELECT count(*) FROM lab.v), count(*) FROM lab.variants_calls", "member") == [
+        (2, 2)
+    ]
     node.sql("CREATE VIEW secret_view AS FROM lab.reads")
     node.sql("DROP TABLE lab.reads CASCADE", "member")
     assert [row[1] for row in node.sql("SHOW TABLES") if row[1] in ("v", "secret_view")] == ["secret_view"]
 
 
 def test_a_grant_follows_its_table_and_ends_with_it(node):
-    node.sql("CREATE TABLE a AS SELECT 1; GRANT WRITE ON a TO member; ALTER TABLE a RENAME TO b; CREATE TABLE a AS SELECT 2")
+    node.sql(
+        "CREATE TABLE a AS SELECT 1; GRANT WRITE ON a TO member; ALTER TABLE a RENAME TO b; CREATE TABLE a AS SELECT 2"
+    )
     assert node.sql("INSERT INTO b VALUES (3); FROM b", "member") == [(1,), (3,)]
     assert "unknown table" in node.error("FROM a", "member")
     node.sql("REVOKE WRITE ON b FROM member")
@@ -116,13 +133,20 @@ def test_a_restored_database_has_the_grants(node, tmp_path):
     run(program, "backup", tmp_path / "backup", "--connect", node.address)
     run(program, "restore", tmp_path / "backup", "--data", tmp_path / "data")
     for query in ("SHOW USERS", "SHOW GRANTS", "SHOW QUOTAS"):
-        assert run(program, "query", "--data", tmp_path / "data", "--format", "csv", query) == node.shell(query, "csv")
+        assert run(program, "query", "--data", tmp_path / "data", "--format", "csv", query) == node.shell(
+            query, "csv"
+        )
 
 
 def test_the_audit_log_has_reads_changes_and_refusals_after_a_restart(node):
     node.sql("CREATE USER audited IN TENANT lab; GRANT WRITE ON KEYS 'lab/' TO audited")
     node.token("audited", "writer")
-    for query in ("CREATE TABLE lab.t AS SELECT pos FROM study.reads", "FROM secret_reads", "DROP TABLE secret_reads", "FROM absent"):
+    for query in (
+        "CREATE TABLE lab.t AS SELECT pos FROM study.reads",
+        "FROM secret_reads",
+        "DROP TABLE secret_reads",
+        "FROM absent",
+    ):
         node.post(query, "audited")
     for route in ("PUT /v1/kv/lab%2Fk", "GET /v1/kv/other", "GET /metrics"):
         node.call(route, "audited")
@@ -139,6 +163,10 @@ def test_the_audit_log_has_reads_changes_and_refusals_after_a_restart(node):
         ("refused", ["key 'other'"], [], 0),
         ("refused", [], [], 0),
     ]
-    assert ("GET /v1/user from 127.0.0.1",) in node.sql("SELECT request FROM system.audit_log WHERE user IS NULL")
-    assert node.sql("SELECT user FROM system.audit_log WHERE array_has(changed, 'writer token audited')") == [("admin",)]
+    assert ("GET /v1/user from 127.0.0.1",) in node.sql(
+        "SELECT request FROM system.audit_log WHERE user IS NULL"
+    )
+    assert node.sql("SELECT user FROM system.audit_log WHERE array_has(changed, 'writer token audited')") == [
+        ("admin",)
+    ]
     until(lambda: node.sql("ALTER DATABASE SET audit_retention = 0; FROM system.audit_log") == [])

@@ -25,14 +25,22 @@ READS = [
     *(f"SHOW {what}" for what in SHOWN),
     *(f"FROM information_schema.{table}" for table in ("tables", "columns", "schemata")),
     *("FROM system.audit_log", "SELECT user FROM system.query_log", "SHOW SAMPLES FROM secret_reads"),
-    *("FROM secret_reads", "FROM secret_variants_calls", "FROM samples(secret_reads)", "DESCRIBE secret_reads"),
+    *(
+        "FROM secret_reads",
+        "FROM secret_variants_calls",
+        "FROM samples(secret_reads)",
+        "DESCRIBE secret_reads",
+    ),
     *("FROM sekret_reads", "FROM genotypes", "SHOW TABLES FROM sekret_set", "SELECT secret_macro()"),
     *("COPY secret_reads TO STDOUT (FORMAT sam)", "FROM study.notes AS OF SNAPSHOT secret_freeze"),
     *("FROM study.notes", "FROM study.reads", "FROM study.variants", "FROM study.broken"),
 ]
 CHANGES = [
     *("DROP TABLE secret_reads", "DROP TABLE sekret_reads", "DELETE FROM secret_set.secret_consent"),
-    *("INSERT INTO study.notes SELECT qname FROM secret_reads", "CREATE TABLE study.copy AS FROM secret_reads"),
+    *(
+        "INSERT INTO study.notes SELECT qname FROM secret_reads",
+        "CREATE TABLE study.copy AS FROM secret_reads",
+    ),
     *("ALTER TABLE secret_reads RENAME TO x", "DROP SAMPLE 'sekret_sample' FROM secret_variants"),
     *("DROP SNAPSHOT secret_freeze", "DROP DATASET secret_set CASCADE", "UNDROP TABLE study.notes"),
     *("CREATE TABLE study.t TYPE ALIGNMENTS REFERENCE sekret_genome", "GRANT ALL ON DATASET main TO PUBLIC"),
@@ -49,7 +57,12 @@ GRPC = {
 def http_requests(node):
     """Returns, for each route, its requests: the values of the path's parameters, and the options."""
     plain, key = [({}, {})], {"key": "secret%2Fkey"}
-    ids = [("reads", "secret_reads"), ("variants", "secret_variants"), ("reads", "study.reads"), ("variants", "study.variants")]
+    ids = [
+        ("reads", "secret_reads"),
+        ("variants", "secret_variants"),
+        ("reads", "study.reads"),
+        ("variants", "study.variants"),
+    ]
     htsget = [{"records": records, "id": id} for records, id in ids]
     statements = [*READS, f"FROM '{node.directory}/raw.sam'"]
 
@@ -57,30 +70,78 @@ def http_requests(node):
         return [({}, {"json": body}) for body in all]
 
     return {
-        **dict.fromkeys(["GET /healthz", "GET /readyz", "GET /metrics", "GET /refget/sequence/service-info", "GET /v1/user"], plain),
-        **dict.fromkeys(["GET /v1/cluster", "GET /v1/cluster/lags", "GET /v1/cluster/ranges", "GET /v1/queries", "GET /v1/tokens"], plain),
-        **dict.fromkeys(["DELETE /v1/cluster/nodes/{node}", "POST /v1/cluster/nodes/{node}/drain", "DELETE /v1/cluster/nodes/{node}/drain"], [({"node": 1}, {})]),
-        **{f"POST /v1/cluster/ranges/{{range}}/{action}": [({"range": 1}, {})] for action in ("check", "leader", "split")},
+        **dict.fromkeys(
+            [
+                "GET /healthz",
+                "GET /readyz",
+                "GET /metrics",
+                "GET /refget/sequence/service-info",
+                "GET /v1/user",
+            ],
+            plain,
+        ),
+        **dict.fromkeys(
+            [
+                "GET /v1/cluster",
+                "GET /v1/cluster/lags",
+                "GET /v1/cluster/ranges",
+                "GET /v1/queries",
+                "GET /v1/tokens",
+            ],
+            plain,
+        ),
+        **dict.fromkeys(
+            [
+                "DELETE /v1/cluster/nodes/{node}",
+                "POST /v1/cluster/nodes/{node}/drain",
+                "DELETE /v1/cluster/nodes/{node}/drain",
+            ],
+            [({"node": 1}, {})],
+        ),
+        **{
+            f"POST /v1/cluster/ranges/{{range}}/{action}": [({"range": 1}, {})]
+            for action in ("check", "leader", "split")
+        },
         **{f"GET /refget/sequence/{{id}}{part}": [({"id": institute.MD5}, {})] for part in ("", "/metadata")},
-        **{route: [({"id": node.result}, {})] for route in ("GET /v1/queries/{id}", "GET /v1/queries/{id}/result", "DELETE /v1/queries/{id}")},
+        **{
+            route: [({"id": node.result}, {})]
+            for route in ("GET /v1/queries/{id}", "GET /v1/queries/{id}/result", "DELETE /v1/queries/{id}")
+        },
         **{f"GET /v1/kv/{{key}}{part}": [(key, {})] for part in ("", "/deque", "/ttl")},
-        **{route: [(key, {"data": "1"})] for route in ("PUT /v1/kv/{key}", "DELETE /v1/kv/{key}", "POST /v1/kv/{key}/add")},
-        **{f"POST /v1/kv/{{key}}/{action}": [(key, {"params": {"side": "back"}})] for action in ("push", "pop")},
+        **{
+            route: [(key, {"data": "1"})]
+            for route in ("PUT /v1/kv/{key}", "DELETE /v1/kv/{key}", "POST /v1/kv/{key}/add")
+        },
+        **{
+            f"POST /v1/kv/{{key}}/{action}": [(key, {"params": {"side": "back"}})]
+            for action in ("push", "pop")
+        },
         "GET /htsget/{records}/service-info": [({"records": "reads"}, {})],
         "GET /htsget/{records}/{id}": [(path, {}) for path in htsget],
         "POST /htsget/{records}/{id}": [(path, {"json": {"class": "header"}}) for path in htsget],
         "POST /v1/check": bodies({"query": "FROM sekret_reads"}),
-        "POST /v1/complete": bodies({"query": "SELECT * FROM "}, {"query": "SELECT 1 WHERE interval INTERSECTS '"}),
-        "POST /v1/downloads": bodies({"name": "x", "format": "csv", "query": "FROM secret_reads"}, {"name": "x", "format": "csv", "result": node.result}),
+        "POST /v1/complete": bodies(
+            {"query": "SELECT * FROM "}, {"query": "SELECT 1 WHERE interval INTERSECTS '"}
+        ),
+        "POST /v1/downloads": bodies(
+            {"name": "x", "format": "csv", "query": "FROM secret_reads"},
+            {"name": "x", "format": "csv", "result": node.result},
+        ),
         "GET /v1/downloads/{secret}": [({"secret": "0"}, {})],
         "GET /v1/kv": [({}, {"params": span}) for span in ({}, {"prefix": "open/"}, {"from": "open/"})],
         "GET /v1/kv/watch": [({}, {"params": {"timeout_ms": 1, "position": node.position}})],
         "POST /v1/kv/batch": bodies({"keys": ["open/key", "secret/key"]}),
-        "POST /v1/kv/transaction": bodies({"writes": [{"do": "delete", "key": name} for name in ("open/key", "secret/key")]}),
-        "POST /v1/load": [({}, {"params": {"table": "secret_reads", "force": "true"}, "data": institute.SAM})],
+        "POST /v1/kv/transaction": bodies(
+            {"writes": [{"do": "delete", "key": name} for name in ("open/key", "secret/key")]}
+        ),
+        "POST /v1/load": [
+            ({}, {"params": {"table": "secret_reads", "force": "true"}, "data": institute.SAM})
+        ],
         "GET /v1/query": [({}, {"params": {"q": "FROM secret_reads"}})],
         "POST /v1/query": bodies(*({"query": query, "format": "arrow"} for query in statements + CHANGES)),
-        "POST /graphql": bodies({"query": "{ __schema { types { name } } }"}, {"query": "{ sekret_reads { count } }"}),
+        "POST /graphql": bodies(
+            {"query": "{ __schema { types { name } } }"}, {"query": "{ sekret_reads { count } }"}
+        ),
         "POST /v1/tokens": bodies({"name": "other", "role": "admin"}),
         "DELETE /v1/tokens/{name}": [({"name": "admin"}, {})],
     }
@@ -95,7 +156,9 @@ def node(start):
         role, grant = user.split("_")
         node.sql(";".join([f"CREATE USER {user}", *(f"GRANT {one} TO {user}" for one in GRANTS[grant])]))
         node.token(user, role)
-    node.result = node.post("FROM secret_reads", "unrestricted", headers={"prefer": "respond-async"}).json()["id"]
+    node.result = node.post("FROM secret_reads", "unrestricted", headers={"prefer": "respond-async"}).json()[
+        "id"
+    ]
     node.position = json.loads(node.call("GET /v1/kv/watch?timeout_ms=1").text.splitlines()[0])["position"]
     node.call("PUT /v1/kv/secret%2Fkey", data="secret_value")
     return node
@@ -113,7 +176,13 @@ def received(node, user, route, options):
     assert response.status_code < 500, (route, options, response.text)
     body = gzip.decompress(response.content) if response.content.startswith(b"\x1f\x8b") else response.content
     links = re.findall(rb'(/v1/query\?q=[^"]+|/v1/downloads/\w+)"', body)
-    return b"".join([str(response.headers).encode(), body, *(received(node, user, f"GET {link.decode()}", {}) for link in links)])
+    return b"".join(
+        [
+            str(response.headers).encode(),
+            body,
+            *(received(node, user, f"GET {link.decode()}", {}) for link in links),
+        ]
+    )
 
 
 def by_flight(node, user):
@@ -125,7 +194,9 @@ def by_flight(node, user):
             writer.write_table(rows)
 
     def adbc(action):
-        headers = {"adbc.flight.sql.authorization_header": token for token in node.authorization(user).values()}
+        headers = {
+            "adbc.flight.sql.authorization_header": token for token in node.authorization(user).values()
+        }
         with dbapi.connect(f"grpc://{node.host}", db_kwargs=headers, autocommit=True) as connection:
             return action(connection)
 
@@ -141,7 +212,9 @@ def by_flight(node, user):
         "DoGet of an admin's ticket for secret_reads": lambda: client.do_get(ticket, options).read_all(),
         "DoPut to secret_set.secret_consent": put,
         "ingest into secret_set.secret_consent": lambda: adbc(ingest),
-        "catalog calls": lambda: adbc(lambda connection: connection.adbc_get_objects().read_all().to_pylist()),
+        "catalog calls": lambda: adbc(
+            lambda connection: connection.adbc_get_objects().read_all().to_pylist()
+        ),
     }
     for name, call in calls.items():
         try:
@@ -161,12 +234,19 @@ def leaks(node, user):
 
 def state(node):
     keys = [node.call(f"GET /v1/kv{path}").text for path in ("", "/secret%2Fkey/deque")]
-    return keys, node.sql("SHOW RETENTION"), node.sql("SHOW USERS"), node.call(f"GET /v1/queries/{node.result}/result").ok
+    return (
+        keys,
+        node.sql("SHOW RETENTION"),
+        node.sql("SHOW USERS"),
+        node.call(f"GET /v1/queries/{node.result}/result").ok,
+    )
 
 
 def test_every_route_has_a_request(node):
     paths = node.call("GET /openapi.json").json()["paths"]
-    assert {f"{method.upper()} {path}" for path in paths for method in paths[path]} == set(http_requests(node))
+    assert {f"{method.upper()} {path}" for path in paths for method in paths[path]} == set(
+        http_requests(node)
+    )
     token = f"-H=authorization: Bearer {node.tokens['admin']}"
     methods = run("grpcurl", "-plaintext", token, node.host, "list", "genomdb.kv.v1.KeyValue").split()
     assert {method.rsplit(".", 1)[1] for method in methods} == set(GRPC)
@@ -177,7 +257,9 @@ def test_nothing_leaks_and_nothing_changes(node, user):
     before = state(node)
     assert leaks(node, user) == {}
     for method, message in GRPC.items():
-        assert ("PermissionDenied" if user else "Unauthenticated") in node.grpcurl(method, message, user), method
+        assert ("PermissionDenied" if user else "Unauthenticated") in node.grpcurl(method, message, user), (
+            method
+        )
     assert state(node) == before
     if user:
         grant = user.split("_")[1]
@@ -185,10 +267,29 @@ def test_nothing_leaks_and_nothing_changes(node, user):
         assert node.post("FROM study.reads", user).ok == (grant in ("view", "dataset"))
         assert node.call("GET /v1/kv?prefix=open/", user).ok == (grant == "keys")
         assert node.call("DELETE /v1/kv/open%2Fkey", user).ok == (user == "writer_keys")
-        assert node.post("DELETE FROM study.notes WHERE false", user).ok == (user in ("writer_table", "writer_dataset"))
+        assert node.post("DELETE FROM study.notes WHERE false", user).ok == (
+            user in ("writer_table", "writer_dataset")
+        )
 
 
 def test_the_same_requests_show_everything_to_a_token_without_a_user(node):
     shown = "\n".join(leaks(node, "unrestricted"))
-    for part in ["ListFlights", "DoGet", "catalog calls", "/htsget", "/refget", "/check", "/complete", "/downloads", "/result", "/watch", "/batch", "/graphql", "HISTORY", "raw.sam", "sekret_reads", "AS OF"]:
+    for part in [
+        "ListFlights",
+        "DoGet",
+        "catalog calls",
+        "/htsget",
+        "/refget",
+        "/check",
+        "/complete",
+        "/downloads",
+        "/result",
+        "/watch",
+        "/batch",
+        "/graphql",
+        "HISTORY",
+        "raw.sam",
+        "sekret_reads",
+        "AS OF",
+    ]:
         assert part in shown

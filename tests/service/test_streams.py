@@ -16,7 +16,9 @@ def query(data, text):
 
 
 def test_a_followed_directory_has_every_record_once_after_kills(tmp_path):
-    seed, kills = (int(os.environ.get(f"GENOMDB_{name}", usual)) for name, usual in (("SEED", 1), ("KILLS", 6)))
+    seed, kills = (
+        int(os.environ.get(f"GENOMDB_{name}", usual)) for name, usual in (("SEED", 1), ("KILLS", 6))
+    )
     print("seed", seed)
     choices, data, written = random.Random(seed), tmp_path / "data", 0
     command = [GENOMDB, "load", "--follow", tmp_path / "run", "--into", "run", "--data", data]
@@ -36,7 +38,10 @@ def test_a_followed_directory_has_every_record_once_after_kills(tmp_path):
     unfinished.write_text(whole[:-4])
     for turn in range(kills):
         for _ in range(5):
-            append(f"barcode{choices.randrange(2)}/{choices.randrange(3 * turn + 3)}.fastq", choices.randrange(1, 3000))
+            append(
+                f"barcode{choices.randrange(2)}/{choices.randrange(3 * turn + 3)}.fastq",
+                choices.randrange(1, 3000),
+            )
         with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
             assert process.stdout.readline()
             with suppress(subprocess.TimeoutExpired):
@@ -81,5 +86,8 @@ def test_a_flight_stream_commits_each_batch_and_named_ones_once(start):
             assert (acknowledgements.read(), node.sql("SELECT count(*) FROM metrics")) == (total, [(count,)])
         writer.close()
     other = pa.record_batch({"name": ["x"]})
-    with pytest.raises(pa.ArrowException, match="column"), client.do_put(path, other.schema, options)[0] as writer:
+    with (
+        pytest.raises(pa.ArrowException, match="column"),
+        client.do_put(path, other.schema, options)[0] as writer,
+    ):
         writer.write(other)

@@ -80,6 +80,10 @@ pub struct Serve {
     /// several times. [default: none]
     #[arg(long, value_name = "ORIGIN", env = "GENOMDB_ALLOW_ORIGIN", value_delimiter = ',')]
     pub allow_origin: Vec<String>,
+    /// Acknowledge writes to keys up to this time before their fsync, such as 100ms: a power cut loses the writes
+    /// of that time. Only for a single node. [default: off]
+    #[arg(long, value_name = "TIME", env = "GENOMDB_RELAXED_DURABILITY")]
+    pub relaxed_durability: Option<String>,
     /// YAML file with the same settings; flags override the environment, and the environment overrides the
     /// file.
     #[arg(long, value_name = "FILE", env = "GENOMDB_CONFIG")]

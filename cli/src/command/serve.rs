@@ -15,7 +15,7 @@ use std::{
 
 use genomdb_engine::{Node, VERSION};
 use genomdb_server::{
-    cluster::{ClusterNode, ClusterTls, NodeOptions, StorageError},
+    cluster::{ClusterNode, ClusterTls, NodeOptions, StorageError, relaxed_durability},
     http::{Options, Server, Tls},
 };
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -34,58 +34,55 @@ const START_GRACE: Duration = Duration::from_secs(2);
 
 /// Runs `genomdb serve`.
 pub fn run(arguments: &Serve) -> ExitCode {
-    let (mut settings, members) = match Settings::with_members(arguments) {
-        Ok(settings) => settings,
-        Err(error) => return exit::fail(exit::USAGE, &error),
-    };
-    small_pages::ensure();
-    if let Err(error) = add_keys(&mut settings.node.storage) {
-        return exit::fail(exit::UNREACHABLE, &error);
-    }
-    if let Err(reason) = logging::begin() {
-        eprintln!("error: {reason}");
-        return ExitCode::from(exit::USAGE);
-    }
-    let files = settings.http.as_ref().and_then(|http| http.tls.as_ref());
-    // The certificate is read before the folder is opened: a wrong one should cost no restart of the store.
-    let tls = match files.map(|(cert, key)| Tls::load(cert, key)).transpose() {
-        Ok(tls) => tls,
-        Err(error) => return exit::fail(exit::USAGE, &error),
-    };
+    serve(arguments).unwrap_or_else(|code| code)
+}
+
+/// Returns a function that prints an error, and gives an exit code.
+fn failing<E: std::error::Error + 'static>(code: u8) -> impl Fn(E) -> ExitCode {
+    move |error| exit::fail(code, &error)
+}
+
+fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
     let load = |(directory, is_optional): &(PathBuf, bool)| {
         ClusterTls::load(directory).map(|tls| if *is_optional { tls.optional() } else { tls })
     };
     let mut options = NodeOptions::default();
     VERSION.clone_into(&mut options.version);
-    options.tls = match settings.cluster_tls.as_ref().map(load).transpose() {
-        Ok(tls) => tls,
-        Err(error) => return exit::fail(exit::USAGE, &error),
-    };
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => return exit::fail(exit::FAILED, &error),
-    };
+    options.tls = settings.cluster_tls.as_ref().map(load).transpose().map_err(failing(exit::USAGE))?;
+    options.relaxed_durability =
+        settings.relaxed_durability.map(relaxed_durability).transpose().map_err(failing(exit::USAGE))?;
+    Ok(options)
+}
+
+fn serve(arguments: &Serve) -> Result<ExitCode, ExitCode> {
+    let (mut settings, members) = Settings::with_members(arguments).map_err(failing(exit::USAGE))?;
+    small_pages::ensure();
+    add_keys(&mut settings.node.storage).map_err(failing(exit::UNREACHABLE))?;
+    if let Err(reason) = logging::begin() {
+        eprintln!("error: {reason}");
+        return Err(ExitCode::from(exit::USAGE));
+    }
+    let files = settings.http.as_ref().and_then(|http| http.tls.as_ref());
+    // The certificate is read before the folder is opened: a wrong one should cost no restart of the store.
+    let tls = files.map(|(cert, key)| Tls::load(cert, key)).transpose().map_err(failing(exit::USAGE))?;
+    let options = node_options(&settings)?;
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failing(exit::FAILED))?;
     let _entered = runtime.enter();
-    let mut signals = match Signals::new(tls.clone(), options.tls.clone()) {
-        Ok(signals) => signals,
-        Err(error) => return exit::fail(exit::FAILED, &error),
-    };
+    let mut signals = Signals::new(tls.clone(), options.tls.clone()).map_err(failing(exit::FAILED))?;
     let folder = settings.node.folder.clone();
-    let node = match start(move || members::start(settings.node, options, &members), &runtime, &mut signals) {
-        Ok(node) => node,
-        Err(code) => return code,
-    };
-    let engine = match Node::within(&node, &folder, &settings.server) {
-        Ok(engine) => Arc::new(engine),
-        Err(error) => return exit::fail(exit::UNREACHABLE, &error),
-    };
+    let node = start(move || members::start(settings.node, options, &members), &runtime, &mut signals)?;
+    let _traces = logging::traces::begin(node.id().0).map_err(failing(exit::USAGE))?;
+    let engine =
+        Arc::new(Node::within(&node, &folder, &settings.server).map_err(failing(exit::UNREACHABLE))?);
     engine.work_for(&node);
     let scheme = if tls.is_some() { "https" } else { "http" };
     let asks = settings.http.as_ref().is_some_and(|http| http.authentication);
-    let http = match settings.http.map(|http| answer(Arc::clone(&engine), http, tls)).transpose() {
-        Ok(http) => http,
-        Err(error) => return exit::fail(exit::UNREACHABLE, &error),
-    };
+    let http = settings
+        .http
+        .map(|http| answer(Arc::clone(&engine), http, tls))
+        .transpose()
+        .map_err(failing(exit::UNREACHABLE))?;
     // All lines are written at once: the program that started the node may close the pipe after the first.
     let mut said =
         format!("node {} of cluster {:016x} listens at {}\n", node.id(), node.cluster(), node.address());
@@ -105,7 +102,7 @@ pub fn run(arguments: &Serve) -> ExitCode {
         }
     });
     tracing::info!("stopping: transferring leadership; a second signal exits at once");
-    stop(node, http, &runtime, &mut signals)
+    Ok(stop(node, http, &runtime, &mut signals))
 }
 
 /// Starts the node in a thread of its own, since it may wait for other nodes while a signal comes.

@@ -132,6 +132,7 @@ fn of_load(error: &LoadError) -> ErrorClass {
         | LoadError::UnknownSource { .. }
         | LoadError::NoFile { .. } => ErrorClass::NotFound,
         LoadError::TableExists { .. } => ErrorClass::Exists,
+        LoadError::Quota { .. } => ErrorClass::Limit,
         LoadError::Refused { .. } => ErrorClass::Invalid,
         LoadError::Storage(error) => ErrorClass::of_storage(error),
         LoadError::CatalogBusy { .. } | LoadError::LeaseLost | LoadError::SourceBusy { .. } => {

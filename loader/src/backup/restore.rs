@@ -71,6 +71,11 @@ pub fn restore(
     }
     summarize_indexes(storage)?;
     if request.table.is_none() {
+        // A token without its user has all rights, so the users come first.
+        change_catalog(storage, |catalog, _| {
+            restore_users(catalog, &saved);
+            Ok(())
+        })?;
         items::restore(storage, target, &manifest.item_files, watch.cancel)?;
         change_catalog(storage, |catalog, transaction| {
             saved.datasets.iter().for_each(|dataset| catalog.add_dataset(dataset));
@@ -80,6 +85,7 @@ pub fn restore(
             let views: Vec<_> =
                 saved.views.iter().filter(|view| is_free(&view.dataset, &view.name)).cloned().collect();
             catalog.views.extend(views);
+            restore_grants(catalog, &saved);
             // No version number of the backup's history gets another meaning.
             catalog.version = catalog.version.max(saved.version);
             let own = &mut catalog.lifecycle;
@@ -90,6 +96,23 @@ pub fn restore(
         })?;
     }
     Ok(info)
+}
+
+fn restore_users(catalog: &mut Catalog, saved: &Catalog) {
+    let (own, saved) = (Arc::make_mut(&mut catalog.lifecycle.policy), &saved.lifecycle.policy);
+    own.tenants.extend(saved.tenants.clone());
+    own.users.extend(saved.users.clone());
+    own.dropped_users.extend(saved.dropped_users.clone());
+    own.dropped_users.retain(|name| !own.users.contains_key(name));
+    own.quotas.extend(saved.quotas.clone());
+    own.key_ttls.extend(saved.key_ttls.clone());
+    own.audit_retention_ms = saved.audit_retention_ms;
+}
+
+fn restore_grants(catalog: &mut Catalog, saved: &Catalog) {
+    let (own, saved) = (Arc::make_mut(&mut catalog.lifecycle.policy), &saved.lifecycle.policy.grants);
+    own.grants.retain(|own| !saved.iter().any(|saved| (&own.to, &own.on) == (&saved.to, &saved.on)));
+    own.grants.extend_from_slice(saved);
 }
 
 /// Checks that the database is empty, or holds an interrupted restore of this backup, and notes the restore.

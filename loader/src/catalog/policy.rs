@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use genomdb_layout::{access::Grantee, catalog::Catalog};
+use genomdb_storage::Storage;
 
 use crate::LoadError;
 
@@ -20,16 +21,40 @@ pub(super) fn apply(before: &Catalog, next: &mut Catalog) -> Result<(), LoadErro
     }
     for (holder, quotas) in &policy.quotas {
         let Some(limit) = quotas.bytes_stored else { continue };
-        let needed = next.bytes_stored_by(holder);
-        if needed > limit && needed > before.bytes_stored_by(holder) {
-            return Err(exceeded(holder, limit, before.bytes_stored_by(holder)));
-        }
+        StorageQuota::of(before, holder, limit).check(next.bytes_stored_by(holder))?;
     }
     Ok(())
 }
 
-fn exceeded(holder: &Grantee, limit: u64, used: u64) -> LoadError {
-    LoadError::refused(format!(
-        "quota bytes_stored of {holder} exceeded: {used} of {limit} bytes are in use, and the new rows do not fit"
-    ))
+/// A quota of stored bytes, with its use before a change.
+#[derive(Clone, Debug)]
+pub(crate) struct StorageQuota {
+    holder: Grantee,
+    limit: u64,
+    used: u64,
+}
+
+impl StorageQuota {
+    fn of(catalog: &Catalog, holder: &Grantee, limit: u64) -> Self {
+        Self { holder: holder.clone(), limit, used: catalog.bytes_stored_by(holder) }
+    }
+
+    /// Returns the smallest quota that counts a table. A new source that exceeds it alone cannot be published,
+    /// whatever it replaces.
+    pub(crate) fn of_table(storage: &Storage, dataset: &str, table: &str) -> Option<Self> {
+        let catalog = &super::latest_catalog(storage).catalog;
+        let policy = &catalog.lifecycle.policy;
+        let counting = policy.quotas.iter().filter(|(holder, _)| policy.may_write(holder, dataset, table));
+        let quotas = counting.filter_map(|(holder, own)| Some(Self::of(catalog, holder, own.bytes_stored?)));
+        quotas.min_by_key(|quota| quota.limit.max(quota.used))
+    }
+
+    pub(crate) fn check(&self, needed: u64) -> Result<(), LoadError> {
+        match needed > self.limit.max(self.used) {
+            true => {
+                Err(LoadError::Quota { holder: self.holder.to_string(), limit: self.limit, used: self.used })
+            }
+            false => Ok(()),
+        }
+    }
 }

@@ -120,6 +120,8 @@ pub struct Settings {
     pub server: Config,
     /// The directory with the certificate for other nodes, and whether they may go without one.
     pub cluster_tls: Option<(PathBuf, bool)>,
+    /// The time by which the fsync of a write to keys may follow its acknowledgement.
+    pub relaxed_durability: Option<Duration>,
 }
 
 /// The fields of the file.
@@ -143,6 +145,7 @@ struct File {
     insecure: Option<bool>,
     allow_load_from: Vec<PathBuf>,
     allow_origin: Vec<String>,
+    relaxed_durability: Option<String>,
     storage: StorageLimits,
     placement: PlacementLimits,
     queries: Queries,
@@ -254,7 +257,15 @@ fn merge(arguments: &Serve, mut file: File) -> Result<Settings, SettingsError> {
     if server.load_folders.is_empty() {
         server.load_folders = file.allow_load_from;
     }
-    Ok(Settings { node, http, server, cluster_tls: cluster_tls.map(|directory| (directory, is_optional)) })
+    let window = |text: String| {
+        let field = format!("relaxed_durability: {text}");
+        crate::args::parameter::parse_duration(&text)
+            .map_err(|_| SettingsError::Bounds { field, bounds: "a time such as 100ms" })
+    };
+    let relaxed_durability =
+        said(&arguments.relaxed_durability).or(file.relaxed_durability).map(window).transpose()?;
+    let cluster_tls = cluster_tls.map(|directory| (directory, is_optional));
+    Ok(Settings { node, http, server, cluster_tls, relaxed_durability })
 }
 
 /// Checks the address for nodes: beyond loopback it needs TLS or `--insecure`, and one that means every address needs

@@ -50,6 +50,7 @@ fn class(error: &LoadError) -> (StatusCode, &'static str) {
         | LoadError::Rows(_)
         | LoadError::Record { .. }
         | LoadError::FileChanged { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "damaged_file"),
+        LoadError::Quota { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "limit"),
         LoadError::Contigs { .. } => (StatusCode::CONFLICT, "contigs"),
         LoadError::Duplicate { .. } => (StatusCode::CONFLICT, "duplicate"),
         LoadError::NameTaken { .. }
