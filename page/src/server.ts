@@ -29,7 +29,8 @@ export function authorization(): { Authorization?: string } {
 
 async function send(request: Request): Promise<Response> {
   const { Authorization } = authorization();
-  if (Authorization && !request.headers.has("Authorization")) request.headers.set("Authorization", Authorization);
+  if (Authorization && !request.headers.has("Authorization"))
+    request.headers.set("Authorization", Authorization);
   const response = await fetch(request, {
     // With credentials, the browser would answer a 401 with a dialog of its own.
     credentials: "omit",
@@ -51,7 +52,13 @@ export function request(
   { body, headers, signal }: { body?: object; headers?: Record<string, string>; signal?: AbortSignal } = {},
 ): Promise<Response> {
   const posted = body && { method: "POST", body: JSON.stringify(body) };
-  return send(new Request(path, { ...posted, headers: { ...(body && { "Content-Type": "application/json" }), ...headers }, signal }));
+  return send(
+    new Request(path, {
+      ...posted,
+      headers: { ...(body && { "Content-Type": "application/json" }), ...headers },
+      signal,
+    }),
+  );
 }
 
 export function refusal(status: number, body: string): Problem {

@@ -76,7 +76,10 @@ test("graphs grow, quotas show their use, and a restricted user sees its own", a
   const count = Number(node.run("samtools", "view", "-c", "-F4", "-q30", BAM, "20:6028001-6029000"));
   await expect(tracks(member).getByRole("link")).toHaveText(`${count} mapped reads`);
   await view(member, "Admin");
-  await expect(member.getByRole("table", { name: "Quotas" })).toContainText(/bytes scanned.*[1-9][\d.]* [kK]i?B of/);
+  await expect(member.getByRole("table", { name: "Quotas" })).toContainText(
+    /bytes scanned.*[1-9][\d.]* [kK]i?B of/,
+  );
   await expect(member.locator(".notice:visible, .graphs")).toHaveCount(0);
-  for (const statement of ["DROP USER member", "DROP TENANT lab", "DROP DATASET lab CASCADE"]) await node.call("v1/query", statement);
+  for (const statement of ["DROP USER member", "DROP TENANT lab", "DROP DATASET lab CASCADE"])
+    await node.call("v1/query", statement);
 });

@@ -39,6 +39,8 @@ const TEXTS: &[&str] = &[
     "CREATE SNAPSHOT IF NOT EXISTS \"S\"; DROP SNAPSHOT IF EXISTS s; SHOW HISTORY FROM t",
     "CREATE INDEX IF NOT EXISTS i ON d.t (tags.CB); CREATE INDEX ON t (attributes['a']); DROP INDEX IF EXISTS d.i; SHOW INDEXES",
     "ARCHIVE TABLE t TO 'cold' AFTER 0; UNARCHIVE SOURCE 'a.bam' FROM d.t",
+    "CREATE TENANT t; CREATE USER u IN TENANT t; ALTER USER u SET requests = '5/s', tenant = NULL; DROP USER u",
+    "GRANT SELECT ON d.t TO u, TENANT t; REVOKE ALL ON KEYS 'a/' FROM PUBLIC; GRANT WRITE ON DATASET d TO u",
 ];
 
 /// Cuts a text into words, numbers, blanks and signs.

@@ -36,11 +36,11 @@ class Trial:
     rows: Rows = field(default_factory=list)
     statements: list[str] = field(default_factory=list)
 
-    def execute(self, template: str, settings: Settings | None = None) -> Rows:
+    def execute(self, template: str, settings: Settings | None = None, user: str = "admin") -> Rows:
         sql = to_gql(template)
         prefix = "".join(f"SET {name} = {str(value).lower()}; " for name, value in (settings or {}).items())
         self.statements.append(prefix + sql)
-        return self.server.query(sql, settings)
+        return self.server.query(sql, settings, user)
 
 
 def run(trial: Trial, without: list[str]) -> bool:
@@ -92,7 +92,7 @@ def _fails_alike(trial: Trial) -> bool:
     return True
 
 
-def _form(form: str, trial: Trial) -> None:
+def _form(form: str, trial: Trial, user: str = "admin") -> None:
     """Replaces all tables, or one of them, by an equivalent form."""
     template = trial.query.sql
     names = table_names(template)
@@ -103,7 +103,7 @@ def _form(form: str, trial: Trial) -> None:
         raise NotApplicable
     if form == "cte":
         sql = "WITH " + ", ".join(f"{name}_cte AS (SELECT * FROM {name})" for name in names) + " " + sql
-    _expect(trial.execute(sql), trial.rows, trial.query.ordered)
+    _expect(trial.execute(sql, user=user), trial.rows, trial.query.ordered)
 
 
 def _settings(settings: Settings, trial: Trial) -> None:
@@ -167,6 +167,7 @@ OPTIMIZER_OPTIONS: Settings = {
 CHECKS: dict[str, tuple[int, Callable[[Trial], None]]] = {
     "duckdb": (12, _duckdb),
     **{form: (2, partial(_form, form)) for form in FORMS},
+    "granted": (3, partial(_form, "view", user="reader")),
     "rules": (4, partial(_settings, {"genomdb.pushdown": False})),
     "partitions": (3, _partitions),
     "options": (3, _options),

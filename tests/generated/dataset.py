@@ -28,6 +28,8 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
         if table.file_format is VCF:
             rows = [row | {"oracle_split": split_alleles(row)} for row in rows]
         oracle.create(table, rows)
+    server.execute("CREATE USER reader")
+    server.execute("GRANT SELECT ON DATASET main TO reader")
     for index in INDEXES:
         server.execute(f"CREATE INDEX ON {index}")
     names = [*TABLES, "variants_calls"]

@@ -89,6 +89,7 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "pivot": (2, _pivot),
     "nested": (6, _nested),
     "key_join": (4, _from_scope(joins.key_join)),
+    "using_join": (2, _from_scope(joins.using_join)),
     "interval_join": (8, _from_scope(joins.interval_join)),
     "overlap_count": (2, _overlap_count),
     "variant_join": (1, _from_scope(joins.variant_join)),

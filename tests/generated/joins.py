@@ -39,6 +39,19 @@ def key_join(rng: Choices) -> Scope:
     return join(rng, left, right, key_predicate(rng, left, right))
 
 
+def using_join(rng: Choices) -> Scope:
+    """Joins two or three tables whose one common column is `k`."""
+    type_, sql = rng.choice(["int", "text"]), ""
+    terms = {type_: ["k"] * 4}
+    for _ in range(rng.choice([2, 2, 3])):
+        inner, alias = table(rng).scope(rng), rng.alias()
+        side = f"(SELECT DISTINCT {term(rng, inner, type_)} AS k, 1 AS of_{alias} {inner.clauses()}) {alias}"
+        kind = rng.choice(["INNER", "LEFT", "RIGHT", "FULL"])
+        sql += rng.choice([f" {kind} JOIN {side} USING (k)", f" NATURAL {kind} JOIN {side}"]) if sql else side
+        terms = merged(terms, {type_: [f"{alias}.k"]}, {"int": [f"of_{alias}"]})
+    return Scope(sql, terms)
+
+
 def interval_join(rng: Choices) -> Scope:
     left, right = intervals(rng).scope(rng), intervals(rng).scope(rng)
     condition = overlap_predicate(rng, left, right)

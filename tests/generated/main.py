@@ -46,7 +46,7 @@ def main() -> int:
 
 def _run_dataset(options: argparse.Namespace, indexes: list[int], directory: Path, report: Report) -> None:
     oracle = Oracle()
-    with serve(options.genomdb, directory, options.nodes) as server:
+    with serve(options.genomdb, directory, options.nodes, ("admin", "reader")) as server:
         rows_rng = random.Random(f"{options.seed} dataset {indexes[0] // QUERIES_PER_DATASET}")
         populate(rows_rng, directory, server, oracle)
         before = server.distributed_queries()

@@ -29,13 +29,16 @@ class ServerLost(Exception):
 
 
 class Server:
-    def __init__(self, connection: HTTPConnection, query_command: list[str | Path]) -> None:
+    def __init__(
+        self, connection: HTTPConnection, query_command: list[str | Path], tokens: dict[str, str]
+    ) -> None:
+        self._tokens = tokens
         self._connection = connection
         self._query_command = query_command
         self._queries = 0
         self.url = f"http://{connection.host}:{connection.port}"
 
-    def query(self, sql: str, settings: Settings | None = None) -> Rows:
+    def query(self, sql: str, settings: Settings | None = None, user: str = "admin") -> Rows:
         self._queries += 1
         request = {
             "query": sql,
@@ -43,7 +46,7 @@ class Server:
             "format": "arrow",
             "timeout_ms": TIMEOUT_S * 1000,
         }
-        table = pyarrow.ipc.open_stream(self._post("/v1/query", request)).read_all()
+        table = pyarrow.ipc.open_stream(self._post("/v1/query", request, user)).read_all()
         return normalized(zip(*(column.to_pylist() for column in table.columns), strict=True))
 
     def execute(self, sql: str) -> None:
@@ -63,17 +66,21 @@ class Server:
 
     def distributed_queries(self) -> int:
         """Returns how many queries have run on several nodes."""
-        self._connection.request("GET", "/metrics")
+        self._connection.request("GET", "/metrics", headers=self._headers())
         count = re.search(rb"^genomdb_queries_distributed_total (\d+)", self._response(), re.MULTILINE)
         return int(count[1]) if count else 0
 
     def query_count(self) -> int:
         return self._queries
 
-    def _post(self, route: str, request: object) -> bytes:
+    def _headers(self, user: str = "admin") -> dict[str, str]:
+        authorization = {"Authorization": f"Bearer {self._tokens[user]}"} if self._tokens else {}
+        return {"Content-Type": "application/json"} | authorization
+
+    def _post(self, route: str, request: object, user: str = "admin") -> bytes:
         try:
             body = json.dumps(request).encode()
-            self._connection.request("POST", route, body, {"Content-Type": "application/json"})
+            self._connection.request("POST", route, body, self._headers(user))
             return self._response()
         except (OSError, HTTPException) as error:
             raise ServerLost(f"{error!r} during {request}") from error
@@ -85,7 +92,9 @@ class Server:
         except IncompleteRead:
             # A query that fails after its first row breaks the connection; the query log has the error.
             self._connection.close()
-            self._connection.request("GET", f"/v1/queries/{response.headers['X-GenomDB-Query-Id']}")
+            self._connection.request(
+                "GET", f"/v1/queries/{response.headers['X-GenomDB-Query-Id']}", headers=self._headers()
+            )
             status = json.load(self._connection.getresponse())
             raise QueryError(status.get("error") or status) from None
         if response.status >= 400:
@@ -94,13 +103,21 @@ class Server:
 
 
 @contextmanager
-def serve(genomdb: Path, directory: Path, nodes: int = 1) -> Iterator[Server]:
-    """Runs a server on `directory`/data that may read the files in `directory`; with more nodes, a cluster."""
+def serve(genomdb: Path, directory: Path, nodes: int = 1, roles: tuple[str, ...] = ()) -> Iterator[Server]:
+    """Runs a server on `directory`/data that may read the files in `directory`; with more nodes, a cluster.
+
+    With `roles`, it asks for tokens, and has one named after each role.
+    """
+    create: list[str | Path] = [genomdb, "token", "create", "--data", directory / "data", "--role"]
+    tokens = {
+        role: subprocess.run([*create, role, role], check=True, capture_output=True, text=True).stdout.strip()
+        for role in roles
+    }
     with ExitStack() as stack:
         settings = directory / "server.yaml"
         settings.write_text(CLUSTER_SETTINGS if nodes > 1 else "")
         command: list[str | Path] = [genomdb, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"]
-        command += ["--allow-load-from", directory, "--config", settings]
+        command += ["--allow-load-from", directory, "--config", settings, "--auth", "on" if roles else "off"]
         address, port = stack.enter_context(_node(command, directory / "data"))
         for node in range(2, nodes + 1):
             joining = [*command, "--node-id", str(node), "--join", address]
@@ -111,7 +128,7 @@ def serve(genomdb: Path, directory: Path, nodes: int = 1) -> Iterator[Server]:
             for action in (["settings", "--moves-per-minute", "600"], ["status", "--wait", "300"]):
                 subprocess.run([genomdb, "cluster", *action, *place], check=True, capture_output=True)
         connection = stack.enter_context(closing(HTTPConnection("127.0.0.1", port, timeout=2 * TIMEOUT_S)))
-        yield Server(connection, [genomdb, "query", *place])
+        yield Server(connection, [genomdb, "query", *place], tokens)
 
 
 @contextmanager

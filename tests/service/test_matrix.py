@@ -50,7 +50,10 @@ OF_KEY = {"key": KEY}
 GRPC = {
     **dict.fromkeys(("Get", "Ttl", "Peek", "Put", "Delete", "Add"), OF_KEY),
     **dict.fromkeys(("Push", "Pop"), OF_KEY | {"side": "SIDE_BACK"}),
-    **{"BatchGet": {"keys": [KEY]}, "Scan": {}, "Watch": {}, "Transact": {"writes": [{"delete": OF_KEY}]}},
+    "BatchGet": {"keys": [KEY]},
+    "Scan": {},
+    "Watch": {},
+    "Transact": {"writes": [{"delete": OF_KEY}]},
 }
 
 
@@ -96,7 +99,7 @@ def http_requests(node):
                 "POST /v1/cluster/nodes/{node}/drain",
                 "DELETE /v1/cluster/nodes/{node}/drain",
             ],
-            [({"node": 1}, {})],
+            (({"node": 1}, {}),),
         ),
         **{
             f"POST /v1/cluster/ranges/{{range}}/{action}": [({"range": 1}, {})]
@@ -195,7 +198,7 @@ def by_flight(node, user):
 
     def adbc(action):
         headers = {
-            "adbc.flight.sql.authorization_header": token for token in node.authorization(user).values()
+            f"adbc.flight.sql.{name}_header": value for name, value in node.authorization(user).items()
         }
         with dbapi.connect(f"grpc://{node.host}", db_kwargs=headers, autocommit=True) as connection:
             return action(connection)

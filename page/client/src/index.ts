@@ -44,11 +44,19 @@ export interface Result<Row> {
 
 /** Each call throws a {@link Problem} if the server refuses it. */
 export interface Database extends Client<paths> {
-  query<Row = Record<string, unknown>>(query: string, params?: Parameter[], signal?: AbortSignal): Promise<Result<Row>>;
+  query<Row = Record<string, unknown>>(
+    query: string,
+    params?: Parameter[],
+    signal?: AbortSignal,
+  ): Promise<Result<Row>>;
 }
 
 export function connect(baseUrl: string, { token, fetch }: Options = {}): Database {
-  const client = createClient<paths>({ baseUrl, fetch, headers: token ? { Authorization: `Bearer ${token}` } : {} });
+  const client = createClient<paths>({
+    baseUrl,
+    fetch,
+    headers: token ? { Authorization: `Bearer ${token}` } : {},
+  });
   client.use({
     async onResponse({ response }): Promise<void> {
       if (response.status >= 400) throw Problem.of(response.status, await response.text());

@@ -11,7 +11,7 @@ import { bracketMatching } from "@codemirror/language";
 import { type Diagnostic, linter, setDiagnostics } from "@codemirror/lint";
 import { EditorView, highlightSpecialChars, keymap, lineNumbers, placeholder } from "@codemirror/view";
 import { byteLength, indexAt } from "../gql";
-import { type Details, api, data } from "../server";
+import { api, type Details, data } from "../server";
 import { visible } from "../visible";
 import { colours } from "./colours";
 import { check } from "./run";

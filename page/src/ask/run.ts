@@ -2,7 +2,7 @@
 
 import { indexAt, subquery } from "../gql";
 import { type Cell, type Column, parseLines } from "../rows";
-import { type Details, api, data, detailsOf, Problem, request, type Schemas } from "../server";
+import { api, type Details, data, detailsOf, Problem, request, type Schemas } from "../server";
 
 const POLL_MS_MAX = 400;
 
@@ -79,13 +79,16 @@ export class Run {
 
   private free(): void {
     // A result that cannot be deleted expires.
-    if (this.answer) api.DELETE("/v1/queries/{id}", { params: { path: this.answer.progress } }).catch(() => {});
+    if (this.answer)
+      api.DELETE("/v1/queries/{id}", { params: { path: this.answer.progress } }).catch(() => {});
   }
 
   async one(statement: string, isQuery: boolean, sort?: Sort): Promise<void> {
     if (this.isStopped) throw new Problem({ detail: "the script was stopped", code: "cancelled" });
     this.free();
-    const progress = (await data(api.POST("/v1/query", { body: { query: statement }, headers: { Prefer: "respond-async" } }))) as Progress;
+    const progress = (await data(
+      api.POST("/v1/query", { body: { query: statement }, headers: { Prefer: "respond-async" } }),
+    )) as Progress;
     const earlier = this.answer?.warnings ?? [];
     this.answer = { progress, statement, isQuery, sort, isComplete: false, rows: 0, warnings: earlier };
     if (this.isStopped) await this.stop();
@@ -93,7 +96,9 @@ export class Run {
       await new Promise((resolve) => setTimeout(resolve, pause));
       const state = await stateOf(progress.id);
       // A busy node forgets the figures of a query sooner than its result.
-      const latest = await data(api.GET("/v1/queries/{id}", { params: { path: progress } })).catch(() => progress);
+      const latest = await data(api.GET("/v1/queries/{id}", { params: { path: progress } })).catch(
+        () => progress,
+      );
       const own = (latest.warnings ?? []).map((warning) => ({
         ...warning,
         cause: statement.slice(indexAt(statement, warning.offset ?? 0), indexAt(statement, warning.end ?? 0)),

@@ -23,8 +23,21 @@ interface Series {
 }
 
 const SERIES: Series[] = [
-  { name: "Queries", of: (now, before) => (1000 * (now.queries - before.queries)) / (now.time - before.time), text: (value) => `${value.toFixed(1)}/s`, top: 1 },
-  { name: "Mean latency", of: (now, before) => (now.queries > before.queries ? (1000 * (now.seconds - before.seconds)) / (now.queries - before.queries) : Number.NaN), text: (ms) => duration(Math.round(ms)), top: 10 },
+  {
+    name: "Queries",
+    of: (now, before) => (1000 * (now.queries - before.queries)) / (now.time - before.time),
+    text: (value) => `${value.toFixed(1)}/s`,
+    top: 1,
+  },
+  {
+    name: "Mean latency",
+    of: (now, before) =>
+      now.queries > before.queries
+        ? (1000 * (now.seconds - before.seconds)) / (now.queries - before.queries)
+        : Number.NaN,
+    text: (ms) => duration(Math.round(ms)),
+    top: 10,
+  },
   { name: "Memory", of: ({ memory }) => memory, text: size, top: 1 },
   { name: "Fullest disk", of: ({ disk }) => 100 * disk, text: (value) => `${value.toFixed()} %`, top: 100 },
   { name: "Largest lag", of: ({ lag }) => lag, text: (value) => count(value, "entry", "entries"), top: 10 },
@@ -32,7 +45,9 @@ const SERIES: Series[] = [
 
 async function sample(): Promise<Sample> {
   const [metrics, cluster] = await Promise.all([
-    request("metrics").then((response) => response.text()).catch(() => ""),
+    request("metrics")
+      .then((response) => response.text())
+      .catch(() => ""),
     readCluster().catch(() => undefined),
   ]);
   const metric = (name: string): number => Number(new RegExp(`^${name} (\\S+)`, "m").exec(metrics)?.[1]);
@@ -72,12 +87,15 @@ function Graph({ series, samples }: { series: Series; samples: Sample[] }): VNod
   const [top, last] = [Math.max(series.top, ...known), known.at(-1)];
   const steps = samples.map(({ time }, index) => {
     const [before = -1, value = -1] = [values[index - 1], values[index]];
-    return value >= 0 ? `${before >= 0 ? "L" : "M"}${100 - (100 * (end - time)) / span} ${100 - (100 * value) / top}h0` : "";
+    return value >= 0
+      ? `${before >= 0 ? "L" : "M"}${100 - (100 * (end - time)) / span} ${100 - (100 * value) / top}h0`
+      : "";
   });
   return (
     <figure>
       <figcaption>
-        <span class="muted">{series.name}</span> <strong>{last === undefined ? "–" : series.text(last)}</strong>
+        <span class="muted">{series.name}</span>{" "}
+        <strong>{last === undefined ? "–" : series.text(last)}</strong>
       </figcaption>
       <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
         <path d={steps.join("")} />

@@ -11,9 +11,9 @@ import { Notice } from "../ui/notice";
 import { count, duration, moment, number, size } from "../words";
 import { findings } from "./attention";
 import { Nodes, Ranges } from "./cluster";
-import { copiesWanted, readCluster } from "./state";
 import { Graphs } from "./graphs";
 import { Quotas } from "./quotas";
+import { copiesWanted, readCluster } from "./state";
 import { OwnLimits, Users } from "./users";
 
 const OFTEN_MS = 1000;
@@ -24,7 +24,11 @@ const BRIEF_MS = 200;
 export function Operate({ user, isActive }: ViewProps): VNode {
   const isAdmin = user.role === "admin";
   const { value, problem } = useLoaded(readCluster, isActive && !user.restricted, OFTEN_MS);
-  const queries = useLoaded(() => data(api.GET("/v1/queries")), isActive, user.restricted ? SELDOM_MS : OFTEN_MS);
+  const queries = useLoaded(
+    () => data(api.GET("/v1/queries")),
+    isActive,
+    user.restricted ? SELDOM_MS : OFTEN_MS,
+  );
   const tokens = useLoaded(() => data(api.GET("/v1/tokens")), isActive && isAdmin, SELDOM_MS);
   const sources = useLoaded(() => ask("SHOW SOURCES"), isActive, SELDOM_MS);
   const quotas = useLoaded(() => ask("SHOW QUOTAS"), isActive, SELDOM_MS);

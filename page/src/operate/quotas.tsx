@@ -26,7 +26,8 @@ export function Quotas({ quotas }: { quotas: Loaded<Row[]> }): VNode | null {
             const text = row.quota?.startsWith("bytes") ? size : number;
             return (
               <span class="disk">
-                <progress aria-label="Used" value={share(row)} /> {text(Number(row.used))} of {text(Number(row.limit))}
+                <progress aria-label="Used" value={share(row)} /> {text(Number(row.used))} of{" "}
+                {text(Number(row.limit))}
                 {row.period && ` per ${row.period}`}
               </span>
             );

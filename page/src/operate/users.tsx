@@ -37,9 +37,11 @@ export function Users({ tokens }: { tokens: Loaded<Token[]> }): VNode {
   const [doomed, setDoomed] = useState<string>();
   const create = async ({ name = "", role = "", days }: Record<string, string>): Promise<void> => {
     setMade(
-      await data(api.POST("/v1/tokens", {
-        body: { name, role, expires_in_s: days ? Number(days) * DAY_S : undefined },
-      })),
+      await data(
+        api.POST("/v1/tokens", {
+          body: { name, role, expires_in_s: days ? Number(days) * DAY_S : undefined },
+        }),
+      ),
     );
     tokens.refresh();
   };

@@ -252,14 +252,14 @@ fn merge(arguments: &Serve, mut file: File) -> Result<Settings, SettingsError> {
     file.placement.apply(&mut node);
     check_placement(&node)?;
     let mut server = queries::config(&file.queries, file.settings, file.users);
-    let said = arguments.allow_load_from.iter().filter(|folder| !folder.as_os_str().is_empty());
-    server.load_folders = said.cloned().collect();
+    let folders = arguments.allow_load_from.iter().filter(|folder| !folder.as_os_str().is_empty());
+    server.load_folders = folders.cloned().collect();
     if server.load_folders.is_empty() {
         server.load_folders = file.allow_load_from;
     }
     let window = |text: String| {
         let field = format!("relaxed_durability: {text}");
-        crate::args::parameter::parse_duration(&text)
+        crate::args::parse_duration(&text)
             .map_err(|_| SettingsError::Bounds { field, bounds: "a time such as 100ms" })
     };
     let relaxed_durability =
