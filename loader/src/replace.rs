@@ -71,7 +71,8 @@ impl Wish {
             kind: NAME_TAKEN,
             first: Place::Header(None),
             reason: format!(
-                "the table keeps its other source '{own}'; if this is a new version of it, DROP SOURCE removes the old one"
+                "the table keeps its other source '{own}'; if this is a new version of it, DROP SOURCE removes the old one, \
+                 as a load with --replace does"
             ),
             count: 1,
         })

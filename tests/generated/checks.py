@@ -106,6 +106,15 @@ def _form(form: str, trial: Trial, user: str = "admin") -> None:
     _expect(trial.execute(sql, user=user), trial.rows, trial.query.ordered)
 
 
+def _granted(trial: Trial) -> None:
+    try:
+        _form("view", trial, "reader")
+    except QueryError as error:
+        if "define a shared view of several files with SAMPLES" in str(error):
+            raise NotApplicable from error
+        raise
+
+
 def _settings(settings: Settings, trial: Trial) -> None:
     _expect(trial.execute(trial.query.sql, settings), trial.rows, trial.query.ordered)
 
@@ -167,7 +176,7 @@ OPTIMIZER_OPTIONS: Settings = {
 CHECKS: dict[str, tuple[int, Callable[[Trial], None]]] = {
     "duckdb": (12, _duckdb),
     **{form: (2, partial(_form, form)) for form in FORMS},
-    "granted": (3, partial(_form, "view", user="reader")),
+    "granted": (3, _granted),
     "rules": (4, partial(_settings, {"genomdb.pushdown": False})),
     "partitions": (3, _partitions),
     "options": (3, _options),

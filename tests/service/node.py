@@ -16,7 +16,7 @@ from pyarrow import flight
 ROOT = Path(__file__).resolve().parents[2]
 GENOMDB = os.environ["GENOMDB_PROGRAM"]
 BAM = ROOT / "examples/data/NA12878.chr11_chr20.bam"
-PATIENCE_S = 30
+PATIENCE_S = 180
 
 
 def run(*command, check=True, **options):

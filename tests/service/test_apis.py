@@ -140,7 +140,7 @@ def test_graphql_filters_and_types(node):
         ),
         (
             'variants_calls(region: "11") { rows { pos sample } }',
-            "SELECT pos, sample FROM variants_calls WHERE chrom = '11'",
+            "SELECT pos, sample FROM variants_calls WHERE interval INTERSECTS '11'",
         ),
         (
             """x1000G(where: {a_b_2: {eq: "it's"}}) { rows { a_b d } }""",

@@ -212,7 +212,9 @@ def by_flight(node, user):
         "ListFlights": lambda: [info.descriptor.path for info in client.list_flights(options=options)],
         "GetSchema": lambda: client.get_schema(path("sekret_reads"), options),
         "GetFlightInfo": lambda: client.get_flight_info(path("sekret_reads"), options),
-        "DoGet of an admin's ticket for secret_reads": lambda: client.do_get(ticket, options).read_all(),
+        "DoGet of an admin's ticket for secret_reads": lambda: (
+            client.do_get(ticket, options).read_all().to_pylist()
+        ),
         "DoPut to secret_set.secret_consent": put,
         "ingest into secret_set.secret_consent": lambda: adbc(ingest),
         "catalog calls": lambda: adbc(
@@ -222,7 +224,7 @@ def by_flight(node, user):
     for name, call in calls.items():
         try:
             yield name, str(call()).encode()
-        except (pa.ArrowException, flight.FlightError, dbapi.Error) as error:
+        except (pa.ArrowException, flight.FlightError, dbapi.Error, OSError) as error:
             yield name, str(error).encode()
 
 

@@ -50,8 +50,7 @@ pub(super) fn execute(
     let plan = Arc::new(plan);
     let metrics = ReadMetrics::new(&scan.metrics, 0, Usage::of(context));
     let baseline = BaselineMetrics::new(&scan.metrics, 0);
-    let memory =
-        MemoryConsumer::new(format!("scan of {}", scan.dataset.entry.name)).register(context.memory_pool());
+    let memory = MemoryConsumer::new("scan").register(context.memory_pool());
     let memory = Arc::new(memory);
     let depth = if scan.limit.is_some() { 1 } else { scan.target_partitions + 1 };
     let parts =

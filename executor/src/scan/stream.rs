@@ -81,8 +81,7 @@ pub(super) fn read(
 ) -> Result<BoxStream<'static, Result<UnitRows>>> {
     let plan = Arc::new(scan.read_plan()?);
     let metrics = ReadMetrics::new(&scan.metrics, partition, Usage::of(context));
-    let memory =
-        MemoryConsumer::new(format!("scan of {}", scan.dataset.entry.name)).register(context.memory_pool());
+    let memory = MemoryConsumer::new("scan").register(context.memory_pool());
     let depth = if scan.ordered { scan.target_partitions + 1 } else { 2 };
     // A limit is met by the first blocks as a rule: nothing is read ahead for it.
     let depth = if scan.limit.is_some() { 1 } else { depth };

@@ -59,7 +59,7 @@ impl Lower<'_> {
         let mistake = |message| unplanned(span)(PlanError::mistake(span, message).into());
         let pattern = Regex::new(pattern).map_err(|error| mistake(error.to_string()))?;
         let mut items = Vec::new();
-        for column in self.star(scope, None, (options, &[]), (from, span))? {
+        for column in self.aliased_star(scope, None, (options, &[]), (from, span))? {
             let sql::SelectItem::ExprWithAlias { expr: column, alias: name } = column else { continue };
             if pattern.is_match(&name.value) {
                 with(Some(EachColumn { call: Some(call.clone()), column: Some(column) }));

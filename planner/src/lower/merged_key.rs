@@ -1,7 +1,7 @@
-//! The one column that USING or NATURAL makes of the keys of an outer join.
+//! The one column that USING or NATURAL makes of the keys of a join.
 //!
 //! DataFusion takes the left table's column for its name, and for `*` that of the table whose name sorts first. In a row
-//! without a partner, either may be NULL.
+//! without a partner, either may be NULL. It also finds no type for the name, and so refuses `key = 1` as ambiguous.
 
 use std::slice;
 
@@ -21,6 +21,8 @@ pub(super) struct MergedKey {
     value: sql::Expr,
     /// Whether the value is not that of the first table, so that joins on it need ON.
     is_computed: bool,
+    /// Whether its members may differ.
+    is_outer: bool,
 }
 
 impl MergedKey {
@@ -37,11 +39,11 @@ impl Lower<'_> {
         (left, right): (Option<&sql::TableWithJoins>, &sql::TableFactor),
         constraint: sql::JoinConstraint,
     ) -> Result<sql::JoinConstraint> {
-        use JoinKind::{Full, Left, LeftOuter, Right, RightAnti, RightOuter, RightSemi};
+        use JoinKind::{Full, Inner, Left, LeftOuter, Plain, Right, RightAnti, RightOuter, RightSemi};
         let (span, keeps_right) = (join.table.at.0, matches!(join.kind, Right | RightOuter | Full));
         let is_outer = keeps_right || matches!(join.kind, Left | LeftOuter);
         if !matches!(constraint, sql::JoinConstraint::Using(_) | sql::JoinConstraint::Natural)
-            || (!is_outer && self.merged_keys.borrow().is_empty())
+            || (!is_outer && !matches!(join.kind, Plain | Inner) && self.merged_keys.borrow().is_empty())
         {
             return Ok(constraint);
         }
@@ -58,7 +60,13 @@ impl Lower<'_> {
             let [left, right] = pair.map(|column| {
                 let earlier = keys.extract_if(.., |key| key.has(&column)).next();
                 let (name, value) = (column.name.clone(), self.scope_column(&column, span));
-                earlier.unwrap_or(MergedKey { name, members: vec![column], value, is_computed: false })
+                earlier.unwrap_or(MergedKey {
+                    name,
+                    members: vec![column],
+                    value,
+                    is_computed: false,
+                    is_outer,
+                })
             });
             needs_on |= left.is_computed || right.is_computed;
             terms.push(binary(left.value.clone(), sql::BinaryOperator::Eq, right.value.clone()));
@@ -67,7 +75,8 @@ impl Lower<'_> {
                 Right | RightOuter | RightSemi | RightAnti => right.value,
                 _ => left.value,
             };
-            keys.push(MergedKey { members: [left.members, right.members].concat(), value, ..left });
+            let is_outer = is_outer || left.is_outer || right.is_outer;
+            keys.push(MergedKey { members: [left.members, right.members].concat(), value, is_outer, ..left });
         }
         keys.iter_mut().rev().take(terms.len()).for_each(|key| key.is_computed = needs_on);
         let on = terms.into_iter().reduce(|all, next| binary(all, sql::BinaryOperator::And, next));
@@ -100,6 +109,11 @@ impl Lower<'_> {
             }
             _ => right.iter().filter_map(|column| pair(&column.name)).collect(),
         })
+    }
+
+    /// Whether `*` must be written out.
+    pub(super) fn has_outer_keys(&self) -> bool {
+        self.merged_keys.borrow().iter().any(|key| key.is_outer)
     }
 
     /// Returns the value of a name without a table, if it is that of such a key.

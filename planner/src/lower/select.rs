@@ -96,7 +96,7 @@ impl Lower<'_> {
             Some(Distinct::On(keys)) => Some(sql::Distinct::On(self.exprs(keys)?)),
         };
         lowered.projection = self.projection(select, &lowered.from, &with_source)?;
-        if !with_source.is_empty() || !self.merged_keys.borrow().is_empty() {
+        if !with_source.is_empty() || self.has_outer_keys() {
             lowered.flavor = sql::SelectFlavor::Standard;
         }
         lowered.selection = select.predicate.as_ref().map(|expr| self.expr(expr)).transpose()?;
@@ -128,7 +128,7 @@ impl Lower<'_> {
     ) -> Result<Vec<sql::SelectItem>> {
         let is_written_out =
             |options: &StarOptions| *options != StarOptions::default() || !with_source.is_empty();
-        let has_keys = !self.merged_keys.borrow().is_empty();
+        let has_keys = self.has_outer_keys();
         // The planner would make `FROM t` a table without columns.
         if select.from_first
             && !select.select_word

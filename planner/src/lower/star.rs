@@ -16,6 +16,24 @@ impl Lower<'_> {
         (options, with_source): (&StarOptions, &[String]),
         (from, span): (&[sql::TableWithJoins], Span),
     ) -> Result<Vec<sql::SelectItem>> {
+        let items = self.aliased_star(scope, table, (options, with_source), (from, span))?;
+        // Without aliases, two tables may have columns of one name.
+        let is_plain = *options == StarOptions::default() && with_source.is_empty();
+        let plain = |item| match item {
+            sql::SelectItem::ExprWithAlias { expr, .. } if is_plain => self.named_if_merged(expr, span),
+            item => item,
+        };
+        Ok(items.into_iter().map(plain).collect())
+    }
+
+    /// As [`Self::star`], with the name of each column as its alias.
+    pub(super) fn aliased_star(
+        &self,
+        scope: &Scope<'_>,
+        table: Option<&Name>,
+        (options, with_source): (&StarOptions, &[String]),
+        (from, span): (&[sql::TableWithJoins], Span),
+    ) -> Result<Vec<sql::SelectItem>> {
         let mut select = empty_select();
         select.from = from.to_vec();
         select.projection = vec![match table {
@@ -37,10 +55,6 @@ impl Lower<'_> {
                 columns.iter().map(|column| (column.clone(), self.scope_column(column, span))).collect()
             }
         };
-        // Without aliases, two tables may have columns of one name.
-        if *options == StarOptions::default() && with_source.is_empty() {
-            return Ok(columns.into_iter().map(|(_, value)| self.named_if_merged(value, span)).collect());
-        }
         let names = StringArray::from_iter_values(columns.iter().map(|(column, _)| column.name.as_str()));
         let like = match &options.ilike {
             Some(pattern) => ilike(&names, &StringArray::new_scalar(pattern.as_str())).ok(),

@@ -76,7 +76,8 @@ impl Variants {
     pub(super) fn samples(&self) -> Result<Arc<[String]>> {
         let Some(samples) = self.metadata.distinct_samples() else {
             return plan_err!(
-                "`{}` must know the samples of its table; INSERT the rows of a UNION into one table first",
+                "`{}` must know the samples of its table; INSERT the rows of a UNION into one table first, \
+                 and define a shared view of several files with SAMPLES",
                 self.function
             );
         };

@@ -255,7 +255,9 @@ impl Problem {
         }
         problem.0.hint = error.hint().map(str::to_owned);
         problem.0.retry_after = match Interruption::of_query(error) {
-            Some(Interruption::Busy(busy)) => u32::try_from(busy.retry_after.as_secs()).ok(),
+            Some(Interruption::Busy(busy)) => {
+                Some(u32::try_from(busy.retry_after.as_secs()).unwrap_or(u32::MAX))
+            }
             // Memory may soon be free: other queries end, or spill what they hold.
             _ if class == ErrorClass::Busy => Some(5),
             _ => (status == StatusCode::SERVICE_UNAVAILABLE && !error.is_unknown()).then_some(1),

@@ -73,7 +73,7 @@ async fn load(loader: &Loader<'_>, path: &Path, stamp: &str) -> Result<(), ExitC
             eprintln!("{name}: the table has its records, from {existing}")
         }
         // Its writer may not have finished, or has renamed it.
-        Err(error @ (LoadError::Format(_) | LoadError::NoFile { .. })) if !loader.cancel.is_cancelled() => {
+        Err(error) if is_of_content(&error) && !loader.cancel.is_cancelled() => {
             eprintln!("warning: {}; the file is not loaded until it changes", exit::chain(&error));
             return Ok(());
         }
@@ -83,6 +83,11 @@ async fn load(loader: &Loader<'_>, path: &Path, stamp: &str) -> Result<(), ExitC
     let mut note = Transaction::default();
     note.batch.put(kv.key(key.as_bytes()).map_err(failed)?, stamp.to_owned());
     kv.change(note, None).await.map(drop).map_err(failed)
+}
+
+fn is_of_content(error: &LoadError) -> bool {
+    use LoadError::{FileChanged, Format, NoFile, Record, Row, Rows};
+    matches!(error, Format(_) | Rows(_) | Record { .. } | Row { .. } | FileChanged { .. } | NoFile { .. })
 }
 
 /// Adds the files below a directory that are not empty, hidden, or in a directory `tmp`.
