@@ -148,7 +148,7 @@ impl<'a> Context<'a> {
     /// Counts the statement against the quotas of its user until it ends, or refuses it.
     pub(crate) async fn count_against_quotas(&self, pin: &Pin) -> Result<(), QueryError> {
         let quotas = quota::of_user(&pin.catalog().lifecycle.policy, self.session.principal());
-        let admit = || quota::admit_query(self.node.storage(), quotas, self.registration.usage());
+        let admit = || quota::admit_query(self.node.storage(), quotas, &self.registration);
         self.registration.unless_stopped(self.registration.slot.get_or_try_init(admit)).await.map(drop)
     }
 

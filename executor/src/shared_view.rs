@@ -21,11 +21,11 @@ use datafusion::{
     },
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use genomdb_layout::catalog::Catalog;
+use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{ContigNames, TableMetadata, TableName, is_coordinate_filter};
 use genomdb_storage::StorageError;
 
-use crate::{Executor, NodeBusy, Prepared};
+use crate::{Executor, NodeBusy, Prepared, session::has_raw_tags};
 
 pub(crate) struct SharedView {
     name: TableName,
@@ -47,8 +47,17 @@ impl std::fmt::Debug for SharedView {
 impl SharedView {
     /// Plans a view of the unrestricted catalog.
     pub(crate) fn new(of_reader: &Executor, catalog: &Arc<Catalog>, name: &TableName) -> Result<Self> {
-        let executor = of_reader.for_shared_view();
+        let mut executor = of_reader.for_shared_view();
         let (query, text) = name.query_of_rows()?;
+        // The bytes of the tags keep their order and types in an export, but have all tags and the read group.
+        if has_raw_tags(of_reader.state.config_options())
+            && executor.plan_records(catalog, (&query, &text), TableKind::Alignments, Ok).is_ok_and(|plan| {
+                plan.unchanged.len() == plan.schema().fields().len()
+                    && ["tags", "read_group"].into_iter().all(|name| plan.unchanged.contains(name))
+            })
+        {
+            executor = executor.with_setting("genomdb.raw_tags", "true")?;
+        }
         let bound = executor.bind(catalog, &query, &text).map_err(|error| masked(name, error))?;
         // Only the optimized plan has the final types.
         let prepared = executor.optimize(catalog, bound.plan.clone()).map_err(|error| masked(name, error))?;

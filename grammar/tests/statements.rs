@@ -213,3 +213,11 @@ fn access_control() {
     check("ALTER TENANT lab SET bytes_stored = '2TB', requests = NULL", "");
     check("SELECT grant, tenant, user FROM quotas", "");
 }
+
+#[test]
+fn the_first_word_of_an_unsupported_join_is_no_alias() {
+    for text in ["FROM a ASOF LEFT JOIN b ON x >= y", "FROM a CROSS JOIN b POSITIONAL JOIN c"] {
+        assert!(parse(text).unwrap_err().message().contains("JOIN is not supported"), "{text}");
+    }
+    check("SELECT * FROM a AS asof JOIN b ON x >= y", "");
+}

@@ -90,7 +90,10 @@ impl Default for Policy {
 impl Policy {
     /// Whether the token of this name has only the rights of its grants.
     pub fn restricts(&self, user: &str) -> bool {
-        self.users.contains_key(user) || self.dropped_users.contains(user)
+        // `CREATE USER Eve` creates `eve`, and must not leave the token `Eve` with all rights.
+        [user, &user.to_lowercase()]
+            .into_iter()
+            .any(|name| self.users.contains_key(name) || self.dropped_users.contains(name))
     }
 
     /// Returns the holders whose grants and quotas apply to the token of this name.

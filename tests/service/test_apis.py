@@ -205,3 +205,21 @@ def test_r(node, tmp_path):
         stopifnot(grepl('unknown table', tryCatch(gql('FROM absent'), error = conditionMessage)))
         cat(jsonlite::toJSON(reads))"""
     assert json.loads(run("Rscript", "-e", script, **options)) == node.shell(QUERY)
+
+
+def test_relaxed_durability_survives_a_kill_and_lets_no_node_join(start, tmp_path):
+    node = start("--relaxed-durability", "1min")
+    node.call("PUT /v1/kv/key", data="value").raise_for_status()
+    join = ["serve", "--listen", "127.0.0.1:0", "--http", "off", "--data", tmp_path, "--join", node.address]
+    assert "relaxed durability" in run(GENOMDB, *join, check=False)
+    node.kill()
+    assert node.start().call("GET /v1/kv/key").text == "value"
+
+
+def test_a_backup_of_an_encrypted_server_needs_a_key(start, tmp_path, monkeypatch):
+    monkeypatch.setenv("GENOMDB_ENCRYPTION_KEY_COMMAND", "echo " + "0123456789abcdef" * 4)
+    backup = [GENOMDB, "backup", "--connect", start().address]
+    run(*backup, tmp_path / "encrypted")
+    monkeypatch.delenv("GENOMDB_ENCRYPTION_KEY_COMMAND")
+    assert "is encrypted" in run(*backup, tmp_path / "plain", check=False)
+    assert not (tmp_path / "plain").exists()

@@ -127,6 +127,8 @@ def test_concurrent_queries(nodes):
         with nodes[0].call("POST /v1/query", "running_1", **unread) as second:
             assert second.ok
             assert_refused(members[1:], SCAN, "concurrent_queries of tenant running", 429)
+            nodes[0].sql(f"KILL QUERY '{second.headers['x-genomdb-query-id']}'")
+            until(lambda: used(nodes[2], "tenant running") == 1)
     until(lambda: used(nodes[2], "tenant running") == 0)
     assert nodes[2].post(SCAN, "running_2").ok
 

@@ -73,6 +73,48 @@ def test_samtools_and_bcftools_read_a_shared_view(node, tmp_path):
         assert sorted(run(*tool, tmp_path / records).split()) == sorted(expected.split())
 
 
+def test_an_export_keeps_the_tags_of_a_view_that_shows_them_all(node):
+    read = "r\t0\tc\t1\t0\t1M\t*\t0\t0\tA\tI\tXT:A:U\tRG:Z:secret_group\tAS:i:1\n"
+    node.load(f"@SQ\tSN:c\tLN:63\n@RG\tID:secret_group\n{read}", table="tagged")
+    node.sql(
+        "CREATE VIEW study.whole AS FROM tagged; CREATE VIEW study.part AS SELECT * EXCLUDE (read_group, sample) FROM tagged"
+    )
+    whole, part = (node.post(f"FROM study.{view}", "member", "sam").text for view in ("whole", "part"))
+    assert whole.endswith(read) and "AS:i:1" in part and "secret" not in part
+
+
+def test_only_changes_of_its_tables_end_the_paging_of_a_view(node):
+    def page(after):
+        text = "query($a: String) { page: study_reads(limit: 1, after: $a) { next rows { pos } } }"
+        return node.call("POST /graphql", "member", json={"query": text, "variables": {"a": after}})
+
+    after = page(None).json()["data"]["page"]["next"]
+    node.sql("CREATE TABLE unrelated AS SELECT 1")
+    assert page(after).json()["data"]["page"] == {"next": None, "rows": [{"pos": 40}]}
+    node.sql("INSERT INTO secret_set.secret_consent VALUES ('other', false)")
+    assert "start again" in page(after).text
+
+
+def test_a_capital_letter_leaves_no_token_unrestricted(node):
+    node.sql("CREATE USER Upper")
+    node.token("Upper", "reader")
+    assert node.sql("SHOW TABLES", "Upper") == []
+
+
+def test_the_audit_log_names_the_tables_of_calls_and_versions_and_counts_records(node):
+    node.token("counted", "reader")
+    node.sql("FROM secret_variants_calls", "counted")
+    node.call("POST /graphql", "counted", json={"query": "{ secret_reads { count } }"})
+    assert node.post("FROM secret_reads LIMIT 1", "counted", "bam").ok
+    entries = "SELECT read, rows FROM system.audit_log WHERE user = 'counted'"
+    until(lambda: len(node.sql(entries)) == 3)
+    assert sorted(node.sql(entries)) == [
+        (["secret_reads"], 1),
+        (["secret_reads"], 1),
+        (["secret_variants"], 2),
+    ]
+
+
 def test_withdrawn_consent_counts_at_once_and_in_the_past(node):
     version = node.sql("SHOW RETENTION")[0][2]
     node.sql("UPDATE secret_set.secret_consent SET given = false")

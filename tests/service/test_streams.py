@@ -91,3 +91,44 @@ def test_a_flight_stream_commits_each_batch_and_named_ones_once(start):
         client.do_put(path, other.schema, options)[0] as writer,
     ):
         writer.write(other)
+
+
+def test_a_followed_file_is_known_by_its_content(tmp_path):
+    data, first, log = tmp_path / "data", tmp_path / "run/a.fastq", tmp_path / "log"
+    first.parent.mkdir()
+
+    def append(path, name):
+        with path.open("a") as file:
+            file.write(f"@{name}\nACGT\n+\nIIII\n")
+
+    def follow_until(names, message=""):
+        command = [GENOMDB, "load", "--follow", first.parent, "--into", "run", "--data", data]
+        with log.open("w") as errors, subprocess.Popen(command, stderr=errors) as process:
+            try:
+                until(
+                    lambda: (
+                        message in log.read_text()
+                        and query(data, "SELECT name FROM run ORDER BY 1") == list(names)
+                    )
+                )
+            finally:
+                process.kill()
+
+    run(GENOMDB, "query", "--data", data, "CREATE TABLE t AS SELECT 1; DROP TABLE t")
+    append(first, "1")
+    follow_until("1")
+    append(first, "2")
+    first.rename(first.with_name("done.fastq"))
+    append(first, "3")
+    follow_until("123")
+    first.unlink()
+    append(first, "4")
+    follow_until("123", "has other content")
+    query(data, f"DROP SOURCE '{first}#2' FROM run")
+    follow_until("124")
+    query(data, f"DROP SOURCE '{first}' FROM run")
+    run(GENOMDB, "backup", tmp_path / "backup", "--data", data)
+    data = tmp_path / "restored"
+    run(GENOMDB, "restore", tmp_path / "backup", "--data", data)
+    append(first.with_name("z.fastq"), "5")
+    follow_until("45")

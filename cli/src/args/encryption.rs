@@ -6,6 +6,9 @@ use clap::{Args, FromArgMatches as _, Parser};
 use genomdb_engine::{KeyError, Keyring};
 use genomdb_server::cluster::StorageConfig;
 
+/// Ends the version that a node reports, if its directory is encrypted.
+pub(crate) const ENCRYPTED: &str = ", encrypted";
+
 /// The flags of this process, if it was started with one of them.
 static FLAGS: OnceLock<KeySource> = OnceLock::new();
 

@@ -34,10 +34,26 @@ pub fn run(arguments: &Backup) -> ExitCode {
         };
     }
     copy(&arguments.data, |node, watch| {
+        require_key(node)?;
         let target = target(arguments.target.as_deref().unwrap_or_default())?;
         let (info, written) = node.backup(&target, arguments.verify, watch)?;
         Ok(format!("backup {}; {} written", summary(&info), HumanBytes(written)))
     })
+}
+
+/// Refuses to write the data of an encrypted cluster in plain text.
+fn require_key(node: &Node) -> Result<(), LoadError> {
+    let storage = node.storage();
+    let Some(admin) = storage.admin().filter(|_| storage.config().disk.keys().is_none()) else {
+        return Ok(());
+    };
+    let live: Vec<_> = admin.status()?.nodes.iter().filter(|node| node.live).map(|node| node.id).collect();
+    match admin.versions(&live)?.iter().find(|(_, version)| version.ends_with(encryption::ENCRYPTED)) {
+        Some((id, _)) => Err(LoadError::Refused {
+            reason: format!("node {id} is encrypted, so a backup needs a key: give --encryption-key-file"),
+        }),
+        None => Ok(()),
+    }
 }
 
 /// Runs `genomdb restore`.

@@ -1,6 +1,7 @@
 //! `genomdb load`: loads files into a table, each whole or not at all.
 
 mod directory;
+mod notes;
 mod pipe;
 
 use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};

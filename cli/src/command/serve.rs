@@ -25,7 +25,10 @@ use self::{
     settings::{Http, Settings},
 };
 use crate::{
-    args::{encryption::add_keys, serve::Serve},
+    args::{
+        encryption::{ENCRYPTED, add_keys},
+        serve::Serve,
+    },
     exit, logging,
 };
 
@@ -47,7 +50,7 @@ fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
         ClusterTls::load(directory).map(|tls| if *is_optional { tls.optional() } else { tls })
     };
     let mut options = NodeOptions::default();
-    VERSION.clone_into(&mut options.version);
+    options.version = VERSION.to_owned() + settings.node.storage.disk.keys().map_or("", |_| ENCRYPTED);
     options.tls = settings.cluster_tls.as_ref().map(load).transpose().map_err(failing(exit::USAGE))?;
     options.relaxed_durability =
         settings.relaxed_durability.map(relaxed_durability).transpose().map_err(failing(exit::USAGE))?;

@@ -8,7 +8,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use genomdb_engine::{Account, AccountError, NoToken, Node};
+use genomdb_engine::{Account, AccountError, NoToken, Node, Role};
 use serde_json::{Value, json};
 
 use crate::{
@@ -65,11 +65,22 @@ pub fn run(arguments: &Token) -> ExitCode {
     }
 }
 
+/// In a database with users, a token without one is probably a mistake.
+async fn warn_without_user(node: &Node, Account { name, role, .. }: &Account) {
+    let Ok(catalog) = node.catalog().await else { return };
+    let policy = &catalog.lifecycle.policy;
+    if *role < Role::Admin && !policy.users.is_empty() && !policy.users.contains_key(name) {
+        let rights = if policy.restricts(name) { "has no rights" } else { "can read all data" };
+        eprintln!("warning: the token {rights} until CREATE USER \"{name}\"");
+    }
+}
+
 async fn act(node: &Node, arguments: &Token) -> Result<(), TokenError> {
     let accounts = node.accounts();
     match &arguments.action {
         Action::Create(create) => {
             let (account, token) = accounts.create(&create.name, create.role, create.expires).await?;
+            warn_without_user(node, &account).await;
             if arguments.json {
                 let mut shown = shown(&account);
                 if let Some(fields) = shown.as_object_mut() {

@@ -114,7 +114,7 @@ mod tests {
     fn statements_by_the_beginning_of_their_names() {
         assert!(help("").unwrap().contains("CREATE VIEW"));
         assert!(help("select").unwrap().starts_with("[WITH"));
-        assert_eq!(help("create").unwrap().matches("CREATE").count(), 6);
+        assert_eq!(help("create").unwrap().matches("CREATE").count(), 8);
         assert!(help(" kill  query;").unwrap().starts_with("KILL"));
         assert!(help("SELCT").unwrap_err().contains("did you mean SELECT?"));
         assert!(help("frobnicate").unwrap_err().contains("\\h lists them"));

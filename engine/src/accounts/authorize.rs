@@ -1,6 +1,9 @@
 //! Applies [`Rights`]: a user reads through a catalog of its own, and each change is checked before it begins.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use genomdb_formats::OnBadRecord;
 use genomdb_grammar::ast::{self, CreateKind, DropKind, MaintainKind, Name, TableDefinition};
@@ -98,14 +101,13 @@ impl Node {
         let named = names_read(&catalog, &statement.ast, &statement.text);
         let is_refused = Rights::of(&catalog.lifecycle.policy, principal).is_some_and(|rights| {
             named.iter().any(|name| {
-                let TableName { dataset, name } =
-                    name.moment().map_or_else(|| name.clone(), |(plain, _)| plain);
-                let name = catalog.table_of_calls(&dataset, &name).map_or(&name, |table| &table.name);
-                catalog.has_name(&dataset, name) && !rights.may_read(&dataset, name)
+                let TableName { dataset, name } = object_of(&catalog, name);
+                catalog.has_name(&dataset, &name) && !rights.may_read(&dataset, &name)
             })
         });
-        let mut read = TableName::through_views(&catalog, named.clone());
-        read.extend(named);
+        let named: Vec<_> = named.iter().map(|name| object_of(&catalog, name)).collect();
+        let below = TableName::through_views(&catalog, named.clone());
+        let read: BTreeSet<_> = below.iter().map(|name| object_of(&catalog, name)).chain(named).collect();
         Ok(AuditEntry {
             read: read.iter().map(|name| redacted(&name.to_string())).collect(),
             outcome: if is_refused { "refused" } else { "" }.to_owned(),
@@ -174,6 +176,12 @@ impl Node {
             Err(QueryError::denied(format!("{} {lack}; SHOW GRANTS lists its rights", principal.name)))
         })
     }
+}
+
+/// Returns the table or view of which a name may mean an earlier version, or the calls.
+fn object_of(catalog: &Catalog, name: &TableName) -> TableName {
+    let TableName { dataset, name } = name.moment().map_or_else(|| name.clone(), |(plain, _)| plain);
+    TableName::new(Some(&dataset), catalog.table_of_calls(&dataset, &name).map_or(&name, |table| &table.name))
 }
 
 fn name_in(dataset: &str, table: &str) -> TableName {

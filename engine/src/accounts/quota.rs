@@ -16,7 +16,9 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use super::policy;
-use crate::{Busy, Interruption, Node, Principal, QueryError, Role, command::history::duration, random};
+use crate::{
+    Busy, Interruption, Node, Principal, QueryError, Registration, Role, command::history::duration, random,
+};
 
 /// A node reserves one part in this many of a period's requests at a time, so that few requests wait for a write.
 const RESERVED_PART: u64 = 50;
@@ -136,7 +138,7 @@ struct Meter {
 pub(crate) async fn admit_query(
     storage: &Storage,
     quotas: Vec<(Grantee, Quotas)>,
-    usage: Arc<Usage>,
+    registration: &Registration,
 ) -> Result<Option<Slot>, QueryError> {
     let limited =
         quotas.into_iter().filter(|(_, own)| own.concurrent_queries.is_some() || own.bytes_scanned.is_some());
@@ -144,11 +146,14 @@ pub(crate) async fn admit_query(
     if holders.is_empty() {
         return Ok(None);
     }
+    let (usage, query) = (registration.usage(), Arc::clone(registration.query()));
     let mut meter = Meter { storage: storage.clone(), number: random::number(), usage, holders };
-    let ((slot, mut ended), (tell, admitted)) = (oneshot::channel(), oneshot::channel());
+    let ((slot, dropped), (tell, admitted)) = (oneshot::channel(), oneshot::channel());
     #[expect(clippy::disallowed_methods, reason = "the task outlives the query, to give its slot back")]
     drop(tokio::spawn(async move {
         let _abandoned = tell.send(meter.begin().await);
+        // A killed query lasts until its client reads on, which a stalled one never does.
+        let mut ended = futures::future::select(dropped, Box::pin(query.stopped()));
         while tokio::time::timeout(REPORT_EVERY, &mut ended).await.is_err() {
             meter.report(true).await;
         }

@@ -274,7 +274,8 @@ pub(crate) async fn send(context: &mut Context<'_>, copy: &Copy) -> Result<Start
     let permit = working.permit.take().ok_or_else(|| QueryError::invalid("the query has no source span"))?;
     // The chunks end when the work alone could send them, and has ended.
     drop(target);
-    let rows = context.registration.unless_stopped(client::rows(received, working)).await?;
+    let rows = client::rows(received, working, Arc::clone(context.registration.query()));
+    let rows = context.registration.unless_stopped(rows).await?;
     Ok(Started { rows, permit, options: context.session.query_options() })
 }
 

@@ -200,6 +200,8 @@ pub struct RunningQuery {
     pub(super) cancelled: watch::Sender<bool>,
     /// The objects of the query for the audit log, and the outcome `refused` if it lacks a right.
     pub(crate) audited: Mutex<AuditEntry>,
+    /// The records of the file that the query has sent; its own rows are chunks of bytes.
+    pub(crate) exported: Mutex<Option<u64>>,
     pub(crate) trace: Trace,
 }
 
@@ -222,6 +224,7 @@ impl RunningQuery {
             outcome: OnceLock::new(),
             cancelled,
             audited: Mutex::default(),
+            exported: Mutex::default(),
             trace: Trace::of_query(),
         }
     }
@@ -327,7 +330,11 @@ impl RunningQuery {
 
     /// Notes the table that the query changes, for the audit log.
     pub fn changes(&self, dataset: &str, table: &str) {
-        self.audited.lock().changed = vec![TableName::new(Some(dataset), table).to_string()];
+        let name = match table {
+            "" => format!("dataset {dataset}"),
+            _ => TableName::new(Some(dataset), table).to_string(),
+        };
+        self.audited.lock().changed = vec![name];
     }
 
     pub(super) fn audit_entry(&self) -> AuditEntry {
@@ -340,13 +347,13 @@ impl RunningQuery {
             request: self.text.to_string(),
             outcome: if is_refused { "refused" } else { outcome.name() }.to_owned(),
             error: outcome.error().unwrap_or_default().to_owned(),
-            rows: self.rows() + self.written(),
+            rows: self.exported.lock().unwrap_or_else(|| self.rows() + self.written()),
             ..noted
         }
     }
 
     /// Completes when the query is to stop.
-    pub(super) async fn stopped(&self) {
+    pub(crate) async fn stopped(&self) {
         // The sender is here, so the channel is open.
         let mut cancelled = self.cancelled.subscribe();
         let _closed = cancelled.wait_for(|cancelled| *cancelled).await;

@@ -17,7 +17,15 @@ impl Build<'_> {
         for kid in node.into_inner() {
             match kid.as_rule() {
                 Rule::table_factor => table = Some(self.table_factor(kid)?),
-                _ => joins.push(self.join(kid)?),
+                _ => {
+                    let previous = joins.last().map(|join: &Join| &join.table).or(table.as_ref());
+                    if joins.last().is_none_or(|join| {
+                        matches!(join.constraint, JoinConstraint::None | JoinConstraint::Natural)
+                    }) {
+                        self.refuse_other_join(previous.and_then(|table| table.alias.as_ref()))?;
+                    }
+                    joins.push(self.join(kid)?);
+                }
             }
         }
         self.check_chain("joins", joins.len(), span)?;
@@ -25,6 +33,20 @@ impl Build<'_> {
             Some(table) => Ok(TableWithJoins { table, joins }),
             None => Err(self.missing(span, "a table")),
         }
+    }
+
+    /// Refuses the joins of other dialects whose first word would be read as an alias of the table before it.
+    fn refuse_other_join(&self, alias: Option<&TableAlias>) -> Result<()> {
+        let Some(TableAlias { name, explicit: false, .. }) = alias else { return Ok(()) };
+        let message = match name.folded().as_str() {
+            _ if name.quote.is_some() => return Ok(()),
+            "asof" => {
+                "ASOF JOIN is not supported; use a subquery with ORDER BY and LIMIT 1, or `nearest` for intervals"
+            }
+            "positional" => "POSITIONAL JOIN is not supported; join on row_number() OVER ()",
+            _ => return Ok(()),
+        };
+        self.invalid(name.at.0, message)
     }
 
     pub(super) fn join(&self, node: Node<'_>) -> Result<Join> {

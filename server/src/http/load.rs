@@ -315,7 +315,8 @@ impl Running {
     ) -> Self {
         let what =
             request.path.as_ref().map_or_else(|| "an upload".to_owned(), |path| path.display().to_string());
-        let text = format!("LOAD {} FROM {what}", request.table);
+        let space = if request.table.is_empty() { "" } else { " " };
+        let text = format!("LOAD{space}{} FROM {what}", request.table);
         let registration = app.node.queries().begin(text.into(), principal);
         let latest = Arc::new(Latest::default());
         let (id, node, told) = (registration.id(), Arc::clone(&app.node), Arc::clone(&latest));

@@ -18,7 +18,7 @@ use futures::{StreamExt as _, stream};
 use tokio::sync::mpsc;
 
 use super::{Working, joined};
-use crate::{QueryError, load::CancelOnDrop};
+use crate::{QueryError, RunningQuery, load::CancelOnDrop};
 
 /// The most chunks that wait for a slow client; then the work waits, too.
 const CHUNKS_MAX: usize = 4;
@@ -50,6 +50,7 @@ impl Write for Chunks {
 pub(super) async fn rows(
     mut chunks: mpsc::Receiver<Vec<u8>>,
     Working { work, cancel, .. }: Working,
+    query: Arc<RunningQuery>,
 ) -> Result<SendableRecordBatchStream, QueryError> {
     let stopping = CancelOnDrop::new(&cancel);
     let columns =
@@ -57,6 +58,7 @@ pub(super) async fn rows(
     let schema: SchemaRef = Arc::new(Schema::new(columns));
     let known = Arc::clone(&schema);
     let row = move |bytes: &[u8], records: Option<u64>| {
+        *query.exported.lock() = Some(records.unwrap_or_default());
         let bytes = Arc::new(BinaryArray::from_vec(vec![bytes]));
         let records = Arc::new(UInt64Array::from(vec![records]));
         RecordBatch::try_new(Arc::clone(&known), vec![bytes, records]).map_err(DataFusionError::from)

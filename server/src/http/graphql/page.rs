@@ -64,13 +64,13 @@ pub(super) async fn read(table: &Table, context: &ResolverContext<'_>) -> Result
     let order = if order.is_empty() { String::new() } else { format!(" ORDER BY {}", order.join(", ")) };
     let list = if columns.is_empty() { "1".to_owned() } else { columns.join(", ") };
     let digest = xxh3_64(format!("{} {list} {condition}", table.field).as_bytes());
-    let (version, offset) =
-        argument("after").map_or(Ok((run.version, 0)), |after| cursor(after.string()?, digest))?;
-    let from = match table.has_history {
-        true => format!("{} AS OF VERSION {version}{condition}", table.name.written()),
-        false if version == run.version => table.name.written() + &condition,
-        false => {
-            return Err("the database has changed since the previous page of this view; start again".into());
+    let (version, offset) = argument("after")
+        .map_or(Ok((table.revision.unwrap_or(run.version), 0)), |after| cursor(after.string()?, digest))?;
+    let from = match table.revision {
+        None => format!("{} AS OF VERSION {version}{condition}", table.name.written()),
+        Some(revision) if version == revision => table.name.written() + &condition,
+        Some(_) => {
+            return Err("the view may have changed since its previous page; start again".into());
         }
     };
 

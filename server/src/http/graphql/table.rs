@@ -1,11 +1,12 @@
 //! Tables and columns under the names and types that GraphQL allows.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, hash::Hash as _};
 
 use arrow::datatypes::{DataType, FieldRef, Fields};
 use genomdb_engine::{Node, Session, Statement};
 use genomdb_layout::catalog::Catalog;
 use genomdb_planner::TableName;
+use xxhash_rust::xxh3::Xxh3;
 
 /// The scalar of 64-bit integers; `Int` has 32 bits.
 pub(super) const LONG: &str = "Long";
@@ -16,8 +17,8 @@ pub(super) struct Table {
     pub(super) field: String,
     pub(super) name: TableName,
     pub(super) is_view: bool,
-    /// Whether the user may read its earlier versions.
-    pub(super) has_history: bool,
+    /// For a view whose earlier versions the user may not read, a number that changes with its rows.
+    pub(super) revision: Option<u64>,
     pub(super) columns: Vec<Column>,
 }
 
@@ -60,10 +61,25 @@ pub(super) async fn all(node: &Node, session: &Session, catalog: &Catalog) -> Ve
     found.retain(|(_, schema, _)| !schema.fields().is_empty());
     let fields = field_names(found.iter().map(|(name, ..)| name.to_string()).collect());
     let tables = found.into_iter().zip(fields).map(|((name, schema, is_view), field)| {
-        let has_history = !is_view || catalog.unrestricted.is_none();
-        Table { field, name, is_view, has_history, columns: columns(schema.fields(), None) }
+        let revision = catalog.unrestricted.as_ref().filter(|_| is_view).map(|whole| revision(whole, &name));
+        Table { field, name, is_view, revision, columns: columns(schema.fields(), None) }
     });
     tables.collect()
+}
+
+fn revision(whole: &Catalog, view: &TableName) -> u64 {
+    let mut hash = Xxh3::new();
+    whole.views.iter().for_each(|view| (&view.name, &view.text).hash(&mut hash));
+    for TableName { dataset, name } in TableName::through_views(whole, vec![view.clone()]) {
+        if let Some(table) = whole.table(&dataset, &name).or_else(|| whole.table_of_calls(&dataset, &name)) {
+            table.schema.hash(&mut hash);
+            table
+                .sources
+                .iter()
+                .for_each(|source| (source.id.0, source.loaded_at_ms, &source.samples).hash(&mut hash));
+        }
+    }
+    hash.digest()
 }
 
 fn columns(fields: &Fields, parent: Option<&str>) -> Vec<Column> {
