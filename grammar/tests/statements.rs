@@ -207,10 +207,10 @@ fn changes_macros_and_reshaping() {
 
 #[test]
 fn access_control() {
-    check("create user \"Ann\" in tenant lab", "CREATE USER \"Ann\" IN TENANT lab");
+    check("create user \"Ann\" in tenant lab", "CREATE USER 'Ann' IN TENANT 'lab'");
     check("REVOKE WRITE ON KEYS 'it''s/' FROM PUBLIC", "");
-    check("GRANT SELECT ON DATASET study TO TENANT lab", "");
-    check("ALTER TENANT lab SET bytes_stored = '2TB', requests = NULL", "");
+    check("GRANT SELECT ON DATASET \"study\" TO TENANT 'lab'", "");
+    check("ALTER TENANT 'lab' SET \"bytes_stored\" = '2TB', \"requests\" = NULL", "");
     check("SELECT grant, tenant, user FROM quotas", "");
 }
 

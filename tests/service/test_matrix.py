@@ -292,7 +292,7 @@ def test_the_same_requests_show_everything_to_a_token_without_a_user(node):
         "/watch",
         "/batch",
         "/graphql",
-        "HISTORY",
+        "SHOW history",
         "raw.sam",
         "sekret_reads",
         "AS OF",

@@ -1,6 +1,6 @@
 // The things that can be tracks: tables, single files of them, and the answer to a question.
 
-import type { Table } from "../catalog";
+import { columnsOf, hasColumns, type Table } from "../catalog";
 import { literal, subquery } from "../gql";
 import { ask } from "../rows";
 
@@ -20,17 +20,19 @@ const KINDS = ["sequences", "features", "rows", "view", "variants", "alignments"
 /** Lists the tables that have places, each followed by its files if it has several. */
 export async function listTracks(tables: Table[]): Promise<Track[]> {
   const placed = await withContigColumn();
-  const fitting = tables.filter((table) => placed?.has(table.label) ?? true);
+  for (const { label, written } of tables.filter(({ kind }) => kind === "view"))
+    if (hasColumns(await columnsOf(written).catch(() => []), "chrom")) placed.add(label);
+  const fitting = tables.filter((table) => placed.has(table.label));
   const ordered = KINDS.flatMap((kind) => fitting.filter((table) => table.kind === kind));
   return (await Promise.all(ordered.map(tracksOf))).flat();
 }
 
-/** Returns the labels of the tables with a column `chrom`; undefined if a broken view keeps them from being listed. */
-async function withContigColumn(): Promise<Set<unknown> | undefined> {
+/** Returns the labels of the tables with a column `chrom`, without views. */
+async function withContigColumn(): Promise<Set<unknown>> {
   const rows =
     await ask(`SELECT CASE table_schema WHEN 'main' THEN '' ELSE table_schema || '.' END || table_name AS label
-    FROM information_schema.columns WHERE column_name = 'chrom'`).catch(() => undefined);
-  return rows && new Set(rows.map(({ label }) => label));
+    FROM information_schema.columns WHERE column_name = 'chrom'`);
+  return new Set(rows.map(({ label }) => label));
 }
 
 async function tracksOf(table: Table): Promise<Track[]> {
