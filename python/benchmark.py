@@ -41,9 +41,9 @@ def pair(
 
 def stream(db: genomdb.Connection, gibibytes: int) -> None:
     """Runs first, as the peak of the memory is that of the whole process."""
-    batches = iter(
-        db.sql("SELECT r.qname, r.seq, r.qual, value FROM range(1000) CROSS JOIN reads r").batches()
-    )
+    # Without the concatenation, the batches would share their buffers.
+    query = "SELECT r.seq || r.qual || value::TEXT FROM range(1000) CROSS JOIN reads r"
+    batches = iter(db.sql(query).batches())
     start, size = time.perf_counter(), 0
     while size < gibibytes << 30:
         size += next(batches).nbytes

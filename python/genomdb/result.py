@@ -44,7 +44,7 @@ class Readable(ABC):
         """Returns the rows as a polars data frame."""
         import polars
 
-        return polars.DataFrame(_frames.with_widened(self.arrow()))
+        return polars.DataFrame(polars.from_arrow(_frames.with_widened(self.arrow()), rechunk=False))
 
     def batches(self) -> pa.RecordBatchReader:
         """Streams the rows: only a few batches are in memory at a time."""

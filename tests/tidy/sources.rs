@@ -10,7 +10,8 @@ const EMPTY_NAMES: &[&str] = &["mod", "utils", "util", "common", "helpers", "hel
 /// Finds source files that are too long to read.
 pub(crate) fn length(tree: &Tree) -> Vec<String> {
     let sources = [".rs", ".ts", ".tsx", ".css", ".py"].into_iter().flat_map(|ending| tree.ending_in(ending));
-    let lengths = sources.map(|(path, text)| (path, text.lines().count()));
+    let written = sources.filter(|(path, _)| !path.contains(".generated."));
+    let lengths = written.map(|(path, text)| (path, text.lines().count()));
     let long = lengths.filter(|(_, lines)| *lines > LINES_MAX);
     long.map(|(path, lines)| format!("{path}: {lines} lines, more than {LINES_MAX}")).collect()
 }

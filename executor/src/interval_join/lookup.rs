@@ -39,6 +39,8 @@ struct Place {
     part: usize,
     /// The group of each run in that part.
     groups: Option<Vec<Option<Range<usize>>>>,
+    /// For each run, the result of the search for its first row.
+    begun: Vec<usize>,
     run: usize,
     row: usize,
     /// The place in the part's order before which partners of the row remain.
@@ -147,8 +149,14 @@ impl Lookup {
         let room = || Vec::with_capacity(self.rows_max);
         let mut pairs = Pairs { build: room(), probe: room() };
         let place = &mut self.place;
-        let groups =
-            place.groups.get_or_insert_with(|| self.keys.of_runs(&self.runs, |name| part.index.group(name)));
+        let groups = place.groups.get_or_insert_with(|| {
+            let groups = self.keys.of_runs(&self.runs, |name| part.index.group(name));
+            // Of unsorted rows, nearly each is the first of a run.
+            let ends = self.runs.iter().map(|run| self.keys.interval(run.rows.start).unwrap_or_default().1);
+            let searches = groups.iter().map(|group| group.clone().unwrap_or_default()).zip(ends);
+            place.begun = part.index.begun_of_each(&mut Vec::from_iter(searches));
+            groups
+        });
         while let Some(run) = self.runs.get(place.run) {
             if let Some(Some(group)) = groups.get(place.run) {
                 place.row = place.row.max(run.rows.start);
@@ -159,7 +167,9 @@ impl Lookup {
                     };
                     let before = pairs.build.len();
                     let rest = place.rest.take().unwrap_or_else(|| {
-                        place.near.0 = part.index.begun(group, end, place.near.0);
+                        let known =
+                            place.begun.get(place.run).filter(|_| place.row == run.rows.start).copied();
+                        place.near.0 = known.unwrap_or_else(|| part.index.begun(group, end, place.near.0));
                         place.near.0
                     });
                     let rest = part.index.reaching(group, rest, start, &mut pairs.build, self.rows_max);
