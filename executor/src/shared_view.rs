@@ -49,11 +49,10 @@ impl SharedView {
     pub(crate) fn new(of_reader: &Executor, catalog: &Arc<Catalog>, name: &TableName) -> Result<Self> {
         let mut executor = of_reader.for_shared_view();
         let (query, text) = name.query_of_rows()?;
-        // The bytes of the tags keep their order and types in an export, but have all tags and the read group.
+        // The bytes of the tags keep their order and types in an export, but would show those that a view removes.
         if has_raw_tags(of_reader.state.config_options())
             && executor.plan_records(catalog, (&query, &text), TableKind::Alignments, Ok).is_ok_and(|plan| {
-                plan.unchanged.len() == plan.schema().fields().len()
-                    && ["tags", "read_group"].into_iter().all(|name| plan.unchanged.contains(name))
+                plan.unchanged.len() == plan.schema().fields().len() && plan.unchanged.contains("tags")
             })
         {
             executor = executor.with_setting("genomdb.raw_tags", "true")?;

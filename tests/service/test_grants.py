@@ -77,7 +77,7 @@ def test_an_export_keeps_the_tags_of_a_view_that_shows_them_all(node):
     read = "r\t0\tc\t1\t0\t1M\t*\t0\t0\tA\tI\tXT:A:U\tRG:Z:secret_group\tAS:i:1\n"
     node.load(f"@SQ\tSN:c\tLN:63\n@RG\tID:secret_group\n{read}", table="tagged")
     node.sql(
-        "CREATE VIEW study.whole AS FROM tagged; CREATE VIEW study.part AS SELECT * EXCLUDE (read_group, sample) FROM tagged"
+        "CREATE VIEW study.whole AS FROM tagged; CREATE VIEW study.part AS SELECT * EXCLUDE (read_group, sample) REPLACE ({'AS': tags.AS} AS tags) FROM tagged"
     )
     whole, part = (node.post(f"FROM study.{view}", "member", "sam").text for view in ("whole", "part"))
     assert whole.endswith(read) and "AS:i:1" in part and "secret" not in part

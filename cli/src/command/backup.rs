@@ -47,8 +47,8 @@ fn require_key(node: &Node) -> Result<(), LoadError> {
     let Some(admin) = storage.admin().filter(|_| storage.config().disk.keys().is_none()) else {
         return Ok(());
     };
-    let live: Vec<_> = admin.status()?.nodes.iter().filter(|node| node.live).map(|node| node.id).collect();
-    match admin.versions(&live)?.iter().find(|(_, version)| version.ends_with(encryption::ENCRYPTED)) {
+    let nodes: Vec<_> = admin.status()?.nodes.iter().map(|node| node.id).collect();
+    match admin.versions(&nodes)?.iter().find(|(_, version)| version.ends_with(encryption::ENCRYPTED)) {
         Some((id, _)) => Err(LoadError::Refused {
             reason: format!("node {id} is encrypted, so a backup needs a key: give --encryption-key-file"),
         }),

@@ -80,27 +80,6 @@ impl IntervalIndex {
         group.start + partition_near(lows, near.saturating_sub(group.start), |low| low < end)
     }
 
-    /// As [`IntervalIndex::begun`], for searches that are far apart. Several advance in step, so that their reads of
-    /// memory overlap.
-    pub(super) fn begun_of_each(&self, searches: &mut [(Range<usize>, i64)]) -> Vec<usize> {
-        const LANES: usize = 32;
-        let is_begun = |place: usize, end: i64| self.lows.get(place).is_some_and(|&low| low < end);
-        for lanes in searches.chunks_mut(LANES) {
-            let longest = lanes.iter().map(|(open, _)| open.len()).max().unwrap_or_default();
-            for _ in 0..longest.next_power_of_two().ilog2() {
-                for (open, end) in &mut *lanes {
-                    let half = (open.end - open.start) / 2;
-                    let step = std::hint::select_unpredictable(is_begun(open.start + half, *end), half, 0);
-                    *open = open.start + step..open.end - half + step;
-                }
-            }
-        }
-        searches
-            .iter()
-            .map(|(open, end)| if is_begun(open.start, *end) { open.end } else { open.start })
-            .collect()
-    }
-
     /// Adds the places of intervals with `start < high`, from the last before `rest` backwards, until `found` has
     /// `count_max`; returns the place before which the search is to go on.
     pub(super) fn reaching(
@@ -252,7 +231,6 @@ mod tests {
             for (name, start, end) in queries {
                 let group = index.group(&[name]).unwrap();
                 let mut rest = index.begun(&group, end, near[0].0);
-                prop_assert_eq!(index.begun_of_each(&mut [(0..pairs.len(), 0), (group.clone(), end)])[1], rest);
                 let mut found = Vec::new();
                 while rest > group.start {
                     let mut some = Vec::new();

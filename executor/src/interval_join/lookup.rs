@@ -151,10 +151,10 @@ impl Lookup {
         let place = &mut self.place;
         let groups = place.groups.get_or_insert_with(|| {
             let groups = self.keys.of_runs(&self.runs, |name| part.index.group(name));
-            // Of unsorted rows, nearly each is the first of a run.
+            // Of unsorted rows, nearly each is the first of a run. In a loop of their own, these searches overlap.
             let ends = self.runs.iter().map(|run| self.keys.interval(run.rows.start).unwrap_or_default().1);
             let searches = groups.iter().map(|group| group.clone().unwrap_or_default()).zip(ends);
-            place.begun = part.index.begun_of_each(&mut Vec::from_iter(searches));
+            place.begun = searches.map(|(group, end)| part.index.begun(&group, end, 0)).collect();
             groups
         });
         while let Some(run) = self.runs.get(place.run) {

@@ -181,7 +181,11 @@ impl Lower<'_> {
                     let alias = self.made("interval", expr.at.0);
                     sql::SelectItem::ExprWithAlias { expr: self.expr(expr)?, alias }
                 }
-                _ => self.named_if_merged(self.expr(expr)?, expr.at.0),
+                // The key is recognized before `expr` marks its value.
+                ExprKind::Column(_) if self.has_outer_keys() => {
+                    self.named_if_merged(self.expr_kind(expr)?, expr.at.0)
+                }
+                _ => sql::SelectItem::UnnamedExpr(self.expr(expr)?),
             },
             SelectItem::Expr(expr, Some(alias)) => {
                 sql::SelectItem::ExprWithAlias { expr: self.expr(expr)?, alias: self.ident(alias) }
