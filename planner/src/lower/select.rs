@@ -181,10 +181,13 @@ impl Lower<'_> {
                     let alias = self.made("interval", expr.at.0);
                     sql::SelectItem::ExprWithAlias { expr: self.expr(expr)?, alias }
                 }
-                // The key is recognized before `expr` marks its value.
-                ExprKind::Column(_) if self.has_outer_keys() => {
-                    self.named_if_merged(self.expr_kind(expr)?, expr.at.0)
-                }
+                // The key of a join is recognized before its value is marked.
+                ExprKind::Column(_) => match self.named_if_merged(self.expr_kind(expr)?, expr.at.0) {
+                    sql::SelectItem::UnnamedExpr(value) => {
+                        sql::SelectItem::UnnamedExpr(self.marked(expr, value))
+                    }
+                    key => key,
+                },
                 _ => sql::SelectItem::UnnamedExpr(self.expr(expr)?),
             },
             SelectItem::Expr(expr, Some(alias)) => {
