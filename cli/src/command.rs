@@ -30,20 +30,19 @@ use crate::{
 /// printed.
 pub fn open(data: &Data) -> Result<(Runtime, Node), ExitCode> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| exit::fail(exit::FAILED, &error))?;
+    let runtime = runtime.map_err(exit::failing(exit::FAILED))?;
     let entered = runtime.enter();
     let mut config = Config::default();
-    add_keys(&mut config.storage).map_err(|error| exit::fail(exit::UNREACHABLE, &error))?;
+    add_keys(&mut config.storage).map_err(exit::failing(exit::UNREACHABLE))?;
     let addresses = present(&data.connect);
     let node = match addresses.is_empty() {
         true => Node::share(&data.data, &config),
         false => {
-            let tls =
-                cluster_tls(data.cluster_tls.as_deref()).map_err(|error| exit::fail(exit::USAGE, &error))?;
+            let tls = cluster_tls(data.cluster_tls.as_deref()).map_err(exit::failing(exit::USAGE))?;
             Node::connect_with(&addresses, &config, tls)
         }
     };
-    let node = node.map_err(|error| exit::fail(exit::UNREACHABLE, &error))?;
+    let node = node.map_err(exit::failing(exit::UNREACHABLE))?;
     drop(entered);
     Ok((runtime, node))
 }

@@ -170,10 +170,9 @@ pub(crate) fn open_briefly(place: &Place) -> Result<(Runtime, Connection), ExitC
 
 fn open_with(place: &Place, config: &Config) -> Result<(Runtime, Connection), ExitCode> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| exit::fail(exit::FAILED, &error))?;
+    let runtime = runtime.map_err(exit::failing(exit::FAILED))?;
     let entered = runtime.enter();
-    let connection =
-        Connection::open_with(place, config).map_err(|error| exit::fail(exit::UNREACHABLE, &error))?;
+    let connection = Connection::open_with(place, config).map_err(exit::failing(exit::UNREACHABLE))?;
     drop(entered);
     Ok((runtime, connection))
 }

@@ -19,6 +19,11 @@ pub fn fail(code: u8, error: &dyn std::error::Error) -> ExitCode {
     ExitCode::from(code)
 }
 
+/// Returns a function that prints an error, and gives an exit code.
+pub(crate) fn failing<E: std::error::Error>(code: u8) -> impl Fn(E) -> ExitCode {
+    move |error| fail(code, &error)
+}
+
 /// Writes an error and its causes in one line, without causes that the text before them already quotes.
 pub fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();

@@ -51,7 +51,7 @@ fn prepared(arguments: &Gql) -> Result<ExitCode, ExitCode> {
     let file = SettingsFile::read(arguments.config.as_deref()).map_err(usage)?;
     let style = file.style().map_err(usage)?;
     let timeout = file.timeout().map_err(usage)?;
-    let place = arguments.reach.place(&file.place()).map_err(|error| exit::fail(exit::USAGE, &error))?;
+    let place = arguments.reach.place(&file.place()).map_err(exit::failing(exit::USAGE))?;
     let texts = texts(arguments)?;
     let mode = if texts.is_some() { Mode::Script { bail: arguments.bail } } else { Mode::Prompt };
     let style = Style {

@@ -46,7 +46,7 @@ pub enum KeyError {
         /// The current key of the keyring.
         given: KeyId,
     },
-    /// There are keys, and the data directory is not encrypted.
+    /// The data directory is not encrypted, but a key is given.
     #[error("an encryption key is given, but it is not encrypted; run `genomdb encrypt`, or give no key")]
     NotEncrypted,
 }

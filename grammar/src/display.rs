@@ -31,7 +31,8 @@ fn parenthesised<T: Display>(f: &mut Formatter<'_>, items: &[T]) -> fmt::Result 
 }
 
 /// A text in quotes, quotes within doubled.
-struct Quoted<'t>(&'t str, char);
+#[derive(Clone, Copy, Debug)]
+pub struct Quoted<'t>(pub &'t str, pub char);
 
 impl Display for Quoted<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

@@ -21,6 +21,7 @@ mod span;
 mod suggest;
 mod token;
 
+pub use display::Quoted;
 pub use error::{ParseError, ParseErrorKind};
 pub use keyword::{KEYWORDS, is_reserved};
 pub use limits::Limits;

@@ -1,4 +1,4 @@
-//! Who may do what, and how much: the [`Policy`] of a catalog, the use of its quotas, and the audit log.
+//! Access control: the [`Policy`] of a catalog, the use of its quotas, and the audit log.
 
 mod audit;
 mod codec;

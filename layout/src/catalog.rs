@@ -127,6 +127,11 @@ impl ViewEntry {
         !self.text.ends_with(Self::UNTRUSTED)
     }
 
+    /// Whether a restricted reader gets the rows of this entry, and neither its text nor its tables.
+    pub fn is_shared(&self) -> bool {
+        self.is_trusted() && !Self::defines_macro(&self.text)
+    }
+
     /// Returns the name of the entry of a macro.
     pub fn name_of_macro(name: &str) -> String {
         format!("{name}()")
@@ -216,8 +221,7 @@ impl Catalog {
 
     /// Whether this is the catalog of a user, who gets the rows of this view without access to its tables.
     pub fn is_shared_view(&self, dataset: &str, name: &str) -> bool {
-        let is_shared = |view: &ViewEntry| view.is_trusted() && !ViewEntry::defines_macro(&view.text);
-        self.unrestricted.is_some() && self.view(dataset, name).is_some_and(is_shared)
+        self.unrestricted.is_some() && self.view(dataset, name).is_some_and(ViewEntry::is_shared)
     }
 
     /// Whether a table or a view has this name.

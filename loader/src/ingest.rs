@@ -22,6 +22,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::{
     CancelToken, Config, Garbage, LoadError, OtherKind,
+    catalog::policy::StorageQuota,
     columns::check_columns,
     journal::JournaledWriter,
     leftovers,
@@ -271,11 +272,7 @@ impl<'a> Job<'a> {
     fn write(&self, next: &mut NextRows<'_>, cancel: &CancelToken) -> Result<Written, LoadError> {
         let config = self.request.config.clone().bounded();
         let ids = (self.reservation.table, self.reservation.source);
-        let quota = crate::catalog::policy::StorageQuota::of_table(
-            self.storage,
-            &self.request.dataset,
-            &self.request.table,
-        );
+        let quota = StorageQuota::of_table(self.storage, &self.request.dataset, &self.request.table);
         write_source(self.storage, ids, &config, |writer| {
             self.fill(writer.archiving(self.storage)?.within(quota), next, cancel)
         })

@@ -20,7 +20,7 @@ use genomdb_storage::Storage;
 use crate::{
     CancelToken, Config, Garbage, LoadError, LoadOptions, LoadReport, LoadRequest, SetAsideRows,
     batch::Pool,
-    catalog::read_catalog,
+    catalog::{policy::StorageQuota, read_catalog},
     collect::Written,
     conflicts,
     contigs::{as_named, own_names},
@@ -261,7 +261,7 @@ impl<'a, K: Kind> Job<'a, K> {
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
         let Reservation { table, source, .. } = reservation;
         let is_held_back = crate::upgrade::is_held_back_now(storage)?;
-        let quota = crate::catalog::policy::StorageQuota::of_table(storage, &wish.dataset, &wish.table);
+        let quota = StorageQuota::of_table(storage, to.dataset, to.table);
         let (storage, line_ends) = (storage.clone(), OnceLock::new());
         let target =
             Target { file, format, samples, storage, table, source, entry, is_held_back, quota, line_ends };

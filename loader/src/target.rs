@@ -11,7 +11,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
-use crate::kind::BlockForm;
+use crate::{catalog::policy::StorageQuota, kind::BlockForm};
 
 /// The storage, the numbers of table and source, and the source's entry.
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ pub(crate) struct Target {
     pub(crate) entry: SourceEntry,
     /// Whether a node of the previous release may have to read the source.
     pub(crate) is_held_back: bool,
-    pub(crate) quota: Option<crate::catalog::policy::StorageQuota>,
+    pub(crate) quota: Option<StorageQuota>,
     /// Set when the last record is read.
     pub(crate) line_ends: OnceLock<LineEnds>,
 }

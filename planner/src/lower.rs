@@ -179,7 +179,7 @@ struct Lower<'t> {
     repeated_bytes: Cell<usize>,
     /// The items that `COLUMNS(…)` has made several of.
     repeated_items: RefCell<Vec<Span>>,
-    /// The keys of the outer joins with USING in the SELECT that is lowered.
+    /// The keys of the joins with USING or NATURAL in the SELECT that is lowered.
     merged_keys: RefCell<Vec<merged_key::MergedKey>>,
 }
 

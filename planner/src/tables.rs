@@ -32,7 +32,7 @@ pub trait Tables {
         Ok(None)
     }
 
-    /// Returns the table of a file, or of several, that are read where they lie.
+    /// Returns the table of a file, or of several, that are queried directly.
     ///
     /// # Errors
     ///

@@ -40,44 +40,45 @@ pub fn run(arguments: &Serve) -> ExitCode {
     serve(arguments).unwrap_or_else(|code| code)
 }
 
-/// Returns a function that prints an error, and gives an exit code.
-fn failing<E: std::error::Error + 'static>(code: u8) -> impl Fn(E) -> ExitCode {
-    move |error| exit::fail(code, &error)
-}
-
 fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
     let load = |(directory, is_optional): &(PathBuf, bool)| {
         ClusterTls::load(directory).map(|tls| if *is_optional { tls.optional() } else { tls })
     };
     let mut options = NodeOptions::default();
     options.version = VERSION.to_owned() + settings.node.storage.disk.keys().map_or("", |_| ENCRYPTED);
-    options.tls = settings.cluster_tls.as_ref().map(load).transpose().map_err(failing(exit::USAGE))?;
-    options.relaxed_durability =
-        settings.relaxed_durability.map(relaxed_durability).transpose().map_err(failing(exit::USAGE))?;
+    options.tls = settings.cluster_tls.as_ref().map(load).transpose().map_err(exit::failing(exit::USAGE))?;
+    options.relaxed_durability = settings
+        .relaxed_durability
+        .map(relaxed_durability)
+        .transpose()
+        .map_err(exit::failing(exit::USAGE))?;
     Ok(options)
 }
 
 fn serve(arguments: &Serve) -> Result<ExitCode, ExitCode> {
-    let (mut settings, members) = Settings::with_members(arguments).map_err(failing(exit::USAGE))?;
+    let (mut settings, members) = Settings::with_members(arguments).map_err(exit::failing(exit::USAGE))?;
     small_pages::ensure();
-    add_keys(&mut settings.node.storage).map_err(failing(exit::UNREACHABLE))?;
+    add_keys(&mut settings.node.storage).map_err(exit::failing(exit::UNREACHABLE))?;
     if let Err(reason) = logging::begin() {
         eprintln!("error: {reason}");
         return Err(ExitCode::from(exit::USAGE));
     }
     let files = settings.http.as_ref().and_then(|http| http.tls.as_ref());
     // The certificate is read before the folder is opened: a wrong one should cost no restart of the store.
-    let tls = files.map(|(cert, key)| Tls::load(cert, key)).transpose().map_err(failing(exit::USAGE))?;
+    let tls =
+        files.map(|(cert, key)| Tls::load(cert, key)).transpose().map_err(exit::failing(exit::USAGE))?;
     let options = node_options(&settings)?;
-    let runtime =
-        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failing(exit::FAILED))?;
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(exit::failing(exit::FAILED))?;
     let _entered = runtime.enter();
-    let mut signals = Signals::new(tls.clone(), options.tls.clone()).map_err(failing(exit::FAILED))?;
+    let mut signals = Signals::new(tls.clone(), options.tls.clone()).map_err(exit::failing(exit::FAILED))?;
     let folder = settings.node.folder.clone();
     let node = start(move || members::start(settings.node, options, &members), &runtime, &mut signals)?;
-    let _traces = logging::traces::begin(node.id().0).map_err(failing(exit::USAGE))?;
+    let _traces = logging::traces::begin(node.id().0).map_err(exit::failing(exit::USAGE))?;
     let engine =
-        Arc::new(Node::within(&node, &folder, &settings.server).map_err(failing(exit::UNREACHABLE))?);
+        Arc::new(Node::within(&node, &folder, &settings.server).map_err(exit::failing(exit::UNREACHABLE))?);
     engine.work_for(&node);
     let scheme = if tls.is_some() { "https" } else { "http" };
     let asks = settings.http.as_ref().is_some_and(|http| http.authentication);
@@ -85,7 +86,7 @@ fn serve(arguments: &Serve) -> Result<ExitCode, ExitCode> {
         .http
         .map(|http| answer(Arc::clone(&engine), http, tls))
         .transpose()
-        .map_err(failing(exit::UNREACHABLE))?;
+        .map_err(exit::failing(exit::UNREACHABLE))?;
     // All lines are written at once: the program that started the node may close the pipe after the first.
     let mut said =
         format!("node {} of cluster {:016x} listens at {}\n", node.id(), node.cluster(), node.address());
@@ -118,7 +119,7 @@ fn start(
     const STACK_BYTES: usize = 8 << 20;
     let (done, mut starting) = tokio::sync::oneshot::channel();
     let thread = std::thread::Builder::new().name("start".to_owned()).stack_size(STACK_BYTES);
-    thread.spawn(move || drop(done.send(start_node()))).map_err(|error| exit::fail(exit::FAILED, &error))?;
+    thread.spawn(move || drop(done.send(start_node()))).map_err(exit::failing(exit::FAILED))?;
     let started = runtime.block_on(async {
         tokio::select! {
             biased;
@@ -134,7 +135,7 @@ fn start(
             _ => ExitCode::from(exit::DONE),
         });
     };
-    started.map_err(|lost| exit::fail(exit::FAILED, &lost))?.map_err(|error| match error {
+    started.map_err(exit::failing(exit::FAILED))?.map_err(|error| match error {
         StartError::Storage(StorageError::InvalidConfig { .. }) => exit::fail(exit::USAGE, &error),
         _ => exit::fail(exit::UNREACHABLE, &error),
     })

@@ -99,13 +99,12 @@ impl Node {
     ) -> Result<AuditEntry, QueryError> {
         let catalog = self.catalog().await?;
         let named = names_read(&catalog, &statement.ast, &statement.text);
+        let named: Vec<_> = named.iter().map(|name| object_of(&catalog, name)).collect();
         let is_refused = Rights::of(&catalog.lifecycle.policy, principal).is_some_and(|rights| {
-            named.iter().any(|name| {
-                let TableName { dataset, name } = object_of(&catalog, name);
-                catalog.has_name(&dataset, &name) && !rights.may_read(&dataset, &name)
+            named.iter().any(|TableName { dataset, name }| {
+                catalog.has_name(dataset, name) && !rights.may_read(dataset, name)
             })
         });
-        let named: Vec<_> = named.iter().map(|name| object_of(&catalog, name)).collect();
         let below = TableName::through_views(&catalog, named.clone());
         let read: BTreeSet<_> = below.iter().map(|name| object_of(&catalog, name)).chain(named).collect();
         Ok(AuditEntry {

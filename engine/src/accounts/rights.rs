@@ -91,7 +91,7 @@ impl<'p> Rights<'p> {
 /// Replaces the text of a shared view by a query of itself. Its earlier versions are left out: they would show the
 /// samples whose consent was withdrawn.
 fn without_definition(view: &ViewEntry) -> Option<ViewEntry> {
-    if !view.is_trusted() || ViewEntry::defines_macro(&view.text) {
+    if !view.is_shared() {
         return Some(view.clone());
     }
     let name = TableName::new(Some(&view.dataset), &view.name);

@@ -74,7 +74,10 @@ impl KeyValues {
         touched: Vec<Touched>,
         read: impl Future<Output = Result<T, StorageError>>,
     ) -> Result<T, KvError> {
-        let result = async { Ok(self.allow(&touched).await.map(|()| read)?.await?) }.await;
+        let result = match self.allow(&touched).await {
+            Ok(()) => read.await.map_err(KvError::from),
+            Err(refusal) => Err(refusal),
+        };
         self.record(request, &touched, result.as_ref().map(|_| true));
         result
     }

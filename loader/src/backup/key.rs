@@ -29,6 +29,6 @@ pub(super) fn claim(target: &Target) -> Result<(), LoadError> {
 }
 
 fn listed(target: &Target) -> Result<Vec<KeyId>, StorageError> {
-    let id = |name: &str| u64::from_str_radix(name.strip_prefix("keys/")?, 16).ok().map(KeyId);
+    let id = |name: &str| name.strip_prefix("keys/")?.parse().ok();
     Ok(target.list("keys")?.iter().filter_map(|file| id(&file.name)).collect())
 }

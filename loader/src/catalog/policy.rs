@@ -21,7 +21,11 @@ pub(super) fn apply(before: &Catalog, next: &mut Catalog) -> Result<(), LoadErro
     }
     for (holder, quotas) in &policy.quotas {
         let Some(limit) = quotas.bytes_stored else { continue };
-        StorageQuota::of(before, holder, limit).check(next.bytes_stored_by(holder))?;
+        let needed = next.bytes_stored_by(holder);
+        // Within the quota, the sources of the earlier catalog need not be summed.
+        if needed > limit {
+            StorageQuota::of(before, holder, limit).check(needed)?;
+        }
     }
     Ok(())
 }

@@ -14,6 +14,7 @@ use arrow_flight::{
     },
 };
 use genomdb_engine::{Node, Session, Statement};
+use genomdb_grammar::Quoted;
 use genomdb_layout::catalog::Catalog;
 use prost::Message as _;
 use tonic::Status;
@@ -82,7 +83,7 @@ pub(super) async fn flights(node: &Node, session: &Session) -> Result<Vec<Flight
 
 /// Returns the text of a query for all rows of a table.
 pub(super) fn select(dataset: Option<&str>, table: &str) -> String {
-    let quoted = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
+    let quoted = |name: &str| Quoted(name, '"').to_string();
     match dataset {
         Some(dataset) => format!("SELECT * FROM {}.{}", quoted(dataset), quoted(table)),
         None => format!("SELECT * FROM {}", quoted(table)),

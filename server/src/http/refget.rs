@@ -21,6 +21,7 @@ use datafusion::{
 };
 use futures::{SinkExt as _, StreamExt as _, channel::mpsc};
 use genomdb_engine::{OwnedTask, Principal};
+use genomdb_grammar::Quoted;
 use genomdb_layout::catalog::{TableEntry, TableKind};
 use serde_json::{Value, json};
 
@@ -231,7 +232,7 @@ async fn find(app: &App, principal: &Principal, id: &str) -> Result<Sequence, Pr
 
 /// Returns the sequences of a reference, as its header lists them.
 async fn sequences(app: &App, principal: &Principal, table: &TableEntry) -> Result<Vec<Sequence>, Problem> {
-    let quoted = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
+    let quoted = |name: &str| Quoted(name, '"').to_string();
     let name = format!("{}.{}", quoted(&table.dataset), quoted(&table.name));
     let mut rows = rows(app, principal, &format!("SHOW HEADER FROM {name}")).await?;
     let mut sequences = Vec::new();

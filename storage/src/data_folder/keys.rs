@@ -50,7 +50,7 @@ pub(super) fn initialize(folder: &Path, disk: &dyn Disk) -> Result<bool, Storage
 fn read(folder: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
     let path = folder.join(NAME);
     let text = read_if_present(&path, disk)?.unwrap_or_default();
-    let ids: Option<Vec<_>> = text.lines().map(|id| u64::from_str_radix(id, 16).ok().map(KeyId)).collect();
+    let ids: Option<Vec<_>> = text.lines().map(|id| id.parse().ok()).collect();
     ids.filter(|ids| !ids.is_empty()).ok_or_else(|| {
         let given = disk.keys().map(|keys| keys.current().to_string()).unwrap_or_default();
         let reason =

@@ -153,7 +153,7 @@ impl PageChecksums {
         let mut checksum = UNKNOWN;
         let (stored, _) = checksum.split_at_mut(slot_bytes(self.keys.as_ref()));
         match self.file.read_exact_at(stored, self.position(slot)) {
-            // The slot lies behind the end of the file: no checksum was written there.
+            // The slot is past the end of the file: no checksum was written there.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(UNKNOWN),
             done => done.map(|()| checksum),
         }

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::array::{ArrayRef, BooleanArray, StringArray};
+use genomdb_grammar::Quoted;
 use genomdb_layout::{
     access::{Grantee, Policy, Rate, Securable},
     catalog::Catalog,
@@ -34,7 +35,7 @@ pub(super) fn object(on: &Securable) -> String {
     match on {
         Securable::Dataset(name) => format!("DATASET {}", written(name)),
         Securable::Table(dataset, name) => TableName::new(Some(dataset), name).written(),
-        Securable::Keys(prefix) => format!("KEYS '{}'", prefix.replace('\'', "''")),
+        Securable::Keys(prefix) => format!("KEYS {}", Quoted(prefix, '\'')),
     }
 }
 

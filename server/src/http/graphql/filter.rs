@@ -4,8 +4,9 @@ use async_graphql::{
     Error, Result, Value,
     dynamic::{InputObject, InputValue, TypeRef, ValueAccessor},
 };
+use genomdb_grammar::Quoted;
 
-use super::table::{Column, Kind, LONG, quoted};
+use super::table::{Column, Kind, LONG};
 
 const COMPARISONS: [(&str, &str); 6] =
     [("eq", "="), ("ne", "<>"), ("lt", "<"), ("lte", "<="), ("gt", ">"), ("gte", ">=")];
@@ -117,7 +118,7 @@ fn literals(list: &Value) -> Result<String> {
 
 fn literal(value: &Value) -> Result<String> {
     match value {
-        Value::String(text) => Ok(quoted(text, '\'')),
+        Value::String(text) => Ok(Quoted(text, '\'').to_string()),
         Value::Number(_) | Value::Boolean(_) => Ok(value.to_string()),
         _ => Err(Error::new("a comparison needs a number, a string or a Boolean; `isNull` tests for null")),
     }

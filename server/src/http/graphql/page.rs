@@ -8,12 +8,13 @@ use genomdb_engine::{
     Answer, Context, Node, QueryError, Session, Statement,
     output::{self, Format},
 };
+use genomdb_grammar::Quoted;
 use parking_lot::Mutex;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
     filter,
-    table::{Column, Kind, Table, quoted},
+    table::{Column, Kind, Table},
 };
 
 /// The costs of a request, each with its limit: a response is held in memory.
@@ -104,8 +105,8 @@ fn project(columns: &[Column], parent: SelectionField<'_>, items: &mut Vec<Strin
         };
         let item = match kind {
             Kind::Struct(inner) => return project(inner, field, items),
-            Kind::Decimal => format!("{gql}::VARCHAR AS {}", quoted(gql, '"')),
-            _ => format!("{gql} AS {}", quoted(gql, '"')),
+            Kind::Decimal => format!("{gql}::VARCHAR AS {}", Quoted(gql, '"')),
+            _ => format!("{gql} AS {}", Quoted(gql, '"')),
         };
         items.extend((!items.contains(&item)).then_some(item));
         1

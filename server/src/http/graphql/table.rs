@@ -4,6 +4,7 @@ use std::{collections::HashSet, hash::Hash as _};
 
 use arrow::datatypes::{DataType, FieldRef, Fields};
 use genomdb_engine::{Node, Session, Statement};
+use genomdb_grammar::Quoted;
 use genomdb_layout::catalog::Catalog;
 use genomdb_planner::TableName;
 use xxhash_rust::xxh3::Xxh3;
@@ -85,8 +86,8 @@ fn revision(whole: &Catalog, view: &TableName) -> u64 {
 fn columns(fields: &Fields, parent: Option<&str>) -> Vec<Column> {
     let column = |(own, field): (&FieldRef, String)| {
         let gql = match parent {
-            Some(parent) => format!("{parent}[{}]", quoted(own.name(), '\'')),
-            None => quoted(own.name(), '"'),
+            Some(parent) => format!("{parent}[{}]", Quoted(own.name(), '\'')),
+            None => Quoted(own.name(), '"').to_string(),
         };
         let kind = match own.data_type() {
             DataType::Struct(inner) if parent.is_none() && !inner.is_empty() => {
@@ -120,10 +121,6 @@ fn scalar(data_type: &DataType) -> Option<&'static str> {
         other if other.is_string() || other.is_temporal() => "String",
         _ => return None,
     })
-}
-
-pub(super) fn quoted(text: &str, quote: char) -> String {
-    format!("{quote}{}{quote}", text.replace(quote, &String::from_iter([quote; 2])))
 }
 
 /// Returns distinct, valid names. Those that are valid already stay, so no other name can take their place.
