@@ -20,7 +20,7 @@ mod write;
 
 use std::{
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -58,6 +58,8 @@ pub(crate) struct Client {
     routes: RwLock<Routes>,
     /// Addresses to ask while no node is known.
     seeds: Vec<String>,
+    /// The node to ask for keys that the registry does not know: an embedded node writes no registry.
+    fallback: OnceLock<NodeId>,
     sessions: Sessions,
     /// Counts the attempts to find a node, so that they go round.
     turn: AtomicU64,
@@ -151,6 +153,7 @@ impl Client {
             clock,
             routes: RwLock::default(),
             seeds,
+            fallback: OnceLock::new(),
             sessions: Sessions::default(),
             turn: AtomicU64::new(0),
             turned_away: Mutex::new(None),

@@ -50,6 +50,9 @@ impl Client {
                 continue;
             }
             if let Err(reason) = self.discover(space, key, patience.left()).await {
+                if let (Space::User, Some(node)) = (space, self.fallback.get()) {
+                    self.suppose_all_at(*node);
+                }
                 patience.wait(reason).await?;
             }
         }

@@ -8,6 +8,7 @@ use openraft::AsyncRuntime as _;
 use super::{
     Client, Patience,
     call::{Attempt, decode},
+    routes::Routes,
 };
 use crate::{
     action::{Action, Response},
@@ -30,11 +31,14 @@ const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(1);
 const CHECKS_MAX: usize = 4;
 
 impl Client {
-    /// Begins with the guess that one node has all keys, in one range; its first answer corrects that.
+    /// Guesses that one node has all keys, in one range, now and whenever a lookup fails; its answer corrects that.
     pub(crate) fn suppose_all_at(&self, node: NodeId) {
+        self.fallback.get_or_init(|| node);
         let (id, space, keys) = (RangeId::FIRST_USER, Space::User, KeyRange::all());
         let descriptor = RangeDescriptor { id, space, keys, version: 0 };
-        self.routes.write().learn(Route { descriptor, nodes: vec![node], leader: Some(node) });
+        let mut routes = Routes::default();
+        routes.learn(Route { descriptor, nodes: vec![node], leader: Some(node) });
+        *self.routes.write() = routes;
     }
 
     /// Asks the placement driver until it answers.

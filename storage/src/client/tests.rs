@@ -303,3 +303,22 @@ async fn only_a_read_that_was_turned_away_sends_reads_to_the_others() {
     assert!(matches!(nearby().await, Attempt::Again(reason) if reason == "the other"));
     node.stop().await.unwrap();
 }
+
+/// A node that stops has no replicas any more, and the next process to open its directory has them again.
+#[tokio::test]
+async fn a_guest_finds_its_range_again_after_a_stopping_node_denied_it() {
+    let (stopped, next) = (node().await, node().await);
+    stopped.stop().await.unwrap();
+    let client = client(Config::default(), &[], |_| {
+        let (stopped, next) = (Mutex::new(Some(stopped)), Arc::clone(&next));
+        move |request, _| {
+            let node = stopped.lock().take().unwrap_or_else(|| Arc::clone(&next));
+            Box::pin(async move { Ok(node.answer(request).await) })
+        }
+    });
+    client.suppose_all_at(NodeId(1));
+    client.write(Space::User, batch("a", "1")).await.unwrap();
+    let read = client.batch_get(Space::User, ReadMode::Linearizable, vec!["a".into()]).await.unwrap();
+    assert!(matches!(read[..], [Some(_)]));
+    next.stop().await.unwrap();
+}
