@@ -62,6 +62,8 @@ impl Cluster {
         config.placement.moves_per_minute_max = 1000;
         // Reports and heartbeats come ten times as often as by default.
         config.placement.suspect_after = Duration::from_secs(2);
+        // A newly elected driver does not know which replicas were given up, and waits for this long.
+        config.placement.missing_after = PATIENCE / 4;
         config.placement.disk_used_percent_max = 99;
         config.storage = Config {
             cache_bytes: 1 << 20,

@@ -138,6 +138,17 @@ fn a_node_gives_up_only_what_the_others_can_do_without() {
     assert_eq!(ask(&mut bench, 3), needed(3));
 }
 
+/// HEAL-4: the driver does not wait for `missing_after`.
+#[test]
+fn a_replica_that_was_given_up_is_replaced_at_once() {
+    let mut bench = three(vec![range(2, &[1, 2, 3])]);
+    bench.run(11, &[]);
+    bench.driver.give_up_ranges(NodeId(2), &[R], Timestamp(bench.now)).unwrap();
+    let orders = [bench.run(1, &[]), bench.run(1, &[])].concat();
+    let change = Order::ChangeVoters { range: R, configuration: 5, voters: nodes([1, 3]) };
+    assert_eq!(orders.first(), Some(&(1, change)));
+}
+
 /// HEAL-2: the leader may have obeyed the order, and not have reported that yet.
 #[test]
 fn a_node_gives_up_nothing_that_an_ordered_change_of_voters_needs() {
