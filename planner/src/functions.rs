@@ -21,6 +21,7 @@ mod list;
 mod printf;
 mod protein;
 mod quality;
+mod quantile;
 mod regexp;
 mod samples;
 mod sequence;
@@ -36,7 +37,7 @@ use arrow::{
 };
 use datafusion::{
     common::{Result, plan_err},
-    logical_expr::{Expr, ScalarUDF, expr::ScalarFunction},
+    logical_expr::{AggregateUDF, Expr, ScalarUDF, expr::ScalarFunction},
 };
 
 use crate::genotypes::{counts_type, packed_type};
@@ -48,7 +49,6 @@ pub(crate) use contig::NO_ORDER;
 pub use contig::PLACE_OF_CONTIG;
 pub(crate) use feature_blocks::FEATURE_CIGAR;
 pub use flag::{FlagTest, flag_test};
-pub use frequencies::aggregate_functions;
 pub use genotype::counts_alleles;
 pub(crate) use genotype::{calls_of, has_genotypes, reads_codes};
 pub use interval::parse_region;
@@ -380,6 +380,11 @@ fn call_of(function: &'static Function, arguments: Vec<Expr>) -> Expr {
 /// Returns the place of a contig in the order of its table; 0 for all contigs of a table without an order.
 pub(crate) fn contig_place(chrom: Expr) -> Expr {
     call_of(&contig::PLACE, vec![chrom])
+}
+
+/// Returns the aggregates of GQL in the form in which DataFusion registers them.
+pub fn aggregate_functions() -> Vec<Arc<AggregateUDF>> {
+    frequencies::functions().into_iter().chain([quantile::function()]).map(Arc::new).collect()
 }
 
 /// Returns the functions of values in the form in which DataFusion registers them.

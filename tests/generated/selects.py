@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import differences
+from dialect import either
 from expressions import LIST_TYPES, SCALAR_TYPES, expand, expression, item, predicate
 from scope import Choices, Item, Query, Scope
 
@@ -28,6 +29,7 @@ _AGGREGATES = _WINDOW_AGGREGATES | {
     "bool_or({bool})": "bool",
     "bool_and({bool})": "bool",
     "median({float})": "float",
+    either("approx_quantile", "quantile_cont") + "(CAST({int} AS DOUBLE), 0.25)": "inexact",
     "arg_max({int1} + 1, {int1})": "int",
     "string_agg({text1}, ',' ORDER BY {text1} || '')": "text",
 }

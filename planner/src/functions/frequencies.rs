@@ -17,11 +17,10 @@ use datafusion::{
     },
 };
 
-/// Returns the aggregates of GQL in the form in which DataFusion registers them.
-pub fn aggregate_functions() -> Vec<Arc<AggregateUDF>> {
-    let function =
-        |is_mode| Frequencies { is_mode, signature: Signature::user_defined(Volatility::Immutable) };
-    [true, false].map(|is_mode| Arc::new(AggregateUDF::from(function(is_mode)))).into()
+pub(super) fn functions() -> [AggregateUDF; 2] {
+    [true, false].map(|is_mode| {
+        Frequencies { is_mode, signature: Signature::user_defined(Volatility::Immutable) }.into()
+    })
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]

@@ -56,8 +56,7 @@ impl Lower<'_> {
         let ordered = |expr| if is_ordered { expr } else { null.clone() };
         let numeric = |expr| double(if own.is_numeric() { expr } else { null.clone() });
         let real = double(value.clone());
-        let quantile =
-            |at| numeric(self.call("approx_percentile_cont", vec![real.clone(), number(at)], span));
+        let quantile = |at| numeric(self.call("approx_quantile", vec![real.clone(), number(at)], span));
         let plain = if own.is_string() { text(value.clone()) } else { value.clone() };
         let hashed = if own.is_integer() { integer(value.clone()) } else { text(value.clone()) };
         let hashed = if *own == DataType::UInt64 { value.clone() } else { hashed };
