@@ -4,7 +4,10 @@
 //! reaches further. So a search goes backwards from the last interval that begins in time, and leaves out those that
 //! end too early without a look at each.
 
-use std::{collections::HashMap, ops::Range, sync::OnceLock};
+use std::{collections::HashMap, hint::select_unpredictable, ops::Range, sync::OnceLock};
+
+/// The number of searches that [`IntervalIndex::rests`] makes at once.
+pub(super) const LANES: usize = 32;
 
 /// Intervals by group; an interval is known by its place in the order of all.
 #[derive(Debug, Default)]
@@ -78,6 +81,32 @@ impl IntervalIndex {
     pub(super) fn begun(&self, group: &Range<usize>, end: i64, near: usize) -> usize {
         let lows = self.lows.get(group.clone()).unwrap_or_default();
         group.start + partition_near(lows, near.saturating_sub(group.start), |low| low < end)
+    }
+
+    /// For each of several searches, a group and an interval, returns a `rest` for [`IntervalIndex::reaching`].
+    ///
+    /// The searches advance in step and without branches, so that their cache misses overlap.
+    pub(super) fn rests(&self, searches: &[(Range<usize>, (i64, i64)); LANES]) -> [usize; LANES] {
+        let mut left = searches.each_ref().map(|(group, (_, end))| (group.start, group.len(), *end));
+        let longest = left.iter().map(|(_, length, _)| *length).max().unwrap_or(0);
+        for _ in 0..usize::BITS - longest.leading_zeros() {
+            for (first, length, end) in &mut left {
+                let half = *length / 2;
+                if let Some(low) = self.lows.get(*first + half) {
+                    *first = select_unpredictable(low < end, *first + *length - half, *first);
+                }
+                *length = half;
+            }
+        }
+        // The first step back is taken here too, which brings the memory of the next ones into the cache.
+        let (further, mut rests) = (self.further(), left.map(|(first, ..)| first));
+        for (rest, (group, (start, _))) in rests.iter_mut().zip(searches) {
+            let last = rest.wrapping_sub(1);
+            if let Some((high, further)) = self.highs.get(last).zip(further.get(last)) {
+                *rest = select_unpredictable(start < high, *rest, *further as usize).max(group.start);
+            }
+        }
+        rests
     }
 
     /// Adds the places of intervals with `start < high`, from the last before `rest` backwards, until `found` has
@@ -243,6 +272,11 @@ mod tests {
                 let expected = expected.filter(|(_, (of, low, high))| *of == name && *low < end && start < *high);
                 let expected: Vec<u32> = expected.map(|(place, _)| place).collect();
                 prop_assert_eq!(&found, &expected);
+                let mut searches = std::array::from_fn(|lane| (index.group(&[lane as u8 % 3]).unwrap(), (0, 9)));
+                searches[count_max] = (group.clone(), (start, end));
+                let mut in_step = Vec::new();
+                index.reaching(&group, index.rests(&searches)[count_max], start, &mut in_step, usize::MAX);
+                prop_assert!(in_step.iter().rev().eq(&expected));
                 let near = &mut near[usize::from(name)];
                 prop_assert_eq!(index.count(&group, (start, end), near), expected.len());
             }

@@ -12,6 +12,7 @@ use datafusion::common::Result;
 
 use super::{
     Column, IntervalJoinExec,
+    index::LANES,
     keys::{Keys, Run},
     kind::Alone,
     part::Part,
@@ -39,8 +40,8 @@ struct Place {
     part: usize,
     /// The group of each run in that part.
     groups: Option<Vec<Option<Range<usize>>>>,
-    /// For each run, the result of the search for its first row.
-    begun: Vec<usize>,
+    /// The `rest` of the first row of some runs. Of unsorted rows, nearly each is the first of a run.
+    rests: [usize; LANES],
     run: usize,
     row: usize,
     /// The place in the part's order before which partners of the row remain.
@@ -149,15 +150,16 @@ impl Lookup {
         let room = || Vec::with_capacity(self.rows_max);
         let mut pairs = Pairs { build: room(), probe: room() };
         let place = &mut self.place;
-        let groups = place.groups.get_or_insert_with(|| {
-            let groups = self.keys.of_runs(&self.runs, |name| part.index.group(name));
-            // Of unsorted rows, nearly each is the first of a run. In a loop of their own, these searches overlap.
-            let ends = self.runs.iter().map(|run| self.keys.interval(run.rows.start).unwrap_or_default().1);
-            let searches = groups.iter().map(|group| group.clone().unwrap_or_default()).zip(ends);
-            place.begun = searches.map(|(group, end)| part.index.begun(&group, end, 0)).collect();
-            groups
-        });
+        let groups =
+            place.groups.get_or_insert_with(|| self.keys.of_runs(&self.runs, |name| part.index.group(name)));
         while let Some(run) = self.runs.get(place.run) {
+            if place.run.is_multiple_of(LANES) {
+                place.rests = part.index.rests(&std::array::from_fn(|lane| {
+                    let run = place.run + lane;
+                    let first = self.runs.get(run).and_then(|run| self.keys.interval(run.rows.start));
+                    groups.get(run).cloned().flatten().zip(first).unwrap_or_default()
+                }));
+            }
             if let Some(Some(group)) = groups.get(place.run) {
                 place.row = place.row.max(run.rows.start);
                 while place.row < run.rows.end {
@@ -167,8 +169,11 @@ impl Lookup {
                     };
                     let before = pairs.build.len();
                     let rest = place.rest.take().unwrap_or_else(|| {
-                        let known =
-                            place.begun.get(place.run).filter(|_| place.row == run.rows.start).copied();
+                        let known = place
+                            .rests
+                            .get(place.run % LANES)
+                            .filter(|_| place.row == run.rows.start)
+                            .copied();
                         place.near.0 = known.unwrap_or_else(|| part.index.begun(group, end, place.near.0));
                         place.near.0
                     });
