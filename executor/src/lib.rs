@@ -7,6 +7,7 @@ mod bounded_functions;
 mod cache;
 mod column_cache;
 mod columns;
+mod compact;
 mod contig_names;
 mod dataset;
 pub mod distributed;

@@ -3,8 +3,6 @@
 //! The view runs as a query of its own, with the default settings. To the reader's query it is a leaf, so no expression
 //! of the reader meets a hidden row, and no plan, warning or error shows what is behind it.
 
-mod compact;
-
 use std::sync::Arc;
 
 use arrow::datatypes::SchemaRef;
@@ -25,7 +23,7 @@ use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{ContigNames, TableMetadata, TableName, is_coordinate_filter};
 use genomdb_storage::StorageError;
 
-use crate::{Executor, NodeBusy, Prepared, session::has_raw_tags};
+use crate::{Executor, NodeBusy, Prepared, compact, session::has_raw_tags};
 
 pub(crate) struct SharedView {
     name: TableName,

@@ -1,5 +1,7 @@
 //! Temporary tables: rows in the memory of one session.
 
+mod source;
+
 use std::{collections::HashMap, sync::Arc};
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
@@ -7,6 +9,7 @@ use async_trait::async_trait;
 use datafusion::{
     catalog::{Session, TableProvider, memory::MemorySourceConfig},
     common::Result,
+    datasource::source::DataSourceExec,
     logical_expr::{Expr, TableType},
     physical_plan::ExecutionPlan,
 };
@@ -61,6 +64,7 @@ impl TableProvider for TemporaryTable {
         _: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let partitions = std::slice::from_ref(&self.batches);
-        Ok(MemorySourceConfig::try_new_exec(partitions, self.schema(), projection.map(<[usize]>::to_vec))?)
+        let rows = MemorySourceConfig::try_new(partitions, self.schema(), projection.map(<[usize]>::to_vec))?;
+        Ok(DataSourceExec::from_data_source(source::SlicedSource(rows)))
     }
 }

@@ -142,3 +142,14 @@ def test_wrong_functions(local):
     assert isinstance(raised.value.__cause__, KeyError)
     with pytest.raises(genomdb.ProgrammingError, match="built-in"):
         local.create_function("abs", abs, int)
+
+
+@pytest.mark.parametrize("chunk", [1_000_000, 50_000])
+def test_a_large_frame_keeps_its_order_and_is_sorted_within_the_memory_limit(chunk):
+    keys = np.random.default_rng(1).permutation(1_000_000)
+    table = pa.table({"k": keys, **{f"v{n}": np.where(keys % 7, keys + n, np.nan) for n in range(4)}})
+    with genomdb.connect() as db:
+        db.register("large", pa.Table.from_batches(table.to_batches(chunk)))
+        db.sql("SET query.max_memory = '128MiB'")
+        assert np.array_equal(db.sql("SELECT k FROM large WHERE k % 2 = 0").df().k, keys[keys % 2 == 0])
+        assert db.sql("FROM large ORDER BY k").df().equals(table.sort_by("k").to_pandas())

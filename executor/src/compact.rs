@@ -16,7 +16,7 @@ use arrow::{
 };
 use arrow_select::dictionary::garbage_collect_any_dictionary;
 
-pub(super) fn batch(batch: &RecordBatch, schema: &SchemaRef) -> Result<RecordBatch> {
+pub(crate) fn batch(batch: &RecordBatch, schema: &SchemaRef) -> Result<RecordBatch> {
     let columns = batch.columns().iter().zip(schema.fields());
     let columns = columns.map(|(column, field)| cast(&array(&column.to_data())?, field.data_type()));
     let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
