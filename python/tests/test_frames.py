@@ -150,6 +150,6 @@ def test_a_large_frame_keeps_its_order_and_is_sorted_within_the_memory_limit(chu
     table = pa.table({"k": keys, **{f"v{n}": np.where(keys % 7, keys + n, np.nan) for n in range(4)}})
     with genomdb.connect() as db:
         db.register("large", pa.Table.from_batches(table.to_batches(chunk)))
-        db.sql("SET query.max_memory = '128MiB'")
+        db.sql("SET query.max_memory = '64MiB'")
         assert np.array_equal(db.sql("SELECT k FROM large WHERE k % 2 = 0").df().k, keys[keys % 2 == 0])
         assert db.sql("FROM large ORDER BY k").df().equals(table.sort_by("k").to_pandas())
