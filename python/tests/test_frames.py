@@ -50,6 +50,8 @@ def test_overlaps_are_those_of_bedtools(local, tmp_path, kind):
 def test_rows_keep_their_order_and_their_buffers(local):
     numbers = pa.table({"n": np.arange(500_000)})
     assert local.sql("FROM numbers WHERE n % 3 = 0").arrow()["n"].to_pylist() == list(range(0, 500_000, 3))
+    # The scan copies only the slices of large batches, so a small one shows that the result adds no copy.
+    numbers = pa.table({"n": np.arange(50_000)})
     ours, theirs = (
         table["n"].chunk(0).buffers()[1] for table in (local.sql("FROM numbers").arrow(), numbers)
     )
