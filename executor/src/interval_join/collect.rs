@@ -7,12 +7,12 @@ use std::sync::{
 
 use arrow::array::{Array, RecordBatch};
 use datafusion::{
-    common::{Result, exec_datafusion_err, runtime::SpawnedTask},
+    common::{Result, exec_datafusion_err, runtime::SpawnedTask, tree_node::TreeNode as _},
     execution::{
         SendableRecordBatchStream, TaskContext,
         memory_pool::{MemoryConsumer, MemoryLimit, MemoryReservation},
     },
-    physical_plan::{ExecutionPlanProperties, SpillManager},
+    physical_plan::{ExecutionPlanProperties, SpillManager, repartition::RepartitionExec},
 };
 use futures::TryStreamExt;
 use parking_lot::Mutex;
@@ -81,6 +81,10 @@ pub(super) async fn collect(join: &IntervalJoinExec, context: &Arc<TaskContext>)
         let (held, more) = stream.await.map_err(|error| exec_datafusion_err!("{error}"))??;
         batches.push(held);
         stored.extend(more);
+    }
+    // Repartitioned streams each cover the whole genome, and would each cost every row a full search.
+    if input.exists(|plan| Ok(plan.is::<RepartitionExec>()))? {
+        batches = vec![batches.concat()];
     }
     let round_bytes = memory.size().max(room.round_bytes_min);
     let probe_files = files(with_partners(&other.schema()), &join.metrics, context);
