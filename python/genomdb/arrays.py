@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
     from .result import Result
 
+# The first allocation of a matrix. NumPy gives it huge pages, and those that stay untouched cost nothing.
+_RESERVED_BYTES = 256 << 20
 _SITE = ["chrom", "pos", "id", "ref", "alt"]
 
 
@@ -51,7 +53,7 @@ def genotype_matrix(
 def _matrix(result: Result, samples: list[str]) -> GenotypeMatrix:
     index = {name: column for column, name in enumerate(samples)}
     columns: dict[str, list[int]] = {}
-    matrix, sites = np.empty((0, len(index)), np.int8), []
+    matrix, sites, end = np.empty((0, len(index)), np.int8), [], 0
     for batch in result.batches():
         names: Any = batch.column(len(_SITE))
         dosages: Any = batch.column(len(_SITE) + 1)
@@ -64,20 +66,25 @@ def _matrix(result: Result, samples: list[str]) -> GenotypeMatrix:
                 columns[joined] = [
                     index.setdefault(name, len(index)) for name in joined.split("\t") if joined
                 ]
-        first, width = matrix.shape
-        if width < len(index):
-            matrix = np.pad(matrix, ((0, 0), (0, len(index) - width)), constant_values=-1)
+        first, end, width = end, end + len(batch), matrix.shape[1]
+        if not first:
+            matrix = np.empty((_RESERVED_BYTES // max(len(index), 1), len(index)), np.int8)
+        elif width < len(index):
+            matrix = np.pad(matrix[:first], ((0, 0), (0, len(index) - width)), constant_values=-1)
         # The memory grows in place, so that the matrix is never held twice.
-        matrix.resize((first + len(batch), len(index)), refcheck=False)
+        matrix.resize((max(end, len(matrix)), len(index)), refcheck=False)
         if not names.null_count and [columns[joined] for joined in groups.values()] == [list(index.values())]:
-            matrix[first:] = _numbers(dosages, len(index))
+            matrix[first:end] = _numbers(dosages, len(index))
         else:
-            matrix[first:] = -1
+            matrix[first:end] = -1
             for key, joined in groups.items():
                 rows = np.flatnonzero(names.indices.to_numpy(zero_copy_only=False) == key)
                 own = np.array(columns[joined], np.intp)
                 matrix[np.ix_(first + rows, own)] = _numbers(dosages.take(rows), len(own))
         sites.append(batch.select(_SITE))
+    matrix.resize((end, len(index)), refcheck=False)
+    # A process has few memory maps, so a small matrix does not keep its own.
+    matrix = matrix.copy() if matrix.nbytes < 1 << 20 else matrix
     schema = pa.schema([result.schema.field(name) for name in _SITE])
     return GenotypeMatrix(matrix, pa.Table.from_batches(sites, schema), list(index))
 
