@@ -37,6 +37,12 @@ def test_the_matrix_is_that_of_bcftools(db):
         db.genotype_matrix(samples=["HG00096", "nobody"])
 
 
+def test_the_matrix_grows_beyond_its_first_allocation(local, monkeypatch):
+    expected = local.genotype_matrix().dosages
+    monkeypatch.setattr("genomdb.arrays._RESERVED_BYTES", expected.nbytes // 3)
+    assert np.array_equal(local.genotype_matrix().dosages, expected)
+
+
 def test_the_matrix_of_files_with_other_samples(db, tmp_path):
     header = '##fileformat=VCFv4.2\n##contig=<ID=c>\n##FORMAT=<ID=GT,Number=1,Type=String,Description="">\n#CHROM POS ID REF ALT QUAL FILTER INFO FORMAT'
     files = {"x": ("a b", {1: "0/1 ./1", 3: "1 0/2/2"}), "y": ("c a", {2: "1|1 0|0", 4: ". 2/1"})}
