@@ -143,7 +143,7 @@ impl Callers {
             std::thread::spawn(move || {
                 let mut acknowledged = BTreeMap::new();
                 let mut number = 0;
-                while !stop.load(Ordering::Relaxed) {
+                while !stop.load(Ordering::Relaxed) || number < 50 {
                     number += 1;
                     let key = format!("k{caller}/{}", number % 50);
                     wait(async {
