@@ -27,25 +27,25 @@ const TAKE_STATEMENT: [&str; 5] = ["g", "gx", "watch", "e", "plot"];
 pub(super) fn segments(text: &str) -> Vec<Segment> {
     let mut segments = Vec::new();
     let mut rest = 0;
-    // The unfinished statement before commands that take none.
-    let mut open = String::new();
+    // The text that has not been run, without its commands; it begins in this line.
+    let (mut pending, mut line) = (String::new(), 0);
     while let Some(begin) = command_at(text, rest) {
         let end = text.get(begin..).and_then(|line| line.find('\n')).map_or(text.len(), |line| begin + line);
         let command = text.get(begin..end).unwrap_or_default().trim_end();
-        let before = text.get(rest..begin).unwrap_or_default();
-        let (finished, unfinished) = before.split_at(finished_length(before));
-        push_statements(&mut segments, text, rest, &std::mem::take(&mut open), finished);
-        let takes = TAKE_STATEMENT.contains(&name(command));
-        let statement = unfinished.trim();
-        let statement = (takes && !statement.is_empty()).then(|| statement.to_owned());
-        if statement.is_none() {
-            open.push_str(unfinished);
+        pending.push_str(text.get(rest..begin).unwrap_or_default());
+        let finished: String = pending.drain(..finished_length(&pending)).collect();
+        push_statements(&mut segments, line, &finished);
+        line += finished.matches('\n').count();
+        let mut statement = None;
+        if TAKE_STATEMENT.contains(&name(command)) && !pending.trim().is_empty() {
+            line += pending.matches('\n').count();
+            statement = Some(std::mem::take(&mut pending).trim().to_owned());
         }
         segments.push(Segment::Command { text: command.to_owned(), statement });
         rest = end;
     }
-    let last = text.get(rest..).unwrap_or_default();
-    push_statements(&mut segments, text, rest, &open, last);
+    pending.push_str(text.get(rest..).unwrap_or_default());
+    push_statements(&mut segments, line, &pending);
     segments
 }
 
@@ -89,14 +89,10 @@ fn finished_length(text: &str) -> usize {
     ends.next_back().map_or(0, |token| token.span.range().end)
 }
 
-fn push_statements(segments: &mut Vec<Segment>, text: &str, from: usize, open: &str, statements: &str) {
-    if open.trim().is_empty() && statements.trim().is_empty() {
-        return;
+fn push_statements(segments: &mut Vec<Segment>, line: usize, statements: &str) {
+    if !statements.trim().is_empty() {
+        segments.push(Segment::Statements("\n".repeat(line) + statements));
     }
-    let lines = text.get(..from).unwrap_or_default().matches('\n').count();
-    let open_lines = open.matches('\n').count();
-    let before = "\n".repeat(lines.saturating_sub(open_lines));
-    segments.push(Segment::Statements(format!("{before}{open}{statements}")));
 }
 
 #[cfg(test)]
@@ -132,6 +128,19 @@ mod tests {
         check("SELECT 1\n\\dt\n+ 1;", &[("\\dt", Some("")), ("SELECT 1\n\n+ 1;", None)]);
         check("\\echo it's\nSELECT ';\\d';", &[("\\echo it's", Some("")), ("\nSELECT ';\\d';", None)]);
         check("-- \\d\nSELECT E'\\n' /* \\d */;", &[("-- \\d\nSELECT E'\\n' /* \\d */;", None)]);
+    }
+
+    #[test]
+    fn a_statement_waits_for_its_end_after_any_number_of_commands() {
+        let [low, high] = ["\\set low 1", "\\set high 1"].map(|command| (command, Some("")));
+        check(
+            "DELETE FROM t\n\\set low 1\n\\set high 1\nWHERE n = 1;",
+            &[low, high, ("DELETE FROM t\n\n\nWHERE n = 1;", None)],
+        );
+        check(
+            "DELETE FROM t\n\\set low 1\nWHERE n = 1 \\g\nSELECT 1",
+            &[low, ("\\g", Some("DELETE FROM t\n\nWHERE n = 1")), ("\n\n\nSELECT 1", None)],
+        );
     }
 
     #[test]
