@@ -127,7 +127,7 @@ fn a_query_starts_again_or_fails_when_it_loses_a_node() {
             let dead = cluster.nodes.pop().unwrap();
             let (folder, address) = (dead.folder.clone(), dead.address.clone());
             drop(dead);
-            cluster.nodes.push(Node::start(&folder, &["--listen", &address, "--http", "127.0.0.1:0"]));
+            cluster.nodes.push(Node::start(&folder, &["--listen", &address]));
         }
         wait_until_idle(&cluster.nodes);
         wait_for_team(&cluster);

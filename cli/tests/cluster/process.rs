@@ -81,6 +81,9 @@ impl Node {
         let mut arguments = vec!["serve", "--data", data];
         if !more.contains(&"--listen") {
             arguments.extend(["--listen", "127.0.0.1:0"]);
+        } else if !more.contains(&"--http") {
+            // The default port for HTTP follows from the other one, and another process may have it.
+            arguments.extend(["--http", "127.0.0.1:0"]);
         }
         arguments.extend(more);
         // The disk of a machine that runs tests may be fuller than a node's should be.
@@ -140,8 +143,7 @@ impl Node {
     pub(crate) fn restart(self, more: &[&str]) -> Self {
         let (folder, address) = (self.folder.clone(), self.address.clone());
         assert_eq!(self.stop(), 0);
-        // Another process may have taken the default port for HTTP.
-        Self::start(&folder, &[&["--listen", &address, "--http", "127.0.0.1:0"], more].concat())
+        Self::start(&folder, &[&["--listen", &address], more].concat())
     }
 }
 
