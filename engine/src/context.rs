@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
 use futures::TryStreamExt as _;
-use genomdb_executor::{Prepared, QueryOptions};
+use genomdb_executor::{Executor, Prepared, QueryOptions};
 use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::Catalog;
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, QueryRecords};
@@ -88,11 +88,12 @@ impl<'a> Context<'a> {
 
     /// Plans a query of the statement.
     pub(crate) fn prepare(&self, pin: &Pin, query: &Query) -> Result<Prepared, QueryError> {
-        Ok(self.session.executor_for(&self.registration).prepare(
-            pin.catalog(),
-            query,
-            &self.statement.text,
-        )?)
+        Ok(self.executor().prepare(pin.catalog(), query, &self.statement.text)?)
+    }
+
+    /// Returns the executor that plans the queries of the statement.
+    pub(crate) fn executor(&self) -> Executor {
+        self.session.executor_for(&self.registration).with_parameters(self.parameters.clone())
     }
 
     /// Starts a planned query with the statement's parameters, whose values are those of one run.
@@ -102,10 +103,7 @@ impl<'a> Context<'a> {
 
     /// Returns the values of the parameters for the one run of a query.
     pub(crate) fn values(&self, prepared: &Prepared) -> Result<Option<ParamValues>, QueryError> {
-        match self.parameters.are_bound() {
-            true => query::values(&self.parameters, &prepared.parameters()?),
-            false => Ok(None),
-        }
+        query::values(&self.parameters, prepared)
     }
 
     /// Starts a planned query when its turn comes. The catalog version stays pinned until the last row, or until

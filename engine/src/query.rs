@@ -92,15 +92,19 @@ async fn rows(context: &mut Context<'_>, query: &ast::Query) -> Result<Begun, Qu
     Ok(Begun::Rows(context.start_once(&prepared, pin).await?))
 }
 
-/// Returns the values of the one run of a query.
+/// Returns the values of the one run of a query, unless its plan has them.
 pub(crate) fn values(
     parameters: &Parameters,
-    names: &ParameterTypes,
+    prepared: &genomdb_executor::Prepared,
 ) -> Result<Option<ParamValues>, QueryError> {
+    if !parameters.are_bound() {
+        return Ok(None);
+    }
+    let names = prepared.parameters()?;
     let runs = parameters.runs(names.iter().map(|(name, _)| name.as_str()))?;
     let [run] = <[_; 1]>::try_from(runs)
         .map_err(|runs| QueryError::invalid(format!("a query runs once, not {} times", runs.len())))?;
-    Ok(run)
+    Ok(run.filter(|_| !names.is_empty()))
 }
 
 /// A query that was planned once, to be run often.

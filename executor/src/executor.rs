@@ -14,7 +14,8 @@ use datafusion::{
 };
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
-    Bound, ColumnDefinition, Query, RecordPlan, TableMetadata, Warnings, explain_call, know_contigs,
+    Bound, ColumnDefinition, Parameters, Query, RecordPlan, TableMetadata, Warnings, explain_call,
+    know_contigs,
 };
 use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
@@ -28,6 +29,7 @@ use crate::{
     files::{FileTable, Files, ForbiddenFiles, LinesOf, NoFiles, QueryFiles, no_lines},
     index_cache::IndexCache,
     memory::{NodeMemory, QueryMemory},
+    parameters::Unbound,
     reactor::{awaited_off_the_reactor, off_the_reactor},
     session::{self, Setting},
     setting_bounds,
@@ -58,6 +60,8 @@ pub struct Executor {
     warnings: Option<Warnings>,
     /// The time and the seed of the statement, if they are fixed.
     pub(crate) origin: Option<Origin>,
+    /// The values of the statement's parameters, if they are known before it is planned.
+    pub(crate) parameters: Parameters,
     /// The newest catalog version that a query named, with the data read of its tables.
     latest: Arc<Mutex<Option<Latest>>>,
 }
@@ -105,6 +109,7 @@ impl Executor {
             files,
             warnings: None,
             origin: None,
+            parameters: Parameters::default(),
             latest,
         })
     }
@@ -244,7 +249,14 @@ impl Executor {
     }
 
     fn bind_and_warn(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {
-        let bound = self.bind(catalog, query, text)?;
+        let bound = self.with_or_without_values(|executor| {
+            let bound = executor.bind(catalog, query, text)?;
+            // Only the optimizer finds some of the types that do not fit.
+            if executor.parameters.are_bound() {
+                executor.optimize(catalog, bound.plan.clone())?;
+            }
+            Ok(bound)
+        })?;
         self.adopt(&bound.warnings).map(|()| bound)
     }
 
@@ -263,7 +275,11 @@ impl Executor {
         let files = &QueryFiles::new(files, text);
         let tables = self.tables(catalog, files);
         off_the_reactor(|| {
-            let plan = || genomdb_planner::bind(query, text, &self.state, &tables);
+            let plan = || {
+                let mut bound = genomdb_planner::bind(query, text, &self.state, &tables)?;
+                bound.plan = self.parameters.bind_single_run(bound.plan)?;
+                Ok::<_, DataFusionError>(bound)
+            };
             let first = plan();
             let is_of_tags = |error: &DataFusionError| {
                 let said = error.to_string();
@@ -318,9 +334,12 @@ impl Executor {
     ///
     /// As [`Executor::plan`].
     pub fn prepare(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Prepared> {
-        let executor = self.clone().with_origin(self.origin());
-        let Bound { plan, metadata, warnings, .. } = executor.bind(catalog, query, text)?;
-        Ok(Prepared { metadata, warnings, ..executor.optimize(catalog, plan)? })
+        self.clone().with_origin(self.origin()).with_or_without_values(|executor| {
+            let Bound { plan, metadata, warnings, .. } = executor.bind(catalog, query, text)?;
+            let unbound = (!self.parameters.are_bound() && !plan.get_parameter_names()?.is_empty())
+                .then(|| Arc::new(Unbound::new(executor, query, text)));
+            Ok(Prepared { metadata, warnings, unbound, ..executor.optimize(catalog, plan)? })
+        })
     }
 
     /// Plans EXPLAIN of a query; running it yields the explanation.
@@ -367,6 +386,7 @@ impl Executor {
             metadata: TableMetadata::default(),
             warnings: Warnings::default(),
             origin,
+            unbound: None,
         })
     }
 
@@ -391,17 +411,15 @@ impl Executor {
         parameters: Option<ParamValues>,
         usage: Arc<Usage>,
     ) -> Result<Planned> {
-        let plan = match parameters {
-            Some(parameters) => prepared.bind(parameters)?.plan,
-            None => prepared.plan.clone(),
-        };
+        let bound = parameters.map(|parameters| prepared.bind(parameters)).transpose()?;
+        let prepared = bound.as_ref().unwrap_or(prepared);
         let options = self.query_options();
         usage.warnings().adopt(&prepared.warnings, &options.warnings)?;
         let memory = Arc::new(QueryMemory::new(options.max_memory, Arc::clone(&self.memory)));
         let runtime = session::runtime(Arc::clone(&memory), &self.config.spill_folder)?;
         usage.begin(Arc::clone(&runtime.memory_pool), options.max_bytes_scanned.0);
         let state = self.state_of_run(&usage, usage.warnings(), &options)?;
-        let logical = Arc::new(with_contigs(plan, usage.warnings().clone()).await?);
+        let logical = Arc::new(with_contigs(prepared.plan.clone(), usage.warnings().clone()).await?);
         let (plan, context) = (operators(&logical, &state).await?, task_context(&state, runtime, usage));
         Ok(Planned { plan, context, memory, logical, state: Arc::new(state) })
     }

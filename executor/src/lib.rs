@@ -28,6 +28,7 @@ mod large_limit;
 mod memory;
 mod nulls_first;
 mod origin;
+mod parameters;
 mod planned;
 mod prepared;
 mod projection_pushdown;

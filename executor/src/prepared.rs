@@ -5,8 +5,9 @@ use std::sync::Arc;
 use arrow::datatypes::{DataType, SchemaRef};
 use datafusion::{
     common::{
-        ParamValues, Result,
+        ParamValues, Result, ScalarValue,
         config::ConfigOptions,
+        plan_err,
         tree_node::{Transformed, TreeNode},
     },
     logical_expr::{Expr, LogicalPlan},
@@ -15,7 +16,7 @@ use datafusion::{
 use genomdb_layout::catalog::Catalog;
 use genomdb_planner::{ContigNumberRule, TableMetadata, Warnings, stored_metadata};
 
-use crate::{Origin, reactor::off_the_reactor};
+use crate::{Origin, parameters::Unbound, reactor::off_the_reactor};
 
 /// A query, planned for one catalog version; it can be run many times with other parameters.
 #[derive(Clone, Debug)]
@@ -26,6 +27,8 @@ pub struct Prepared {
     pub(crate) metadata: TableMetadata,
     pub(crate) warnings: Warnings,
     pub(crate) origin: Origin,
+    /// The query, if it is planned again with the values of its parameters.
+    pub(crate) unbound: Option<Arc<Unbound>>,
 }
 
 impl Prepared {
@@ -64,12 +67,19 @@ impl Prepared {
     ///
     /// If a value is missing or does not fit.
     pub fn bind(&self, parameters: ParamValues) -> Result<Self> {
-        let plan = self.plan.clone().with_param_values(parameters)?;
+        let prepared = match &self.unbound {
+            Some(unbound) => unbound.prepare(&self.catalog, &parameters)?,
+            None => self.clone(),
+        };
+        if prepared.plan.get_parameter_names()?.is_empty() {
+            return Ok(prepared);
+        }
+        let plan = prepared.plan.with_param_values(parameters)?;
         // A value may be of another type than the column that it is compared with.
         let options = ConfigOptions::default();
         let plan = ContigNumberRule.analyze(plan, &options)?;
         let plan = folded(TypeCoercion::new().analyze(plan, &options)?)?;
-        Ok(Self { schema: Arc::clone(plan.schema().inner()), plan, ..self.clone() })
+        Ok(Self { schema: Arc::clone(plan.schema().inner()), plan, unbound: None, ..prepared })
     }
 
     /// The parameters, `$1` or `$name`, with their types where these are known; `$2` before `$10`, names in
@@ -92,6 +102,9 @@ fn folded(plan: LogicalPlan) -> Result<LogicalPlan> {
         node.map_expressions(|expr| {
             expr.transform_up(|expr| match &expr {
                 Expr::Cast(cast) => match cast.expr.as_ref() {
+                    Expr::Literal(value, _) if cast.field.data_type().is_integer() && has_fraction(value) => {
+                        plan_err!("a parameter of {value} is used as an integer; write CAST(… AS DOUBLE) or round(…)")
+                    }
                     Expr::Literal(value, metadata) => {
                         let value = value.cast_to(cast.field.data_type())?;
                         Ok(Transformed::yes(Expr::Literal(value, metadata.clone())))
@@ -103,4 +116,9 @@ fn folded(plan: LogicalPlan) -> Result<LogicalPlan> {
         })
     })?;
     Ok(folded.data)
+}
+
+fn has_fraction(value: &ScalarValue) -> bool {
+    value.data_type().is_numeric()
+        && matches!(value.cast_to(&DataType::Float64), Ok(ScalarValue::Float64(Some(number))) if number.fract() != 0.0)
 }

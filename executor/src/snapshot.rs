@@ -2,6 +2,7 @@
 
 use std::{collections::HashMap, sync::Arc};
 
+use arrow::datatypes::DataType;
 use datafusion::{
     common::{Result, plan_err},
     datasource::{provider_as_source, source_as_provider},
@@ -98,6 +99,10 @@ pub(crate) struct SnapshotTables<'a> {
 impl Tables for SnapshotTables<'_> {
     fn sample_seed(&self) -> u32 {
         self.seed
+    }
+
+    fn parameter_type(&self, name: &str) -> Option<DataType> {
+        self.executor.parameters.type_of(name)
     }
 
     fn table(&self, name: &TableName) -> Option<Arc<dyn TableSource>> {

@@ -19,7 +19,7 @@ use std::{
 };
 
 pub(crate) use annotation::{MERGED, is_annotated, stepped, with_step};
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, Field};
 use datafusion::{
     common::{Column, DFSchema, Result, ScalarValue, plan_err},
     logical_expr::{
@@ -45,7 +45,7 @@ use crate::{
 pub(crate) const MARKER: &str = "__bind";
 
 /// The role of a marked expression in its query.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Site {
     /// `a / b`.
     Division,
@@ -71,6 +71,8 @@ pub(crate) enum Site {
     OtherMeaning { is_alias: bool },
     /// The first value of the rows with this number.
     Constant { rows: usize },
+    /// A parameter whose value has this type.
+    Parameter(DataType),
     /// The `cigar` of a table, followed by its `start`, `end` and `attributes`, which stand in for that of features.
     Cigar,
     /// The column `info` of a call of `consequences`, followed by its other arguments.
@@ -162,7 +164,7 @@ impl Binder {
             Some(Expr::Literal(ScalarValue::Int64(Some(site)), _)) => usize::try_from(site).ok(),
             _ => None,
         };
-        let site = site.and_then(|site| self.state.lock().sites.get(site).copied());
+        let site = site.and_then(|site| self.state.lock().sites.get(site).cloned());
         let Some(((site, span), mut expr)) = site.zip(arguments.next()) else {
             return plan_err!("unknown function `{MARKER}`");
         };
@@ -200,6 +202,11 @@ impl Binder {
                     self.rows(rows).filter(|rows| rows.num_rows() > 0 && rows.num_columns() > 0)
                 {
                     expr = Expr::Literal(ScalarValue::try_from_array(rows.column(0), 0)?, None);
+                }
+            }
+            Site::Parameter(data_type) => {
+                if let Expr::Placeholder(placeholder) = &mut expr {
+                    placeholder.field = Some(Arc::new(Field::new("", data_type, true)));
                 }
             }
             Site::Cigar => expr = calls::cigar_of(expr, arguments.collect(), schema)?,

@@ -260,6 +260,10 @@ impl KnownTables for Context<'_> {
         self.tables.rows(self.binder.finish(plan)?)
     }
 
+    fn parameter_type(&self, name: &str) -> Option<DataType> {
+        self.tables.parameter_type(name)
+    }
+
     fn binder(&self) -> &Binder {
         &self.binder
     }

@@ -2,7 +2,10 @@
 
 mod bind;
 
-use arrow::array::{ArrayRef, RecordBatch};
+use arrow::{
+    array::{ArrayRef, RecordBatch},
+    datatypes::DataType,
+};
 use datafusion::{
     common::ParamValues, error::DataFusionError, logical_expr::LogicalPlan, scalar::ScalarValue,
 };
@@ -56,6 +59,29 @@ impl Parameters {
     /// Tells whether there is a value.
     pub fn are_bound(&self) -> bool {
         self.0.iter().any(|batch| batch.num_columns() > 0)
+    }
+
+    /// Returns the type of the values of `$1` or `$name`; `None` if they have none.
+    pub fn type_of(&self, name: &str) -> Option<DataType> {
+        let schema = self.0.first()?.schema_ref();
+        let index = place(name).or_else(|| schema.index_of(name.trim_start_matches('$')).ok())?;
+        Some(schema.fields().get(index)?.data_type().clone()).filter(|data_type| !data_type.is_null())
+    }
+
+    /// Puts the values into a plan if they are those of one run; otherwise its parameters stay.
+    ///
+    /// # Errors
+    ///
+    /// If a value is missing.
+    pub fn bind_single_run(&self, plan: LogicalPlan) -> Result<LogicalPlan, DataFusionError> {
+        if self.0.iter().map(RecordBatch::num_rows).sum::<usize>() != 1 {
+            return Ok(plan);
+        }
+        let names = plan.get_parameter_names()?;
+        match self.runs(names.iter().map(String::as_str))?.pop().flatten() {
+            Some(values) if !names.is_empty() => plan.with_param_values(values),
+            _ => Ok(plan),
+        }
     }
 
     /// Returns the values as they came.

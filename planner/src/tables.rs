@@ -6,6 +6,7 @@ use std::{
 };
 
 use datafusion::{
+    arrow::datatypes::DataType,
     common::{Result, plan_err},
     logical_expr::{LogicalPlan, TableSource},
 };
@@ -53,6 +54,11 @@ pub trait Tables {
     /// Returns the seed of the first TABLESAMPLE without one; by default a random number.
     fn sample_seed(&self) -> u32 {
         RandomState::new().hash_one(()) as u32
+    }
+
+    /// Returns the type of the value of `$1` or `$name`, if it is known before the query is planned.
+    fn parameter_type(&self, _: &str) -> Option<DataType> {
+        None
     }
 
     /// Returns the names of the samples of a table, if they are known.

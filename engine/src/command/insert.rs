@@ -21,8 +21,8 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
         let count = copy_to::table::insert(context, insert, (entry.clone(), pin)).await?;
         return Ok(Answer::wrote("INSERT", count));
     }
-    let executor = context.session.executor_for(&context.registration);
-    let prepared = prepare(&executor, pin.catalog(), (insert, &context.statement.text), &context.parameters)?;
+    let query = (insert, &*context.statement.text);
+    let prepared = prepare(&context.executor(), pin.catalog(), query, &context.parameters)?;
     let (name, schema) = (full_name(&insert.table)?, Arc::clone(&entry.schema));
     // The query keeps its place until its rows are written.
     let started = context.start(&prepared, None, pin).await?;

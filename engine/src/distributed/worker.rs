@@ -191,12 +191,13 @@ async fn plan(
     let user = user.map_or_else(Principal::local, |name| Principal { name: name.into(), role: Role::Reader });
     let pin = node.catalogs().pin_version(&statement, open.catalog_version).await?.restricted_to(&user);
     let origin = Origin { time: UNIX_EPOCH + Duration::from_nanos(open.time), seed: open.seed };
+    let parameters = protocol::decode_parameters(&open.parameters)?;
     let executor = node
         .executor()
         .with_settings(&open.settings)?
         .with_origin(origin)
-        .with_warnings(usage.warnings().clone());
-    let parameters = protocol::decode_parameters(&open.parameters)?;
+        .with_warnings(usage.warnings().clone())
+        .with_parameters(parameters.clone());
     let (prepared, values) = match &statement.ast {
         ast::Statement::Insert(insert) => (
             command::insert::prepare(&executor, pin.catalog(), (insert, &statement.text), &parameters)?,
@@ -205,8 +206,7 @@ async fn plan(
         _ => {
             let prepared =
                 executor.prepare(pin.catalog(), statement.query().ok_or_else(differs)?, &statement.text)?;
-            let values = parameters.are_bound().then(|| query::values(&parameters, &prepared.parameters()?));
-            let values = values.transpose()?.flatten();
+            let values = query::values(&parameters, &prepared)?;
             (prepared, values)
         }
     };

@@ -7,6 +7,7 @@ mod exported_rows;
 mod exporting;
 mod loading;
 mod node;
+mod parameters;
 mod record_tables;
 mod references;
 mod requests;

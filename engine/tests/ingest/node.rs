@@ -72,7 +72,11 @@ impl TestNode {
         self.ask_with(text, Vec::new()).await
     }
 
-    async fn ask_with(&self, text: &str, parameters: Vec<ScalarValue>) -> Result<String, QueryError> {
+    pub(crate) async fn ask_with(
+        &self,
+        text: &str,
+        parameters: Vec<ScalarValue>,
+    ) -> Result<String, QueryError> {
         let observer: Arc<dyn Observer> = Arc::new(Silent);
         let statement = Statement::parse(text)?;
         match self.node.query_with(&self.session, &statement, (parameters, None), &observer).await? {

@@ -72,6 +72,11 @@ impl Lower<'_> {
                 Site::Comparison
             }
             (ExprKind::Between { .. }, _) => Site::Comparison,
+            (ExprKind::Placeholder(name), _)
+                if let Some(site) = self.scope.as_ref().and_then(|scope| scope.parameter(name)) =>
+            {
+                site
+            }
             (_, sql::Expr::Cast { data_type, .. })
                 if data_type.to_string().contains("INT")
                     || self.scope.as_ref().is_some_and(|scope| scope.binder().has_twin_keys()) =>

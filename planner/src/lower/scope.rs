@@ -14,7 +14,10 @@ use genomdb_grammar::{
 };
 
 use super::{Lower, LowerError, Naming, Result, query::plain_query};
-use crate::{ColumnMetadata, bind::Binder};
+use crate::{
+    ColumnMetadata,
+    bind::{Binder, Site},
+};
 
 type EngineResult<T> = std::result::Result<T, DataFusionError>;
 
@@ -25,6 +28,9 @@ pub(crate) trait KnownTables {
 
     /// Returns the rows of a query.
     fn rows(&self, query: sql::Query) -> EngineResult<RecordBatch>;
+
+    /// Returns the type of the value of a parameter, if it is known.
+    fn parameter_type(&self, name: &str) -> Option<DataType>;
 
     /// Returns the binder of the query.
     fn binder(&self) -> &Binder;
@@ -85,6 +91,11 @@ impl<'t> Scope<'t> {
 
     pub(super) fn binder(&self) -> &Binder {
         self.tables.binder()
+    }
+
+    /// Returns the site of a parameter whose type is known.
+    pub(super) fn parameter(&self, name: &str) -> Option<Site> {
+        self.tables.parameter_type(name).map(Site::Parameter)
     }
 
     /// Returns a span if it is one of the statement's text.

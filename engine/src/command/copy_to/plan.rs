@@ -86,9 +86,9 @@ pub(super) fn executor(context: &Context<'_>, kind: TableKind) -> Result<Executo
 
 /// Returns an executor with the setting, name and value, that a format needs.
 fn executor_with(context: &Context<'_>, setting: Option<(&str, &str)>) -> Result<Executor, QueryError> {
-    let Context { session, registration, .. } = context;
+    let Context { session, registration, parameters, .. } = context;
     let changed = setting.map(|(name, value)| session.with_setting(name, value)).transpose()?;
-    Ok(changed.as_ref().unwrap_or(session).executor_for(registration))
+    Ok(changed.as_ref().unwrap_or(session).executor_for(registration).with_parameters(parameters.clone()))
 }
 
 pub(super) struct Planner<'a> {
