@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use arrow::datatypes::{DataType, FieldRef, Fields, SchemaRef};
+use arrow::datatypes::{DataType, FieldRef, Fields, SchemaBuilder, SchemaRef};
 use genomdb_genome::{
     alignment::tag::TagKey,
     feature,
@@ -27,7 +27,12 @@ pub(crate) enum View {
     Raw,
     /// A row for each call of a variant.
     Calls,
+    /// The rows of a plain table, with the last column [`ROW_POSITION`].
+    Numbered,
 }
+
+/// The column whose values grow with the rows of a plain table.
+pub(crate) const ROW_POSITION: &str = "__position";
 
 /// The columns of a table.
 #[derive(Debug)]
@@ -45,6 +50,8 @@ pub(crate) enum Origin {
     ContigNumber,
     /// The source of the block.
     Source,
+    /// The indexes of the source, the block and the row, as one number.
+    RowPosition,
     /// The line of the record in its file, which is made of these fields.
     Line(BTreeSet<Field>),
     /// A stored field.
@@ -93,6 +100,11 @@ impl Columns {
     pub(crate) fn of(table: &TableEntry, view: View) -> Self {
         let schema = match (view, table.call_columns()) {
             (View::Calls, Some(schema)) => schema,
+            (View::Numbered, _) => {
+                let mut schema = SchemaBuilder::from(&*table.columns(false));
+                schema.push(arrow::datatypes::Field::new(ROW_POSITION, DataType::UInt64, false));
+                schema.finish().into()
+            }
             _ => table.columns(view == View::Raw),
         };
         let origins: Vec<Origin> = match table.kind {
@@ -128,8 +140,9 @@ impl Columns {
             }
             TableKind::Rows => {
                 // No table has more columns than a u16 can number.
-                let places = (0..=u16::MAX).zip(schema.fields());
-                places.map(|(place, _)| Origin::Stored(Field::Value(place))).collect()
+                let places = (0..=u16::MAX).zip(table.schema.fields());
+                let stored = places.map(|(place, _)| Origin::Stored(Field::Value(place)));
+                stored.chain((view == View::Numbered).then_some(Origin::RowPosition)).collect()
             }
         };
         Self { schema, origins }
@@ -232,7 +245,7 @@ impl Origin {
     /// genotypes have several.
     pub(crate) const fn field(&self) -> Option<Field> {
         match self {
-            Self::Contig | Self::ContigNumber | Self::Source | Self::SampleOfCall => None,
+            Self::Contig | Self::ContigNumber | Self::Source | Self::SampleOfCall | Self::RowPosition => None,
             Self::Line(_) | Self::Struct(_) | Self::Genotypes(_) => None,
             Self::Stored(field) | Self::OneBased(field) => Some(*field),
             Self::Sample => Some(READ_GROUP),

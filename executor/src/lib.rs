@@ -35,6 +35,7 @@ mod projection_pushdown;
 mod query_options;
 mod reactor;
 mod references;
+mod row_order;
 mod samples;
 mod scan;
 mod selection;

@@ -50,6 +50,11 @@ impl StoredTable {
         Some(RecordTable { name, source: provider_as_source(Arc::new(table)) })
     }
 
+    /// Returns a plain table with the position of each row.
+    pub(crate) fn numbered(&self) -> Arc<dyn TableSource> {
+        provider_as_source(Arc::new(Self::new(Arc::new(self.dataset.seen_as(View::Numbered)), self.pushdown)))
+    }
+
     /// Returns the variants whose calls a table has, unless they have so few that counting them first would not pay: only
     /// the rows of calls let filters and joins on `sample` skip sources.
     pub(crate) fn variants_of(calls: &Arc<dyn TableSource>) -> Option<Arc<dyn TableSource>> {

@@ -10,6 +10,7 @@ use crate::{
     LoadError,
     catalog::{change_catalog, read_catalog, settled, source_numbered},
     history::{expire_history, expire_up_to},
+    ingest::drop_merged_insert,
 };
 
 /// The data of dropped sources, which stays on the disk until their history expires.
@@ -67,6 +68,21 @@ pub fn drop_source(
     table: &str,
     source: &str,
 ) -> Result<Garbage, LoadError> {
+    loop {
+        let unknown = match drop_whole(storage, dataset, table, source) {
+            Err(unknown @ LoadError::UnknownSource { .. }) => unknown,
+            dropped => return dropped,
+        };
+        match drop_merged_insert(storage, (dataset, table), source) {
+            Err(LoadError::TableChanged { .. }) => {}
+            // An UPDATE may have replaced the source meanwhile.
+            Ok(None) if find_source(&*read_catalog(storage)?, dataset, table, source).is_ok() => {}
+            dropped => return dropped?.ok_or(unknown),
+        }
+    }
+}
+
+fn drop_whole(storage: &Storage, dataset: &str, table: &str, source: &str) -> Result<Garbage, LoadError> {
     let catalog = read_catalog(storage)?;
     let (entry, summary) = find_source(&catalog, dataset, table, source)?;
     let (table_id, source_id) = (entry.id, summary.id);

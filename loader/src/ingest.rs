@@ -2,7 +2,9 @@
 
 mod compact;
 mod cut;
+mod edit;
 mod keys;
+mod merged;
 mod publish;
 mod rewrite;
 mod small;
@@ -32,7 +34,9 @@ use crate::{
 };
 pub use compact::{compact, small_sources};
 use cut::RowCutter;
+pub use edit::EditedRows;
 use keys::Keys;
+pub(crate) use rewrite::drop_merged_insert;
 pub use rewrite::{Rewrite, Rewritten};
 
 /// The treatment of a table that exists, and of one that does not.

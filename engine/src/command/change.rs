@@ -1,30 +1,26 @@
-//! `UPDATE`, `DELETE`, and `ALTER TABLE` of a column: a query reads each source of a plain table, and a changed copy
-//! takes its place.
+//! `UPDATE`, `DELETE`, and `ALTER TABLE` of a column: one query reads all rows of a plain table, and changed copies take
+//! the place of its sources.
 
 mod edit;
+mod turn;
 
-use std::sync::Arc;
+use std::time::Instant;
 
+use arrow::{array::AsArray as _, datatypes::UInt64Type};
+use datafusion::{common::internal_datafusion_err, execution::SendableRecordBatchStream};
 use futures::TryStreamExt as _;
-use genomdb_grammar::ast::{Change, ChangeKind, Ident, Name};
-use genomdb_layout::catalog::{TableEntry, TableKind};
-use genomdb_loader::{CancelToken, LoadError, Rewrite, Rewritten};
+use genomdb_grammar::ast::{Change, ChangeKind};
+use genomdb_layout::catalog::TableKind;
+use genomdb_loader::{CancelToken, EditedRows, LoadError, Rewrite};
 use tokio::sync::mpsc;
 
 use self::edit::Edit;
 pub(super) use self::edit::without_samples;
 use super::{full_name, table};
-use crate::{
-    Answer, Context, QueryError, QueryErrorKind,
-    catalog::{Pin, retain},
-};
+use crate::{Answer, Context, QueryError, QueryErrorKind, catalog::retain, context::Started, random};
 
-/// A statement begins again so often if other clients change its table.
-const ATTEMPTS_MAX: usize = 20;
-/// The bytes of a source that are held back while the statement has chosen none of its rows.
-const HELD_BYTES_MAX: usize = 16 << 20;
-/// The dataset in which a statement sees one source of its table.
-const ONE_SOURCE: &str = "\u{a0}source";
+/// The longest pause before a statement begins again, in multiples of the time that its last attempt took.
+const PAUSE_ATTEMPTS_MAX: u32 = 8;
 
 /// Returns the message of a statement that took effect.
 pub(super) const fn done(kind: &ChangeKind) -> &'static str {
@@ -37,14 +33,26 @@ pub(super) const fn done(kind: &ChangeKind) -> &'static str {
 
 /// Changes all chosen rows, or none.
 pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<Answer, QueryError> {
-    let mut attempts = 1..ATTEMPTS_MAX;
+    if let Some(timeout) = context.session.query_options().timeout.limit() {
+        context.registration.set_timeout(timeout);
+    }
+    let (storage, name) = (context.node.storage(), full_name(&change.table)?);
+    let waiting = async { Ok::<_, QueryError>(turn::take(storage, &name).await) };
+    let _turn = context.registration.unless_stopped(waiting).await?;
+    let mut conflicts = 0;
     let count = loop {
+        let began = Instant::now();
         match attempt(context, change).await {
-            Err(error)
-                if matches!(error.kind(), QueryErrorKind::Load(LoadError::TableChanged { .. }))
-                    && attempts.next().is_some() => {}
+            Err(error) if is_conflict(&error) => conflicts = PAUSE_ATTEMPTS_MAX.min(conflicts + 1),
             ended => break ended?,
         }
+        // Processes that began again at the same moment would meet again.
+        let pause = (began.elapsed() * conflicts).mul_f64(random::number() as f64 / u64::MAX as f64);
+        let paused = async {
+            tokio::time::sleep(pause).await;
+            Ok::<_, QueryError>(())
+        };
+        context.registration.unless_stopped(paused).await?;
     };
     context.registration.query().count_written(count);
     Ok(match change.kind {
@@ -57,9 +65,18 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
     })
 }
 
+/// Whether another client came first, and nothing was changed.
+fn is_conflict(error: &QueryError) -> bool {
+    matches!(
+        error.kind(),
+        QueryErrorKind::Load(LoadError::TableChanged { .. } | LoadError::CatalogBusy { .. })
+    )
+}
+
 /// Returns the number of chosen rows.
 async fn attempt(context: &mut Context<'_>, change: &Change) -> Result<u64, QueryError> {
-    let pin = context.pin().await?;
+    // Workers on other nodes plan only queries and inserts.
+    let pin = context.pin().await?.with(Vec::new(), Vec::new());
     let entry = table(pin.catalog(), &change.table)?.clone();
     if entry.kind != TableKind::Rows {
         let message = format!(
@@ -71,84 +88,59 @@ async fn attempt(context: &mut Context<'_>, change: &Change) -> Result<u64, Quer
         return Err(QueryError::at(change.table.at.0, message).with_hint(hint));
     }
     let Some(mut edit) = Edit::of(change, &entry)? else { return Ok(0) };
-    let prepared = context.prepare(&pin, &change.query())?;
+    let prepared =
+        context.executor().prepare_in_row_order(pin.catalog(), &change.query(), &context.statement.text)?;
     edit.take_types(prepared.schema());
     let (name, schema) = (full_name(&change.table)?, edit.schema());
     if context.session.temporary().has(&name) {
         let started = context.start_once(&prepared, pin).await?;
         let batches: Vec<_> = context.gather(&name, Vec::new(), started.rows).await?.0;
         let edited = batches.iter().map(|batch| edit.apply(batch)).collect::<Result<Vec<_>, _>>()?;
-        let count = edited.iter().map(|(_, count)| count).sum();
-        let rows = edited.into_iter().map(|(batch, _)| batch).collect();
+        let rows = edited.iter().map(EditedRows::remaining).collect::<Result<_, _>>()?;
         context.session.change_temporary(|own| own.put(&name, schema, rows))?;
-        return Ok(count);
+        return Ok(edited.iter().map(EditedRows::chosen).sum());
     }
     let (node, cancel) = (context.node, CancelToken::new());
     let transaction =
         context.session.request().map(|request| request.once(node.storage())).unwrap_or_default();
-    let rewrite = Rewrite { table: entry.clone(), schema, transaction, config: node.loader_config() };
+    let rewrite = Rewrite { table: entry, schema, transaction, config: node.loader_config() };
+    // The query keeps its permit until its rows are written.
+    let Started { rows, permit: _permit, .. } = context.start_once(&prepared, pin.clone()).await?;
     let (sender, mut receiver) = mpsc::channel(1);
-    let read = pin.clone();
     let writer = node.run_writer(&cancel, move |storage, cancel| {
         let garbage =
-            rewrite.run(storage, &mut || receiver.blocking_recv().ok_or(LoadError::Cancelled), cancel)?;
-        drop(read);
+            rewrite.edit(storage, &mut || receiver.blocking_recv().ok_or(LoadError::Cancelled), cancel)?;
+        drop(pin);
         garbage.into_iter().for_each(retain);
         Ok(())
     });
-    match tokio::join!(feed(context, change, (&entry, &edit), pin, sender), writer) {
+    match tokio::join!(context.registration.unless_stopped(feed(rows, &edit, sender)), writer) {
         (Err(error), Err(LoadError::Cancelled)) => Err(error),
         (count, written) => written.map_err(QueryError::from).and(count),
     }
 }
 
-/// Sends the new rows of each source; returns the number of chosen rows.
+/// Sends all rows of the table with their new values, and then `None`; returns the number of chosen rows.
 async fn feed(
-    context: &mut Context<'_>,
-    change: &Change,
-    (entry, edit): (&TableEntry, &Edit),
-    pin: Pin,
-    sender: mpsc::Sender<Rewritten>,
+    mut rows: SendableRecordBatchStream,
+    edit: &Edit,
+    sender: mpsc::Sender<Option<EditedRows>>,
 ) -> Result<u64, QueryError> {
-    let (at, mut total) = (change.table.at, 0);
-    let table = Name { parts: [ONE_SOURCE, &entry.name].map(|part| Ident::quoted(part, at.0)).into(), at };
-    let query = Change { table, ..change.clone() }.query();
-    // All sources see the same time.
-    let executor = context.session.executor_for(&context.registration);
-    for source in &entry.sources {
-        let one = TableEntry {
-            dataset: ONE_SOURCE.to_owned(),
-            sources: vec![source.clone()],
-            ..entry.without_sources()
-        };
-        let pin = pin.clone().with(vec![Arc::new(one)], Vec::new());
-        let prepared = executor.prepare(pin.catalog(), &query, &context.statement.text)?;
-        let mut started = context.start_once(&prepared, pin).await?;
-        let (mut held, mut bytes, mut chosen) = (Vec::new(), 0, 0);
-        while let Some(batch) = context.registration.unless_stopped(started.rows.try_next()).await? {
-            let (batch, count) = edit.apply(&batch)?;
-            (bytes, chosen) = (bytes + batch.get_array_memory_size(), chosen + count);
-            held.push(batch);
-            if chosen > 0 || bytes > HELD_BYTES_MAX {
-                for batch in std::mem::take(&mut held) {
-                    send(context, &sender, Rewritten::Rows(batch)).await?;
-                }
-            }
+    let (mut chosen, mut last) = (0, None);
+    while let Some(batch) = rows.try_next().await? {
+        // EDIT-1: the rows are divided among the sources by their order.
+        let positions = batch.columns().last().and_then(|column| column.as_primitive_opt::<UInt64Type>());
+        if !positions
+            .is_some_and(|positions| positions.iter().all(|next| std::mem::replace(&mut last, next) < next))
+        {
+            return Err(internal_datafusion_err!("the rows of a change are out of order").into());
         }
-        drop(started);
-        send(context, &sender, if chosen > 0 { Rewritten::Changed } else { Rewritten::Unchanged }).await?;
-        total += chosen;
+        let edited = edit.apply(&batch)?;
+        chosen += edited.chosen();
+        sender.send(Some(edited)).await.map_err(|_| LoadError::Cancelled)?;
     }
-    Ok(total)
-}
-
-async fn send(
-    context: &Context<'_>,
-    sender: &mpsc::Sender<Rewritten>,
-    step: Rewritten,
-) -> Result<(), QueryError> {
-    context
-        .registration
-        .unless_stopped(async { sender.send(step).await.map_err(|_| LoadError::Cancelled.into()) })
-        .await
+    // The stream keeps the old rows from being deleted.
+    drop(rows);
+    sender.send(None).await.map_err(|_| LoadError::Cancelled)?;
+    Ok(chosen)
 }

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use genomdb_grammar::ast::{Drop, DropKind, Name, Statement, Text};
 use genomdb_layout::catalog::Catalog;
-use genomdb_loader::drop_source;
+use genomdb_loader::{LoadError, drop_source};
 use genomdb_planner::TableName;
 
 use super::{DEFAULT_DATASET, create::is_variable, full_name, macros, qualified, table, unknown_table};
-use crate::{Answer, Context, Existence, Node, QueryError, Session, accounts::rights::Rights};
+use crate::{
+    Answer, Context, Existence, Node, QueryError, QueryErrorKind, Session, accounts::rights::Rights,
+};
 
 /// Drops the object that the statement names.
 pub(crate) async fn run(context: &Context<'_>, drop: &Drop) -> Result<Answer, QueryError> {
@@ -83,13 +85,12 @@ fn remove_temporary(catalog: &mut Catalog, name: &Name) -> Result<(), QueryError
 async fn drop_source_of(node: &Node, source: &Text, name: &Name, if_exists: bool) -> Result<(), QueryError> {
     let catalog = node.catalog().await?;
     let entry = table(&catalog, name)?;
-    match entry.sources.iter().find(|known| known.name == source.value) {
-        Some(found) => {
-            let (dataset, table, source) = (entry.dataset.clone(), entry.name.clone(), found.name.clone());
-            node.drop_rows(move |storage| drop_source(storage, &dataset, &table, &source)).await
-        }
-        None if if_exists => Ok(()),
-        None => {
+    let (dataset, table, dropped) = (entry.dataset.clone(), entry.name.clone(), source.value.clone());
+    match node.drop_rows(move |storage| drop_source(storage, &dataset, &table, &dropped)).await {
+        Err(error) if matches!(error.kind(), QueryErrorKind::Load(LoadError::UnknownSource { .. })) => {
+            if if_exists {
+                return Ok(());
+            }
             let names = entry.sources.iter().map(|known| known.name.as_str());
             let near = genomdb_grammar::suggest(&source.value, names);
             let hint =
@@ -97,6 +98,7 @@ async fn drop_source_of(node: &Node, source: &Text, name: &Name, if_exists: bool
             let message = format!("table `{}` has no source '{}'", entry.name, source.value);
             Err(QueryError::at(source.at.0, message).with_hint(hint))
         }
+        dropped => dropped,
     }
 }
 

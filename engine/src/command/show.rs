@@ -301,8 +301,10 @@ fn show_references(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
 /// Lists the header lines of every source, as in its file.
 async fn show_header(node: &Node, tables: &[&TableEntry]) -> Result<Answer, QueryError> {
     let (mut names, mut lines) = (Vec::new(), Vec::new());
-    // Sources of rows have no header.
-    for (table, source) in sources(tables).filter(|(_, source)| source.entry_bytes > 0) {
+    // The entry of a source of rows is no header of a file.
+    for (table, source) in
+        sources(tables).filter(|(table, source)| table.kind != TableKind::Rows && source.entry_bytes > 0)
+    {
         let keys = source.entry_keys(table.id).into_iter().map(|key| key.to_bytes().into()).collect();
         let pieces = node.storage().batch_get(keys).await?;
         let bytes = pieces.into_iter().flatten().fold(Vec::new(), |mut bytes, piece| {

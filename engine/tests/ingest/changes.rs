@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
 use futures::future::join_all;
-use genomdb_engine::{Observer, Principal, Session, Silent, Statement, kv};
+use genomdb_engine::{Answer, Config, Node, Observer, Principal, Session, Silent, Statement, kv};
 
 use crate::node::TestNode;
 
@@ -25,6 +25,91 @@ async fn concurrent_changes_are_all_kept() {
         assert!(answer.unwrap().ends_with(" 1"));
     }
     assert_eq!(test.rows("SELECT count(*), sum(n) FROM t").await, ["7|66"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn changes_of_several_processes_begin_again_until_they_succeed() {
+    let directory = tempfile::tempdir().unwrap();
+    let nodes = [(); 4].map(|()| Node::share(directory.path(), &Config::default()).unwrap());
+    let run = async |node: &Node, text: &str| {
+        let (statement, observer) = (Statement::parse(text).unwrap(), Arc::new(Silent) as Arc<dyn Observer>);
+        node.query(&node.session(Principal::local()), &statement, &observer).await.unwrap()
+    };
+    run(&nodes[0], "CREATE TABLE t AS SELECT 0 AS n").await;
+    join_all((0..48).map(|client| run(&nodes[client % 4], "UPDATE t SET n = n + 1"))).await;
+    assert!(
+        matches!(run(&nodes[0], "DELETE FROM t WHERE n = 48").await, Answer::Done(done) if done == "DELETE 1")
+    );
+}
+
+/// EDIT-1
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_means_the_same_however_many_sources_the_table_has() {
+    let rows = ["(1, '2023-05-01')", "(2, '2024-01-01')", "(3, '2022-01-01')"];
+    for (change, expected) in [
+        ("DELETE FROM t WHERE month(d) = 1", "1"),
+        ("UPDATE t SET id = if(id > 1, id * 10, id)", "1 20 30"),
+        ("ALTER TABLE t ALTER id TYPE BIGINT USING twice(id)", "2 4 6"),
+        ("UPDATE t SET id = row_number() OVER (ORDER BY d)", "2 3 1"),
+        ("UPDATE t SET id = sum(id) OVER () WHERE id = 2", "1 6 3"),
+        ("UPDATE t SET id = (SELECT count(*) FROM t o WHERE o.d < t.d AND year(o.d) > 0)", "1 2 0"),
+        ("UPDATE t SET id = 0 WHERE id IN (SELECT id FROM t ORDER BY d LIMIT 2)", "0 2 0"),
+    ] {
+        for sources in [vec![rows.join(", ")], rows.map(str::to_owned).into()] {
+            let test = TestNode::new();
+            test.ask("CREATE MACRO twice(x) AS x * 2").await.unwrap();
+            test.ask("CREATE TABLE t (id INT, d DATE)").await.unwrap();
+            for rows in &sources {
+                test.ask(&format!("INSERT INTO t VALUES {rows}")).await.unwrap();
+            }
+            assert!(test.error("UPDATE t SET id = unnest([1, 2])").await.contains("one value for each row"));
+            test.ask(change).await.unwrap();
+            assert_eq!(test.rows("SELECT id FROM t").await.join(" "), expected, "{change}: {sources:?}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_random_subquery_chooses_once_for_all_sources() {
+    let test = TestNode::new();
+    test.ask("CREATE TABLE t (id INT)").await.unwrap();
+    for id in 0..12 {
+        test.ask(&format!("INSERT INTO t VALUES ({id})")).await.unwrap();
+    }
+    for _ in 0..8 {
+        let delete = "DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY random() LIMIT 1)";
+        assert_eq!(test.ask(delete).await.unwrap(), "DELETE 1");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_rows_from_before_an_update_do_not_come_back_beside_the_new_ones() {
+    let test = TestNode::new();
+    test.ask("CREATE TABLE t AS SELECT 1 AS n").await.unwrap();
+    test.ask("UPDATE t SET n = 2").await.unwrap();
+    assert!(test.error("UNDROP SOURCE 'ingest-1' FROM t").await.contains("has a source 'ingest-1'"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_insert_is_dropped_by_its_name_after_it_was_merged() {
+    let test = TestNode::new();
+    test.ask("CREATE TABLE t (n INT, k INT)").await.unwrap();
+    let mut names = Vec::new();
+    for n in 0..70 {
+        test.ask(&format!("INSERT INTO t VALUES ({n}, 1), ({n}, 2)")).await.unwrap();
+        let sources = test.rows("SHOW SOURCES FROM t").await;
+        names.push(sources.last().unwrap().split('|').nth(1).unwrap().to_owned());
+    }
+    genomdb_loader::compact(test.node.storage(), &Default::default(), &Default::default()).ok();
+    test.ask("DELETE FROM t WHERE n < 9 AND k = 1").await.unwrap();
+    assert!(test.rows("SHOW SOURCES FROM t").await.len() < 8);
+    for n in [3, 20] {
+        let drop = format!("DROP SOURCE '{}' FROM t", names[n]);
+        assert_eq!(test.ask(&drop).await.unwrap(), "DROP SOURCE");
+        assert!(test.error(&drop).await.contains("has no source"));
+    }
+    assert_eq!(test.rows("SELECT count(*), count(*) FILTER (WHERE n IN (3, 20)) FROM t").await, ["128|0"]);
+    assert!(test.rows("SHOW HEADER FROM t").await.is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]

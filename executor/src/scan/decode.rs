@@ -3,7 +3,10 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray, DictionaryArray, Int32Array, Int64Array, StringArray, UInt32Array},
+    array::{
+        Array, ArrayRef, AsArray, DictionaryArray, Int32Array, Int64Array, StringArray, UInt32Array,
+        UInt64Array,
+    },
     compute::take,
     datatypes::{Int32Type, Int64Type},
 };
@@ -46,6 +49,11 @@ pub(super) fn column(
         }
         Some(Origin::Source) => {
             return constant(i32::try_from(source).ok(), rows.len(), &dataset.source_names);
+        }
+        Some(Origin::RowPosition) => {
+            // A chunk has at most 2^16 rows. Whoever relies on the order checks it.
+            let first = (source as u64) << 40 | u64::from(reader.entry().number) << 16;
+            return Ok(Arc::new(UInt64Array::from_iter_values(rows.iter().map(|row| first + row as u64))));
         }
         Some(Origin::Sample) => {
             let (keys, names) = dataset.samples().of_groups(source, &reader.read_group(rows)?);

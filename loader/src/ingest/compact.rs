@@ -12,7 +12,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
-use super::{IngestMode, IngestRequest, write};
+use super::{IngestMode, IngestRequest, merged::MergedInserts, write};
 use crate::{
     CancelToken, Config, LoadError,
     catalog::{change_together, read_catalog, settled, source_numbered},
@@ -22,15 +22,15 @@ use crate::{
 /// The fewest and the most adjacent small sources that are merged.
 const SOURCES_MIN: usize = 64;
 const SOURCES_MAX: usize = 1024;
-/// How many sources are read at once.
-const SOURCES_PER_READ: usize = 64;
+/// How many blocks are read at once.
+const BLOCKS_PER_READ: usize = 64;
 /// The size from which a source is not small.
 const SMALL_BYTES: u64 = 256 << 10;
 
 /// Whether nobody chose the name of a source.
 pub(super) fn is_unnamed(source: &SourceSummary) -> bool {
-    let is_own = |numbers: &str| numbers == source.id.0.to_string() || numbers.contains("..");
-    source.format == "Arrow" && source.name.strip_prefix("ingest-").is_some_and(is_own)
+    let are_numbers = |numbers: &str| numbers.split("..").all(|number| number.parse::<u32>().is_ok());
+    source.format == "Arrow" && source.name.strip_prefix("ingest-").is_some_and(are_numbers)
 }
 
 fn is_mergeable(source: &SourceSummary) -> bool {
@@ -76,15 +76,8 @@ fn merge(
     let changed = || LoadError::TableChanged { dataset: table.dataset.clone(), table: table.name.clone() };
     let (mode, config) = (IngestMode::Append, config.clone());
     let request = IngestRequest { dataset, table: name, mode, schema, name: None, file: None, config };
-    let (mut sources, mut batches) = (run.chunks(SOURCES_PER_READ), Vec::new().into_iter());
-    let mut next = || loop {
-        match batches.next().ok_or_else(|| sources.next()) {
-            Ok(batch) => return Ok(Some(batch)),
-            Err(Some(sources)) => batches = read(storage, table, sources)?.into_iter(),
-            Err(None) => return Ok(None),
-        }
-    };
-    let rows = write(storage, &request, &mut next, cancel)?;
+    let (inserts, mut blocks) = (MergedInserts::of(storage, table, run)?, blocks(storage, table, run)?);
+    let rows = write(storage, &request, &mut || blocks.next().transpose(), cancel)?;
     let (id, source) = (rows.job.reservation.table, rows.job.reservation.source);
     let published = change_together(storage, |catalog, transaction| {
         rows.add_to(catalog, transaction)?;
@@ -93,19 +86,20 @@ fn merge(
         let start = sources.iter().position(|known| known.id == first.id).ok_or_else(changed)?;
         let place = Some(start..start + run.len()).filter(|place| sources.get(place.clone()) == Some(run));
         let (name, loaded_at_ms) = (compacted_name(&first.name, &last.name), last.loaded_at_ms);
-        sources.splice(place.ok_or_else(changed)?, [SourceSummary { name, loaded_at_ms, ..merged }]);
+        let entry_bytes = inserts.put(&mut transaction.batch, id, source);
+        sources.splice(place.ok_or_else(changed)?, [SourceSummary { name, loaded_at_ms, entry_bytes, ..merged }]);
         Ok(())
     });
     let published = settled(storage, published, |catalog| source_numbered(catalog, id, source).map(drop));
     published.map(drop).inspect_err(|error| rows.undo(error))
 }
 
-/// Reads the rows of sources, with one request for their indexes and one for their blocks.
-fn read(
+/// Reads the rows of sources, a block at a time, with few requests.
+pub(super) fn blocks<'a>(
     storage: &Storage,
-    table: &TableEntry,
+    table: &'a TableEntry,
     sources: &[SourceSummary],
-) -> Result<Vec<RecordBatch>, LoadError> {
+) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
     let stored =
         |source: &SourceSummary| Stored { storage: storage.clone(), table: table.id, source: source.id };
     let wanted: Vec<_> =
@@ -114,17 +108,22 @@ fn read(
     for (source, parts) in sources.iter().zip(values_of_sources(&wanted, "the index")?) {
         blocks.extend(index_from_bytes(&parts.concat())?.entries().map(|entry| (stored(source), entry)));
     }
-    let wanted: Vec<_> =
-        blocks.iter().map(|(stored, entry)| (stored.clone(), stored.keys_of(entry).collect())).collect();
-    let batch = |((_, entry), values): ((Stored, BlockEntry), Vec<Bytes>)| {
-        let pieces = entry.directory.all_pieces();
-        let mut reader = BlockReader::new(entry);
-        pieces.into_iter().zip(values).for_each(|(piece, value)| reader.insert(piece, value));
-        let rows = RowRanges::all(reader.rows());
-        let columns =
-            (0..).zip(table.schema.fields()).map(|(place, field)| reader.value(place, field, &rows));
-        let batch = RecordBatch::try_new(Arc::clone(&table.schema), columns.collect::<Result<_, _>>()?);
-        batch.map_err(|error| LoadError::refused(error.to_string()))
-    };
-    blocks.into_iter().zip(values_of_sources(&wanted, "a block")?).map(batch).collect()
+    let groups: Vec<Vec<_>> = blocks.chunks(BLOCKS_PER_READ).map(<[_]>::to_vec).collect();
+    Ok(groups.into_iter().flat_map(move |blocks| {
+        let wanted: Vec<_> =
+            blocks.iter().map(|(stored, entry)| (stored.clone(), stored.keys_of(entry).collect())).collect();
+        let (values, error) = values_of_sources(&wanted, "a block").map_or_else(|error| (Vec::new(), Some(error)), |values| (values, None));
+        let batches = blocks.into_iter().zip(values).map(move |((_, entry), values)| decode(table, entry, values));
+        batches.chain(error.map(Err))
+    }))
+}
+
+fn decode(table: &TableEntry, entry: BlockEntry, values: Vec<Bytes>) -> Result<RecordBatch, LoadError> {
+    let pieces = entry.directory.all_pieces();
+    let mut reader = BlockReader::new(entry);
+    pieces.into_iter().zip(values).for_each(|(piece, value)| reader.insert(piece, value));
+    let rows = RowRanges::all(reader.rows());
+    let columns = (0..).zip(table.schema.fields()).map(|(place, field)| reader.value(place, field, &rows));
+    let batch = RecordBatch::try_new(Arc::clone(&table.schema), columns.collect::<Result<_, _>>()?);
+    batch.map_err(|error| LoadError::refused(error.to_string()))
 }

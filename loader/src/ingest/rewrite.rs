@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow_array::RecordBatch;
+use arrow_array::{BooleanArray, RecordBatch};
 use arrow_schema::SchemaRef;
 use genomdb_layout::{
     catalog::{Catalog, SourceSummary, TableEntry, unique_keys},
@@ -10,9 +10,15 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, Transaction};
 
-use super::{IngestMode, IngestRequest, Keys, Unpublished, compact::is_unnamed, write};
+use super::{
+    EditedRows, IngestMode, IngestRequest, Keys, Unpublished,
+    compact::{self, is_unnamed},
+    edit::Steps,
+    merged::MergedInserts,
+    write,
+};
 use crate::{
-    CancelToken, Config, Garbage, LoadError,
+    CancelToken, Config, Garbage, LoadError, VersionPin,
     catalog::{change_catalog, settled, source_numbered},
 };
 
@@ -40,8 +46,18 @@ pub enum Rewritten {
     Unchanged,
 }
 
-/// A source, and its copy.
-type Copies<'a> = Vec<(&'a SourceSummary, Unpublished<'a>)>;
+/// As [`Rewritten`], with the INSERTs that remain in a changed source.
+pub(super) enum Step {
+    Rows(RecordBatch),
+    Changed(MergedInserts),
+    Unchanged,
+}
+
+/// The next step of a source; `None` is the end of the table.
+type NextStep<'s, 'a> = dyn FnMut(Option<&'s SourceSummary>) -> Result<Step, LoadError> + 'a;
+
+/// A source, its copy, and the INSERTs in that.
+type Copies<'a> = Vec<(&'a SourceSummary, Unpublished<'a>, MergedInserts)>;
 
 impl Rewrite {
     /// Writes the copies and makes them visible, all or none; returns the data of the old sources. Blocks.
@@ -58,6 +74,52 @@ impl Rewrite {
         next: &mut dyn FnMut() -> Result<Rewritten, LoadError>,
         cancel: &CancelToken,
     ) -> Result<Option<Garbage>, LoadError> {
+        let mut next = |source: Option<&SourceSummary>| {
+            Ok(match source.map(|_| next()).transpose()? {
+                Some(Rewritten::Rows(batch)) => Step::Rows(batch),
+                Some(Rewritten::Changed) => Step::Changed(MergedInserts::default()),
+                Some(Rewritten::Unchanged) | None => Step::Unchanged,
+            })
+        };
+        self.run_steps(storage, &mut next, cancel)
+    }
+
+    /// As [`Rewrite::run`], from all rows of the table in their order. Sources without a chosen row stay.
+    ///
+    /// # Errors
+    ///
+    /// As [`Rewrite::run`]; if the rows are more or fewer than those of the table.
+    pub fn edit(
+        &self,
+        storage: &Storage,
+        next: &mut dyn FnMut() -> Result<Option<EditedRows>, LoadError>,
+        cancel: &CancelToken,
+    ) -> Result<Option<Garbage>, LoadError> {
+        self.edit_sources(storage, &|_| true, next, cancel)
+    }
+
+    fn edit_sources(
+        &self,
+        storage: &Storage,
+        is_edited: &dyn Fn(&SourceSummary) -> bool,
+        next: &mut dyn FnMut() -> Result<Option<EditedRows>, LoadError>,
+        cancel: &CancelToken,
+    ) -> Result<Option<Garbage>, LoadError> {
+        let mut steps = Steps::new(storage, &self.table, next);
+        let mut next = |source| match source {
+            Some(source) if is_edited(source) => steps.next(source),
+            Some(_) => Ok(Step::Unchanged),
+            None => steps.finish().map(|()| Step::Unchanged),
+        };
+        self.run_steps(storage, &mut next, cancel)
+    }
+
+    fn run_steps<'s>(
+        &'s self,
+        storage: &Storage,
+        next: &mut NextStep<'s, '_>,
+        cancel: &CancelToken,
+    ) -> Result<Option<Garbage>, LoadError> {
         let (dataset, table) = (self.table.dataset.clone(), self.table.name.clone());
         let (schema, config, mode) = (Arc::clone(&self.schema), self.config.clone(), IngestMode::Replace);
         let request = IngestRequest { dataset, table, mode, schema, name: None, file: None, config };
@@ -65,37 +127,38 @@ impl Rewrite {
         let done = self
             .write((storage, &request), next, &mut copies, cancel)
             .and_then(|()| self.publish(storage, &copies));
-        done.inspect_err(|error| copies.iter().for_each(|(_, copy)| copy.undo(error)))
+        done.inspect_err(|error| copies.iter().for_each(|(_, copy, _)| copy.undo(error)))
     }
 
-    fn write<'a>(
-        &'a self,
+    fn write<'s: 'a, 'a>(
+        &'s self,
         (storage, request): (&'a Storage, &'a IngestRequest),
-        next: &mut dyn FnMut() -> Result<Rewritten, LoadError>,
+        next: &mut NextStep<'s, '_>,
         copies: &mut Copies<'a>,
         cancel: &CancelToken,
     ) -> Result<(), LoadError> {
         let (mut keys, mut unread) = (Keys::of(&self.table.name, &self.schema)?, Vec::new());
         for source in &self.table.sources {
-            let (mut first, mut is_changed) = (Some(next()?), false);
-            if matches!(first, Some(Rewritten::Unchanged)) {
+            let (mut first, mut changed) = (Some(next(Some(source))?), None);
+            if matches!(first, Some(Step::Unchanged)) {
                 unread.push(source);
                 continue;
             }
-            let mut rows = || match first.take().map_or_else(&mut *next, Ok)? {
-                Rewritten::Rows(batch) => keys.add(&batch).map(|()| Some(batch)),
-                end => {
-                    is_changed = matches!(end, Rewritten::Changed);
+            let mut rows = || match first.take().map_or_else(|| next(Some(source)), Ok)? {
+                Step::Rows(batch) => keys.add(&batch).map(|()| Some(batch)),
+                Step::Changed(inserts) => {
+                    changed = Some(inserts);
                     Ok(None)
                 }
+                Step::Unchanged => Ok(None),
             };
             let copy = write(storage, request, &mut rows, cancel)?;
-            if is_changed {
-                copies.push((source, copy));
-            } else {
-                copy.undo(&LoadError::Cancelled);
+            match changed {
+                Some(inserts) => copies.push((source, copy, inserts)),
+                None => copy.undo(&LoadError::Cancelled),
             }
         }
+        next(None)?;
         unread.into_iter().try_for_each(|source| keys.check(storage, self.table.id, source))?;
         cancel.check()
     }
@@ -111,7 +174,7 @@ impl Rewrite {
         });
         let find = |catalog: &Catalog| {
             let has = |source| source_numbered(catalog, self.table.id, source).is_some();
-            let is_in_place = |(old, copy): &(&SourceSummary, Unpublished<'_>)| {
+            let is_in_place = |(old, copy, _): &(&SourceSummary, Unpublished<'_>, _)| {
                 !has(old.id) && (copy.written.rows == 0 || has(copy.job.reservation.source))
             };
             let table = catalog.tables.iter().find(|table| table.id == self.table.id)?;
@@ -137,26 +200,53 @@ impl Rewrite {
         copies: &Copies<'_>,
     ) -> Result<(), LoadError> {
         let TableEntry { id, dataset, name, .. } = &self.table;
-        let has_own_copies = copies.iter().all(|(_, copy)| copy.job.reservation.table == *id);
+        let has_own_copies = copies.iter().all(|(_, copy, _)| copy.job.reservation.table == *id);
         let table = catalog.table_mut(dataset, name).filter(|now| has_own_copies && self.applies_to(now));
         let table =
             table.ok_or_else(|| LoadError::TableChanged { dataset: dataset.clone(), table: name.clone() })?;
         table.schema = Arc::clone(&self.schema);
-        for (old, Unpublished { job, written }) in copies {
+        for (old, Unpublished { job, written }, inserts) in copies {
             job.end_journal(transaction, written);
-            let mut new = job.summary(written, None, table);
+            let mut new = job.summary(written, Some(&old.name), table);
+            new.entry_bytes = inserts.put(&mut transaction.batch, *id, new.id);
             if !is_unnamed(old) {
-                let SourceSummary { name, format, checksum, samples, loaded_at_ms, .. } =
-                    SourceSummary::clone(old);
-                new = SourceSummary { name, format, checksum, samples, loaded_at_ms, ..new };
+                let SourceSummary { format, checksum, samples, loaded_at_ms, .. } = SourceSummary::clone(old);
+                new = SourceSummary { format, checksum, samples, loaded_at_ms, ..new };
             }
             if let Some(place) = table.sources.iter().position(|source| source.id == old.id) {
                 table.sources.splice(place..=place, (written.rows > 0).then_some(new));
             }
         }
-        for (_, Unpublished { job, written }) in copies.iter().filter(|(_, copy)| copy.written.rows > 0) {
+        for (_, Unpublished { job, written }, _) in copies.iter().filter(|(_, copy, _)| copy.written.rows > 0)
+        {
             catalog.note_index(job.reservation.source, IndexSummary::of_rows(written.blocks));
         }
         Ok(())
     }
+}
+
+/// Removes the rows of an INSERT whose source has been merged with others; `None` if the table has no such rows.
+pub(crate) fn drop_merged_insert(
+    storage: &Storage,
+    (dataset, table): (&str, &str),
+    name: &str,
+) -> Result<Option<Garbage>, LoadError> {
+    let (_pin, catalog) = VersionPin::newest(storage)?;
+    let Some(table) = catalog.table(dataset, table) else { return Ok(None) };
+    for source in table.sources.iter().filter(|source| compact::is_merged(source) && is_unnamed(source)) {
+        let Some(dropped) = MergedInserts::read(storage, table, source)?.rows_of(name) else { continue };
+        let (mut blocks, mut start) = (compact::blocks(storage, table, std::slice::from_ref(source))?, 0);
+        let mut next = || {
+            let Some(batch) = blocks.next().transpose()? else { return Ok(None) };
+            let rows = start..start + batch.num_rows() as u64;
+            start = rows.end;
+            let chosen = BooleanArray::from(Vec::from_iter(rows.map(|row| dropped.contains(&row))));
+            Ok(Some(EditedRows::deleted(batch, chosen)))
+        };
+        let (transaction, config) = Default::default();
+        let rewrite =
+            Rewrite { table: table.clone(), schema: Arc::clone(&table.schema), transaction, config };
+        return rewrite.edit_sources(storage, &|known| known.id == source.id, &mut next, &CancelToken::new());
+    }
+    Ok(None)
 }

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use arrow::{
     array::{Array as _, ArrayRef, AsArray as _, RecordBatch},
-    compute::{CastOptions, cast_with_options, filter_record_batch, kernels::zip::zip, not},
+    compute::{CastOptions, cast_with_options, kernels::zip::zip},
     datatypes::{DataType, Field, Float64Type, Schema, SchemaRef},
-    error::ArrowError,
 };
 use datafusion::error::DataFusionError;
 use genomdb_grammar::ast::{Change, ChangeKind, Ident};
 use genomdb_layout::catalog::{COLUMN_METADATA_PREFIX, TableEntry, unique_keys};
+use genomdb_loader::EditedRows;
 use genomdb_planner::column_index;
 
 use crate::{Existence, QueryError};
@@ -139,8 +139,8 @@ impl Edit {
         Arc::new(Schema::new_with_metadata(fields, metadata.collect::<arrow::datatypes::Metadata>()))
     }
 
-    /// Returns the new rows, and the number of chosen ones.
-    pub(super) fn apply(&self, result: &RecordBatch) -> Result<(RecordBatch, u64), QueryError> {
+    /// Returns the rows with their new values.
+    pub(super) fn apply(&self, result: &RecordBatch) -> Result<EditedRows, QueryError> {
         let width = self.old.fields().len();
         let chosen = result.column(width).as_boolean();
         let values = |column: &Column| -> Result<ArrayRef, QueryError> {
@@ -167,10 +167,9 @@ impl Edit {
             Ok(values)
         };
         let columns = self.columns.iter().map(values).collect::<Result<_, _>>()?;
-        let rows = RecordBatch::try_new(self.schema(), columns).and_then(|rows| -> Result<_, ArrowError> {
-            if self.deletes { filter_record_batch(&rows, &not(chosen)?) } else { Ok(rows) }
-        });
-        Ok((rows.map_err(DataFusionError::from)?, chosen.true_count() as u64))
+        let rows = RecordBatch::try_new(self.schema(), columns).map_err(DataFusionError::from)?;
+        let edited = if self.deletes { EditedRows::deleted } else { EditedRows::updated };
+        Ok(edited(rows, chosen.clone()))
     }
 }
 
