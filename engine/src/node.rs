@@ -84,7 +84,10 @@ pub struct Node {
 }
 
 fn with_settings(executor: Executor, settings: &BTreeMap<String, String>) -> Result<Executor, OpenError> {
-    let set = |executor: Executor, (name, value): (&String, &String)| executor.with_setting(name, value);
+    let set = |executor: Executor, (name, value): (&String, &String)| {
+        genomdb_executor::ignored_setting(name, value).inspect(|warning| tracing::warn!("{warning}"));
+        executor.with_setting(name, value)
+    };
     settings.iter().try_fold(executor, set).map_err(OpenError::Session)
 }
 

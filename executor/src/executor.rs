@@ -120,6 +120,9 @@ impl Executor {
     ///
     /// If there is no such setting, or it does not take the value.
     pub fn with_setting(&self, name: &str, value: &str) -> Result<Self> {
+        if setting_bounds::ignored_setting(name, value).is_some() {
+            return Ok(self.clone());
+        }
         setting_bounds::check(name, value, self.config.parallelism)?;
         let mut state = self.state.as_ref().clone();
         state.config_mut().options_mut().set(name, value)?;

@@ -66,6 +66,7 @@ pub use prepared::Prepared;
 pub use query_options::{ByteCount, Distribution, Priority, QueryOptions, Timeout};
 pub use scan::TableScanExec;
 pub use session::{Config, GenomdbOptions, Setting, settings};
+pub use setting_bounds::ignored_setting;
 pub use system::{SYSTEM_DATASET, SystemTable};
 pub use temporary::{TemporaryTable, TemporaryTables};
 pub use usage::{Usage, Used};

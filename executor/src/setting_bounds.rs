@@ -13,32 +13,36 @@ const BOUNDS: [(&str, RangeInclusive<u64>); 5] = [
     ("datafusion.execution.target_partitions", 0..=STREAMS_MAX),
     ("datafusion.execution.planning_concurrency", 0..=STREAMS_MAX),
     ("datafusion.execution.max_spill_file_size_bytes", 1 << 20..=1 << 40),
-    // Without a pass, conditions do not guard each other.
-    ("datafusion.optimizer.max_passes", 1..=16),
+    ("datafusion.optimizer.max_passes", 0..=16),
 ];
 
-/// Settings with their only sound value, and the effect of the other.
-const FIXED: [(&str, &str, &str); 3] = [
+/// Settings with a value that can make results wrong, and its effect.
+const UNSOUND: [(&str, &str, &str); 4] = [
     (
         "datafusion.optimizer.enable_physical_uncorrelated_scalar_subquery",
-        "true",
+        "false",
         "a scalar subquery with several rows would multiply the rows of the query",
     ),
-    ("datafusion.optimizer.skip_failed_rules", "false", "a query would run without the checks that failed"),
+    ("datafusion.optimizer.skip_failed_rules", "true", "a query would run without the checks that failed"),
+    ("datafusion.optimizer.max_passes", "0", "conditions would not guard each other"),
     (
         "datafusion.sql_parser.enable_ident_normalization",
-        "true",
+        "false",
         "the names in views would refer to other columns",
     ),
 ];
 
+/// Returns a warning if a setting ignores a value, which could make results wrong.
+pub fn ignored_setting(name: &str, value: &str) -> Option<String> {
+    // A number may be written as 00 or +0.
+    let value =
+        value.trim().parse::<u64>().map_or_else(|_| value.trim().to_lowercase(), |number| number.to_string());
+    let (.., effect) = UNSOUND.iter().find(|(known, unsound, _)| *known == name && *unsound == value)?;
+    Some(format!("`{name} = {value}` is ignored: {effect}"))
+}
+
 /// Refuses a value that is out of bounds, unless it is the node's own `parallelism`.
 pub(crate) fn check(name: &str, value: &str, parallelism: usize) -> Result<()> {
-    if let Some((_, sound, effect)) = FIXED.iter().find(|(known, ..)| *known == name)
-        && !value.trim().eq_ignore_ascii_case(sound)
-    {
-        return config_err!("`{name}` must stay {sound}: {effect}");
-    }
     let Some((_, bounds)) = BOUNDS.iter().find(|(known, _)| *known == name) else { return Ok(()) };
     // The setting itself refuses text that is no number.
     let Ok(value) = value.trim().parse::<u64>() else { return Ok(()) };

@@ -12,7 +12,7 @@ pub(crate) fn set(session: &Session, set: &SetVariable) -> Result<Answer, QueryE
     let text =
         OptionValue::as_text(value).ok_or_else(|| QueryError::at(value.at.0, "a setting takes one value"))?;
     session.set(&set.setting.name, &text).map_err(|error| error.place(set.setting.at.0))?;
-    Ok(Answer::done("SET"))
+    Ok(Answer::done("SET").with_warnings(genomdb_executor::ignored_setting(&set.setting.name, &text)))
 }
 
 /// Resets one setting, or all of them.

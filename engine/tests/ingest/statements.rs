@@ -38,6 +38,22 @@ async fn it_is_shown_and_described_as_other_tables_are() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn values_of_settings_that_could_make_results_wrong_are_ignored() {
+    let test = TestNode::new();
+    for (name, value) in [
+        ("optimizer.enable_physical_uncorrelated_scalar_subquery", "false"),
+        ("optimizer.skip_failed_rules", "TRUE"),
+        ("optimizer.max_passes", "0"),
+        ("sql_parser.enable_ident_normalization", "false"),
+    ] {
+        let before = test.rows(&format!("SHOW datafusion.{name}")).await;
+        let done = test.ask(&format!("SET datafusion.{name} = {value}")).await.unwrap();
+        assert!(done.starts_with("SET\nwarning: ") && done.contains("is ignored"), "{done}");
+        assert_eq!(test.rows(&format!("SHOW datafusion.{name}")).await, before);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_plan_reads_the_columns_and_rows_that_are_wanted() {
     let test = TestNode::new();
     let numbers: ArrayRef = Arc::new(Int64Array::from_iter_values(0..300_000));
