@@ -1,13 +1,17 @@
 //! The ingest path: record batches from a client or a query become rows of a table.
 
+pub(crate) mod copied;
+
 use arrow::array::RecordBatch;
 use datafusion::{error::DataFusionError, execution::SendableRecordBatchStream};
 use futures::StreamExt;
 use genomdb_loader::{CancelToken, IngestReport, LoadError};
+use genomdb_planner::TableName;
 use tokio::sync::mpsc;
 
 pub use genomdb_loader::IngestMode;
 
+use self::copied::CopiedTable;
 use crate::{Node, QueryError, Role, Session, blocking::ended, command::DEFAULT_DATASET, load::CancelOnDrop};
 
 /// The most batches that wait between the stream and the store.
@@ -28,6 +32,8 @@ pub struct IngestRequest {
 
 impl Node {
     /// Writes the rows of a stream into a table of rows, all of them or none; returns their number.
+    ///
+    /// A table that `CREATE TABLE … AS` copied from records becomes a plain table.
     ///
     /// The stream is read as fast as the store writes. Readers see the table as it was until all of the rows
     /// are written, and then with all of them. Dropping the future cancels the ingest, too; [`Node::close`]
@@ -58,6 +64,12 @@ impl Node {
         let wanted = request.clone();
         let IngestRequest { dataset, table, mode } = request;
         let dataset = if dataset.is_empty() { DEFAULT_DATASET.to_owned() } else { dataset };
+        let mut conversion = None;
+        if matches!(mode, IngestMode::Append | IngestMode::CreateOrAppend)
+            && let Some(copy) = CopiedTable::find(self, &TableName::new(Some(&dataset), &table)).await?
+        {
+            conversion = Some(copy.start(self).await?);
+        }
         let (schema, config) = (batches.schema(), self.loader_config());
         let request =
             genomdb_loader::IngestRequest { dataset, table, mode, schema, name, file: None, config };
@@ -67,7 +79,10 @@ impl Node {
         let work = tokio::task::spawn_blocking(move || {
             let _running = running;
             let mut next = || receiver.blocking_recv().unwrap_or(Err(LoadError::Cancelled));
-            let mut report = genomdb_loader::ingest(&storage, &request, &mut next, &watched)?;
+            let mut report = match conversion {
+                Some(conversion) => conversion().append(&storage, &request, &mut next, &watched)?,
+                None => genomdb_loader::ingest(&storage, &request, &mut next, &watched)?,
+            };
             report.garbage.take().into_iter().for_each(crate::catalog::retain);
             Ok(report)
         });

@@ -1,6 +1,7 @@
 //! Writes record batches into a table of rows: all of them at once, or nothing.
 
 mod compact;
+mod conversion;
 mod cut;
 mod edit;
 mod keys;
@@ -33,6 +34,7 @@ use crate::{
     reserve::{Reservation, take_numbers},
 };
 pub use compact::{compact, small_sources};
+pub use conversion::Conversion;
 use cut::RowCutter;
 pub use edit::EditedRows;
 use keys::Keys;
@@ -177,9 +179,13 @@ impl Unpublished<'_> {
     ) -> Result<IngestReport, LoadError> {
         let Self { job, written } = self;
         let (source, garbage) = publish::publish(job, written, name, others, replaced)?;
-        let Reservation { table, source: source_id, .. } = job.reservation;
-        let Written { rows, blocks, bytes, .. } = *written;
-        Ok(IngestReport { table, source_id, source, rows, blocks, bytes, garbage })
+        Ok(self.report(source, garbage))
+    }
+
+    fn report(&self, source: Option<String>, garbage: Option<Garbage>) -> IngestReport {
+        let Reservation { table, source: source_id, .. } = self.job.reservation;
+        let Written { rows, blocks, bytes, .. } = self.written;
+        IngestReport { table, source_id, source, rows, blocks, bytes, garbage }
     }
 
     /// Makes the rows visible with everything else that the transaction changes.

@@ -88,7 +88,7 @@ pub use in_place::{
     DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, OnWarning, Place, Stopped,
 };
 pub use ingest::{
-    EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile, compact, ingest, small_sources,
+    Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile, compact, ingest, small_sources,
 };
 pub use leftovers::collect_leftovers;
 pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};

@@ -307,15 +307,18 @@ async fn new_rows(
 
 /// Lets every column hold NULL, as later rows may need it. Columns with the same name get numbers, so that
 /// queries can name each.
-fn nullable(rows: SendableRecordBatchStream, mut metadata: Metadata) -> SendableRecordBatchStream {
-    let schema = rows.schema();
+pub(crate) fn plain_schema(schema: &Schema, mut metadata: Metadata) -> SchemaRef {
     let mut names: Vec<String> = schema.fields().iter().map(|field| field.name().clone()).collect();
     distinguish(&mut names);
     let fields = schema.fields().iter().zip(names);
     let fields = fields.map(|(field, name)| field.as_ref().clone().with_nullable(true).with_name(name));
     metadata.extend(schema.metadata().clone());
-    let schema = Schema::new_with_metadata(fields.collect::<Vec<_>>(), metadata);
-    let schema: SchemaRef = schema.into();
+    Schema::new_with_metadata(fields.collect::<Vec<_>>(), metadata).into()
+}
+
+/// Gives rows their [`plain_schema`].
+pub(crate) fn nullable(rows: SendableRecordBatchStream, metadata: Metadata) -> SendableRecordBatchStream {
+    let schema = plain_schema(&rows.schema(), metadata);
     let renamed = Arc::clone(&schema);
     let rows =
         rows.map(move |batch| Ok(RecordBatch::try_new(Arc::clone(&renamed), batch?.columns().to_vec())?));

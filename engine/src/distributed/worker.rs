@@ -199,10 +199,10 @@ async fn plan(
         .with_warnings(usage.warnings().clone())
         .with_parameters(parameters.clone());
     let (prepared, values) = match &statement.ast {
-        ast::Statement::Insert(insert) => (
-            command::insert::prepare(&executor, pin.catalog(), (insert, &statement.text), &parameters)?,
-            None,
-        ),
+        ast::Statement::Insert(insert) => {
+            let table = (pin.catalog(), command::table(pin.catalog(), &insert.table)?);
+            (command::insert::prepare(&executor, table, (insert, &statement.text), &parameters)?, None)
+        }
         _ => {
             let prepared =
                 executor.prepare(pin.catalog(), statement.query().ok_or_else(differs)?, &statement.text)?;

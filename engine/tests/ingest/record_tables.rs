@@ -1,6 +1,9 @@
 //! `CREATE TABLE … AS` and `INSERT` of whole records make tables of alignments, variants and features.
 
-use crate::exported_rows::Tables;
+use futures::TryStreamExt as _;
+use genomdb_engine::{IngestMode, Statement};
+
+use crate::{exported_rows::Tables, node::samples};
 
 impl Tables {
     async fn run(&self, statement: &str) -> String {
@@ -93,6 +96,35 @@ async fn an_insert_adds_all_of_its_sources_or_none() {
     let error = tables.0.error("INSERT INTO p SELECT * REPLACE (start - 7 AS start) FROM p").await;
     assert!(error.contains("start: -1 is negative"), "{error}");
     assert_eq!(tables.run("SHOW SOURCES FROM p").await, before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_takes_any_rows_of_its_columns_as_a_plain_table_does() {
+    let tables = Tables::new().await;
+    for (file, line) in [("a.bed", "chr1\t1\t5\ta\n"), ("b.bed", "1\t11\t15\tb\n")] {
+        std::fs::write(tables.path(file), line).unwrap();
+    }
+    let [first, second] = ["a.bed", "b.bed"].map(|file| format!("FROM '{}'", tables.path(file)));
+    tables.run(&format!("CREATE TABLE panel AS {first}")).await;
+    let done = tables.run(&format!("INSERT INTO panel {first}")).await;
+    assert!(done.contains("warning: the table has a source 'a.bed'"), "{done}");
+    tables.0.error("INSERT INTO panel VALUES (1)").await;
+    tables.0.error(&format!("INSERT INTO panel SELECT * REPLACE (start // 0 AS start) {second}")).await;
+    assert_eq!(tables.kind("panel").await, "features");
+    let done = tables.run(&format!("INSERT INTO panel {second}")).await;
+    assert!(done.starts_with("INSERT 1\nwarning: `panel` is now a plain table"), "{done}");
+    assert_eq!(tables.0.rows("SELECT chrom, name FROM panel").await, ["chr1|a", "chr1|a", "1|b"]);
+
+    tables.run("CREATE TABLE copy AS FROM r WHERE mapq = 9").await;
+    let prepared =
+        tables.0.node.prepare(&tables.0.session, &Statement::parse("FROM r WHERE mapq <> 9").unwrap()).await;
+    let others = prepared.unwrap().run(&tables.0.node, &tables.0.session, Vec::new()).await.unwrap();
+    let others: Vec<_> = others.try_collect().await.unwrap();
+    assert!(tables.0.ingest("copy", IngestMode::Append, [samples(&[("x", None)])]).await.is_err());
+    assert_eq!(tables.kind("copy").await, "alignments");
+    tables.0.ingest("copy", IngestMode::Append, others).await.unwrap();
+    let all = |table: &str| format!("FROM {table} ORDER BY source, qname, flag");
+    assert_eq!(tables.0.rows(&all("copy")).await, tables.0.rows(&all("r")).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]

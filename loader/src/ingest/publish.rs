@@ -158,15 +158,24 @@ impl Job<'_> {
             *table = TableEntry::new(table.id, dataset, name, TableKind::Rows);
         }
         table.schema = self.schema.clone();
+        Ok(self.push_source(catalog, transaction, (written, source_name)))
+    }
+
+    /// Ends the journal, and adds the rows to their table; returns the name of their source, if there are any.
+    pub(super) fn push_source(
+        &self,
+        catalog: &mut Catalog,
+        transaction: &mut Transaction,
+        (written, name): (&Written, Option<&str>),
+    ) -> Option<String> {
         self.end_journal(transaction, written);
-        if written.rows == 0 {
-            return Ok(None);
-        }
-        let source = self.summary(written, source_name, table);
+        let table =
+            catalog.table_mut(&self.request.dataset, &self.request.table).filter(|_| written.rows > 0)?;
+        let source = self.summary(written, name, table);
         let name = source.name.clone();
         table.sources.push(source);
         catalog.note_index(self.reservation.source, IndexSummary::of_rows(written.blocks));
-        Ok(Some(name))
+        Some(name)
     }
 
     /// Returns the result of `add_to` if the catalog shows that the change took effect.

@@ -26,6 +26,7 @@ use super::{
 use crate::{
     Context, IngestMode, IngestRequest, QueryError,
     catalog::Pin,
+    ingest::copied::is_copy,
     output::{FileFormat, ResultFile},
 };
 
@@ -93,17 +94,19 @@ pub(in crate::command) async fn create(
         let like = origins.table.clone().filter(|_| origins.has_one_order && !origins.files.is_empty())?;
         Some(TableEntry { dataset, name, ..like })
     };
-    write(context, ((query, &text), plan, pin), (kind, mode, Contigs::default()), table).await
+    let written =
+        write(context, ((query, &text), plan, pin), (kind, mode, Contigs::default()), table).await?;
+    Ok(written.map(|(count, _)| count))
 }
 
-/// Adds the rows of a query to a table of alignments, variants or features; returns their number.
+/// Adds the rows of a query to a table of alignments, variants or features; returns their number, and warnings.
 pub(in crate::command) async fn insert(
     context: &mut Context<'_>,
     insert: &Insert,
     (entry, pin): (TableEntry, Pin),
-) -> Result<u64, QueryError> {
+) -> Result<(u64, Vec<String>), QueryError> {
     if let Some(rows) = context.session.rows_before(pin.catalog(), &entry.dataset, &entry.name) {
-        return Ok(rows);
+        return Ok((rows, Vec::new()));
     }
     let (text, parameters) = (Arc::clone(&context.statement.text), &context.parameters);
     let fit = |plan| {
@@ -112,7 +115,7 @@ pub(in crate::command) async fn insert(
     let query = (&*insert.query, &*text);
     let plan = executor(context, entry.kind)?.plan_records(pin.catalog(), query, entry.kind, fit)?;
     let how = (entry.kind, IngestMode::Append, entry.contigs.clone());
-    Ok(write(context, (query, plan, pin), how, |_| Some(entry)).await?.unwrap_or(0))
+    Ok(write(context, (query, plan, pin), how, |_| Some(entry)).await?.unwrap_or_default())
 }
 
 /// Runs the query and loads its records into the `table`; does nothing if there is none for them.
@@ -121,7 +124,7 @@ async fn write(
     (query, plan, pin): ((&Query, &str), RecordPlan, Pin),
     (kind, mode, contigs): (TableKind, IngestMode, Contigs),
     table: impl FnOnce(&Records) -> Option<TableEntry>,
-) -> Result<Option<u64>, QueryError> {
+) -> Result<Option<(u64, Vec<String>)>, QueryError> {
     let (ending, format) = match kind {
         TableKind::Alignments => ("bam", RecordFormat::Alignments),
         TableKind::Variants => ("vcf", RecordFormat::Variants),
@@ -143,10 +146,16 @@ async fn write(
     if let (Some(file), Some(_)) = (files.first_mut(), &request) {
         file.name.clone_from(&request);
     }
+    let is_taken =
+        |name: &&String| count > 0 && is_copy(&table) && table.sources.iter().any(|own| own.name == **name);
+    let warnings = files.iter().flat_map(|file| &file.name).filter(is_taken).map(|name| {
+        format!("the table has a source '{name}', so that of the new rows gets a number: `source = '{name}'` does not find them")
+    });
+    let warnings = warnings.collect();
     if count > 0 || mode != IngestMode::Append {
         let (keeps_names, config) = (request.is_some(), context.node.loader_config());
         context.load_records(QueryRecords { table, mode, files, keeps_names, config }).await?;
     }
     context.registration.query().count_written(count);
-    Ok(Some(count))
+    Ok(Some((count, warnings)))
 }
