@@ -5,6 +5,7 @@
 mod encryption;
 mod exporting;
 mod kinds;
+mod locations;
 mod remote;
 
 use std::{

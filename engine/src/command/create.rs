@@ -1,5 +1,7 @@
 //! `CREATE`: tables, views, macros, datasets and references.
 
+mod location;
+
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
@@ -55,8 +57,12 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
             let pin = context.pin().await?;
             let plan = executor.plan(pin.catalog(), query, text)?;
             let known = plan.schema().fields().iter().map(|field| field.name().as_str());
+            let query = &location::with_absolute_location(query)?;
+            let warnings =
+                location::warnings(pin.catalog(), query, text).into_iter().filter(|_| !create.temporary);
             let text = view_text(create, columns, query, &known.collect::<Vec<_>>())? + mark_of_author(&pin);
             context.update(create.temporary, |catalog| create_view(catalog, create, &text)).await?;
+            return Ok(Answer::done(done(&create.kind)).with_warnings(warnings));
         }
         CreateKind::Macro(definition) => macros::create(context, create, definition).await?,
         CreateKind::Dataset => {
