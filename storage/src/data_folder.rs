@@ -2,6 +2,7 @@
 
 pub(crate) mod conversion;
 pub(crate) mod keys;
+pub(crate) mod own_files;
 pub(crate) mod socket;
 
 use std::{
@@ -42,6 +43,7 @@ pub(crate) struct DataFolder {
 impl DataFolder {
     /// Locks the folder, creating it if absent, and checks its format and its keys.
     pub(crate) fn open(path: &Path, disk: &dyn Disk) -> Result<Self, StorageError> {
+        own_files::expect_no_foreign_files(path, disk)?;
         for folder in [path, &path.join("wal"), &path.join("state"), &path.join("incoming")] {
             disk.create_dir(folder).map_err(|error| StorageError::io(CREATE_FOLDER, folder, error))?;
         }
@@ -99,7 +101,8 @@ impl DataFolder {
     ) -> Result<(), StorageError> {
         let folder = self.incoming();
         let failed = |error| StorageError::io("clear", &folder, error);
-        for name in disk.read_dir(&folder).map_err(failed)?.into_iter().filter(|name| !keep(name)) {
+        let names = disk.read_dir(&folder).map_err(failed)?;
+        for name in names.into_iter().filter(|name| own_files::is_snapshot(name) && !keep(name)) {
             disk.remove(&folder.join(name)).map_err(failed)?;
         }
         Ok(())

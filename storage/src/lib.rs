@@ -54,6 +54,7 @@ pub use client::{Position, WatchEvent, WatchPage};
 pub use clock::{Clock, SystemClock};
 pub use cluster::{Admin, ClusterNode, NodeConfig, NodeOptions, ReplicaChecksum};
 pub use config::{Config, RaftConfig, Sabotage};
+pub use data_folder::own_files::is_cache_file;
 pub use disk::{Disk, DiskFile, LocalDisk};
 pub use durability::RelaxedDurability;
 pub use error::StorageError;

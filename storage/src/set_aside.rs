@@ -14,7 +14,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{disk::Disk, error::StorageError, kv::Timestamp, node::NodeIdentity};
+use crate::{
+    data_folder::own_files::is_quarantine, disk::Disk, error::StorageError, kv::Timestamp, node::NodeIdentity,
+};
 
 /// The most bytes that are read of `ASIDE`.
 const TEXT_BYTES_MAX: u64 = 1024;
@@ -120,7 +122,7 @@ impl SetAside {
 /// Deletes all quarantined files of a data folder.
 pub(crate) fn remove_quarantined(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     let names = disk.read_dir(folder).map_err(|error| StorageError::io("list", folder, error))?;
-    for target in names.iter().filter(|name| name.starts_with(PREFIX)).map(|name| folder.join(name)) {
+    for target in names.iter().filter(|name| is_quarantine(name)).map(|name| folder.join(name)) {
         let removed = (|| {
             for part in disk.read_dir(&target)?.iter().map(|part| target.join(part)) {
                 disk.read_dir(&part)?.iter().try_for_each(|name| disk.remove(&part.join(name)))?;

@@ -8,7 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use genomdb_storage::{Disk as _, Keyring, LocalDisk};
+use genomdb_storage::{Disk as _, Keyring, LocalDisk, is_cache_file};
 
 /// The most bytes of the cache.
 const BYTES_MAX: u64 = 32 << 30;
@@ -67,10 +67,12 @@ impl SegmentCache {
 
     /// Deletes the oldest segments until the rest fit.
     fn trim(&self, free: u64) -> io::Result<()> {
-        let files = fs::read_dir(&self.folder)?.flatten().filter_map(|entry| {
-            let file = entry.metadata().ok()?;
-            Some((file.modified().ok()?, file.len(), entry.path()))
-        });
+        let files = fs::read_dir(&self.folder)?.flatten();
+        let files =
+            files.filter(|entry| is_cache_file(&entry.file_name().to_string_lossy())).filter_map(|entry| {
+                let file = entry.metadata().ok()?;
+                Some((file.modified().ok()?, file.len(), entry.path()))
+            });
         let mut files: Vec<_> = files.collect();
         files.sort_unstable();
         let mut bytes: u64 = files.iter().map(|(_, bytes, _)| bytes).sum();

@@ -4,7 +4,11 @@
 
 use std::{io, path::Path};
 
-use super::{Format, check_format, keys, write_format};
+use super::{
+    Format, check_format, keys,
+    own_files::{is_cache_file, is_recovered},
+    write_format,
+};
 use crate::{disk::Disk, error::StorageError, set_aside::remove_quarantined};
 
 /// The folder with the copy of the log, which is one segment. `wal/` may be a file system of its own.
@@ -15,8 +19,9 @@ pub(crate) const STATE_COPY: &str = "state/encrypted";
 /// Makes the folder an encrypted one; the copies are complete and durable.
 pub(crate) fn commit(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     remove_quarantined(folder, disk)?;
-    for path in ["cache", "recovered"].map(|name| folder.join(name)) {
-        remove_folder(&path, disk).map_err(|error| StorageError::io("remove", path, error))?;
+    for (name, is_own) in [("cache", is_cache_file as fn(&str) -> bool), ("recovered", is_recovered)] {
+        let path = folder.join(name);
+        remove_folder(&path, is_own, disk).map_err(|error| StorageError::io("remove", path, error))?;
     }
     keys::list_only_current(folder, disk)?;
     write_format(folder, Format { is_encrypted: true, ..check_format(folder, disk)? }, disk)
@@ -30,7 +35,10 @@ pub(crate) fn settle(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError>
     } else if disk.open(&folder.join(keys::NAME), false).is_ok() {
         disk.remove(&folder.join(keys::NAME)).map_err(failed)?;
     }
-    [LOG_COPY, STATE_COPY].iter().try_for_each(|name| remove_folder(&folder.join(name), disk)).map_err(failed)
+    [LOG_COPY, STATE_COPY]
+        .iter()
+        .try_for_each(|name| remove_folder(&folder.join(name), |_| true, disk))
+        .map_err(failed)
 }
 
 /// Refuses a folder whose encrypted copies are not in place yet, for a process that cannot move them.
@@ -66,9 +74,9 @@ fn move_file(name: &str, from: &Path, to: &Path, disk: &dyn Disk) -> io::Result<
     disk.sync_dir(from)
 }
 
-fn remove_folder(path: &Path, disk: &dyn Disk) -> io::Result<()> {
+fn remove_folder(path: &Path, is_own: fn(&str) -> bool, disk: &dyn Disk) -> io::Result<()> {
     let Some(names) = list(path, disk)? else { return Ok(()) };
-    names.iter().try_for_each(|name| disk.remove(&path.join(name)))?;
+    names.iter().filter(|name| is_own(name)).try_for_each(|name| disk.remove(&path.join(name)))?;
     // An empty folder does no harm, and may be a mount point.
     let _kept = disk.remove_dir(path);
     Ok(())

@@ -225,7 +225,10 @@ impl Node {
 fn clear_cache(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     let names = disk.read_dir(folder);
     let removed = names.and_then(|names| {
-        let removals = names.iter().map(|name| disk.remove(&folder.join(name)));
+        let removals = names
+            .iter()
+            .filter(|name| crate::is_cache_file(name))
+            .map(|name| disk.remove(&folder.join(name)));
         removals
             .filter_map(Result::err)
             .find(|error| error.kind() != io::ErrorKind::NotFound)
