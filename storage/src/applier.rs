@@ -126,6 +126,7 @@ impl Applier {
             stopped: false,
         };
         writer.fit_cadence();
+        writer.count_free_pages();
         let writer = Arc::new(Mutex::new(writer));
         let (stopping, retired) = (Arc::default(), Arc::default());
         let applier = Self { work, stopping, retired, writer: Arc::clone(&writer), spaced };
@@ -342,6 +343,11 @@ impl Drop for Worker {
 }
 
 impl Writer {
+    fn count_free_pages(&self) {
+        // Free pages that cannot be counted are taken for none.
+        self.health.reusable(self.store.reusable_bytes().unwrap_or(0));
+    }
+
     fn fit_cadence(&mut self) {
         let spaced = self.configured.spaced_for(self.store.pages().seen_len().unwrap_or(0));
         self.cadence = spaced.unwrap_or(self.configured);
@@ -387,8 +393,7 @@ impl Writer {
         match self.store.checkpoint() {
             Ok(Some(durable)) => {
                 self.health.not_full();
-                // Free pages that cannot be counted are taken for none.
-                self.health.reusable(self.store.reusable_bytes().unwrap_or(0));
+                self.count_free_pages();
                 durable.iter().for_each(|(range, group)| self.log.flushed(*range, group.applied.index));
                 (self.due, self.dirty_bytes) = (None, 0);
                 self.durable = Some(durable.clone());

@@ -9,6 +9,7 @@ mod events;
 mod excise;
 mod execute;
 mod fault;
+mod free_space;
 mod group;
 mod header;
 mod held_file;

@@ -237,6 +237,26 @@ fn a_full_disk_takes_deletes() {
     expect_exactly(&open(&disk), 0..count / 2);
 }
 
+#[test]
+fn a_small_delete_on_a_full_disk_makes_room_for_the_next_process() {
+    let disk = SimulatedDisk::new();
+    disk.set_capacity(48 * MIB, true);
+    let storage = open(&disk);
+    let count = (0..).find(|number| put(&storage, *number).is_err()).unwrap();
+    storage.close_blocking().unwrap();
+    // Other programs have left less than the reserve.
+    disk.set_capacity(disk.used_bytes() + MIB / 8 * 7, true);
+    let storage = open(&disk);
+    assert!(matches!(put(&storage, count), Err(StorageError::DiskFull { .. })));
+    let mut batch = WriteBatch::new();
+    batch.delete_range(KeyRange::new(key(0), key(count / 10)));
+    storage.write_blocking(batch).unwrap();
+    storage.close_blocking().unwrap();
+    let storage = open(&disk);
+    put(&storage, count).unwrap();
+    expect_exactly(&storage, count / 10..=count);
+}
+
 /// The log has the entries for which the last checkpoint finds no space.
 #[test]
 fn a_store_on_a_full_disk_closes_and_opens() {

@@ -5,11 +5,12 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use parking_lot::{MappedRwLockReadGuard, RwLock, RwLockReadGuard};
+use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use redb::{Database, Durability, ReadTransaction, ReadableDatabase as _, StorageBackend, WriteTransaction};
 
 use super::{
     fault::Fault,
+    free_space::Peak,
     header::Header,
     page_file::{Backend, PageFile},
 };
@@ -23,6 +24,8 @@ pub(super) struct StateFile {
     database: RwLock<Option<Database>>,
     /// A key at or before the first page that could not be read.
     pub(super) unreadable_near: OnceLock<Key>,
+    /// The most that the file has held, once that was read.
+    pub(super) peak: Mutex<Option<Peak>>,
 }
 
 impl StateFile {
@@ -37,8 +40,8 @@ impl StateFile {
         pages: &Arc<PageFile>,
         cache_bytes: u64,
     ) -> Result<Self, StorageError> {
-        let file =
-            Self { pages: Arc::clone(pages), database: RwLock::new(None), unreadable_near: OnceLock::new() };
+        let (database, unreadable_near, peak) = Default::default();
+        let file = Self { pages: Arc::clone(pages), database, unreadable_near, peak };
         let header = pages.header()?;
         // Damage that no checksum shows, as in the allocator's own tables, may make redb panic.
         let opened = catch_unwind(AssertUnwindSafe(|| open_database(backend, pages, cache_bytes, header)));

@@ -131,34 +131,23 @@ impl Store {
             Err(error) if error.is_full() => return Ok(None),
             attached => attached?,
         }
-        let applied = self.file().write(Durability::Immediate, |transaction| {
+        let file = self.file();
+        let applied = file.write(Durability::Immediate, |transaction| {
             let groups = transaction.open_table(GROUPS)?;
-            let mut applied = BTreeMap::new();
+            let (mut applied, mut data_bytes) = (BTreeMap::new(), 0);
             for row in groups.iter()? {
                 let (range, row) = row?;
-                let GroupRow { group, .. } = GroupRow::decode(row.value()).map_err(Fault::row("groups"))?;
+                let GroupRow { group, bytes } =
+                    GroupRow::decode(row.value()).map_err(Fault::row("groups"))?;
+                data_bytes += bytes;
                 if group.phase == Phase::Live {
                     applied.insert(RangeId(range.value()), group);
                 }
             }
+            file.peak.lock().unwrap_or_default().store(transaction, data_bytes)?;
             Ok(applied)
         })?;
         Ok(self.pages().detachment().is_none().then_some(applied))
-    }
-
-    /// Returns a lower bound of the free bytes in the file: later writes take them before the file grows.
-    pub(crate) fn reusable_bytes(&self) -> Result<u64, StorageError> {
-        /// Largest ratio of the space of values to their bytes: redb's pages are powers of two.
-        const PAGE_FACTOR: u64 = 2;
-        /// Most bytes that an entry takes beside its key and value, in pages that are half empty.
-        const ENTRY_BYTES: u64 = 64;
-        /// Bytes that redb keeps for itself.
-        const OWN_BYTES: u64 = 4 << 20;
-        let view = self.view()?;
-        let bytes: u64 = view.groups_and_bytes()?.values().map(|(_, bytes)| bytes).sum();
-        let entries = SPACES.into_iter().map(|space| view.keys(space)).sum::<Result<u64, _>>()?;
-        let taken = bytes.saturating_mul(PAGE_FACTOR) + entries * ENTRY_BYTES + OWN_BYTES;
-        Ok(self.pages().allocated_bytes()?.saturating_sub(taken))
     }
 
     /// Lets writes go to the file; see [`PageFile::attach`].

@@ -5,7 +5,7 @@ use std::{path::PathBuf, sync::Arc};
 use parking_lot::Mutex;
 
 use super::{
-    super::{Entry, Log, LogOptions, Vote},
+    super::{Entry, Log, LogOptions, Vote, memory::Request, open::Tail, writer::Writer},
     Answer, FOLDER, Running, answer, entry, id, names, options,
 };
 use crate::{
@@ -93,6 +93,22 @@ fn a_group_born_again_has_nothing_of_its_earlier_life() {
     for salt in 2..4 {
         let running = Running::open(&disk, salt).unwrap();
         assert_eq!(running.log.group(RANGE, None).entries(0, 100, u64::MAX).unwrap(), entries(6, 8));
+    }
+}
+
+/// Under relaxed durability, records wait for their fsync while later ones are written.
+#[test]
+fn records_are_durable_before_the_next_segment_says_so() {
+    let disk = SimulatedDisk::new();
+    Running::open(&disk, 1).unwrap().close().unwrap();
+    let tail = Tail { next_segment: 1, previous_end: 0, spares: Vec::new() };
+    let mut writer = Writer::new(options(&disk, 1), tail, Default::default());
+    let append = Request::Append { range: RANGE, sequence: 0, entries: entries(6, 40), done: Box::new(drop) };
+    writer.write([Request::Born { range: RANGE, floor: FLOOR }, append].iter(), false).unwrap();
+    writer.begin_segment(0).unwrap();
+    for seed in 0..16 {
+        let running = Running::open(&disk.after_power_cut(seed), 2).unwrap();
+        assert_eq!(running.log.group(RANGE, None).entries(0, 100, u64::MAX).unwrap(), entries(6, 40));
     }
 }
 
