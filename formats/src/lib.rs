@@ -20,6 +20,7 @@ mod big_writer;
 mod byte_stream;
 mod cram;
 mod cram_index;
+mod decompressed;
 mod detect;
 mod encode;
 mod error;
@@ -57,6 +58,7 @@ pub use bgzf::{BgzfWriter, BlockStarts, Stretches};
 pub use big_writer::{BigFile, BigFormat, BigWriter};
 pub use cram::{CramOptions, CramVersion, CramWriter};
 pub use cram_index::{CramIndex, CramParts};
+pub use decompressed::decompressed;
 pub use detect::{Format, format_of, format_with, is_named_as_features};
 pub use encode::{
     AlignmentEncoder, ColumnUse, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder, variant_fields,

@@ -1,5 +1,6 @@
 """Streaming ingestion: a followed directory, a pipe, and a Flight stream."""
 
+import gzip
 import os
 import random
 import subprocess
@@ -91,6 +92,52 @@ def test_a_flight_stream_commits_each_batch_and_named_ones_once(start):
         client.do_put(path, other.schema, options)[0] as writer,
     ):
         writer.write(other)
+
+
+def test_a_followed_file_is_loaded_once_when_it_is_compressed_copied_or_dropped(tmp_path):
+    data, directory, log, table = tmp_path / "data", tmp_path / "run", tmp_path / "log", "run"
+    directory.mkdir()
+
+    def write(name, reads):
+        text = "".join(f"@{read}\nACGT\n+\nIIII\n" for read in reads).encode()
+        (directory / name).write_bytes(gzip.compress(text) if name.endswith(".gz") else text)
+
+    def follow_until(names, message=""):
+        command = [GENOMDB, "load", "--follow", directory, "--into", table, "--suffix", ".fq", "--data", data]
+        with log.open("w") as errors, subprocess.Popen(command, stderr=errors) as process:
+            try:
+                until(
+                    lambda: (
+                        message in log.read_text()
+                        and query(data, f"SELECT name FROM {table} ORDER BY 1") == list(names)
+                    )
+                )
+            finally:
+                process.kill()
+
+    write("a.fq", "12")
+    write("b.fq", "56")
+    follow_until("1256")
+    # The file gets its last reads, and is compressed before the next listing.
+    write("a.fq.gz", "123")
+    (directory / "a.fq").unlink()
+    follow_until("12356")
+    write("partial-copy.fq", "5")
+    follow_until("12356", "the same first record")
+    (directory / "partial-copy.fq").unlink()
+    write("joined.fq", "567")
+    follow_until("12356", "begins with the records of")
+    (directory / "b.fq").unlink()
+    follow_until("123567")
+    query(data, f"DROP SOURCE '{directory / 'b.fq'}' FROM run; DELETE FROM run WHERE name = '2'")
+    query(data, "ALTER TABLE run RENAME TO kept")
+    table = "kept"
+    write("copy.fq", "567")
+    write("joined.fq", "5678")
+    write("a.fq.gz", "1234")
+    write("z.fq", "9")
+    follow_until("139", "was dropped")
+    assert "was changed" in log.read_text()
 
 
 def test_a_followed_file_is_known_by_its_content(tmp_path):

@@ -1,6 +1,8 @@
 //! `genomdb load`: loads files into a table, each whole or not at all.
 
+mod content;
 mod directory;
+mod listing;
 mod notes;
 mod pipe;
 

@@ -4,29 +4,26 @@
 //! changes nothing. The note of the source is written before the load, so that a kill leaves no source without one.
 
 use std::{
-    collections::BTreeMap,
-    fs::{self, File},
-    io,
-    os::unix::fs::MetadataExt as _,
+    collections::{BTreeMap, HashMap},
     path::{Path, PathBuf},
     process::ExitCode,
     time::Duration,
 };
 
 use genomdb_engine::{LoadError, LoadRequest};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
-    Loader, failed,
-    notes::{Content, Note, Notes},
+    Loader,
+    content::{Match, Scan},
+    failed,
+    listing::{Listing, is_wanted, list, may_be_converted},
+    notes::{LoadedSource, Note, Notes},
 };
 use crate::exit;
 
 /// A file is loaded when it is the same in two listings.
 const LIST_EVERY: Duration = Duration::from_secs(1);
-const USUAL_SUFFIXES: [&str; 7] = [".fastq", ".fq", ".sam", ".bam", ".cram", ".vcf", ".bcf"];
-
-/// Files, each with its size and the time of its last change.
-type Listing = BTreeMap<PathBuf, String>;
 
 pub(super) async fn follow(loader: &Loader<'_>, directory: &Path) -> Result<(), ExitCode> {
     let mut loader = Loader { options: loader.options.clone(), cancel: loader.cancel.clone(), ..*loader };
@@ -36,27 +33,33 @@ pub(super) async fn follow(loader: &Loader<'_>, directory: &Path) -> Result<(), 
     let noted = follower.notes.by_source.values();
     let mut handled: Listing =
         noted.filter_map(|note| Some((note.path.clone().into(), note.loaded.clone()?.0))).collect();
-    let (mut previous, mut waiting) = (Listing::new(), Listing::new());
+    let (mut previous, mut waiting) = (Listing::new(), BTreeMap::<PathBuf, Waiting>::new());
     loop {
         let mut current = Listing::new();
         list(&directory, &loader.arguments.suffix, &mut current).map_err(failed)?;
-        let mut unclear = Listing::new();
+        waiting.retain(|path, _| current.contains_key(path));
+        let has_removal = previous.keys().any(|path| !current.contains_key(path));
+        waiting.values_mut().for_each(|file| file.is_due |= has_removal);
+        let table = follower.table().await?;
         for (path, stamp) in current.iter().filter(|(path, stamp)| previous.get(*path) == Some(stamp)) {
-            if handled.get(path) != Some(stamp) {
-                let list = if follower.handle(path, stamp).await? { &mut handled } else { &mut unclear };
-                list.insert(path.clone(), stamp.clone());
+            let is_same = |file: &Waiting| {
+                !file.is_due && file.stamp == *stamp && table.sources.contains_key(&file.source)
+            };
+            if handled.get(path) == Some(stamp) || waiting.get(path).is_some_and(is_same) {
+                continue;
+            }
+            let before = waiting.remove(path);
+            match follower.handle(path, stamp).await? {
+                None => drop(handled.insert(path.clone(), stamp.clone())),
+                Some(Doubt { source, reason }) => {
+                    if before.is_none() {
+                        eprintln!("warning: {} is not loaded: {reason}", path.display());
+                    }
+                    waiting.insert(path.clone(), Waiting { stamp: stamp.clone(), source, is_due: false });
+                }
             }
         }
-        for path in unclear.keys().filter(|path| !waiting.contains_key(*path)) {
-            if let Some(source) = follower.source_at(&text_of(path)).await? {
-                eprintln!(
-                    "warning: {} is not loaded: it has other content than source '{source}', which came from that path. \
-                     Rename a new file; for a corrected one, DROP SOURCE removes the old version",
-                    path.display()
-                );
-            }
-        }
-        (previous, waiting) = (current, unclear);
+        previous = current;
         if tokio::time::timeout(LIST_EVERY, loader.cancel.cancelled()).await.is_ok() {
             return Err(ExitCode::from(exit::INTERRUPTED));
         }
@@ -68,65 +71,120 @@ fn text_of(path: &Path) -> String {
         .map_or_else(|| path.as_os_str().as_encoded_bytes().escape_ascii().to_string(), str::to_owned)
 }
 
+/// A file that may repeat records of a source.
+struct Doubt {
+    source: String,
+    reason: String,
+}
+
+/// A file with a [`Doubt`]. It is read again when it changes, another file goes, or the source is dropped.
+struct Waiting {
+    stamp: String,
+    source: String,
+    is_due: bool,
+}
+
+/// The table as it is now.
+struct Table {
+    id: Option<u32>,
+    sources: HashMap<String, LoadedSource>,
+}
+
 struct Follower<'a> {
     loader: &'a Loader<'a>,
     notes: Notes,
 }
 
 impl Follower<'_> {
-    /// Returns the source of the table whose file was last seen at a path.
-    async fn source_at(&self, path: &str) -> Result<Option<String>, ExitCode> {
+    async fn table(&self) -> Result<Table, ExitCode> {
         let (request, catalog) = (self.loader.request(), self.loader.node.catalog().await.map_err(failed)?);
-        let sources =
-            catalog.table(&request.dataset, &request.table).into_iter().flat_map(|table| &table.sources);
-        let is_here = |name: &&String| self.notes.by_source.get(*name).is_some_and(|note| note.path == path);
-        Ok(sources.map(|source| &source.name).find(is_here).cloned())
+        let table = catalog.table(&request.dataset, &request.table);
+        let sources = table.into_iter().flat_map(|table| &table.sources).map(|source| {
+            let samples = xxh3_64(source.samples.join("\t").as_bytes());
+            (source.name.clone(), LoadedSource { records: source.records, bytes: source.bytes, samples })
+        });
+        Ok(Table { id: table.map(|table| table.id.0), sources: sources.collect() })
     }
 
-    /// Loads a file if it has new records; returns false if it may be a new file or a corrected one.
-    async fn handle(&mut self, path: &Path, stamp: &str) -> Result<bool, ExitCode> {
-        let here = text_of(path);
-        let unread = |error: io::Error| {
-            eprintln!("warning: {here} is not loaded until it changes: {error}");
-            Ok(true)
-        };
-        let file = match File::open(path) {
-            Ok(file) => file,
-            Err(error) => return unread(error),
-        };
-        // The beginning of this file may also be all of another one, which is still in its place.
-        let is_this = |note: &Note| {
-            note.content.begins(&file)
-                && (note.path == here
-                    || !File::open(&note.path).is_ok_and(|other| note.content.begins(&other)))
-        };
-        let known = self.notes.by_source.iter().filter(|(_, note)| is_this(note));
-        let known = known.max_by_key(|(_, note)| (note.content.bytes, note.path == here));
-        if known.is_none() && self.source_at(&here).await?.is_some() {
-            return Ok(false);
-        }
-        let content = match Content::of(&file) {
-            Ok(content) => content,
-            Err(error) => return unread(error),
-        };
-        let is_loaded =
-            known.is_some_and(|(_, note)| note.loaded.is_some() && note.content.bytes == content.bytes);
-        let source = known.map_or_else(|| self.free_name(&here), |(source, _)| source.clone());
-        let mut note =
-            Note { path: here, content: known.map_or(content, |(_, note)| note.content), loaded: None };
-        if !is_loaded {
-            self.notes.put(&source, &note).await?;
-            if !self.load(path, &source).await? {
-                if self.source_at(&note.path).await?.is_none() {
-                    self.notes.remove(&source).await?;
+    /// Loads a file if it has new records, unless there is a doubt.
+    async fn handle(&mut self, path: &Path, stamp: &str) -> Result<Option<Doubt>, ExitCode> {
+        let (here, table) = (text_of(path), self.table().await?);
+        let scan =
+            match Scan::read(path, self.notes.by_source.values().map(|note| note.content.bytes).collect()) {
+                Ok(scan) => scan,
+                Err(error) => {
+                    eprintln!("warning: {here} is not loaded until it changes: {error}");
+                    return Ok(None);
                 }
-                return Ok(true);
+            };
+        let Some((source, note, found)) = self.known(&here, &scan, &table) else {
+            let doubt = self.doubt(&here, &scan, &table);
+            if doubt.is_none() && is_wanted(&here, &self.loader.arguments.suffix) {
+                let note = Note { path: here.clone(), content: scan.content, loaded: None, source: None };
+                self.load(path, (&self.free_name(&here), note), (&scan, stamp)).await?;
             }
+            return Ok(doubt);
+        };
+        let current = table.sources.get(&source);
+        if note.path != here && is_in_place(&note) {
+            if found == Match::Equal && note.loaded.is_some() {
+                eprintln!("{here}: it has the same records as {}", note.path);
+                return Ok(None);
+            }
+            let reason = format!(
+                "it begins with the records of {}; delete that file if this one continues it",
+                note.path
+            );
+            return Ok(Some(Doubt { source, reason }));
         }
-        let (request, catalog) = (self.loader.request(), self.loader.node.catalog().await.map_err(failed)?);
-        let table = catalog.table(&request.dataset, &request.table).map(|table| table.id.0);
-        (note.content, note.loaded) = (content, Some((stamp.to_owned(), table)));
-        self.notes.put(&source, &note).await.map(|()| true)
+        let is_changed = note.loaded.is_some() && note.source.is_some() && note.source.as_ref() != current;
+        let is_withdrawn = is_changed || note.was_loaded() && current.is_none();
+        let note = Note { path: here, ..note };
+        if !is_withdrawn && (found == Match::Longer || note.loaded.is_none()) {
+            return self.load(path, (&source, note), (&scan, stamp)).await.map(|()| None);
+        }
+        if found == Match::Longer {
+            let what = if current.is_some() { "changed" } else { "dropped" };
+            eprintln!(
+                "warning: {} has grown, but is not loaded again: its source '{source}' was {what}",
+                note.path
+            );
+        }
+        let note = Note { content: scan.content, loaded: Some((stamp.to_owned(), table.id)), ..note };
+        self.notes.put(&source, &note).await.map(|()| None)
+    }
+
+    /// Returns the source with the longest content that a file begins with.
+    fn known(&self, here: &str, scan: &Scan, table: &Table) -> Option<(String, Note, Match)> {
+        let matches = self.notes.by_source.iter().filter_map(|(source, note)| {
+            let found = scan.compare(&note.content)?;
+            // Many files begin with the same header.
+            let loaded = table.sources.get(source).or(note.source.as_ref());
+            let has_records = loaded.map_or(note.was_loaded(), |loaded| loaded.records > 0);
+            (has_records || note.path == here || !is_in_place(note)).then_some((source, note, found))
+        });
+        let (source, note, found) =
+            matches.max_by_key(|(_, note, found)| (*found, note.content.bytes, note.path == here))?;
+        Some((source.clone(), note.clone(), found))
+    }
+
+    /// Returns a source whose records a file may repeat, although it does not begin with them.
+    fn doubt(&self, here: &str, scan: &Scan, table: &Table) -> Option<Doubt> {
+        let mut present =
+            self.notes.by_source.iter().filter(|(source, _)| table.sources.contains_key(*source));
+        present.find_map(|(source, note)| {
+            let reason = if note.path == here {
+                format!("it has other content than source '{source}', which came from that path. Rename a new file")
+            } else if may_be_converted(&note.path, here) {
+                format!("it may be another form of the file of source '{source}'. Rename a new file")
+            } else if scan.content.first_record.is_some_and(|first| Some(first) == note.content.first_record) {
+                format!("it has the same first record as source '{source}'. Load a new file without --follow")
+            } else {
+                return None;
+            };
+            let reason = format!("{reason}; for a corrected one, DROP SOURCE removes the old version");
+            Some(Doubt { source: source.clone(), reason })
+        })
     }
 
     /// Returns the path, with a number if the file that had it has moved.
@@ -137,8 +195,33 @@ impl Follower<'_> {
             .unwrap_or_default()
     }
 
+    /// Loads a file as a source, and notes it.
+    async fn load(
+        &mut self,
+        path: &Path,
+        (source, note): (&str, Note),
+        (scan, stamp): (&Scan, &str),
+    ) -> Result<(), ExitCode> {
+        let before = self.notes.by_source.get(source).cloned();
+        self.notes.put(source, &Note { loaded: None, ..note.clone() }).await?;
+        let is_loaded = self.try_load(path, source).await?;
+        let mut table = self.table().await?;
+        let current = table.sources.remove(source);
+        if is_loaded {
+            let loaded = Some((stamp.to_owned(), table.id));
+            return self
+                .notes
+                .put(source, &Note { content: scan.content, loaded, source: current, ..note })
+                .await;
+        }
+        match before.filter(|before| before.was_loaded() || current.is_some()) {
+            Some(before) => self.notes.put(source, &Note { path: note.path, ..before }).await,
+            None => self.notes.remove(source).await,
+        }
+    }
+
     /// Returns whether the file became the source.
-    async fn load(&self, path: &Path, source: &str) -> Result<bool, ExitCode> {
+    async fn try_load(&self, path: &Path, source: &str) -> Result<bool, ExitCode> {
         let (loader, shown) = (self.loader, path.display());
         let request =
             LoadRequest { path: Some(path.to_owned()), name: Some(source.to_owned()), ..loader.request() };
@@ -160,40 +243,13 @@ impl Follower<'_> {
     }
 }
 
+/// Whether the file of a note is still where it was seen.
+fn is_in_place(note: &Note) -> bool {
+    Scan::read(Path::new(&note.path), [note.content.bytes].into())
+        .is_ok_and(|scan| scan.compare(&note.content).is_some())
+}
+
 fn is_of_content(error: &LoadError) -> bool {
     use LoadError::{FileChanged, Format, NoFile, Record, Row, Rows};
     matches!(error, Format(_) | Rows(_) | Record { .. } | Row { .. } | FileChanged { .. } | NoFile { .. })
-}
-
-/// Adds the files below a directory that are not empty, hidden, or in a directory `tmp`.
-fn list(directory: &Path, suffixes: &[String], files: &mut Listing) -> io::Result<()> {
-    let named = |error: io::Error| {
-        io::Error::new(error.kind(), format!("cannot list `{}`: {error}", directory.display()))
-    };
-    for entry in fs::read_dir(directory).map_err(named)? {
-        let entry = entry.map_err(named)?;
-        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
-        let added = if name.starts_with('.') || name == "tmp" {
-            Ok(())
-        } else if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            list(&path, suffixes, files)
-        } else if is_wanted(&name, suffixes) {
-            fs::metadata(&path).map(|file| {
-                let stamp = format!("{} {}.{:09}", file.len(), file.mtime(), file.mtime_nsec());
-                files.extend((file.is_file() && file.len() > 0).then_some((path, stamp)));
-            })
-        } else {
-            Ok(())
-        };
-        added.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })?;
-    }
-    Ok(())
-}
-
-fn is_wanted(name: &str, suffixes: &[String]) -> bool {
-    if suffixes.is_empty() {
-        let name = name.to_ascii_lowercase();
-        return USUAL_SUFFIXES.iter().any(|suffix| name.trim_end_matches(".gz").ends_with(suffix));
-    }
-    suffixes.iter().any(|suffix| name.ends_with(suffix))
 }

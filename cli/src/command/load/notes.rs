@@ -1,50 +1,13 @@
 //! The notes by which `--follow` recognizes a file after it has grown or moved: one key for each source.
 
-use std::{collections::BTreeMap, fs::File, io, ops::Range, os::unix::fs::FileExt as _, process::ExitCode};
+use std::{collections::BTreeMap, process::ExitCode};
 
 use genomdb_engine::kv::{KeyValues, ScanLimit, Span, Transaction};
 use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::Xxh3;
 
-use super::{Loader, failed};
+use super::{Loader, content::Content, failed};
 
-/// The bytes that tell most files apart without a read of all of them.
-const TAIL_BYTES: u64 = 512;
-
-/// The hashes of the first bytes of a file.
-#[derive(Clone, Copy, Serialize, Deserialize)]
-pub(super) struct Content {
-    pub(super) bytes: u64,
-    tail: u64,
-    whole: u64,
-}
-
-impl Content {
-    pub(super) fn of(file: &File) -> io::Result<Self> {
-        let bytes = file.metadata()?.len();
-        Ok(Self {
-            bytes,
-            tail: hash(file, bytes.saturating_sub(TAIL_BYTES)..bytes)?,
-            whole: hash(file, 0..bytes)?,
-        })
-    }
-
-    pub(super) fn begins(&self, file: &File) -> bool {
-        let is = |start, known| hash(file, start..self.bytes).is_ok_and(|found| found == known);
-        is(self.bytes.saturating_sub(TAIL_BYTES), self.tail) && is(0, self.whole)
-    }
-}
-
-fn hash(file: &File, range: Range<u64>) -> io::Result<u64> {
-    const CHUNK_BYTES: u64 = 1 << 20;
-    let (mut hash, mut chunk) = (Xxh3::new(), Vec::new());
-    for start in range.clone().step_by(CHUNK_BYTES as usize) {
-        chunk.resize(CHUNK_BYTES.min(range.end - start) as usize, 0);
-        file.read_exact_at(&mut chunk, start)?;
-        hash.update(&chunk);
-    }
-    Ok(hash.digest())
-}
+const PREFIX: &str = "genomdb/follow/";
 
 /// The file of a source.
 #[derive(Clone, Serialize, Deserialize)]
@@ -54,6 +17,24 @@ pub(super) struct Note {
     pub(super) content: Content,
     /// Its size and time, and the number of the table, once that content is loaded.
     pub(super) loaded: Option<(String, Option<u32>)>,
+    /// The source after its last load.
+    #[serde(default)]
+    pub(super) source: Option<LoadedSource>,
+}
+
+/// The properties of a source that a statement changes, and a restore does not.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LoadedSource {
+    pub(super) records: u64,
+    pub(super) bytes: u64,
+    /// The hash of the names of its samples.
+    pub(super) samples: u64,
+}
+
+impl Note {
+    pub(super) const fn was_loaded(&self) -> bool {
+        self.loaded.is_some() || self.source.is_some()
+    }
 }
 
 /// The notes of one table.
@@ -67,20 +48,8 @@ impl Notes {
     /// Reads the notes, and deletes those of an earlier table of the name.
     pub(super) async fn read(loader: &Loader<'_>) -> Result<Self, ExitCode> {
         let (request, kv) = (loader.request(), KeyValues::new(loader.node.storage().clone()));
-        let prefix = format!("genomdb/follow/{:?}.{:?}", request.dataset, request.table);
-        let (span, mut after) = (Span::Prefix(prefix.clone().into()), None);
-        let mut notes = Self { kv, prefix, by_source: BTreeMap::new() };
-        loop {
-            let page = notes.kv.scan(&span, after.as_deref(), ScanLimit::default()).await.map_err(failed)?;
-            for (key, value) in page.entries {
-                let source = String::from_utf8_lossy(key.get(notes.prefix.len()..).unwrap_or_default());
-                notes.by_source.insert(source.into(), serde_json::from_slice(&value).map_err(failed)?);
-            }
-            after = page.next;
-            if after.is_none() {
-                break;
-            }
-        }
+        let prefix = format!("{PREFIX}{:?}.{:?}", request.dataset, request.table);
+        let mut notes = Self { by_source: scan(&kv, &prefix).await?, kv, prefix };
         let catalog = loader.node.catalog().await.map_err(failed)?;
         // A restored table has another number, and the same sources.
         let is_same = catalog.table(&request.dataset, &request.table).is_some_and(|table| {
@@ -94,7 +63,31 @@ impl Notes {
         while !is_same && let Some((source, _)) = notes.by_source.pop_first() {
             notes.write(&source, None).await?;
         }
+        if let Some(table) = catalog.table(&request.dataset, &request.table).filter(|_| !is_same) {
+            let sources = table.sources.iter().map(|source| source.name.as_str());
+            notes.adopt(table.id.0, &sources.collect::<Vec<_>>()).await?;
+        }
         Ok(notes)
+    }
+
+    /// Copies the notes that a table had under its former name.
+    async fn adopt(&mut self, table: u32, sources: &[&str]) -> Result<(), ExitCode> {
+        let mut former = Vec::new();
+        for (key, note) in scan(&self.kv, PREFIX).await? {
+            // The quoted name of the table ends before the absolute path.
+            if let Some((_, path)) = key.split_once("\"/")
+                && note.loaded.as_ref().is_some_and(|(_, id)| *id == Some(table))
+            {
+                former.push((format!("/{path}"), note));
+            }
+        }
+        // After a restore, another table may have the number.
+        if former.iter().any(|(source, _)| sources.contains(&source.as_str())) {
+            for (source, note) in former {
+                self.put(&source, &note).await?;
+            }
+        }
+        Ok(())
     }
 
     pub(super) async fn put(&mut self, source: &str, note: &Note) -> Result<(), ExitCode> {
@@ -115,5 +108,21 @@ impl Notes {
             None => change.batch.delete(key),
         };
         self.kv.change(change, None).await.map(drop).map_err(failed)
+    }
+}
+
+/// Returns the notes whose keys have a prefix, by the rest of their keys.
+async fn scan(kv: &KeyValues, prefix: &str) -> Result<BTreeMap<String, Note>, ExitCode> {
+    let (span, mut after, mut notes) = (Span::Prefix(prefix.to_owned().into()), None, BTreeMap::new());
+    loop {
+        let page = kv.scan(&span, after.as_deref(), ScanLimit::default()).await.map_err(failed)?;
+        for (key, value) in page.entries {
+            let rest = String::from_utf8_lossy(key.get(prefix.len()..).unwrap_or_default());
+            notes.insert(rest.into(), serde_json::from_slice(&value).map_err(failed)?);
+        }
+        after = page.next;
+        if after.is_none() {
+            return Ok(notes);
+        }
     }
 }
