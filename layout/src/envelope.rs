@@ -14,9 +14,13 @@ const ZSTD_LEVEL: i32 = 3;
 /// The version of the previous release, which refuses any later one.
 pub(crate) const RELEASED: u16 = 8;
 
+/// The last version that changed a structure which all nodes read. Later ones only add structures, so that nodes of
+/// the releases since then can share a cluster.
+pub(crate) const SHARED: u16 = 13;
+
 /// Frames a payload.
 pub(crate) fn seal(payload: &[u8]) -> Vec<u8> {
-    seal_as(FORMAT_VERSION, payload)
+    seal_as(SHARED, payload)
 }
 
 /// Frames a payload that the previous release reads as well, so that nodes of both can share it.

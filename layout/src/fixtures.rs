@@ -430,5 +430,8 @@ fn every_version_stays_readable() {
         if version >= 13 {
             access::check(&values);
         }
+        if version >= 14 {
+            lifecycle::check_owners(&values);
+        }
     }
 }

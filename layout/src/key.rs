@@ -10,12 +10,18 @@
 
 mod lifecycle;
 mod position;
+mod target;
 
 use genomdb_genome::ContigId;
 pub use lifecycle::{
-    Record, archive_key, archives_prefix, reader_key, readers_prefix, restore_key, value_indexes_prefix,
+    Record, all_archives_prefix, archive_key, archive_of_key, archives_prefix, reader_key, readers_prefix,
+    restore_key, value_indexes_prefix,
 };
 pub use position::{Position, TableKeys, table_keys};
+pub use target::{
+    known_backup_key, leftover_key, leftovers_prefix, packs_key, packs_prefix, versioned_key,
+    versioned_prefix, writer_key,
+};
 
 use crate::{LayoutError, block::ColumnGroup};
 
@@ -155,7 +161,7 @@ const CHUNK: u8 = 8;
 const TOKEN: u8 = 9;
 const CATALOG_TABLE: u8 = 10;
 const CATALOG_PAGE: u8 = 11;
-// `lifecycle` has the kinds from 12 to 15 and from 18 to 20, `access` 21 and 22.
+// `lifecycle` has the kinds from 12 to 15 and from 18 to 20, `access` 21 and 22, `target` 23 to 27.
 const CLIENT: u8 = 16;
 const REQUEST: u8 = 17;
 

@@ -12,12 +12,14 @@ mod archive;
 mod backup;
 #[cfg(test)]
 mod tests;
+mod writer;
 
 use std::{collections::HashMap, ops::Range};
 
 pub use archive::{ArchiveEntry, ArchiveState};
-pub use backup::{BackupManifest, ClientItem, source_identity};
+pub use backup::{Backup, BackupManifest, ClientItem, Standing, source_identity};
 use bytes::Bytes;
+pub use writer::{Location, Writer};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use crate::{
@@ -27,6 +29,9 @@ use crate::{
     envelope,
     key::{Key, SourceId, TableId},
 };
+
+/// The first layout in which a backup names its packs, and a database its writer.
+const FIRST_WITH_OWNERS: u16 = 14;
 
 /// The block number of keys that belong to no block.
 const INDEX: u32 = u32::MAX;
@@ -119,6 +124,16 @@ impl PackSummary {
     /// Returns the name of the file.
     pub fn name(&self) -> String {
         format!("{:032x}-{}.pack", self.checksum, self.bytes)
+    }
+
+    /// Tells whether a file name is one that [`PackSummary::name`] can return.
+    pub fn is_name(name: &str) -> bool {
+        let parts = name.strip_suffix(".pack").and_then(|stem| stem.split_once('-'));
+        let numbers = parts
+            .and_then(|(checksum, bytes)| u128::from_str_radix(checksum, 16).ok().zip(bytes.parse().ok()));
+        numbers.is_some_and(|(checksum, bytes)| {
+            Self { bytes, footer_bytes: 0, checksum, last_block: 0 }.name() == name
+        })
     }
 
     /// Returns the place of the footer in the file.

@@ -21,7 +21,9 @@ use genomdb_layout::{
     history::HistoryEntry,
     index::{IndexLine, IndexPage, IndexPageBuilder, IndexRoot},
     key::{ChunkKey, Key, SourceId, TableId},
-    pack::{ArchiveEntry, ArchiveState, BackupManifest, ClientItem, PackBuilder, PackManifest},
+    pack::{
+        ArchiveEntry, ArchiveState, Backup, BackupManifest, ClientItem, PackBuilder, PackManifest, Writer,
+    },
     rows::{encode_rows, index_to_bytes},
 };
 
@@ -131,12 +133,16 @@ fn changed_payloads_of_history_archives_and_backups() {
     let (target, state) = ("s3://cold".to_owned(), ArchiveState::Archived);
     let items =
         [ClientItem::Value("a".into(), "b".into(), Some(9)), ClientItem::Element("q".into(), 1, "c".into())];
+    let mut backup = Backup::new(BackupManifest { time_ms: 1, catalog: before, item_files: vec![7 << 90] });
+    (backup.name, backup.writer) = (Some("monday".to_owned()), Some(Writer::default()));
+    backup.packs.insert(SourceId(1), packs.clone());
     let payloads = [
         entry.to_bytes(),
         retired.to_bytes(),
         packs.to_bytes(),
         ArchiveEntry { target, directory: 7, token: 8, state, packs }.to_bytes(),
-        BackupManifest { time_ms: 1, catalog: before, item_files: vec![7 << 90] }.to_bytes(),
+        backup.to_bytes(),
+        Writer::default().to_bytes(),
         ClientItem::to_bytes(&items),
     ];
     let payloads = payloads.map(|bytes| payload(&bytes));

@@ -37,6 +37,11 @@ impl AuditEntry {
         [&[KEY_KIND][..], &time_ms.to_be_bytes(), &number.to_be_bytes()].concat()
     }
 
+    /// Returns the bytes with which the keys of all batches begin.
+    pub fn prefix() -> Vec<u8> {
+        vec![KEY_KIND]
+    }
+
     /// Returns the stored bytes of a batch.
     pub fn to_bytes(entries: &[Self]) -> Vec<u8> {
         let mut out = Vec::new();

@@ -14,7 +14,7 @@ use super::{
     page::{PagePlace, pages},
 };
 use crate::{
-    FORMAT_VERSION, LayoutError,
+    LayoutError,
     block::cut,
     cursor::Cursor,
     envelope,
@@ -79,7 +79,7 @@ impl StoredCatalog {
     /// Returns the writes that make `next` the stored catalog. They are right only while [`StoredCatalog::root`]
     /// is the value of [`Key::Catalog`].
     pub fn replaced_by(&self, next: Catalog) -> CatalogChange {
-        self.replaced_in(FORMAT_VERSION, next)
+        self.replaced_in(envelope::SHARED, next)
     }
 
     /// As [`StoredCatalog::replaced_by`], in the layout of the previous release: `next` must have no summaries of

@@ -62,6 +62,22 @@ pub fn archives_prefix(table: TableId) -> Vec<u8> {
     [&[ARCHIVE][..], &table.0.to_be_bytes()].concat()
 }
 
+/// Returns the bytes with which the keys of all archive entries begin.
+pub fn all_archives_prefix() -> Vec<u8> {
+    vec![ARCHIVE]
+}
+
+/// Returns the table and the source of an [`archive_key`].
+///
+/// # Errors
+///
+/// If the key is of another form.
+pub fn archive_of_key(key: &[u8]) -> Result<(TableId, SourceId), LayoutError> {
+    let ids = key.strip_prefix(&[ARCHIVE]).and_then(|mut rest| array(&mut rest).zip(array(&mut rest)));
+    let (table, source) = ids.ok_or_else(|| LayoutError::CorruptKey(key.to_vec()))?;
+    Ok((TableId(u32::from_be_bytes(table)), SourceId(u32::from_be_bytes(source))))
+}
+
 /// Returns the bytes with which the keys of all [indexes of values](crate::value_index) of a source begin.
 pub fn value_indexes_prefix(table: TableId, source: SourceId) -> Vec<u8> {
     [&[VALUE_INDEX][..], &table.0.to_be_bytes(), &source.0.to_be_bytes()].concat()
