@@ -8,24 +8,33 @@
 //! ARCHIVE-1: each step begins by replacing the entry, and blocks are deleted only on the condition that it is unchanged.
 
 mod direct;
+mod entries;
+mod marker;
+mod owner;
+mod relocate;
 mod tiered;
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 pub(crate) use direct::DirectUpload;
 use genomdb_layout::{
-    catalog::{SourceSummary, TableEntry},
-    key::{SourceId, TableId, archive_key, archives_prefix},
+    catalog::{Catalog, SourceSummary, TableEntry},
+    key::{SourceId, TableId, all_archives_prefix, archive_key, archive_of_key, archives_prefix},
     pack::{ArchiveEntry, ArchiveState, PackManifest},
 };
-use genomdb_storage::{
-    Condition, KeyError, KeyRange, Outcome, ScanLimit, Storage, StorageError, Transaction, WriteBatch,
-};
+use genomdb_storage::{Condition, Outcome, Storage, StorageError, Transaction, WriteBatch};
+pub use marker::{CheckNodes, check_archives_with, create_archive, expect_archive};
+pub(crate) use marker::{MARKER, check_readable};
+pub use owner::{clean_archives, note_directory, take_over_archive};
+pub(crate) use owner::{inherit, writer};
 pub use tiered::TieredStore;
 
 use crate::{
-    CancelToken, LoadError, Target, VersionPin,
+    CancelToken, LoadError, VersionPin,
     drop::{find_source, unknown_table},
     history::write_reclaiming,
     lease::random,
@@ -39,11 +48,6 @@ const DELETES_MAX: usize = 1024;
 /// The bytes of one write that brings blocks back.
 const WRITE_BYTES: u64 = 4 << 20;
 
-/// The file that tells a target from the empty directory of a volume that is not mounted.
-const MARKER: &str = "archive/GENOMDB";
-/// The last line of the marker once a process with keys has archived there.
-const ENCRYPTED: &str = "They are encrypted.\n";
-
 /// A table, or one source of it.
 #[derive(Clone, Debug)]
 pub struct Sources {
@@ -55,7 +59,8 @@ pub struct Sources {
     pub source: Option<String>,
 }
 
-/// Archives sources to a path or URL; returns how many were not archived before. Blocks.
+/// Archives sources to a path or URL, also those that are archived elsewhere; returns how many were not there before.
+/// Blocks.
 ///
 /// # Errors
 ///
@@ -69,30 +74,22 @@ pub fn archive(
     if crate::upgrade::is_held_back_now(storage)? {
         return Err(crate::upgrade::refusal("archives"));
     }
+    let catalog = crate::read_catalog(storage)?;
+    let (table, selected) = select(&catalog, sources)?;
+    let source = sources.source.as_ref().and(selected.first()).map(|source| source.id);
     create_archive(storage, target)?;
-    each(storage, sources, cancel, |step| step.archive(target))
+    let moved = relocate::relocate(storage, (table.id, source), target, cancel)?;
+    each(storage, sources, cancel, |step| Ok(step.archive(target)? || moved.contains(&step.source.id)))
 }
 
-/// Makes a path or URL a target of archives. Blocks.
+/// Returns a warning if another directory of the database uses an archive in which this one has packs. Blocks.
 ///
 /// # Errors
 ///
-/// If it cannot be written.
-pub fn create_archive(storage: &Storage, target: &str) -> Result<(), StorageError> {
-    let target = storage.companion::<Tiers>().target(storage, target)?;
-    if let Ok(marker) = target.get(MARKER) {
-        check_keys(&target, &marker)?;
-    }
-    let last_line = target.keys().map_or("", |_| ENCRYPTED);
-    target.put_raw(MARKER, format!("This directory holds the only copy of archived rows.\n{last_line}"))
-}
-
-/// Keeps a client of a cluster that has no key from adding plain packs to an encrypted archive.
-fn check_keys(target: &Target, marker: &[u8]) -> Result<(), StorageError> {
-    if target.keys().is_none() && marker.ends_with(ENCRYPTED.as_bytes()) {
-        return Err(StorageError::from_key_error(target.address(), KeyError::Missing));
-    }
-    Ok(())
+/// If the storage or the target fails.
+pub fn shared_archive_warning(storage: &Storage, target: &str) -> Result<Option<String>, StorageError> {
+    let is_shared = entries::uses(storage, target)? && owner::register(storage, target)?;
+    Ok(is_shared.then(|| owner::shared_warning(target)))
 }
 
 /// Brings archived sources back and deletes their packs; returns their number. Blocks.
@@ -140,49 +137,57 @@ pub fn apply_archive_rules(storage: &Storage, cancel: &CancelToken) -> Result<u6
 ///
 /// If the storage fails, or an entry is damaged.
 pub fn archives(storage: &Storage, table: TableId) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
-    let (mut next, mut found) = (Some(KeyRange::prefix(archives_prefix(table))), HashMap::new());
-    while let Some(range) = next {
-        let page = storage.scan_blocking(&range, ScanLimit::default())?;
-        for (key, value) in page.entries {
-            let source = key.last_chunk().copied().map_or(0, u32::from_be_bytes);
-            found.insert(SourceId(source), ArchiveEntry::from_bytes(&value)?);
-        }
-        next = page.next;
-    }
-    Ok(found)
+    by_source(storage, archives_prefix(table))
 }
 
-/// Deletes the packs and the entries of sources that are being erased; returns those whose target failed.
+/// As [`archives`], of all tables.
+pub(crate) fn all_archives(storage: &Storage) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
+    by_source(storage, all_archives_prefix())
+}
+
+fn by_source(storage: &Storage, prefix: Vec<u8>) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
+    let found = entries::values(storage, prefix)?;
+    found.iter().map(|(key, value)| Ok((archive_of_key(key)?.1, ArchiveEntry::from_bytes(value)?))).collect()
+}
+
+/// Gives up the packs and the entries of sources that are being erased; returns those whose target failed.
 pub(crate) fn discard(
     storage: &Storage,
     table: TableId,
     sources: &[SourceId],
 ) -> Result<Vec<(SourceId, StorageError)>, LoadError> {
     let keys: Vec<Bytes> = sources.iter().map(|source| archive_key(table, *source).into()).collect();
-    let (mut failed, mut batch) = (Vec::new(), WriteBatch::new());
-    for ((source, key), value) in sources.iter().zip(&keys).zip(storage.batch_get_blocking(&keys)?) {
-        let Some(value) = value else { continue };
-        match folder_to_change(storage, &ArchiveEntry::from_bytes(&value)?).and_then(|folder| folder.clear())
-        {
-            Ok(()) => drop(batch.delete(key.clone())),
-            Err(error) => failed.push((*source, error)),
+    let (mut failed, mut by_target) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    for (source, value) in sources.iter().zip(storage.batch_get_blocking(&keys)?) {
+        if let Some(entry) = value.as_deref().map(ArchiveEntry::from_bytes).transpose()? {
+            by_target.entry(entry.target.clone()).or_default().push((*source, entry));
         }
     }
-    storage.write_blocking(batch)?;
+    for (target, archived) in &by_target {
+        for archived in archived.chunks(DELETES_MAX) {
+            let (entries, mut batch) =
+                (Vec::from_iter(archived.iter().map(|(_, entry)| entry)), WriteBatch::new());
+            if let Err(error) = owner::release(storage, target, &entries, &mut batch) {
+                failed.extend(archived.iter().map(|(source, _)| (*source, error.clone())));
+                continue;
+            }
+            archived.iter().for_each(|(source, _)| _ = batch.delete(archive_key(table, *source)));
+            storage.write_blocking(batch)?;
+        }
+        owner::leave_if_unused(storage, target);
+    }
     Ok(failed)
 }
 
-fn folder_of(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
-    Ok(PackFolder {
-        target: storage.companion::<Tiers>().target(storage, &entry.target)?,
-        path: entry.path(),
-    })
+pub(crate) fn folder_of(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
+    Ok(PackFolder { target: marker::open(storage, &entry.target)?, path: entry.path() })
 }
 
-/// Returns the folder of an entry if its target is there: in an absent one, writes and deletes would seem to succeed.
-fn folder_to_change(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
-    let folder = folder_of(storage, entry)?;
-    check_keys(&folder.target, &folder.target.get(MARKER)?).map(|()| folder)
+/// Returns the directory of an entry, once its target has passed the checks and knows this writer.
+fn folder_to_write(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
+    marker::check_writable(storage, &entry.target)?;
+    owner::register(storage, &entry.target)?;
+    folder_of(storage, entry)
 }
 
 fn new_entry(target: &str) -> ArchiveEntry {
@@ -190,25 +195,35 @@ fn new_entry(target: &str) -> ArchiveEntry {
     ArchiveEntry { target, directory: random(), token: 0, state: ArchiveState::Uploading, packs }
 }
 
+fn select<'a>(
+    catalog: &'a Catalog,
+    Sources { dataset, table, source }: &Sources,
+) -> Result<(&'a TableEntry, &'a [SourceSummary]), LoadError> {
+    let table = catalog.table(dataset, table).ok_or_else(|| unknown_table(dataset, table))?;
+    match source {
+        Some(name) => Ok((table, std::slice::from_ref(find_source(catalog, dataset, &table.name, name)?.1))),
+        None => Ok((table, &table.sources)),
+    }
+}
+
 fn each(
     storage: &Storage,
-    Sources { dataset, table, source }: &Sources,
+    sources: &Sources,
     cancel: &CancelToken,
     run: impl Fn(&mut Step<'_>) -> Result<bool, LoadError>,
 ) -> Result<u64, LoadError> {
     // A source that is dropped meanwhile must not be erased before its keys are written.
     let (_pin, catalog) = VersionPin::newest(storage)?;
-    let table = catalog.table(dataset, table).ok_or_else(|| unknown_table(dataset, table))?;
-    let sources = match source {
-        Some(name) => std::slice::from_ref(find_source(&catalog, dataset, &table.name, name)?.1),
-        None => &table.sources,
-    };
+    let (table, sources) = select(&catalog, sources)?;
+    let mut left = BTreeSet::new();
     let step = |source: &SourceSummary| {
         let key = Bytes::from(archive_key(table.id, source.id));
         let stored = storage.batch_get_blocking(std::slice::from_ref(&key))?.pop().flatten();
-        run(&mut Step { storage, table, source, key, stored, cancel }).map(u64::from)
+        run(&mut Step { storage, table, source, key, stored, cancel, left: &mut left }).map(u64::from)
     };
-    sources.iter().map(step).sum()
+    let count = sources.iter().map(step).sum();
+    left.iter().for_each(|target| owner::leave_if_unused(storage, target));
+    count
 }
 
 /// The move of one source.
@@ -220,6 +235,8 @@ struct Step<'a> {
     /// The entry as this process read or wrote it last.
     stored: Option<Bytes>,
     cancel: &'a CancelToken,
+    /// The targets from which sources were brought back.
+    left: &'a mut BTreeSet<String>,
 }
 
 impl Step<'_> {
@@ -230,19 +247,22 @@ impl Step<'_> {
     fn archive(&mut self, target: &str) -> Result<bool, LoadError> {
         let mut entry = match self.entry()? {
             Some(entry) if entry.target != target && entry.state.needs_packs() => {
-                let (name, other) = (&self.source.name, entry.target);
-                return Err(LoadError::refused(format!(
-                    "source '{name}' is archived in {other}; UNARCHIVE it first"
-                )));
+                return Err(self.contended());
             }
             Some(entry) if entry.state == ArchiveState::Archived => return Ok(false),
-            Some(entry) if entry.target == target && entry.state != ArchiveState::Restored => entry,
+            Some(entry) if entry.target == target && entry.state != ArchiveState::Restored => {
+                // The packs of an interrupted move may be gone, and the blocks are about to be deleted.
+                let folder = folder_of(self.storage, &entry)?;
+                let checked = entry.packs.0.iter().try_for_each(|pack| folder.check(pack));
+                checked.map_err(|error| marker::explained(&folder.target, error))?;
+                entry
+            }
             Some(_) => self.unarchive().map(|_| new_entry(target))?,
             None => new_entry(target),
         };
         let stored = Stored { storage: self.storage.clone(), table: self.table.id, source: self.source.id };
         if entry.state == ArchiveState::Uploading {
-            let mut writer = PackWriter::begin(folder_to_change(self.storage, &entry)?, true)?;
+            let mut writer = PackWriter::new(folder_to_write(self.storage, &entry)?.list()?, true);
             self.advance(&mut entry, ArchiveState::Uploading)?;
             stored.copy_blocks(self.table.kind, self.source, &mut |key, value| {
                 self.cancel.check()?;
@@ -266,7 +286,8 @@ impl Step<'_> {
 
     fn unarchive(&mut self) -> Result<bool, LoadError> {
         let Some(mut entry) = self.entry()? else { return Ok(false) };
-        let folder = folder_to_change(self.storage, &entry)?;
+        let folder =
+            marker::reach(self.storage, &entry.target).and_then(|_| folder_of(self.storage, &entry))?;
         if entry.state.needs_packs() {
             self.advance(&mut entry, ArchiveState::Restoring)?;
             let mut batch = WriteBatch::new();
@@ -281,10 +302,11 @@ impl Step<'_> {
             write_reclaiming(self.storage, batch)?;
         }
         self.advance(&mut entry, ArchiveState::Restored)?;
-        folder.clear()?;
         let mut batch = WriteBatch::new();
+        owner::release(self.storage, &entry.target, &[&entry], &mut batch)?;
         batch.delete(self.key.clone());
         self.write_if_own(batch)?;
+        self.left.insert(entry.target);
         self.stored = None;
         Ok(true)
     }
@@ -307,10 +329,12 @@ impl Step<'_> {
             self.stored.clone().map_or(Condition::Absent(key.clone()), |value| Condition::Equals(key, value));
         match self.storage.transact_blocking(Transaction { conditions: vec![condition], batch })? {
             Outcome::Committed => Ok(()),
-            Outcome::ConditionFailed { .. } => {
-                Err(LoadError::refused(format!("another process is moving source '{}'", self.source.name)))
-            }
+            Outcome::ConditionFailed { .. } => Err(self.contended()),
         }
+    }
+
+    fn contended(&self) -> LoadError {
+        LoadError::refused(format!("another process is moving source '{}'", self.source.name))
     }
 }
 

@@ -1,22 +1,25 @@
-//! Backups: one catalog version, the packs of its sources, and the key-value data.
+//! Backups: one catalog version with its snapshots, the packs of their sources, and the key-value data.
 //!
 //! ```text
-//! backups/<name>               the manifest, written last
-//! sources/<identity>/…pack     shared by all backups that have the source
-//! sources/<identity>/manifest  written when all packs of the source are there
-//! items/<checksum>             tokens and the keys of clients
-//! keys/<id>                    the key of all files, if they are encrypted
-//! locks/                       keep a prune and a backup apart
+//! backups/<name>          the catalogs and the list of their packs, written last
+//! packs/<content>.pack    shared by all backups that have this content
+//! sources/<identity>/     the packs of backups before layout 14, which later ones use where they are
+//! items/<checksum>        tokens, the audit log and the keys of clients
+//! keys/<id>               the key of all files, if they are encrypted
+//! locks/                  keep a prune and a backup apart
 //! ```
 
+mod contents;
 mod inspect;
 mod items;
 mod key;
 mod lock;
+mod names;
+mod owner;
+mod prune;
 mod restore;
 
 use std::{
-    collections::{HashMap, HashSet},
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
@@ -24,20 +27,25 @@ use std::{
     thread,
 };
 
+pub use contents::forget_packs;
 use genomdb_layout::{
     catalog::{Catalog, SourceSummary, TableEntry},
-    pack::{BackupManifest, PackManifest, source_identity},
+    pack::{Backup, BackupManifest, PackManifest, Standing},
 };
-use genomdb_storage::{Storage, StorageError};
-pub use inspect::{BackupInfo, Pruned, check_backups, list_backups, prune_backups};
+use genomdb_storage::Storage;
+pub use inspect::{BackupInfo, check_backups, list_backups};
+pub use names::has_backups;
+pub(crate) use names::is_timestamp;
 use parking_lot::Mutex;
-pub use restore::{RestoreRequest, restore};
+pub use prune::{Pruned, prune_backups, prune_backups_with};
+pub(crate) use restore::is_staging;
+pub use restore::{RestoreRequest, restore, restore_with};
 
 use crate::{
-    CancelToken, LoadError, Target, VersionPin,
-    packs::{PackFolder, PackWriter},
+    CancelToken, LoadError, Target, VersionPin, Warned, archive, location,
+    packs::{PackFiles, PackWriter},
     publish::now_ms,
-    stored::Stored,
+    read_snapshot,
 };
 
 /// The sources that are copied or checked at the same time.
@@ -73,110 +81,134 @@ impl<'a> Meter<'a> {
     }
 }
 
-/// Writes a backup under a name that sorts behind those of earlier ones; returns it with the bytes that the target
-/// lacked. With `verifies`, every pack is read back, and damaged ones are written again. Blocks.
+/// The name and the options of a backup.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct BackupRequest {
+    /// The name, which sorts behind those of earlier backups. A time that does not gets a number after the newest.
+    pub name: String,
+    /// Whether every pack is read back, and damaged ones are written again.
+    pub verifies: bool,
+    /// Whether the backup declares that no other directory needs the earlier ones.
+    pub takes_over: bool,
+}
+
+/// As [`backup_with`], with a name and whether it verifies; warnings go to the log.
 ///
 /// # Errors
 ///
-/// If the storage or the target fails. Earlier backups are unharmed, and the next call does not send the finished packs
-/// again.
+/// As [`backup_with`].
 pub fn backup(
     storage: &Storage,
     target: &Arc<Target>,
     (name, verifies): (&str, bool),
     watch: Watch<'_>,
 ) -> Result<(BackupInfo, u64), LoadError> {
+    let request = BackupRequest { name: name.to_owned(), verifies, takes_over: false };
+    backup_with(storage, target, &request, watch).map(Warned::logged)
+}
+
+/// Writes a backup; returns it with the bytes that the target lacked. Blocks.
+///
+/// # Errors
+///
+/// If the storage or the target fails, or the target is another database's. Earlier backups are unharmed, and the next
+/// call does not send the finished packs again.
+pub fn backup_with(
+    storage: &Storage,
+    target: &Arc<Target>,
+    request: &BackupRequest,
+    watch: Watch<'_>,
+) -> Result<Warned<(BackupInfo, u64)>, LoadError> {
     storage.expect_folder()?;
     let target = &target.for_store(storage);
     lock::holding(target, lock::BACKUP, || {
         key::claim(target)?;
         let time_ms = now_ms();
         let (_pin, catalog) = VersionPin::newest(storage)?;
-        inspect::check_owner(target, &catalog)?;
-        let files = || {
-            Ok::<_, StorageError>(
-                target.list("sources")?.into_iter().map(|file| (file.name, file.bytes)).collect(),
-            )
-        };
-        let sources = sources(&catalog);
-        let meter = Meter::new(watch, sources.iter().map(|(_, source)| source.bytes).sum());
-        let copy = Copy { storage, target, present: files()?, verifies, meter };
-        let written: u64 = each(&sources, |(table, source)| copy.source(table, source))?.into_iter().sum();
-        let (item_files, item_bytes) = items::save(storage, target, verifies, watch.cancel)?;
-        // If this process was stopped for long, a prune may have taken its lock for dead.
-        let (present, items): (HashMap<_, _>, HashSet<_>) = (files()?, items::present(target)?);
-        if !sources
-            .iter()
-            .all(|(table, source)| present.contains_key(&manifest_name(&folder_of(target, table, source))))
-            || !item_files.iter().all(|file| items.contains(&items::name(*file)))
-        {
-            return Err(LoadError::refused(
-                "files were deleted from the target during the backup; run it again",
+        let earlier = names::list(target)?;
+        let name = names::after(&earlier, &request.name);
+        owner::standing(storage, target, &earlier, request.takes_over)?;
+        let mut backup = Backup::new(BackupManifest {
+            time_ms,
+            catalog: Catalog::clone(&catalog),
+            item_files: Vec::new(),
+        });
+        let snapshots = catalog.lifecycle.snapshots.iter().map(|snapshot| read_snapshot(storage, snapshot));
+        backup.snapshots = snapshots.collect::<Result<_, _>>()?;
+        let written = copy(storage, target, &mut backup, request.verifies, watch)?;
+        // Another directory may have written meanwhile.
+        backup.standing = owner::standing(storage, target, &names::list(target)?, request.takes_over)?;
+        (backup.name, backup.location) = (Some(name.clone()), location::of(storage));
+        (backup.writer, backup.archives) =
+            (archive::writer(storage)?, archive::all_archives(storage)?.into_iter().collect());
+        backup
+            .archives
+            .retain(|source, entry| entry.state.needs_packs() && backup.packs.contains_key(source));
+        owner::note(storage, &name, backup.standing == Standing::Shared)?;
+        target.put(&names::file(&name), backup.to_bytes())?;
+        let mut warnings =
+            Vec::from_iter((backup.standing == Standing::Shared).then(|| owner::warning(target)));
+        if target.has_offline_files() {
+            warnings.push(format!(
+                "{} has files in an archive storage class; a restore or a check fails until they are retrieved",
+                target.address()
             ));
         }
-        let manifest = BackupManifest { time_ms, catalog: Catalog::clone(&catalog), item_files };
-        target.put(&format!("backups/{name}"), manifest.to_bytes())?;
-        Ok((BackupInfo::of(name, &manifest), written + item_bytes))
+        Ok(Warned::new((BackupInfo::of(&name, &backup.manifest.catalog), written), warnings))
     })
+}
+
+/// Writes the packs and the items that the target lacks, and lists all of them in the backup; returns the bytes written.
+fn copy(
+    storage: &Storage,
+    target: &Arc<Target>,
+    backup: &mut Backup,
+    verifies: bool,
+    watch: Watch<'_>,
+) -> Result<u64, LoadError> {
+    let sources = contents::sources(backup);
+    let meter = Meter::new(watch, sources.iter().map(|(_, source)| source.bytes).sum());
+    let copy = Copy { storage, files: contents::pack_files(target)?, verifies, meter };
+    let copied = each(&sources, |(table, source)| Ok((source.id, copy.source(table, source)?)))?;
+    let written: u64 = copied.iter().map(|(_, (_, written))| written).sum();
+    backup.packs = copied.into_iter().map(|(source, (packs, _))| (source, packs)).collect();
+    let item_bytes;
+    (backup.manifest.item_files, item_bytes) = items::save(storage, target, verifies, watch.cancel)?;
+    // If this process was stopped for long, a prune may have taken its lock for dead.
+    let (files, items) = (contents::pack_files(target)?, items::present(target)?);
+    if !backup.packs.values().flat_map(|packs| &packs.0).all(|pack| files.lists(pack))
+        || !backup.manifest.item_files.iter().all(|file| items.contains(&items::name(*file)))
+    {
+        return Err(LoadError::refused("files were deleted from the target during the backup; run it again"));
+    }
+    Ok(written + item_bytes)
 }
 
 struct Copy<'a> {
     storage: &'a Storage,
-    target: &'a Arc<Target>,
-    /// The sizes of the files of sources in the target.
-    present: HashMap<String, u64>,
+    files: Arc<PackFiles>,
     verifies: bool,
     meter: Meter<'a>,
 }
 
 impl Copy<'_> {
-    /// Copies a source unless the target has it; returns the bytes written.
-    fn source(&self, table: &TableEntry, source: &SourceSummary) -> Result<u64, LoadError> {
-        let folder = folder_of(self.target, table, source);
-        let is_whole = |pack| {
-            self.present.get(&folder.name_of(pack)) == Some(&self.target.stored_bytes(pack.bytes))
-                && (!self.verifies || folder.check(pack).is_ok())
-        };
-        let known =
-            self.present.contains_key(&manifest_name(&folder)).then(|| read_packs(&folder).ok()).flatten();
-        if known.as_ref().is_some_and(|packs| packs.0.iter().all(is_whole)) {
-            return self.meter.add(source.bytes).map(|()| 0);
+    /// Copies a source unless the target has it; returns its packs, and the bytes written.
+    fn source(&self, table: &TableEntry, source: &SourceSummary) -> Result<(PackManifest, u64), LoadError> {
+        if let Some(packs) = contents::noted(self.storage, table, source)?
+            && packs.0.iter().all(|pack| self.files.has(pack, self.verifies))
+        {
+            return self.meter.add(source.bytes).map(|()| (packs, 0));
         }
-        let mut writer = PackWriter::begin(folder.clone(), self.verifies)?;
-        let stored = Stored { storage: self.storage.clone(), table: table.id, source: source.id };
-        let mut push = |key, value: bytes::Bytes| {
+        let mut writer = PackWriter::new(Arc::clone(&self.files), self.verifies);
+        contents::each_value(self.storage, table, source, &mut |key, value| {
             self.meter.add(value.len() as u64)?;
             Ok(writer.push(key, value)?)
-        };
-        stored.copy_blocks(table.kind, source, &mut push)?;
-        stored.copy_index(table.kind, source, &mut push)?;
-        let (manifest, written) = writer.finish()?;
-        self.target.put(&manifest_name(&folder), manifest.to_bytes())?;
-        Ok(written)
+        })?;
+        let (packs, written) = writer.finish()?;
+        contents::note(self.storage, table, source, &packs);
+        Ok((packs, written))
     }
-}
-
-fn sources(catalog: &Catalog) -> Vec<(&TableEntry, &SourceSummary)> {
-    catalog
-        .tables
-        .iter()
-        .flat_map(|table| table.sources.iter().map(move |source| (&**table, source)))
-        .collect()
-}
-
-fn folder_of(target: &Arc<Target>, table: &TableEntry, source: &SourceSummary) -> PackFolder {
-    PackFolder {
-        target: Arc::clone(target),
-        path: format!("sources/{:032x}", source_identity(table, source)),
-    }
-}
-
-fn manifest_name(folder: &PackFolder) -> String {
-    format!("{}/manifest", folder.path)
-}
-
-fn read_packs(folder: &PackFolder) -> Result<PackManifest, StorageError> {
-    folder.target.decode(&manifest_name(folder), PackManifest::from_bytes)
 }
 
 /// Runs a function for each item on several threads, until the first error; the results come in any order.

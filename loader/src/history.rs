@@ -17,6 +17,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, WriteBatch};
 pub use pins::VersionPin;
+pub(crate) use snapshots::add_snapshot;
 pub use snapshots::{create_snapshot, drop_snapshot, read_snapshot};
 pub use undrop::{undrop_source, undrop_table, undrop_view};
 
@@ -54,6 +55,18 @@ pub(crate) fn retire(
         let indexes = Arc::make_mut(&mut next.indexes);
         retired.0.iter().flat_map(|table| &table.sources).for_each(|source| _ = indexes.remove(&source.id));
     }
+}
+
+/// Gives the table whose sources a version removed another name, under which VACUUM reports them.
+pub(crate) fn rename_retired(storage: &Storage, version: u64, name: &str) -> Result<(), LoadError> {
+    let Some((_, stored)) = records::scan(storage, Record::Retired, version..=version).next().transpose()?
+    else {
+        return Ok(());
+    };
+    let (mut retired, mut batch) = (Retired::from_bytes(&stored)?, WriteBatch::new());
+    retired.0.iter_mut().for_each(|table| name.clone_into(&mut Arc::make_mut(table).name));
+    records::replace(&mut batch, Record::Retired, (version, stored), Some(retired.to_bytes()));
+    Ok(storage.write_blocking(batch)?)
 }
 
 /// Returns the kept changes that made the versions after `version`, up to that of `catalog`, oldest first. Blocks.

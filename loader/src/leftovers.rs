@@ -6,7 +6,7 @@ use bytes::Bytes;
 use genomdb_layout::{
     catalog::{Catalog, JournalEntry},
     key::{
-        Key, SourceId, TableId, archive_key, journal_prefix, journals_prefix, table_prefixes,
+        Key, SourceId, TableId, archive_key, journal_prefix, journals_prefix, packs_key, table_prefixes,
         value_indexes_prefix,
     },
 };
@@ -128,6 +128,7 @@ pub(crate) fn erase(
     };
     for (table, source) in sources {
         named.delete_range(KeyRange::prefix(value_indexes_prefix(table, source)));
+        named.delete(packs_key(table, source));
         let mut next = Some(KeyRange::prefix(journal_prefix(table, source)));
         while let Some(range) = next {
             let page = storage.scan_blocking(&range, limit)?;

@@ -42,6 +42,7 @@ mod lease;
 mod leftovers;
 mod live;
 mod load;
+mod location;
 mod mark;
 mod packs;
 mod pipeline;
@@ -60,13 +61,16 @@ mod sort;
 mod stored;
 mod target;
 mod upgrade;
+mod warned;
 
 pub use archive::{
-    Sources, TieredStore, apply_archive_rules, archive, archives, configure_archives, create_archive,
-    unarchive,
+    CheckNodes, Sources, TieredStore, apply_archive_rules, archive, archives, check_archives_with,
+    clean_archives, configure_archives, create_archive, expect_archive, note_directory,
+    shared_archive_warning, take_over_archive, unarchive,
 };
 pub use backup::{
-    BackupInfo, Pruned, RestoreRequest, Watch, backup, check_backups, list_backups, prune_backups, restore,
+    BackupInfo, BackupRequest, Pruned, RestoreRequest, Watch, backup, backup_with, check_backups,
+    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, restore, restore_with,
 };
 pub use cancel::CancelToken;
 pub use catalog::{
@@ -88,11 +92,12 @@ pub use in_place::{
     DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, OnWarning, Place, Stopped,
 };
 pub use ingest::{
-    Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile, compact, ingest, small_sources,
+    Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile, compact,
+    ingest, small_sources,
 };
 pub use leftovers::collect_leftovers;
 pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
-pub use packs::{ObjectInfo, Objects, OpenUrl, Target};
+pub use packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
 pub use progress::{Phase, Progress};
 pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};
@@ -100,3 +105,4 @@ pub use request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
 pub use samples::{DropSamples, drop_samples, rename_samples};
 pub use stored::{check_source, count_blocks, summarize_indexes};
 pub use upgrade::is_held_back;
+pub use warned::Warned;

@@ -1,26 +1,30 @@
 //! Writing and reading the packs of a source, in a directory or an object store.
 
 mod cache;
+mod directory;
 mod encrypted;
 mod objects;
 mod read;
+mod upload;
 
 use std::{collections::HashMap, sync::Arc};
 
 use bytes::Bytes;
+pub use directory::is_target;
+pub(crate) use encrypted::{HEADER_BYTES, key_of};
 use genomdb_layout::{
     LayoutError,
     key::{Key, SourceId, TableId},
-    pack::{PackBuilder, PackManifest, PackSummary},
+    pack::PackSummary,
 };
 use genomdb_storage::StorageError;
 pub use objects::{ObjectInfo, Objects, OpenUrl, Target};
+pub(crate) use objects::{is_absent, versions_warning, without_secrets};
+use parking_lot::Mutex;
 pub(crate) use read::{PackReader, Tiers};
+pub(crate) use upload::{PackWriter, Packer};
 
-/// The size from which a pack ends at the next block.
-const PACK_BYTES: usize = 32 << 20;
-
-/// The directory of one source's packs.
+/// A directory of packs.
 #[derive(Clone, Debug)]
 pub(crate) struct PackFolder {
     pub(crate) target: Arc<Target>,
@@ -48,61 +52,101 @@ impl PackFolder {
         self.read(pack, (TableId(0), SourceId(0))).map(drop)
     }
 
-    /// Deletes all files.
+    /// Lists the packs that the directory has.
+    pub(crate) fn list(&self) -> Result<Arc<PackFiles>, StorageError> {
+        Ok(PackFiles::new(self.clone(), self.target.list(&self.path)?))
+    }
+
+    /// Deletes the packs of a source's own directory, and their drafts.
     pub(crate) fn clear(&self) -> Result<(), StorageError> {
-        self.target.list(&self.path)?.iter().try_for_each(|file| self.target.delete(&file.name))
+        let is_own = |name: &String| {
+            let (parent, file) = split(name);
+            parent == self.path && (PackSummary::is_name(file) || is_draft(file) || is_old_draft(file))
+        };
+        let names = self.target.list(&self.path)?.into_iter().map(|file| file.name);
+        self.target.delete(&names.filter(is_own).collect::<Vec<_>>())
     }
 }
 
-/// Writes the values of a source as packs. Packs are named by their content, so an interrupted copy resumes.
+/// The packs that a target has, by their content.
 #[derive(Debug)]
-pub(crate) struct PackWriter {
-    folder: PackFolder,
-    /// The sizes of the files in the folder.
-    present: HashMap<String, u64>,
-    /// Whether each pack is read back, and a damaged one from before is replaced.
-    verifies: bool,
-    builder: PackBuilder,
-    manifest: PackManifest,
-    written_bytes: u64,
+pub(crate) struct PackFiles {
+    target: Arc<Target>,
+    /// The directory of new packs.
+    path: String,
+    /// The directory and the size of each file, by its name.
+    present: Mutex<HashMap<String, (String, u64)>>,
 }
 
-impl PackWriter {
-    pub(crate) fn begin(folder: PackFolder, verifies: bool) -> Result<Self, StorageError> {
-        let files = folder.target.list(&folder.path)?.into_iter();
-        let present = files.map(|file| (file.name, file.bytes)).collect();
-        let (builder, manifest) = Default::default();
-        Ok(Self { folder, present, verifies, builder, manifest, written_bytes: 0 })
+impl PackFiles {
+    /// Of two files with one name, the later one counts.
+    pub(crate) fn new(PackFolder { target, path }: PackFolder, files: Vec<ObjectInfo>) -> Arc<Self> {
+        let present = files.into_iter().map(|file| {
+            let (parent, name) = split(&file.name);
+            (name.to_owned(), (parent.to_owned(), file.bytes))
+        });
+        Arc::new(Self { target, path, present: Mutex::new(present.collect()) })
     }
 
-    /// Adds a value; blocks come in their order, and before all other keys.
-    pub(crate) fn push(&mut self, key: Key, value: Bytes) -> Result<(), StorageError> {
-        if self.builder.bytes() >= PACK_BYTES && self.builder.may_end_before(key) {
-            self.flush()?;
+    /// Returns the directory that has a pack, or would get it.
+    pub(crate) fn folder_of(&self, pack: &PackSummary) -> PackFolder {
+        let path = self.present.lock().get(&pack.name()).map_or(&self.path, |(path, _)| path).clone();
+        PackFolder { target: Arc::clone(&self.target), path }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.present.lock().is_empty()
+    }
+
+    /// Tells whether a pack is listed, encrypted or not.
+    pub(crate) fn lists(&self, pack: &PackSummary) -> bool {
+        self.present.lock().contains_key(&pack.name())
+    }
+
+    /// Tells whether a pack is there with the size that it would be written with; with `verifies`, also undamaged.
+    pub(crate) fn has(&self, pack: &PackSummary, verifies: bool) -> bool {
+        let bytes = self.present.lock().get(&pack.name()).map(|(_, bytes)| *bytes);
+        bytes == Some(self.target.stored_bytes(pack.bytes))
+            && (!verifies || self.folder_of(pack).check(pack).is_ok())
+    }
+
+    /// Writes a pack unless it is there; returns the bytes written.
+    pub(crate) fn store(&self, pack: &PackSummary, file: Bytes, verifies: bool) -> Result<u64, StorageError> {
+        if self.has(pack, verifies) {
+            return Ok(0);
         }
-        self.builder.push(key, value);
-        Ok(())
-    }
-
-    /// Writes the last pack; returns the manifest, and the bytes that the target lacked.
-    pub(crate) fn finish(&mut self) -> Result<(PackManifest, u64), StorageError> {
-        self.flush()?;
-        Ok((std::mem::take(&mut self.manifest), self.written_bytes))
-    }
-
-    fn flush(&mut self) -> Result<(), StorageError> {
-        let Some((pack, file)) = self.builder.finish() else { return Ok(()) };
-        let name = self.folder.name_of(&pack);
-        let verify = || if self.verifies { self.folder.check(&pack) } else { Ok(()) };
-        if self.present.get(&name) != Some(&self.folder.target.stored_bytes(pack.bytes)) || verify().is_err()
-        {
-            self.folder.target.put(&name, file)?;
-            verify()?;
-            self.written_bytes += pack.bytes;
+        let folder = self.folder_of(pack);
+        self.target.put(&folder.name_of(pack), file)?;
+        if verifies {
+            folder.check(pack)?;
         }
-        self.manifest.0.push(pack);
-        Ok(())
+        self.present.lock().insert(pack.name(), (folder.path, self.target.stored_bytes(pack.bytes)));
+        Ok(pack.bytes)
     }
+}
+
+/// Returns the directory of a file, and its name there.
+pub(crate) fn split(name: &str) -> (&str, &str) {
+    name.rsplit_once('/').unwrap_or(("", name))
+}
+
+/// Tells whether a file is what an interrupted write left.
+pub(crate) fn is_draft(file: &str) -> bool {
+    file.strip_prefix(directory::DRAFT_PREFIX).is_some_and(is_random_suffix)
+}
+
+/// As [`is_draft`], of earlier releases. Other programs use such names too, so they count only among a source's packs.
+pub(crate) fn is_old_draft(file: &str) -> bool {
+    file.strip_prefix(".tmp").is_some_and(is_random_suffix)
+}
+
+fn is_random_suffix(suffix: &str) -> bool {
+    suffix.len() == 6 && suffix.bytes().all(|byte| byte.is_ascii_alphanumeric())
+}
+
+/// Parses a number that a file name has in so many lowercase hexadecimal digits.
+pub(crate) fn hexadecimal(text: &str, digits: usize) -> Option<u128> {
+    u128::from_str_radix(text, 16).ok().filter(|number| format!("{number:0digits$x}") == text)
 }
 
 impl Target {

@@ -8,7 +8,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 
-use super::{folder_to_change, new_entry};
+use super::{folder_to_write, new_entry};
 use crate::{latest_catalog, packs::PackWriter};
 
 /// The packs of a source that is being loaded.
@@ -32,7 +32,7 @@ impl DirectUpload {
             return Ok(None);
         };
         let (entry, key) = (new_entry(&rule.target), archive_key(table, source));
-        let writer = PackWriter::begin(folder_to_change(storage, &entry)?, true)?;
+        let writer = PackWriter::new(folder_to_write(storage, &entry)?.list()?, true);
         let mut batch = WriteBatch::new();
         batch.put(
             JournalEntry::key(table, source, 0).to_bytes(),

@@ -9,7 +9,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError, ValueStore};
 
-use super::folder_of;
+use super::{entries::unreadable, folder_of, marker};
 use crate::packs::PackReader;
 
 /// The most times that a source is looked for, while it moves between the store and an archive.
@@ -52,12 +52,12 @@ impl TieredStore {
             if before.as_ref() == Some(&stored) {
                 break;
             }
-            let entry = stored.as_deref().map(ArchiveEntry::from_bytes).transpose();
-            let entry = entry.map_err(|error| StorageError::Refused { reason: error.to_string().into() })?;
+            let entry = stored.as_deref().map(ArchiveEntry::from_bytes).transpose().map_err(unreadable)?;
             found = match entry.filter(|entry| entry.state.needs_packs()) {
                 Some(entry) => {
                     let (tiers, folder): (Arc<_>, _) = (self.0.companion(), folder_of(&self.0, &entry)?);
-                    PackReader { tiers, folder, manifest: entry.packs }.values(keys)
+                    let reader = PackReader { tiers, folder, manifest: entry.packs };
+                    reader.values(keys).map_err(|error| marker::explained(&reader.folder.target, error))
                 }
                 None => self.0.values(keys),
             };

@@ -1,30 +1,44 @@
-//! Tokens and the keys of clients in a backup. A file ends at keys that their hashes choose, so that a change of one
-//! key changes one file.
+//! Tokens, the keys of clients and the audit log in a backup. A file ends at keys that their hashes choose, so that a
+//! change of one key changes one file.
 
 use std::collections::{HashMap, HashSet};
 
 use bytes::Bytes;
 use genomdb_layout::{
     LayoutError,
-    key::{client_name, client_prefix, tokens_prefix},
+    access::AuditEntry,
+    key::{client_prefix, tokens_prefix},
     pack::ClientItem,
 };
 use genomdb_storage::{End, KeyRange, ScanLimit, ScanPage, Storage, StorageError, Timestamp, WriteBatch};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-use crate::{CancelToken, LoadError, Target};
+use crate::{
+    CancelToken, LoadError, ObjectInfo, Target,
+    packs::{hexadecimal, split},
+};
 
+pub(super) const ITEMS: &str = "items";
 /// A file ends after one key of this many.
 const KEYS_PER_FILE: u64 = 4096;
 /// A file ends when it has this many bytes.
 const FILE_BYTES: usize = 8 << 20;
 
 pub(super) fn name(checksum: u128) -> String {
-    format!("items/{checksum:032x}")
+    format!("{ITEMS}/{checksum:032x}")
+}
+
+/// Tells whether a file has items: other programs name files by checksums, too.
+pub(super) fn is_own(target: &Target, file: &ObjectInfo) -> bool {
+    let (parent, name) = split(&file.name);
+    // A file ends with the value that exceeds its size.
+    parent == ITEMS
+        && file.bytes <= 16 * FILE_BYTES as u64
+        && hexadecimal(name, 32).is_some_and(|checksum| read(target, checksum).is_ok())
 }
 
 pub(super) fn present(target: &Target) -> Result<HashSet<String>, StorageError> {
-    Ok(target.list("items")?.into_iter().map(|file| file.name).collect())
+    Ok(target.list(ITEMS)?.into_iter().map(|file| file.name).collect())
 }
 
 pub(super) fn read(target: &Target, checksum: u128) -> Result<Vec<ClientItem>, StorageError> {
@@ -109,7 +123,7 @@ pub(super) fn save(
         })
         .map(|()| found)
     };
-    for prefix in [tokens_prefix(), client_prefix()] {
+    let push_values = |files: &mut Files<'_>, prefix| {
         each_page(
             KeyRange::prefix(prefix),
             |keys| storage.scan_blocking(&keys, limit),
@@ -121,8 +135,10 @@ pub(super) fn save(
                 }
                 cancel.check()
             },
-        )?;
-    }
+        )
+    };
+    push_values(&mut files, tokens_prefix())?;
+    push_values(&mut files, client_prefix())?;
     each_page(
         KeyRange::prefix(client_prefix()),
         |keys| storage.block_on(storage.scan_deques(keys, limit)),
@@ -142,6 +158,8 @@ pub(super) fn save(
         },
     )?;
     files.flush()?;
+    push_values(&mut files, AuditEntry::prefix())?;
+    files.flush()?;
     Ok((files.checksums, files.written))
 }
 
@@ -152,7 +170,7 @@ pub(super) fn has_any(storage: &Storage) -> Result<bool, StorageError> {
         || !storage.block_on(storage.scan_deques(keys, limit))?.entries.is_empty())
 }
 
-/// Replaces the keys of clients by those of files, and adds the tokens whose names are free.
+/// Replaces the keys of clients by those of files, and adds the audit log and the tokens whose names are free.
 pub(super) fn restore(
     storage: &Storage,
     target: &Target,
@@ -165,7 +183,7 @@ pub(super) fn restore(
     storage.write_blocking(batch)?;
     let is_taken = |key: &Bytes| {
         Ok::<_, StorageError>(
-            client_name(key).is_none() && storage.block_on(storage.get(key.clone()))?.is_some(),
+            key.starts_with(&tokens_prefix()) && storage.block_on(storage.get(key.clone()))?.is_some(),
         )
     };
     for file in files {

@@ -35,6 +35,31 @@ pub fn create_snapshot(storage: &Storage, name: &str) -> Result<bool, LoadError>
     Ok(created?.1)
 }
 
+/// Adds a snapshot of a backup, and raises the version of the catalog to at least a later one.
+pub(crate) fn add_snapshot(
+    storage: &Storage,
+    snapshot: &SnapshotEntry,
+    saved: &Catalog,
+    later_version: u64,
+) -> Result<(), LoadError> {
+    let added = change_catalog(storage, |catalog, transaction| {
+        let snapshots = &mut catalog.lifecycle.snapshots;
+        if let Some(other) =
+            snapshots.iter().find(|own| own.name == snapshot.name || own.version >= snapshot.version)
+        {
+            return Err(LoadError::refused(format!(
+                "snapshot `{}` is in the way of the restore; drop it",
+                other.name
+            )));
+        }
+        records::put(&mut transaction.batch, Record::Snapshot, snapshot.version, saved.to_bytes());
+        snapshots.push(snapshot.clone());
+        catalog.version = catalog.version.max(later_version);
+        Ok(())
+    });
+    added.map(drop)
+}
+
 /// Removes a snapshot; returns false if there is none with this name. Blocks.
 ///
 /// # Errors

@@ -15,6 +15,7 @@ use genomdb_storage::Storage;
 use super::{IngestMode, IngestRequest, merged::MergedInserts, write};
 use crate::{
     CancelToken, Config, LoadError,
+    backup::is_staging,
     catalog::{change_together, read_catalog, settled, source_numbered},
     stored::{Stored, values_of_sources},
 };
@@ -45,7 +46,9 @@ pub(super) fn is_merged(source: &SourceSummary) -> bool {
 /// Returns the first sources of a table that are worth merging.
 pub fn small_sources(table: &TableEntry) -> Option<&[SourceSummary]> {
     let mut runs = table.sources.split(|source| !is_mergeable(source));
-    runs.find(|run| table.kind == TableKind::Rows && run.len() >= SOURCES_MIN)?.chunks(SOURCES_MAX).next()
+    runs.find(|run| table.kind == TableKind::Rows && !is_staging(table) && run.len() >= SOURCES_MIN)?
+        .chunks(SOURCES_MAX)
+        .next()
 }
 
 /// Merges small sources in all tables; the rows keep their order. Blocks.
@@ -87,7 +90,10 @@ fn merge(
         let place = Some(start..start + run.len()).filter(|place| sources.get(place.clone()) == Some(run));
         let (name, loaded_at_ms) = (compacted_name(&first.name, &last.name), last.loaded_at_ms);
         let entry_bytes = inserts.put(&mut transaction.batch, id, source);
-        sources.splice(place.ok_or_else(changed)?, [SourceSummary { name, loaded_at_ms, entry_bytes, ..merged }]);
+        sources.splice(
+            place.ok_or_else(changed)?,
+            [SourceSummary { name, loaded_at_ms, entry_bytes, ..merged }],
+        );
         Ok(())
     });
     let published = settled(storage, published, |catalog| source_numbered(catalog, id, source).map(drop));
@@ -112,8 +118,10 @@ pub(super) fn blocks<'a>(
     Ok(groups.into_iter().flat_map(move |blocks| {
         let wanted: Vec<_> =
             blocks.iter().map(|(stored, entry)| (stored.clone(), stored.keys_of(entry).collect())).collect();
-        let (values, error) = values_of_sources(&wanted, "a block").map_or_else(|error| (Vec::new(), Some(error)), |values| (values, None));
-        let batches = blocks.into_iter().zip(values).map(move |((_, entry), values)| decode(table, entry, values));
+        let (values, error) = values_of_sources(&wanted, "a block")
+            .map_or_else(|error| (Vec::new(), Some(error)), |values| (values, None));
+        let batches =
+            blocks.into_iter().zip(values).map(move |((_, entry), values)| decode(table, entry, values));
         batches.chain(error.map(Err))
     }))
 }

@@ -10,12 +10,12 @@ use std::{io, ops::Range};
 use genomdb_storage::{KeyId, Keyring, TRAILER_BYTES};
 
 const MAGIC: &[u8; 8] = b"GDBENC\0\x01";
-pub(super) const HEADER_BYTES: u64 = 16;
+pub(crate) const HEADER_BYTES: u64 = 16;
 const CHUNK_BYTES: u64 = 64 << 10;
 const STORED_CHUNK_BYTES: u64 = CHUNK_BYTES + TRAILER_BYTES as u64;
 
 /// Returns the key of a file that begins with these bytes; `None` if it is not encrypted.
-pub(super) fn key_of(first: &[u8]) -> Option<KeyId> {
+pub(crate) fn key_of(first: &[u8]) -> Option<KeyId> {
     Some(KeyId(u64::from_be_bytes(*first.strip_prefix(MAGIC)?.first_chunk()?)))
 }
 

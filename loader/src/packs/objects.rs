@@ -1,10 +1,8 @@
-//! The places that hold backups and archives: directories, and object stores.
+//! The targets of backups and archives: directories, and object stores.
 
 use std::{
     collections::HashMap,
-    fmt,
-    fs::{self, File},
-    io::{self, Read as _, Seek as _, SeekFrom, Write as _},
+    fmt, io,
     ops::Range,
     path::{Path, PathBuf},
     sync::Arc,
@@ -12,10 +10,14 @@ use std::{
 };
 
 use bytes::Bytes;
-use genomdb_storage::{Disk as _, KeyError, KeyId, Keyring, LocalDisk, Storage, StorageError};
+use genomdb_storage::{KeyError, KeyId, Keyring, Storage, StorageError};
 use parking_lot::Mutex;
 
-use super::encrypted::{self, HEADER_BYTES};
+use super::{
+    directory::Directory,
+    encrypted::{self, HEADER_BYTES},
+    upload::Turns,
+};
 
 /// The most files of a target whose keys are remembered.
 const HEADERS_MAX: usize = 4096;
@@ -31,6 +33,21 @@ pub trait Objects: fmt::Debug + Send + Sync {
     fn list(&self, directory: &str) -> io::Result<Vec<ObjectInfo>>;
     /// Deletes a file.
     fn delete(&self, name: &str) -> io::Result<()>;
+    /// Deletes files, in any order; an absent one is no error.
+    fn delete_all(&self, names: &[String]) -> io::Result<()> {
+        names.iter().try_for_each(|name| match self.delete(name) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            deleted => deleted,
+        })
+    }
+    /// Tells whether a response has shown that deleted files stay as older versions.
+    fn keeps_versions(&self) -> bool {
+        false
+    }
+    /// Tells whether a listing has shown a file in a storage class that cannot be read at once.
+    fn has_offline_files(&self) -> bool {
+        false
+    }
 }
 
 /// A listed file.
@@ -55,6 +72,7 @@ pub struct Target {
     keys: Option<Keyring>,
     /// The key of each file of which a part was read; `None` for a plain one.
     headers: Mutex<HashMap<String, Option<KeyId>>>,
+    pub(super) uploads: Arc<Turns>,
 }
 
 impl Target {
@@ -69,18 +87,19 @@ impl Target {
             Some(open) => open(address),
             None => Err(io::ErrorKind::Unsupported.into()),
         };
-        let failed =
-            |source| StorageError::Io { operation: "open", path: address.into(), source: Arc::new(source) };
+        let path = without_secrets(address).into();
+        let failed = |source| StorageError::Io { operation: "open", path, source: Arc::new(source) };
         Ok(Self::new(address, objects.map_err(failed)?))
     }
 
     /// Returns a target of any kind.
     pub fn new(address: &str, objects: Box<dyn Objects>) -> Self {
         Self {
-            address: address.trim_end_matches('/').to_owned(),
+            address: without_secrets(address).trim_end_matches('/').to_owned(),
             objects: objects.into(),
             keys: None,
             headers: Mutex::default(),
+            uploads: Arc::default(),
         }
     }
 
@@ -88,7 +107,7 @@ impl Target {
     #[must_use]
     pub fn with_keys(&self, keys: Option<Keyring>) -> Arc<Self> {
         let (address, objects) = (self.address.clone(), Arc::clone(&self.objects));
-        Arc::new(Self { address, objects, keys, headers: Mutex::default() })
+        Arc::new(Self { address, objects, keys, headers: Mutex::default(), uploads: Arc::default() })
     }
 
     /// Returns the same target with the keys of a store, unless it has its own.
@@ -100,7 +119,7 @@ impl Target {
         self.keys.as_ref()
     }
 
-    /// Returns the path or URL.
+    /// Returns the path, or the URL without its password and its query.
     pub fn address(&self) -> &str {
         &self.address
     }
@@ -152,7 +171,8 @@ impl Target {
         self.key_of(name)?.map_or(Ok(()), |key| self.require(name, key).map(drop))
     }
 
-    fn get_raw(&self, name: &str, range: Option<Range<u64>>) -> Result<Bytes, StorageError> {
+    /// Reads bytes without decrypting them.
+    pub(crate) fn get_raw(&self, name: &str, range: Option<Range<u64>>) -> Result<Bytes, StorageError> {
         self.objects.get(name, range).map_err(|error| self.failed("read", name, error))
     }
 
@@ -194,86 +214,45 @@ impl Target {
         self.objects.list(directory).map_err(|error| self.failed("list", directory, error))
     }
 
-    pub(crate) fn delete(&self, name: &str) -> Result<(), StorageError> {
-        match self.objects.delete(name) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(self.failed("delete", name, error)),
-            _ => Ok(()),
-        }
-    }
-}
-
-#[derive(Debug)]
-struct Directory(PathBuf);
-
-impl Directory {
-    fn open(path: &Path) -> io::Result<Box<dyn Objects>> {
-        let is_data = |directory: &Path| {
-            fs::read(directory.join("FORMAT")).is_ok_and(|text| text.starts_with(b"genomdb"))
+    /// Deletes files of one directory, or below it.
+    pub(crate) fn delete(&self, names: &[String]) -> Result<(), StorageError> {
+        let shown = match names {
+            [] => return Ok(()),
+            [name] => name,
+            [name, ..] => name.split('/').next().unwrap_or(name),
         };
-        if std::path::absolute(path)?.ancestors().any(is_data) {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidInput,
-                "a target must be outside the data directory",
-            ));
-        }
-        Ok(Box::new(Self(path.to_owned())))
+        self.objects.delete_all(names).map_err(|error| self.failed("delete", shown, error))
+    }
+
+    pub(crate) fn keeps_versions(&self) -> bool {
+        self.objects.keeps_versions()
+    }
+
+    pub(crate) fn has_offline_files(&self) -> bool {
+        self.objects.has_offline_files()
     }
 }
 
-impl Objects for Directory {
-    fn put(&self, name: &str, bytes: Bytes) -> io::Result<()> {
-        let path = self.0.join(name);
-        let parent = path.parent().unwrap_or(&self.0);
-        LocalDisk.create_dir(parent)?;
-        // The permissions follow the umask, as those of a data directory do.
-        let create = |path: &Path| File::create_new(path);
-        let mut draft = tempfile::Builder::new().make_in(parent, create)?;
-        draft.as_file_mut().write_all(&bytes)?;
-        draft.as_file().sync_data()?;
-        draft.persist(&path)?;
-        LocalDisk.sync_dir(parent)
-    }
-
-    fn get(&self, name: &str, range: Option<Range<u64>>) -> io::Result<Bytes> {
-        let path = self.0.join(name);
-        let Some(range) = range else { return Ok(fs::read(path)?.into()) };
-        let (mut file, mut bytes) = (File::open(path)?, Vec::new());
-        file.seek(SeekFrom::Start(range.start))?;
-        file.take(range.end.saturating_sub(range.start)).read_to_end(&mut bytes)?;
-        Ok(bytes.into())
-    }
-
-    fn list(&self, directory: &str) -> io::Result<Vec<ObjectInfo>> {
-        let (mut found, mut pending) = (Vec::new(), vec![directory.to_owned()]);
-        while let Some(directory) = pending.pop() {
-            for entry in if_present(fs::read_dir(self.0.join(&directory)))?.into_iter().flatten() {
-                let entry = entry?;
-                let name = format!("{directory}/{}", entry.file_name().to_string_lossy());
-                match if_present(entry.metadata())? {
-                    Some(file) if file.is_dir() => pending.push(name),
-                    Some(file) => {
-                        found.push(ObjectInfo { name, bytes: file.len(), modified: file.modified()? })
-                    }
-                    None => {}
-                }
-            }
-        }
-        Ok(found)
-    }
-
-    fn delete(&self, name: &str) -> io::Result<()> {
-        fs::remove_file(self.0.join(name))?;
-        // The directory of a source goes with its last file.
-        if let Some((parent, _)) = name.rsplit_once('/').filter(|(parent, _)| parent.contains('/')) {
-            let _not_empty = fs::remove_dir(self.0.join(parent));
-        }
-        Ok(())
-    }
+/// Returns an address for messages. A name before `@` without a password is that of a container in Azure.
+pub(crate) fn without_secrets(address: &str) -> String {
+    let Some((scheme, rest)) = address.split_once("://") else { return address.to_owned() };
+    let rest = match rest.rsplit_once('@') {
+        Some((user, host)) if user.split('/').next().is_some_and(|user| user.contains(':')) => host,
+        _ => rest,
+    };
+    format!("{scheme}://{}", rest.split('?').next().unwrap_or(rest))
 }
 
-fn if_present<T>(found: io::Result<T>) -> io::Result<Option<T>> {
-    match found {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        found => found.map(Some),
-    }
+/// Returns the warning that a bucket has kept deleted files.
+pub(crate) fn versions_warning(address: &str) -> String {
+    format!(
+        "{} is a versioned bucket, so the deleted files stay there as older versions; delete these, or let a \
+         lifecycle rule expire them",
+        without_secrets(address)
+    )
+}
+
+/// Tells whether an error says that a file is absent.
+pub(crate) fn is_absent(error: &StorageError) -> bool {
+    matches!(error, StorageError::Io { source, .. } if source.kind() == io::ErrorKind::NotFound)
 }
