@@ -1,13 +1,21 @@
 //! Backups of a database in a directory or an object store, and their restoration.
 
-use std::sync::Arc;
+use std::{io, sync::Arc};
 
+use genomdb_grammar::ast::{Moment, Statement};
+use genomdb_layout::catalog::Catalog;
 pub use genomdb_loader::{
-    BackupInfo, Pruned, RestoreRequest, Target, Watch, check_backups, list_backups, prune_backups,
+    BackupInfo, Pruned, RestoreRequest, Target, Warned, Watch, check_backups, has_backups, list_backups,
+    prune_backups, prune_backups_with,
 };
-use genomdb_loader::{LoadError, check_source, read_catalog};
+use genomdb_loader::{BackupRequest, LoadError, archives, check_source, read_catalog};
+use genomdb_planner::{DEFAULT_DATASET, FILES, FileCall, TableName};
+use genomdb_storage::StorageError;
 
-use crate::{Node, files::open_bucket};
+use crate::{
+    Node,
+    files::{is_url, open_bucket, redacted},
+};
 
 /// Opens the path or URL of a target; nothing is read or created yet.
 ///
@@ -18,54 +26,185 @@ pub fn target(address: &str) -> Result<Arc<Target>, LoadError> {
     Ok(Arc::new(Target::open(address, Some(open_bucket))?))
 }
 
+/// Returns the address of an archive as every process finds it.
+pub(crate) fn archive_address(target: &str) -> io::Result<String> {
+    let address = match is_url(target) {
+        true => open_bucket(target).map(|_| target.to_owned())?,
+        false => std::path::absolute(target)?.to_string_lossy().into_owned(),
+    };
+    Ok(if address == "/" { address } else { address.trim_end_matches('/').to_owned() })
+}
+
+/// The parts of a target that a database has taken over.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct TakenOver {
+    /// The backup that records the takeover, with the bytes that it wrote; `None` if the target had no backups.
+    pub backup: Option<(BackupInfo, u64)>,
+    /// Whether the target has an archive.
+    pub has_archive: bool,
+}
+
 impl Node {
-    /// Writes a backup, named by its time; returns it with the bytes that the target lacked. With `verifies`, every
-    /// pack is read back, and damaged ones are written again. Blocks.
+    /// As [`Node::backup_with_warnings`]; the warnings go to the log.
     ///
     /// # Errors
     ///
-    /// If the storage or the target fails; the next call does not send the finished packs again.
+    /// As [`Node::backup_with_warnings`].
     pub fn backup(
         &self,
         target: &Arc<Target>,
         verifies: bool,
         watch: Watch<'_>,
     ) -> Result<(BackupInfo, u64), LoadError> {
-        let now = arrow::temporal_conversions::timestamp_ms_to_datetime(self.storage().now().0.cast_signed());
-        let name = now.unwrap_or_default().format("%Y-%m-%dT%H-%M-%S%.3fZ").to_string();
-        genomdb_loader::backup(self.storage(), target, (&name, verifies), watch)
+        self.backup_with_warnings(target, verifies, watch).map(Warned::logged)
     }
 
-    /// Restores a backup, or one table of it. Blocks.
+    /// Writes a backup, named by its time; returns it with the bytes that the target lacked. With `verifies`, every
+    /// pack is read back, and damaged ones are written again. Blocks.
     ///
     /// # Errors
     ///
-    /// If a name is taken, a file is damaged, or the storage or the target fails; the same call then goes on.
+    /// If the storage or the target fails; the next call does not send the finished packs again.
+    pub fn backup_with_warnings(
+        &self,
+        target: &Arc<Target>,
+        verifies: bool,
+        watch: Watch<'_>,
+    ) -> Result<Warned<(BackupInfo, u64)>, LoadError> {
+        let mut request = self.backup_request();
+        request.verifies = verifies;
+        let mut written = genomdb_loader::backup_with(self.storage(), target, &request, watch)?;
+        written.warnings.extend(omissions(&*read_catalog(self.storage())?));
+        Ok(written)
+    }
+
+    fn backup_request(&self) -> BackupRequest {
+        let now = arrow::temporal_conversions::timestamp_ms_to_datetime(self.storage().now().0.cast_signed());
+        let mut request = BackupRequest::default();
+        request.name = now.unwrap_or_default().format("%Y-%m-%dT%H-%M-%S%.3fZ").to_string();
+        request
+    }
+
+    /// Declares that no other copy of the database needs the backups and the archive at a path or URL. Writes a backup
+    /// if it has any, so that a prune works again, and deletes the packs that were left for the others. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If the target has neither, has the backups of another database, or fails.
+    pub fn take_over(&self, address: &str, watch: Watch<'_>) -> Result<Warned<TakenOver>, LoadError> {
+        let storage = self.storage();
+        storage.expect_folder()?;
+        let target = target(address)?.with_keys(storage.config().disk.keys().cloned());
+        let (mut backup, mut warnings, mut request) = (None, Vec::new(), self.backup_request());
+        request.takes_over = true;
+        if has_backups(&target)? {
+            let written = genomdb_loader::backup_with(storage, &target, &request, watch)?;
+            (backup, warnings) = (Some(written.value), written.warnings);
+        }
+        let archive =
+            archive_address(address).map_err(|error| LoadError::Refused { reason: error.to_string() })?;
+        let has_archive = genomdb_loader::take_over_archive(storage, &archive)?;
+        if has_archive {
+            let cleaned = genomdb_loader::clean_archives(storage)?;
+            warnings.extend(cleaned.value.into_iter().chain(cleaned.warnings));
+        } else if backup.is_none() {
+            return Err(LoadError::Refused {
+                reason: format!("{} has no backup and no archive", target.address()),
+            });
+        }
+        Ok(Warned::new(TakenOver { backup, has_archive }, warnings))
+    }
+
+    /// As [`Node::restore_with_warnings`]; the warnings go to the log.
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::restore_with_warnings`].
     pub fn restore(
         &self,
         target: &Arc<Target>,
         request: &RestoreRequest,
         watch: Watch<'_>,
     ) -> Result<BackupInfo, LoadError> {
+        self.restore_with_warnings(target, request, watch).map(|restored| restored.logged().0)
+    }
+
+    /// Restores a backup, or one table of it; returns its summary, and false if the database had it already. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If a name is taken, a file is damaged, or the storage or the target fails; the same call then goes on.
+    pub fn restore_with_warnings(
+        &self,
+        target: &Arc<Target>,
+        request: &RestoreRequest,
+        watch: Watch<'_>,
+    ) -> Result<Warned<(BackupInfo, bool)>, LoadError> {
         let restored =
-            genomdb_loader::restore(self.storage(), target, (request, &self.loader_config()), watch)?;
+            genomdb_loader::restore_with(self.storage(), target, (request, &self.loader_config()), watch)?;
         crate::value_indexes::update((self.executor(), self.storage()), &|_| true, watch.cancel);
         Ok(restored)
     }
 
-    /// Reads every stored value of every table; returns a line for each source that lacks one. Blocks.
+    /// As [`Node::check_sources`]; the warnings go to the log.
     ///
     /// # Errors
     ///
     /// If the catalog cannot be read.
     pub fn incomplete_sources(&self) -> Result<Vec<String>, LoadError> {
-        let catalog = read_catalog(self.storage())?;
-        let sources =
-            catalog.tables.iter().flat_map(|table| table.sources.iter().map(move |source| (table, source)));
-        let faults = sources.filter_map(|(table, source)| {
-            let error = check_source(self.storage(), table, source).err()?;
-            Some(format!("source '{}' of `{}.{}`: {error}", source.name, table.dataset, table.name))
-        });
-        Ok(faults.collect())
+        self.check_sources().map(Warned::logged)
     }
+
+    /// Reads every stored value of every table. Returns a line for each source that lacks one, and a warning for each
+    /// whose archive cannot be reached. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If the catalog cannot be read.
+    pub fn check_sources(&self) -> Result<Warned<Vec<String>>, LoadError> {
+        let mut found = Warned::<Vec<_>>::default();
+        for table in &read_catalog(self.storage())?.tables {
+            let archived = archives(self.storage(), table.id)?;
+            for source in &table.sources {
+                let Err(error) = check_source(self.storage(), table, source) else { continue };
+                let is_unreachable = archived.contains_key(&source.id)
+                    && matches!(&error, LoadError::Storage(StorageError::Io { source, .. }) if source.kind() != io::ErrorKind::NotFound);
+                let lines = if is_unreachable { &mut found.warnings } else { &mut found.value };
+                lines
+                    .push(format!("source '{}' of `{}.{}`: {error}", source.name, table.dataset, table.name));
+            }
+        }
+        Ok(found)
+    }
+
+    /// Discards what the store has noted by the numbers of sources, which a recovered catalog may give out again. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If the storage fails.
+    pub fn finish_recovery(&self) -> Result<(), StorageError> {
+        genomdb_loader::forget_packs(self.storage())
+    }
+}
+
+/// Returns a line for each thing that a view reads, and that no backup has.
+fn omissions(catalog: &Catalog) -> Vec<String> {
+    let mut lines = Vec::new();
+    for view in catalog.named_queries() {
+        let Ok(Statement::Query(query)) = genomdb_grammar::parse(&view.text) else { continue };
+        let reader = TableName::new(Some(&view.dataset), &view.name).written();
+        for name in TableName::all_of(&query, &view.text) {
+            let file = (name.dataset == FILES).then(|| FileCall::of_table(&name.name).address);
+            let omitted = match (file, name.moment()) {
+                (Some(path), _) if !catalog.has_name(DEFAULT_DATASET, &path) => {
+                    format!("the file '{}'", redacted(&path))
+                }
+                (_, Some((_, Moment::Version(_) | Moment::Timestamp(_)))) => name.written(),
+                _ => continue,
+            };
+            lines.push(format!("the backup does not have {omitted}, which `{reader}` reads"));
+        }
+    }
+    lines
 }

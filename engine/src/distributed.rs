@@ -3,6 +3,7 @@
 //! The process that receives a query is its coordinator (`coordinator.rs`). It sends the statement to a team of workers
 //! (`worker.rs`), each of which plans it again; `genomdb_executor::distributed` divides the plan.
 
+mod archives;
 #[cfg(feature = "distributed")]
 mod coordinator;
 #[cfg(feature = "distributed")]
@@ -16,6 +17,8 @@ mod run;
 #[cfg(feature = "distributed")]
 mod worker;
 
+pub use archives::ENCRYPTED_SUFFIX;
+pub(crate) use archives::check_nodes;
 #[cfg(feature = "distributed")]
 pub(crate) use coordinator::Job;
 pub use listing::QuerySummary;

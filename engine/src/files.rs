@@ -39,6 +39,7 @@ use crate::{Interruption, QueryError, Registration};
 pub(crate) use bucket::open_bucket;
 use remote_url::RemoteUrl;
 pub(crate) use remote_url::{escaped, is_url, redacted};
+pub(crate) use request::Request;
 pub(crate) use upload::Upload;
 use web_client::AllowList;
 

@@ -23,7 +23,8 @@ use crate::{
     admission::Admission,
     blocking::off_reactor,
     catalog::{CatalogStore, retain},
-    distributed::Peers,
+    data_directory::{self, check_data_directory},
+    distributed::{Peers, check_nodes},
     files::{DataFiles, lines_of, open_bucket},
     heavy::HeavyThreads,
     load,
@@ -100,13 +101,6 @@ async fn turn_among(turns: &Arc<Semaphore>, cancel: &CancelToken) -> Result<Owne
     }
 }
 
-fn collect_leftovers(storage: &Storage) {
-    if let Err(error) = genomdb_loader::collect_leftovers(storage) {
-        // They lie in nobody's way; a full disk must not keep anybody from reading.
-        tracing::warn!(%error, "leftovers of an unfinished load were not removed");
-    }
-}
-
 impl Node {
     /// Opens a data folder, creating it if there is none.
     ///
@@ -114,11 +108,11 @@ impl Node {
     ///
     /// If the folder cannot be used, is in use by another process, or was written by a later version.
     pub fn open(folder: &Path, config: &Config) -> Result<Self, OpenError> {
+        check_data_directory(folder)?;
         let storage = Storage::open(folder, config.storage.clone())?;
         let mut loader = config.loader.clone();
         loader.spill_folder = folder.join("spill");
-        collect_leftovers(&storage);
-        Self::new(storage.clone(), storage, loader, config)
+        Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
     }
 
     /// Opens a data folder together with the other processes of its user on this machine: it does not matter
@@ -131,14 +125,12 @@ impl Node {
     pub fn share(folder: &Path, config: &Config) -> Result<Self, OpenError> {
         /// The process that has the folder may be busy, and one that was stopped never answers.
         const REACH_WITHIN: Duration = Duration::from_secs(15);
+        check_data_directory(folder)?;
         let storage = Storage::share(folder, config.storage.clone())?;
         storage.reach(REACH_WITHIN)?;
         let mut loader = config.loader.clone();
         loader.spill_folder = folder.join("spill");
-        if !storage.is_looking_on() {
-            collect_leftovers(&storage);
-        }
-        Self::new(storage.clone(), storage, loader, config)
+        Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
     }
 
     /// Reaches a cluster through one of its nodes ("host:port"). What a load spills lies in the folder that
@@ -165,9 +157,11 @@ impl Node {
         const REACH_WITHIN: Duration = Duration::from_secs(5);
         let storage = Storage::connect_with(addresses, config.storage.clone(), tls)?;
         storage.reach(REACH_WITHIN)?;
-        collect_leftovers(&storage);
+        genomdb_loader::check_archives_with(&storage, check_nodes);
         let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, None)));
-        Ok(Self { peers, ..Self::new(storage.clone(), storage, config.loader.clone(), config)? })
+        let node = Self { peers, ..Self::new(storage.clone(), storage, config.loader.clone(), config)? };
+        data_directory::collect_leftovers(&node.storage);
+        Ok(node)
     }
 
     /// Answers statements in a process that is a node of a cluster.
@@ -180,6 +174,7 @@ impl Node {
     /// If the session cannot be made.
     pub fn within(cluster: &ClusterNode, folder: &Path, config: &Config) -> Result<Self, OpenError> {
         let storage = cluster.storage();
+        genomdb_loader::check_archives_with(&storage, check_nodes);
         let mut loader = config.loader.clone();
         loader.spill_folder = folder.join("spill");
         let nearby = storage.with_freshness(Freshness::LinearizableNearby);

@@ -7,9 +7,7 @@ use genomdb_loader::{self as loader, Holder, Kept, Sources};
 
 use super::{access, index, qualified, rename, samples, table};
 use crate::{
-    Answer, Context, ErrorClass, Existence, QueryError, Role,
-    files::{is_url, open_bucket},
-    milliseconds, upkeep,
+    Answer, Context, ErrorClass, Existence, QueryError, Role, backup::archive_address, milliseconds, upkeep,
 };
 
 /// Returns the lowest role that may run a statement: only an administrator erases history, or names paths of the server.
@@ -62,7 +60,13 @@ pub(crate) async fn run(
     match kind {
         MaintainKind::Vacuum => return Ok(Answer::done(done(kind)).with_warnings(vacuum(context).await?)),
         MaintainKind::Archive { what, target, after } => {
-            return Ok(Answer::wrote(done(kind), archive(context, what, target, after.as_ref()).await?));
+            let (count, address) = (archive(context, what, target, after.as_ref()).await?, address(target)?);
+            let mut warnings = clean_archives(context).await?;
+            let shared = context
+                .write(move |storage, _| Ok(loader::shared_archive_warning(storage, &address)?))
+                .await?;
+            warnings.extend(shared.filter(|shared| !warnings.contains(shared)));
+            return Ok(Answer::wrote(done(kind), count).with_warnings(warnings));
         }
         MaintainKind::Access(statement) => return access::run(context, statement).await,
         MaintainKind::Unarchive(what) => return unarchive(context, what, done(kind)).await,
@@ -149,6 +153,9 @@ async fn vacuum(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
         };
         list.push(format!("source '{source}' of `{table}` is not erased: {reason}"));
     }
+    let cleaned = context.write(|storage, _| loader::clean_archives(storage)).await?;
+    failures.extend(cleaned.value);
+    warnings.extend(cleaned.warnings);
     index::forget_dropped(context.node).await?;
     let nodes = context.write(|storage, _| Ok(storage.block_on(storage.vacuum())?)).await?;
     failures.extend(nodes.into_iter().filter_map(|done| {
@@ -193,7 +200,13 @@ async fn unarchive(context: &Context<'_>, what: &TableOrSource, done: &str) -> R
     let rule = catalog.lifecycle.archive_rules.iter().find(|rule| rule.table == id);
     let warning = rule
         .map(|_| "the table's rule will archive the source again; UNARCHIVE TABLE ends the rule".to_owned());
-    Ok(Answer::wrote(done, count).with_warnings(warning))
+    Ok(Answer::wrote(done, count).with_warnings(clean_archives(context).await?.into_iter().chain(warning)))
+}
+
+/// Deletes the packs that a move has left; returns a warning for each archive in which they stay.
+async fn clean_archives(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
+    let cleaned = context.write(|storage, _| loader::clean_archives(storage)).await?;
+    Ok([cleaned.value, cleaned.warnings].concat())
 }
 
 /// Replaces the rule of a table by a target and an age, or by none.
@@ -217,15 +230,8 @@ fn sources(what: &TableOrSource) -> Result<Sources, QueryError> {
     Ok(Sources { dataset, table, source: what.source.as_ref().map(|source| source.value.clone()) })
 }
 
-/// Returns the address of a target as every process finds it.
 fn address(Text { value, at }: &Text) -> Result<String, QueryError> {
-    let address = match is_url(value) {
-        true => open_bucket(value).map(|_| value.clone()),
-        false => std::path::absolute(value).map(|path| path.to_string_lossy().into_owned()),
-    };
-    let address =
-        address.map_err(|error| QueryError::at(at.0, format!("cannot use this target: {error}")))?;
-    Ok(if address == "/" { address } else { address.trim_end_matches('/').to_owned() })
+    archive_address(value).map_err(|error| QueryError::at(at.0, format!("cannot use this target: {error}")))
 }
 
 pub(super) fn duration_ms(Text { value, at }: &Text) -> Result<u64, QueryError> {

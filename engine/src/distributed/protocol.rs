@@ -18,6 +18,8 @@ pub(super) const OPEN: &str = "/genomdb.Queries/Open";
 pub(super) const LIST: &str = "/genomdb.Queries/List";
 /// Takes a [`Request`], and returns whether the query was stopped.
 pub(super) const CANCEL: &str = "/genomdb.Queries/Cancel";
+/// Takes an [`ArchiveProbe`], and returns an [`ArchiveVerdict`].
+pub(super) const ARCHIVE: &str = "/genomdb.Queries/Archive";
 /// The header that names the run to which a request of `datafusion-distributed` belongs.
 pub(super) const RUN_HEADER: &str = "x-genomdb-run";
 
@@ -201,6 +203,29 @@ pub(super) struct Request {
     /// The query to stop.
     #[prost(uint64, tag = "3")]
     pub(super) query: u64,
+}
+
+/// An archive that a process is about to write.
+#[derive(Clone, Message)]
+pub(super) struct ArchiveProbe {
+    #[prost(string, tag = "1")]
+    pub(super) target: String,
+    /// The id of the key of its packs.
+    #[prost(uint64, optional, tag = "2")]
+    pub(super) key: Option<u64>,
+    /// Whether the cluster has no other node.
+    #[prost(bool, tag = "3")]
+    pub(super) is_alone: bool,
+}
+
+#[derive(Clone, Message)]
+pub(super) struct ArchiveVerdict {
+    /// Whether the directory of the node is encrypted.
+    #[prost(bool, tag = "1")]
+    pub(super) is_encrypted: bool,
+    /// The reason why the node could not read the archive; empty if it could.
+    #[prost(string, tag = "2")]
+    pub(super) fault: String,
 }
 
 #[derive(Clone, Message)]

@@ -25,7 +25,9 @@ use tonic_prost::ProstCodec;
 
 use super::{
     Peers, VERSION, exchange,
-    protocol::{self, CANCEL, LIST, MESSAGE_BYTES_MAX, OPEN, Open, Progress, REPORT_EVERY, RUN_HEADER},
+    protocol::{
+        self, ARCHIVE, CANCEL, LIST, MESSAGE_BYTES_MAX, OPEN, Open, Progress, REPORT_EVERY, RUN_HEADER,
+    },
 };
 use crate::{
     Node, OwnedTask, Principal, QueryError, QueryState, Role, Statement, catalog::Pin, command,
@@ -50,6 +52,14 @@ fn respond(node: &Weak<Node>, request: http::Request<Body>) -> BoxFuture<'static
         OPEN => streaming(Method(move |request| open(Arc::clone(&node), request).boxed()), request),
         LIST => unary(move |asked| node.listing(&asked), request),
         CANCEL => unary(move |asked| node.cancel_for(&asked), request),
+        ARCHIVE => {
+            let method = Method(move |probe| {
+                let node = Arc::clone(&node);
+                tokio::task::spawn_blocking(move || node.verdict(&probe))
+                    .map_err(|error| Status::internal(error.to_string()))
+            });
+            Box::pin(async move { Grpc::new(ProstCodec::default()).unary(method, request).await })
+        }
         _ => {
             let run = request.headers().get(RUN_HEADER).and_then(|run| run.to_str().ok()?.parse().ok());
             let Some(worker) = run.and_then(|run| peers.runs.lock().get(&run).cloned()) else {

@@ -1,9 +1,14 @@
 //! A directory of an object store as the target of backups and archives.
 
-use std::{io, ops::Range, sync::Arc};
+use std::{
+    collections::HashMap,
+    io,
+    ops::Range,
+    sync::{Arc, atomic::Ordering},
+};
 
 use bytes::Bytes;
-use futures::TryStreamExt as _;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 use genomdb_loader::{ObjectInfo, Objects};
 use object_store::{ObjectStore, ObjectStoreExt as _, path::Path};
 use parking_lot::Mutex;
@@ -13,11 +18,15 @@ use super::{
     store::{Purpose, Store, explained},
 };
 
+/// The size from which a file gets the time of a pack to be sent.
+const LARGE_BYTES: usize = 1 << 20;
+
 #[derive(Debug)]
 struct Bucket {
-    root: Path,
-    /// Replaced when S3 names the bucket's region.
-    store: Mutex<Store>,
+    /// The store from which the others are made.
+    first: Store,
+    /// The stores in use; one is replaced when S3 demands something of it.
+    stores: Mutex<HashMap<Purpose, Store>>,
 }
 
 /// Opens the directory of a URL; no request is sent yet.
@@ -29,40 +38,43 @@ pub(crate) fn open_bucket(address: &str) -> io::Result<Box<dyn Objects>> {
             "a target is a path, or a URL of S3, Google Cloud Storage or Azure",
         ));
     }
-    Ok(Box::new(Bucket {
-        root: url.path.clone(),
-        store: Mutex::new(Store::open(url, Purpose::Write, &None)?),
-    }))
+    let first = Store::open(url, Purpose::Write, &None)?;
+    Ok(Box::new(Bucket { stores: Mutex::new([(Purpose::Write, first.clone())].into()), first }))
 }
 
 impl Bucket {
+    fn path(&self, name: &str) -> Path {
+        self.first.url.path.parts().chain(name.split('/').map(Into::into)).collect()
+    }
+
     fn request<T: Send + 'static, F>(
         &self,
-        name: &str,
-        send: impl Fn(Arc<dyn ObjectStore>, Path) -> F,
+        purpose: Purpose,
+        send: impl Fn(Arc<dyn ObjectStore>) -> F,
     ) -> io::Result<T>
     where
         F: Future<Output = object_store::Result<T>> + Send + 'static,
     {
-        let path: Path = self.root.parts().chain(name.split('/').map(Into::into)).collect();
-        let mut store = self.store.lock().clone();
-        let response = store.first_request(|store| send(store.client, path.clone()))?.map_err(explained)?;
-        *self.store.lock() = store;
-        Ok(response)
+        let known = self.stores.lock().get(&purpose).cloned();
+        let mut store = known.map_or_else(|| self.first.for_purpose(purpose), Ok)?;
+        let response = store.first_request(|store| send(store.client))?;
+        self.stores.lock().insert(purpose, store);
+        response.map_err(explained)
     }
 }
 
 impl Objects for Bucket {
     fn put(&self, name: &str, bytes: Bytes) -> io::Result<()> {
-        self.request(name, |client, path| {
-            let bytes = bytes.clone();
+        let purpose = if bytes.len() < LARGE_BYTES { Purpose::Write } else { Purpose::WritePack };
+        self.request(purpose, |client| {
+            let (path, bytes) = (self.path(name), bytes.clone());
             async move { client.put(&path, bytes.into()).await.map(drop) }
         })
     }
 
     fn get(&self, name: &str, range: Option<Range<u64>>) -> io::Result<Bytes> {
-        self.request(name, |client, path| {
-            let range = range.clone();
+        self.request(Purpose::ReadPack, |client| {
+            let (path, range) = (self.path(name), range.clone());
             async move {
                 match range {
                     Some(range) => client.get_range(&path, range).await,
@@ -73,15 +85,36 @@ impl Objects for Bucket {
     }
 
     fn list(&self, directory: &str) -> io::Result<Vec<ObjectInfo>> {
-        let files: Vec<_> = self.request(directory, |client, path| client.list(Some(&path)).try_collect())?;
+        let files: Vec<_> =
+            self.request(Purpose::Write, |client| client.list(Some(&self.path(directory))).try_collect())?;
         let info = |file: object_store::ObjectMeta| {
-            let name = file.location.prefix_match(&self.root)?.collect::<Path>().to_string();
+            let name = file.location.prefix_match(&self.first.url.path)?.collect::<Path>().to_string();
             Some(ObjectInfo { name, bytes: file.size, modified: file.last_modified.into() })
         };
         Ok(files.into_iter().filter_map(info).collect())
     }
 
     fn delete(&self, name: &str) -> io::Result<()> {
-        self.request(name, |client, path| async move { client.delete(&path).await })
+        self.delete_all(&[name.to_owned()])
+    }
+
+    /// S3 deletes a thousand files in a request.
+    fn delete_all(&self, names: &[String]) -> io::Result<()> {
+        self.request(Purpose::Write, |client| {
+            let paths = Vec::from_iter(names.iter().map(|name| Ok(self.path(name))));
+            let deleted = client.delete_stream(stream::iter(paths).boxed()).map(|deleted| match deleted {
+                Err(object_store::Error::NotFound { .. }) => Ok(()),
+                deleted => deleted.map(drop),
+            });
+            deleted.try_collect()
+        })
+    }
+
+    fn keeps_versions(&self) -> bool {
+        self.first.findings().keeps_versions.load(Ordering::Relaxed)
+    }
+
+    fn has_offline_files(&self) -> bool {
+        self.first.findings().has_offline_files.load(Ordering::Relaxed)
     }
 }

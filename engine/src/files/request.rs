@@ -16,13 +16,13 @@ static RUNTIME: LazyLock<Option<Runtime>> = LazyLock::new(|| {
 });
 
 /// A request in flight; dropping it cancels it.
-pub(super) struct Request<T> {
+pub(crate) struct Request<T> {
     response: mpsc::Receiver<T>,
     work: OwnedTask<()>,
 }
 
 impl<T: Send + 'static> Request<T> {
-    pub(super) fn begin(work: impl Future<Output = T> + Send + 'static) -> io::Result<Self> {
+    pub(crate) fn begin(work: impl Future<Output = T> + Send + 'static) -> io::Result<Self> {
         let runtime = RUNTIME.as_ref().ok_or_else(|| io::Error::other("no threads are left for requests"))?;
         let (sender, response) = mpsc::channel();
         let work = async move {
@@ -32,7 +32,7 @@ impl<T: Send + 'static> Request<T> {
         Ok(Self { response, work: OwnedTask::spawn(runtime.handle(), work) })
     }
 
-    pub(super) fn wait(self) -> io::Result<T> {
+    pub(crate) fn wait(self) -> io::Result<T> {
         self.response.recv().map_err(io::Error::other)
     }
 

@@ -1,11 +1,19 @@
 //! Object store clients: settings, timeouts, retries and errors.
 
-use std::{env, io, iter, sync::Arc, time::Duration};
+use std::{
+    env, io, iter,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use genomdb_executor::Timeout;
 use object_store::{
-    BackoffConfig, Error, ObjectStore, RetryConfig, aws::AmazonS3Builder, azure::MicrosoftAzureBuilder,
-    gcp::GoogleCloudStorageBuilder, http::HttpBuilder, path::Path,
+    BackoffConfig, Error, ObjectStore, RetryConfig,
+    aws::{AmazonS3Builder, Checksum},
+    azure::MicrosoftAzureBuilder,
+    gcp::GoogleCloudStorageBuilder,
+    http::HttpBuilder,
+    path::Path,
 };
 use url::Position;
 
@@ -13,7 +21,7 @@ use super::{
     credentials::{AwsCli, Credentials},
     remote_url::{RemoteUrl, Service},
     request::Request,
-    transport::Connector,
+    transport::{Connector, Findings},
     web_client::{self, AllowList},
 };
 
@@ -22,16 +30,20 @@ const IDLE_TIMEOUT_VARIABLE: &str = "GENOMDB_FILES_TIMEOUT";
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest request, in idle timeouts: a slow line needs so long for a few megabytes.
 const REQUEST_TIMEOUTS: u32 = 4;
+/// The longest transfer of a pack, in idle timeouts: eight at a time end in it on a line of 1.5 Mbit/s.
+const PACK_TIMEOUTS: u32 = 48;
 /// The time for which a request is retried, in idle timeouts.
 const RETRY_TIMEOUTS: u32 = 6;
 /// The prefixes of the environment variables that configure stores.
 const PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
 
 /// The use of a store: reads time out sooner than writes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Purpose {
     Read,
     Write,
+    ReadPack,
+    WritePack,
 }
 
 /// A client for the bucket or the web server of a URL.
@@ -41,6 +53,8 @@ pub(super) struct Store {
     pub(super) client: Arc<dyn ObjectStore>,
     purpose: Purpose,
     connector: Connector,
+    /// The number of the bucket's demands that the client meets.
+    demands: usize,
 }
 
 impl Store {
@@ -53,7 +67,17 @@ impl Store {
             let (total, idle) = timeouts(idle_timeout(env::var(IDLE_TIMEOUT_VARIABLE).ok())?, purpose);
             connector.web = Some(web_client::new(&url.url, allowed, total, idle)?);
         }
-        Ok(Self { client: client(&url, purpose, &connector)?, url, purpose, connector })
+        Ok(Self { client: client(&url, purpose, &connector)?, url, purpose, connector, demands: 0 })
+    }
+
+    /// Returns another client for the same bucket, with the timeouts of a purpose.
+    pub(super) fn for_purpose(&self, purpose: Purpose) -> io::Result<Self> {
+        let demands = self.findings().demands();
+        Ok(Self { client: client(&self.url, purpose, &self.connector)?, purpose, demands, ..self.clone() })
+    }
+
+    pub(super) fn findings(&self) -> &Findings {
+        &self.connector.findings
     }
 
     /// Returns the store for another file of the same bucket or server.
@@ -75,19 +99,24 @@ impl Store {
         self.connector.web.as_ref()
     }
 
-    /// Waits for the first request to the store. If S3 replies that the bucket is in another region, the store moves
-    /// there and the request is repeated.
+    /// Waits for the first request to the store. If S3 replies that the bucket is in another region, or demands
+    /// checksums, the client is changed and the request repeated.
     pub(super) fn first_request<T, F>(&mut self, request: impl Fn(Self) -> F) -> io::Result<Result<T, Error>>
     where
         T: Send + 'static,
         F: Future<Output = Result<T, Error>> + Send + 'static,
     {
-        let response = Request::begin(request(self.clone()))?.wait()?;
-        if response.is_ok() || self.connector.named_region.get().is_none() {
-            return Ok(response);
+        loop {
+            let response = Request::begin(request(self.clone()))?.wait()?;
+            // A bucket with Object Lock.
+            if response.as_ref().is_err_and(|error| innermost(error).contains("x-amz-checksum-")) {
+                self.findings().needs_checksums.store(true, Ordering::Relaxed);
+            }
+            if response.is_ok() || self.findings().demands() == self.demands {
+                return Ok(response);
+            }
+            *self = self.for_purpose(self.purpose)?;
         }
-        self.client = client(&self.url, self.purpose, &self.connector)?;
-        Request::begin(request(self.clone()))?.wait()
     }
 }
 
@@ -131,8 +160,11 @@ fn client(url: &RemoteUrl, purpose: Purpose, connector: &Connector) -> io::Resul
                 None => (plain.into(), None),
             };
             let mut builder = builder!(AmazonS3Builder, bucket);
-            if let Some(region) = connector.named_region.get().or(region) {
+            if let Some(region) = connector.findings.region.get().or(region) {
                 builder = builder.with_region(region);
+            }
+            if connector.findings.needs_checksums.load(Ordering::Relaxed) {
+                builder = builder.with_checksum_algorithm(Checksum::SHA256);
             }
             if credentials == Credentials::AwsCli {
                 builder = builder.with_credentials(Arc::new(AwsCli));
@@ -158,7 +190,12 @@ fn idle_timeout(variable: Option<String>) -> io::Result<Duration> {
 
 /// Returns the limits of a whole request, and of a pause in it. A store is silent while it receives a file.
 fn timeouts(idle: Duration, purpose: Purpose) -> (Duration, Option<Duration>) {
-    (idle * REQUEST_TIMEOUTS, (purpose == Purpose::Read).then_some(idle))
+    match purpose {
+        Purpose::Read => (idle * REQUEST_TIMEOUTS, Some(idle)),
+        Purpose::Write => (idle * REQUEST_TIMEOUTS, None),
+        Purpose::ReadPack => (idle * PACK_TIMEOUTS, Some(idle)),
+        Purpose::WritePack => (idle * PACK_TIMEOUTS, None),
+    }
 }
 
 /// Returns the endpoint of S3 that the environment names.

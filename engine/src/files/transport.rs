@@ -2,7 +2,7 @@
 
 use std::sync::{
     Arc, OnceLock,
-    atomic::{AtomicUsize, Ordering},
+    atomic::{AtomicBool, AtomicUsize, Ordering},
 };
 
 use async_trait::async_trait;
@@ -18,13 +18,35 @@ use reqwest::StatusCode;
 /// Failed connections in a row after which a host counts as absent. A busy host is retried for much longer.
 const CONNECT_FAILURES_MAX: usize = 10;
 
+/// The headers in which S3 and Azure name the version of an object.
+const VERSION_HEADERS: [&str; 2] = ["x-amz-version-id", "x-ms-version-id"];
+/// The texts by which their listings mark an object that must be retrieved before it is read.
+const OFFLINE_MARKS: [&str; 3] =
+    ["<StorageClass>GLACIER<", "<StorageClass>DEEP_ARCHIVE<", "<AccessTier>Archive<"];
+
 /// Makes the clients of one store.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Connector {
     /// The client for a web server; an object store gets the default one.
     pub(super) web: Option<reqwest::Client>,
-    /// The region of the bucket, if S3 refused a request and named it.
-    pub(super) named_region: Arc<OnceLock<String>>,
+    pub(super) findings: Arc<Findings>,
+}
+
+/// The properties of a bucket that its responses have shown.
+#[derive(Debug, Default)]
+pub(super) struct Findings {
+    /// Its region, if S3 refused a request and named it.
+    pub(super) region: OnceLock<String>,
+    pub(super) needs_checksums: AtomicBool,
+    pub(super) keeps_versions: AtomicBool,
+    pub(super) has_offline_files: AtomicBool,
+}
+
+impl Findings {
+    /// Counts those that a client must be built for.
+    pub(super) fn demands(&self) -> usize {
+        usize::from(self.region.get().is_some()) + usize::from(self.needs_checksums.load(Ordering::Relaxed))
+    }
 }
 
 impl HttpConnector for Connector {
@@ -47,11 +69,10 @@ struct Transport {
 #[async_trait]
 impl HttpService for Transport {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let is_listing = self.connector.web.is_none()
-            && request
-                .uri()
-                .query()
-                .is_some_and(|query| query.split('&').any(|pair| pair.starts_with("delimiter=")));
+        let (mut pairs, findings) =
+            (request.uri().query().unwrap_or_default().split('&'), &self.connector.findings);
+        let is_listing =
+            self.connector.web.is_none() && pairs.any(|pair| ["list-type=2", "comp=list"].contains(&pair));
         let response = self.client.execute(request).await.map_err(|error| {
             let is_absent = error.kind() == HttpErrorKind::Connect
                 && self.failures.fetch_add(1, Ordering::Relaxed) >= CONNECT_FAILURES_MAX;
@@ -63,13 +84,19 @@ impl HttpService for Transport {
             && let Some(region) =
                 response.headers().get("x-amz-bucket-region").and_then(|name| name.to_str().ok())
         {
-            self.connector.named_region.get_or_init(|| region.to_owned());
+            findings.region.get_or_init(|| region.to_owned());
+        }
+        if VERSION_HEADERS.iter().any(|name| response.headers().get(*name).is_some_and(|id| id != "null")) {
+            findings.keeps_versions.store(true, Ordering::Relaxed);
         }
         if !is_listing {
             return Ok(response);
         }
         let (head, body) = response.into_parts();
         let listing = without_empty_directories(&String::from_utf8_lossy(&body.bytes().await?));
+        if OFFLINE_MARKS.iter().any(|mark| listing.contains(mark)) {
+            findings.has_offline_files.store(true, Ordering::Relaxed);
+        }
         Ok(HttpResponse::from_parts(head, listing.into()))
     }
 }
