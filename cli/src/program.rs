@@ -2,8 +2,13 @@
 
 use std::{ffi::OsString, path::Path, process::ExitCode};
 
+use clap::CommandFactory as _;
+
 use crate::{
-    args::{Command, Genomdb, Gql, encryption},
+    args::{
+        Command, Genomdb, Gql, backup,
+        encryption::{self, from_matches},
+    },
     command, shell,
 };
 
@@ -12,7 +17,11 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
     if arguments.first().and_then(|called| Path::new(called).file_stem()).is_some_and(|name| name == "gql") {
         return shell::run(&Gql::of(arguments));
     }
-    match encryption::parse::<Genomdb>(arguments).command {
+    let matches = encryption::matches(backup::extend(Genomdb::command()), arguments);
+    if let Some(arguments) = matches.subcommand_matches(backup::TAKE_OVER) {
+        return command::backup::take_over(&from_matches(arguments));
+    }
+    match from_matches::<Genomdb>(&matches).command {
         Command::Load(arguments) => command::load::run(&arguments),
         Command::Export(arguments) => command::export::run(&arguments),
         Command::Query(arguments) => command::query::run(&arguments),
@@ -23,6 +32,9 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
         Command::Backup(arguments) => command::backup::run(&arguments),
         Command::Encrypt(arguments) => command::encrypt::run(&arguments),
         Command::View(arguments) => command::view::run(&arguments),
-        Command::Restore(arguments) => command::backup::restore(&arguments),
+        Command::Restore(arguments) => {
+            let options = matches.subcommand_matches("restore").map(from_matches).unwrap_or_default();
+            command::backup::restore_with(&arguments, &options)
+        }
     }
 }

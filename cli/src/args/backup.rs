@@ -1,6 +1,6 @@
-//! The command lines of `genomdb backup` and `genomdb restore`.
+//! The command lines of `genomdb backup`, `genomdb restore` and `genomdb take-over`.
 
-use clap::{Args, Subcommand};
+use clap::{Args, Command, Subcommand};
 
 use super::Data;
 
@@ -67,6 +67,32 @@ pub struct Restore {
     pub data: Data,
 }
 
+// No doc comment: clap would make it the description of the command.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct RestoreOptions {
+    /// Leave the rows of archived sources in their archives, instead of copying them into the database.
+    #[arg(long, conflicts_with = "table")]
+    pub(crate) keep_archives: bool,
+}
+
+/// Declares that no other copy of the database needs the backups or the archive of a target, so that files are deleted
+/// there again.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct TakeOver {
+    /// The directory or URL of the backups or the archive.
+    pub(crate) target: String,
+    #[command(flatten)]
+    pub(crate) data: Data,
+}
+
+pub(crate) const TAKE_OVER: &str = "take-over";
+
+/// Adds the arguments that the public types cannot get without breaking programs.
+pub(crate) fn extend(genomdb: Command) -> Command {
+    let take_over = TakeOver::augment_args(Command::new(TAKE_OVER)).after_help(EXAMPLES);
+    genomdb.mut_subcommand("restore", RestoreOptions::augment_args).subcommand(take_over)
+}
+
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   genomdb backup /mnt/backup                      of ./genomdb-data, also while it is in use
@@ -76,6 +102,7 @@ Examples:
   genomdb backup prune /mnt/backup --keep 7
   genomdb restore /mnt/backup --data new-data     everything, into an empty database
   genomdb restore /mnt/backup --table reads --as reads_of_monday
+  genomdb take-over /mnt/backup                   after two copies of a database have written there
 
 An interrupted backup or restore continues when the same command is run again.
 

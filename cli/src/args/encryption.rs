@@ -2,12 +2,9 @@
 
 use std::{env, ffi::OsString, path::PathBuf, sync::OnceLock};
 
-use clap::{Args, FromArgMatches as _, Parser};
+use clap::{ArgMatches, Args, Command, FromArgMatches, Parser};
 use genomdb_engine::{KeyError, Keyring};
 use genomdb_server::cluster::StorageConfig;
-
-/// Ends the version that a node reports, if its directory is encrypted.
-pub(crate) const ENCRYPTED: &str = ", encrypted";
 
 /// The flags of this process, if it was started with one of them.
 static FLAGS: OnceLock<KeySource> = OnceLock::new();
@@ -34,12 +31,22 @@ pub struct Encrypt {
 
 /// Parses a command line that may also have the key flags, and keeps these for [`keys`]. Exits if it is wrong.
 pub(crate) fn parse<P: Parser>(arguments: Vec<OsString>) -> P {
-    let matches = KeySource::augment_args(P::command()).get_matches_from(arguments);
-    let source = KeySource::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    from_matches(&matches(P::command(), arguments))
+}
+
+/// Returns the arguments that a command line has matched. Exits if they are wrong.
+pub(crate) fn from_matches<A: FromArgMatches>(matches: &ArgMatches) -> A {
+    A::from_arg_matches(matches).unwrap_or_else(|error| error.exit())
+}
+
+/// As [`parse`], for a command that has more arguments than a type.
+pub(crate) fn matches(command: Command, arguments: Vec<OsString>) -> ArgMatches {
+    let matches = KeySource::augment_args(command).get_matches_from(arguments);
+    let source: KeySource = from_matches(&matches);
     if source.encryption_key_file.is_some() || source.encryption_key_command.is_some() {
         FLAGS.get_or_init(|| source);
     }
-    P::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+    matches
 }
 
 /// Reads the keys that the flags name, or else the environment; an empty variable counts as unset.

@@ -1,10 +1,12 @@
-//! `genomdb backup` and `genomdb restore`.
+//! `genomdb backup`, `genomdb restore` and `genomdb take-over`.
 
 use std::process::ExitCode;
 
 use genomdb_engine::{
-    CancelToken, LoadError, Node,
-    backup::{BackupInfo, RestoreRequest, Watch, check_backups, list_backups, prune_backups, target},
+    CancelToken, ENCRYPTED_SUFFIX, LoadError, Node,
+    backup::{
+        BackupInfo, RestoreRequest, Warned, Watch, check_backups, list_backups, prune_backups_with, target,
+    },
 };
 use genomdb_server::cluster::StorageError;
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
@@ -12,7 +14,7 @@ use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 use crate::{
     args::{
         Data,
-        backup::{Action, Backup, Restore},
+        backup::{Action, Backup, Restore, RestoreOptions, TakeOver},
         encryption,
     },
     command, exit,
@@ -36,8 +38,27 @@ pub fn run(arguments: &Backup) -> ExitCode {
     copy(&arguments.data, |node, watch| {
         require_key(node)?;
         let target = target(arguments.target.as_deref().unwrap_or_default())?;
-        let (info, written) = node.backup(&target, arguments.verify, watch)?;
-        Ok(format!("backup {}; {} written", summary(&info), HumanBytes(written)))
+        let written = node.backup_with_warnings(&target, arguments.verify, watch)?;
+        Ok(Warned::new(backup_line(&written.value), written.warnings))
+    })
+}
+
+fn backup_line((info, written): &(BackupInfo, u64)) -> String {
+    format!("backup {}, without history; {} written", summary(info), HumanBytes(*written))
+}
+
+/// Runs `genomdb take-over`.
+pub(crate) fn take_over(TakeOver { target, data }: &TakeOver) -> ExitCode {
+    copy(data, |node, watch| {
+        require_key(node)?;
+        let taken = node.take_over(target, watch)?;
+        let backups = taken
+            .value
+            .backup
+            .iter()
+            .map(|backup| format!("took over the backups with {}", backup_line(backup)));
+        let lines = backups.chain(taken.value.has_archive.then(|| "took over the archive".to_owned()));
+        Ok(Warned::new(Vec::from_iter(lines).join("\n"), taken.warnings))
     })
 }
 
@@ -48,7 +69,7 @@ fn require_key(node: &Node) -> Result<(), LoadError> {
         return Ok(());
     };
     let nodes: Vec<_> = admin.status()?.nodes.iter().map(|node| node.id).collect();
-    match admin.versions(&nodes)?.iter().find(|(_, version)| version.ends_with(encryption::ENCRYPTED)) {
+    match admin.versions(&nodes)?.iter().find(|(_, version)| version.ends_with(ENCRYPTED_SUFFIX)) {
         Some((id, _)) => Err(LoadError::Refused {
             reason: format!("node {id} is encrypted, so a backup needs a key: give --encryption-key-file"),
         }),
@@ -58,21 +79,32 @@ fn require_key(node: &Node) -> Result<(), LoadError> {
 
 /// Runs `genomdb restore`.
 pub fn restore(arguments: &Restore) -> ExitCode {
+    restore_with(arguments, &RestoreOptions::default())
+}
+
+pub(crate) fn restore_with(arguments: &Restore, options: &RestoreOptions) -> ExitCode {
     let split = |name: &String| {
         let (dataset, table) = name.split_once('.').unwrap_or(("main", name));
         (dataset.to_owned(), table.to_owned())
     };
     let mut request = RestoreRequest::default();
-    request.backup.clone_from(&arguments.backup);
+    (request.backup, request.keeps_archives) = (arguments.backup.clone(), options.keep_archives);
     (request.table, request.rename) =
         (arguments.table.as_ref().map(split), arguments.rename.as_ref().map(split));
     copy(&arguments.data, |node, watch| {
-        Ok(format!("restored {}", summary(&node.restore(&target(&arguments.target)?, &request, watch)?)))
+        let restored = node.restore_with_warnings(&target(&arguments.target)?, &request, watch)?;
+        let line = match &restored.value {
+            (info, true) => format!("restored {}", summary(info)),
+            (info, false) => {
+                format!("nothing was changed: the table exists, and equals that of backup {}", info.name)
+            }
+        };
+        Ok(Warned::new(line, restored.warnings))
     })
 }
 
 /// Opens the database, runs a copy that Ctrl-C stops, and prints its summary.
-fn copy(data: &Data, work: impl FnOnce(&Node, Watch<'_>) -> Result<String, LoadError>) -> ExitCode {
+fn copy(data: &Data, work: impl FnOnce(&Node, Watch<'_>) -> Result<Warned<String>, LoadError>) -> ExitCode {
     let (runtime, node) = match command::open(data) {
         Ok(opened) => opened,
         Err(code) => return code,
@@ -92,10 +124,16 @@ fn copy(data: &Data, work: impl FnOnce(&Node, Watch<'_>) -> Result<String, LoadE
         (Err(error), _) => exit::fail(exit::FAILED, &error),
         (Ok(_), Err(error)) => exit::fail(exit::FAILED, &error),
         (Ok(summary), Ok(())) => {
-            println!("{summary}");
+            println!("{}", warn(summary));
             ExitCode::from(exit::DONE)
         }
     }
+}
+
+/// Prints the warnings of a result, and returns it.
+fn warn<T>(result: Warned<T>) -> T {
+    result.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    result.value
 }
 
 /// Shows the progress of a copy on a terminal.
@@ -137,7 +175,7 @@ fn inspect(action: &Action) -> Result<Vec<String>, LoadError> {
             }
         }
         Action::Prune { target: address, keep } => {
-            let pruned = prune_backups(&target(address)?, *keep as usize)?;
+            let pruned = warn(prune_backups_with(&target(address)?, *keep as usize)?);
             pruned.backups.iter().for_each(|name| println!("deleted {name}"));
             println!("{} freed", HumanBytes(pruned.bytes));
         }

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use genomdb_engine::{Node, VERSION};
+use genomdb_engine::{ENCRYPTED_SUFFIX, Node, VERSION, check_data_directory};
 use genomdb_server::{
     cluster::{ClusterNode, ClusterTls, NodeOptions, StorageError, relaxed_durability},
     http::{Options, Server, Tls},
@@ -25,10 +25,7 @@ use self::{
     settings::{Http, Settings},
 };
 use crate::{
-    args::{
-        encryption::{ENCRYPTED, add_keys},
-        serve::Serve,
-    },
+    args::{encryption::add_keys, serve::Serve},
     exit, logging,
 };
 
@@ -45,7 +42,7 @@ fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
         ClusterTls::load(directory).map(|tls| if *is_optional { tls.optional() } else { tls })
     };
     let mut options = NodeOptions::default();
-    options.version = VERSION.to_owned() + settings.node.storage.disk.keys().map_or("", |_| ENCRYPTED);
+    options.version = VERSION.to_owned() + settings.node.storage.disk.keys().map_or("", |_| ENCRYPTED_SUFFIX);
     options.tls = settings.cluster_tls.as_ref().map(load).transpose().map_err(exit::failing(exit::USAGE))?;
     options.relaxed_durability = settings
         .relaxed_durability
@@ -57,6 +54,7 @@ fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
 
 fn serve(arguments: &Serve) -> Result<ExitCode, ExitCode> {
     let (mut settings, members) = Settings::with_members(arguments).map_err(exit::failing(exit::USAGE))?;
+    check_data_directory(&settings.node.folder).map_err(exit::failing(exit::UNREACHABLE))?;
     small_pages::ensure();
     add_keys(&mut settings.node.storage).map_err(exit::failing(exit::UNREACHABLE))?;
     if let Err(reason) = logging::begin() {
@@ -80,6 +78,9 @@ fn serve(arguments: &Serve) -> Result<ExitCode, ExitCode> {
     let engine =
         Arc::new(Node::within(&node, &folder, &settings.server).map_err(exit::failing(exit::UNREACHABLE))?);
     engine.work_for(&node);
+    if !node.has_others() {
+        engine.note_directory(&folder);
+    }
     let scheme = if tls.is_some() { "https" } else { "http" };
     let asks = settings.http.as_ref().is_some_and(|http| http.authentication);
     let http = settings

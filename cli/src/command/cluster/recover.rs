@@ -2,7 +2,7 @@
 
 use std::{error::Error, path::PathBuf, process::ExitCode};
 
-use genomdb_engine::{Config, Node};
+use genomdb_engine::{Config, Node, backup::Warned};
 use genomdb_server::cluster::{RecoveredRange, key_text, recover};
 use serde_json::json;
 
@@ -14,8 +14,8 @@ use crate::{
 };
 
 pub(super) fn run(Recover { directories }: &Recover, say: Say) -> ExitCode {
-    let (ranges, sources) = match recover_and_check(directories) {
-        Ok(found) => found,
+    let (ranges, sources, unchecked) = match recover_and_check(directories) {
+        Ok((ranges, sources)) => (ranges, sources.value, sources.warnings),
         Err(error) => return exit::fail(exit::FAILED, error.as_ref()),
     };
     let keys = |range: &RecoveredRange| {
@@ -41,22 +41,27 @@ pub(super) fn run(Recover { directories }: &Recover, say: Say) -> ExitCode {
         }
         lines.extend(lost.iter().map(|keys| format!("missing: {keys}")));
         lines.extend(sources.iter().map(|source| format!("incomplete: {source}")));
-        lines.push(match sources.is_empty() {
-            true => "every source in the catalog is complete".to_owned(),
-            false => "drop the incomplete sources, and restore or load them again".to_owned(),
-        });
+        lines.extend(unchecked.iter().map(|source| format!("not checked: {source}")));
+        let verdict = match (sources.is_empty(), unchecked.is_empty()) {
+            (true, true) => "every source in the catalog is complete",
+            (true, false) => "every other source in the catalog is complete",
+            (false, _) => "drop the incomplete sources, and restore or load them again",
+        };
+        lines.push(verdict.to_owned());
         lines.push(format!(
             "`genomdb serve --data {}` starts the new cluster; other nodes join it with empty directories\n",
             first.display()
         ));
         lines.join("\n")
     };
-    say.both(text, || json!({ "ranges": ranges.len(), "possibly_stale_ranges": stale, "missing_keys": lost, "incomplete_sources": sources }));
+    say.both(text, || json!({ "ranges": ranges.len(), "possibly_stale_ranges": stale, "missing_keys": lost, "incomplete_sources": sources, "unchecked_sources": unchecked }));
     ExitCode::from(exit::DONE)
 }
 
-/// Returns the ranges of the new cluster, and a line for each source that lacks values.
-fn recover_and_check(directories: &[PathBuf]) -> Result<(Vec<RecoveredRange>, Vec<String>), Box<dyn Error>> {
+/// The ranges of the new cluster, a line for each source that lacks values, and a warning for each that was not read.
+type Recovered = (Vec<RecoveredRange>, Warned<Vec<String>>);
+
+fn recover_and_check(directories: &[PathBuf]) -> Result<Recovered, Box<dyn Error>> {
     let mut config = Config::default();
     add_keys(&mut config.storage)?;
     let ranges = recover(directories, &config.storage)?;
@@ -64,7 +69,10 @@ fn recover_and_check(directories: &[PathBuf]) -> Result<(Vec<RecoveredRange>, Ve
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let _entered = runtime.enter();
     let node = Node::open(directories.first().ok_or("no directory is given")?, &config)?;
-    let sources = node.incomplete_sources().unwrap_or_else(|error| vec![format!("the catalog: {error}")]);
+    node.finish_recovery()?;
+    let sources = node
+        .check_sources()
+        .unwrap_or_else(|error| Warned::new(vec![format!("the catalog: {error}")], Vec::new()));
     runtime.block_on(node.close())?;
     Ok((ranges, sources))
 }
