@@ -30,10 +30,12 @@ fn unpack(release: &str) -> TempDir {
     directory
 }
 
-/// Runs a program on a data directory, and returns what it printed.
+/// Runs a program on a data directory, and returns what it printed. A directory called `encrypted…` gets its key.
 fn output_of(program: &str, data: &Path, arguments: &[&str]) -> String {
+    let is_encrypted = data.file_name().unwrap().to_str().unwrap().starts_with("encrypted");
     let output = Command::new(program)
         .args(arguments)
+        .envs(is_encrypted.then(|| ("GENOMDB_ENCRYPTION_KEY_FILE", data.with_file_name("test-key"))))
         .env("GENOMDB_DATA", data)
         .env("GQL_CONFIG", "none")
         .output()
@@ -51,7 +53,8 @@ fn check_directory(release: &str, data: &Path) {
     assert_eq!(results, fs::read_to_string(released(release, "answers.csv")).unwrap());
 
     assert_eq!(output_of(GENOMDB, data, &["kv", "get", "config/owner"]), "me");
-    assert_eq!(output_of(GENOMDB, data, &["kv", "add", "visits", "1"]), "43\n");
+    let visits = if release < "2026-12-29" { "43\n" } else { "1\n" };
+    assert_eq!(output_of(GENOMDB, data, &["kv", "add", "visits", "1"]), visits);
 
     let count = ["--quiet", "--format", "tsv", "--command", "SELECT count(*) AS n FROM reads"];
     let before: u64 = output_of(gql, data, &count).trim_start_matches("n\n").trim().parse().unwrap();
@@ -77,6 +80,33 @@ fn the_data_directory_of_2026_12_25() {
     check_directory("2026-12-25", &data);
     assert_eq!(output_of(GENOMDB, &data, &["kv", "deque", "jobs"]), "first job\n");
     check_script(&released("2026-12-25", "exports.sh"), unpacked.path());
+}
+
+#[test]
+fn the_directories_and_backups_of_2026_12_29() {
+    let unpacked = unpack("2026-12-29");
+    let sql = |data: &Path, query| output_of(GENOMDB, data, &["query", query]);
+    let consents = "SELECT count(*) AS n FROM consent AS OF SNAPSHOT paper WHERE given";
+    for (name, target) in [("data", "backup"), ("encrypted", "encrypted-backup")] {
+        let [data, old, new] = ["", "-old", "-new"].map(|end| unpacked.path().join(name.to_owned() + end));
+        let target = unpacked.path().join(target);
+        let target = target.to_str().unwrap();
+        output_of(GENOMDB, &old, &["backup", "check", target]);
+        output_of(GENOMDB, &old, &["restore", target]);
+        check_directory("2026-12-29", &old);
+
+        // The next backup uses the packs of the release, and a prune keeps them.
+        let written = output_of(GENOMDB, &data, &["backup", target]);
+        assert!(written.ends_with(" B written\n"), "{written}");
+        assert_eq!(output_of(GENOMDB, &data, &["backup", "prune", target, "--keep", "1"]).lines().count(), 2);
+        output_of(GENOMDB, &new, &["restore", target]);
+        for data in [&data, &new] {
+            check_directory("2026-12-29", data);
+            assert!(name != "data" || sql(data, consents) == "n\n3\n");
+        }
+        output_of(GENOMDB, &new, &["backup", target]);
+        output_of(GENOMDB, &new, &["backup", "check", target]);
+    }
 }
 
 /// Runs a shell script on a scratch directory, and compares its output with the `.out` file of the same name.
@@ -112,6 +142,18 @@ fn a_client_of_htsget_and_exports() {
 #[test]
 fn a_client_of_http() {
     run("../released/2026-12-20/over_http.py");
+}
+
+#[test]
+fn a_client_of_graphql() {
+    run("../released/2026-12-29/over_graphql.py");
+}
+
+#[test]
+fn a_client_of_grpc() {
+    if genomdb_test_support::has_program("grpcurl") {
+        run("../released/2026-12-29/over_grpc.py");
+    }
 }
 
 #[test]
