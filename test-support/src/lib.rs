@@ -3,6 +3,7 @@
 //! A skip is visible even though its test passes. With `GENOMDB_ORACLES=required`, as in the gate, a missing
 //! oracle fails the test instead. An oracle that is installed but fails is never a reason to skip.
 
+mod seaweed;
 mod small_disk;
 
 use std::{
@@ -13,6 +14,7 @@ use std::{
     thread,
 };
 
+pub use seaweed::Seaweed;
 pub use small_disk::SmallDisk;
 
 /// The kind of prerequisite that a test lacks.

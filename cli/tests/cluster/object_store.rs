@@ -3,88 +3,16 @@
 use std::{
     io::{Read as _, Write as _},
     net::{Shutdown, TcpListener, TcpStream},
-    path::Path,
-    process::{Child, Command, Stdio},
     sync::{
         Arc,
         atomic::{AtomicI64, Ordering},
     },
     thread,
-    time::Instant,
 };
 
-use genomdb_test_support::has_program;
+use genomdb_test_support::Seaweed;
 
-use crate::{database::Database, process::PATIENCE};
-
-/// SeaweedFS on loopback, with the bucket `lab`; killed when dropped.
-struct S3 {
-    process: Child,
-    address: String,
-}
-
-impl S3 {
-    fn start(folder: &Path) -> Self {
-        let user = serde_json::json!({"name": "lab", "credentials": [{"accessKey": "key", "secretKey": "secret"}], "actions": ["Admin"]});
-        let users = serde_json::json!({"identities": [user, {"name": "anonymous", "actions": ["Admin"]}]});
-        std::fs::write(folder.join("users.json"), users.to_string()).unwrap();
-        let mut command = Command::new("weed");
-        command.current_dir(folder).env_clear().envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
-        command.args([
-            "server",
-            "-s3",
-            "-s3.config=users.json",
-            "-dir=.",
-            "-ip=127.0.0.1",
-            "-ip.bind=127.0.0.1",
-            "-master.telemetry=false",
-            "-s3.port.iceberg=0",
-        ]);
-        command.args(["-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.minFreeSpace=0"]);
-        let flags = [
-            "master.port",
-            "master.port.grpc",
-            "volume.port",
-            "volume.port.grpc",
-            "filer.port",
-            "filer.port.grpc",
-            "s3.port.grpc",
-            "s3.port",
-        ];
-        let listeners = flags.map(|_| TcpListener::bind("127.0.0.1:0").unwrap());
-        let ports = listeners.map(|listener| listener.local_addr().unwrap().port());
-        command.args(flags.iter().zip(ports).map(|(flag, port)| format!("-{flag}={port}")));
-        let process = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-        let mut server = Self { process, address: format!("127.0.0.1:{}", ports.last().unwrap()) };
-        let began = Instant::now();
-        for path in ["/lab", "/lab/ready"] {
-            while !server.put(path).is_ok_and(|response| response.contains(" 200 ")) {
-                assert!(
-                    began.elapsed() < PATIENCE && server.process.try_wait().unwrap().is_none(),
-                    "SeaweedFS did not start"
-                );
-                thread::yield_now();
-            }
-        }
-        server
-    }
-
-    fn put(&self, path: &str) -> std::io::Result<String> {
-        let (mut stream, mut response) = (TcpStream::connect(&self.address)?, String::new());
-        write!(
-            stream,
-            "PUT {path} HTTP/1.1\r\nHost: {}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
-            self.address
-        )?;
-        stream.read_to_string(&mut response).map(|_| response)
-    }
-}
-
-impl Drop for S3 {
-    fn drop(&mut self) {
-        let _ended = (self.process.kill(), self.process.wait());
-    }
-}
+use crate::database::Database;
 
 /// Passes bytes on while the budget lasts; then cuts all connections, and answers new ones with 503.
 fn proxy(server: String, budget: Arc<AtomicI64>) -> String {
@@ -125,21 +53,13 @@ fn proxy(server: String, budget: Arc<AtomicI64>) -> String {
 
 #[test]
 fn backups_and_archives_in_s3_outlive_its_failures() {
-    if !has_program("weed") {
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
-    let (server, budget) = (S3::start(folder.path()), Arc::new(AtomicI64::new(i64::MAX)));
-    let endpoint = format!("http://{}", proxy(server.address.clone(), Arc::clone(&budget)));
+    let Some(server) = Seaweed::start(folder.path()) else { return };
+    let budget = Arc::new(AtomicI64::new(i64::MAX));
+    let endpoint = proxy(server.address.clone(), Arc::clone(&budget));
     let [database, restored] = ["data", "new"].map(|name| {
         let mut database = Database::in_directory(&folder.path().join(name));
-        let settings = [
-            ("AWS_ENDPOINT_URL", endpoint.as_str()),
-            ("AWS_ALLOW_HTTP", "true"),
-            ("AWS_ACCESS_KEY_ID", "key"),
-            ("AWS_SECRET_ACCESS_KEY", "secret"),
-        ];
-        database.variables.extend(settings.map(|(name, value)| (name, value.to_owned())));
+        database.variables.extend(Seaweed::environment(&endpoint));
         database
     });
     // A command fails when the server does, after so many bytes, and completes when it is run again.
