@@ -8,7 +8,7 @@ import shutil
 import gql
 import pytest
 from gql.transport.requests import RequestsHTTPTransport
-from node import BAM, GENOMDB, ROOT, run
+from node import BAM, GENOMDB, ROOT, run, until
 
 REGION = "20:6,028,000-6,030,000"
 QUERY = f"SELECT qname, pos, mapq FROM reads WHERE interval INTERSECTS '{REGION}' AND mapq >= 30"
@@ -218,8 +218,22 @@ def test_relaxed_durability_survives_a_kill_and_lets_no_node_join(start, tmp_pat
 
 def test_a_backup_of_an_encrypted_server_needs_a_key(start, tmp_path, monkeypatch):
     monkeypatch.setenv("GENOMDB_ENCRYPTION_KEY_COMMAND", "echo " + "0123456789abcdef" * 4)
-    backup = [GENOMDB, "backup", "--connect", start().address]
+    node = start()
+    backup = [GENOMDB, "backup", "--connect", node.address]
     run(*backup, tmp_path / "encrypted")
     monkeypatch.delenv("GENOMDB_ENCRYPTION_KEY_COMMAND")
     assert "is encrypted" in run(*backup, tmp_path / "plain", check=False)
     assert not (tmp_path / "plain").exists()
+    archive = f"CREATE TABLE t AS VALUES (1); ARCHIVE TABLE t TO '{tmp_path}/plain'"
+    assert "is encrypted" in run(GENOMDB, "query", "--connect", node.address, archive, check=False)
+    assert not list(tmp_path.glob("plain/**/*.pack"))
+
+
+def test_a_backup_has_the_audit_log(start, tmp_path):
+    node = start()
+    node.sql("CREATE TABLE audited AS VALUES (1)")
+    query = "SELECT \"user\" FROM system.audit_log WHERE request LIKE 'CREATE TABLE audited%'"
+    until(lambda: node.sql(query))
+    run(GENOMDB, "backup", "--connect", node.address, tmp_path / "saved")
+    run(GENOMDB, "restore", "--data", tmp_path / "new", tmp_path / "saved")
+    assert run(GENOMDB, "query", "--data", tmp_path / "new", query) == "user\nadmin\n"

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod backups;
+mod buckets;
 mod cluster_load;
 mod cluster_tls;
 mod database;
@@ -20,4 +21,5 @@ mod recovery;
 mod security;
 mod serving;
 mod settings;
+mod targets;
 mod upgrade;
