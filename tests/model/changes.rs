@@ -1,0 +1,309 @@
+//! The statements that change tables, each with its effect on the model.
+
+use std::fs;
+
+use genomdb_layout::history::Action as Change;
+use genomdb_loader::{history_since, read_catalog};
+
+use crate::{
+    Outcome,
+    state::{Kind, Row, Source, Table},
+    step::{Action, Step, pick},
+    world::World,
+};
+
+const NAMES: [&str; 5] = ["t1", "t2", "t3", "t4", "t5"];
+const KINDS: [Kind; 6] =
+    [Kind::Rows, Kind::Alignments, Kind::Variants, Kind::Features, Kind::Sequences, Kind::Variants];
+const SNAPSHOTS_MAX: usize = 2;
+
+type Predicate = Box<dyn Fn(&Row) -> bool>;
+
+impl World {
+    pub(crate) fn table_where(&self, step: Step, fits: impl Fn(&Table) -> bool) -> Option<String> {
+        pick(self.state.tables.iter().filter(|(_, table)| fits(table)), step.object)
+            .map(|(name, _)| name.clone())
+    }
+
+    fn plain_table(&self, step: Step) -> Option<String> {
+        self.table_where(step, |table| table.kind == Kind::Rows)
+    }
+
+    pub(crate) fn free_name(&self, number: usize) -> Option<String> {
+        pick(NAMES.into_iter().filter(|name| !self.state.tables.contains_key(*name)), number)
+            .map(str::to_owned)
+    }
+
+    fn table(&mut self, name: &str) -> &mut Table {
+        self.state.tables.get_mut(name).unwrap()
+    }
+
+    fn new_rows(&mut self, kind: Kind, count: usize, value: usize) -> Vec<Row> {
+        let samples = if kind == Kind::Variants { 1 + value % 3 } else { 1 };
+        let samples = Vec::from_iter((0..samples).map(|_| format!("S{}", self.number())));
+        let mut rows = Vec::new();
+        for _ in 0..count {
+            let id = self.number();
+            for (number, sample) in samples.iter().enumerate() {
+                let flag = (value >> ((id + number) % 16)) & 1 == 1;
+                rows.push(Row {
+                    id,
+                    flag,
+                    month: 1 + (id + value / 7) % 4,
+                    extra: id % 5,
+                    sample: sample.clone(),
+                });
+            }
+        }
+        rows
+    }
+
+    /// Creates a table with two sources; a reference has one.
+    pub(crate) fn create(&mut self, step: Step) -> Outcome {
+        let (Some(name), kind) = (self.free_name(step.object), pick(KINDS, step.form).unwrap()) else {
+            return Ok(());
+        };
+        if kind == Kind::Rows {
+            self.run(format!("CREATE TABLE {name} (id BIGINT, flag BOOLEAN, day DATE, label TEXT)"))?;
+        }
+        self.state.tables.insert(name.clone(), Table::new(kind));
+        self.load_into(&name, step.value)?;
+        if kind == Kind::Sequences { Ok(()) } else { self.load_into(&name, step.value / 11) }
+    }
+
+    pub(crate) fn create_as(&mut self, step: Step) -> Outcome {
+        let can_copy = |table: &Table| {
+            ![Kind::Variants, Kind::Sequences].contains(&table.kind) && table.rows().count() > 0
+        };
+        let Some((old, new)) = self.table_where(step, can_copy).zip(self.free_name(step.value)) else {
+            return Ok(());
+        };
+        let mut copy = Table { is_copy: true, ..self.table(&old).clone() };
+        let omitted = pick(copy.rows(), step.form).unwrap().clone();
+        self.run(format!(
+            "CREATE TABLE {new} AS FROM {old} WHERE {} <> '{}'",
+            copy.name_column,
+            omitted.name()
+        ))?;
+        copy.retain(|row| row.id != omitted.id);
+        copy.sources.iter_mut().for_each(|source| source.name = None);
+        self.state.tables.insert(new, copy);
+        Ok(())
+    }
+
+    pub(crate) fn load(&mut self, step: Step) -> Outcome {
+        let name = self.table_where(step, |table| table.kind != Kind::Sequences);
+        name.map_or(Ok(()), |name| self.load_into(&name, step.value))
+    }
+
+    fn load_into(&mut self, name: &str, value: usize) -> Outcome {
+        let kind = self.table(name).kind;
+        let rows = self.new_rows(kind, 1 + value % 13, value);
+        let (extension, text) = self.table(name).file(&rows);
+        let path = self.new_path("file").with_extension(extension);
+        fs::write(&path, text)?;
+        self.run(match kind {
+            Kind::Sequences => format!("CREATE REFERENCE {name} FROM '{}'", path.display()),
+            _ => format!("COPY {name} FROM '{}'", path.display()),
+        })?;
+        let file = path.file_name().unwrap().to_str().map(str::to_owned);
+        self.table(name).sources.push(Source { name: file, rows });
+        Ok(())
+    }
+
+    pub(crate) fn insert(&mut self, step: Step, statements: usize) -> Outcome {
+        let Some(name) = self.plain_table(step) else { return Ok(()) };
+        let (version, mut inserted) = (read_catalog(self.database.node().storage())?.version, Vec::new());
+        for _ in 0..statements {
+            let rows =
+                self.new_rows(Kind::Rows, if statements == 1 { 1 + step.form % 6 } else { 1 }, step.value);
+            let has_extra = self.table(&name).has_extra;
+            let values = rows.iter().map(|row| {
+                let extra = if has_extra { format!(", {}", row.extra) } else { String::new() };
+                format!("({}, {}, DATE '{}', '{}'{extra})", row.id, row.flag, row.day(), row.name())
+            });
+            self.run(format!("INSERT INTO {name} VALUES {}", Vec::from_iter(values).join(", ")))?;
+            inserted.push(rows);
+        }
+        let storage = self.database.node().storage();
+        let changes = history_since(storage, &*read_catalog(storage)?, version)?
+            .into_iter()
+            .flat_map(|entry| entry.changes);
+        let sources = changes.filter(|change| change.action == Change::AddSource).zip(inserted);
+        self.table(&name).sources.extend(sources.map(|(change, rows)| Source { name: change.source, rows }));
+        Ok(())
+    }
+
+    /// Returns a condition on the rows of a plain table, in GQL and for the model.
+    fn predicate(&self, name: &str, Step { form, value, .. }: Step) -> (String, Predicate) {
+        let table = self.state.tables.get(name).unwrap();
+        let (one, month) = (pick(table.rows(), value).map_or(0, |row| row.id), 1 + value % 4);
+        let last = table.rows().filter(|row| row.flag).map(|row| row.id).max();
+        match (form % 7, self.state.shift) {
+            (0 | 1, _) => (format!("month(day) = {month}"), Box::new(move |row| row.month == month)),
+            (2, Some(shift)) => {
+                ("shift(id) % 3 = 0".to_owned(), Box::new(move |row| (row.id + shift).is_multiple_of(3)))
+            }
+            (3, _) => (
+                format!("id = (SELECT max(id) FROM {name} WHERE flag)"),
+                Box::new(move |row| Some(row.id) == last),
+            ),
+            (4, _) => (format!("{} = 'n{one}'", table.name_column), Box::new(move |row| row.id == one)),
+            _ => (format!("id = {one}"), Box::new(move |row| row.id == one)),
+        }
+    }
+
+    /// Changes cells without changing their sizes.
+    pub(crate) fn update(&mut self, step: Step) -> Outcome {
+        let Some(name) = self.plain_table(step) else { return Ok(()) };
+        let ((condition, holds), changes_day) =
+            (self.predicate(&name, step), (step.form / 7).is_multiple_of(3));
+        let assignment = if changes_day { "day = DATE '2026-02-15'" } else { "flag = NOT flag" };
+        self.run(format!("UPDATE {name} SET {assignment} WHERE {condition}"))?;
+        for row in self.table(&name).rows_mut().filter(|row| holds(row)) {
+            (row.month, row.flag) = if changes_day { (2, row.flag) } else { (row.month, !row.flag) };
+        }
+        Ok(())
+    }
+
+    pub(crate) fn delete(&mut self, step: Step) -> Outcome {
+        let Some(name) = self.plain_table(step) else { return Ok(()) };
+        let (condition, holds) = self.predicate(&name, step);
+        self.table(&name).retain(|row| !holds(row));
+        self.run(format!("DELETE FROM {name} WHERE {condition}"))
+    }
+
+    pub(crate) fn alter(&mut self, step: Step) -> Outcome {
+        let Some(name) = self.plain_table(step) else { return Ok(()) };
+        let table = self.table(&name);
+        let change = match (step.form % 4, table.has_extra) {
+            (0, _) => {
+                let new = if table.name_column == "label" { "note" } else { "label" };
+                format!("RENAME COLUMN {} TO {new}", std::mem::replace(&mut table.name_column, new))
+            }
+            (_, false) => {
+                table.has_extra = true;
+                table.rows_mut().for_each(|row| row.extra = 7);
+                "ADD COLUMN extra BIGINT DEFAULT 7".to_owned()
+            }
+            (1, true) => {
+                table.has_extra = false;
+                "DROP COLUMN extra".to_owned()
+            }
+            (_, true) => {
+                table.rows_mut().for_each(|row| row.extra += row.month);
+                "ALTER COLUMN extra TYPE INT USING extra + month(day)".to_owned()
+            }
+        };
+        self.run(format!("ALTER TABLE {name} {change}"))
+    }
+
+    pub(crate) fn rename(&mut self, step: Step) -> Outcome {
+        let Some((old, new)) = self.table_where(step, |_| true).zip(self.free_name(step.value)) else {
+            return Ok(());
+        };
+        let table = self.state.tables.remove(&old).unwrap();
+        self.state.tables.insert(new.clone(), table);
+        self.run(format!("ALTER TABLE {old} RENAME TO {new}"))
+    }
+
+    pub(crate) fn drop_table(&mut self, step: Step) -> Outcome {
+        let Some(name) = self.table_where(step, |_| true) else { return Ok(()) };
+        self.dropped.extend(self.state.tables.remove_entry(&name));
+        self.run(format!("DROP TABLE {name}"))
+    }
+
+    pub(crate) fn undrop(&mut self, step: Step) -> Outcome {
+        let free =
+            self.dropped.iter().map(|(name, _)| name).filter(|name| !self.state.tables.contains_key(*name));
+        let Some(name) = pick(free, step.object).cloned() else { return Ok(()) };
+        let last = self.dropped.iter().rfind(|(dropped, _)| *dropped == name);
+        self.state.tables.extend(last.cloned());
+        self.run(format!("UNDROP TABLE {name}"))
+    }
+
+    /// Drops a loaded file or an INSERT, and sometimes takes that back.
+    pub(crate) fn drop_source(&mut self, step: Step) -> Outcome {
+        let has_names = |table: &Table| table.sources.iter().any(|source| source.name.is_some());
+        let Some(name) = self.table_where(step, |table| table.kind != Kind::Sequences && has_names(table))
+        else {
+            return Ok(());
+        };
+        let source =
+            pick(self.table(&name).sources.iter().filter_map(|source| source.name.clone()), step.value)
+                .unwrap();
+        self.run(format!("DROP SOURCE '{source}' FROM {name}"))?;
+        if step.form.is_multiple_of(3) && source.starts_with("file") {
+            return self.run(format!("UNDROP SOURCE '{source}' FROM {name}"));
+        }
+        self.table(&name).sources.retain(|known| known.name.as_ref() != Some(&source));
+        Ok(())
+    }
+
+    pub(crate) fn change_sample(&mut self, step: Step) -> Outcome {
+        let has_samples = |table: &Table| {
+            [Kind::Variants, Kind::Alignments].contains(&table.kind) && table.rows().count() > 0
+        };
+        let Some(name) = self.table_where(step, |table| has_samples(table) && !table.is_copy) else {
+            return Ok(());
+        };
+        let (old, new) = (
+            pick(self.table(&name).rows(), step.value).unwrap().sample.clone(),
+            format!("S{}", self.number()),
+        );
+        if step.action == Action::DropSample {
+            self.table(&name).retain(|row| row.sample != old);
+            return self.run(format!("DROP SAMPLE '{old}' FROM {name}"));
+        }
+        self.table(&name)
+            .rows_mut()
+            .filter(|row| row.sample == old)
+            .for_each(|row| row.sample.clone_from(&new));
+        self.run(format!("ALTER TABLE {name} RENAME SAMPLE '{old}' TO '{new}'"))
+    }
+
+    pub(crate) fn index(&mut self, step: Step) -> Outcome {
+        let Some(name) = self.table_where(step, |table| ![Kind::Sequences, Kind::Rows].contains(&table.kind))
+        else {
+            return Ok(());
+        };
+        let catalog = read_catalog(self.database.node().storage())?;
+        let statement = match catalog.value_indexes().find(|(table, _)| table.name == name) {
+            Some((_, index)) => format!("DROP INDEX {}", index.name),
+            None => format!("CREATE INDEX i{} ON {name} ({})", self.number(), self.table(&name).name_column),
+        };
+        self.run(statement)
+    }
+
+    pub(crate) fn define_macro(&mut self, step: Step) -> Outcome {
+        self.state.shift = Some(step.value % 100);
+        self.run(format!("CREATE OR REPLACE MACRO shift(x) AS x + {}", step.value % 100))?;
+        self.run("CREATE OR REPLACE VIEW shifted AS SELECT shift(0) AS n")
+    }
+
+    pub(crate) fn put_key(&mut self) -> Outcome {
+        let value = self.number().to_string();
+        self.log.push(format!("kv put key {value}"));
+        self.database.put(self.state.value.insert(value))
+    }
+
+    pub(crate) fn snapshot(&mut self) -> Outcome {
+        if self.state.snapshots.len() == SNAPSHOTS_MAX {
+            return Ok(());
+        }
+        let name = format!("s{}", self.number());
+        self.state.snapshots.insert(name.clone(), self.state.tables.clone());
+        self.run(format!("CREATE SNAPSHOT {name}"))
+    }
+
+    pub(crate) fn drop_snapshot(&mut self, step: Step) -> Outcome {
+        let Some(name) = pick(self.state.snapshots.keys(), step.object).cloned() else { return Ok(()) };
+        self.state.snapshots.remove(&name);
+        self.run(format!("DROP SNAPSHOT {name}"))
+    }
+
+    pub(crate) fn vacuum(&mut self) -> Outcome {
+        self.dropped.clear();
+        self.run("VACUUM")
+    }
+}

@@ -1,0 +1,171 @@
+//! The database under test: a data directory, or three nodes in this process.
+
+use std::{
+    cell::Cell,
+    path::Path,
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
+
+use arrow::util::display::array_value_to_string;
+use futures::TryStreamExt as _;
+use genomdb_engine::{
+    Answer, CancelToken, Config, Keyring, Node, Observer, Principal, Silent, Statement, backup::Watch,
+};
+use genomdb_layout::key::client_key;
+use genomdb_storage::{ClusterNode, NodeConfig, NodeId};
+use tokio::runtime::Runtime;
+
+use crate::{
+    Outcome,
+    state::{Kind, State, Table},
+};
+
+static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().unwrap());
+static NEVER: LazyLock<CancelToken> = LazyLock::new(CancelToken::new);
+
+pub(crate) fn unwatched() -> Watch<'static> {
+    Watch { progress: &|_, _| {}, cancel: &NEVER }
+}
+
+#[derive(Default)]
+pub(crate) struct Database {
+    nodes: Vec<Arc<Node>>,
+    members: Vec<ClusterNode>,
+    /// The number of requests so far, which go to each node in turn.
+    requests: Cell<usize>,
+}
+
+/// Returns a configuration with which even small sources have several blocks.
+fn config(keys: Option<Keyring>) -> Config {
+    let mut config = Config::default();
+    (config.loader.block.records_max, config.loader.chunk_bytes, config.loader.threads) = (4, 128, 1);
+    if let Some(keys) = keys {
+        config.storage = config.storage.with_encryption(keys);
+    }
+    config
+}
+
+impl Database {
+    pub(crate) fn open(directory: &Path, keys: Option<Keyring>) -> Outcome<Self> {
+        let _entered = RUNTIME.enter();
+        let node = Arc::new(Node::open(directory, &config(keys))?);
+        Ok(Self { nodes: vec![node], members: Vec::new(), requests: Cell::default() })
+    }
+
+    pub(crate) fn three_nodes(directory: &Path) -> Outcome<Self> {
+        let (mut database, _entered) = (Self::default(), RUNTIME.enter());
+        for id in 1..=3 {
+            let folder = directory.join(format!("node{id}"));
+            let mut member = NodeConfig::new(&folder);
+            (member.node, member.report_every) = (Some(NodeId(id)), Duration::from_millis(250));
+            member.join.extend(database.members.first().map(|first| first.address().to_string()));
+            (member.placement.moves_per_minute_max, member.placement.disk_used_percent_max) = (600, 99);
+            let member = ClusterNode::start(member)?;
+            let node = Arc::new(Node::within(&member, &folder, &config(None))?);
+            node.work_for(&member);
+            database.nodes.push(node);
+            database.members.push(member);
+        }
+        Ok(database)
+    }
+
+    pub(crate) fn close(&mut self) -> Outcome {
+        self.nodes.drain(..).try_for_each(|node| RUNTIME.block_on(node.close()))?;
+        self.members.clear();
+        Ok(())
+    }
+
+    pub(crate) fn node(&self) -> &Node {
+        let number = self.requests.replace(self.requests.get() + 1);
+        self.nodes.get(number % self.nodes.len()).unwrap()
+    }
+
+    /// Runs a statement; returns its rows, with commas between their values.
+    pub(crate) fn run(&self, text: &str) -> Outcome<Vec<String>> {
+        let (node, observer) = (self.node(), Arc::new(Silent) as Arc<dyn Observer>);
+        let answer = async {
+            let session = node.session(Principal::local());
+            let Answer::Rows(rows) = node.query(&session, &Statement::parse(text)?, &observer).await? else {
+                return Outcome::Ok(Vec::new());
+            };
+            let mut lines = Vec::new();
+            for batch in rows.try_collect::<Vec<_>>().await? {
+                let line = |row| {
+                    Vec::from_iter(
+                        batch.columns().iter().map(|column| array_value_to_string(column, row).unwrap()),
+                    )
+                    .join(",")
+                };
+                lines.extend((0..batch.num_rows()).map(line));
+            }
+            Ok(lines)
+        };
+        RUNTIME.block_on(answer).map_err(|error| format!("{text}: {error}").into())
+    }
+
+    pub(crate) fn put(&self, value: &str) -> Outcome {
+        Ok(RUNTIME.block_on(self.node().storage().put(client_key(b"key"), value.to_owned()))?)
+    }
+
+    fn expect(&self, query: &str, expected: impl IntoIterator<Item = String>) -> Outcome {
+        let (mut found, mut expected) = (self.run(query)?, Vec::from_iter(expected));
+        found.sort();
+        expected.sort();
+        if found == expected {
+            Ok(())
+        } else {
+            Err(format!("{query} gives {found:?}, not {expected:?}").into())
+        }
+    }
+
+    /// Compares all that the database has with the model.
+    pub(crate) fn check(&self, state: &State) -> Outcome {
+        let catalog = RUNTIME.block_on(self.node().catalog())?;
+        let mut names = Vec::from_iter(catalog.tables.iter().map(|table| &table.name));
+        names.extend(catalog.lifecycle.snapshots.iter().map(|snapshot| &snapshot.name));
+        names.sort();
+        if !names.iter().copied().eq(state.snapshots.keys().chain(state.tables.keys())) {
+            return Err(format!("the snapshots and tables are {names:?}").into());
+        }
+        for (name, table) in &state.tables {
+            self.expect(&table.query(name), table.rows().map(|row| table.line(row)))?;
+            if catalog.value_indexes().any(|(indexed, _)| indexed.name == *name) {
+                self.check_index(name, table)?;
+            }
+        }
+        for (snapshot, tables) in &state.snapshots {
+            for (name, table) in tables {
+                let query = format!("{} AS OF SNAPSHOT {snapshot}", table.query(name));
+                self.expect(&query, table.rows().map(|row| table.line(row)))?;
+            }
+        }
+        if let Some(shift) = state.shift {
+            self.expect("FROM shifted", [shift.to_string()])?;
+        }
+        let value = RUNTIME.block_on(self.node().storage().get(client_key(b"key")))?;
+        if value.as_deref() == state.value.as_deref().map(str::as_bytes) {
+            Ok(())
+        } else {
+            Err(format!("the key has {value:?}").into())
+        }
+    }
+
+    /// Looks the first row of each source up.
+    fn check_index(&self, name: &str, table: &Table) -> Outcome {
+        let rows = Vec::from_iter(table.sources.iter().filter_map(|source| source.rows.first()));
+        if rows.is_empty() || table.kind == Kind::Variants {
+            return Ok(());
+        }
+        let names = Vec::from_iter(rows.iter().map(|row| format!("'{}'", row.name()))).join(", ");
+        let query = format!("{} WHERE {} IN ({names})", table.query(name), table.name_column);
+        self.expect(&query, rows.iter().map(|row| table.line(row)))
+    }
+}
+
+impl Drop for Database {
+    fn drop(&mut self) {
+        // Only a sequence that has failed leaves it open.
+        let _reported = self.close();
+    }
+}

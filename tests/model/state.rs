@@ -1,0 +1,161 @@
+//! The model: tables as lists of rows, and the files and queries that stand for them.
+
+use std::collections::BTreeMap;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Rows,
+    Alignments,
+    Variants,
+    Features,
+    Sequences,
+}
+
+/// A row of any kind of table; of variants, one call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Row {
+    /// Also the position, and a part of the name.
+    pub(crate) id: usize,
+    pub(crate) flag: bool,
+    pub(crate) month: usize,
+    pub(crate) extra: usize,
+    pub(crate) sample: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Source {
+    /// `None` if a query has chosen it.
+    pub(crate) name: Option<String>,
+    pub(crate) rows: Vec<Row>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Table {
+    pub(crate) kind: Kind,
+    pub(crate) sources: Vec<Source>,
+    /// The column that has the names of the rows.
+    pub(crate) name_column: &'static str,
+    pub(crate) has_extra: bool,
+    /// Whether a query has created it.
+    pub(crate) is_copy: bool,
+}
+
+pub(crate) type Tables = BTreeMap<String, Table>;
+
+/// All that a backup has.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct State {
+    pub(crate) tables: Tables,
+    pub(crate) snapshots: BTreeMap<String, Tables>,
+    /// The number that the macro `shift` adds.
+    pub(crate) shift: Option<usize>,
+    /// The value of a client's key.
+    pub(crate) value: Option<String>,
+}
+
+impl Row {
+    pub(crate) fn name(&self) -> String {
+        format!("n{}", self.id)
+    }
+
+    pub(crate) fn day(&self) -> String {
+        format!("2026-{:02}-15", self.month)
+    }
+
+    fn genotype(&self) -> &'static str {
+        if self.flag { "0/1" } else { "1/1" }
+    }
+
+    fn bases(&self) -> String {
+        format!("{:b}", self.id).replace('0', "AC").replace('1', "GT")
+    }
+}
+
+impl Table {
+    pub(crate) const fn new(kind: Kind) -> Self {
+        let name_column = match kind {
+            Kind::Rows => "label",
+            Kind::Alignments => "qname",
+            Kind::Variants => "id",
+            Kind::Features => "name",
+            Kind::Sequences => "chrom",
+        };
+        Self { kind, sources: Vec::new(), name_column, has_extra: false, is_copy: false }
+    }
+
+    pub(crate) fn rows(&self) -> impl Iterator<Item = &Row> {
+        self.sources.iter().flat_map(|source| &source.rows)
+    }
+
+    pub(crate) fn rows_mut(&mut self) -> impl Iterator<Item = &mut Row> {
+        self.sources.iter_mut().flat_map(|source| &mut source.rows)
+    }
+
+    pub(crate) fn retain(&mut self, keeps: impl Fn(&Row) -> bool) {
+        self.sources.iter_mut().for_each(|source| source.rows.retain(&keeps));
+        self.sources.retain(|source| !source.rows.is_empty());
+    }
+
+    /// Returns the query of all rows, without the version.
+    pub(crate) fn query(&self, name: &str) -> String {
+        match self.kind {
+            Kind::Rows => format!("SELECT * FROM {name}"),
+            Kind::Alignments => format!("SELECT qname, pos, seq, sample FROM {name}"),
+            Kind::Variants => format!("SELECT pos, sample, format.GT FROM {name}_calls"),
+            Kind::Features => format!("SELECT name, start FROM {name}"),
+            Kind::Sequences => format!("SELECT chrom, seq FROM {name}"),
+        }
+    }
+
+    /// Returns a row as its [query](Table::query) gives it.
+    pub(crate) fn line(&self, row: &Row) -> String {
+        let (Row { id, flag, extra, sample, .. }, name) = (row, row.name());
+        match self.kind {
+            Kind::Rows if self.has_extra => format!("{id},{flag},{},{name},{extra}", row.day()),
+            Kind::Rows => format!("{id},{flag},{},{name}", row.day()),
+            Kind::Alignments => format!("{name},{id},{},{sample}", row.bases()),
+            Kind::Variants => format!("{id},{sample},{}", row.genotype()),
+            Kind::Features => format!("{name},{id}"),
+            Kind::Sequences => format!("{name},{}", row.bases()),
+        }
+    }
+
+    /// Returns the extension and the text of a file. The calls of a variant follow each other.
+    pub(crate) fn file(&self, rows: &[Row]) -> (&'static str, String) {
+        let lines =
+            |line: &dyn Fn(&Row) -> String| rows.iter().map(|row| line(row) + "\n").collect::<String>();
+        let first = rows.first().unwrap();
+        match self.kind {
+            Kind::Rows => {
+                let extra = if self.has_extra { ",extra" } else { "" };
+                ("csv", format!("id,flag,day,{}{extra}\n{}", self.name_column, lines(&|row| self.line(row))))
+            }
+            Kind::Alignments => {
+                let read = |row: &Row| {
+                    let (name, bases) = (row.name(), row.bases());
+                    format!("{name}\t0\tchr1\t{}\t60\t{}M\t*\t0\t0\t{bases}\t*\tRG:Z:g", row.id, bases.len())
+                };
+                ("sam", format!("@SQ\tSN:chr1\tLN:1000000\n@RG\tID:g\tSM:{}\n{}", first.sample, lines(&read)))
+            }
+            Kind::Variants => {
+                let samples: String = rows
+                    .iter()
+                    .filter(|row| row.id == first.id)
+                    .flat_map(|row| ["\t", &row.sample])
+                    .collect();
+                let records = rows.chunk_by(|one, next| one.id == next.id).map(|calls| {
+                    let genotypes: String = calls.iter().flat_map(|call| ["\t", call.genotype()]).collect();
+                    format!("chr1\t{}\t.\tA\tC\t.\t.\t.\tGT{genotypes}\n", calls.first().unwrap().id)
+                });
+                let header = "##fileformat=VCFv4.2\n##contig=<ID=chr1>\n\
+                    ##FORMAT=<ID=GT,Number=1,Type=String,Description=\"Genotype\">\n\
+                    #CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT";
+                ("vcf", format!("{header}{samples}\n{}", String::from_iter(records)))
+            }
+            Kind::Features => {
+                ("bed", lines(&|row| format!("chr1\t{}\t{}\t{}", row.id, row.id + 9, row.name())))
+            }
+            Kind::Sequences => ("fa", lines(&|row| format!(">{}\n{}", row.name(), row.bases()))),
+        }
+    }
+}
