@@ -5,6 +5,7 @@ mod directory;
 mod listing;
 mod notes;
 mod pipe;
+mod records;
 
 use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
 

@@ -12,6 +12,8 @@ use std::{
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
+use super::records::Records;
+
 /// The bytes that tell most files apart without a read of all of them.
 const TAIL_BYTES: u64 = 512;
 const CHUNK_BYTES: u64 = 1 << 20;
@@ -22,7 +24,7 @@ pub(super) struct Content {
     pub(super) bytes: u64,
     tail: u64,
     whole: u64,
-    /// The hash of the header with the first record, if the file is a FASTQ, SAM or VCF.
+    /// The hash of the first record, if the file is a FASTQ, SAM or VCF.
     #[serde(default)]
     pub(super) first_record: Option<u64>,
 }
@@ -40,15 +42,19 @@ pub(super) struct Scan {
     pub(super) content: Content,
     /// The lengths and hashes of some of its beginnings.
     beginnings: HashSet<(u64, u64)>,
+    /// The first records of the known contents that it has after its own first.
+    later_records: HashSet<u64>,
 }
 
 impl Scan {
-    /// Reads a file, so that it can be compared with contents of these lengths.
-    pub(super) fn read(path: &Path, lengths: BTreeSet<u64>) -> io::Result<Self> {
+    /// Reads a file, so that it can be compared with these contents.
+    pub(super) fn read(path: &Path, known: &[Content]) -> io::Result<Self> {
+        let lengths = BTreeSet::from_iter(known.iter().map(|content| content.bytes));
+        let mut records = Records::seeking(known.iter().filter_map(|content| content.first_record).collect());
         let file = File::open(path)?;
         let mut reader = genomdb_formats::decompressed(BufReader::new(&file))?;
         let (mut hash, mut beginnings, mut bytes) = (Xxh3::new(), HashSet::new(), 0);
-        let (mut head, mut tail, mut chunk) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut tail, mut chunk) = (Vec::new(), Vec::new());
         loop {
             let wanted =
                 lengths.range(bytes + 1..).next().map_or(CHUNK_BYTES, |end| CHUNK_BYTES.min(end - bytes));
@@ -60,7 +66,7 @@ impl Scan {
                 return Err(error);
             }
             hash.update(&chunk);
-            head.extend(chunk.iter().take(CHUNK_BYTES.saturating_sub(bytes) as usize));
+            records.push(&chunk);
             tail.extend(chunk.iter().skip(chunk.len().saturating_sub(TAIL_BYTES as usize)));
             tail.drain(..tail.len().saturating_sub(TAIL_BYTES as usize));
             bytes += chunk.len() as u64;
@@ -71,8 +77,13 @@ impl Scan {
         }
         drop(reader);
         let content =
-            Content { bytes, tail: xxh3_64(&tail), whole: hash.digest(), first_record: first_record(&head) };
-        Ok(Self { file, content, beginnings })
+            Content { bytes, tail: xxh3_64(&tail), whole: hash.digest(), first_record: records.first };
+        Ok(Self { file, content, beginnings, later_records: records.later })
+    }
+
+    /// Tells whether the first record of a content is in the file, other than at its beginning.
+    pub(super) fn has_later(&self, known: &Content) -> bool {
+        known.first_record.is_some_and(|first| self.later_records.contains(&first))
     }
 
     /// Returns how the file relates to a content; `None` unless it begins with it.
@@ -97,18 +108,4 @@ impl Scan {
         }
         Ok(hash.digest())
     }
-}
-
-/// Hashes the beginning of a text up to the end of its first record.
-fn first_record(head: &[u8]) -> Option<u64> {
-    let (mark, record_lines) = match head {
-        [b'@', b'A'..=b'Z', b'A'..=b'Z', b'\t', ..] => (Some(&b'@'), 1),
-        [b'@', ..] => (None, 4),
-        _ if head.starts_with(b"##fileformat=VCF") => (Some(&b'#'), 1),
-        _ => return None,
-    };
-    let lines = || head.split_inclusive(|byte| *byte == b'\n').take_while(|line| line.ends_with(b"\n"));
-    let count = lines().take_while(|line| line.first() == mark).count() + record_lines;
-    lines().nth(count - 1)?;
-    head.get(..lines().take(count).map(<[u8]>::len).sum()).map(xxh3_64)
 }

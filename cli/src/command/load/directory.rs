@@ -43,19 +43,26 @@ pub(super) async fn follow(loader: &Loader<'_>, directory: &Path) -> Result<(), 
         let table = follower.table().await?;
         for (path, stamp) in current.iter().filter(|(path, stamp)| previous.get(*path) == Some(stamp)) {
             let is_same = |file: &Waiting| {
-                !file.is_due && file.stamp == *stamp && table.sources.contains_key(&file.source)
+                !file.is_due
+                    && file.stamp == *stamp
+                    && table.sources.contains_key(&file.source) == file.had_source
             };
             if handled.get(path) == Some(stamp) || waiting.get(path).is_some_and(is_same) {
                 continue;
             }
-            let before = waiting.remove(path);
+            let attempts = waiting.remove(path).map_or(1, |file| file.attempts + 1);
             match follower.handle(path, stamp).await? {
                 None => drop(handled.insert(path.clone(), stamp.clone())),
                 Some(Doubt { source, reason }) => {
-                    if before.is_none() {
+                    // A later file of the same listing may end the doubt, so only the second attempt warns.
+                    if attempts == 2 {
                         eprintln!("warning: {} is not loaded: {reason}", path.display());
                     }
-                    waiting.insert(path.clone(), Waiting { stamp: stamp.clone(), source, is_due: false });
+                    let (had_source, is_due) = (table.sources.contains_key(&source), attempts == 1);
+                    waiting.insert(
+                        path.clone(),
+                        Waiting { stamp: stamp.clone(), source, had_source, attempts, is_due },
+                    );
                 }
             }
         }
@@ -81,6 +88,8 @@ struct Doubt {
 struct Waiting {
     stamp: String,
     source: String,
+    had_source: bool,
+    attempts: u64,
     is_due: bool,
 }
 
@@ -110,14 +119,20 @@ impl Follower<'_> {
     async fn handle(&mut self, path: &Path, stamp: &str) -> Result<Option<Doubt>, ExitCode> {
         let (here, table) = (text_of(path), self.table().await?);
         let scan =
-            match Scan::read(path, self.notes.by_source.values().map(|note| note.content.bytes).collect()) {
+            match Scan::read(path, &Vec::from_iter(self.notes.by_source.values().map(|note| note.content))) {
                 Ok(scan) => scan,
                 Err(error) => {
                     eprintln!("warning: {here} is not loaded until it changes: {error}");
                     return Ok(None);
                 }
             };
-        let Some((source, note, found)) = self.known(&here, &scan, &table) else {
+        let known = self.known(&here, &scan, &table);
+        if known.as_ref().is_none_or(|(.., found)| *found == Match::Longer)
+            && let Some(doubt) = self.concatenation(&scan, known.as_ref().map(|(source, ..)| source))
+        {
+            return Ok(Some(doubt));
+        }
+        let Some((source, note, found)) = known else {
             let doubt = self.doubt(&here, &scan, &table);
             if doubt.is_none() && is_wanted(&here, &self.loader.arguments.suffix) {
                 let note = Note { path: here.clone(), content: scan.content, loaded: None, source: None };
@@ -166,6 +181,15 @@ impl Follower<'_> {
         let (source, note, found) =
             matches.max_by_key(|(_, note, found)| (*found, note.content.bytes, note.path == here))?;
         Some((source.clone(), note.clone(), found))
+    }
+
+    /// Returns a source, also a dropped one, whose records a file has behind others.
+    fn concatenation(&self, scan: &Scan, own: Option<&String>) -> Option<Doubt> {
+        let mut others =
+            self.notes.by_source.iter().filter(|(source, note)| Some(*source) != own && note.was_loaded());
+        let (source, _) = others.find(|(_, note)| scan.has_later(&note.content))?;
+        let reason = format!("it also has records of source '{source}'. Load a new file without --follow");
+        Some(Doubt { source: source.clone(), reason })
     }
 
     /// Returns a source whose records a file may repeat, although it does not begin with them.
@@ -245,8 +269,7 @@ impl Follower<'_> {
 
 /// Whether the file of a note is still where it was seen.
 fn is_in_place(note: &Note) -> bool {
-    Scan::read(Path::new(&note.path), [note.content.bytes].into())
-        .is_ok_and(|scan| scan.compare(&note.content).is_some())
+    Scan::read(Path::new(&note.path), &[note.content]).is_ok_and(|scan| scan.compare(&note.content).is_some())
 }
 
 fn is_of_content(error: &LoadError) -> bool {
