@@ -16,12 +16,13 @@ impl Executor {
         self
     }
 
-    /// Plans with the values of the parameters. If their types do not fit, as that of 11 for a region, plans without
-    /// them: each is then converted to the type that its context needs.
+    /// Plans with the values of the parameters. If their types do not fit, as that of 11 for a region, plans with
+    /// the types of the fractions alone, and at last with none: the others are converted as their context needs.
     pub(crate) fn with_or_without_values<T>(&self, plan: impl Fn(&Self) -> Result<T>) -> Result<T> {
+        let with = |parameters| plan(&self.clone().with_parameters(parameters));
         match plan(self) {
             Err(_) if self.parameters.are_bound() => {
-                plan(&self.clone().with_parameters(Parameters::default()))
+                with(self.parameters.types_of_fractions()).or_else(|_| with(Parameters::default()))
             }
             planned => planned,
         }

@@ -5,16 +5,15 @@ use std::sync::Arc;
 use arrow::datatypes::{DataType, SchemaRef};
 use datafusion::{
     common::{
-        ParamValues, Result, ScalarValue,
+        ParamValues, Result,
         config::ConfigOptions,
-        plan_err,
         tree_node::{Transformed, TreeNode},
     },
     logical_expr::{Expr, LogicalPlan},
     optimizer::{AnalyzerRule, analyzer::type_coercion::TypeCoercion},
 };
 use genomdb_layout::catalog::Catalog;
-use genomdb_planner::{ContigNumberRule, TableMetadata, Warnings, stored_metadata};
+use genomdb_planner::{ContigNumberRule, TableMetadata, Warnings, check_whole, stored_metadata};
 
 use crate::{Origin, parameters::Unbound, reactor::off_the_reactor};
 
@@ -102,10 +101,10 @@ fn folded(plan: LogicalPlan) -> Result<LogicalPlan> {
         node.map_expressions(|expr| {
             expr.transform_up(|expr| match &expr {
                 Expr::Cast(cast) => match cast.expr.as_ref() {
-                    Expr::Literal(value, _) if cast.field.data_type().is_integer() && has_fraction(value) => {
-                        plan_err!("a parameter of {value} is used as an integer; write CAST(… AS DOUBLE) or round(…)")
-                    }
                     Expr::Literal(value, metadata) => {
+                        if cast.field.data_type().is_integer() {
+                            check_whole(value)?;
+                        }
                         let value = value.cast_to(cast.field.data_type())?;
                         Ok(Transformed::yes(Expr::Literal(value, metadata.clone())))
                     }
@@ -116,9 +115,4 @@ fn folded(plan: LogicalPlan) -> Result<LogicalPlan> {
         })
     })?;
     Ok(folded.data)
-}
-
-fn has_fraction(value: &ScalarValue) -> bool {
-    value.data_type().is_numeric()
-        && matches!(value.cast_to(&DataType::Float64), Ok(ScalarValue::Float64(Some(number))) if number.fract() != 0.0)
 }

@@ -85,7 +85,7 @@ pub use known_contigs::{TableContigs, know_contigs, know_contigs_and_warn, needs
 pub use lateral_unnest::LateralUnnestRule;
 pub use leaf_pushdown::LeafPushdownRule;
 pub use overlap_count::{OVERLAP_COUNT, OVERLAP_COUNT_REFUSED, OverlapCountRule};
-pub use parameters::Parameters;
+pub use parameters::{Parameters, check_whole};
 pub use pattern::PatternError;
 pub use pick_samples::PickSamples;
 pub use plain_words::in_plain_words;

@@ -2,12 +2,17 @@
 
 mod bind;
 
+use std::sync::Arc;
+
 use arrow::{
     array::{ArrayRef, RecordBatch},
-    datatypes::DataType,
+    datatypes::{DataType, Field, Schema},
 };
 use datafusion::{
-    common::ParamValues, error::DataFusionError, logical_expr::LogicalPlan, scalar::ScalarValue,
+    common::{ParamValues, plan_err},
+    error::DataFusionError,
+    logical_expr::LogicalPlan,
+    scalar::ScalarValue,
 };
 
 /// Values of parameters; empty if none were bound.
@@ -66,6 +71,21 @@ impl Parameters {
         let schema = self.0.first()?.schema_ref();
         let index = place(name).or_else(|| schema.index_of(name.trim_start_matches('$')).ok())?;
         Some(schema.fields().get(index)?.data_type().clone()).filter(|data_type| !data_type.is_null())
+    }
+
+    /// Returns parameters without values, of which only those that can hold a fraction have their types.
+    #[must_use]
+    pub fn types_of_fractions(&self) -> Self {
+        let Some(first) = self.0.first() else { return Self::default() };
+        let fields = first.schema_ref().fields().iter().map(|field| {
+            let own = field.data_type();
+            Field::new(
+                field.name(),
+                if own.is_numeric() && !own.is_integer() { own.clone() } else { DataType::Null },
+                true,
+            )
+        });
+        Self(vec![RecordBatch::new_empty(Arc::new(Schema::new(Vec::from_iter(fields))))])
     }
 
     /// Puts the values into a plan if they are those of one run; otherwise its parameters stay.
@@ -127,6 +147,20 @@ impl Parameters {
     /// If a value is missing, or does not fit; if there are very many runs of a query other than `VALUES`.
     pub fn bind(&self, plan: LogicalPlan) -> Result<LogicalPlan, DataFusionError> {
         bind::bind(plan, self)
+    }
+}
+
+/// Refuses a value that would lose its fraction as an integer.
+///
+/// # Errors
+///
+/// If it has one.
+pub fn check_whole(value: &ScalarValue) -> Result<(), DataFusionError> {
+    match value.data_type().is_numeric().then(|| value.cast_to(&DataType::Float64)) {
+        Some(Ok(ScalarValue::Float64(Some(number)))) if number.fract() != 0.0 => {
+            plan_err!("a parameter of {value} is used as an integer; write CAST(… AS DOUBLE) or round(…)")
+        }
+        _ => Ok(()),
     }
 }
 

@@ -1,6 +1,6 @@
 //! One plan for all runs of a statement: a run for each row of values that is bound to its parameters.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::{
     array::RecordBatch,
@@ -9,22 +9,24 @@ use arrow::{
 use datafusion::{
     common::{
         DFSchema, ParamValues, plan_err,
-        tree_node::{Transformed, TreeNode as _},
+        tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
     datasource::{MemTable, provider_as_source},
     error::DataFusionError,
     logical_expr::{
-        Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, TableSource, Union, Values, col, lit,
+        Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, TableSource, Union, Values, col,
+        expr::Placeholder, lit,
     },
 };
 
-use super::{Parameters, place};
+use super::{Parameters, check_whole, place};
 
 /// The most rows that can be bound to a query other than `VALUES`, whose plan repeats the query for each.
 const RUNS_MAX: usize = 256;
 
 /// Returns a plan that yields the rows of all runs.
 pub(super) fn bind(plan: LogicalPlan, parameters: &Parameters) -> Result<LogicalPlan, DataFusionError> {
+    check_casts(&plan, parameters)?;
     if let LogicalPlan::Values(values) = &plan {
         return match of_one_run(values, parameters) {
             Some(plan) => Ok(plan),
@@ -43,6 +45,33 @@ pub(super) fn bind(plan: LogicalPlan, parameters: &Parameters) -> Result<Logical
         plans.push(Arc::new(plan.clone().with_param_values(values)?));
     }
     union(plans, &plan)
+}
+
+/// Refuses a fraction for a parameter that was planned without its type, and became an integer.
+fn check_casts(plan: &LogicalPlan, parameters: &Parameters) -> Result<(), DataFusionError> {
+    let (fractions, mut names) = (parameters.types_of_fractions(), BTreeSet::new());
+    plan.apply_with_subqueries(|node| {
+        node.apply_expressions(|expr| {
+            expr.apply(|part| {
+                if let Expr::Cast(cast) = part
+                    && let Expr::Placeholder(Placeholder { id, field }) = cast.expr.as_ref()
+                    && cast.field.data_type().is_integer()
+                    && fractions
+                        .type_of(id)
+                        .is_some_and(|own| field.as_ref().is_none_or(|field| *field.data_type() != own))
+                {
+                    names.insert(id.clone());
+                }
+                Ok(TreeNodeRecursion::Continue)
+            })
+        })
+    })?;
+    for name in &names {
+        for run in parameters.runs(std::iter::once(name.as_str()))?.iter().flatten() {
+            check_whole(&run.get_placeholders_with_values(name)?.value)?;
+        }
+    }
+    Ok(())
 }
 
 /// Puts the values of the only run into the cells of `VALUES`, if that gives each column one type: a union of many rows
