@@ -149,6 +149,12 @@ pub fn backup_with(
         target.put(&names::file(&name), backup.to_bytes())?;
         let mut warnings =
             Vec::from_iter((backup.standing == Standing::Shared).then(|| owner::warning(target)));
+        if let Some(table) = catalog.tables.iter().find(|table| is_staging(table)) {
+            warnings.push(format!(
+                "a restore is unfinished, so the backup has the partial table `{}`",
+                table.name
+            ));
+        }
         if target.has_offline_files() {
             warnings.push(format!(
                 "{} has files in an archive storage class; a restore or a check fails until they are retrieved",

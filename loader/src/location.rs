@@ -2,7 +2,7 @@
 
 use std::{
     env, fs, io,
-    os::unix::fs::MetadataExt as _,
+    os::unix::fs::{DirEntryExt as _, MetadataExt as _},
     path::{Path, PathBuf},
     sync::OnceLock,
     time::UNIX_EPOCH,
@@ -25,13 +25,19 @@ pub(crate) fn of(storage: &Storage) -> Option<Location> {
     find(storage.companion::<Directory>().0.get()?).ok()
 }
 
-/// Tells whether a directory is known to be no longer at its path. On another machine, it cannot be looked for.
-pub(crate) fn is_gone(location: &Location) -> bool {
-    location.host == host()
-        && match find(Path::new(&location.path)) {
-            Ok(found) => !found.is_same_directory(location),
-            Err(error) => error.kind() == io::ErrorKind::NotFound,
-        }
+/// Looks for a directory at its path, and under another name beside it or beside the store's own. Returns `None` if
+/// that is not possible, as on another machine.
+pub(crate) fn exists(storage: &Storage, location: &Location) -> Option<bool> {
+    let is_it = |path: &Path| find(path).map(|found| found.is_same_directory(location));
+    match Some(is_it(Path::new(&location.path))).filter(|_| location.host == host())? {
+        Ok(true) => return Some(true),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return None,
+        _ => {}
+    }
+    let paths = [Some(location.path.clone()), of(storage).map(|own| own.path)];
+    let parents = paths.iter().flatten().filter_map(|path| fs::read_dir(Path::new(path).parent()?).ok());
+    let mut neighbours = parents.flatten().flatten().filter(|entry| entry.ino() == location.inode);
+    Some(neighbours.any(|entry| is_it(&entry.path()).unwrap_or(false)))
 }
 
 fn find(directory: &Path) -> io::Result<Location> {

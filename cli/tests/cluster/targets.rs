@@ -2,6 +2,8 @@
 
 use std::{fs, path::PathBuf, process::Command};
 
+use genomdb_storage::{Config as StorageConfig, Storage};
+use genomdb_test_support::{Missing, skip};
 use tempfile::TempDir;
 
 use crate::{
@@ -73,6 +75,7 @@ fn a_backup_follows_the_content_and_not_the_names() {
     assert_eq!(lab.restored("new").rows("FROM consent"), "S1 true; S2 false; S3 false");
     database.sql("ALTER TABLE consent RENAME TO signed");
     assert!(database.run(&["backup", saved]).ends_with("; 0 B written\n"));
+    fs::remove_dir_all(lab.path("data")).unwrap();
     assert!(lab.restored("renamed").run(&["backup", saved]).ends_with("; 0 B written\n"));
 }
 
@@ -133,6 +136,41 @@ fn nothing_is_pruned_while_two_directories_write_to_a_target() {
     assert_eq!(lab.restored("new").rows("SELECT count(*), sum(n) FROM t"), "2 3");
     fs::rename(lab.path("data"), lab.path("moved")).unwrap();
     assert!(!lab.other("moved").run(&["backup", saved]).contains("warning"));
+}
+
+#[test]
+fn a_trial_restore_that_writes_first_prunes_nothing() {
+    let lab = Lab::with("CREATE TABLE t AS SELECT 1 AS n");
+    let saved = &lab.target("saved");
+    lab.database.run(&["backup", saved]);
+    assert!(lab.restored("trial").run(&["backup", saved]).contains("warning: two copies"));
+    assert!(lab.database.run(&["backup", "prune", saved, "--keep", "1"]).starts_with("0 B freed"));
+}
+
+#[test]
+fn a_copy_in_the_place_of_its_renamed_original_is_a_copy() {
+    let lab = Lab::with(ARCHIVED);
+    lab.copy("copy");
+    fs::rename(lab.path("data"), lab.path("old")).unwrap();
+    fs::rename(lab.path("copy"), lab.path("data")).unwrap();
+    assert!(lab.database.sql("DROP TABLE t; VACUUM").contains("another copy"));
+    assert_eq!(lab.other("old").rows(SUM), "5050");
+}
+
+/// The last release noted no location.
+#[test]
+fn a_copy_of_a_released_directory_is_a_copy() {
+    let lab = Lab::with(ARCHIVED);
+    let storage = Storage::open(lab.path("data"), StorageConfig::default()).unwrap();
+    storage.block_on(storage.delete(genomdb_layout::key::writer_key())).unwrap();
+    storage.close_blocking().unwrap();
+    fs::remove_dir_all(lab.path("cold/archive/writers")).unwrap();
+    if lab.path("data").metadata().unwrap().created().is_err() {
+        return skip(Missing::Resource, "the file system keeps no times of creation");
+    }
+    assert!(lab.copy("copy").sql("DROP TABLE t; VACUUM").contains("another copy"));
+    assert_eq!(lab.database.rows(SUM), "5050");
+    assert_eq!(lab.database.sql("DROP TABLE t; VACUUM"), "DROP TABLE\nVACUUM\n");
 }
 
 #[test]

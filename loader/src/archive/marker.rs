@@ -85,9 +85,18 @@ pub(super) fn reach(storage: &Storage, address: &str) -> Result<Bytes, StorageEr
     Ok(marker)
 }
 
-/// Replaces the error of an absent pack, if the whole target is absent.
-pub(super) fn explained(target: &Target, error: StorageError) -> StorageError {
-    if is_absent(&error) && matches!(read(target), Ok(None)) { not_mounted(target) } else { error }
+/// Says whether an absent pack is lost, or its whole target is away.
+pub(super) fn explained(target: &Target, mut error: StorageError) -> StorageError {
+    match (is_absent(&error).then(|| read(target)), &mut error) {
+        (Some(Ok(None)), _) => return not_mounted(target),
+        (Some(Ok(Some(_))), StorageError::Io { source, .. }) => {
+            let reason =
+                "the archive no longer has this file; `genomdb restore --table` gets its rows from a backup";
+            *source = Arc::new(io::Error::new(io::ErrorKind::NotFound, reason));
+        }
+        _ => {}
+    }
+    error
 }
 
 fn not_mounted(target: &Target) -> StorageError {

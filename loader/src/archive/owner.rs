@@ -34,15 +34,21 @@ const WRITERS: &str = "archive/writers";
 /// # Errors
 ///
 /// If the storage fails.
-pub fn note_directory(storage: &Storage, directory: &Path) -> Result<(), StorageError> {
+pub fn note_directory(storage: &Storage, directory: &Path) -> Result<(), LoadError> {
     location::set(storage, directory);
     if storage.is_looking_on() {
         return Ok(());
     }
     let (keys, limit) =
         (KeyRange::prefix(all_archives_prefix()), ScanLimit { entries: 1, ..ScanLimit::default() });
-    if stored(storage)?.is_some() || !storage.scan_keys_blocking(&keys, limit)?.entries.is_empty() {
+    if stored(storage)?.is_some() {
         current(storage)?;
+    } else if !storage.scan_keys_blocking(&keys, limit)?.entries.is_empty() {
+        // An earlier release noted no location. A directory that is younger than its last change was copied.
+        let changed_ms = read_catalog(storage)?.lifecycle.changed_ms;
+        let is_copy = changed_ms > 0
+            && location::of(storage).is_some_and(|here| here.created_ns / 1_000_000 > changed_ms);
+        inherit(storage, None, &Vec::from_iter(entries::targets(storage)?.into_iter().filter(|_| is_copy)))?;
     }
     Ok(())
 }
@@ -70,7 +76,7 @@ fn update(storage: &Storage, change: impl Fn(&mut Writer)) -> Result<Writer, Sto
             && let Some(before) = new.location.replace(here.clone())
             && !before.is_same_directory(&here)
         {
-            if !location::is_gone(&before) {
+            if location::exists(storage, &before) != Some(false) {
                 (new.ids, new.inherited) = (Vec::new(), entries::targets(storage)?.into_iter().collect());
             }
             new.ids.push(random());
@@ -101,7 +107,9 @@ pub(crate) fn inherit(
     original: Option<&Writer>,
     keeps: &[String],
 ) -> Result<(), StorageError> {
-    let gone = original.filter(|original| original.location.as_ref().is_some_and(location::is_gone));
+    let gone = original.filter(|original| {
+        original.location.as_ref().and_then(|at| location::exists(storage, at)) == Some(false)
+    });
     let inherited = update(storage, |writer| {
         if let Some(gone) = gone {
             writer.ids = [gone.ids.clone(), vec![random()]].concat();
@@ -205,8 +213,8 @@ pub(super) fn leave_if_unused(storage: &Storage, address: &str) {
 pub(super) fn shared_warning(address: &str) -> String {
     let address = without_secrets(address);
     format!(
-        "another copy of this database uses the archive {address}, so nothing is deleted there; if that copy is no \
-         longer needed, run `genomdb take-over {address}`"
+        "another copy of this database uses the archive {address}, so nothing is deleted there; `genomdb take-over \
+         {address}` deletes its packs too, so run that only if this directory replaces the other"
     )
 }
 

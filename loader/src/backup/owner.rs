@@ -1,9 +1,13 @@
 //! Whether a database continues the backups of a target.
 //!
 //! A database knows the backups that it wrote, and the one that was newest when it was restored; a directory takes this
-//! knowledge along when it is moved or copied. So if the newest backup is unknown, two directories write to the target.
+//! knowledge along when it is moved or copied. So two directories write to the target if the newest backup is
+//! unknown, or if another directory has written it and still exists.
 
-use genomdb_layout::{key::known_backup_key, pack::Standing};
+use genomdb_layout::{
+    key::{known_backup_key, restore_key},
+    pack::{Backup, Standing},
+};
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 
 use super::names::{self, Listed};
@@ -17,23 +21,19 @@ pub(super) fn standing(
     takes_over: bool,
 ) -> Result<Standing, LoadError> {
     let Some(Listed { name, .. }) = earlier.last() else { return Ok(Standing::Sole) };
-    let is_shared = match storage.batch_get_blocking(&[known_backup_key(name).into()])?.pop().flatten() {
-        Some(is_shared) => is_shared[..] != [0],
+    let known = storage.batch_get_blocking(&[known_backup_key(name).into()])?.pop().flatten();
+    let newest = names::read(target, name);
+    let written_in = newest.as_ref().ok().and_then(|newest| newest.location.as_ref());
+    let is_here =
+        written_in.zip(location::of(storage)).is_some_and(|(then, now)| then.is_same_directory(&now));
+    let has_rival =
+        !is_here && written_in.is_some_and(|other| location::exists(storage, other) == Some(true));
+    let is_shared = match known {
+        Some(was_shared) => was_shared[..] != [0] || has_rival,
         None => {
-            let newest = names::read(target, name).map_err(|error| unreadable(target, &error))?;
-            if ![0, latest_catalog(storage).catalog.lifecycle.database]
-                .contains(&newest.manifest.catalog.lifecycle.database)
-            {
-                let address = target.address();
-                return Err(LoadError::refused(format!(
-                    "{address} has the backups of another database; use another target"
-                )));
-            }
+            let newest = newest.map_err(|error| unreadable(target, &error))?;
+            check_database(storage, target, &newest)?;
             // Earlier releases noted nothing, and a read-only directory cannot.
-            let is_here = newest
-                .location
-                .zip(location::of(storage))
-                .is_some_and(|(then, now)| then.is_same_directory(&now));
             newest.standing == Standing::Shared || newest.name.is_some() && !is_here
         }
     };
@@ -42,6 +42,19 @@ pub(super) fn standing(
         (false, true) => Standing::Shared,
         (false, false) => Standing::Sole,
     })
+}
+
+fn check_database(storage: &Storage, target: &Target, newest: &Backup) -> Result<(), LoadError> {
+    let own = latest_catalog(storage).catalog.lifecycle.database;
+    if [0, own].contains(&newest.manifest.catalog.lifecycle.database) {
+        return Ok(());
+    }
+    Err(LoadError::refused(match storage.block_on(storage.get(restore_key()))? {
+        Some(_) => {
+            "a restore of this database is unfinished; the same `genomdb restore` completes it".to_owned()
+        }
+        None => format!("{} has the backups of another database; use another target", target.address()),
+    }))
 }
 
 /// Notes that the database knows a backup.
