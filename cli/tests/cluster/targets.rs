@@ -1,4 +1,4 @@
-//! What a backup has, and whose the files of a target are.
+//! The contents of backups, and the owners of the files in a target.
 
 use std::{fs, path::PathBuf, process::Command};
 

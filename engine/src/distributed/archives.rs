@@ -71,7 +71,7 @@ async fn ask(channel: Channel, probe: ArchiveProbe) -> Option<ArchiveVerdict> {
 }
 
 impl Node {
-    /// Blocks.
+    /// Returns whether this node is encrypted, and why it could not read an archive. Blocks.
     pub(super) fn verdict(&self, ArchiveProbe { target, key, is_alone }: &ArchiveProbe) -> ArchiveVerdict {
         let directory = self.spill_folder().parent().filter(|_| *is_alone);
         let expected = genomdb_loader::expect_archive(self.storage(), (target, key.map(KeyId)), directory);
