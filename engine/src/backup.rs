@@ -9,12 +9,12 @@ pub use genomdb_loader::{
     prune_backups, prune_backups_with,
 };
 use genomdb_loader::{BackupRequest, LoadError, archives, check_source, read_catalog};
-use genomdb_planner::{DEFAULT_DATASET, FILES, FileCall, TableName};
+use genomdb_planner::TableName;
 use genomdb_storage::StorageError;
 
 use crate::{
     Node,
-    files::{is_url, open_bucket, redacted},
+    files::{file_of, is_url, open_bucket, redacted},
 };
 
 /// Opens the path or URL of a target; nothing is read or created yet.
@@ -195,11 +195,8 @@ fn omissions(catalog: &Catalog) -> Vec<String> {
         let Ok(Statement::Query(query)) = genomdb_grammar::parse(&view.text) else { continue };
         let reader = TableName::new(Some(&view.dataset), &view.name).written();
         for name in TableName::all_of(&query, &view.text) {
-            let file = (name.dataset == FILES).then(|| FileCall::of_table(&name.name).address);
-            let omitted = match (file, name.moment()) {
-                (Some(path), _) if !catalog.has_name(DEFAULT_DATASET, &path) => {
-                    format!("the file '{}'", redacted(&path))
-                }
+            let omitted = match (file_of(catalog, &name), name.moment()) {
+                (Some(path), _) => format!("the file '{}'", redacted(&path)),
                 (_, Some((_, Moment::Version(_) | Moment::Timestamp(_)))) => name.written(),
                 _ => continue,
             };

@@ -26,7 +26,7 @@ use genomdb_layout::{
     key::{SourceId, TableId, all_archives_prefix, archive_key, archive_of_key, archives_prefix},
     pack::{ArchiveEntry, ArchiveState, PackManifest},
 };
-use genomdb_storage::{Condition, Outcome, Storage, StorageError, Transaction, WriteBatch};
+use genomdb_storage::{Storage, StorageError, WriteBatch};
 pub use marker::{CheckNodes, check_archives_with, create_archive, expect_archive};
 pub(crate) use marker::{MARKER, check_readable};
 pub use owner::{clean_archives, note_directory, take_over_archive};
@@ -39,6 +39,7 @@ use crate::{
     history::write_reclaiming,
     lease::random,
     packs::{PackFolder, PackWriter, Tiers},
+    pages::values_with_prefix,
     publish::now_ms,
     stored::Stored,
 };
@@ -146,8 +147,9 @@ pub(crate) fn all_archives(storage: &Storage) -> Result<HashMap<SourceId, Archiv
 }
 
 fn by_source(storage: &Storage, prefix: Vec<u8>) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
-    let found = entries::values(storage, prefix)?;
-    found.iter().map(|(key, value)| Ok((archive_of_key(key)?.1, ArchiveEntry::from_bytes(value)?))).collect()
+    let read =
+        |(key, value): (Bytes, Bytes)| Ok((archive_of_key(&key)?.1, ArchiveEntry::from_bytes(&value)?));
+    values_with_prefix(storage, prefix).map(|found| read(found?)).collect()
 }
 
 /// Gives up the packs and the entries of sources that are being erased; returns those whose target failed.
@@ -215,11 +217,12 @@ fn each(
     // A source that is dropped meanwhile must not be erased before its keys are written.
     let (_pin, catalog) = VersionPin::newest(storage)?;
     let (table, sources) = select(&catalog, sources)?;
-    let mut left = BTreeSet::new();
+    let (mut left, mut checked) = (BTreeSet::new(), false);
     let step = |source: &SourceSummary| {
         let key = Bytes::from(archive_key(table.id, source.id));
         let stored = storage.batch_get_blocking(std::slice::from_ref(&key))?.pop().flatten();
-        run(&mut Step { storage, table, source, key, stored, cancel, left: &mut left }).map(u64::from)
+        let (left, is_target_checked) = (&mut left, &mut checked);
+        run(&mut Step { storage, table, source, key, stored, cancel, left, is_target_checked }).map(u64::from)
     };
     let count = sources.iter().map(step).sum();
     left.iter().for_each(|target| owner::leave_if_unused(storage, target));
@@ -237,6 +240,8 @@ struct Step<'a> {
     cancel: &'a CancelToken,
     /// The targets from which sources were brought back.
     left: &'a mut BTreeSet<String>,
+    /// Whether an earlier source of the statement was written to the target.
+    is_target_checked: &'a mut bool,
 }
 
 impl Step<'_> {
@@ -262,7 +267,9 @@ impl Step<'_> {
         };
         let stored = Stored { storage: self.storage.clone(), table: self.table.id, source: self.source.id };
         if entry.state == ArchiveState::Uploading {
-            let mut writer = PackWriter::new(folder_to_write(self.storage, &entry)?.list()?, true);
+            let is_checked = std::mem::replace(self.is_target_checked, true);
+            let folder = if is_checked { folder_of } else { folder_to_write }(self.storage, &entry)?;
+            let mut writer = PackWriter::new(folder.list()?, true);
             self.advance(&mut entry, ArchiveState::Uploading)?;
             stored.copy_blocks(self.table.kind, self.source, &mut |key, value| {
                 self.cancel.check()?;
@@ -320,16 +327,11 @@ impl Step<'_> {
         Ok(())
     }
 
-    /// Writes if no other process has changed the entry; also to a full disk, which archiving frees.
-    fn write_if_own(&self, mut batch: WriteBatch) -> Result<(), LoadError> {
+    fn write_if_own(&self, batch: WriteBatch) -> Result<(), LoadError> {
         self.cancel.check()?;
-        batch.for_deleting();
-        let key = self.key.clone();
-        let condition =
-            self.stored.clone().map_or(Condition::Absent(key.clone()), |value| Condition::Equals(key, value));
-        match self.storage.transact_blocking(Transaction { conditions: vec![condition], batch })? {
-            Outcome::Committed => Ok(()),
-            Outcome::ConditionFailed { .. } => Err(self.contended()),
+        match entries::write_if_unchanged(self.storage, (self.key.clone(), self.stored.clone()), batch)? {
+            true => Ok(()),
+            false => Err(self.contended()),
         }
     }
 

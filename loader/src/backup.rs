@@ -128,7 +128,7 @@ pub fn backup_with(
         let (_pin, catalog) = VersionPin::newest(storage)?;
         let earlier = names::list(target)?;
         let name = names::after(&earlier, &request.name);
-        owner::standing(storage, target, &earlier, request.takes_over)?;
+        let standing = owner::standing(storage, target, &earlier, request.takes_over)?;
         let mut backup = Backup::new(BackupManifest {
             time_ms,
             catalog: Catalog::clone(&catalog),
@@ -138,7 +138,12 @@ pub fn backup_with(
         backup.snapshots = snapshots.collect::<Result<_, _>>()?;
         let written = copy(storage, target, &mut backup, request.verifies, watch)?;
         // Another directory may have written meanwhile.
-        backup.standing = owner::standing(storage, target, &names::list(target)?, request.takes_over)?;
+        let now = names::list(target)?;
+        backup.standing =
+            match now.last().map(|newest| &newest.name) == earlier.last().map(|newest| &newest.name) {
+                true => standing,
+                false => owner::standing(storage, target, &now, request.takes_over)?,
+            };
         (backup.name, backup.location) = (Some(name.clone()), location::of(storage));
         (backup.writer, backup.archives) =
             (archive::writer(storage)?, archive::all_archives(storage)?.into_iter().collect());
@@ -176,14 +181,17 @@ fn copy(
     let sources = contents::sources(backup);
     let meter = Meter::new(watch, sources.iter().map(|(_, source)| source.bytes).sum());
     let copy = Copy { storage, files: contents::pack_files(target)?, verifies, meter };
-    let copied = each(&sources, |(table, source)| Ok((source.id, copy.source(table, source)?)))?;
+    let noted = Vec::from_iter(sources.iter().zip(contents::noted(storage, &sources)?));
+    let copied = each(&noted, |((table, source), noted)| {
+        Ok((source.id, copy.source(table, source, noted.as_ref())?))
+    })?;
     let written: u64 = copied.iter().map(|(_, (_, written))| written).sum();
     backup.packs = copied.into_iter().map(|(source, (packs, _))| (source, packs)).collect();
     let item_bytes;
     (backup.manifest.item_files, item_bytes) = items::save(storage, target, verifies, watch.cancel)?;
     // If this process was stopped for long, a prune may have taken its lock for dead.
     let (files, items) = (contents::pack_files(target)?, items::present(target)?);
-    if !backup.packs.values().flat_map(|packs| &packs.0).all(|pack| files.lists(pack))
+    if !backup.packs.values().all(|packs| files.lists(packs))
         || !backup.manifest.item_files.iter().all(|file| items.contains(&items::name(*file)))
     {
         return Err(LoadError::refused("files were deleted from the target during the backup; run it again"));
@@ -200,11 +208,16 @@ struct Copy<'a> {
 
 impl Copy<'_> {
     /// Copies a source unless the target has it; returns its packs, and the bytes written.
-    fn source(&self, table: &TableEntry, source: &SourceSummary) -> Result<(PackManifest, u64), LoadError> {
-        if let Some(packs) = contents::noted(self.storage, table, source)?
+    fn source(
+        &self,
+        table: &TableEntry,
+        source: &SourceSummary,
+        noted: Option<&PackManifest>,
+    ) -> Result<(PackManifest, u64), LoadError> {
+        if let Some(packs) = noted
             && packs.0.iter().all(|pack| self.files.has(pack, self.verifies))
         {
-            return self.meter.add(source.bytes).map(|()| (packs, 0));
+            return self.meter.add(source.bytes).map(|()| (packs.clone(), 0));
         }
         let mut writer = PackWriter::new(Arc::clone(&self.files), self.verifies);
         contents::each_value(self.storage, table, source, &mut |key, value| {

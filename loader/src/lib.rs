@@ -14,6 +14,7 @@
 //!
 //! Everything here blocks: an async caller runs it on a thread that may.
 
+mod address;
 mod archive;
 mod backup;
 mod batch;
@@ -45,6 +46,7 @@ mod load;
 mod location;
 mod mark;
 mod packs;
+mod pages;
 mod pipeline;
 mod progress;
 mod publish;
@@ -63,6 +65,7 @@ mod target;
 mod upgrade;
 mod warned;
 
+pub use address::{is_url, redacted};
 pub use archive::{
     CheckNodes, Sources, TieredStore, apply_archive_rules, archive, archives, check_archives_with,
     clean_archives, configure_archives, create_archive, expect_archive, note_directory,

@@ -15,11 +15,11 @@ pub(crate) use encrypted::{HEADER_BYTES, key_of};
 use genomdb_layout::{
     LayoutError,
     key::{Key, SourceId, TableId},
-    pack::PackSummary,
+    pack::{PackManifest, PackSummary},
 };
 use genomdb_storage::StorageError;
 pub use objects::{ObjectInfo, Objects, OpenUrl, Target};
-pub(crate) use objects::{is_absent, versions_warning, without_secrets};
+pub(crate) use objects::{is_absent, versions_warning};
 use parking_lot::Mutex;
 pub(crate) use read::{PackReader, Tiers};
 pub(crate) use upload::{PackWriter, Packer};
@@ -98,9 +98,10 @@ impl PackFiles {
         self.present.lock().is_empty()
     }
 
-    /// Tells whether a pack is listed, encrypted or not.
-    pub(crate) fn lists(&self, pack: &PackSummary) -> bool {
-        self.present.lock().contains_key(&pack.name())
+    /// Tells whether all packs are listed, encrypted or not.
+    pub(crate) fn lists(&self, packs: &PackManifest) -> bool {
+        let present = self.present.lock();
+        packs.0.iter().all(|pack| present.contains_key(&pack.name()))
     }
 
     /// Tells whether a pack is there with the size that it would be written with; with `verifies`, also undamaged.

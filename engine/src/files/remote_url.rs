@@ -5,6 +5,7 @@
 
 use std::{fmt, io, path::PathBuf};
 
+use genomdb_loader::redacted;
 use object_store::{ObjectStoreScheme, path::Path};
 use url::{Position, Url};
 
@@ -28,25 +29,6 @@ pub(super) struct RemoteUrl {
     pub(super) path: Path,
     /// The bucket and the region that the host name of an S3 URL gives.
     pub(super) bucket: Option<(String, Option<String>)>,
-}
-
-/// Whether a file name is a URL.
-pub(crate) fn is_url(name: &str) -> bool {
-    let scheme = name.split_once("://").map(|(scheme, _)| scheme);
-    scheme.is_some_and(|scheme| scheme.bytes().all(|byte| byte.is_ascii_alphanumeric()))
-}
-
-/// Returns a file name for a message: a URL without its credentials and its signature.
-pub(crate) fn redacted(name: &str) -> String {
-    let Some((scheme, rest)) = name.split_once("://").filter(|_| is_url(name)) else {
-        return name.to_owned();
-    };
-    if !is_http(scheme) {
-        return name.to_owned();
-    }
-    let rest = rest.split('?').next().unwrap_or(rest);
-    let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    format!("{scheme}://{}{path}", authority.rsplit('@').next().unwrap_or(authority))
 }
 
 /// Escapes a value that becomes part of a name in a URL.
@@ -216,7 +198,6 @@ mod tests {
     #[test]
     fn messages_have_no_secrets() {
         let text = "https://me:p@ss@h.example/a%2Bb/my%20r.bam?sig=1";
-        assert_eq!(redacted(text), "https://h.example/a%2Bb/my%20r.bam");
         let index = RemoteUrl::parse(text).unwrap().with_path(Path::parse("a+b/my r.bai").unwrap());
         assert_eq!(index.to_string(), "https://h.example/a+b/my r.bai");
         assert_eq!(&index.url[Position::BeforePath..], "/a%2Bb/my%20r.bai?sig=1");

@@ -18,7 +18,7 @@ use reqwest::{
 };
 use url::{Host, Url};
 
-use super::remote_url::{RemoteUrl, redacted};
+use super::{redacted, remote_url::RemoteUrl};
 
 const REDIRECTS_MAX: usize = 10;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

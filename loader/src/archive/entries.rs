@@ -1,6 +1,6 @@
-//! Reads the archive entries of a store.
+//! Reads and replaces the archive entries of a store.
 
-use std::{collections::BTreeSet, iter};
+use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use genomdb_layout::{
@@ -8,7 +8,9 @@ use genomdb_layout::{
     key::{all_archives_prefix, leftovers_prefix},
     pack::ArchiveEntry,
 };
-use genomdb_storage::{KeyRange, ScanLimit, Storage, StorageError};
+use genomdb_storage::{Condition, Outcome, Storage, StorageError, Transaction, WriteBatch};
+
+use crate::pages::values_with_prefix;
 
 /// An entry, with its key and its stored bytes.
 pub(super) struct Found {
@@ -17,42 +19,37 @@ pub(super) struct Found {
     pub(super) entry: ArchiveEntry,
 }
 
-/// Reads keys with a prefix page by page.
-fn pages(
-    storage: &Storage,
-    prefix: Vec<u8>,
-) -> impl Iterator<Item = Result<Vec<(Bytes, Bytes)>, StorageError>> {
-    let mut next = Some(KeyRange::prefix(prefix));
-    iter::from_fn(move || {
-        let page = storage.scan_blocking(&next.take()?, ScanLimit::default());
-        Some(page.map(|page| {
-            next = page.next;
-            page.entries
-        }))
-    })
-}
-
-pub(super) fn values(storage: &Storage, prefix: Vec<u8>) -> Result<Vec<(Bytes, Bytes)>, StorageError> {
-    Ok(pages(storage, prefix).collect::<Result<Vec<_>, _>>()?.concat())
-}
-
 /// Tells whether a target is among the [`targets`].
 pub(super) fn uses(storage: &Storage, target: &str) -> Result<bool, StorageError> {
-    for page in pages(storage, all_archives_prefix()).chain(pages(storage, leftovers_prefix())) {
-        for (_, stored) in page? {
-            if ArchiveEntry::from_bytes(&stored).map_err(unreadable)?.target == target {
-                return Ok(true);
-            }
+    let prefixes = [all_archives_prefix(), leftovers_prefix()].into_iter();
+    for found in prefixes.flat_map(|prefix| values_with_prefix(storage, prefix)) {
+        if ArchiveEntry::from_bytes(&found?.1).map_err(unreadable)?.target == target {
+            return Ok(true);
         }
     }
     Ok(false)
+}
+
+/// Writes unless another process has changed an entry from `stored` (ARCHIVE-1); returns whether it wrote. A full disk
+/// takes this write, since archiving frees it.
+pub(super) fn write_if_unchanged(
+    storage: &Storage,
+    (key, stored): (Bytes, Option<Bytes>),
+    mut batch: WriteBatch,
+) -> Result<bool, StorageError> {
+    batch.for_deleting();
+    let condition = match stored {
+        Some(value) => Condition::Equals(key, value),
+        None => Condition::Absent(key),
+    };
+    Ok(storage.transact_blocking(Transaction { conditions: vec![condition], batch })? == Outcome::Committed)
 }
 
 pub(super) fn scan(storage: &Storage, prefix: Vec<u8>) -> Result<Vec<Found>, StorageError> {
     let read = |(key, stored): (Bytes, Bytes)| {
         Ok(Found { entry: ArchiveEntry::from_bytes(&stored).map_err(unreadable)?, key, stored })
     };
-    values(storage, prefix)?.into_iter().map(read).collect()
+    values_with_prefix(storage, prefix).map(|found| read(found?)).collect()
 }
 
 /// Returns the targets in which the database has packs, also such that it has still to delete.

@@ -115,11 +115,10 @@ pub fn create_archive(storage: &Storage, target: &str) -> Result<(), StorageErro
     let (address, target) = (target, open(storage, target)?);
     if read(&target)?.is_none() {
         let mut entries = entries::scan(storage, all_archives_prefix())?.into_iter().map(|found| found.entry);
-        if let Some(entry) = entries.find(|entry| entry.target == address && entry.state.needs_packs()) {
-            let files = folder_of(storage, &entry)?.list()?;
-            if !entry.packs.0.iter().all(|pack| files.lists(pack)) {
-                return Err(not_mounted(&target));
-            }
+        if let Some(entry) = entries.find(|entry| entry.target == address && entry.state.needs_packs())
+            && !folder_of(storage, &entry)?.list()?.lists(&entry.packs)
+        {
+            return Err(not_mounted(&target));
         }
         target.put_raw(MARKER, TEXT)?;
     }

@@ -14,17 +14,16 @@ use genomdb_layout::{
     key::{all_archives_prefix, leftover_key, leftovers_prefix, versioned_key, versioned_prefix, writer_key},
     pack::{ArchiveEntry, Writer},
 };
-use genomdb_storage::{
-    Condition, KeyRange, Outcome, ScanLimit, Storage, StorageError, Transaction, WriteBatch,
-};
+use genomdb_storage::{KeyRange, ScanLimit, Storage, StorageError, WriteBatch};
 
 use super::{entries, folder_of, marker};
 use crate::{
     LoadError, Warned, latest_catalog,
     lease::random,
     location,
-    packs::{hexadecimal, split, versions_warning, without_secrets},
-    read_catalog,
+    packs::{hexadecimal, split, versions_warning},
+    pages::values_with_prefix,
+    read_catalog, redacted,
 };
 
 const WRITERS: &str = "archive/writers";
@@ -88,13 +87,9 @@ fn update(storage: &Storage, change: impl Fn(&mut Writer)) -> Result<Writer, Sto
         if old.as_ref() == Some(&new) {
             return Ok(new);
         }
-        let mut transaction = Transaction::default();
-        transaction.batch.put(key.clone(), new.to_bytes()).for_deleting();
-        transaction.conditions.push(match stored {
-            Some(value) => Condition::Equals(key, value),
-            None => Condition::Absent(key),
-        });
-        if storage.transact_blocking(transaction)? == Outcome::Committed {
+        let mut batch = WriteBatch::new();
+        batch.put(key.clone(), new.to_bytes());
+        if entries::write_if_unchanged(storage, (key, stored), batch)? {
             return Ok(new);
         }
     }
@@ -211,7 +206,7 @@ pub(super) fn leave_if_unused(storage: &Storage, address: &str) {
 
 /// Returns the warning of a target that another directory uses as well.
 pub(super) fn shared_warning(address: &str) -> String {
-    let address = without_secrets(address);
+    let address = redacted(address);
     format!(
         "another copy of this database uses the archive {address}, so nothing is deleted there; `genomdb take-over \
          {address}` deletes its packs too, so run that only if this directory replaces the other"
@@ -250,7 +245,8 @@ pub fn clean_archives(storage: &Storage) -> Result<Warned<Vec<String>>, LoadErro
     let shared = by_target()?.into_keys().filter(|address| !failures.contains_key(address));
     let (mut warnings, mut batch) =
         (Vec::from_iter(shared.map(|address| shared_warning(&address))), WriteBatch::new());
-    for (key, address) in entries::values(storage, versioned_prefix())? {
+    for found in values_with_prefix(storage, versioned_prefix()) {
+        let (key, address) = found?;
         warnings.push(versions_warning(&String::from_utf8_lossy(&address)));
         batch.delete(key);
     }

@@ -8,7 +8,7 @@ use genomdb_layout::{
     },
     pack::ArchiveEntry,
 };
-use genomdb_storage::{Condition, Outcome, Storage, Transaction, WriteBatch};
+use genomdb_storage::{Storage, WriteBatch};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{
@@ -76,8 +76,7 @@ pub(super) fn relocate(
 fn adopt(storage: &Storage, found: &Found, target: &str) -> Result<bool, LoadError> {
     let entry = ArchiveEntry { target: target.to_owned(), token: random(), ..found.entry.clone() };
     let folder = folder_of(storage, &entry)?;
-    let files = folder.list()?;
-    if !entry.packs.0.iter().all(|pack| files.lists(pack) && folder.check(pack).is_ok()) {
+    if !folder.list()?.lists(&entry.packs) || entry.packs.0.iter().any(|pack| folder.check(pack).is_err()) {
         return Ok(false);
     }
     owner::follow(storage, &found.entry.target, target)?;
@@ -109,13 +108,10 @@ fn copy(storage: &Storage, found: &Found, target: &str, cancel: &CancelToken) ->
     replace(storage, found, batch)
 }
 
-/// Writes if no other process has changed the entry (ARCHIVE-1).
-fn replace(storage: &Storage, found: &Found, mut batch: WriteBatch) -> Result<(), LoadError> {
-    batch.for_deleting();
-    let conditions = vec![Condition::Equals(found.key.clone(), found.stored.clone())];
-    match storage.transact_blocking(Transaction { conditions, batch })? {
-        Outcome::Committed => Ok(()),
-        Outcome::ConditionFailed { .. } => Err(LoadError::refused(
+fn replace(storage: &Storage, found: &Found, batch: WriteBatch) -> Result<(), LoadError> {
+    match entries::write_if_unchanged(storage, (found.key.clone(), Some(found.stored.clone())), batch)? {
+        true => Ok(()),
+        false => Err(LoadError::refused(
             "another process has moved or erased an archived source; run the statement again",
         )),
     }

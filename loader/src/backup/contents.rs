@@ -21,6 +21,7 @@ use crate::{
 
 pub(super) const PACKS: &str = "packs";
 pub(super) const OLD_PACKS: &str = "sources";
+const KEYS_PER_READ: usize = 1024;
 
 /// Returns each source of a backup once: those of its tables, and then those that only snapshots have.
 pub(super) fn sources(backup: &Backup) -> Vec<(&TableEntry, &SourceSummary)> {
@@ -79,14 +80,19 @@ pub(super) fn each_value(
     stored.copy_index(table.kind, source, sink)
 }
 
-/// Returns the packs of a stored source, if a backup or a restore has noted them.
+/// Returns the packs of each stored source, if a backup or a restore has noted them.
 pub(super) fn noted(
     storage: &Storage,
-    table: &TableEntry,
-    source: &SourceSummary,
-) -> Result<Option<PackManifest>, StorageError> {
-    let stored = storage.batch_get_blocking(&[packs_key(table.id, source.id).into()])?.pop().flatten();
-    Ok(stored.and_then(|stored| PackManifest::from_bytes(&stored).ok()))
+    sources: &[(&TableEntry, &SourceSummary)],
+) -> Result<Vec<Option<PackManifest>>, StorageError> {
+    let mut noted = Vec::with_capacity(sources.len());
+    for sources in sources.chunks(KEYS_PER_READ) {
+        let keys =
+            Vec::from_iter(sources.iter().map(|(table, source)| packs_key(table.id, source.id).into()));
+        let stored = storage.batch_get_blocking(&keys)?.into_iter();
+        noted.extend(stored.map(|stored| PackManifest::from_bytes(&stored?).ok()));
+    }
+    Ok(noted)
 }
 
 /// Notes the packs of a source; a directory that is read-only or full is read again by its next backup.
@@ -117,7 +123,7 @@ pub(super) fn has_content(
     packs: &PackManifest,
 ) -> Result<bool, LoadError> {
     let mut packer = Packer::default();
-    if let Some(own) = noted(storage, table, source)? {
+    if let Some(own) = noted(storage, &[(table, source)])?.pop().flatten() {
         packer.manifest = own;
     } else {
         each_value(storage, table, source, &mut |key, value| {

@@ -10,12 +10,13 @@ use genomdb_layout::{
     key::{client_prefix, tokens_prefix},
     pack::ClientItem,
 };
-use genomdb_storage::{End, KeyRange, ScanLimit, ScanPage, Storage, StorageError, Timestamp, WriteBatch};
+use genomdb_storage::{End, KeyRange, ScanLimit, Storage, StorageError, Timestamp, WriteBatch};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use crate::{
     CancelToken, LoadError, ObjectInfo, Target,
     packs::{hexadecimal, split},
+    pages::pages,
 };
 
 pub(super) const ITEMS: &str = "items";
@@ -88,22 +89,6 @@ impl Files<'_> {
     }
 }
 
-/// Calls `take` with the entries of each page of a scan.
-fn each_page<E>(
-    keys: KeyRange,
-    scan: impl Fn(KeyRange) -> Result<ScanPage<E>, StorageError>,
-    mut take: impl FnMut(KeyRange, Vec<E>) -> Result<(), LoadError>,
-) -> Result<(), LoadError> {
-    let mut next = Some(keys);
-    while let Some(keys) = next {
-        let page = scan(keys.clone())?;
-        let end = page.next.as_ref().map_or(keys.end, |next| Some(next.start.clone()));
-        take(KeyRange { start: keys.start, end }, page.entries)?;
-        next = page.next;
-    }
-    Ok(())
-}
-
 /// Writes the files that the target lacks; returns the checksums of all, and the bytes written.
 pub(super) fn save(
     storage: &Storage,
@@ -114,49 +99,38 @@ pub(super) fn save(
     let (present, limit) = (present(target)?, ScanLimit::default());
     let mut files =
         Files { target, present, verifies, items: Vec::new(), bytes: 0, checksums: Vec::new(), written: 0 };
-    let expiries_of = |keys: KeyRange| {
-        let mut found = HashMap::new();
-        let scan = |keys| storage.block_on(storage.scan_expiries(keys, limit));
-        each_page(keys, scan, |_, page| {
-            found.extend(page);
-            Ok(())
-        })
-        .map(|()| found)
-    };
     let push_values = |files: &mut Files<'_>, prefix| {
-        each_page(
-            KeyRange::prefix(prefix),
-            |keys| storage.scan_blocking(&keys, limit),
-            |keys, page| {
-                let expiries = expiries_of(keys)?;
-                for (key, value) in page {
-                    let until = expiries.get(&key).map(|until| until.0);
-                    files.push(ClientItem::Value(key, value, until))?;
-                }
-                cancel.check()
-            },
-        )
+        for page in pages(KeyRange::prefix(prefix), |keys| storage.scan_blocking(&keys, limit)) {
+            let ((keys, values), mut expiries) = (page?, HashMap::new());
+            for page in pages(keys, |keys| storage.block_on(storage.scan_expiries(keys, limit))) {
+                expiries.extend(page?.1);
+            }
+            for (key, value) in values {
+                let until = expiries.get(&key).map(|until| until.0);
+                files.push(ClientItem::Value(key, value, until))?;
+            }
+            cancel.check()?;
+        }
+        Ok::<_, LoadError>(())
     };
     push_values(&mut files, tokens_prefix())?;
     push_values(&mut files, client_prefix())?;
-    each_page(
-        KeyRange::prefix(client_prefix()),
-        |keys| storage.block_on(storage.scan_deques(keys, limit)),
-        |_, page| {
-            for (key, _) in page {
-                let (mut position, mut length) = (0, 1);
-                while position < length {
-                    let elements;
-                    (length, elements) = storage.block_on(storage.deque(key.clone(), position, limit))?;
-                    for element in elements {
-                        files.push(ClientItem::Element(key.clone(), position, element))?;
-                        position += 1;
-                    }
+    for page in
+        pages(KeyRange::prefix(client_prefix()), |keys| storage.block_on(storage.scan_deques(keys, limit)))
+    {
+        for (key, _) in page?.1 {
+            let (mut position, mut length) = (0, 1);
+            while position < length {
+                let elements;
+                (length, elements) = storage.block_on(storage.deque(key.clone(), position, limit))?;
+                for element in elements {
+                    files.push(ClientItem::Element(key.clone(), position, element))?;
+                    position += 1;
                 }
             }
-            cancel.check()
-        },
-    )?;
+        }
+        cancel.check()?;
+    }
     files.flush()?;
     push_values(&mut files, AuditEntry::prefix())?;
     files.flush()?;

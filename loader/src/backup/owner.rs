@@ -68,9 +68,9 @@ pub(super) fn note(storage: &Storage, name: &str, is_shared: bool) -> Result<(),
     storage.write_blocking(batch)
 }
 
-/// Tells from the standings of a target's backups, oldest first, whether two directories may need them.
-pub(super) fn is_shared(standings: impl DoubleEndedIterator<Item = Standing>) -> bool {
-    standings.rev().find(|standing| *standing != Standing::Sole) == Some(Standing::Shared)
+/// Tells from the standings of a target's backups, newest first, whether two directories may need them.
+pub(super) fn is_shared(standings: &[Standing]) -> bool {
+    standings.iter().find(|standing| **standing != Standing::Sole) == Some(&Standing::Shared)
 }
 
 pub(super) fn unreadable(target: &Target, error: &StorageError) -> LoadError {

@@ -47,7 +47,7 @@ pub fn prune_backups_with(target: &Arc<Target>, keep: usize) -> Result<Warned<Pr
     names::some(target)?;
     lock::holding(target, lock::PRUNE, || {
         let plan = Plan::read(target, keep)?;
-        if owner::is_shared(plan.standings.iter().rev().copied()) {
+        if owner::is_shared(&plan.standings) {
             return Ok(Warned::new(Pruned::default(), vec![owner::warning(target)]));
         }
         let mut pruned = Pruned::default();

@@ -68,51 +68,58 @@ pub fn restore_with(
     let listed = names::some(target)?;
     let name = names::choose(target, &listed, request.backup.as_deref())?;
     let backup = &names::read(target, &name)?;
+    let job = |tables: &[Staged], kept| {
+        leftovers::collect_leftovers(storage)?;
+        let meter = Meter::new(watch, tables.iter().map(Staged::bytes).sum());
+        let files = contents::pack_files(target)?;
+        Ok::<_, LoadError>(Job { storage, target, config, backup, files, kept, meter })
+    };
     let mut part = backup.manifest.catalog.clone();
     if let Some((dataset, table)) = &request.table {
-        part.tables.retain(|known| known.dataset == *dataset && known.name == *table);
-        if part.tables.is_empty() {
-            return Err(LoadError::refused(format!(
+        let saved = backup.manifest.catalog.table(dataset, table).ok_or_else(|| {
+            LoadError::refused(format!(
                 "backup `{name}` has no table `{dataset}.{table}`; views come only with the whole backup"
-            )));
-        }
+            ))
+        })?;
+        let table = Staged::of(saved, request.rename.as_ref());
+        let is_changed = job(std::slice::from_ref(&table), archives::Kept::new())?.restore(&table, None)?;
+        summarize_indexes(storage)?;
+        part.tables.retain(|known| known.id == saved.id);
+        return Ok(Warned::new((BackupInfo::of(&name, &part), is_changed), cautions(&name, backup, &part)));
     }
-    let mut warnings = cautions(&name, backup, (&part, request.table.is_none()));
-    let mut tables: Vec<_> =
-        part.tables.iter().map(|table| Staged::of(table, request.rename.as_ref())).collect();
-    let mut kept = archives::Kept::new();
-    if request.table.is_none() {
-        check_empty(storage, &name, backup)?;
-        kept = archives::keep(storage, backup, request.keeps_archives, &mut warnings)?;
-        snapshots::add_sources(&mut tables, &backup.snapshots);
-        let mut batch = WriteBatch::new();
-        batch.put(restore_key(), Bytes::from(name.clone()));
-        storage.write_blocking(batch)?;
-        archives::inherit(storage, backup, &kept)?;
+    let mut warnings = cautions(&name, backup, &part);
+    if backup.name.is_none() {
+        let lacking = part.lifecycle.snapshots.iter().map(|snapshot| &snapshot.name);
+        warnings
+            .extend(lacking.map(|snapshot| format!("backup `{name}` does not have snapshot `{snapshot}`")));
     }
-    leftovers::collect_leftovers(storage)?;
-    let meter = Meter::new(watch, tables.iter().map(Staged::bytes).sum());
-    let job = Job { storage, target, config, backup, files: contents::pack_files(target)?, kept, meter };
-    if request.table.is_none() {
-        snapshots::restore(&job, &tables)?;
-    }
-    let mut is_changed = request.table.is_none();
-    for table in &tables {
-        is_changed |= job.restore(table)?;
+    check_empty(storage, &name, backup)?;
+    let kept = archives::keep(storage, backup, request.keeps_archives, &mut warnings)?;
+    let mut batch = WriteBatch::new();
+    batch.put(restore_key(), Bytes::from(name.clone()));
+    storage.write_blocking(batch)?;
+    archives::inherit(storage, backup, &kept)?;
+    let mut tables =
+        Vec::from_iter(part.tables.iter().map(|table| Staged::of(table, request.rename.as_ref())));
+    snapshots::add_sources(&mut tables, &backup.snapshots);
+    let newest = listed.last().map_or(&name, |newest| &newest.name);
+    restore_all(&job(&tables, kept)?, &tables, (&name, newest))?;
+    Ok(Warned::new((BackupInfo::of(&name, &part), true), warnings))
+}
+
+/// Restores the tables and everything else of the backup `name`, in a target whose newest backup is `newest`.
+fn restore_all(job: &Job<'_>, tables: &[Staged], (name, newest): (&str, &str)) -> Result<(), LoadError> {
+    let Job { storage, target, backup, .. } = *job;
+    let mut filled = snapshots::restore(job, tables)?.into_iter();
+    for table in tables {
+        job.restore(table, filled.next())?;
     }
     summarize_indexes(storage)?;
-    if let Some(newest) = listed.last().filter(|_| request.table.is_none()) {
-        let standing = if newest.name == name {
-            Some(backup.standing)
-        } else {
-            standing_of(target, &newest.name, backup)
-        };
-        standing
-            .map(|standing| owner::note(storage, &newest.name, standing == Standing::Shared))
-            .transpose()?;
-        finish_all(storage, target, backup, watch)?;
+    let standing = if newest == name { Some(backup.standing) } else { standing_of(target, newest, backup) };
+    if let Some(standing) = standing {
+        owner::note(storage, newest, standing == Standing::Shared)?;
     }
-    Ok(Warned::new((BackupInfo::of(&name, &part), is_changed), warnings))
+    finish_all(storage, target, backup, job.meter.watch)
 }
 
 /// Returns the standing of another backup, if it can be read and is of the same database.
@@ -125,7 +132,7 @@ fn standing_of(target: &Target, name: &str, restored: &Backup) -> Option<Standin
 }
 
 /// Returns the reasons for which a backup may not have what its user expects.
-fn cautions(name: &str, backup: &Backup, (part, is_whole): (&Catalog, bool)) -> Vec<String> {
+fn cautions(name: &str, backup: &Backup, part: &Catalog) -> Vec<String> {
     let mut warnings = Vec::new();
     if backup.standing == Standing::Shared {
         let place =
@@ -139,12 +146,6 @@ fn cautions(name: &str, backup: &Backup, (part, is_whole): (&Catalog, bool)) -> 
         warnings.push(format!(
             "backup `{name}` is of an earlier release, and may lack an UPDATE of a plain table"
         ));
-    }
-    if backup.name.is_none() && is_whole {
-        let snapshots = part.lifecycle.snapshots.iter();
-        warnings.extend(
-            snapshots.map(|snapshot| format!("backup `{name}` does not have snapshot `{}`", snapshot.name)),
-        );
     }
     warnings
 }

@@ -18,6 +18,7 @@ use super::{
     encrypted::{self, HEADER_BYTES},
     upload::Turns,
 };
+use crate::address::redacted;
 
 /// The most files of a target whose keys are remembered.
 const HEADERS_MAX: usize = 4096;
@@ -87,7 +88,7 @@ impl Target {
             Some(open) => open(address),
             None => Err(io::ErrorKind::Unsupported.into()),
         };
-        let path = without_secrets(address).into();
+        let path = redacted(address).into();
         let failed = |source| StorageError::Io { operation: "open", path, source: Arc::new(source) };
         Ok(Self::new(address, objects.map_err(failed)?))
     }
@@ -95,7 +96,7 @@ impl Target {
     /// Returns a target of any kind.
     pub fn new(address: &str, objects: Box<dyn Objects>) -> Self {
         Self {
-            address: without_secrets(address).trim_end_matches('/').to_owned(),
+            address: redacted(address).trim_end_matches('/').to_owned(),
             objects: objects.into(),
             keys: None,
             headers: Mutex::default(),
@@ -233,22 +234,12 @@ impl Target {
     }
 }
 
-/// Returns an address for messages. A name before `@` without a password is that of a container in Azure.
-pub(crate) fn without_secrets(address: &str) -> String {
-    let Some((scheme, rest)) = address.split_once("://") else { return address.to_owned() };
-    let rest = match rest.rsplit_once('@') {
-        Some((user, host)) if user.split('/').next().is_some_and(|user| user.contains(':')) => host,
-        _ => rest,
-    };
-    format!("{scheme}://{}", rest.split('?').next().unwrap_or(rest))
-}
-
 /// Returns the warning that a bucket has kept deleted files.
 pub(crate) fn versions_warning(address: &str) -> String {
     format!(
         "{} is a versioned bucket, so the deleted files stay there as older versions; delete these, or let a \
          lifecycle rule expire them",
-        without_secrets(address)
+        redacted(address)
     )
 }
 

@@ -4,9 +4,12 @@ use std::{io, path::Path};
 
 use genomdb_grammar::ast::{Query, QueryBody, TableKind};
 use genomdb_layout::catalog::Catalog;
-use genomdb_planner::{DEFAULT_DATASET, FILES, FileCall, TableName};
+use genomdb_planner::TableName;
 
-use crate::{QueryError, files::is_url};
+use crate::{
+    QueryError,
+    files::{file_of, is_url},
+};
 
 /// Returns the query of a view, with an absolute path if it is that of an external table.
 pub(super) fn with_absolute_location(query: &Query) -> Result<Query, QueryError> {
@@ -26,11 +29,9 @@ pub(super) fn with_absolute_location(query: &Query) -> Result<Query, QueryError>
 
 /// Returns a warning for each file that a view names by a relative path.
 pub(super) fn warnings(catalog: &Catalog, query: &Query, text: &str) -> Vec<String> {
-    let files = TableName::all_of(query, text).into_iter().filter(|name| name.dataset == FILES);
-    let paths = files.map(|name| FileCall::of_table(&name.name).address);
-    // A table function takes the name of a table in quotes, too.
-    let relative = paths.filter(|path| is_relative(path) && !catalog.has_name(DEFAULT_DATASET, path));
-    relative
+    let paths = TableName::all_of(query, text).into_iter().filter_map(|name| file_of(catalog, &name));
+    paths
+        .filter(|path| is_relative(path))
         .map(|path| {
             format!("'{path}' is a relative path: the view reads it from the working directory of each query")
         })

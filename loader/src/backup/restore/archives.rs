@@ -8,7 +8,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError};
 
-use crate::{LoadError, archive, packs::without_secrets};
+use crate::{LoadError, archive, redacted};
 
 /// The entries of the sources that stay archived, by their numbers in the backup.
 pub(super) type Kept = BTreeMap<SourceId, ArchiveEntry>;
@@ -28,7 +28,7 @@ pub(super) fn keep(
         if keeps && has_packs(storage, entry)? {
             kept.insert(*source, ArchiveEntry { state: ArchiveState::Archived, ..entry.clone() });
         } else {
-            unused.insert(without_secrets(&entry.target));
+            unused.insert(redacted(&entry.target));
         }
     }
     warnings.extend(unused.into_iter().map(|target| match keeps {
@@ -43,8 +43,7 @@ pub(super) fn keep(
 
 fn has_packs(storage: &Storage, entry: &ArchiveEntry) -> Result<bool, StorageError> {
     let folder = archive::folder_of(storage, entry)?;
-    let files = folder.list()?;
-    if !entry.packs.0.iter().all(|pack| files.lists(pack)) {
+    if !folder.list()?.lists(&entry.packs) {
         return Ok(false);
     }
     entry.packs.0.iter().take(1).try_for_each(|pack| folder.target.check_key(&folder.name_of(pack)))?;

@@ -23,13 +23,13 @@ pub(super) fn add_sources(tables: &mut Vec<Staged>, snapshots: &[Catalog]) {
     }
 }
 
-/// Restores the snapshots that the database lacks, for which all temporary tables are filled first.
-pub(super) fn restore(job: &Job<'_>, tables: &[Staged]) -> Result<(), LoadError> {
+/// Restores the snapshots that the database lacks. Returns the temporary tables, which are filled first if it lacks any.
+pub(super) fn restore(job: &Job<'_>, tables: &[Staged]) -> Result<Vec<TableEntry>, LoadError> {
     let (own, saved) = (read_catalog(job.storage)?, &job.backup.manifest.catalog);
     let mut missing: Vec<_> = saved.lifecycle.snapshots.iter().zip(&job.backup.snapshots).collect();
     missing.retain(|(snapshot, _)| !own.lifecycle.snapshots.contains(snapshot));
     if missing.is_empty() {
-        return Ok(());
+        return Ok(Vec::new());
     }
     let filled = tables.iter().map(|table| job.fill(table)).collect::<Result<Vec<_>, _>>()?;
     let pairs = || tables.iter().zip(&filled);
@@ -53,5 +53,5 @@ pub(super) fn restore(job: &Job<'_>, tables: &[Staged]) -> Result<(), LoadError>
         (catalog.lifecycle.value_indexes, catalog.lifecycle.archive_rules) = (Vec::new(), Vec::new());
         add_snapshot(job.storage, snapshot, &catalog, saved.version + 1)?;
     }
-    Ok(())
+    Ok(filled)
 }

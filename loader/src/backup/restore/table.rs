@@ -113,8 +113,9 @@ pub(super) struct Job<'a> {
 }
 
 impl Job<'_> {
-    /// Restores a table; returns false if the database has it, with the same columns and content.
-    pub(super) fn restore(&self, table: &Staged) -> Result<bool, LoadError> {
+    /// Restores a table, whose temporary one may be `filled` already; returns false if the database has it, with the
+    /// same columns and content.
+    pub(super) fn restore(&self, table: &Staged, filled: Option<TableEntry>) -> Result<bool, LoadError> {
         let catalog = read_catalog(self.storage)?;
         if let Some(own) = catalog.table(&table.dataset, &table.name)
             && Some(own.sources.len()) == table.own_sources
@@ -123,7 +124,7 @@ impl Job<'_> {
         {
             return self.meter.add(table.bytes()).map(|()| false);
         }
-        let filled = table.own_sources.map(|_| self.fill(table)).transpose()?;
+        let filled = table.own_sources.map(|_| filled.map_or_else(|| self.fill(table), Ok)).transpose()?;
         let (catalog, ()) = change_catalog(self.storage, |catalog, _| match &filled {
             Some(filled) => self.give_name(catalog, table, filled),
             None => {

@@ -1,0 +1,44 @@
+//! Paths and URLs, and their form in messages.
+
+/// Tells whether a file name is a URL.
+pub fn is_url(name: &str) -> bool {
+    let scheme = name.split_once("://").map(|(scheme, _)| scheme);
+    scheme.is_some_and(|scheme| scheme.bytes().all(|byte| byte.is_ascii_alphanumeric()))
+}
+
+/// Returns a path or a URL for a message: without credentials and without a signature.
+pub fn redacted(name: &str) -> String {
+    let Some((scheme, rest)) = name.split_once("://").filter(|_| is_url(name)) else {
+        return name.to_owned();
+    };
+    let is_web = ["http", "https"].iter().any(|web| scheme.eq_ignore_ascii_case(web));
+    // In a bucket, `?` may be part of a name.
+    let is_secret = |query: &str| is_web || query.contains('=') && !query.starts_with("versionId=");
+    let rest = rest.split_once('?').filter(|(_, query)| is_secret(query)).map_or(rest, |(rest, _)| rest);
+    let authority = rest.split('/').next().unwrap_or(rest);
+    // The secret key of a bucket may contain `/`. A name before `@` without a password is a container in Azure.
+    let credentials =
+        if is_web { authority.rfind('@') } else { rest.rfind('@').filter(|_| authority.contains(':')) };
+    format!("{scheme}://{}", credentials.and_then(|at| rest.get(at + 1..)).unwrap_or(rest))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::redacted;
+
+    #[test]
+    fn only_secrets_are_removed() {
+        for (name, expected) in [
+            ("https://me:p@ss@h.example/a%2Bb/my%20r.bam?sig=1", "https://h.example/a%2Bb/my%20r.bam"),
+            ("https://token@h.example:8443/a@b.bam", "https://h.example:8443/a@b.bam"),
+            ("s3://key:se/cret@bucket/db", "s3://bucket/db"),
+            ("az://container/db?sv=1&sig=2", "az://container/db"),
+        ] {
+            assert_eq!(redacted(name), expected);
+        }
+        for name in ["abfs://container@account/db", "s3://b/a?.bam", "s3://b/a.bam?versionId=7", "/a:b@c?d=e"]
+        {
+            assert_eq!(redacted(name), name);
+        }
+    }
+}
