@@ -39,32 +39,27 @@ pub(super) async fn follow(loader: &Loader<'_>, directory: &Path) -> Result<(), 
         list(&directory, &loader.arguments.suffix, &mut current).map_err(failed)?;
         waiting.retain(|path, _| current.contains_key(path));
         let has_removal = previous.keys().any(|path| !current.contains_key(path));
-        waiting.values_mut().for_each(|file| file.is_due |= has_removal);
-        let table = follower.table().await?;
         for (path, stamp) in current.iter().filter(|(path, stamp)| previous.get(*path) == Some(stamp)) {
-            let is_same = |file: &Waiting| {
-                !file.is_due
-                    && file.stamp == *stamp
-                    && table.sources.contains_key(&file.source) == file.had_source
-            };
-            if handled.get(path) == Some(stamp) || waiting.get(path).is_some_and(is_same) {
+            if handled.get(path) == Some(stamp) {
+                continue;
+            }
+            if let Some(file) = waiting.get(path).filter(|file| file.stamp == *stamp && file.attempts > 1)
+                && !has_removal
+                && follower.has_source(&file.source).await? == file.had_source
+            {
                 continue;
             }
             let attempts = waiting.remove(path).map_or(1, |file| file.attempts + 1);
-            match follower.handle(path, stamp).await? {
-                None => drop(handled.insert(path.clone(), stamp.clone())),
-                Some(Doubt { source, reason }) => {
-                    // A later file of the same listing may end the doubt, so only the second attempt warns.
-                    if attempts == 2 {
-                        eprintln!("warning: {} is not loaded: {reason}", path.display());
-                    }
-                    let (had_source, is_due) = (table.sources.contains_key(&source), attempts == 1);
-                    waiting.insert(
-                        path.clone(),
-                        Waiting { stamp: stamp.clone(), source, had_source, attempts, is_due },
-                    );
-                }
+            let Some(Doubt { source, reason }) = follower.handle(path, stamp).await? else {
+                handled.insert(path.clone(), stamp.clone());
+                continue;
+            };
+            // A later file of the same listing may end the doubt, so only the second attempt warns.
+            if attempts == 2 {
+                eprintln!("warning: {} is not loaded: {reason}", path.display());
             }
+            let had_source = follower.has_source(&source).await?;
+            waiting.insert(path.clone(), Waiting { stamp: stamp.clone(), source, had_source, attempts });
         }
         previous = current;
         if tokio::time::timeout(LIST_EVERY, loader.cancel.cancelled()).await.is_ok() {
@@ -90,7 +85,6 @@ struct Waiting {
     source: String,
     had_source: bool,
     attempts: u64,
-    is_due: bool,
 }
 
 /// The table as it is now.
@@ -113,6 +107,12 @@ impl Follower<'_> {
             (source.name.clone(), LoadedSource { records: source.records, bytes: source.bytes, samples })
         });
         Ok(Table { id: table.map(|table| table.id.0), sources: sources.collect() })
+    }
+
+    async fn has_source(&self, name: &str) -> Result<bool, ExitCode> {
+        let (request, catalog) = (self.loader.request(), self.loader.node.catalog().await.map_err(failed)?);
+        let table = catalog.table(&request.dataset, &request.table);
+        Ok(table.is_some_and(|table| table.sources.iter().any(|source| source.name == name)))
     }
 
     /// Loads a file if it has new records, unless there is a doubt.

@@ -74,3 +74,36 @@ impl Records {
         self.pending.clear();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::Records;
+
+    /// Tells whether the concatenation of two files is found to have the records of the second.
+    fn is_found(first: &str, second: &str, joined: &str) -> bool {
+        let read = |text: &str, sought: &[u64]| {
+            let mut records = Records::seeking(sought.iter().copied().collect());
+            text.as_bytes().chunks(7).for_each(|chunk| records.push(chunk));
+            records
+        };
+        let sought = read(second, &[]).first.unwrap();
+        let records = read(joined, &[sought]);
+        assert_eq!(records.first, read(first, &[]).first);
+        records.later.contains(&sought)
+    }
+
+    #[test]
+    fn a_concatenation_is_found_with_or_without_its_second_header() {
+        let vcf = "##fileformat=VCFv4.2\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT\tS1\n";
+        for (header, [one, two, three]) in [
+            ("", ["1", "2", "3"].map(|name| format!("@r{name}\nAC\n+\n@I\n"))),
+            ("@HD\tVN:1.6\n", ["1", "2", "3"].map(|name| format!("r{name}\t4\t*\t0\t0\t*\t*\t0\t0\tA\tI\n"))),
+            (vcf, ["1", "2", "3"].map(|position| format!("1\t{position}\t.\tA\tC\t.\t.\t.\tGT\t0/1\n"))),
+        ] {
+            let (first, second) = (format!("{header}{one}"), format!("{header}{two}"));
+            assert!(is_found(&first, &second, &format!("{first}{second}")), "{header}");
+            assert!(is_found(&first, &second, &format!("{first}{two}")), "{header}");
+            assert!(!is_found(&first, &second, &format!("{first}{three}")), "{header}");
+        }
+    }
+}
