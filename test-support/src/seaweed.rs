@@ -64,7 +64,7 @@ impl Seaweed {
         let process = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("weed starts");
         let ([.., port], began) = (ports, Instant::now());
         let mut server = Self { process, address: format!("127.0.0.1:{port}") };
-        // An empty file needs no volume, which comes last.
+        // The server answers before it can store a file.
         for (route, body) in [("PUT /lab", ""), ("PUT /lab/ready", "yes")] {
             while Self::request(&server.address, route, body).is_err() {
                 let is_running = server.process.try_wait().is_ok_and(|status| status.is_none());

@@ -5,8 +5,9 @@ use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
     net::{TcpListener, TcpStream},
     path::Path,
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{Arc, Barrier, Mutex, MutexGuard},
     thread,
+    time::Duration,
 };
 
 use genomdb_test_support::Seaweed;
@@ -20,7 +21,11 @@ enum Rule {
     NoReads,
     Versioned,
     Glacier,
+    /// Takes two packs only at the same time, and only after five idle timeouts.
+    Slow,
 }
+
+const IDLE_SECONDS: u64 = 2;
 
 #[derive(Default)]
 struct Bucket {
@@ -90,8 +95,12 @@ impl Server {
         let bucket = Arc::new(Mutex::new(Bucket { rule: Some(rule), ..Bucket::default() }));
         let server =
             Self { address: listener.local_addr().unwrap().to_string(), bucket: Arc::clone(&bucket) };
+        let packs = Arc::new(Barrier::new(2));
         thread::spawn(move || {
-            listener.incoming().flatten().for_each(|stream| drop(respond(&stream, &bucket)))
+            for stream in listener.incoming().flatten() {
+                let (bucket, packs) = (Arc::clone(&bucket), Arc::clone(&packs));
+                thread::spawn(move || respond(&stream, &bucket, &packs));
+            }
         });
         server
     }
@@ -108,12 +117,16 @@ impl Server {
     }
 }
 
-fn respond(mut stream: &TcpStream, bucket: &Mutex<Bucket>) -> io::Result<()> {
+fn respond(mut stream: &TcpStream, bucket: &Mutex<Bucket>, packs: &Barrier) -> io::Result<()> {
     let (mut reader, mut head) = (BufReader::new(stream), String::new());
     while reader.read_line(&mut head)? > 2 {}
     let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
     let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut body)?;
+    if head.starts_with("PUT /lab/db/packs/") && bucket.lock().unwrap().rule == Some(Rule::Slow) {
+        packs.wait();
+        thread::sleep(Duration::from_secs(5 * IDLE_SECONDS));
+    }
     let mut bucket = bucket.lock().unwrap();
     let (status, body) = bucket.answer(&head, body);
     let version = if bucket.rule == Some(Rule::Versioned) { "7" } else { "null" };
@@ -168,6 +181,21 @@ fn deletes_are_sent_together_and_kept_versions_are_named() {
     server.bucket().deletes.clear();
     assert!(database.run(&["backup", "prune", TARGET, "--keep", "1"]).contains("is a versioned bucket"));
     assert_eq!(server.bucket().deletes, [1, 2, 1], "the backup, its packs, and the lock");
+}
+
+#[test]
+fn the_packs_of_a_large_source_are_sent_together_over_a_slow_link() {
+    let (server, folder) = (Server::start(Rule::Slow), tempfile::tempdir().unwrap());
+    let mut database = server.database(
+        &folder.path().join("data"),
+        "CREATE TABLE t AS SELECT value AS n, sha512(value::text) AS x FROM range(600000)",
+    );
+    database.variables.push(("GENOMDB_FILES_TIMEOUT", format!("{IDLE_SECONDS}s")));
+    database.run(&["backup", TARGET]);
+    assert_eq!(server.bucket().objects.keys().filter(|key| key.starts_with("db/packs/")).count(), 2);
+    let restored = server.database(&folder.path().join("new"), "SELECT 1");
+    restored.run(&["restore", TARGET]);
+    assert_eq!(restored.rows("SELECT count(*), count_if(x = sha512(n::text)) FROM t"), "600000 600000");
 }
 
 #[test]

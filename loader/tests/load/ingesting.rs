@@ -17,11 +17,11 @@ use genomdb_layout::{
     rows::{CHUNK_ROWS_MAX, index_from_bytes},
 };
 use genomdb_loader::{
-    CancelToken, IngestMode, IngestReport, IngestRequest, LoadError, collect_leftovers, drop_source,
-    drop_table, ingest, load, read_catalog, read_source,
+    CancelToken, IngestMode, IngestReport, IngestRequest, LoadError, Rewrite, Rewritten, collect_leftovers,
+    drop_source, drop_table, ingest, load, read_catalog, read_source,
 };
 use genomdb_storage::{
-    Storage, WriteBatch,
+    Storage, Transaction, WriteBatch,
     testing::{Fault, SimulatedDisk},
 };
 
@@ -113,6 +113,31 @@ fn rows_come_back_in_their_order_whatever_the_batches() {
     check_rows(&storage, &[5..6]);
     drop_table(&storage, "main", "samples").unwrap().collect().unwrap();
     assert_eq!((keys(&storage).len(), shown(&storage).as_str()), (0, ""));
+}
+
+#[test]
+fn a_rewrite_keeps_replaces_and_removes_sources() {
+    let storage = open(&SimulatedDisk::new());
+    for (numbers, mode) in
+        [(0..2, IngestMode::Create), (2..4, IngestMode::Append), (4..6, IngestMode::Append)]
+    {
+        ingest_all(&storage, &[rows(numbers)], mode).unwrap();
+    }
+    let table = read_catalog(&storage).unwrap().table("main", "samples").unwrap().clone();
+    let (schema, transaction) = (table.schema.clone(), Transaction::default());
+    let mut steps = [
+        Rewritten::Rows(rows(7..8)),
+        Rewritten::Unchanged,
+        Rewritten::Rows(rows(10..12)),
+        Rewritten::Rows(rows(12..13)),
+        Rewritten::Changed,
+        Rewritten::Changed,
+    ]
+    .into_iter();
+    let rewrite = Rewrite { table, schema, transaction, config: tiny() };
+    rewrite.run(&storage, &mut || Ok(steps.next().unwrap()), &CancelToken::new()).unwrap();
+    check_rows(&storage, &[0..2, 10..13]);
+    assert_eq!(shown(&storage), "samples: ingest-1 ingest-2");
 }
 
 #[test]
