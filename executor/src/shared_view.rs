@@ -3,10 +3,9 @@
 //! The view runs as a query of its own, with the default settings. To the reader's query it is a leaf, so no expression
 //! of the reader meets a hidden row, and no plan, warning or error shows what is behind it.
 
-use std::sync::Arc;
+use std::{future::ready, sync::Arc};
 
 use arrow::datatypes::SchemaRef;
-use async_trait::async_trait;
 use datafusion::{
     catalog::{Session, TableProvider},
     common::{Column, DataFusionError, Result, exec_datafusion_err},
@@ -18,7 +17,7 @@ use datafusion::{
         streaming::{PartitionStream, StreamingTableExec},
     },
 };
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::{StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{ContigNames, TableMetadata, TableName, is_coordinate_filter};
 use genomdb_storage::StorageError;
@@ -74,9 +73,24 @@ impl SharedView {
         let columns = columns.fields().iter().map(|field| Expr::from(Column::from_name(field.name())));
         self.executor.optimize(&self.catalog, rows.project(columns)?.limit(0, limit)?.build()?)
     }
+
+    fn plan_scan(
+        &self,
+        projection: Option<&[usize]>,
+        filters: &[Expr],
+        limit: Option<usize>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let schema = match projection {
+            Some(columns) => Arc::new(self.schema.project(columns)?),
+            None => self.schema(),
+        };
+        let prepared = self.prepare(&schema, filters, limit).map_err(|error| masked(&self.name, error))?;
+        let (name, executor) = (self.name.clone(), self.executor.clone());
+        let rows = Rows { name, executor, prepared, schema: Arc::clone(&schema) };
+        Ok(Arc::new(StreamingTableExec::try_new(schema, vec![Arc::new(rows)], None, [], false, None)?))
+    }
 }
 
-#[async_trait]
 impl TableProvider for SharedView {
     fn schema(&self) -> SchemaRef {
         Arc::clone(&self.schema)
@@ -95,25 +109,18 @@ impl TableProvider for SharedView {
         Ok(filters.iter().map(support).collect())
     }
 
-    async fn scan(
-        &self,
-        _: &dyn Session,
-        projection: Option<&[usize]>,
-        filters: &[Expr],
+    /// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
+    fn scan<'view: 'plan, 'session: 'plan, 'projection: 'plan, 'filters: 'plan, 'plan>(
+        &'view self,
+        _: &'session dyn Session,
+        projection: Option<&'projection [usize]>,
+        filters: &'filters [Expr],
         limit: Option<usize>,
-    ) -> Result<Arc<dyn ExecutionPlan>> {
-        let schema = match projection {
-            Some(columns) => Arc::new(self.schema.project(columns)?),
-            None => self.schema(),
-        };
-        let prepared = self.prepare(&schema, filters, limit).map_err(|error| masked(&self.name, error))?;
-        let (name, executor) = (self.name.clone(), self.executor.clone());
-        let rows = Rows { name, executor, prepared, schema: Arc::clone(&schema) };
-        Ok(Arc::new(StreamingTableExec::try_new(schema, vec![Arc::new(rows)], None, [], false, None)?))
+    ) -> BoxFuture<'plan, Result<Arc<dyn ExecutionPlan>>> {
+        Box::pin(ready(self.plan_scan(projection, filters, limit)))
     }
 }
 
-/// One scan of a shared view.
 #[derive(Clone)]
 struct Rows {
     name: TableName,

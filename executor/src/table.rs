@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use arrow::datatypes::SchemaRef;
-use async_trait::async_trait;
 use datafusion::{
     catalog::{Session, TableProvider},
     common::runtime::SpawnedTask,
@@ -12,6 +11,7 @@ use datafusion::{
     logical_expr::{Expr, TableProviderFilterPushDown, TableSource, TableType},
     physical_plan::ExecutionPlan,
 };
+use futures::future::BoxFuture;
 use genomdb_layout::catalog::TableKind;
 use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, TableName, can_fail};
 
@@ -85,7 +85,6 @@ impl StoredTable {
     }
 }
 
-#[async_trait]
 impl TableProvider for StoredTable {
     fn schema(&self) -> SchemaRef {
         Arc::clone(&self.dataset.columns.schema)
@@ -116,7 +115,30 @@ impl TableProvider for StoredTable {
         Some(statistics)
     }
 
-    async fn scan(
+    /// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
+    fn scan<'table: 'plan, 'session: 'plan, 'projection: 'plan, 'filters: 'plan, 'plan>(
+        &'table self,
+        state: &'session dyn Session,
+        projection: Option<&'projection [usize]>,
+        filters: &'filters [Expr],
+        limit: Option<usize>,
+    ) -> BoxFuture<'plan, Result<Arc<dyn ExecutionPlan>>> {
+        self.boxed_scan(state, projection, filters, limit)
+    }
+}
+
+impl StoredTable {
+    fn boxed_scan<'a>(
+        &'a self,
+        state: &'a dyn Session,
+        projection: Option<&'a [usize]>,
+        filters: &'a [Expr],
+        limit: Option<usize>,
+    ) -> BoxFuture<'a, Result<Arc<dyn ExecutionPlan>>> {
+        Box::pin(self.plan_scan(state, projection, filters, limit))
+    }
+
+    async fn plan_scan(
         &self,
         state: &dyn Session,
         projection: Option<&[usize]>,

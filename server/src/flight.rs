@@ -63,7 +63,8 @@ pub(crate) fn routes<S: Clone + Send + Sync + 'static>(
 ) -> Router<S> {
     let sessions = Arc::new(Sessions::new(Arc::clone(&node)));
     let flight = Flight { sessions, node, queries, begun: Begun::default(), write_timeout };
-    let service = FlightServiceServer::new(flight).max_decoding_message_size(MESSAGE_BYTES_MAX);
+    let service = FlightServiceServer::new(service::Service(Box::new(move || flight.clone())))
+        .max_decoding_message_size(MESSAGE_BYTES_MAX);
     Router::new()
         .route_service("/arrow.flight.protocol.FlightService/{method}", service)
         .layer(middleware::map_response(body::put_in_place))

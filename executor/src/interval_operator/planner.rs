@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use datafusion::{
     catalog::Session,
     common::Result,
@@ -11,6 +10,7 @@ use datafusion::{
     physical_plan::{ExecutionPlan, execute_stream},
     physical_planner::{DefaultPhysicalPlanner, ExtensionPlanner, PhysicalPlanner},
 };
+use futures::future::BoxFuture;
 use genomdb_planner::table_functions::{Analysis, IntervalNode, Operation, with_cohort_filters};
 
 use super::IntervalExec;
@@ -20,29 +20,47 @@ use crate::analysis::SampleClasses;
 #[derive(Debug)]
 pub(crate) struct IntervalPlanner;
 
-#[async_trait]
+// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
 impl QueryPlanner for IntervalPlanner {
-    async fn create_physical_plan(
-        &self,
-        plan: &LogicalPlan,
-        session: &dyn Session,
-    ) -> Result<Arc<dyn ExecutionPlan>> {
-        let planner = DefaultPhysicalPlanner::with_extension_planners(vec![Arc::new(Self)]);
-        planner.create_physical_plan(&with_cohort_filters(plan.clone())?, session).await
+    fn create_physical_plan<'planner: 'future, 'plan: 'future, 'session: 'future, 'future>(
+        &'planner self,
+        plan: &'plan LogicalPlan,
+        session: &'session dyn Session,
+    ) -> BoxFuture<'future, Result<Arc<dyn ExecutionPlan>>> {
+        plan_query(plan, session)
     }
 }
 
-#[async_trait]
 impl ExtensionPlanner for IntervalPlanner {
-    async fn plan_extension(
-        &self,
-        _: &dyn PhysicalPlanner,
-        node: &dyn UserDefinedLogicalNode,
-        _: &[&LogicalPlan],
-        inputs: &[Arc<dyn ExecutionPlan>],
-        session: &dyn Session,
-        _: &PhysicalPlanningContext,
-    ) -> Result<Option<Arc<dyn ExecutionPlan>>> {
+    fn plan_extension<'a: 'h, 'b: 'h, 'c: 'h, 'd: 'h, 'plan: 'h, 'e: 'h, 'f: 'h, 'g: 'h, 'h>(
+        &'a self,
+        _: &'b dyn PhysicalPlanner,
+        node: &'c dyn UserDefinedLogicalNode,
+        _: &'d [&'plan LogicalPlan],
+        inputs: &'e [Arc<dyn ExecutionPlan>],
+        session: &'f dyn Session,
+        _: &'g PhysicalPlanningContext,
+    ) -> BoxFuture<'h, Result<Option<Arc<dyn ExecutionPlan>>>> {
+        plan_node(node, inputs, session)
+    }
+}
+
+fn plan_query<'a>(
+    plan: &'a LogicalPlan,
+    session: &'a dyn Session,
+) -> BoxFuture<'a, Result<Arc<dyn ExecutionPlan>>> {
+    Box::pin(async move {
+        let planner = DefaultPhysicalPlanner::with_extension_planners(vec![Arc::new(IntervalPlanner)]);
+        planner.create_physical_plan(&with_cohort_filters(plan.clone())?, session).await
+    })
+}
+
+fn plan_node<'a>(
+    node: &'a dyn UserDefinedLogicalNode,
+    inputs: &'a [Arc<dyn ExecutionPlan>],
+    session: &'a dyn Session,
+) -> BoxFuture<'a, Result<Option<Arc<dyn ExecutionPlan>>>> {
+    Box::pin(async move {
         let schema = Arc::clone(node.schema().inner());
         let Some(node) = node.as_any().downcast_ref::<IntervalNode>() else { return Ok(None) };
         let (mut inputs, mut classes) = (inputs.to_vec(), None);
@@ -52,9 +70,8 @@ impl ExtensionPlanner for IntervalPlanner {
         {
             classes = Some(Arc::new(SampleClasses::of(execute_stream(sheet, session.task_ctx())?).await?));
         }
-        Ok(Some(Arc::new(IntervalExec {
-            classes,
-            ..IntervalExec::new(node.operation().clone(), inputs, schema)
-        })))
-    }
+        let operator =
+            IntervalExec { classes, ..IntervalExec::new(node.operation().clone(), inputs, schema) };
+        Ok(Some(Arc::new(operator) as Arc<dyn ExecutionPlan>))
+    })
 }

@@ -1,12 +1,11 @@
 //! The contigs of a table, as a table of intervals.
 
-use std::{fmt, sync::Arc};
+use std::{fmt, pin::Pin, sync::Arc};
 
 use arrow::{
     array::{ArrayRef, DictionaryArray, Int64Array, RecordBatch, StringArray},
     datatypes::{Int32Type, SchemaRef},
 };
-use async_trait::async_trait;
 use datafusion::{
     catalog::{Session, TableProvider},
     common::Result,
@@ -60,7 +59,6 @@ pub(crate) fn contigs_of(
     own.map(|table| Arc::clone(&table.contigs)).or_else(|| others(source))
 }
 
-#[async_trait]
 impl TableProvider for ContigTable {
     fn schema(&self) -> SchemaRef {
         self.rows.schema()
@@ -70,13 +68,14 @@ impl TableProvider for ContigTable {
         TableType::Base
     }
 
-    async fn scan(
-        &self,
-        state: &dyn Session,
-        projection: Option<&[usize]>,
-        filters: &[Expr],
+    /// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
+    fn scan<'table: 'plan, 'session: 'plan, 'projection: 'plan, 'filters: 'plan, 'plan>(
+        &'table self,
+        state: &'session dyn Session,
+        projection: Option<&'projection [usize]>,
+        filters: &'filters [Expr],
         limit: Option<usize>,
-    ) -> Result<Arc<dyn ExecutionPlan>> {
-        self.rows.scan(state, projection, filters, limit).await
+    ) -> Pin<Box<dyn Future<Output = Result<Arc<dyn ExecutionPlan>>> + Send + 'plan>> {
+        self.rows.scan(state, projection, filters, limit)
     }
 }

@@ -1,8 +1,7 @@
 //! The calls of Flight, as `tonic` requires them. Each begins by identifying its caller.
 //!
-//! A call's future is boxed by a function outside of the trait. Within the trait's methods, whose lifetimes
-//! are bounded, the compiler does not remember which types are `Send`, and checks again for every type that a
-//! future holds: the crate took four times as long to build.
+//! A call's future is boxed by a function outside of the trait. For the reason, see
+//! `docs/decisions/020-build-times.md`.
 
 use std::{pin::Pin, sync::Arc};
 
@@ -82,7 +81,10 @@ fn ready<T: Send + 'static>(answer: Result<Response<T>, Status>) -> Reply<'stati
     Box::pin(std::future::ready(answer))
 }
 
-impl FlightService for Flight {
+/// Hides the type of [`Flight`] from the trait's methods.
+pub(super) struct Service(pub(super) Box<dyn Fn() -> Flight + Send + Sync>);
+
+impl FlightService for Service {
     type HandshakeStream = Stream<HandshakeResponse>;
     type ListFlightsStream = Stream<FlightInfo>;
     type DoGetStream = Stream<FlightData>;
@@ -107,7 +109,7 @@ impl FlightService for Flight {
         'a: 'b,
         Self: 'b,
     {
-        self.clone().flights(request)
+        self.0().flights(request)
     }
 
     fn get_flight_info<'a, 'b>(&'a self, request: Request<FlightDescriptor>) -> Reply<'b, FlightInfo>
@@ -115,7 +117,7 @@ impl FlightService for Flight {
         'a: 'b,
         Self: 'b,
     {
-        self.clone().info(request)
+        self.0().info(request)
     }
 
     fn poll_flight_info<'a, 'b>(&'a self, request: Request<FlightDescriptor>) -> Reply<'b, PollInfo>
@@ -123,7 +125,7 @@ impl FlightService for Flight {
         'a: 'b,
         Self: 'b,
     {
-        self.clone().poll(request)
+        self.0().poll(request)
     }
 
     fn get_schema<'a, 'b>(&'a self, request: Request<FlightDescriptor>) -> Reply<'b, SchemaResult>
@@ -131,7 +133,7 @@ impl FlightService for Flight {
         'a: 'b,
         Self: 'b,
     {
-        self.clone().schema(request)
+        self.0().schema(request)
     }
 
     fn do_get<'a, 'b>(&'a self, request: Request<Ticket>) -> Reply<'b, Self::DoGetStream>
@@ -139,7 +141,7 @@ impl FlightService for Flight {
         'a: 'b,
         Self: 'b,
     {
-        self.clone().get(request)
+        self.0().get(request)
     }
 
     fn do_put<'a, 'b>(&'a self, request: Request<Streaming<FlightData>>) -> Reply<'b, Self::DoPutStream>
@@ -147,7 +149,7 @@ impl FlightService for Flight {
         'a: 'b,
         Self: 'b,
     {
-        self.clone().put(request)
+        self.0().put(request)
     }
 
     fn do_action<'a, 'b>(&'a self, request: Request<Action>) -> Reply<'b, Self::DoActionStream>
@@ -155,7 +157,7 @@ impl FlightService for Flight {
         'a: 'b,
         Self: 'b,
     {
-        self.clone().act(request)
+        self.0().act(request)
     }
 
     fn list_actions<'a, 'b>(&'a self, _: Request<Empty>) -> Reply<'b, Self::ListActionsStream>

@@ -18,6 +18,7 @@ use genomdb_engine::{
     Principal,
     kv::{self, KeyValues, OperationResult, Transaction, WriteBatch, position},
 };
+use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 use self::{
@@ -41,7 +42,7 @@ pub(in crate::http) fn router(app: App) -> Router<App> {
     Router::new()
         .route_service(
             "/genomdb.kv.v1.KeyValue/{method}",
-            KeyValueServer::new(Service(app)).max_decoding_message_size(BODY_BYTES_MAX),
+            KeyValueServer::new(Service::new(app)).max_decoding_message_size(BODY_BYTES_MAX),
         )
         .route_service("/grpc.reflection.v1.ServerReflection/{method}", reflection().build_v1().expect(VALID))
         .route_service(
@@ -50,7 +51,11 @@ pub(in crate::http) fn router(app: App) -> Router<App> {
         )
 }
 
-struct Service(App);
+struct Service {
+    /// Hides the type of the node, for the compile time: see `docs/decisions/020-build-times.md`.
+    key_values: Box<dyn Fn(&Principal) -> KeyValues + Send + Sync>,
+    watches: Arc<Semaphore>,
+}
 
 fn principal<T>(request: &Request<T>) -> Result<&Principal, Status> {
     request.extensions().get().ok_or_else(|| Status::unauthenticated("the call has no caller identity"))
@@ -63,8 +68,12 @@ fn name<T: prost::Message>(method: &str, request: &Request<T>) -> Result<Option<
 }
 
 impl Service {
+    fn new(App { node, watches, .. }: App) -> Self {
+        Self { key_values: Box::new(move |principal| node.key_values(principal)), watches }
+    }
+
     fn open<T>(&self, request: Request<T>) -> Result<(KeyValues, T), Status> {
-        Ok((self.0.node.key_values(principal(&request)?), request.into_inner()))
+        Ok(((self.key_values)(principal(&request)?), request.into_inner()))
     }
 
     /// Makes the one write of a call.
@@ -129,7 +138,7 @@ impl KeyValue for Service {
 
     async fn watch(&self, request: Request<proto::WatchRequest>) -> Reply<Self::WatchStream> {
         let (kv, proto::WatchRequest { start }) = self.open(request)?;
-        let permit = Arc::clone(&self.0.watches).try_acquire_owned();
+        let permit = Arc::clone(&self.watches).try_acquire_owned();
         let permit = permit.map_err(|_| Status::unavailable("too many concurrent watches"))?;
         let positions = match start.unwrap_or(Start::Span(proto::Span::default())) {
             Start::Position(bytes) => position::from_bytes(&bytes),
