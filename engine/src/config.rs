@@ -2,10 +2,13 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use crate::AdmissionConfig;
+use crate::{AdmissionConfig, cgroup_memory_bytes};
 
 /// The configuration of a node.
-#[derive(Clone, Debug, Default)]
+///
+/// In a cgroup with a memory limit, the defaults give a query at most half of it, a load a quarter, and each cache a
+/// sixteenth.
+#[derive(Clone, Debug)]
 pub struct Config {
     /// The settings of the store.
     pub storage: genomdb_storage::Config,
@@ -27,4 +30,44 @@ pub struct Config {
     ///
     /// Default: none.
     pub users: BTreeMap<String, BTreeMap<String, String>>,
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Self::within(cgroup_memory_bytes().and_then(|bytes| bytes.try_into().ok()).unwrap_or(usize::MAX))
+    }
+}
+
+impl Config {
+    fn within(memory_bytes: usize) -> Self {
+        const BYTES_MIN: usize = 16 << 20;
+        let (mut storage, mut executor, mut loader): (
+            genomdb_storage::Config,
+            genomdb_executor::Config,
+            genomdb_loader::Config,
+        ) = Default::default();
+        for (bytes, share) in [
+            (&mut executor.query_memory_bytes_max, 2),
+            (&mut loader.memory_bytes, 4),
+            (&mut executor.index_cache_bytes_max, 16),
+            (&mut executor.column_cache_bytes_max, 16),
+        ] {
+            *bytes = (memory_bytes / share).max(BYTES_MIN).min(*bytes);
+        }
+        storage.cache_bytes = storage.cache_bytes.min((memory_bytes / 16).max(BYTES_MIN) as u64);
+        let (load_folders, admission, settings, users) = Default::default();
+        Self { storage, executor, loader, load_folders, admission, settings, users }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Config;
+
+    #[test]
+    fn the_defaults_fit_a_memory_limit() {
+        let bytes = |config: Config| (config.executor.query_memory_bytes_max, config.loader.memory_bytes);
+        assert_eq!(bytes(Config::within(1 << 30)), (512 << 20, 256 << 20));
+        assert_eq!(bytes(Config::within(usize::MAX)), (2 << 30, 512 << 20));
+    }
 }

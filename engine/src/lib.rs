@@ -14,6 +14,7 @@ mod answer;
 pub mod backup;
 mod blocking;
 mod catalog;
+mod cgroup;
 mod command;
 pub mod completion;
 mod config;
@@ -50,6 +51,7 @@ pub use admission::{AdmissionConfig, Busy};
 pub use answer::Answer;
 /// The version of Arrow in which results come.
 pub use arrow;
+pub use cgroup::cgroup_memory_bytes;
 pub use command::{is_of_records, told};
 pub use config::Config;
 pub use context::Context;

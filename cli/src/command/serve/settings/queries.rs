@@ -1,8 +1,8 @@
 //! The settings of queries: how many run, and how much memory they may take.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, fs, process::Command, time::Duration};
 
-use genomdb_engine::{AdmissionConfig, Config};
+use genomdb_engine::{AdmissionConfig, Config, cgroup_memory_bytes};
 use serde::Deserialize;
 
 /// The limits of running and waiting queries; their bounds are those of [`AdmissionConfig`].
@@ -42,15 +42,17 @@ impl From<Scalar> for String {
 
 /// Returns half of the memory that this process may have; `None` where the system does not say.
 fn half_of_memory() -> Option<u64> {
-    let text = |path| std::fs::read_to_string(path).ok();
-    let kibibytes = |text: String| {
-        let line = text.lines().find_map(|line| line.strip_prefix("MemTotal:").map(str::to_owned))?;
-        line.split_ascii_whitespace().next()?.parse::<u64>().ok()
-    };
-    let machine = text("/proc/meminfo").and_then(kibibytes).map(|kibibytes| kibibytes * 1024);
-    // The limit of a container; "max" where there is none.
-    let container = text("/sys/fs/cgroup/memory.max").and_then(|text| text.trim().parse().ok());
-    machine.into_iter().chain(container).min().map(|bytes: u64| bytes / 2)
+    machine_memory().into_iter().chain(cgroup_memory_bytes()).min().map(|bytes| bytes / 2)
+}
+
+fn machine_memory() -> Option<u64> {
+    if cfg!(target_os = "macos") {
+        let output = Command::new("/usr/sbin/sysctl").args(["-n", "hw.memsize"]).output().ok()?;
+        return String::from_utf8_lossy(&output.stdout).trim().parse().ok();
+    }
+    let text = fs::read_to_string("/proc/meminfo").ok()?;
+    let total = text.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
+    total.split_ascii_whitespace().next()?.parse::<u64>().ok().map(|kibibytes| kibibytes * 1024)
 }
 
 /// Builds the configuration of the server.
@@ -70,7 +72,7 @@ pub(super) fn config(
     let memory = queries.memory_bytes_max.or_else(half_of_memory).unwrap_or(0);
     let executor = genomdb_engine::ExecutorConfig {
         memory_bytes_max: usize::try_from(memory).unwrap_or(usize::MAX),
-        ..Default::default()
+        ..Config::default().executor
     };
     let texts = |settings: SessionSettings| {
         settings.into_iter().map(|(name, value)| (name, value.into())).collect::<BTreeMap<String, String>>()
