@@ -1,9 +1,10 @@
 //! The data directory of a store, by which a copy is told from a directory that has moved.
 
 use std::{
-    env, fs, io,
+    fs, io,
     os::unix::fs::{DirEntryExt as _, MetadataExt as _},
     path::{Path, PathBuf},
+    process::Command,
     sync::OnceLock,
     time::UNIX_EPOCH,
 };
@@ -51,6 +52,7 @@ fn find(directory: &Path) -> io::Result<Location> {
 }
 
 fn host() -> String {
-    let name = fs::read_to_string("/proc/sys/kernel/hostname").ok().or_else(|| env::var("HOSTNAME").ok());
+    let of_uname = || String::from_utf8(Command::new("uname").arg("-n").output().ok()?.stdout).ok();
+    let name = fs::read_to_string("/proc/sys/kernel/hostname").ok().or_else(of_uname);
     name.unwrap_or_default().trim().to_owned()
 }

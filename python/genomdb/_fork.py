@@ -7,27 +7,33 @@ keep the directory closed to all others after its parent's end.
 import contextlib
 import os
 import socket
+import stat
 from pathlib import Path
 
 
 def release(directories: list[Path]) -> None:
     """Replaces the inherited descriptors; the parent keeps its locks."""
-    if not directories or not os.path.isdir("/proc/self/fd"):
+    if not directories or not os.path.isdir("/dev/fd"):
         return
-    own = tuple(
-        f"{directory.resolve()}/{name}" for directory in directories for name in ("LOCK", "wal/", "state/")
-    )
-    with open(os.devnull, "rb") as nothing:
-        for descriptor in map(int, os.listdir("/proc/self/fd")):
+    own = set()
+    for directory in directories:
+        for path in (directory / "LOCK", *directory.glob("wal/*"), *directory.glob("state/*")):
             with contextlib.suppress(OSError):
-                target = os.readlink(f"/proc/self/fd/{descriptor}")
-                if target.startswith(own) or (target.startswith("socket:") and _is_entrance(descriptor)):
+                found = path.stat()
+                own.add((found.st_dev, found.st_ino))
+    with open(os.devnull, "rb") as nothing:
+        for descriptor in map(int, os.listdir("/dev/fd")):
+            with contextlib.suppress(OSError):
+                found = os.fstat(descriptor)
+                is_entrance = stat.S_ISSOCK(found.st_mode) and _is_entrance(descriptor)
+                if is_entrance or (found.st_dev, found.st_ino) in own:
                     os.dup2(nothing.fileno(), descriptor, inheritable=False)
 
 
 def _is_entrance(descriptor: int) -> bool:
     # With its type given, the object cannot change whether the parent's socket blocks.
-    inherited = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK, 0, descriptor)
+    kind = socket.SOCK_STREAM | getattr(socket, "SOCK_NONBLOCK", 0)
+    inherited = socket.socket(socket.AF_UNIX, kind, 0, descriptor)
     try:
         name = inherited.getsockname() or inherited.getpeername()
         return isinstance(name, str) and name.endswith(("/SOCKET", "/SOCKET.new"))

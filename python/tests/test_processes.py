@@ -92,6 +92,20 @@ def test_grandchildren_keep_frames_and_functions(local):
     assert child.exitcode == 0
 
 
+def test_a_child_works_without_memfd_as_on_macos(tmp_path):
+    script = """
+import os, sys
+del os.memfd_create
+import genomdb
+db = genomdb.connect(sys.argv[1])
+db.sql("CREATE TABLE t AS VALUES (42)")
+if os.fork() == 0:
+    print(db.sql("FROM t").fetchall(), flush=True)
+    os._exit(0)
+os.wait()"""
+    assert run(sys.executable, "-c", script, tmp_path / "data").strip() == "[(42,)]"
+
+
 def count_of_url(url):
     return shared["db"].sql(f"SELECT count(*) FROM '{url}'").fetchone()
 

@@ -184,7 +184,7 @@ fn many_runs_take_few_open_files() {
     let spills =
         spill_runs(vec![runs], &mut || Ok(input.next()), (&config, &Pool::default()), &CancelToken::new())
             .unwrap();
-    let open = std::fs::read_dir("/proc/self/fd").unwrap().filter(|link| {
+    let open = std::fs::read_dir("/proc/self/fd").into_iter().flatten().filter(|link| {
         let link = std::fs::read_link(link.as_ref().unwrap().path());
         link.is_ok_and(|path| path.starts_with(folder.path()))
     });

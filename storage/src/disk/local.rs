@@ -106,14 +106,14 @@ impl DiskFile for File {
         FileExt::write_all_at(self, bytes, offset)
     }
 
-    #[cfg(target_os = "linux")]
     fn write_vectored_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<()> {
-        // UIO_MAXIOV of Linux: more slices in one call are refused.
+        /// The most slices that Linux and macOS take in one call.
         const SLICES_MAX: usize = 1024;
         let mut offset = offset;
         for part in slices.chunks(SLICES_MAX) {
             let mut written = match rustix::io::pwritev(self, part, offset) {
-                Err(rustix::io::Errno::INTR) => 0,
+                // macOS has this call from version 11 on.
+                Err(rustix::io::Errno::INTR | rustix::io::Errno::NOSYS) => 0,
                 done => done?,
             };
             for slice in part {
@@ -125,16 +125,6 @@ impl DiskFile for File {
                 }
                 offset += slice.len() as u64;
             }
-        }
-        Ok(())
-    }
-
-    #[cfg(not(target_os = "linux"))]
-    fn write_vectored_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<()> {
-        let mut offset = offset;
-        for slice in slices {
-            self.write_all_at(slice, offset)?;
-            offset += slice.len() as u64;
         }
         Ok(())
     }
