@@ -31,7 +31,7 @@ use crate::connection::Reach;
 
 /// Loads genomic files into tables, and queries them in GQL (SQL plus genomics).
 #[derive(Debug, Parser)]
-#[command(name = "genomdb", version, propagate_version = true, after_help = GENOMDB_EXAMPLES)]
+#[command(name = "genomdb", version = genomdb_engine::VERSION, propagate_version = true, after_help = GENOMDB_EXAMPLES)]
 pub struct Genomdb {
     /// The command to run.
     #[command(subcommand)]
@@ -157,7 +157,7 @@ pub struct Query {
 
 /// Runs GQL statements from a prompt, a file or a pipe.
 #[derive(Debug, Parser)]
-#[command(name = "gql", version, after_help = GQL_EXAMPLES)]
+#[command(name = "gql", version = genomdb_engine::VERSION, after_help = GQL_EXAMPLES)]
 pub struct Gql {
     /// Run these statements and commands, then exit; may be given several times.
     #[arg(long, short, value_name = "GQL")]
