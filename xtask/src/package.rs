@@ -4,6 +4,7 @@
 
 mod archive;
 mod deb;
+mod notices;
 
 use std::{
     fs,
@@ -79,6 +80,10 @@ fn write(root: &Path, binary: &Path, out: &Path) -> Result<[PathBuf; 2], TaskErr
     }
     // Sources of example programs need the repository; a package has only data and statements to try.
     documents.retain(|(path, _)| !path.starts_with("examples/src") && !path.ends_with("examples/Cargo.toml"));
+    // The wheel takes the file beside the packages.
+    let (notices, path) = (notices::text(root)?, out.join(notices::FILE));
+    fs::write(&path, &notices).map_err(TaskError::file(&path))?;
+    documents.push((notices::FILE.into(), notices.into_bytes()));
 
     let name = format!("genomdb-{VERSION}");
     let tarball = out.join(format!("{name}-{}-linux.tar.gz", std::env::consts::ARCH));
@@ -131,6 +136,9 @@ mod tests {
         assert_eq!(files[&format!("{top}/bin/gql")].1, b"genomdb");
         assert!(files.contains_key(&format!("{top}/examples/data/NA12878.chr11_chr20.bam")));
         assert!(files.keys().all(|path| !path.ends_with(".rs")));
+        let notices = String::from_utf8_lossy(&files[&format!("{top}/THIRD-PARTY-NOTICES")].1);
+        assert!(notices.contains("\nredb 4.") && notices.contains("For Zstandard software"));
+        assert!(!notices.contains("\nproptest "), "only the tests have it");
 
         let mut members = ar::Archive::new(fs::File::open(debian).unwrap());
         let mut parts = BTreeMap::new();
