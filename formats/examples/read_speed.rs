@@ -1,4 +1,4 @@
-//! Reads alignment files and prints how fast: `cargo run --release --example read_speed -- 2 reads.bam`.
+//! Reads alignment files and prints how fast: `cargo run -rp genomdb-formats --example read_speed -- 2 reads.bam`.
 //!
 //! The first argument is the number of threads that inflate.
 

@@ -1,4 +1,4 @@
-//! Bytes and speeds of each column of real reads: `cargo run --release --example encodings -- FILE.bam…`.
+//! Bytes and speeds of each column of real reads: `cargo run -rp genomdb-layout --example encodings -- FILE.bam…`.
 
 use std::{
     collections::BTreeMap,

@@ -13,6 +13,7 @@ use genomdb_storage::{
     Config, Disk as _, Key, KeyRange, ScanLimit, Storage, StorageError, Value, WriteBatch,
     testing::{Fault, SimulatedDisk},
 };
+use genomdb_test_support::eventually;
 
 const FOLDER: &str = "/data";
 const MIB: u64 = 1 << 20;
@@ -190,15 +191,7 @@ fn the_log_stays_short() {
     let storage = Storage::open(FOLDER, config).unwrap();
     (0..500).for_each(|number| put(&storage, number).unwrap());
     // The node looks twice a second whether its log is too long.
-    let begun = std::time::Instant::now();
-    loop {
-        let bytes = storage.stats_blocking().unwrap().log_bytes;
-        if bytes < 3 * MIB {
-            break;
-        }
-        assert!(begun.elapsed().as_secs() < 20, "{bytes} bytes");
-        std::thread::yield_now();
-    }
+    eventually("the log is short", || storage.stats_blocking().unwrap().log_bytes < 3 * MIB);
 }
 
 /// A full disk takes deletes, and batches marked as a step towards deleting. Then there is space again,

@@ -10,6 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use genomdb_storage::{Config, KeyRange, ScanLimit, Storage, StorageError, WriteBatch};
+use genomdb_test_support::only_test;
 
 /// Name of the environment variable with the folder, set for the process that writes.
 const CHILD: &str = "GENOMDB_STORAGE_TEST_FOLDER";
@@ -33,6 +34,7 @@ fn batch(number: u32) -> WriteBatch {
 
 /// Not a test of its own: the process that the test below starts.
 #[test]
+#[ignore = "child process"]
 fn child() {
     let Ok(folder) = std::env::var(CHILD) else { return };
     let storage = Storage::open(folder, config()).unwrap();
@@ -45,7 +47,7 @@ fn child() {
 
 fn start(folder: &Path) -> (Child, impl Iterator<Item = u32>) {
     let mut child = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "child", "--nocapture"])
+        .args(only_test(module_path!(), "child"))
         .env(CHILD, folder)
         .stdout(Stdio::piped())
         .spawn()

@@ -1,6 +1,6 @@
 //! A power cut at any I/O: acknowledged batches are there afterwards, and no batch is there in part.
 //!
-//! A failure prints its seed; `GENOMDB_SEED=n` runs that one alone, `GENOMDB_SEEDS=n` that many. Every third seed
+//! A failure prints its seed; `GENOMDB_SEED=n` begins with that one, and `GENOMDB_SEEDS=n` runs that many. Every third seed
 //! runs with encryption.
 
 #![allow(clippy::unwrap_used, reason = "a test")]
@@ -166,10 +166,8 @@ fn check(seed: u64, mutation: Option<Fault>, sabotage: Sabotage) -> Result<(), S
 }
 
 fn seeds() -> std::ops::Range<u64> {
-    match std::env::var("GENOMDB_SEED") {
-        Ok(seed) => seed.parse().map(|seed: u64| seed..seed + 1).unwrap(),
-        Err(_) => 0..std::env::var("GENOMDB_SEEDS").map_or(100, |count| count.parse().unwrap()),
-    }
+    let first = genomdb_test_support::seed();
+    first..first + std::env::var("GENOMDB_SEEDS").map_or(100, |count| count.parse().unwrap())
 }
 
 /// LOG-1, LOG-2, STATE-1, STATE-2: this test was seen to fail with each of these rules broken.

@@ -9,6 +9,7 @@ use std::{
 };
 
 use genomdb_storage::{Config, KeyRange, ScanLimit, Storage, StorageError, WriteBatch};
+use genomdb_test_support::only_test;
 
 /// Name of the environment variable with the folder, set for the process that shares it.
 const CHILD: &str = "GENOMDB_STORAGE_SHARED_FOLDER";
@@ -51,6 +52,7 @@ fn whoever_is_left_goes_on() {
 
 /// Not a test of its own: the process that the test below kills.
 #[test]
+#[ignore = "child process"]
 fn child() {
     let Ok(folder) = std::env::var(CHILD) else { return };
     let storage = share(Path::new(&folder));
@@ -63,7 +65,7 @@ fn child() {
 
 fn start(folder: &Path) -> Child {
     let mut child = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "child", "--nocapture"])
+        .args(only_test(module_path!(), "child"))
         .env(CHILD, folder)
         .stdout(Stdio::piped())
         .spawn()

@@ -1,21 +1,26 @@
-//! The one way to skip a test, or a part of one.
+//! The parts that all tests share: skips, seeds, waits, ports and child processes.
 //!
-//! A skip is visible even though its test passes. With `GENOMDB_ORACLES=required`, as in the gate, a missing
-//! oracle fails the test instead. An oracle that is installed but fails is never a reason to skip.
+//! `cargo test` uses no outside tool and no outside file. `GENOMDB_ORACLES=required`, as in the gate, turns the oracles
+//! on, and a missing one then fails its test. A skip is visible even though its test passes.
 
+mod ports;
 mod seaweed;
 mod small_disk;
+mod wait;
 
 use std::{
     env,
+    ffi::OsString,
     io::{self, Write as _},
     path::{Path, PathBuf},
     process::Command,
     thread,
 };
 
+pub use ports::reserved_address;
 pub use seaweed::Seaweed;
 pub use small_disk::SmallDisk;
+pub use wait::{PATIENCE, Wait, eventually};
 
 /// The kind of prerequisite that a test lacks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -39,7 +44,17 @@ pub fn skip(missing: Missing, reason: &str) {
     io::stderr().write_all(line.as_bytes()).expect("standard error is writable");
 }
 
-/// Returns whether a program is installed, and calls [`skip`] if it is not.
+/// Returns whether tests may use an outside tool, and calls [`skip`] if not.
+#[must_use]
+pub fn may_use(oracle: &str) -> bool {
+    let is_set = env::var_os("GENOMDB_ORACLES").is_some();
+    if !is_set {
+        skip(Missing::Oracle, &format!("{oracle} is used only with GENOMDB_ORACLES"));
+    }
+    is_set
+}
+
+/// Returns whether a program is installed and may be used, and calls [`skip`] if not.
 ///
 /// The exit status is ignored: a broken program counts as installed, and fails the test that runs it.
 ///
@@ -49,34 +64,54 @@ pub fn skip(missing: Missing, reason: &str) {
 #[must_use]
 #[track_caller]
 pub fn has_program(name: &str) -> bool {
+    if !may_use(name) {
+        return false;
+    }
     let Err(error) = Command::new(name).arg("--version").output() else { return true };
     assert!(error.kind() == io::ErrorKind::NotFound, "cannot start {name}: {error}");
     skip(Missing::Oracle, &format!("{name} is not installed"));
     false
 }
 
-/// Returns whether the tests that take minutes are wanted, and calls [`skip`] if they are not.
+/// Returns the Python with the packages of `tests/clients/requirements.txt`, and calls [`skip`] if there is none.
 #[must_use]
-pub fn is_exhaustive() -> bool {
-    let is_set = env::var_os("GENOMDB_EXHAUSTIVE").is_some();
-    if !is_set {
-        skip(Missing::Resource, "GENOMDB_EXHAUSTIVE is not set");
+#[track_caller]
+pub fn python() -> Option<OsString> {
+    let python = env::var_os("GENOMDB_PYTHON");
+    if python.is_none() {
+        skip(Missing::Oracle, "GENOMDB_PYTHON does not name a Python with tests/clients/requirements.txt");
     }
-    is_set
+    python
 }
 
-/// Returns a file or directory of the public corpus, and calls [`skip`] if it does not exist.
+/// Returns the seed of a test's random numbers, and prints it: `GENOMDB_SEED`, or else 1.
 ///
-/// The corpus is in `$GENOMDB_CORPUS`, or in `../shared/data` relative to the repository.
+/// # Panics
+///
+/// If the variable is no number.
+#[must_use]
+pub fn seed() -> u64 {
+    let seed = env::var("GENOMDB_SEED").map_or(1, |text| text.parse().expect("GENOMDB_SEED is a number"));
+    eprintln!("GENOMDB_SEED={seed}");
+    seed
+}
+
+/// Returns the arguments with which a test executable runs only the test `name` of a `module_path!()`.
+#[must_use]
+pub fn only_test(module: &str, name: &str) -> [String; 4] {
+    let path = Vec::from_iter(module.split("::").skip(1).chain([name])).join("::");
+    ["--exact", &path, "--include-ignored", "--nocapture"].map(str::to_owned)
+}
+
+/// Returns a file or directory of the public corpus in `$GENOMDB_CORPUS`, and calls [`skip`] if it does not exist.
 #[must_use]
 pub fn corpus_path(relative: &str) -> Option<PathBuf> {
-    let default = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data");
-    let path = env::var_os("GENOMDB_CORPUS").map_or(default, PathBuf::from).join(relative);
-    if path.try_exists().unwrap_or(false) {
-        return Some(path);
+    let path = env::var_os("GENOMDB_CORPUS").map(|root| Path::new(&root).join(relative));
+    let path = path.filter(|path| path.try_exists().unwrap_or(false));
+    if path.is_none() {
+        skip(Missing::Resource, &format!("GENOMDB_CORPUS does not name a directory with {relative}"));
     }
-    skip(Missing::Resource, &format!("no corpus at {}", path.display()));
-    None
+    path
 }
 
 /// Returns the root of the public corpus, and calls [`skip`] if its list of files does not exist.

@@ -3,12 +3,12 @@
 use std::{
     env, fs,
     io::{self, Read as _, Write as _},
-    net::{TcpListener, TcpStream},
+    net::TcpStream,
     path::Path,
     process::{Child, Command, Stdio},
-    thread,
-    time::{Duration, Instant},
 };
+
+use crate::{Wait, reserved_address};
 
 const USERS: &str = r#"{"identities": [
     {"name": "lab", "credentials": [{"accessKey": "key", "secretKey": "secret"}], "actions": ["Admin"]},
@@ -24,7 +24,6 @@ const PORTS: [&str; 8] = [
     "s3.port.grpc",
     "s3.port",
 ];
-const START_WITHIN: Duration = Duration::from_secs(300);
 
 /// SeaweedFS on loopback, with the bucket `lab`; killed when dropped.
 #[derive(Debug)]
@@ -58,18 +57,17 @@ impl Seaweed {
         ]);
         command.args(["-master.telemetry=false", "-s3.port.iceberg=0"]);
         command.args(["-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.minFreeSpace=0"]);
-        let listeners = PORTS.map(|_| TcpListener::bind("127.0.0.1:0").expect("a port is free"));
-        let ports = listeners.map(|listener| listener.local_addr().expect("it is bound").port());
+        let ports = PORTS.map(|_| reserved_address().port());
         command.args(PORTS.iter().zip(ports).map(|(flag, port)| format!("-{flag}={port}")));
         let process = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("weed starts");
-        let ([.., port], began) = (ports, Instant::now());
+        let ([.., port], wait) = (ports, Wait::new());
         let mut server = Self { process, address: format!("127.0.0.1:{port}") };
         // The server answers before it can store a file.
         for (route, body) in [("PUT /lab", ""), ("PUT /lab/ready", "yes")] {
             while Self::request(&server.address, route, body).is_err() {
                 let is_running = server.process.try_wait().is_ok_and(|status| status.is_none());
-                assert!(is_running && began.elapsed() < START_WITHIN, "SeaweedFS did not start");
-                thread::sleep(Duration::from_millis(100));
+                assert!(is_running, "SeaweedFS has ended");
+                wait.pause("SeaweedFS does not start");
             }
         }
         Some(server)

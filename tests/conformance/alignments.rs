@@ -16,7 +16,7 @@ use genomdb_loader::{
 use genomdb_storage::{KeyRange, ScanLimit, Storage};
 use genomdb_test_support::has_program;
 
-use crate::{
+use crate::conformance::{
     corpus::{Case, alignments, exceptions, root},
     exported_alignments::ExportedBams,
     exports::printed,

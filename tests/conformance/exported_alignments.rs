@@ -12,7 +12,7 @@ use genomdb_loader::{Export, SourceForm};
 use genomdb_storage::Storage;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
-use crate::{
+use crate::conformance::{
     alignments::same_text,
     exports::{export, printed},
 };
@@ -152,8 +152,7 @@ impl ExportedBams {
                 faults.extend(printed(indexed.args(["index", option, "-M"]).args(paths(ending))).err());
             }
         }
-        let seed = rand::random();
-        eprintln!("seed {seed}");
+        let seed = genomdb_test_support::seed();
         let mut chance = StdRng::seed_from_u64(seed);
         let asked = self.files.iter().filter(|file| file.index.is_some() && !file.places.is_empty());
         let asked: Vec<&Exported> = asked.collect();

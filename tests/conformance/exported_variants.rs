@@ -13,7 +13,7 @@ use genomdb_storage::Storage;
 use genomdb_test_support::{Missing, skip};
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
-use crate::{
+use crate::conformance::{
     alignments::same_text,
     exports::{export, printed},
 };
@@ -111,8 +111,7 @@ impl ExportedVariants {
                 }
             }
         }
-        let seed = rand::random();
-        eprintln!("seed {seed}");
+        let seed = genomdb_test_support::seed();
         let mut chance = StdRng::seed_from_u64(seed);
         for file in self.by_samples.values().flatten() {
             let reason = file.alone(&mut chance).err();

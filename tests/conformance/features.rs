@@ -1,6 +1,6 @@
 //! BED, GFF3 and GTF: a file is loaded, counted, and comes back as it was.
 
-use crate::{corpus::features, round_trip::come_back};
+use crate::conformance::{corpus::features, round_trip::come_back};
 
 #[test]
 fn files_are_loaded_and_come_back() {

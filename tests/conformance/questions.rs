@@ -14,7 +14,7 @@ use genomdb_test_support::has_program;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use tokio::runtime::Runtime;
 
-use crate::{
+use crate::conformance::{
     corpus::{root, variants},
     exports::printed,
 };
@@ -139,8 +139,7 @@ fn the_answers_are_those_of_bcftools() {
     let samples = bcftools(&["query", "-l"], &path);
     let asked = Asked::new();
     assert!(asked.load(&path, "v"));
-    let seed = rand::random();
-    eprintln!("seed {seed}");
+    let seed = genomdb_test_support::seed();
     let mut chance = StdRng::seed_from_u64(seed);
     let mut rows = 0;
     for _ in 0..QUESTIONS {
@@ -207,8 +206,7 @@ fn alleles_are_counted_as_they_are_called() {
     }
     let Some(root) = root() else { return };
     let asked = Asked::new();
-    let seed = rand::random();
-    eprintln!("seed {seed}");
+    let seed = genomdb_test_support::seed();
     let (mut compared, mut cases) = (0, variants(&root));
     cases.retain(|case| case.records.is_some());
     for (number, case) in cases.choose_multiple(&mut StdRng::seed_from_u64(seed), FILES).enumerate() {

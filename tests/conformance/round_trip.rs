@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::{
+use crate::conformance::{
     alignments::same_text,
     corpus::{Case, exceptions, root, unpacked},
     questions::Asked,

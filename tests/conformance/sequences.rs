@@ -1,6 +1,6 @@
 //! FASTA and FASTQ: a file that htslib accepts is loaded, counted, and comes back as it was.
 
-use crate::{corpus::sequences, round_trip::come_back};
+use crate::conformance::{corpus::sequences, round_trip::come_back};
 
 #[test]
 fn what_htslib_accepts_is_loaded_and_comes_back() {

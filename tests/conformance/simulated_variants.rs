@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, fmt::Write as _, fs, path::Path};
 use genomdb_test_support::has_program;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
-use crate::{
+use crate::conformance::{
     corpus::root,
     questions::{Asked, MANY_SAMPLES, bcftools, compare},
 };
@@ -114,8 +114,7 @@ struct Simulated {
 
 impl Simulated {
     fn new() -> Self {
-        let seed = rand::random();
-        eprintln!("seed {seed}");
+        let seed = genomdb_test_support::seed();
         let mut chance = StdRng::seed_from_u64(seed);
         let (folder, sequence) = (tempfile::tempdir().unwrap(), sequence(&mut chance));
         fs::write(folder.path().join("r.fa"), format!(">20\n{sequence}\n")).unwrap();

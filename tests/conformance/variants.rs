@@ -8,7 +8,7 @@ use genomdb_loader::{CancelToken, LoadError, LoadReport, LoadRequest, load};
 use genomdb_storage::Storage;
 use genomdb_test_support::has_program;
 
-use crate::{
+use crate::conformance::{
     corpus::{exceptions, root, variants},
     exported_variants::ExportedVariants,
     exports::printed,

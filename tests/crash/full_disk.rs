@@ -5,7 +5,7 @@ use std::io::Cursor;
 use genomdb_loader::collect_leftovers;
 use genomdb_test_support::SmallDisk;
 
-use crate::fixture::{dump, key_count, load_from, load_text, open, sam, sources};
+use crate::crash::fixture::{dump, key_count, load_from, load_text, open, sam, sources};
 
 fn check(sorted: bool) {
     let directory = tempfile::tempdir().unwrap();

@@ -8,9 +8,10 @@ use std::{
 };
 
 use genomdb_loader::{collect_leftovers, drop_source};
+use genomdb_test_support::only_test;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
-use crate::fixture::{dump, key_count, load_from, load_text, open, sam, sources};
+use crate::crash::fixture::{dump, key_count, load_from, load_text, open, sam, sources};
 
 /// The variable of a process that shall load and be killed: its folder.
 const CHILD: &str = "GENOMDB_CRASH_TEST_CHILD";
@@ -35,6 +36,7 @@ impl Read for InSteps {
 
 /// The process that the other tests start and kill; no test of its own.
 #[test]
+#[ignore = "child process"]
 fn child() {
     let Some(folder) = env::var_os(CHILD).map(PathBuf::from) else { return };
     let storage = open(&folder);
@@ -43,10 +45,10 @@ fn child() {
     println!("loaded");
 }
 
-/// Starts a test of this program as a process of its own, on a folder.
-pub(crate) fn start_child(test: &str, variable: &str, folder: &Path) -> Child {
+/// Starts the test `child` of a module as a process of its own, on a folder.
+pub(crate) fn start_child(module: &str, variable: &str, folder: &Path) -> Child {
     let mut command = Command::new(env::current_exe().unwrap());
-    command.args(["--exact", test, "--nocapture"]).env(variable, folder);
+    command.args(only_test(module, "child")).env(variable, folder);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap()
 }
 
@@ -93,7 +95,7 @@ fn check(sorted: bool, seed: u64) {
         }
         // The text has some 100 pieces; other phases of the load have steps, too.
         let (loaded, seen) =
-            kill_after(start_child("killed::child", CHILD, folder), random.random_range(1..100));
+            kill_after(start_child(module_path!(), CHILD, folder), random.random_range(1..100));
         let storage = open(folder);
         let context = format!("seed {seed}, round {round}, killed at step {seen}");
         if sources(&storage) == ["earlier", "late"] {

@@ -9,7 +9,7 @@ use genomdb_loader::{
 use genomdb_storage::Storage;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
-use crate::{
+use crate::crash::{
     fixture::{key_count, open},
     killed::{kill_after, start_child, step},
 };
@@ -45,6 +45,7 @@ fn ingest_all(storage: &Storage, mode: IngestMode, before_each: impl Fn()) -> Re
 
 /// The process that the other test starts and kills; no test of its own.
 #[test]
+#[ignore = "child process"]
 fn child() {
     let Some(folder) = env::var_os(CHILD).map(PathBuf::from) else { return };
     let storage = open(&folder);
@@ -74,7 +75,7 @@ fn a_killed_ingest_leaves_nothing() {
             let storage = open(folder);
             (sources(&storage), key_count(&storage))
         };
-        let child = start_child("killed_ingest::child", CHILD, folder);
+        let child = start_child(module_path!(), CHILD, folder);
         let (loaded, seen) = kill_after(child, random.random_range(1..=BATCHES as usize + 1));
         let storage = open(folder);
         let context = format!("round {round}, killed at step {seen}");

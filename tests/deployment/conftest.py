@@ -1,4 +1,4 @@
-"""Fixtures of the deployment tests, which cli/tests/cluster/deploy.rs starts."""
+"""Fixtures of the deployment tests, which tests/cluster/deploy.rs starts."""
 
 import signal
 from contextlib import ExitStack

@@ -4,7 +4,7 @@ use std::fs;
 
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
-use crate::{
+use crate::intervals::{
     asked::Asked,
     lines,
     made::{CONTIGS, intervals, write},
@@ -78,8 +78,7 @@ const QUESTIONS: &[(&str, &str)] = &[
 
 #[test]
 pub(crate) fn the_answers_are_those_of_bedtools() {
-    let seed = rand::random();
-    println!("seed {seed}");
+    let seed = genomdb_test_support::seed();
     let (mut chance, asked) = (StdRng::seed_from_u64(seed), Asked::new());
     let folder = asked.folder.path();
     // bedtools wants the contigs in the order of the files.

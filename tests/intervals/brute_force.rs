@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fs};
 
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
-use crate::{
+use crate::intervals::{
     asked::Asked,
     made::{CONTIGS, Made, intervals, write},
 };
@@ -188,8 +188,7 @@ fn groups(made: &[Made], distance: i64) -> Vec<Vec<usize>> {
 
 #[test]
 pub(crate) fn the_answers_follow_their_definitions() {
-    let seed = rand::random();
-    println!("seed {seed}");
+    let seed = genomdb_test_support::seed();
     let (mut chance, asked) = (StdRng::seed_from_u64(seed), Asked::new());
     let folder = asked.folder.path();
     let header = CONTIGS.map(|(contig, length)| format!("@SQ\tSN:{contig}\tLN:{length}\n")).concat();

@@ -4,7 +4,7 @@ use std::{fmt::Write as _, fs};
 
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
-use crate::asked::Asked;
+use crate::intervals::asked::Asked;
 
 const READ: i64 = 100;
 const SPACE: i64 = 40_000;
@@ -16,8 +16,7 @@ const QUESTION: &str = "WITH far AS (SELECT chrom, end AS start, mate_start AS e
 
 #[test]
 pub(crate) fn every_planted_deletion_is_found() {
-    let seed = rand::random();
-    println!("seed {seed}");
+    let seed = genomdb_test_support::seed();
     let mut chance = StdRng::seed_from_u64(seed);
     let planted: Vec<(i64, i64)> = (1..=DELETIONS)
         .map(|number| {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use genomdb_test_support::corpus_path;
 
-use crate::{asked::Asked, lines};
+use crate::intervals::{asked::Asked, lines};
 
 /// Alignments of this repository, and of the corpus where it is present.
 pub(crate) fn files() -> Vec<PathBuf> {

@@ -2,13 +2,12 @@
 
 use std::rc::Rc;
 
-use crate::{asked::CLUSTER, bedtools, brute_force, deletions, depth, five_nodes::FiveNodes, mosdepth};
+use super::{asked::CLUSTER, bedtools, brute_force, deletions, depth, mosdepth};
+use crate::five_nodes::FiveNodes;
 
 #[test]
+#[ignore = "soak"]
 fn five_nodes_give_the_answers_of_the_tools() {
-    if !genomdb_test_support::is_exhaustive() {
-        return;
-    }
     let directory = tempfile::tempdir().unwrap();
     let cluster = Rc::new(FiveNodes::start(directory.path()));
     CLUSTER.set(Some(Rc::clone(&cluster)));

@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use crate::{asked::Asked, depth::files, lines};
+use crate::intervals::{asked::Asked, depth::files, lines};
 
 /// The arguments of mosdepth for a BAM and its index, what prints its answer, and the same question.
 const QUESTIONS: &[(&str, &str, &str)] = &[

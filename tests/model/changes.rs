@@ -5,7 +5,7 @@ use std::fs;
 use genomdb_layout::history::Action as Change;
 use genomdb_loader::{history_since, read_catalog};
 
-use crate::{
+use crate::model::{
     Outcome,
     state::{Kind, Row, Source, Table},
     step::{Action, Step, pick},

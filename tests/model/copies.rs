@@ -4,7 +4,7 @@ use std::{fs, path::Path, process::Command, sync::Arc};
 
 use genomdb_engine::backup::{self, RestoreRequest, check_backups, list_backups, prune_backups};
 
-use crate::{
+use crate::model::{
     Outcome,
     database::{Database, unwatched},
     state::State,

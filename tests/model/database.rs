@@ -16,7 +16,7 @@ use genomdb_layout::key::client_key;
 use genomdb_storage::{ClusterNode, NodeConfig, NodeId};
 use tokio::runtime::Runtime;
 
-use crate::{
+use crate::model::{
     Outcome,
     state::{Kind, State, Table},
 };

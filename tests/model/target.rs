@@ -4,7 +4,7 @@ use std::{env, fs, io, path::Path};
 
 use genomdb_test_support::Seaweed;
 
-use crate::{Outcome, S3_ADDRESS};
+use crate::model::{Outcome, S3_ADDRESS};
 
 const FOREIGN: [&str; 12] = [
     "backups/Thumbs.db",

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 use genomdb_engine::Keyring;
 use tempfile::TempDir;
 
-use crate::{
+use crate::model::{
     Outcome,
     database::Database,
     state::{State, Table, Tables},

@@ -5,7 +5,7 @@ use std::{fmt::Write as _, path::Path, sync::Arc};
 use genomdb_engine::{Config, Node, Observer, Principal, Silent, Statement};
 use genomdb_storage::{KeyRange, ScanLimit, WriteBatch};
 
-use crate::{load, rows};
+use crate::regions::{load, rows};
 
 const READS: usize = 40_000;
 

@@ -2,7 +2,7 @@
 
 use genomdb_engine::{Config, Node};
 
-use crate::{files, load, rows};
+use crate::regions::{files, load, rows};
 
 /// The keys of a sort; most have many ties, and some have NULLs.
 const KEYS: [&str; 8] = [

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use genomdb_engine::{Config, Node};
 
-use crate::{load, rows};
+use crate::regions::{load, rows};
 
 /// Rows of each contig, which is one block; the numbers of contig `n` lie around `n`.
 const ROWS: usize = 300;

@@ -5,11 +5,8 @@ use std::{path::Path, sync::Arc};
 use genomdb_engine::{Node, Principal};
 use sqllogictest::{AsyncDB as _, DBOutput, DefaultColumnType, Record, parse_file};
 
-use crate::{
-    Connection, files,
-    five_nodes::{FiveNodes, small_blocks},
-    load_reads,
-};
+use crate::five_nodes::{FiveNodes, small_blocks};
+use crate::sql::{Connection, files, load_reads};
 
 /// Queries for each kind of stage, whose rows must also come in the same order.
 const DIVIDED: &[(&str, &str)] = &[
@@ -103,10 +100,8 @@ fn statements(file: &Path) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "soak"]
 async fn five_nodes_answer_as_one_directory_does() {
-    if !genomdb_test_support::is_exhaustive() {
-        return;
-    }
     let directory = tempfile::tempdir().unwrap();
     let cluster = tokio::task::block_in_place(|| FiveNodes::start(directory.path()));
     let (mut wrong, mut scanning) = (Vec::new(), 0);
@@ -177,7 +172,7 @@ async fn cluster_plan(connection: &Connection, text: &str) -> String {
     use arrow::array::AsArray as _;
     use futures::TryStreamExt as _;
     let statement = genomdb_engine::Statement::parse(&format!("EXPLAIN {text}")).unwrap();
-    let answer = connection.node.query(&connection.session, &statement, &crate::observer()).await;
+    let answer = connection.node.query(&connection.session, &statement, &crate::sql::observer()).await;
     let Ok(genomdb_engine::Answer::Rows(rows)) = answer else { return format!("{:?}", answer.err()) };
     let batches: Vec<_> = rows.try_collect().await.unwrap();
     batches.last().unwrap().column(1).as_string::<i32>().value(0).to_owned()

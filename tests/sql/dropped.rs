@@ -9,15 +9,14 @@ use genomdb_engine::Principal;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 use sqllogictest::{AsyncDB as _, DefaultColumnType, Record, parse_file};
 
-use crate::{Connection, files, open};
+use crate::sql::{Connection, files, open};
 
 /// So little that sorts, groups and joins of the example spill.
 const MEMORY: &str = "SET query.max_memory = '2MiB'";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
-    let seed = rand::random();
-    println!("seed {seed}");
+    let seed = genomdb_test_support::seed();
     let mut chance = StdRng::seed_from_u64(seed);
     for file in files() {
         let folder = tempfile::tempdir().unwrap();
@@ -29,7 +28,8 @@ async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
         let before = tasks();
         for record in parse_file::<DefaultColumnType>(&file).unwrap() {
             let text = match record {
-                Record::Query { sql, .. } => sql,
+                // Other seeds take other queries.
+                Record::Query { sql, .. } if chance.random_ratio(1, 5) => sql,
                 Record::Statement { sql, .. } => {
                     // Some are refused, as their file says.
                     let _ = connection.run(&sql).await;
@@ -47,7 +47,7 @@ async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
             };
             let ended = async {
                 while left() != (0, 0, 0) {
-                    tokio::task::yield_now().await;
+                    tokio::time::sleep(Duration::from_millis(1)).await;
                 }
             };
             let ended = tokio::time::timeout(Duration::from_secs(60), ended).await;

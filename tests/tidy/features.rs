@@ -17,6 +17,26 @@ fn below_datafusion(packages: &[&str]) -> BTreeSet<String> {
     trees.lines().take_while(|line| !line.is_empty()).map(|line| line.replace(" (*)", "")).collect()
 }
 
+/// Returns a line with the version and the features of each package that a command builds.
+fn packages(selection: &[&str]) -> BTreeSet<String> {
+    let mut tree = Command::new(env!("CARGO"));
+    let output = tree
+        .args(["tree", "--frozen", "--prefix", "none", "--format", "{p} [{f}]"])
+        .args(selection)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap().lines().map(|line| line.replace(" (*)", "")).collect()
+}
+
+#[test]
+fn the_tests_reuse_the_build_of_the_programs() {
+    let (programs, tests) =
+        (packages(&["--package=genomdb-cli", "--edges=no-dev"]), packages(&["--workspace"]));
+    let different = Vec::from_iter(programs.difference(&tests));
+    assert!(different.is_empty(), "the tests add features; add them to workspace-hack: {different:#?}");
+}
+
 #[test]
 fn datafusion_is_compiled_once() {
     let packages = ["planner", "executor", "engine", "server", "cli", "python", "tests"];

@@ -19,7 +19,7 @@ const fn rule(layer: u8, name: &'static str, may_use: &'static [&'static str]) -
 /// named here.
 const CRATES: &[Rule] = &[
     rule(0, "test-support", &[]),
-    rule(0, "workspace-hack", &[]),
+    rule(2, "workspace-hack", &["storage"]),
     rule(0, "encryption", &[]),
     rule(1, "genome", &[]),
     rule(1, "grammar", &[]),

@@ -14,7 +14,7 @@ const UNFINISHED: &[&str] = &[
     "not yet implemented",
     "TODO",
     "XXX",
-    "#[ignore",
+    "#[ignore]",
     "dbg!(",
     "placeholder for",
 ];

@@ -244,7 +244,8 @@ pub(crate) fn build() -> Result<PathBuf, TaskError> {
         command.args(args).current_dir(&root);
         command
     };
-    let built = cargo(&["build", "--release", "--bin", "genomdb", "--bin", "bench_driver"]).status();
+    let built =
+        cargo(&["build", "--release", "--workspace", "--bin", "genomdb", "--bin", "bench_driver"]).status();
     let status = built.map_err(start)?;
     if !status.success() {
         return Err(TaskError::Input(format!("cargo build --release: {status}")));

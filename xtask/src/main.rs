@@ -1,5 +1,5 @@
 //! Tasks for the people who work on GenomDB: `simulate`, `simulate-cluster`, `bench`, `bench-kv`, `cluster`,
-//! `package`, `verify`.
+//! `package`, `verify`, `soak`.
 //!
 //! Nothing here is part of the database, and nothing of the database is linked in: the programs that are
 //! measured or checked run as processes of their own.
@@ -13,6 +13,7 @@ mod cluster;
 mod package;
 mod simulate;
 mod simulate_cluster;
+mod soak;
 mod verify;
 
 use std::{
@@ -85,6 +86,8 @@ enum Task {
     Package(package::PackageArgs),
     /// Run every check that a change must pass: format, lints, documentation, examples, tests.
     Verify(verify::VerifyArgs),
+    /// Run the slow tests, and all others with a fresh seed; it takes hours.
+    Soak(soak::SoakArgs),
 }
 
 /// Prints a line for the person who runs the task.
@@ -119,6 +122,7 @@ fn main() -> ExitCode {
         Task::BenchServe(args) => bench_serve::run(&args),
         Task::Package(args) => package::run(&args),
         Task::Verify(args) => verify::run(&args),
+        Task::Soak(args) => soak::run(&args),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -34,6 +34,22 @@ pub(crate) struct SimulateClusterArgs {
     /// Print every event.
     #[arg(long)]
     print: bool,
+    /// Also check that a seed repeats its run, and that the simulation notices each sabotage.
+    #[arg(long)]
+    self_check: bool,
+}
+
+impl SimulateClusterArgs {
+    pub(crate) const fn with_self_check(seeds: String) -> Self {
+        Self { seeds, seed: None, seconds: None, failures: 1, print: false, self_check: true }
+    }
+
+    /// Tells whether full optimisation would take longer than it saves.
+    fn is_short(&self) -> bool {
+        self.seed.is_some()
+            || self.seconds.is_some_and(|seconds| seconds <= SHORT_RUN_SECONDS)
+            || parse(&self.seeds).is_ok_and(|(first, end)| end.saturating_sub(first) <= SHORT_RUN_SEEDS)
+    }
 }
 
 /// The number of processes that run seeds at a time, each every so many-th.
@@ -53,6 +69,10 @@ pub(crate) fn run(args: &SimulateClusterArgs) -> Result<(), TaskError> {
     let built = finish(start(test(&root, &target, args).args(["--lib", "--no-run"]))?)?;
     if !built {
         return Err(TaskError::Input("the simulation does not build".to_owned()));
+    }
+    let others = ["--lib", "--", "simulation::", "--skip", "simulation::tests::seeds"];
+    if args.self_check && !finish(start(test(&root, &target, args).args(others))?)? {
+        return Err(TaskError::Input("the simulation fails its own tests".to_owned()));
     }
     let until = args.seconds.map(|seconds| Instant::now() + Duration::from_secs(seconds));
     let lane = |process| lane(&root, &target, args, first.saturating_add(process)..end, until);
@@ -110,6 +130,7 @@ fn parse(seeds: &str) -> Result<(u64, u64), TaskError> {
 
 /// The longest run that is built with little optimization: a full one takes several minutes.
 const SHORT_RUN_SECONDS: u64 = 300;
+const SHORT_RUN_SEEDS: u64 = 200;
 
 /// Returns a target folder for the simulation alone: no other build can use what is compiled for it.
 fn target_folder(root: &Path) -> PathBuf {
@@ -119,12 +140,8 @@ fn target_folder(root: &Path) -> PathBuf {
 fn test(root: &Path, target: &Path, args: &SimulateClusterArgs) -> Command {
     let flags = env::var("RUSTFLAGS").unwrap_or_default();
     let mut command = crate::cargo();
-    command.args(["test", "--quiet", "--release", "--package", "genomdb-storage"]);
-    if args.seconds.is_some_and(|seconds| seconds <= SHORT_RUN_SECONDS) {
-        for setting in ["opt-level=1", "codegen-units=16"] {
-            command.arg(format!("--config=profile.release.package.genomdb-storage.{setting}"));
-        }
-    }
+    let profile = if args.is_short() { "quick" } else { "release" };
+    command.args(["test", "--quiet", "--profile", profile, "--package", "genomdb-storage"]);
     command.current_dir(root).stdin(Stdio::null());
     command.env("CARGO_TARGET_DIR", target).env("RUSTFLAGS", format!("{flags} --cfg simulation").trim());
     command

@@ -30,6 +30,8 @@ pub(crate) fn run(args: &VerifyArgs) -> Result<(), TaskError> {
     let root = workspace_root()?;
     cargo(&root, &["fmt", "--all", "--check"])?;
     cargo(&root, &["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"])?;
+    // "All targets" leaves out the tests that `cargo test` does not run.
+    cargo(&root, &["clippy", "--workspace", "--test", "*", "--", "-D", "warnings"])?;
     if !args.without_rustdoc {
         cargo(&root, &["doc", "--workspace", "--no-deps", "--document-private-items"])?;
     }
@@ -55,7 +57,8 @@ fn cargo(root: &Path, args: &[&str]) -> Result<(), TaskError> {
     step(&name, crate::cargo().args(args).current_dir(root).env(STRICT_DOCS.0, STRICT_DOCS.1))
 }
 
-fn step(name: &str, command: &mut Command) -> Result<(), TaskError> {
+/// Runs a command that must succeed, and prints its name and its time.
+pub(crate) fn step(name: &str, command: &mut Command) -> Result<(), TaskError> {
     let began = Instant::now();
     say(&format!("-- {name}"))?;
     let status = command.stdin(Stdio::null()).status();

@@ -1,19 +1,15 @@
 //! Writes that are stopped, and tables that are dropped while they are read.
 
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{sync::Arc, time::Duration};
 
 use datafusion::scalar::ScalarValue;
 use futures::TryStreamExt as _;
 use genomdb_engine::{Answer, IngestMode, Interruption, Observer, Principal, Silent, Statement};
 use genomdb_layout::key::table_prefixes;
 use genomdb_storage::{KeyRange, ScanLimit};
+use genomdb_test_support::Wait;
 
 use crate::node::{TestNode, samples};
-
-const PATIENCE: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_insert_that_is_stopped_or_too_late_adds_nothing() {
@@ -28,15 +24,14 @@ async fn an_insert_that_is_stopped_or_too_late_adds_nothing() {
         test.node.query_with(&test.session, &statement, asked, &observer)
     };
     let stop = async {
-        let begun = Instant::now();
+        let wait = Wait::new();
         loop {
             if let Some(query) = test.node.queries().list().first()
                 && query.used().rows_read > 0
             {
                 return assert!(test.node.queries().cancel(query.id, &Principal::local()));
             }
-            assert!(begun.elapsed() < PATIENCE, "it never runs");
-            tokio::task::yield_now().await;
+            tokio::time::sleep(wait.next_pause("it never runs")).await;
         }
     };
     let (stopped, ()) = tokio::join!(insert(None), stop);

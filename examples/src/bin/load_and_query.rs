@@ -1,6 +1,6 @@
 //! GenomDB inside a program of yours: open a folder, load a BAM, ask for a region, read Arrow batches.
 //!
-//! Run it from the root of the repository: `cargo run --bin load_and_query`.
+//! Run it from the root of the repository: `cargo run -p genomdb-examples --bin load_and_query`.
 
 use std::{error::Error, path::PathBuf, sync::Arc};
 

@@ -193,7 +193,7 @@ async fn a_join_that_is_dropped_at_any_moment_leaves_no_task() {
             drop(running);
             let ended = async {
                 while tasks() > before {
-                    tokio::task::yield_now().await;
+                    tokio::time::sleep(Duration::from_millis(1)).await;
                 }
             };
             let ended = tokio::time::timeout(Duration::from_secs(60), ended).await;

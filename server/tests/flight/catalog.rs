@@ -16,7 +16,7 @@ use arrow_flight::{
 use expect_test::expect;
 use futures::TryStreamExt as _;
 
-use crate::served::{Served, ask, get};
+use crate::flight::served::{Served, ask, get};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn catalogs_datasets_and_tables() {

@@ -11,7 +11,7 @@ use arrow_flight::sql::{
 };
 use futures::stream;
 
-use crate::served::{Client, Served, ask};
+use crate::flight::served::{Client, Served, ask};
 
 fn rows(numbers: std::ops::Range<i64>) -> RecordBatch {
     let words: DictionaryArray<Int32Type> =

@@ -14,7 +14,7 @@ use futures::TryStreamExt as _;
 use prost::Message as _;
 use tonic::Code;
 
-use crate::served::{Client, Served, ask, get, numbers};
+use crate::flight::served::{Client, Served, ask, get, numbers};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_comes_is_what_was_promised() {

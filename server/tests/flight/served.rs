@@ -1,11 +1,6 @@
 //! A server with a table, and clients of it.
 
-use std::{
-    net::TcpListener,
-    path::PathBuf,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{net::TcpListener, path::PathBuf, sync::Arc};
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use arrow_flight::{
@@ -17,12 +12,10 @@ use genomdb_server::{
     CancelToken, Config, LoadRequest, Node, Observer, Silent,
     http::{Options, Server},
 };
+use genomdb_test_support::Wait;
 use tonic::transport::{Channel, Endpoint};
 
 const BAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/NA12878.chr11_chr20.bam");
-
-/// The longest time that a condition may take to come true.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) type Client = FlightSqlServiceClient<Channel>;
 
@@ -74,10 +67,9 @@ impl Served {
     }
 
     pub(crate) async fn wait_until(&self, what: &str, is_so: impl Fn(&Node) -> bool) {
-        let begun = Instant::now();
+        let wait = Wait::new();
         while !is_so(&self.node) {
-            assert!(begun.elapsed() < PATIENCE, "{what}: it never came to that");
-            tokio::task::yield_now().await;
+            tokio::time::sleep(wait.next_pause(format_args!("{what}: it never came to that"))).await;
         }
     }
 

@@ -3,7 +3,7 @@
 use arrow_flight::{Action, FlightDescriptor};
 use tonic::{Code, Request};
 
-use crate::served::{Client, Served, ask};
+use crate::flight::served::{Client, Served, ask};
 
 async fn pushdown(client: &mut Client) -> String {
     ask(client, "SHOW genomdb.pushdown").await.table()

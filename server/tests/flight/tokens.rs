@@ -3,7 +3,7 @@
 use genomdb_server::{Role, http::Options};
 use tonic::Code;
 
-use crate::served::{Served, ask};
+use crate::flight::served::{Served, ask};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_handshake_gives_the_token_back_that_was_the_password() {

@@ -2,7 +2,7 @@
 
 use genomdb_server::{Config, http::Options};
 
-use crate::{
+use crate::http::{
     Served,
     client::{Reply, call},
 };

@@ -1,21 +1,19 @@
 //! A cluster over HTTP, and keys and values in several ranges of it.
 
-use std::time::{Duration, Instant};
-
+use genomdb_test_support::Wait;
 use serde_json::{Value, json};
 
 use super::{Served, client::call};
 
 /// Asks until the answer is as expected.
 fn until(what: &str, mut ask: impl FnMut() -> Value, is_so: impl Fn(&Value) -> bool) -> Value {
-    let begun = Instant::now();
+    let wait = Wait::new();
     loop {
         let answer = ask();
         if is_so(&answer) {
             return answer;
         }
-        assert!(begun.elapsed() < Duration::from_secs(60), "{what}: {answer}");
-        std::thread::sleep(Duration::from_millis(5));
+        wait.pause(format_args!("{what}: {answer}"));
     }
 }
 

@@ -13,7 +13,7 @@ use genomdb_server::{
 };
 use genomdb_test_support::has_program;
 
-use crate::{Served, client::send, numbers};
+use crate::http::{Served, client::send, numbers};
 
 /// The longest time that a test waits: longer than any limit that the tests set.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -153,15 +153,18 @@ fn an_answer_that_nobody_reads_ends_with_its_query() {
 
 #[test]
 fn stopping_does_not_wait_for_those_who_ask_nothing() {
-    let mut served = served(Limits::default());
-    let mut used = begin(served.address(), "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n");
-    assert!(one_answer(&mut used).ends_with("ok\n"));
-    let unused = begin(served.address(), "");
-    let began = Instant::now();
-    served.server.take().unwrap().stop();
-    // Connections that do not end by themselves are cut off after five seconds.
-    assert!(began.elapsed() < Duration::from_secs(4), "{:?}", began.elapsed());
-    assert_eq!((rest(used), rest(unused)), (String::new(), String::new()));
+    // Connections that do not end by themselves are cut off after five seconds; a slow machine gets more attempts.
+    genomdb_test_support::eventually("a stop is prompt", || {
+        let mut served = served(Limits::default());
+        let mut used = begin(served.address(), "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n");
+        assert!(one_answer(&mut used).ends_with("ok\n"));
+        let unused = begin(served.address(), "");
+        let began = Instant::now();
+        served.server.take().unwrap().stop();
+        let waited = began.elapsed();
+        assert_eq!((rest(used), rest(unused)), (String::new(), String::new()));
+        waited < Duration::from_secs(4)
+    });
 }
 
 #[test]

@@ -1,8 +1,7 @@
 //! The limits of queries, their turns, and the lists of them.
 
-use std::time::{Duration, Instant};
-
 use genomdb_server::{AdmissionConfig, Config};
+use genomdb_test_support::Wait;
 use serde_json::json;
 
 use super::{
@@ -13,15 +12,14 @@ use super::{
 
 /// Asks about a query until it is in `state`.
 fn wait_for_state(served: &Served, id: &str, state: &str) -> serde_json::Value {
-    let begun = Instant::now();
+    let wait = Wait::new();
     loop {
         let reply = call(served.address(), "GET", &format!("/v1/queries/{id}"), &[], "");
         let listed = if reply.status == 200 { reply.json() } else { serde_json::Value::Null };
         if listed["state"] == state {
             return listed;
         }
-        assert!(begun.elapsed() < Duration::from_secs(60), "{listed}");
-        std::thread::sleep(Duration::from_millis(5));
+        wait.pause(&listed);
     }
 }
 

@@ -20,7 +20,7 @@ use tokio_rustls::rustls::{
     pki_types::{CertificateDer, ServerName},
 };
 
-use crate::{Served, numbers};
+use crate::http::{Served, numbers};
 
 /// A certificate for `localhost` and its key, in files of a folder.
 struct Pair {

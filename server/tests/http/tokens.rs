@@ -3,13 +3,14 @@
 use std::{
     io::{Read as _, Write as _},
     net::TcpStream,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use genomdb_server::{Config, Role, Token, http::Options};
+use genomdb_test_support::Wait;
 use serde_json::json;
 
-use crate::{
+use crate::http::{
     Served,
     client::{Reply, call, send},
     numbers,
@@ -146,9 +147,9 @@ fn a_token_ends_when_its_time_is_over() {
     let served = served();
     let lifetime = Some(Duration::from_millis(1));
     let (_, token) = block_on(served.node.accounts().create("brief", Role::Reader, lifetime)).unwrap();
-    let began = Instant::now();
+    let wait = Wait::new();
     while ask(&served, &token, "SELECT 1").status != 401 {
-        assert!(began.elapsed() < Duration::from_secs(60));
+        wait.pause("the condition");
     }
     assert!(block_on(served.node.accounts().list()).unwrap()[0].is_expired());
 }

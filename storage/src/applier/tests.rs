@@ -102,7 +102,7 @@ async fn a_checkpoint_follows_what_was_applied_directly() {
         applier.apply(RANGE, vec![(next(1), put("k"))]).await.unwrap();
         let durable = async {
             while applier.writer.lock().due.is_some() {
-                tokio::task::yield_now().await;
+                tokio::time::sleep(Duration::from_millis(1)).await;
             }
         };
         tokio::time::timeout(Duration::from_secs(60), durable).await.expect("no checkpoint came");

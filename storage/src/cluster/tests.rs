@@ -12,8 +12,10 @@ mod sleep;
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Duration,
 };
+
+use genomdb_test_support::{Wait, reserved_address};
 
 use super::{Admin, ClusterNode, NodeConfig};
 use crate::{
@@ -56,6 +58,7 @@ impl Cluster {
     /// Returns the settings of node `number`: the first one founds the cluster, and the others join it there.
     fn config(&self, number: usize) -> NodeConfig {
         let mut config = NodeConfig::new(self.path(number));
+        config.listen = reserved_address().to_string();
         let founder = self.nodes.first().and_then(Option::as_ref);
         config.join = founder.map(|node| node.address().to_string()).into_iter().collect();
         config.report_every = Duration::from_millis(50);
@@ -132,7 +135,7 @@ impl Cluster {
 
     /// Waits until every range has three healthy voters with equal replicas.
     fn wait_healthy(&self) {
-        let (admin, begun) = (self.admin(), Instant::now());
+        let (admin, wait) = (self.admin(), Wait::new());
         loop {
             let status = admin.status();
             if let Ok(status) = &status
@@ -149,7 +152,7 @@ impl Cluster {
             {
                 return;
             }
-            assert!(begun.elapsed() < PATIENCE, "{status:?}");
+            wait.pause(format_args!("{status:?}"));
         }
     }
 }
@@ -157,19 +160,18 @@ impl Cluster {
 /// Asks until there is an answer.
 #[track_caller]
 fn wait_for<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
+    let wait = Wait::new();
     loop {
         if let Some(answer) = ask() {
             return answer;
         }
-        assert!(begun.elapsed() < PATIENCE, "waiting for {what}");
-        std::thread::park_timeout(Duration::from_millis(10));
+        wait.pause(format_args!("waiting for {what}"));
     }
 }
 
 /// Returns the node that leads the users' first range.
 fn leader(cluster: &Cluster) -> usize {
-    let (admin, begun) = (cluster.admin(), Instant::now());
+    let (admin, wait) = (cluster.admin(), Wait::new());
     loop {
         let status = admin.status();
         let ranges = status.iter().flat_map(|status| &status.ranges);
@@ -177,7 +179,7 @@ fn leader(cluster: &Cluster) -> usize {
         if let Some(NodeId(node)) = found {
             return node as usize;
         }
-        assert!(begun.elapsed() < PATIENCE, "{status:?}");
+        wait.pause(format_args!("{status:?}"));
     }
 }
 
@@ -194,10 +196,11 @@ fn fill(storage: &Storage, numbers: std::ops::Range<u32>) {
         let mut batch = WriteBatch::new();
         batch.put(key(number), value(number));
         // A leader with a full disk refuses writes until it has let another node lead.
-        let begun = Instant::now();
+        let wait = Wait::new();
         while let Err(error) = storage.write_blocking(batch.clone()) {
             let full = matches!(error, StorageError::NodeFull { .. });
-            assert!(full && begun.elapsed() < PATIENCE, "{error}");
+            assert!(full, "{error}");
+            wait.pause(&error);
         }
     }
 }

@@ -3,13 +3,10 @@
 #![cfg(not(simulation))]
 #![expect(clippy::disallowed_methods, reason = "what runs beside a test ends with it")]
 
-use std::{
-    path::Path,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{path::Path, sync::Arc};
 
 use bytes::Bytes;
+use genomdb_test_support::{PATIENCE, Wait};
 
 use super::{Node, NodeHandler, NodeIdentity, Opened};
 use crate::{
@@ -34,7 +31,6 @@ use crate::{
 };
 
 const RANGE: RangeId = RangeId(7);
-const PATIENCE: Duration = Duration::from_secs(10);
 
 fn put(key: &'static str) -> Bytes {
     let mut batch = WriteBatch::new();
@@ -55,11 +51,13 @@ async fn start(disk: &SimulatedDisk) -> Arc<Node> {
 
 /// Waits until every replica runs or is gone.
 async fn settled(node: &Arc<Node>) {
-    let begun = Instant::now();
+    let wait = Wait::new();
     let settled = |group: &Group| group.phase == Phase::Live && node.group(group.descriptor.id).is_ok();
     while !node.store().groups().unwrap().iter().all(settled) {
-        assert!(begun.elapsed() < PATIENCE, "half of a replica stays: {:?}", node.store().groups());
-        tokio::time::sleep(Duration::from_millis(1)).await;
+        tokio::time::sleep(
+            wait.next_pause(format_args!("half of a replica stays: {:?}", node.store().groups())),
+        )
+        .await;
     }
 }
 
@@ -97,7 +95,7 @@ async fn alone(disk: &SimulatedDisk) -> Arc<Node> {
         },
     )
     .await;
-    assert!(node.group(RANGE).unwrap().wait_leads(Duration::from_secs(10)).await);
+    assert!(node.group(RANGE).unwrap().wait_leads(PATIENCE).await);
     node
 }
 
@@ -126,10 +124,9 @@ async fn a_node_that_begins_on_a_full_disk_does_not_wait_to_lead() {
     alone(&disk).await.stop().await.unwrap();
     disk.set_capacity(disk.used_bytes(), true);
     let node = start(&disk).await;
-    let begun = Instant::now();
+    let wait = Wait::new();
     while node.shared.log.full().is_none() {
-        assert!(begun.elapsed() < PATIENCE, "there was space");
-        tokio::task::yield_now().await;
+        tokio::time::sleep(wait.next_pause("there was space")).await;
     }
     tokio::time::timeout(PATIENCE, node.lead_alone()).await.unwrap().unwrap();
     assert!(!node.group(RANGE).unwrap().leads());
@@ -145,10 +142,9 @@ async fn a_group_that_ended_does_not_lead() {
     assert!(group.lead().is_some());
     disk.inject(Fault::FailSync(0));
     assert!(group.propose(put("a")).await.is_err());
-    let begun = Instant::now();
+    let wait = Wait::new();
     while group.lead().is_some() {
-        assert!(begun.elapsed() < PATIENCE, "it goes on to lead");
-        tokio::task::yield_now().await;
+        tokio::time::sleep(wait.next_pause("it goes on to lead")).await;
     }
     assert!(node.stop().await.is_err());
 }
@@ -179,18 +175,19 @@ async fn a_replica_that_is_removed_applies_nothing_more() {
         Ok(())
     };
     let busy = tokio::spawn(async move { applier.run(hold).await });
+    let wait = Wait::new();
     let committed = || node.shared.log.group(RANGE, None).state().committed;
     for key in ["a", "b", "c"] {
         let (before, group) = (committed(), Arc::clone(&group));
         drop(tokio::spawn(async move { group.propose(put(key)).await }));
         while committed() == before {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(wait.next_pause("the replica does not proceed")).await;
         }
     }
     let removing = Arc::clone(&node);
     let removed = tokio::spawn(async move { removing.forget(RANGE).await });
     while node.group(RANGE).is_ok() {
-        tokio::task::yield_now().await;
+        tokio::time::sleep(wait.next_pause("the replica does not proceed")).await;
     }
     // Long enough for the removal to ask for its turn, if it does not wait.
     for _ in 0..1000 {
@@ -362,13 +359,12 @@ async fn a_read_error_that_passes_costs_no_replica() {
         let disk = half.after_kill();
         disk.inject(Fault::FailRead(number));
         if let Ok(node) = try_start(&disk).await {
-            let begun = Instant::now();
+            let wait = Wait::new();
             // After an error of its state a node does nothing more before it is opened again.
             let stopped =
                 || node.store().pages().read_failure().is_some() || node.shared.health.poisoned().is_some();
             while !is_installed(&node) && !stopped() {
-                assert!(begun.elapsed() < PATIENCE, "read {number}");
-                tokio::time::sleep(Duration::from_millis(1)).await;
+                tokio::time::sleep(wait.next_pause(format_args!("read {number}"))).await;
             }
             let _failed = node.stop().await;
         }
@@ -389,10 +385,9 @@ async fn a_replica_that_a_full_disk_holds_up_runs_once_there_is_space() {
     let disk = CutOff::half_installed(4 << 20).await;
     disk.set_capacity(disk.used_bytes(), true);
     let node = try_start(&disk).await.unwrap();
-    let begun = Instant::now();
+    let wait = Wait::new();
     while !node.shared.health.is_full() {
-        assert!(begun.elapsed() < PATIENCE, "there was space");
-        tokio::time::sleep(Duration::from_millis(1)).await;
+        tokio::time::sleep(wait.next_pause("there was space")).await;
     }
     assert!(node.group(RANGE).is_err());
     disk.set_capacity(1 << 40, true);

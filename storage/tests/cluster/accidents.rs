@@ -172,7 +172,7 @@ fn a_cluster_that_moved_finds_itself_again() {
     let mut first = None;
     for node in 1..=3 {
         let options = testbed.options.get_mut(&node).unwrap();
-        options.listen = "127.0.0.1:0".to_owned();
+        options.listen = genomdb_test_support::reserved_address().to_string();
         options.join = first.iter().cloned().collect();
         testbed.restart(node);
         first.get_or_insert(testbed.address(node));

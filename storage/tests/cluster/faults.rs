@@ -133,9 +133,8 @@ fn make_moves(testbed: &Testbed, recorder: &Arc<Recorder>, seed: u64) -> JoinHan
 
 #[test]
 fn nothing_is_lost_or_seen_twice_under_faults() {
-    let seed = setting("GENOMDB_SEED").unwrap_or_else(rand::random);
+    let seed = genomdb_test_support::seed();
     let seconds = setting("GENOMDB_FAULTS_SECONDS").unwrap_or(25);
-    println!("GENOMDB_SEED={seed} for {seconds} s");
     // Short logs, so that a node that was away gets a snapshot.
     let change = |options: &mut super::node::NodeOptions| options.log_bytes_max = 64 << 10;
     let mut testbed = Testbed::start_apart(NODES, change).unwrap_or_else(|| Testbed::start(NODES, change));

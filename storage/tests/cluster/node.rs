@@ -17,6 +17,7 @@ use genomdb_storage::{
     Clock, ClusterNode, Config, NodeConfig, NodeId, RaftConfig, Sabotage, SystemClock, Timestamp,
     placement::Settings, testing::write_events,
 };
+use genomdb_test_support::only_test;
 use rustix::process::{Pid, Signal, kill_process};
 
 /// Name of the environment variable with the options of a node's process.
@@ -181,7 +182,9 @@ fn log_to(path: &Path) {
 }
 
 /// Runs the process of a node: it stops on request, and dies with the process that started it.
-pub(crate) fn run_if_asked() {
+#[test]
+#[ignore = "child process"]
+fn child() {
     let Ok(text) = std::env::var(OPTIONS) else { return };
     let options = NodeOptions::decode(&text);
     if std::env::var_os("GENOMDB_LOG").is_some() {
@@ -232,7 +235,7 @@ impl NodeProcess {
             None => Command::new(own),
         };
         let mut child = command
-            .args(["--exact", "node_process", "--nocapture"])
+            .args(only_test(module_path!(), "child"))
             .env(OPTIONS, options.encode())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -1,15 +1,12 @@
 //! A cluster of processes in a temporary folder, and functions that wait for its state.
 
-use std::{
-    collections::BTreeMap,
-    path::PathBuf,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use genomdb_storage::{
     Admin, Key, RangeId, Storage, StorageError,
     placement::{RangeStatus, Status},
 };
+use genomdb_test_support::{Wait, reserved_address};
 use tempfile::TempDir;
 
 use super::{
@@ -17,20 +14,15 @@ use super::{
     node::{NodeOptions, NodeProcess, client_config},
 };
 
-/// Longest time that a test waits for a state.
-const PATIENCE: Duration = Duration::from_secs(60);
-
 /// Calls `probe` again and again until it succeeds; panics if it never does.
 #[track_caller]
 pub(crate) fn until<T>(what: &str, mut probe: impl FnMut() -> Result<T, String>) -> T {
-    const LOOK_EVERY: Duration = Duration::from_millis(25);
-    let begun = Instant::now();
+    let wait = Wait::new();
     loop {
         match probe() {
             Ok(found) => return found,
-            Err(reason) => assert!(begun.elapsed() < PATIENCE, "in vain waited until {what}: {reason}"),
+            Err(reason) => wait.pause(format_args!("waiting until {what}: {reason}")),
         }
-        std::thread::sleep(LOOK_EVERY);
     }
 }
 
@@ -94,7 +86,7 @@ impl Testbed {
     /// Starts a new node, the first one as the founder.
     pub(crate) fn add(&mut self, node: u64) {
         let mut options = NodeOptions { folder: self.folder(node), node: Some(node), ..self.pattern.clone() };
-        options.join = self.addresses();
+        (options.join, options.listen) = (self.addresses(), reserved_address().to_string());
         if let Some(net) = &self.net {
             options.namespace = Some(net.namespace(node));
             options.listen = net.address(node);

@@ -1,6 +1,7 @@
 //! Comparing replicas, and transactions whose sender is gone.
 
 use bytes::Bytes;
+use genomdb_test_support::Wait;
 
 use super::*;
 use crate::{
@@ -44,9 +45,9 @@ fn replicas_with_everything_are_equal_and_what_is_left_is_settled() {
     lock(leader, 1, "kept", Timestamp(u64::MAX));
     let soon = leader.config.clock.wall().0 + 1500;
     lock(leader, 2, "left", Timestamp(soon));
-    let begun = Instant::now();
+    let wait = Wait::new();
     while locks(leader, Timestamp(u64::MAX)) > 1 {
-        assert!(begun.elapsed() < PATIENCE, "the lock stays");
+        wait.pause("the lock stays");
     }
     cluster.wait_healthy();
     assert_eq!(storage.batch_get_blocking(&["left".into()]).unwrap(), [None]);

@@ -4,8 +4,9 @@ use std::{
     fs,
     os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
-    time::Instant,
 };
+
+use genomdb_test_support::Wait;
 
 use super::*;
 use crate::{
@@ -73,12 +74,12 @@ fn damage_that_a_read_meets_is_healed_by_the_others() {
     // The header stays whole, and pages in memory are not read again.
     (16..pages).for_each(|page| flip(&path, page * 4096 + 99));
     let nearby = cluster.node(2).storage().with_freshness(Freshness::Stale(PATIENCE));
-    let begun = Instant::now();
+    let wait = Wait::new();
     while cluster.node(2).damage().is_none() {
         // The other nodes answer the read, unless the node has met the damage by itself and closes.
         let read = read_all(&nearby, KEYS);
         assert!(read.is_ok() || cluster.node(2).damage().is_some(), "{read:?}");
-        assert!(begun.elapsed() < PATIENCE, "never met");
+        wait.pause("never met");
     }
     expect_healed(&cluster, 2, "0.redb");
 }
@@ -208,10 +209,9 @@ fn a_node_that_begins_again_leaves_nothing_of_its_former_life_open() {
     let node = ClusterNode::start(NodeConfig::new(folder.path())).unwrap();
     let life = Arc::downgrade(&node.current.running().unwrap().node);
     node.current.end().unwrap();
-    let begun = Instant::now();
+    let wait = Wait::new();
     while life.strong_count() > 0 {
-        assert!(begun.elapsed() < PATIENCE, "something holds it");
-        std::thread::yield_now();
+        wait.pause("something holds it");
     }
     node.stop().unwrap();
 }

@@ -1,5 +1,7 @@
 //! A full disk in a cluster: refused by name, and over when there is space.
 
+use genomdb_test_support::Wait;
+
 use super::*;
 
 fn put(storage: &Storage, number: u32) -> Result<(), StorageError> {
@@ -39,7 +41,7 @@ fn a_leader_with_a_full_disk_refuses_writes_and_lets_another_lead() {
     let storage = cluster.node(leader % 3 + 1).storage();
     fill(&storage, 0..20);
     fill_up(&cluster, leader);
-    let begun = Instant::now();
+    let wait = Wait::new();
     let mut refused = 0;
     while let Err(error) = put(&storage, 20) {
         match error {
@@ -52,7 +54,7 @@ fn a_leader_with_a_full_disk_refuses_writes_and_lets_another_lead() {
             StorageError::Unavailable { .. } => {}
             other => panic!("{other}"),
         }
-        assert!(begun.elapsed() < PATIENCE, "still refused");
+        wait.pause("still refused");
     }
     assert!(refused > 0);
     fill(&storage, 21..50);

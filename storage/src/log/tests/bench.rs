@@ -1,5 +1,5 @@
 //! How fast the log is, on this machine's disk; run by hand, in release:
-//! `GENOMDB_LOG_BENCH=<folder> cargo test --release -p genomdb-storage --lib log::tests::bench -- --nocapture`
+//! `GENOMDB_LOG_BENCH=<folder> cargo test --release -p genomdb-storage --lib log::tests::bench -- --ignored --nocapture`
 
 use std::{
     collections::BTreeMap,
@@ -64,6 +64,7 @@ fn run(folder: PathBuf, groups: u64, bytes: usize) -> f64 {
 }
 
 #[test]
+#[ignore = "benchmark"]
 fn entries_per_second() {
     let Ok(folder) = std::env::var("GENOMDB_LOG_BENCH") else { return };
     for (groups, bytes) in [(1, 256), (16, 256), (256, 256), (256, 4096)] {

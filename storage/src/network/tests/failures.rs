@@ -29,7 +29,7 @@ fn never(begun: &Arc<Semaphore>) -> Arc<dyn Handler> {
 async fn call_until_answered(transport: &TcpTransport) {
     let again = async {
         while transport.call(PEER, Lane::Raft, Bytes::new(), LONG).await.is_err() {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
     tokio::time::timeout(LONG, again).await.unwrap();

@@ -38,10 +38,10 @@ async fn a_leader_that_was_taken_out_does_not_name_itself() {
         Box::pin(future::ready(Ok(reply)))
     };
     let (node, group) = candidate(voters).await;
-    assert!(group.wait_leads(Duration::from_secs(10)).await);
+    assert!(group.wait_leads(genomdb_test_support::PATIENCE).await);
     assert_eq!(group.leader(), Some(NodeId(4)));
     group.set_voters(&[1, 2, 3].map(NodeId).into()).await.unwrap();
-    let left = group.raft.wait(Some(Duration::from_secs(10)));
+    let left = group.raft.wait(Some(genomdb_test_support::PATIENCE));
     left.state(ServerState::Learner, "it was taken out").await.unwrap();
     assert_eq!(group.leader(), None);
     let refused = group.read_index().await;

@@ -36,7 +36,7 @@ fn snapshot(applied: LogId) -> RaftSnapshot {
 #[tokio::test]
 async fn a_snapshot_is_installed_once_however_long_that_takes() {
     /// Time that the leader waits for an answer.
-    const TIMEOUT: Duration = Duration::from_secs(2);
+    const TIMEOUT: Duration = genomdb_test_support::PATIENCE;
     let raft = RaftConfig { snapshot_timeout: Duration::from_millis(100), ..RaftConfig::default() };
     let made = state::Group::empty(&descriptor(), 9);
     let (node, group) = start(made, raft, Arc::new(NoTransport)).await;

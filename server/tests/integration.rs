@@ -1,0 +1,4 @@
+//! The server in this process, through HTTP and Flight.
+
+mod flight;
+mod http;

@@ -1,0 +1,20 @@
+//! Loads every file of the shared corpus and reads it back.
+//!
+//! The corpus lies in `$GENOMDB_CORPUS`; without it the tests
+//! say that they were skipped.
+
+#![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
+
+mod alignments;
+mod corpus;
+mod exported_alignments;
+mod exported_variants;
+mod exports;
+mod features;
+mod questions;
+#[path = "../formats/tests/cram/references.rs"]
+mod references;
+mod round_trip;
+mod sequences;
+mod simulated_variants;
+mod variants;

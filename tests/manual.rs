@@ -1,0 +1,125 @@
+//! The manual is true: the statements and commands on its pages run, and give the results that the pages
+//! show.
+//!
+//! A page is run from top to bottom, as a reader would type it, in a folder of its own (for its files see
+//! [`folder`]). To have a page run, add its name to `pages!`. On a page,
+//!
+//! - a block ```` ```sql ```` is statements of GQL: each of them must succeed;
+//! - `-- → 3` behind a statement, on its last line, is its rows: cells with a blank, rows with `; ` between;
+//! - `-- → error: no field` says instead that the statement is refused, and what the refusal says;
+//! - a block ```` ```sh ```` is commands of a shell: each of them must succeed;
+//! - a block ```` ```text ```` right behind one of these is what it prints: of statements the last result, of
+//!   commands everything. How columns are aligned and drawn does not matter;
+//! - `…` stands for anything, in what is shown and in what a refusal says;
+//! - a block with `not run` behind its language (```` ```sh not run ````) needs what no test has: five machines, a
+//!   browser.
+
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
+
+mod commands;
+mod folder;
+mod page;
+mod shown;
+mod statements;
+
+use std::{
+    env, fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use genomdb_test_support::only_test;
+
+use self::{commands::Commands, folder::Folder, page::Language, statements::Statements};
+
+fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
+}
+
+/// Set in the process that runs a page.
+const IS_CHILD: &str = "GENOMDB_TEST_PAGE";
+
+/// Runs a page in a process of its own: statements name files relative to the working directory.
+fn check_page(test: &str, path: &str) {
+    if env::var_os(IS_CHILD).is_none() {
+        let mut command = Command::new(env::current_exe().unwrap());
+        let output = command.args(only_test(module_path!(), test)).env(IS_CHILD, path).output().unwrap();
+        let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        return assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
+    }
+    let (text, folder) = (fs::read_to_string(repository().join(path)).unwrap(), Folder::new());
+    env::set_current_dir(folder.path()).unwrap();
+    let wrong = check(&text, &folder);
+    assert!(wrong.is_empty(), "{path} is wrong at these lines:\n\n{}", wrong.join("\n\n"));
+}
+
+macro_rules! pages {
+    ($($test:ident: $path:literal,)*) => {
+        $(#[test]
+        fn $test() {
+            check_page(stringify!($test), $path);
+        })*
+    };
+}
+
+pages! {
+    readme: "README.md",
+    backup: "docs/backup.md",
+    cohorts: "docs/cohorts.md",
+    encryption: "docs/encryption.md",
+    history: "docs/history.md",
+    query_language: "docs/query-language.md",
+    recipes: "docs/recipes.md",
+    tenants: "docs/tenants.md",
+    warnings: "docs/warnings.md",
+}
+
+/// Runs a page, and returns its differences, each with its line.
+fn check(text: &str, folder: &Folder) -> Vec<String> {
+    let (mut statements, mut commands) = (Statements::new(folder), Commands::new(folder));
+    let mut wrong = Vec::new();
+    for block in page::blocks(text) {
+        match block.language {
+            Language::Statements => wrong.extend(statements.run(&block)),
+            Language::Commands => {
+                // A data folder is open in one process at a time.
+                statements.close();
+                wrong.extend(commands.run(&block));
+            }
+        }
+    }
+    statements.close();
+    wrong
+}
+
+/// The messages for a page that is wrong in every way that there is.
+#[test]
+fn a_page_that_is_wrong() {
+    let page = "\
+```sql
+SELECT 1;                -- → 1
+SELECT 1;                -- → 2
+SELECT nothing;
+SELECT nothing;          -- → error: nothing
+SELECT 1;                -- → error: nothing
+SELECT nothing;          -- → error: everything
+```
+
+```sql
+SELECT 1 AS a; SELECT 2 AS b;
+```
+
+```text
+b
+…
+(2 rows)
+```
+
+```sql not run
+SELECT nothing;
+```
+";
+    let wrong = check(page, &Folder::new());
+    let lines: Vec<_> = wrong.iter().map(|mistake| mistake.split(':').next().unwrap()).collect();
+    assert_eq!(lines, ["3", "4", "6", "7", "11"], "{}", wrong.join("\n"));
+}

@@ -1,0 +1,94 @@
+//! `cargo xtask soak`: the tests that are too slow for the gate, and all others with a fresh seed.
+
+use std::{
+    env, fs,
+    hash::{BuildHasher as _, RandomState},
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use clap::Args;
+
+use crate::{
+    TaskError, say,
+    simulate_cluster::{self, SimulateClusterArgs},
+    verify::{step, target_directory, workspace_root},
+};
+
+/// The commit of the newest release, from which a cluster is upgraded.
+const RELEASE: &str = "089b5a2c";
+
+/// The arguments of `cargo xtask soak`.
+#[derive(Debug, Args)]
+pub(crate) struct SoakArgs {
+    /// Repeat the run that printed this seed.
+    #[arg(long)]
+    seed: Option<u32>,
+    /// Number of sequences of the model test, and of simulated clusters.
+    #[arg(long, default_value_t = 200)]
+    runs: u32,
+}
+
+/// Runs every step, also after one has failed.
+pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
+    let root = workspace_root()?;
+    let seed = u64::from(args.seed.unwrap_or_else(|| RandomState::new().hash_one(()) as u32));
+    let seeds = format!("{seed}..{}", seed + u64::from(args.runs));
+    say(&format!("cargo xtask soak --seed {seed} --runs {}", args.runs))?;
+    let released =
+        env::var_os("GENOMDB_RELEASED").map_or_else(|| build_release(&root), |path| Ok(path.into()))?;
+    let cargo = |arguments: &str, variables: &[(&str, &str)]| {
+        let mut command = crate::cargo();
+        command.args(arguments.split(' ')).current_dir(&root).envs(variables.iter().copied());
+        command.envs(
+            ["GENOMDB_SEED", "GENOMDB_FUZZ_SEED", "PROPTEST_RNG_SEED"].map(|name| (name, seed.to_string())),
+        );
+        command.env("GENOMDB_ORACLES", "required").env("GENOMDB_RELEASED", &released);
+        step(&format!("cargo {arguments}"), &mut command)
+    };
+    let results = [
+        cargo(
+            "test --workspace --no-fail-fast --tests -- --include-ignored",
+            &[("GENOMDB_MODEL_SEEDS", &seeds)],
+        ),
+        cargo("test --workspace --no-fail-fast --test system --test published -- --include-ignored", &[]),
+        cargo(
+            "test --no-fail-fast --package genomdb-storage --package genomdb-loader --tests",
+            &[("GENOMDB_TEST_ENCRYPTED", "1")],
+        ),
+        simulate_cluster::run(&SimulateClusterArgs::with_self_check(seeds.clone())),
+        cargo("doc --workspace --no-deps --document-private-items", &[("RUSTDOCFLAGS", "-D warnings")]),
+    ];
+    let failures =
+        Vec::from_iter(results.iter().filter_map(|result| Some(result.as_ref().err()?.to_string())));
+    if failures.is_empty() {
+        Ok(())
+    } else {
+        Err(TaskError::Input(format!("seed {seed}: {}", failures.join("; "))))
+    }
+}
+
+/// Builds `genomdb` of the release from the history of the repository, once; returns its path.
+fn build_release(root: &Path) -> Result<PathBuf, TaskError> {
+    let directory = target_directory(root).join("released");
+    let (program, sources) = (directory.join(format!("genomdb-{RELEASE}")), directory.join("sources"));
+    if program.is_file() {
+        return Ok(program);
+    }
+    let archive = directory.join("sources.tar");
+    fs::create_dir_all(&directory).map_err(TaskError::file(&directory))?;
+    step(
+        "git archive",
+        Command::new("git").args(["archive", RELEASE, "--output"]).arg(&archive).current_dir(root),
+    )?;
+    let unpacked = fs::File::open(&archive).and_then(|file| tar::Archive::new(file).unpack(&sources));
+    unpacked.map_err(TaskError::file(&archive))?;
+    let mut build = crate::cargo();
+    build.args(["build", "--locked", "--bin", "genomdb", "--target-dir", "target"]).current_dir(&sources);
+    step("the build of the release", build.envs([("GENOMDB_PAGE", "off"), ("CARGO_INCREMENTAL", "0")]))?;
+    fs::rename(sources.join("target/debug/genomdb"), &program).map_err(TaskError::file(&program))?;
+    fs::remove_file(&archive)
+        .and_then(|()| fs::remove_dir_all(&sources))
+        .map_err(TaskError::file(&sources))?;
+    Ok(program)
+}
