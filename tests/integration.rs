@@ -7,3 +7,6 @@ mod intervals;
 mod model;
 mod regions;
 mod sql;
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

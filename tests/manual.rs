@@ -84,7 +84,9 @@ fn check(text: &str, folder: &Folder) -> Vec<String> {
             Language::Commands => {
                 // A data folder is open in one process at a time.
                 statements.close();
-                wrong.extend(commands.run(&block));
+                // The rest of the page may need what its commands do.
+                let Some(differences) = commands.run(&block) else { break };
+                wrong.extend(differences);
             }
         }
     }

@@ -96,6 +96,11 @@ pub fn seed() -> u64 {
     seed
 }
 
+/// Returns the size of a long test: `usual`, or `in_soak` if `GENOMDB_SOAK` is set.
+pub fn sized<T>(usual: T, in_soak: T) -> T {
+    if env::var_os("GENOMDB_SOAK").is_some() { in_soak } else { usual }
+}
+
 /// Returns the arguments with which a test executable runs only the test `name` of a `module_path!()`.
 #[must_use]
 pub fn only_test(module: &str, name: &str) -> [String; 4] {

@@ -90,11 +90,9 @@ impl Seaweed {
     /// If the status is not 200.
     pub fn request(address: &str, route: &str, body: &str) -> io::Result<String> {
         let (mut stream, mut response) = (TcpStream::connect(address)?, String::new());
-        write!(
-            stream,
-            "{route} HTTP/1.0\r\nHost: {address}\r\nContent-Length: {}\r\n\r\n{body}",
-            body.len()
-        )?;
+        // In one write: TCP would delay a second one.
+        let head = format!("{route} HTTP/1.0\r\nHost: {address}\r\nContent-Length: {}", body.len());
+        stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes())?;
         stream.read_to_string(&mut response)?;
         match response.split_once("\r\n\r\n") {
             Some((head, body)) if head.split(' ').nth(1) == Some("200") => Ok(body.to_owned()),

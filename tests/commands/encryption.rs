@@ -139,6 +139,7 @@ fn stored_files_have_no_planted_data_after_a_kill() {
 }
 
 #[test]
+#[ignore = "soak"]
 fn temporary_files_have_no_planted_data_in_mid_load_and_mid_query() {
     if !cfg!(target_os = "linux") {
         return skip(Missing::Resource, "open files are read through /proc");

@@ -38,6 +38,12 @@ pub(crate) fn open(folder: &Path) -> Storage {
     Storage::open(folder.join("data"), config).unwrap()
 }
 
+/// Tells whether a load has begun to write, and is not finished.
+pub(crate) fn has_journal(storage: &Storage) -> bool {
+    let journals = KeyRange::prefix(genomdb_layout::key::journals_prefix());
+    !storage.scan_keys_blocking(&journals, ScanLimit::default()).unwrap().entries.is_empty()
+}
+
 /// Loads text as the file `name`; a spill goes into `folder`.
 pub(crate) fn load_from(
     storage: &Storage,

@@ -8,27 +8,34 @@ use std::{
 };
 
 use genomdb_loader::{collect_leftovers, drop_source};
-use genomdb_test_support::only_test;
+use genomdb_storage::Storage;
+use genomdb_test_support::{eventually, only_test};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
-use crate::crash::fixture::{dump, key_count, load_from, load_text, open, sam, sources};
+use crate::crash::fixture::{dump, has_journal, key_count, load_from, load_text, open, sam, sources};
 
 /// The variable of a process that shall load and be killed: its folder.
 const CHILD: &str = "GENOMDB_CRASH_TEST_CHILD";
 
+/// The answer after which the child goes on only when its load has written something.
+const AWAIT_WRITE: &str = "write\n";
+
 /// Tells the parent that the load has come a step further, and waits for its answer, or to be killed.
-pub(crate) fn step() {
+pub(crate) fn step(storage: &Storage) {
     println!("step");
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).unwrap();
+    if answer == AWAIT_WRITE {
+        eventually("the load has written", || has_journal(storage));
+    }
 }
 
 /// A reader that gives its bytes out in small pieces, each a step.
-struct InSteps(Cursor<Vec<u8>>);
+struct InSteps(Cursor<Vec<u8>>, Storage);
 
 impl Read for InSteps {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        step();
+        step(&self.1);
         let length = buffer.len().min(10_000);
         self.0.read(buffer.get_mut(..length).unwrap_or_default())
     }
@@ -41,7 +48,8 @@ fn child() {
     let Some(folder) = env::var_os(CHILD).map(PathBuf::from) else { return };
     let storage = open(&folder);
     let text = fs::read(folder.join("late.sam")).unwrap();
-    load_from(&storage, &folder, InSteps(Cursor::new(text)), "late", &|_| step()).unwrap();
+    load_from(&storage, &folder, InSteps(Cursor::new(text), storage.clone()), "late", &|_| step(&storage))
+        .unwrap();
     println!("loaded");
 }
 
@@ -54,8 +62,9 @@ pub(crate) fn start_child(module: &str, variable: &str, folder: &Path) -> Child 
 
 /// Lets the child go so many steps and kills it; tells whether it had loaded, and how far it came.
 ///
-/// At each step the child waits for us, but its threads that encode and write do not.
-pub(crate) fn kill_after(mut child: Child, steps: usize) -> (bool, usize) {
+/// At each step the child waits for us, but its threads that encode and write do not. With `awaits_write`, the last
+/// step comes after a write.
+pub(crate) fn kill_after(mut child: Child, steps: usize, awaits_write: bool) -> (bool, usize) {
     let (stdout, mut stdin) = (child.stdout.take().unwrap(), child.stdin.take().unwrap());
     let (mut seen, mut loaded) = (0, false);
     for line in BufReader::new(stdout).lines() {
@@ -67,7 +76,8 @@ pub(crate) fn kill_after(mut child: Child, steps: usize) -> (bool, usize) {
                 // SIGKILL: lines that the child has printed are still read.
                 child.kill().unwrap();
             } else {
-                let _gone = stdin.write_all(b"go\n");
+                let answer = if awaits_write && seen + 1 == steps { AWAIT_WRITE } else { "go\n" };
+                let _gone = stdin.write_all(answer.as_bytes());
             }
         }
     }
@@ -88,14 +98,11 @@ fn check(sorted: bool, seed: u64) {
         key_count(&storage)
     };
     let mut leftovers = 0;
-    for round in 0..60 {
-        // On a busy machine, several kills in a row may come before the first write.
-        if round >= 5 && (!sorted || leftovers > 0) {
-            break;
-        }
+    for round in 0..5 {
         // The text has some 100 pieces; other phases of the load have steps, too.
-        let (loaded, seen) =
-            kill_after(start_child(module_path!(), CHILD, folder), random.random_range(1..100));
+        let awaits_write = sorted && round == 0;
+        let steps = if awaits_write { 80 } else { random.random_range(1..100) };
+        let (loaded, seen) = kill_after(start_child(module_path!(), CHILD, folder), steps, awaits_write);
         let storage = open(folder);
         let context = format!("seed {seed}, round {round}, killed at step {seen}");
         if sources(&storage) == ["earlier", "late"] {

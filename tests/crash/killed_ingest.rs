@@ -49,7 +49,7 @@ fn ingest_all(storage: &Storage, mode: IngestMode, before_each: impl Fn()) -> Re
 fn child() {
     let Some(folder) = env::var_os(CHILD).map(PathBuf::from) else { return };
     let storage = open(&folder);
-    ingest_all(&storage, IngestMode::Append, step).unwrap();
+    ingest_all(&storage, IngestMode::Append, || step(&storage)).unwrap();
     println!("loaded");
 }
 
@@ -76,7 +76,8 @@ fn a_killed_ingest_leaves_nothing() {
             (sources(&storage), key_count(&storage))
         };
         let child = start_child(module_path!(), CHILD, folder);
-        let (loaded, seen) = kill_after(child, random.random_range(1..=BATCHES as usize + 1));
+        let steps = if round == 0 { BATCHES as usize } else { random.random_range(1..=BATCHES as usize + 1) };
+        let (loaded, seen) = kill_after(child, steps, round == 0);
         let storage = open(folder);
         let context = format!("round {round}, killed at step {seen}");
         leftovers += collect_leftovers(&storage).unwrap();

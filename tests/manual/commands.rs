@@ -30,8 +30,8 @@ impl<'f> Commands<'f> {
     }
 
     /// Runs a block, and returns its differences from the page. After a command that fails, the page is not
-    /// run further.
-    pub(crate) fn run(&mut self, block: &Block) -> Vec<String> {
+    /// run further. Returns `None` if commands are skipped.
+    pub(crate) fn run(&mut self, block: &Block) -> Option<Vec<String>> {
         let shell = self.shell.get_or_insert_with(|| {
             if !["bash", "samtools", "unshare", "ip"].into_iter().all(has_program) {
                 return None;
@@ -39,15 +39,14 @@ impl<'f> Commands<'f> {
             self.folder.prepare();
             Shell::start(self.folder.path()).inspect_err(|reason| skip(Missing::Resource, reason)).ok()
         });
-        let Some(shell) = shell else { return Vec::new() };
-        let (code, printed) = shell.run(&block.text);
+        let (code, printed) = shell.as_mut()?.run(&block.text);
         let wrong = match (code.as_deref(), &block.shown) {
             (Some("0"), Some(shown)) if !shows(shown, &printed) => format!("shown is\n{shown}\nit prints"),
-            (Some("0"), _) => return Vec::new(),
+            (Some("0"), _) => return Some(Vec::new()),
             (Some(code), _) => format!("a command ends with {code}"),
             (None, _) => "not run, since a command before it failed".to_owned(),
         };
-        vec![format!("{}: {wrong}\n{printed}", block.line)]
+        Some(vec![format!("{}: {wrong}\n{printed}", block.line)])
     }
 }
 

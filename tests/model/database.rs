@@ -36,10 +36,11 @@ pub(crate) struct Database {
     requests: Cell<usize>,
 }
 
-/// Returns a configuration with which even small sources have several blocks.
+/// Returns a configuration with which even small sources have several blocks, and the log several segments.
 fn config(keys: Option<Keyring>) -> Config {
     let mut config = Config::default();
     (config.loader.block.records_max, config.loader.chunk_bytes, config.loader.threads) = (4, 128, 1);
+    (config.storage.segment_bytes, config.storage.disk_reserve_bytes) = (128 << 10, 1 << 20);
     if let Some(keys) = keys {
         config.storage = config.storage.with_encryption(keys);
     }
@@ -59,6 +60,7 @@ impl Database {
             let folder = directory.join(format!("node{id}"));
             let mut member = NodeConfig::new(&folder);
             (member.node, member.report_every) = (Some(NodeId(id)), Duration::from_millis(250));
+            member.storage = config(None).storage;
             member.join.extend(database.members.first().map(|first| first.address().to_string()));
             (member.placement.moves_per_minute_max, member.placement.disk_used_percent_max) = (600, 99);
             let member = ClusterNode::start(member)?;

@@ -10,6 +10,7 @@ use std::{
     time::Instant,
 };
 
+use flate2::{Compression, write::GzEncoder};
 use genomdb_engine::Principal;
 use genomdb_test_support::{PATIENCE, Wait, only_test};
 
@@ -250,11 +251,11 @@ fn an_export_onto_a_full_disk_leaves_nothing() {
 #[test]
 fn a_query_that_is_stopped_while_it_is_planned_ends() {
     let folder = tempfile::tempdir().unwrap();
-    let (path, line) = (folder.path().join("x.bed"), "chr1\t1\t2\n".repeat(1 << 13));
-    let mut file = fs::File::create(&path).unwrap();
-    for _ in 0..1 << 11 {
-        file.write_all(line.as_bytes()).unwrap();
-    }
+    let (path, mut member) =
+        (folder.path().join("x.bed.gz"), GzEncoder::new(Vec::new(), Compression::best()));
+    member.write_all("chr1\t1\t2\n".repeat(1 << 19).as_bytes()).unwrap();
+    // No machine reads these 20 GB before the stop arrives.
+    fs::write(&path, member.finish().unwrap().repeat(4096)).unwrap();
     let store = ObjectStore::start();
     let mut child = start(&store, &[format!("SELECT count(*) FROM '{}'", path.display())], "1s", &[]);
     let wait = Wait::new();

@@ -43,7 +43,9 @@ pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
         command.envs(
             ["GENOMDB_SEED", "GENOMDB_FUZZ_SEED", "PROPTEST_RNG_SEED"].map(|name| (name, seed.to_string())),
         );
-        command.env("GENOMDB_ORACLES", "required").env("GENOMDB_RELEASED", &released);
+        command
+            .envs([("GENOMDB_ORACLES", "required"), ("GENOMDB_SOAK", "1")])
+            .env("GENOMDB_RELEASED", &released);
         step(&format!("cargo {arguments}"), &mut command)
     };
     let results = [
@@ -56,6 +58,7 @@ pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
             "test --no-fail-fast --package genomdb-storage --package genomdb-loader --tests",
             &[("GENOMDB_TEST_ENCRYPTED", "1")],
         ),
+        run_outside_program(&root),
         simulate_cluster::run(&SimulateClusterArgs::with_self_check(seeds.clone())),
         cargo("doc --workspace --no-deps --document-private-items", &[("RUSTDOCFLAGS", "-D warnings")]),
     ];
@@ -66,6 +69,24 @@ pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
     } else {
         Err(TaskError::Input(format!("seed {seed}: {}", failures.join("; "))))
     }
+}
+
+/// Runs an example as a package of its own, for which cargo resolves all dependencies anew.
+fn run_outside_program(root: &Path) -> Result<(), TaskError> {
+    let directory = tempfile::tempdir().map_err(TaskError::file("a temporary directory"))?;
+    let manifest = directory.path().join("Cargo.toml");
+    let text = format!(
+        "[package]\nname = 'outside'\nedition = '2024'\n[[bin]]\nname = 'outside'\npath = {:?}\n\
+         [dependencies]\ngenomdb-engine.path = {:?}\nfutures = '0.3'\ntokio = '1'\n\
+         arrow = {{ version = '60', default-features = false }}\n\
+         [profile.dev]\ndebug = false\n",
+        root.join("examples/src/bin/load_and_query.rs"),
+        root.join("engine"),
+    );
+    fs::write(&manifest, text).map_err(TaskError::file(&manifest))?;
+    let mut run = crate::cargo();
+    run.args(["run", "--manifest-path"]).arg(manifest).arg("--target-dir").arg(directory.path());
+    step("a program outside the workspace", run.current_dir(root))
 }
 
 /// Builds `genomdb` of the release from the history of the repository, once; returns its path.

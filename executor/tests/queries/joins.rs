@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::StreamExt;
+use genomdb_test_support::sized;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use crate::store::{CONTIGS, Read, Store};
@@ -20,7 +21,7 @@ fn regions(random: &mut StdRng, count: usize) -> String {
 #[tokio::test]
 async fn joins_find_the_same_pairs() {
     let overlap = "r.chrom = t.chrom AND r.start < t.end AND t.start < r.end";
-    for seed in 0..8_u64 {
+    for seed in 0..sized(2_u64, 8) {
         let store = Store::random(seed, 2, 80, 7);
         let mut random = StdRng::seed_from_u64(seed);
         let regions = regions(&mut random, 12);
@@ -132,11 +133,11 @@ async fn every_kind_of_join_agrees_with_the_hash_join() {
         format!("{overlap} AND a.strand <> b.strand"),
         format!("{overlap} AND 2 * (least(a.end, b.end) - greatest(a.start, b.start)) > a.end - a.start"),
     ];
-    for seed in 0..2_u64 {
+    for seed in 0..sized(1_u64, 2) {
         let mut random = StdRng::seed_from_u64(seed);
         let counts = [random.random_range(0..60), random.random_range(0..60)];
         let (a, b) = (intervals(&mut random, "a", counts[0]), intervals(&mut random, "b", counts[1]));
-        for on in &conditions {
+        for on in conditions.iter().step_by(sized(3, 1)) {
             let mut texts = vec![
                 format!("SELECT a.name FROM {a} WHERE a.start > 30 OR EXISTS (SELECT 1 FROM {b} WHERE {on})"),
                 format!(

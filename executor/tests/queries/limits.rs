@@ -155,7 +155,7 @@ async fn interval_joins_spill_and_answer_as_ever() {
              value * {factor} % 100003 + value % 7 AS \"end\" FROM generate_series(1, 60000))"
         )
     };
-    for kind in ["", "LEFT", "RIGHT", "FULL"] {
+    for kind in ["FULL", "", "LEFT", "RIGHT"].into_iter().take(genomdb_test_support::sized(1, 4)) {
         let text = format!(
             "SELECT count(*), count(a.start), count(b.start), sum(a.start * b.end % 1009) \
              FROM {} a {kind} JOIN {} b ON a.interval INTERSECTS b.interval",

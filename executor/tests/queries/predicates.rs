@@ -74,7 +74,7 @@ fn predicate(random: &mut StdRng, store: &Store, depth: usize) -> String {
 #[tokio::test]
 async fn push_down_changes_no_answer() {
     let columns = "qname, flag, chrom, start, end, mapq, tags['NM'] AS nm, sample, source";
-    for seed in 0..8_u64 {
+    for seed in 0..genomdb_test_support::sized(3_u64, 8) {
         let store = Store::random(seed, 1 + seed as usize % 3, 80, 3);
         let mut random = StdRng::seed_from_u64(seed);
         for _ in 0..14 {

@@ -291,7 +291,7 @@ async fn a_query_waits_for_a_slow_reader_and_ends_with_one_that_leaves() {
             let (rows, times) = still.get();
             let now = sent();
             still.set((now, if now == rows && now > 0 { times + 1 } else { 0 }));
-            times > 100_000
+            times > 30
         })
         .await;
     assert!(sent() < 100_000_000, "{}", sent());

@@ -25,6 +25,8 @@ use crate::{
 
 /// The time between two checks of a running node for damage.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// The most checks that wait for the thread which has met the damage.
+const LOOKS_MAX: u32 = 600;
 /// The time in which a node reads all its values once.
 const SCRUB_PERIOD: Duration = Duration::from_hours(7 * 24);
 /// The time for which a running node asks whether it may give up its data; the next check asks again.
@@ -78,7 +80,9 @@ pub(crate) enum Repair {
 /// The planned repair of a running node that is damaged.
 #[derive(Debug, Default)]
 pub(crate) struct Diagnosis {
-    repair: Option<Repair>,
+    pub(super) repair: Option<Repair>,
+    /// The checks that have waited for the location of the damage.
+    looks: u32,
     /// Whether the operator was told why it cannot be repaired.
     pub(super) is_told: bool,
 }
@@ -140,6 +144,11 @@ pub(super) fn look(current: &Current, diagnosis: &mut Diagnosis) {
         return;
     };
     let Some(damage) = running.node.damage() else { return };
+    // Without the key of the read that failed, one damaged value would cost all replicas of the node (HEAL-4).
+    if running.node.store().is_damage_being_located() && diagnosis.looks < LOOKS_MAX {
+        diagnosis.looks += 1;
+        return;
+    }
     let permitted = diagnosis.permitted(&running.node, &running.client);
     let repair = match block_on(InRuntime::new(current.threads.handle(), permitted)) {
         Ok(repair) => repair,

@@ -4,6 +4,7 @@ mod checks;
 mod damage;
 mod durability;
 mod encryption;
+mod failover;
 mod first_start;
 mod full_disk;
 mod merges;

@@ -207,7 +207,8 @@ fn run(seed: u64) {
 #[test]
 fn any_cluster_survives_and_settles() {
     // `PLACEMENT_SEEDS=100..10000` runs other seeds.
-    let seeds = std::env::var("PLACEMENT_SEEDS").unwrap_or_else(|_| "1..21".into());
+    let seeds = std::env::var("PLACEMENT_SEEDS")
+        .unwrap_or_else(|_| genomdb_test_support::sized("1..5", "1..21").into());
     let (from, to) = seeds.split_once("..").expect("a range of seeds");
     (from.parse().unwrap()..to.parse().unwrap()).for_each(run);
 }

@@ -357,7 +357,7 @@ impl PageFile {
         self.read_raw(present, offset)
     }
 
-    fn read_verified(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    pub(crate) fn read_verified(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
         let mode = self.mode.read();
         if let Mode::Detached(overlay, _) = &*mode {
             let held = overlay.held(offset, out.len());

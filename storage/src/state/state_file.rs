@@ -24,6 +24,8 @@ pub(super) struct StateFile {
     database: RwLock<Option<Database>>,
     /// A key at or before the first page that could not be read.
     pub(super) unreadable_near: OnceLock<Key>,
+    /// Set when the reader that has met a failure has returned, and has noted its key if it had one.
+    pub(super) failure_reported: OnceLock<()>,
     /// The most that the file has held, once that was read.
     pub(super) peak: Mutex<Option<Peak>>,
 }
@@ -40,8 +42,8 @@ impl StateFile {
         pages: &Arc<PageFile>,
         cache_bytes: u64,
     ) -> Result<Self, StorageError> {
-        let (database, unreadable_near, peak) = Default::default();
-        let file = Self { pages: Arc::clone(pages), database, unreadable_near, peak };
+        let (database, unreadable_near, failure_reported, peak) = Default::default();
+        let file = Self { pages: Arc::clone(pages), database, unreadable_near, failure_reported, peak };
         let header = pages.header()?;
         // Damage that no checksum shows, as in the allocator's own tables, may make redb panic.
         let opened = catch_unwind(AssertUnwindSafe(|| open_database(backend, pages, cache_bytes, header)));
@@ -106,10 +108,15 @@ impl StateFile {
     /// Converts a fault to an error: the first failed read of the file, if there was one.
     pub(super) fn error(&self, fault: Fault) -> StorageError {
         match fault {
-            Fault::Redb(source) => self.pages.read_failure().unwrap_or_else(|| StorageError::State {
-                path: self.pages.path().to_owned(),
-                source: Arc::from(source),
-            }),
+            Fault::Redb(source) => {
+                let failure = self.pages.read_failure();
+                // Other readers get another error from redb.
+                if failure.is_some() && matches!(*source, redb::Error::Io(_)) {
+                    self.failure_reported.get_or_init(|| ());
+                }
+                let path = self.pages.path().to_owned();
+                failure.unwrap_or_else(|| StorageError::State { path, source: Arc::from(source) })
+            }
             Fault::Unreadable(source, key) => {
                 self.unreadable_near.get_or_init(|| key);
                 self.error(Fault::Redb(source))

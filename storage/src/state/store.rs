@@ -103,6 +103,12 @@ impl Store {
         self.file().unreadable_near.get().cloned()
     }
 
+    /// Tells whether a read of a page has failed, and its reader may still set [`Store::damage_near`].
+    pub(crate) fn is_damage_being_located(&self) -> bool {
+        let file = self.file();
+        file.pages.read_failure().is_some() && file.failure_reported.get().is_none()
+    }
+
     /// Returns the groups of this node, by range, as of the last applied entries.
     ///
     /// A group that is [`Phase::Installing`] after opening was left so by a crash and must be removed.

@@ -78,7 +78,10 @@ fn damage_that_a_read_meets_is_healed_by_the_others() {
     while cluster.node(2).damage().is_none() {
         // The other nodes answer the read, unless the node has met the damage by itself and closes.
         let read = read_all(&nearby, KEYS);
-        assert!(read.is_ok() || cluster.node(2).damage().is_some(), "{read:?}");
+        assert!(
+            matches!(read, Ok(()) | Err(StorageError::Closed)) || cluster.node(2).damage().is_some(),
+            "{read:?}"
+        );
         wait.pause("never met");
     }
     expect_healed(&cluster, 2, "0.redb");
@@ -94,18 +97,30 @@ fn a_damaged_value_costs_one_replica() {
     let members =
         |cluster: &Cluster, range| cluster.running(3).store().group(range).unwrap().unwrap().membership.id;
     let before: Vec<_> = ranges.iter().map(|range| members(&cluster, *range)).collect();
+    let mut damaged = Vec::new();
     cluster.restart(2, |folder| {
         let (path, wanted) = (folder.join("state/0.redb"), [key(75), value(75)].concat());
         let bytes = fs::read(&path).unwrap();
         let pages = (0..)
             .zip(bytes.chunks(4096))
             .filter(|(_, page)| page.windows(99).take(64).any(|bytes| wanted.starts_with(bytes)));
-        pages.for_each(|(number, _)| flip(&path, number * 4096 + 2000));
+        damaged.extend(pages.map(|(number, _)| number * 4096));
+        damaged.iter().for_each(|page| flip(&path, page + 2000));
     });
+    // A reader may be descheduled after its page has failed, and before it names its key.
+    if let Some(running) = cluster.node(2).current.running() {
+        let _failed = running.node.store().pages().read_verified(damaged[0], &mut [0; 4096]);
+        if running.node.store().is_damage_being_located() {
+            drop(running);
+            let mut diagnosis = healing::Diagnosis::default();
+            healing::look(&cluster.node(2).current, &mut diagnosis);
+            assert!(diagnosis.repair.is_none() && aside(&cluster.path(2)).is_empty(), "{diagnosis:?}");
+        }
+    }
     let mut scrub = Scrub::new(Duration::ZERO);
     wait_for("the scrub", || {
         cluster.node(2).current.running().into_iter().for_each(|running| scrub.step(running.node.store()));
-        cluster.node(2).damage()
+        cluster.node(2).current.healed()
     });
     wait_for("a new replica", || (members(&cluster, ranges[0]) != before[0]).then_some(()));
     cluster.wait_healthy();
@@ -198,8 +213,11 @@ fn what_no_other_node_has_is_not_set_aside() {
     }
     let life = Arc::downgrade(&node.current.running().unwrap());
     let mut diagnosis = healing::Diagnosis::default();
-    healing::look(&node.current, &mut diagnosis);
-    assert!(diagnosis.is_told && node.current.healed().is_none() && life.strong_count() > 0);
+    wait_for("the diagnosis", || {
+        healing::look(&node.current, &mut diagnosis);
+        diagnosis.is_told.then_some(())
+    });
+    assert!(node.current.healed().is_none() && life.strong_count() > 0);
     assert_eq!(aside(&cluster.path(1)), [] as [PathBuf; 0]);
 }
 

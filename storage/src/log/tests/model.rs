@@ -239,7 +239,10 @@ fn run(seed: u64, steps: usize) {
 
 #[test]
 fn what_is_acknowledged_survives_crashes_anywhere() {
-    let seeds = std::env::var("GENOMDB_LOG_SEEDS").ok().and_then(|seeds| seeds.parse().ok()).unwrap_or(300);
+    let seeds = std::env::var("GENOMDB_LOG_SEEDS")
+        .ok()
+        .and_then(|seeds| seeds.parse().ok())
+        .unwrap_or(genomdb_test_support::sized(80, 300));
     for seed in 0..seeds {
         let ran = std::panic::catch_unwind(|| run(seed, 150));
         if let Err(panic) = ran {

@@ -108,7 +108,8 @@ fn live(bench: &Bench, history: &mut History) {
 /// Returns the distance between the I/Os that are tested. It keeps the tests short; runs with other strides
 /// reach every I/O.
 fn stride() -> usize {
-    std::env::var("GENOMDB_CRASH_STRIDE").map_or(7, |stride| stride.parse().unwrap())
+    std::env::var("GENOMDB_CRASH_STRIDE")
+        .map_or(genomdb_test_support::sized(29, 7), |stride| stride.parse().unwrap())
 }
 
 #[test]
@@ -244,7 +245,7 @@ fn check_compaction(new_disk: fn() -> SimulatedDisk) {
     };
     let (operations, _) = run(&new_disk(), None);
     assert!(operations > 20, "{operations}");
-    for number in 0..operations {
+    for number in (0..operations).step_by(genomdb_test_support::sized(3, 1)) {
         let disk = new_disk();
         let (_, expected) = run(&disk, Some(number));
         for left in [disk.after_kill(), disk.after_power_cut(number), disk.after_power_cut(number + 1000)] {

@@ -131,7 +131,8 @@ fn draw_call(random: &mut SmallRng, kind: u8) -> Call<Request, Answer> {
 #[test]
 fn the_search_and_trying_everything_agree() {
     let mut right = 0;
-    let count: u64 = std::env::var("HISTORIES").map_or(24_000, |count| count.parse().unwrap());
+    let count: u64 = std::env::var("HISTORIES")
+        .map_or(genomdb_test_support::sized(4_000, 24_000), |count| count.parse().unwrap());
     for seed in 0..count {
         let mut random = SmallRng::seed_from_u64(seed);
         let history = draw(&mut random, (seed % 4) as u8);

@@ -128,7 +128,7 @@ fn one_wrong_answer_among_many_is_found() {
 #[test]
 fn an_old_value_among_many_is_found() {
     let mix = Mix { get: 50, put: 50, delete: 0, compare_and_set: 0, ..Mix::REGISTERS };
-    for seed in 0..10 {
+    for seed in 0..genomdb_test_support::sized(3, 10) {
         let simulation = Simulation {
             mix,
             keys: 1,
