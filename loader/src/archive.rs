@@ -217,12 +217,11 @@ fn each(
     // A source that is dropped meanwhile must not be erased before its keys are written.
     let (_pin, catalog) = VersionPin::newest(storage)?;
     let (table, sources) = select(&catalog, sources)?;
-    let (mut left, mut checked) = (BTreeSet::new(), false);
+    let mut left = BTreeSet::new();
     let step = |source: &SourceSummary| {
         let key = Bytes::from(archive_key(table.id, source.id));
         let stored = storage.batch_get_blocking(std::slice::from_ref(&key))?.pop().flatten();
-        let (left, is_target_checked) = (&mut left, &mut checked);
-        run(&mut Step { storage, table, source, key, stored, cancel, left, is_target_checked }).map(u64::from)
+        run(&mut Step { storage, table, source, key, stored, cancel, left: &mut left }).map(u64::from)
     };
     let count = sources.iter().map(step).sum();
     left.iter().for_each(|target| owner::leave_if_unused(storage, target));
@@ -240,8 +239,6 @@ struct Step<'a> {
     cancel: &'a CancelToken,
     /// The targets from which sources were brought back.
     left: &'a mut BTreeSet<String>,
-    /// Whether an earlier source of the statement was written to the target.
-    is_target_checked: &'a mut bool,
 }
 
 impl Step<'_> {
@@ -267,9 +264,8 @@ impl Step<'_> {
         };
         let stored = Stored { storage: self.storage.clone(), table: self.table.id, source: self.source.id };
         if entry.state == ArchiveState::Uploading {
-            let is_checked = std::mem::replace(self.is_target_checked, true);
-            let folder = if is_checked { folder_of } else { folder_to_write }(self.storage, &entry)?;
-            let mut writer = PackWriter::new(folder.list()?, true);
+            // For each source: the target may be unmounted during a long statement.
+            let mut writer = PackWriter::new(folder_to_write(self.storage, &entry)?.list()?, true);
             self.advance(&mut entry, ArchiveState::Uploading)?;
             stored.copy_blocks(self.table.kind, self.source, &mut |key, value| {
                 self.cancel.check()?;

@@ -2,7 +2,7 @@
 
 use std::{
     env, fs,
-    io::{self, Read as _, Write as _},
+    io::{self, BufRead as _, BufReader, Read as _, Write as _},
     net::TcpStream,
     path::Path,
     process::{Child, Command, Stdio},
@@ -89,15 +89,15 @@ impl Seaweed {
     ///
     /// If the status is not 200.
     pub fn request(address: &str, route: &str, body: &str) -> io::Result<String> {
-        let (mut stream, mut response) = (TcpStream::connect(address)?, String::new());
-        // In one write: TCP would delay a second one.
+        let mut stream = TcpStream::connect(address)?;
         let head = format!("{route} HTTP/1.0\r\nHost: {address}\r\nContent-Length: {}", body.len());
         stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes())?;
-        stream.read_to_string(&mut response)?;
-        match response.split_once("\r\n\r\n") {
-            Some((head, body)) if head.split(' ').nth(1) == Some("200") => Ok(body.to_owned()),
-            _ => Err(io::Error::other(response)),
-        }
+        let (mut reader, mut head, mut body) = (BufReader::new(stream), String::new(), String::new());
+        while reader.read_line(&mut head)? > 2 {}
+        // The server may keep the connection open for ten more seconds.
+        let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok());
+        reader.take(length.unwrap_or(u64::MAX)).read_to_string(&mut body)?;
+        if head.split(' ').nth(1) == Some("200") { Ok(body) } else { Err(io::Error::other(head + &body)) }
     }
 }
 

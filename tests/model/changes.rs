@@ -217,8 +217,8 @@ impl World {
         let free =
             self.dropped.iter().map(|(name, _)| name).filter(|name| !self.state.tables.contains_key(*name));
         let Some(name) = pick(free, step.object).cloned() else { return Ok(()) };
-        let last = self.dropped.iter().rfind(|(dropped, _)| *dropped == name);
-        self.state.tables.extend(last.cloned());
+        let last = self.dropped.iter().rposition(|(dropped, _)| *dropped == name).unwrap();
+        self.state.tables.extend([self.dropped.remove(last)]);
         self.run(format!("UNDROP TABLE {name}"))
     }
 

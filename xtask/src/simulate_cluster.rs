@@ -140,8 +140,12 @@ fn target_folder(root: &Path) -> PathBuf {
 fn test(root: &Path, target: &Path, args: &SimulateClusterArgs) -> Command {
     let flags = env::var("RUSTFLAGS").unwrap_or_default();
     let mut command = crate::cargo();
-    let profile = if args.is_short() { "quick" } else { "release" };
-    command.args(["test", "--quiet", "--profile", profile, "--package", "genomdb-storage"]);
+    command.args(["test", "--quiet", "--release", "--package", "genomdb-storage"]);
+    if args.is_short() {
+        for setting in ["opt-level=1", "codegen-units=16"] {
+            command.arg(format!("--config=profile.release.package.genomdb-storage.{setting}"));
+        }
+    }
     command.current_dir(root).stdin(Stdio::null());
     command.env("CARGO_TARGET_DIR", target).env("RUSTFLAGS", format!("{flags} --cfg simulation").trim());
     command

@@ -91,6 +91,25 @@ async fn the_rows_from_before_an_update_do_not_come_back_beside_the_new_ones() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_drop_is_undone_once_whatever_the_table_is_called_later() {
+    let test = TestNode::new();
+    let run = async |statements: &str| {
+        for statement in statements.split("; ") {
+            test.ask(statement).await.unwrap();
+        }
+    };
+    run("CREATE TABLE t AS SELECT 1 AS n; DROP TABLE t; UNDROP TABLE t; ALTER TABLE t RENAME TO u").await;
+    assert!(test.error("UNDROP TABLE t").await.contains("no dropped table `t`"));
+    run("DROP TABLE u").await;
+    assert!(test.error("UNDROP TABLE t").await.contains("no dropped table `t`"));
+    run("UNDROP TABLE u; ALTER TABLE u RENAME TO t; INSERT INTO t VALUES (2); ALTER TABLE t RENAME TO u")
+        .await;
+    run("DROP SOURCE 'ingest-1' FROM u; ALTER TABLE u RENAME TO t; UNDROP SOURCE 'ingest-1' FROM t; VACUUM")
+        .await;
+    assert_eq!(test.rows("SELECT n FROM t").await, ["1", "2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_insert_is_dropped_by_its_name_after_it_was_merged() {
     let test = TestNode::new();
     test.ask("CREATE TABLE t (n INT, k INT)").await.unwrap();

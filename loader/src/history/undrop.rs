@@ -5,12 +5,12 @@ use std::{collections::HashSet, sync::Arc};
 use genomdb_layout::{
     catalog::{Catalog, TableEntry, TableKind, unique_keys},
     history::{Action, Change, Retired},
-    key::{Record, SourceId},
+    key::{Record, SourceId, TableId},
 };
 use genomdb_storage::{Storage, Transaction};
 
 use super::{history_since, records};
-use crate::{LoadError, catalog::change_catalog, stored::summarize_indexes};
+use crate::{LoadError, backup::is_staging, catalog::change_catalog, stored::summarize_indexes};
 
 /// Brings back the table of this name that was dropped last. Blocks.
 ///
@@ -20,7 +20,11 @@ use crate::{LoadError, catalog::change_catalog, stored::summarize_indexes};
 pub fn undrop_table(storage: &Storage, dataset: &str, name: &str) -> Result<(), LoadError> {
     change_catalog(storage, |catalog, transaction| {
         make_room(catalog, dataset, name)?;
-        let is_drop = |change: &Change, _: &Catalog| change.is(Action::DropTable, dataset, name);
+        // A drop that was undone does not count: its table exists, or a later change has retired its sources.
+        let is_drop = |change: &Change, before: &Catalog, later: &HashSet<TableId>| {
+            change.is(Action::DropTable, dataset, name)
+                && before.table(dataset, name).is_some_and(|table| !later.contains(&table.id))
+        };
         let found = last_change(storage, catalog, is_drop)?
             .and_then(|(version, before, _)| Some((version, before.table(dataset, name)?.clone())));
         let (version, table) = found.ok_or_else(|| not_kept(&format!("table `{name}`")))?;
@@ -39,7 +43,7 @@ pub fn undrop_table(storage: &Storage, dataset: &str, name: &str) -> Result<(), 
 pub fn undrop_view(storage: &Storage, dataset: &str, name: &str) -> Result<(), LoadError> {
     let undropped = change_catalog(storage, |catalog, _| {
         make_room(catalog, dataset, name)?;
-        let is_drop = |change: &Change, _: &Catalog| change.is(Action::DropView, dataset, name);
+        let is_drop = |change: &Change, _: &Catalog, _: &_| change.is(Action::DropView, dataset, name);
         let view = last_change(storage, catalog, is_drop)?
             .and_then(|(_, before, _)| before.view(dataset, name).cloned());
         catalog.views.push(view.ok_or_else(|| not_kept(&format!("view `{name}`")))?);
@@ -63,13 +67,16 @@ pub fn undrop_source(storage: &Storage, dataset: &str, table: &str, name: &str) 
                 "table `{table}` has a source '{name}'; drop that one first"
             )));
         }
-        let had_it = |before: &Catalog| {
-            before.table(dataset, table).is_some_and(|old| old.id == current.id && place_in(old).is_some())
-        };
-        let found = last_change(storage, catalog, |change, before| change.name == table && had_it(before))?;
-        let found = found.filter(|(.., action)| *action != Action::Compact);
+        // The table may have had another name when it lost the source.
+        let earlier = |before: &Catalog| before.tables.iter().find(|old| old.id == current.id).cloned();
+        let had_it =
+            |_: &Change, before: &Catalog, _: &_| earlier(before).is_some_and(|old| place_in(&old).is_some());
+        // The table still has the rows that a compaction removed, and may have those that a restore left to snapshots.
+        let found = last_change(storage, catalog, had_it)?.filter(|(_, before, action)| {
+            *action != Action::Compact && earlier(before).is_some_and(|old| !is_staging(&old))
+        });
         let (version, before, _) = found.ok_or_else(|| not_kept(&format!("source '{name}'")))?;
-        let old = before.table(dataset, table).ok_or_else(unknown)?;
+        let old = &*earlier(&before).ok_or_else(unknown)?;
         if !unique_keys(&current.schema).is_empty() {
             return Err(LoadError::refused(format!(
                 "`{table}` has a key, which INSERT checks; the rows of the source are in `{table} AS OF VERSION {}`",
@@ -128,16 +135,18 @@ fn make_room(catalog: &mut Catalog, dataset: &str, name: &str) -> Result<(), Loa
     Ok(())
 }
 
-/// Finds the last change that `is_wanted` with the catalog before it; returns its version, that catalog and its action.
+/// Finds the last change that `is_wanted`, given the catalog before it and the tables of all versions after it. Returns
+/// its version, that catalog and its action.
 fn last_change(
     storage: &Storage,
     catalog: &Catalog,
-    is_wanted: impl Fn(&Change, &Catalog) -> bool,
+    is_wanted: impl Fn(&Change, &Catalog, &HashSet<TableId>) -> bool,
 ) -> Result<Option<(u64, Catalog, Action)>, LoadError> {
-    let mut before = catalog.clone();
+    let (mut before, mut later) = (catalog.clone(), HashSet::new());
     for entry in history_since(storage, catalog, catalog.lifecycle.oldest)?.iter().rev() {
+        later.extend(before.tables.iter().map(|table| table.id));
         entry.undo(&mut before)?;
-        if let Some(change) = entry.changes.iter().find(|change| is_wanted(change, &before)) {
+        if let Some(change) = entry.changes.iter().find(|change| is_wanted(change, &before, &later)) {
             return Ok(Some((entry.version, before, change.action)));
         }
     }
