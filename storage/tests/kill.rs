@@ -100,7 +100,7 @@ fn a_second_process_is_told_who_has_the_folder() {
     match error {
         StorageError::InUse { pid: named, program, .. } => {
             assert_eq!(named, pid, "{text}");
-            assert!(program.starts_with("kill"), "{text}");
+            assert!(program.starts_with(env!("CARGO_CRATE_NAME")), "{text}");
         }
         other => panic!("{other}"),
     }

@@ -92,7 +92,8 @@ async fn the_rows_from_before_an_update_do_not_come_back_beside_the_new_ones() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_drop_is_undone_once_whatever_the_table_is_called_later() {
-    let test = TestNode::new();
+    let mut test = TestNode::new();
+    test.session = test.node.session(Principal::local());
     let run = async |statements: &str| {
         for statement in statements.split("; ") {
             test.ask(statement).await.unwrap();
