@@ -1,6 +1,6 @@
 //! Loads every file of the shared corpus and reads it back.
 //!
-//! The corpus lies in `$GENOMDB_CORPUS`; without it the tests
+//! The corpus is in `$GENOMDB_CORPUS`; without it the tests
 //! say that they were skipped.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]

@@ -1,6 +1,6 @@
 //! Reads whole files of alignments: the shared corpus, generated ones, damaged ones.
 //!
-//! The corpus lies in `$GENOMDB_CORPUS`; without it the tests
+//! The corpus is in `$GENOMDB_CORPUS`; without it the tests
 //! that need it say that they were skipped.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
