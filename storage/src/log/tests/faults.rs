@@ -99,16 +99,23 @@ fn a_group_born_again_has_nothing_of_its_earlier_life() {
 /// Under relaxed durability, records wait for their fsync while later ones are written.
 #[test]
 fn records_are_durable_before_the_next_segment_says_so() {
-    let disk = SimulatedDisk::new();
-    Running::open(&disk, 1).unwrap().close().unwrap();
-    let tail = Tail { next_segment: 1, previous_end: 0, spares: Vec::new() };
-    let mut writer = Writer::new(options(&disk, 1), tail, Default::default());
-    let append = Request::Append { range: RANGE, sequence: 0, entries: entries(6, 40), done: Box::new(drop) };
-    writer.write([Request::Born { range: RANGE, floor: FLOOR }, append].iter(), false).unwrap();
-    writer.begin_segment(0).unwrap();
-    for seed in 0..16 {
-        let running = Running::open(&disk.after_power_cut(seed), 2).unwrap();
-        assert_eq!(running.log.group(RANGE, None).entries(0, 100, u64::MAX).unwrap(), entries(6, 40));
+    for operation in 0..10 {
+        let disk = SimulatedDisk::new();
+        Running::open(&disk, 1).unwrap().close().unwrap();
+        let tail = Tail { next_segment: 1, previous_end: 0, spares: Vec::new() };
+        let mut writer = Writer::new(options(&disk, 1), tail, Default::default());
+        let append =
+            Request::Append { range: RANGE, sequence: 0, entries: entries(6, 40), done: Box::new(drop) };
+        writer.write([Request::Born { range: RANGE, floor: FLOOR }, append].iter(), false).unwrap();
+        disk.inject(Fault::Crash(operation));
+        let is_begun = writer.begin_segment(0).is_ok();
+        assert!(is_begun || operation < 9, "the last crash comes after the segment has begun");
+        for seed in 0..16 {
+            let running = Running::open(&disk.after_power_cut(seed), 2).unwrap();
+            if is_begun {
+                assert_eq!(running.log.group(RANGE, None).entries(0, 100, u64::MAX).unwrap(), entries(6, 40));
+            }
+        }
     }
 }
 
