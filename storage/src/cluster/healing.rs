@@ -160,11 +160,13 @@ pub(super) fn look(current: &Current, diagnosis: &mut Diagnosis) {
         }
     };
     *diagnosis = Diagnosis::default();
+    // Before the node ends, so that its damage is reported while it restarts.
+    current.set_healed(damage.clone());
     drop(running);
     if let Err(error) = current.end() {
         tracing::warn!(%error, "the damaged node did not stop cleanly");
     }
-    if let Err(error) = begin(current, &repair, &damage).map(drop).and_then(|()| current.start()) {
+    if let Err(error) = repair.begin(&current.config, &damage).map(drop).and_then(|()| current.start()) {
         tracing::error!(%error, "the node does not start again");
     }
 }
@@ -173,10 +175,6 @@ pub(super) fn look(current: &Current, diagnosis: &mut Diagnosis) {
 /// or if there is no driver: then the driver's own range is one of those that cannot.
 async fn is_spared(client: &Client, node: NodeId, timeout: Duration) -> Result<(), StorageError> {
     client.ask_placement(Request::GiveUp { node }, timeout).await.map(drop)
-}
-
-fn begin(current: &Current, repair: &Repair, damage: &StorageError) -> Result<DataFolder, StorageError> {
-    repair.begin(&current.config, damage).inspect(|_| current.set_healed(damage.clone()))
 }
 
 /// Sets aside the files of a node that does not run, if it may give them up; else the damage is the error.
@@ -196,7 +194,8 @@ async fn give_up(
         tracing::error!(%damage, %reason, "{NEEDED}");
         return Err(damage);
     }
-    begin(current, &Repair::Node, &damage)
+    current.set_healed(damage.clone());
+    Repair::Node.begin(&current.config, &damage)
 }
 
 /// Opens the folder of a node that is about to take part, and checks that it has all that others know of it.

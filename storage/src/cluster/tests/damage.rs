@@ -78,10 +78,7 @@ fn damage_that_a_read_meets_is_healed_by_the_others() {
     while cluster.node(2).damage().is_none() {
         // The other nodes answer the read, unless the node has met the damage by itself and closes.
         let read = read_all(&nearby, KEYS);
-        assert!(
-            matches!(read, Ok(()) | Err(StorageError::Closed)) || cluster.node(2).damage().is_some(),
-            "{read:?}"
-        );
+        assert!(read.is_ok() || cluster.node(2).damage().is_some(), "{read:?}");
         wait.pause("never met");
     }
     expect_healed(&cluster, 2, "0.redb");
