@@ -141,7 +141,7 @@ impl Run {
         // The buffer keeps its full size, so that it is zeroed only once.
         let room = self.blocks.len() * BLOCK_INFLATED_BYTES_MAX;
         if chunk.bytes.len() < room {
-            chunk.bytes.resize(room, 0);
+            chunk.bytes = vec![0; room];
         }
         chunk.length = 0;
         for block in &self.blocks {

@@ -289,7 +289,9 @@ impl ByteStream {
         match &mut self.chunks {
             Chunks::Bgzf(reader) => reader.next(&mut self.chunk),
             Chunks::Stream(reader) => {
-                self.chunk.bytes.resize(Self::STREAM_CHUNK_BYTES, 0);
+                if self.chunk.bytes.len() != Self::STREAM_CHUNK_BYTES {
+                    self.chunk.bytes = vec![0; Self::STREAM_CHUNK_BYTES];
+                }
                 self.chunk.length = 0;
                 self.chunk.length =
                     read(reader, &mut self.chunk.bytes).map_err(|source| stream_error(&self.file, source))?;

@@ -34,14 +34,20 @@ impl Change {
         match self {
             Self::Write(offset, data) => {
                 let end = offset + data.len();
-                bytes.resize(bytes.len().max(end), 0);
+                set_length(bytes, bytes.len().max(end));
                 if let Some(place) = bytes.get_mut(*offset..end) {
                     place.copy_from_slice(data);
                 }
             }
-            Self::SetLength(length) => bytes.resize(*length, 0),
+            Self::SetLength(length) => set_length(bytes, *length),
         }
     }
+}
+
+/// As `Vec::resize`, which takes half the time of a test when it is not optimised.
+fn set_length(bytes: &mut Vec<u8>, length: usize) {
+    bytes.truncate(length);
+    bytes.extend_from_slice(&vec![0; length - bytes.len()]);
 }
 
 impl Content {
