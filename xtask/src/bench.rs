@@ -238,20 +238,10 @@ impl Bench {
 /// Builds the programs to measure, for release, and returns their folder.
 pub(crate) fn build() -> Result<PathBuf, TaskError> {
     let root = workspace_root()?;
-    let start = |source| TaskError::Start { program: "cargo".to_owned(), source };
-    let cargo = |args: &[&str]| {
-        let mut command = crate::cargo();
-        command.args(args).current_dir(&root);
-        command
-    };
-    let built =
-        cargo(&["build", "--release", "--workspace", "--bin", "genomdb", "--bin", "bench_driver"]).status();
-    let status = built.map_err(start)?;
-    if !status.success() {
-        return Err(TaskError::Input(format!("cargo build --release: {status}")));
-    }
-    let metadata = cargo(&["metadata", "--no-deps", "--format-version", "1"]).output().map_err(start)?;
-    let metadata: serde_json::Value = serde_json::from_slice(&metadata.stdout)
+    let cargo = |args: &[&str]| crate::output_of(crate::cargo().args(args).current_dir(&root));
+    cargo(&["build", "--release", "--workspace", "--bin", "genomdb", "--bin", "bench_driver"])?;
+    let metadata = cargo(&["metadata", "--no-deps", "--format-version", "1"])?;
+    let metadata: serde_json::Value = serde_json::from_str(&metadata)
         .map_err(|error| TaskError::Input(format!("cargo metadata: {error}")))?;
     let target = metadata.get("target_directory").and_then(serde_json::Value::as_str);
     target

@@ -19,7 +19,7 @@ mod verify;
 use std::{
     io::{self, Write},
     path::{Path, PathBuf},
-    process::{Command, ExitCode},
+    process::{Command, ExitCode, Stdio},
 };
 
 use clap::{Parser, Subcommand};
@@ -108,6 +108,17 @@ pub(crate) fn cargo() -> Command {
         }
     }
     command
+}
+
+/// Runs a command of cargo that must succeed, and returns its standard output.
+pub(crate) fn output_of(cargo: &mut Command) -> Result<String, TaskError> {
+    let output = cargo.stdin(Stdio::null()).stderr(Stdio::inherit()).output();
+    let output = output.map_err(|source| TaskError::Start { program: "cargo".to_owned(), source })?;
+    if !output.status.success() {
+        let arguments = Vec::from_iter(cargo.get_args().map(|argument| argument.to_string_lossy()));
+        return Err(TaskError::Input(format!("cargo {}: {}", arguments.join(" "), output.status)));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 fn main() -> ExitCode {

@@ -9,7 +9,6 @@ mod notices;
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Stdio,
 };
 
 use clap::Args;
@@ -51,19 +50,13 @@ pub(crate) fn run(args: &PackageArgs) -> Result<(), TaskError> {
 
 /// Builds a release of `genomdb` with its page, and returns its path.
 fn build(root: &Path) -> Result<PathBuf, TaskError> {
-    let output = crate::cargo()
-        .args(["build", "--locked", "--release", "--package", "genomdb-cli", "--bin", "genomdb"])
-        .args(["--message-format", "json-render-diagnostics"])
-        .env("GENOMDB_PAGE", std::env::var_os("GENOMDB_PAGE").unwrap_or_else(|| "required".into()))
-        .current_dir(root)
-        .stdin(Stdio::null())
-        .stderr(Stdio::inherit())
-        .output()
-        .map_err(|source| TaskError::Start { program: "cargo".to_owned(), source })?;
-    if !output.status.success() {
-        return Err(TaskError::Input(format!("cargo build: {}", output.status)));
-    }
-    let messages = String::from_utf8_lossy(&output.stdout);
+    let messages = crate::output_of(
+        crate::cargo()
+            .args(["build", "--locked", "--release", "--package", "genomdb-cli", "--bin", "genomdb"])
+            .args(["--message-format", "json-render-diagnostics"])
+            .env("GENOMDB_PAGE", std::env::var_os("GENOMDB_PAGE").unwrap_or_else(|| "required".into()))
+            .current_dir(root),
+    )?;
     let mut executables = messages.lines().filter_map(|line| {
         let message: serde_json::Value = serde_json::from_str(line).ok()?;
         message.get("executable")?.as_str().map(PathBuf::from)

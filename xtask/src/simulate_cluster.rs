@@ -44,7 +44,7 @@ impl SimulateClusterArgs {
         Self { seeds, seed: None, seconds: None, failures: 1, print: false, self_check: true }
     }
 
-    /// Tells whether full optimisation would take longer than it saves.
+    /// Tells whether optimisation would take longer than it saves.
     fn is_short(&self) -> bool {
         self.seed.is_some()
             || self.seconds.is_some_and(|seconds| seconds <= SHORT_RUN_SECONDS)
@@ -128,9 +128,9 @@ fn parse(seeds: &str) -> Result<(u64, u64), TaskError> {
     Ok((number(first)?, number(end)?))
 }
 
-/// The longest run that is built with little optimization: a full one takes several minutes.
+/// The longest run that is built without optimisation, which takes a quarter of an hour.
 const SHORT_RUN_SECONDS: u64 = 300;
-const SHORT_RUN_SEEDS: u64 = 200;
+const SHORT_RUN_SEEDS: u64 = 50;
 
 /// Returns a target folder for the simulation alone: no other build can use what is compiled for it.
 fn target_folder(root: &Path) -> PathBuf {
@@ -140,12 +140,8 @@ fn target_folder(root: &Path) -> PathBuf {
 fn test(root: &Path, target: &Path, args: &SimulateClusterArgs) -> Command {
     let flags = env::var("RUSTFLAGS").unwrap_or_default();
     let mut command = crate::cargo();
-    command.args(["test", "--quiet", "--release", "--package", "genomdb-storage"]);
-    if args.is_short() {
-        for setting in ["opt-level=1", "codegen-units=16"] {
-            command.arg(format!("--config=profile.release.package.genomdb-storage.{setting}"));
-        }
-    }
+    command.args(["test", "--quiet", "--package", "genomdb-storage"]);
+    command.args((!args.is_short()).then_some("--release"));
     command.current_dir(root).stdin(Stdio::null());
     command.env("CARGO_TARGET_DIR", target).env("RUSTFLAGS", format!("{flags} --cfg simulation").trim());
     command

@@ -5,7 +5,6 @@ use std::{
     fmt::Write as _,
     fs,
     path::{Path, PathBuf},
-    process::Stdio,
 };
 
 use serde::Deserialize;
@@ -34,9 +33,11 @@ struct Package {
 /// Lists the crates with their licences, and then each distinct text with the crates that have it.
 pub(super) fn text(root: &Path) -> Result<String, TaskError> {
     let packages = "--package genomdb-cli --package genomdb-python";
-    let tree = cargo(root, &format!("tree --locked {packages} --edges normal,no-proc-macro --prefix none"))?;
+    let cargo =
+        |arguments: &str| crate::output_of(crate::cargo().args(arguments.split(' ')).current_dir(root));
+    let tree = cargo(&format!("tree --locked {packages} --edges normal,no-proc-macro --prefix none"))?;
     let used = BTreeSet::from_iter(tree.lines().map(|line| line.trim_end_matches(" (*)")));
-    let metadata = cargo(root, "metadata --locked --format-version 1 --filter-platform host-tuple")?;
+    let metadata = cargo("metadata --locked --format-version 1 --filter-platform host-tuple")?;
     let metadata: Metadata = serde_json::from_str(&metadata)
         .map_err(|error| TaskError::Input(format!("cargo metadata: {error}")))?;
     let mut notices =
@@ -74,14 +75,4 @@ fn terms(directory: &Path, depth: u8) -> Result<Vec<String>, TaskError> {
         }
     }
     Ok(texts)
-}
-
-fn cargo(root: &Path, arguments: &str) -> Result<String, TaskError> {
-    let output =
-        crate::cargo().args(arguments.split(' ')).current_dir(root).stderr(Stdio::inherit()).output();
-    let output = output.map_err(|source| TaskError::Start { program: "cargo".to_owned(), source })?;
-    match output.status.success() {
-        true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-        false => Err(TaskError::Input(format!("cargo {arguments}: {}", output.status))),
-    }
 }
