@@ -230,11 +230,6 @@ async fn what_cannot_be_read_is_an_error() {
     let at = |name: &str| lab.path(name).to_str().unwrap().to_owned();
     assert!(error(format!("SELECT * FROM '{}'", at("none.bam"))).await.contains("/none.bam"));
     assert_eq!(error(format!("SELECT * FROM '{}'", at("*.bam"))).await, "there is no file `/*.bam`");
-    let found = error("SELECT * FROM 'http://169.254.169.254/x.bam'".to_owned()).await;
-    assert!(
-        found.ends_with("x.bam: it is an internal address of the requesting machine, not a data source"),
-        "{found}"
-    );
     fs::write(lab.path("a.bed"), "chr1\t1\t5\n").unwrap();
     fs::write(lab.path("b.vcf"), "##fileformat=VCFv4.2\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\n")
         .unwrap();

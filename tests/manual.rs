@@ -25,10 +25,9 @@ mod statements;
 use std::{
     env, fs,
     path::{Path, PathBuf},
-    process::Command,
 };
 
-use genomdb_test_support::only_test;
+use genomdb_test_support::run_in_child;
 
 use self::{commands::Commands, folder::Folder, page::Language, statements::Statements};
 
@@ -42,10 +41,8 @@ const IS_CHILD: &str = "GENOMDB_TEST_PAGE";
 /// Runs a page in a process of its own: statements name files relative to the working directory.
 fn check_page(test: &str, path: &str) {
     if env::var_os(IS_CHILD).is_none() {
-        let mut command = Command::new(env::current_exe().unwrap());
-        let output = command.args(only_test(module_path!(), test)).env(IS_CHILD, path).output().unwrap();
-        let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        return assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
+        run_in_child(module_path!(), test, |child| child.env(IS_CHILD, path));
+        return;
     }
     let (text, folder) = (fs::read_to_string(repository().join(path)).unwrap(), Folder::new());
     env::set_current_dir(folder.path()).unwrap();

@@ -19,12 +19,11 @@ mod world;
 use std::{
     env,
     ops::Range,
-    process::Command,
     sync::atomic::{AtomicU64, Ordering},
     thread,
 };
 
-use genomdb_test_support::{Seaweed, only_test};
+use genomdb_test_support::{Seaweed, run_in_child};
 use step::Step;
 use world::{Setting, World};
 
@@ -121,15 +120,14 @@ fn with_targets_in_s3() {
     }
     let directory = tempfile::tempdir().unwrap();
     let Some(server) = Seaweed::start(directory.path()) else { return };
-    let mut command = Command::new(env::current_exe().unwrap());
-    command.args(only_test(module_path!(), "with_targets_in_s3")).env_clear();
-    command.envs(env::vars_os().filter(|(name, _)| name == "GENOMDB_MODEL_SEEDS" || name == "TMPDIR"));
-    let output = command
-        .envs(Seaweed::environment(&server.address))
-        .env(S3_ADDRESS, &server.address)
-        .output()
-        .unwrap();
-    println!("{}", String::from_utf8_lossy(&output.stdout));
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    assert!(String::from_utf8_lossy(&output.stdout).contains("equal the model"));
+    let kept = env::vars_os().filter(|(name, _)| name == "GENOMDB_MODEL_SEEDS" || name == "TMPDIR");
+    let printed = run_in_child(module_path!(), "with_targets_in_s3", |child| {
+        child
+            .env_clear()
+            .envs(kept)
+            .envs(Seaweed::environment(&server.address))
+            .env(S3_ADDRESS, &server.address)
+    });
+    println!("{printed}");
+    assert!(printed.contains("equal the model"));
 }

@@ -6,7 +6,13 @@ use std::time::Instant;
 
 use genomdb_grammar::ast::{ExprKind, Query, QueryBody, SelectItem, Statement};
 use genomdb_grammar::{Limits, ParseError, ParseErrorKind, parse, parse_script, parse_with};
+use genomdb_test_support::sized;
 use proptest::prelude::*;
+
+/// Returns the length of a list: in the soak, as long as a text may be.
+fn long(length: usize) -> usize {
+    length / sized(8, 1)
+}
 
 /// Runs a function on a thread with a stack no larger than that of a runtime's worker.
 fn on_a_small_stack<T: Send>(run: impl FnOnce() -> T + Send) -> T {
@@ -99,22 +105,22 @@ fn nesting_up_to_the_limit_fits_a_small_stack() {
 #[test]
 fn long_texts_are_read() {
     check_parses("5,000 terms of OR", &format!("SELECT 1 WHERE {}", vec!["a = 1"; 5_000].join(" OR ")));
-    check_parses("90,000 terms of AND", &format!("SELECT 1 WHERE {}", vec!["a = 1"; 90_000].join(" AND ")));
-    let list: Vec<String> = (0..170_000).map(|i| (i % 9973).to_string()).collect();
-    check_parses("an IN list of 1 MiB", &format!("SELECT * FROM t WHERE a IN ({})", list.join(",")));
+    check_parses("terms of AND", &format!("SELECT 1 WHERE {}", vec!["a = 1"; long(90_000)].join(" AND ")));
+    let list: Vec<String> = (0..long(170_000)).map(|i| (i % 9973).to_string()).collect();
+    check_parses("an IN list of numbers", &format!("SELECT * FROM t WHERE a IN ({})", list.join(",")));
     check_parses(
-        "an IN list of 170,000 texts",
-        &format!("SELECT 1 WHERE a IN ({})", vec!["'ab'"; 170_000].join(",")),
+        "an IN list of texts",
+        &format!("SELECT 1 WHERE a IN ({})", vec!["'ab'"; long(170_000)].join(",")),
     );
     check_parses(
-        "an IN list of 170,000 names",
-        &format!("SELECT 1 WHERE a IN ({})", vec!["abcde"; 170_000].join(",")),
+        "an IN list of names",
+        &format!("SELECT 1 WHERE a IN ({})", vec!["abcde"; long(170_000)].join(",")),
     );
     check_parses(
-        "170,000 regions",
-        &format!("SELECT 1 FROM t WHERE interval INTERSECTS ANY ({})", vec!["'c'"; 170_000].join(", ")),
+        "regions",
+        &format!("SELECT 1 FROM t WHERE interval INTERSECTS ANY ({})", vec!["'c'"; long(170_000)].join(", ")),
     );
-    check_parses("100,000 rows", &format!("VALUES {}", vec!["(1,2,3)"; 100_000].join(",")));
+    check_parses("rows", &format!("VALUES {}", vec!["(1,2,3)"; long(100_000)].join(",")));
     check_parses("a comment of 1 MiB", &format!("SELECT /*{}*/ 1", "*".repeat(1 << 19)));
     check_parses("blanks of 1 MiB", &format!("SELECT {} 1", " ".repeat(1 << 19)));
     check_parses("a text of 1 MiB", &format!("SELECT '{}'", "''".repeat(1 << 18)));
@@ -127,12 +133,12 @@ fn chains_that_others_recurse_over_are_bounded() {
         let error = attempt(name, &text).unwrap_err();
         assert!(matches!(error.kind, ParseErrorKind::TooManyInChain { .. }), "{name}: {error}");
     };
-    check("a sum", format!("SELECT {}", vec!["1"; 100_000].join("+")));
-    check("comparisons", format!("SELECT {}", vec!["1"; 100_000].join("=")));
-    check("unions", format!("SELECT 1{}", " UNION ALL SELECT 1".repeat(40_000)));
-    check("joins", format!("SELECT 1 FROM a{}", " JOIN b".repeat(90_000)));
-    check("tables", format!("SELECT 1 FROM {}", vec!["a"; 90_000].join(",")));
-    check("subscripts", format!("SELECT a{}", "[1]".repeat(90_000)));
+    check("a sum", format!("SELECT {}", vec!["1"; long(100_000)].join("+")));
+    check("comparisons", format!("SELECT {}", vec!["1"; long(100_000)].join("=")));
+    check("unions", format!("SELECT 1{}", " UNION ALL SELECT 1".repeat(long(40_000))));
+    check("joins", format!("SELECT 1 FROM a{}", " JOIN b".repeat(long(90_000))));
+    check("tables", format!("SELECT 1 FROM {}", vec!["a"; long(90_000)].join(",")));
+    check("subscripts", format!("SELECT a{}", "[1]".repeat(long(90_000))));
 }
 
 #[test]

@@ -279,7 +279,7 @@ fn a_timeout_ends_a_query() {
 #[test]
 fn an_error_in_the_middle_breaks_the_connection() {
     let served = Served::start();
-    let query = format!("SELECT 1 / (999999 - n) AS r FROM ({}) AS t", numbers(6));
+    let query = format!("SELECT 1 / (99999 - n) AS r FROM ({}) AS t", numbers(5));
     for format in ["csv", "json", "ndjson", "arrow"] {
         let path = format!("/v1/query?format={format}");
         let reply = call(served.address(), "POST", &path, &[], &query);

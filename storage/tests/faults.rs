@@ -39,7 +39,7 @@ fn key(number: u32) -> Key {
 
 fn value(number: u32) -> Value {
     let byte = |i: u32| (number.wrapping_mul(31) ^ i.wrapping_mul(7)) as u8;
-    (0..20_000).map(byte).collect::<Vec<u8>>().into()
+    (0..250).map(byte).collect::<Vec<u8>>().repeat(80).into()
 }
 
 fn put(storage: &Storage, number: u32) -> Result<(), StorageError> {

@@ -108,6 +108,20 @@ pub fn only_test(module: &str, name: &str) -> [String; 4] {
     ["--exact", &path, "--include-ignored", "--nocapture"].map(str::to_owned)
 }
 
+/// Runs the test `name` of a `module_path!()` in another process, as `prepare` sets it up; returns its output.
+///
+/// # Panics
+///
+/// Unless that test passes.
+#[track_caller]
+pub fn run_in_child(module: &str, name: &str, prepare: impl FnOnce(&mut Command) -> &mut Command) -> String {
+    let mut command = Command::new(env::current_exe().expect("a test has an executable"));
+    let output = prepare(command.args(only_test(module, name))).output().expect("the executable starts");
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
+    printed
+}
+
 /// Returns a file or directory of the public corpus in `$GENOMDB_CORPUS`, and calls [`skip`] if it does not exist.
 #[must_use]
 pub fn corpus_path(relative: &str) -> Option<PathBuf> {

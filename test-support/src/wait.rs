@@ -13,14 +13,23 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 
 /// The pauses of a loop that polls. They grow with the time that it has waited.
 #[derive(Debug)]
-pub struct Wait(Instant);
+pub struct Wait {
+    began: Instant,
+    pause_max: Duration,
+}
 
 impl Wait {
     /// Begins to wait.
     #[must_use]
     #[expect(clippy::new_without_default, reason = "it reads the clock")]
     pub fn new() -> Self {
-        Self(Instant::now())
+        Self { began: Instant::now(), pause_max: PAUSE_MAX }
+    }
+
+    /// Begins to wait for a state that passes quickly: the pauses do not grow.
+    #[must_use]
+    pub fn brief() -> Self {
+        Self { pause_max: PAUSE_MIN, ..Self::new() }
     }
 
     /// Returns the time until the next poll, for a loop that sleeps by other means.
@@ -31,9 +40,9 @@ impl Wait {
     #[must_use]
     #[track_caller]
     pub fn next_pause(&self, state: impl Display) -> Duration {
-        let waited = self.0.elapsed();
+        let waited = self.began.elapsed();
         assert!(waited < PATIENCE, "after {PATIENCE:?}: {state}");
-        (waited / 8).clamp(PAUSE_MIN, PAUSE_MAX)
+        (waited / 8).clamp(PAUSE_MIN, self.pause_max)
     }
 
     /// Sleeps until the next poll.

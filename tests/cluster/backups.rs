@@ -125,12 +125,11 @@ fn a_killed_or_damaged_copy_continues() {
     let (database, restored, path) =
         (Database::in_directory(&data), Database::in_directory(&new), text(&target));
     let checksum = database.fill_wide();
-    for count in [1, 6] {
-        database.kill_when(&["backup", path], || packs(&target).len() >= count);
-    }
+    let killed = [1, 6].map(|count| database.kill_when(&["backup", path], || packs(&target).len() >= count));
+    assert!(killed.contains(&true));
     database.run(&["backup", path]);
     assert_eq!(packs(&target).iter().filter(|pack| pack.metadata().unwrap().len() > 500_000).count(), 12);
-    restored.kill_when(&["restore", path], || bytes_below(&new) > 4 << 20);
+    assert!(restored.kill_when(&["restore", path], || bytes_below(&new) > 4 << 20));
     assert!(
         !restored.sql("SHOW TABLES").contains("\twide\t")
             || restored.rows(checksum) == database.rows(checksum)
@@ -214,15 +213,14 @@ fn a_killed_move_loses_nothing() {
     let (database, cold) = (Database::in_directory(&folder.path().join("data")), folder.path().join("cold"));
     let checksum = database.fill_wide();
     let (expected, archive) = (database.rows(checksum), format!("ARCHIVE TABLE wide TO '{}'", text(&cold)));
-    for count in [1, 4, 8] {
-        database.kill_when(&["query", &archive], || packs(&cold).len() >= count);
+    let kill = |statement: &str, is_due: &dyn Fn(usize) -> bool| {
+        let is_killed = database.kill_when(&["query", statement], || is_due(packs(&cold).len()));
         assert_eq!(database.rows(checksum), expected);
-    }
+        is_killed
+    };
+    assert!([1, 4, 8].map(|due| kill(&archive, &|count| count >= due)).contains(&true));
     database.sql(&archive);
-    for count in [10, 5] {
-        database.kill_when(&["query", "UNARCHIVE TABLE wide"], || packs(&cold).len() <= count);
-        assert_eq!(database.rows(checksum), expected);
-    }
+    assert!([10, 5].map(|due| kill("UNARCHIVE TABLE wide", &|count| count <= due)).contains(&true));
     database.sql("UNARCHIVE TABLE wide");
     assert_eq!((database.rows(checksum), packs(&cold).len()), (expected, 0));
 }

@@ -5,7 +5,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use genomdb_test_support::eventually;
+use genomdb_test_support::Wait;
 
 use crate::cluster::process::{BAM, command, parts};
 
@@ -93,12 +93,15 @@ impl Database {
         "SELECT count(*), min(x), max(x), sum(ascii(x)) FROM wide"
     }
 
-    /// Kills a command as soon as `is_due`, unless it ends before.
-    pub(crate) fn kill_when(&self, arguments: &[&str], is_due: impl Fn() -> bool) {
+    /// Kills a command as soon as `is_due`, and returns whether it was still running.
+    pub(crate) fn kill_when(&self, arguments: &[&str], is_due: impl Fn() -> bool) -> bool {
         let mut process = self.command(arguments).stdout(Stdio::null()).spawn().unwrap();
-        eventually("the command has ended, or is due", || process.try_wait().unwrap().is_some() || is_due());
+        let wait = Wait::brief();
+        while process.try_wait().unwrap().is_none() && !is_due() {
+            wait.pause("the command neither ends nor is due");
+        }
         process.kill().unwrap();
-        process.wait().unwrap();
+        process.wait().unwrap().code().is_none()
     }
 }
 

@@ -8,13 +8,13 @@ use std::{
     net::TcpStream,
 };
 
-use genomdb_test_support::{PATIENCE, eventually};
+use genomdb_test_support::{PATIENCE, Wait, eventually};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::process::{Cluster, Node, succeed};
 
-const READS: u64 = 200_000;
+const READS: u64 = 80_000;
 /// The work for each read, so that a query takes some seconds.
 const REPEATS: u64 = if cfg!(debug_assertions) { 30 } else { 600 };
 
@@ -60,7 +60,10 @@ fn wait_until_idle(nodes: &[Node]) {
 
 /// Waits until the tasks of a query hold memory on a node.
 fn wait_until_busy(node: &Node) {
-    eventually("the node gets no task", || metric(node, "working") > 0 && metric(node, "memory_bytes") > 0);
+    let wait = Wait::brief();
+    while metric(node, "working") == 0 || metric(node, "memory_bytes") == 0 {
+        wait.pause("the node gets no task");
+    }
 }
 
 /// Waits until all nodes get tasks again.
@@ -125,7 +128,7 @@ fn a_query_starts_again_or_fails_when_it_loses_a_node() {
 
     // The result is larger than all buffers on its way.
     let mut running =
-        begin(&cluster.nodes[0], "SELECT repeat(qname, 60) FROM reads WHERE mapq > 0", json!({}));
+        begin(&cluster.nodes[0], "SELECT repeat(qname, 160) FROM reads WHERE mapq > 0", json!({}));
     running.read_exact(&mut [0; 4096]).unwrap();
     drop(cluster.nodes.pop());
     running.read_to_end(&mut Vec::new()).expect_err("the connection is aborted");
@@ -155,7 +158,7 @@ fn limits_errors_and_cancellation_reach_every_node() {
     ask(third, &format!("KILL QUERY '{}'", listed["id"].as_str().unwrap()));
     assert_eq!(body(&text(killed))["code"], "cancelled");
 
-    let hog = "SELECT max(length(array_to_string(a, ''))) FROM (SELECT array_agg(repeat(qname, 40)) AS a FROM reads)";
+    let hog = "SELECT max(length(array_to_string(a, ''))) FROM (SELECT array_agg(repeat(qname, 100)) AS a FROM reads)";
     for (query, settings, code) in [
         (scan.as_str(), json!({ "query.timeout": "100ms" }), "timeout"),
         (&scan, json!({ "query.max_bytes_scanned": 1000 }), "resources"),

@@ -181,10 +181,13 @@ fn a_killed_vacuum_loses_nothing() {
     let (folder, database) = empty();
     let (checksum, before) = (database.fill_wide(), bytes_below(folder.path()));
     let expected = database.rows(checksum);
-    for grown in [1 << 10, 4 << 20, 12 << 20] {
-        database.kill_when(&["query", "VACUUM"], || bytes_below(folder.path()) > before + grown);
+    let killed = [1 << 10, 4 << 20, 12 << 20].map(|grown| {
+        let is_killed =
+            database.kill_when(&["query", "VACUUM"], || bytes_below(folder.path()) > before + grown);
         assert_eq!(database.rows(checksum), expected);
-    }
+        is_killed
+    });
+    assert!(killed.contains(&true));
     assert_eq!(database.sql("VACUUM"), "VACUUM\n");
     assert_eq!(database.rows(checksum), expected);
 }

@@ -14,7 +14,6 @@ use genomdb_engine::{
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 
 pub(super) const SEED: u64 = 20_261_222;
-const QUESTIONS: usize = 60;
 
 /// A data folder, and beside it the files that were loaded.
 pub(super) struct Lab {
@@ -85,8 +84,8 @@ impl Lab {
     /// order.
     pub(super) async fn compare(&self, table: &str, files: &[(String, bool)], about: &About<'_>) {
         let mut random = StdRng::seed_from_u64(genomdb_test_support::seed());
-        let mut rows = 0;
-        for _ in 0..QUESTIONS {
+        let (mut rows, questions) = (0, genomdb_test_support::sized(15, 60));
+        for _ in 0..questions {
             let question = about.question(&mut random);
             let expected = self.ask(&question.replace("FROM t", &format!("FROM {table} t"))).await;
             rows += expected.len();
@@ -101,7 +100,7 @@ impl Lab {
                 assert!(found == expected, "{asked}\n{found:?}\ninstead of\n{expected:?}");
             }
         }
-        assert!(rows > QUESTIONS, "the questions have few answers");
+        assert!(rows > questions, "the questions have few answers");
     }
 }
 

@@ -9,8 +9,6 @@ use crate::intervals::{
     made::{CONTIGS, Made, intervals, write},
 };
 
-const ROUNDS: usize = 12;
-
 /// Two tables of intervals, whose rows are named by their numbers.
 struct Tables {
     a: Vec<Made>,
@@ -194,7 +192,7 @@ pub(crate) fn the_answers_follow_their_definitions() {
     let header = CONTIGS.map(|(contig, length)| format!("@SQ\tSN:{contig}\tLN:{length}\n")).concat();
     fs::write(folder.join("g.sam"), header).unwrap();
     asked.load(&folder.join("g.sam"), "g");
-    for round in 0..ROUNDS {
+    for round in 0..genomdb_test_support::sized(3, 12) {
         let [a, b] = ["a", "b"].map(|name| {
             let count = chance.random_range(1..200);
             let mut made = intervals(&mut chance, count, false);

@@ -14,7 +14,7 @@ use std::{
 };
 
 use super::{About, Lab, SEED, example};
-use genomdb_test_support::{Missing, only_test, skip};
+use genomdb_test_support::{Missing, run_in_child, skip};
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
 /// The variable that tells the second process where the server listens.
@@ -76,15 +76,11 @@ fn files_of_a_store() {
         skip(Missing::Oracle, "an S3 server needs GENOMDB_PYTHON, an interpreter with moto");
         return;
     };
-    let mut again = Command::new(env::current_exe().unwrap());
-    again.args(only_test(module_path!(), "files_of_a_store")).env(STORE, &server.address);
-    again.env("AWS_ENDPOINT", format!("http://{}", server.address)).env("AWS_ALLOW_HTTP", "true");
-    again.env("AWS_REGION", "us-east-1");
-    again.env("AWS_ACCESS_KEY_ID", "tests").env("AWS_SECRET_ACCESS_KEY", "tests");
-    let asked = again.output().unwrap();
-    let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
-    assert!(asked.status.success(), "{}{}", text(&asked.stdout), text(&asked.stderr));
-    assert!(text(&asked.stdout).contains("1 passed"), "{}", text(&asked.stdout));
+    run_in_child(module_path!(), "files_of_a_store", |child| {
+        child.env(STORE, &server.address).env("AWS_REGION", "us-east-1");
+        child.env("AWS_ENDPOINT", format!("http://{}", server.address)).env("AWS_ALLOW_HTTP", "true");
+        child.env("AWS_ACCESS_KEY_ID", "tests").env("AWS_SECRET_ACCESS_KEY", "tests")
+    });
 }
 
 /// Gives the server something under a path; a file is followed by its index, which must not be older.

@@ -6,16 +6,14 @@ use std::{
     process::Child,
     sync::{Arc, Condvar, Mutex},
     thread::JoinHandle,
-    time::{Duration, Instant},
+    time::Instant,
 };
 
+use genomdb_test_support::PATIENCE;
 use pty_process::{
     Size,
     blocking::{Command, Pty, open},
 };
-
-/// The longest wait, on a machine that does other work besides.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The characters before the cursor that are compared to see that a text was typed.
 const TYPED: usize = 24;

@@ -143,11 +143,11 @@ async fn every_kind_of_stage_gives_the_rows_of_one_directory() {
             (Ok(()), Ok(()))
         );
     }
-    let began = std::time::Instant::now();
     for (text, operator) in DIVIDED {
         // The ranges of a new cluster are on one node at first.
-        let mut plan = cluster_plan(&five, text).await;
-        while plan.starts_with("local: fewer than two nodes") && began.elapsed().as_secs() < 300 {
+        let (mut plan, wait) = (cluster_plan(&five, text).await, genomdb_test_support::Wait::new());
+        while plan.starts_with("local: fewer than two nodes") {
+            tokio::time::sleep(wait.next_pause(&plan)).await;
             plan = cluster_plan(&five, text).await;
         }
         let (expected, found) = (rows(&mut one, text).await, rows(&mut five, text).await);

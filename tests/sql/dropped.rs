@@ -1,9 +1,6 @@
 //! Queries that nobody waits for any more: whenever they are dropped, nothing of them is left.
 
-use std::{
-    path::Path,
-    time::{Duration, Instant},
-};
+use std::{path::Path, time::Instant};
 
 use genomdb_engine::Principal;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
@@ -18,7 +15,9 @@ const MEMORY: &str = "SET query.max_memory = '2MiB'";
 async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
     let seed = genomdb_test_support::seed();
     let mut chance = StdRng::seed_from_u64(seed);
-    for file in files() {
+    // Other seeds take other files.
+    let step = genomdb_test_support::sized(3, 1);
+    for file in files().into_iter().skip(seed as usize % step).step_by(step) {
         let folder = tempfile::tempdir().unwrap();
         let node = open(folder.path()).await;
         let mut connection = Connection { session: node.session(Principal::local()), node };
@@ -45,17 +44,12 @@ async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
                 let running = connection.node.queries().list().len();
                 (tasks().saturating_sub(before), running, open_files(folder.path()))
             };
-            let ended = async {
-                while left() != (0, 0, 0) {
-                    tokio::time::sleep(Duration::from_millis(1)).await;
-                }
-            };
-            let ended = tokio::time::timeout(Duration::from_secs(60), ended).await;
-            assert!(
-                ended.is_ok(),
-                "after {moment:?}, {:?} tasks, queries and files are left of {text}",
-                left()
-            );
+            let wait = genomdb_test_support::Wait::new();
+            while left() != (0, 0, 0) {
+                let state =
+                    format!("after {moment:?}, {:?} tasks, queries and files are left of {text}", left());
+                tokio::time::sleep(wait.next_pause(state)).await;
+            }
         }
         // No query keeps the folder from others, or holds rows that are dropped.
         connection.run("DROP TABLE reads CASCADE").await.unwrap();

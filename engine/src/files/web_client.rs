@@ -144,7 +144,9 @@ mod tests {
             "http://[::ffff:169.254.169.254]/x",
             "http://2852039166/x",
         ] {
-            let refusal = check(&Url::parse(text).unwrap(), &None).unwrap_err();
+            // No client is made, so none can connect.
+            let refusal = new(&Url::parse(text).unwrap(), &None, CONNECT_TIMEOUT, None).unwrap_err();
+            assert!(refusal.to_string().contains("an internal address"), "{refusal}");
             assert_eq!(refusal.kind(), io::ErrorKind::PermissionDenied, "{text}");
         }
         assert!(check(&Url::parse("https://data.example/x.bam").unwrap(), &None).is_ok());

@@ -1,7 +1,5 @@
 //! Interval joins against the hash join that they replace.
 
-use std::time::Duration;
-
 use futures::StreamExt;
 use genomdb_test_support::sized;
 use rand::{Rng, SeedableRng, rngs::StdRng};
@@ -135,7 +133,7 @@ async fn every_kind_of_join_agrees_with_the_hash_join() {
     ];
     for seed in 0..sized(1_u64, 2) {
         let mut random = StdRng::seed_from_u64(seed);
-        let counts = [random.random_range(0..60), random.random_range(0..60)];
+        let counts = [(); 2].map(|()| random.random_range(sized(15..20, 0..60)));
         let (a, b) = (intervals(&mut random, "a", counts[0]), intervals(&mut random, "b", counts[1]));
         for on in conditions.iter().step_by(sized(3, 1)) {
             let mut texts = vec![
@@ -192,13 +190,10 @@ async fn a_join_that_is_dropped_at_any_moment_leaves_no_task() {
                 tokio::task::yield_now().await;
             }
             drop(running);
-            let ended = async {
-                while tasks() > before {
-                    tokio::time::sleep(Duration::from_millis(1)).await;
-                }
-            };
-            let ended = tokio::time::timeout(Duration::from_secs(60), ended).await;
-            assert!(ended.is_ok(), "{memory}, {polls} polls: {} tasks are left", tasks() - before);
+            let wait = genomdb_test_support::Wait::new();
+            while tasks() > before {
+                tokio::time::sleep(wait.next_pause(format!("{memory}, {polls} polls: tasks are left"))).await;
+            }
         }
     }
 }

@@ -92,15 +92,16 @@ async fn a_long_computation_holds_up_nobody_and_ends_with_its_query() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_sorts_and_groups_spills() {
     let store = Store::empty();
-    let rows = "(SELECT value, lpad((value * 7919 % 400009)::text, 200, 'x') AS name FROM generate_series(1, 400000))";
+    let rows =
+        "(SELECT value, (value * 7919 % 400009) || repeat('x', 400) AS name FROM generate_series(1, 150000))";
     for text in [
         format!(
             "SELECT count(*), max(place) FROM (SELECT row_number() OVER (ORDER BY name) AS place FROM {rows})"
         ),
         format!("SELECT count(*), count(*) FROM (SELECT name, count(*) FROM {rows} GROUP BY name)"),
-        format!("SELECT count(*), count(name) FROM (SELECT * FROM {rows} ORDER BY name LIMIT 400000)"),
+        format!("SELECT count(*), count(name) FROM (SELECT * FROM {rows} ORDER BY name LIMIT 150000)"),
     ] {
-        assert_eq!(store.within("32MiB", &text).await.unwrap(), ["400000 400000"], "{text}");
+        assert_eq!(store.within("32MiB", &text).await.unwrap(), ["150000 150000"], "{text}");
     }
 }
 

@@ -291,7 +291,7 @@ pub(crate) fn samtools(arguments: &[&str], path: &Path) -> Option<Vec<u8>> {
 #[test]
 fn odd_records_come_back() {
     let folder = tempfile::tempdir().unwrap();
-    for seed in 1..13 {
+    for seed in 1..genomdb_test_support::sized(5, 13) {
         let mut random = Random(seed);
         let genome = Genome::new(&mut random);
         let text = genome.header() + &lines(&mut random, &genome, 2_500).join("\n") + "\n";

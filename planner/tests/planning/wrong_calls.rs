@@ -11,6 +11,7 @@ use datafusion::{
 };
 use genomdb_grammar::ast::Statement;
 use genomdb_planner::{TableName, Tables, explain_call, functions, in_plain_words};
+use genomdb_test_support::sized;
 
 /// Arguments of which no function takes all.
 const ARGUMENTS: [&str; 12] = [
@@ -92,8 +93,10 @@ fn a_wrong_call_is_told_how_it_is_right() {
     let aggregate = state.aggregate_functions().keys().map(|name| (name, ""));
     let window = state.window_functions().keys().map(|name| (name, " OVER ()"));
     let mut wrong = BTreeSet::new();
-    for (name, over) in scalar.chain(aggregate).chain(window) {
-        for arguments in ARGUMENTS {
+    let (mut functions, step) = (Vec::from_iter(scalar.chain(aggregate).chain(window)), sized(4, 1));
+    functions.sort();
+    for (index, (name, over)) in functions.into_iter().enumerate() {
+        for arguments in ARGUMENTS.iter().skip(index % step).step_by(step) {
             let query = format!("SELECT {name}({arguments}){over}");
             let Some(said) = said(&query, &state) else { continue };
             if let Some(word) = INTERNAL.iter().find(|word| said.contains(**word)) {

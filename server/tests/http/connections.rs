@@ -11,12 +11,10 @@ use genomdb_server::{
     Config,
     http::{Limits, Options},
 };
-use genomdb_test_support::has_program;
+use genomdb_test_support::{PATIENCE, has_program};
 
 use crate::http::{Served, client::send, numbers};
 
-/// The longest time that a test waits: longer than any limit that the tests set.
-const PATIENCE: Duration = Duration::from_secs(60);
 const SHORT: Duration = Duration::from_millis(100);
 
 fn served(limits: Limits) -> Served {

@@ -100,12 +100,10 @@ async fn a_checkpoint_follows_what_was_applied_directly() {
         let worker = tokio::spawn(worker.run());
         tokio::task::yield_now().await;
         applier.apply(RANGE, vec![(next(1), put("k"))]).await.unwrap();
-        let durable = async {
-            while applier.writer.lock().due.is_some() {
-                tokio::time::sleep(Duration::from_millis(1)).await;
-            }
-        };
-        tokio::time::timeout(Duration::from_secs(60), durable).await.expect("no checkpoint came");
+        let wait = genomdb_test_support::Wait::new();
+        while applier.writer.lock().due.is_some() {
+            tokio::time::sleep(wait.next_pause("no checkpoint came")).await;
+        }
         let disk = disk.after_power_cut(1);
         applier.stop().await;
         worker.await.unwrap();

@@ -16,16 +16,13 @@ use std::{
     time::Duration,
 };
 
-use genomdb_test_support::{Wait, reserved_address};
+use genomdb_test_support::{PATIENCE, Wait, reserved_address};
 
 use super::{Admin, ClusterNode, NodeConfig};
 use crate::{
     Config, Key, KeyRange, Keyring, NodeId, RaftConfig, RangeId, ScanLimit, Storage, StorageError,
     WriteBatch, testing::SimulatedDisk,
 };
-
-/// A timeout that is longer than any step takes.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Three nodes.
 struct Cluster {
@@ -67,7 +64,7 @@ impl Cluster {
         // Reports and heartbeats come ten times as often as by default.
         config.placement.suspect_after = Duration::from_secs(2);
         // A newly elected driver does not know which replicas were given up, and waits for this long.
-        config.placement.missing_after = PATIENCE / 4;
+        config.placement.missing_after = Duration::from_secs(15);
         config.placement.disk_used_percent_max = 99;
         config.storage = Config {
             cache_bytes: 1 << 20,

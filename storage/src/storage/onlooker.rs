@@ -101,9 +101,8 @@ mod tests {
     fn batch(number: u32) -> WriteBatch {
         let mut batch = WriteBatch::new();
         for key in 0..KEYS {
-            let mut value = number.to_le_bytes().to_vec();
-            value.resize(4 + (number as usize * 37 + key as usize) % 9000, key as u8);
-            batch.put(format!("key{key:03}"), value);
+            let rest = vec![key as u8; (number as usize * 37 + key as usize) % 9000];
+            batch.put(format!("key{key:03}"), [&number.to_le_bytes()[..], &rest].concat());
         }
         batch
     }
@@ -148,7 +147,7 @@ mod tests {
                 assert!(last <= number, "{number} after {last}");
                 changes += u32::from(last != number);
                 last = number;
-                assert!(began.elapsed() < Duration::from_secs(120), "{last} is the last that is seen");
+                assert!(began.elapsed() < genomdb_test_support::PATIENCE, "{last} is the last that is seen");
             }
             assert!(changes > 3, "{changes}");
             writer.join().unwrap();

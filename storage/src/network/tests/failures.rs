@@ -27,12 +27,10 @@ fn never(begun: &Arc<Semaphore>) -> Arc<dyn Handler> {
 
 /// Calls until there is an answer.
 async fn call_until_answered(transport: &TcpTransport) {
-    let again = async {
-        while transport.call(PEER, Lane::Raft, Bytes::new(), LONG).await.is_err() {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
-    };
-    tokio::time::timeout(LONG, again).await.unwrap();
+    let wait = genomdb_test_support::Wait::new();
+    while let Err(error) = transport.call(PEER, Lane::Raft, Bytes::new(), LONG).await {
+        tokio::time::sleep(wait.next_pause(error)).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
