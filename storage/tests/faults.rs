@@ -13,7 +13,7 @@ use genomdb_storage::{
     Config, Disk as _, Key, KeyRange, ScanLimit, Storage, StorageError, Value, WriteBatch,
     testing::{Fault, SimulatedDisk},
 };
-use genomdb_test_support::eventually;
+use genomdb_test_support::{eventually, sized};
 
 const FOLDER: &str = "/data";
 const MIB: u64 = 1 << 20;
@@ -342,7 +342,7 @@ fn a_damaged_byte_of_the_log_is_named() {
     let (disk, model) = crashed_disk();
     let mut named = 0;
     for (path, length) in files(&disk, ".log") {
-        for offset in (0..length).step_by(2503).chain(0..200) {
+        for offset in (0..length).step_by(sized(7507, 2503)).chain(0..200) {
             named += u32::from(!check_damage(&path, offset, &disk, &model));
         }
     }
@@ -355,7 +355,7 @@ fn a_damaged_byte_of_the_state_is_named() {
     let (disk, model) = crashed_disk();
     let mut named = 0;
     for (path, length) in files(&disk, ".redb").into_iter().chain(files(&disk, ".sums")) {
-        for offset in (0..length).step_by(15_013).chain(0..length.min(400)) {
+        for offset in (0..length).step_by(15_013).chain((0..length.min(400)).step_by(sized(3, 1))) {
             named += u32::from(!check_damage(&path, offset, &disk, &model));
         }
     }

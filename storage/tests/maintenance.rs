@@ -106,7 +106,7 @@ fn on(disk: &SimulatedDisk) -> Storage {
 fn a_power_cut_at_any_step_of_a_vacuum_loses_nothing() {
     let filled = SimulatedDisk::new();
     fill(&on(&filled), 100 << 10);
-    for step in (0..).step_by(3) {
+    for step in (0..).step_by(genomdb_test_support::sized(11, 3)) {
         let disk = filled.after_kill();
         let storage = on(&disk);
         storage.block_on(storage.put("last", "value")).unwrap();

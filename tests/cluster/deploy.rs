@@ -23,6 +23,7 @@ fn check(file: &str, programs: &[&str]) {
 }
 
 #[test]
+#[ignore = "soak"]
 fn helm_chart() {
     check(
         "test_helm.py",

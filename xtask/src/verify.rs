@@ -20,6 +20,9 @@ pub(crate) struct VerifyArgs {
     /// Leave out rustdoc, which takes five minutes on two cores.
     #[arg(long)]
     without_rustdoc: bool,
+    /// Build all targets instead of running `cargo clippy`, for a caller that has made clippy the compiler.
+    #[arg(long)]
+    clippy_compiles: bool,
 }
 
 /// The environment of a step: warnings of rustdoc are errors.
@@ -29,9 +32,12 @@ const STRICT_DOCS: (&str, &str) = ("RUSTDOCFLAGS", "-D warnings");
 pub(crate) fn run(args: &VerifyArgs) -> Result<(), TaskError> {
     let root = workspace_root()?;
     cargo(&root, &["fmt", "--all", "--check"])?;
-    cargo(&root, &["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"])?;
-    // "All targets" leaves out the tests that `cargo test` does not run.
-    cargo(&root, &["clippy", "--workspace", "--test", "*", "--", "-D", "warnings"])?;
+    let (lint, options): (_, &[_]) =
+        if args.clippy_compiles { ("build", &[]) } else { ("clippy", &["--", "-D", "warnings"]) };
+    // `--tests` leaves out the tests that `cargo test` does not run.
+    for targets in [&["--lib", "--bins", "--tests", "--examples"][..], &["--test=*"]] {
+        cargo(&root, &[&[lint, "--workspace"], targets, options].concat())?;
+    }
     if !args.without_rustdoc {
         cargo(&root, &["doc", "--workspace", "--no-deps", "--document-private-items"])?;
     }

@@ -347,7 +347,7 @@ fn an_index_comes_back_and_names_pieces() {
 proptest! {
     #[test]
     fn numbers_and_texts_come_back(
-        rows in prop::collection::vec((any::<Option<i64>>(), any::<Option<String>>(), prop::collection::vec(any::<Option<f64>>(), 0..genomdb_test_support::sized(12, 100))), 0..200),
+        rows in prop::collection::vec((any::<Option<i64>>(), any::<Option<String>>(), prop::collection::vec(any::<Option<f64>>(), 0..genomdb_test_support::sized(12, 100))), 0..genomdb_test_support::sized(70, 200)),
         cut in any::<(prop::sample::Index, prop::sample::Index)>(),
     ) {
         let numbers: ArrayRef = Arc::new(Int64Array::from_iter(rows.iter().map(|row| row.0)));

@@ -186,7 +186,9 @@ fn key(number: u32) -> Key {
 }
 
 fn value(number: u32) -> bytes::Bytes {
-    (0..20_000_u32).map(|i| (number.wrapping_mul(31) ^ i.wrapping_mul(7)) as u8).collect::<Vec<u8>>().into()
+    // The bytes repeat after 256.
+    let period = Vec::from_iter((0..256_u32).map(|i| (number.wrapping_mul(31) ^ i.wrapping_mul(7)) as u8));
+    bytes::Bytes::from(period.repeat(80)).slice(..20_000)
 }
 
 fn fill(storage: &Storage, numbers: std::ops::Range<u32>) {
