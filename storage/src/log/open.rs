@@ -231,7 +231,7 @@ impl<'a> Window<'a> {
         if offset < self.start || self.start + (self.bytes.len() as u64) < end {
             let window = length.max(WINDOW_BYTES).min(self.limit - offset);
             self.start = offset;
-            self.bytes = vec![0; usize::try_from(window).unwrap_or(usize::MAX)];
+            self.bytes.resize(usize::try_from(window).unwrap_or(usize::MAX), 0);
             let read = self.segment.file.read_exact_at(&mut self.bytes, offset);
             read.map_err(|error| self.segment.io(error))?;
         }
