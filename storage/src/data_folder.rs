@@ -36,8 +36,29 @@ const TEXT_BYTES_MAX: u64 = 64 << 10;
 pub(crate) struct DataFolder {
     path: PathBuf,
     entrance: Option<Arc<Entrance>>,
-    /// The lock of the folder; closing the file releases it.
-    _lock: Arc<dyn DiskFile>,
+    _lock: Lock,
+}
+
+/// The file `LOCK`, whose lock ends when this is dropped.
+#[derive(Debug)]
+struct Lock {
+    file: Arc<dyn DiskFile>,
+    /// The process that opened the file. A fork shares its lock, and must not end it.
+    process: u32,
+}
+
+impl Lock {
+    fn new(file: Arc<dyn DiskFile>) -> Self {
+        Self { file, process: std::process::id() }
+    }
+}
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        if self.process == std::process::id() {
+            let _ends_with_the_file = self.file.unlock();
+        }
+    }
 }
 
 impl DataFolder {
@@ -66,9 +87,9 @@ impl DataFolder {
         conversion::expect_settled(path, disk)?;
         let file = path.join("LOCK");
         let failed = |error| StorageError::io("open", &file, error);
-        let lock = ReadOnlyDisk.open(&file, false).map_err(failed)?;
+        let lock = Lock::new(ReadOnlyDisk.open(&file, false).map_err(failed)?);
         // On a file system without locks nobody writes, as writers need the lock.
-        let is_free = lock.try_lock().unwrap_or(true);
+        let is_free = lock.file.try_lock().unwrap_or(true);
         Ok((Self { path: path.to_owned(), entrance: None, _lock: lock }, is_free))
     }
 
@@ -140,7 +161,7 @@ impl Drop for DataFolder {
 /// Takes the lock; the error names the process that has it.
 ///
 /// The lock is the operating system's, so it ends with its process; the text in `LOCK` only names it.
-fn lock(folder: &Path, disk: &dyn Disk) -> Result<Arc<dyn DiskFile>, StorageError> {
+fn lock(folder: &Path, disk: &dyn Disk) -> Result<Lock, StorageError> {
     let path = folder.join("LOCK");
     let failed = |error| StorageError::io("lock", &path, error);
     let file = disk.open(&path, true).map_err(failed)?;
@@ -151,7 +172,7 @@ fn lock(folder: &Path, disk: &dyn Disk) -> Result<Arc<dyn DiskFile>, StorageErro
     }
     // The text only informs other processes, so a full disk does not keep the folder from being read.
     let _told = file.set_len(0).and_then(|()| file.write_all_at(holder().as_bytes(), 0));
-    Ok(file)
+    Ok(Lock::new(file))
 }
 
 /// The process that holds a folder, as `LOCK` names it.
@@ -272,4 +293,22 @@ fn read_text(file: &dyn DiskFile) -> io::Result<String> {
     let mut bytes = vec![0; usize::try_from(length).unwrap_or(0)];
     file.read_exact_at(&mut bytes, 0)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+#[cfg(all(test, not(simulation)))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_its_process_ends_a_lock_whose_file_stays_open() {
+        let disk = crate::Config::default().disk;
+        for is_fork in [false, true] {
+            let folder = tempfile::tempdir().unwrap();
+            let mut first = lock(folder.path(), disk.as_ref()).unwrap();
+            first.process += u32::from(is_fork);
+            let _inherited = Arc::clone(&first.file);
+            drop(first);
+            assert_eq!(lock(folder.path(), disk.as_ref()).is_err(), is_fork);
+        }
+    }
 }

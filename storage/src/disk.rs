@@ -74,4 +74,8 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     ///
     /// The lock ends when the file is closed, if only because its process died.
     fn try_lock(&self) -> io::Result<bool>;
+    /// Ends the lock before the file is closed: a child process has the file open until it starts its program.
+    fn unlock(&self) -> io::Result<()> {
+        Ok(())
+    }
 }

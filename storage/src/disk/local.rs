@@ -140,6 +140,10 @@ impl DiskFile for File {
             Err(error) => Err(error.into()),
         }
     }
+
+    fn unlock(&self) -> io::Result<()> {
+        Ok(rustix::fs::flock(self, FlockOperation::Unlock)?)
+    }
 }
 
 #[cfg(test)]

@@ -102,4 +102,8 @@ impl DiskFile for ReadOnlyFile {
             Err(error) => Err(error.into()),
         }
     }
+
+    fn unlock(&self) -> io::Result<()> {
+        DiskFile::unlock(&self.0)
+    }
 }
