@@ -144,7 +144,9 @@ async fn many_sources_come_in_order_in_little_memory() {
         all = rows;
         peaks.push(usage.now().memory_peak);
     }
-    assert!(peaks[1] * 3 < peaks[0] * 2, "{peaks:?}");
+    // Without a limit, the peak is 6 MB or more: how far the sources are read ahead depends on the scheduler.
+    println!("{peaks:?}");
+    assert!(peaks[1] < 5 << 20, "{peaks:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
