@@ -144,7 +144,7 @@ async fn many_sources_come_in_order_in_little_memory() {
         all = rows;
         peaks.push(usage.now().memory_peak);
     }
-    // Without a limit, the peak is 6 MB or more: how far the sources are read ahead depends on the scheduler.
+    // Without a limit, the peak is usually higher, but the scheduler decides how far the sources are read.
     println!("{peaks:?}");
     assert!(peaks[1] < 5 << 20, "{peaks:?}");
 }
