@@ -77,7 +77,10 @@ async fn a_store_outlives_a_first_write_that_is_given_up() {
             };
             let mut first = Box::pin(put());
             for _ in 0..polls {
-                assert!(futures_util::poll!(&mut first).is_pending());
+                // The threads of the store may finish the write while this one is descheduled.
+                if futures_util::poll!(&mut first).is_ready() {
+                    break;
+                }
                 tokio::task::yield_now().await;
             }
             drop(first);

@@ -13,7 +13,7 @@ use genomdb_storage::{
     Config, Disk as _, Key, KeyRange, ScanLimit, Storage, StorageError, Value, WriteBatch,
     testing::{Fault, SimulatedDisk},
 };
-use genomdb_test_support::{eventually, sized};
+use genomdb_test_support::{Wait, eventually, sized};
 
 const FOLDER: &str = "/data";
 const MIB: u64 = 1 << 20;
@@ -50,13 +50,13 @@ fn put(storage: &Storage, number: u32) -> Result<(), StorageError> {
 
 /// Tries one write after the other until there is space again; returns the number of the one that succeeded.
 fn put_when_space(storage: &Storage, first: u32) -> u32 {
-    for number in first..first + 1_000_000 {
-        match put(storage, number) {
-            Ok(()) => return number,
-            Err(error) => assert!(matches!(error, StorageError::DiskFull { .. }), "{error}"),
-        }
+    let (wait, mut number) = (Wait::new(), first);
+    while let Err(error) = put(storage, number) {
+        assert!(matches!(error, StorageError::DiskFull { .. }), "{error}");
+        wait.pause(error);
+        number += 1;
     }
-    panic!("still full");
+    number
 }
 
 fn expect_exactly(storage: &Storage, numbers: impl IntoIterator<Item = u32>) {
@@ -272,8 +272,9 @@ fn a_first_write_that_finds_no_space_is_refused_and_the_folder_stays_locked() {
     let storage = open(&disk);
     put(&storage, 0).unwrap();
     storage.close_blocking().unwrap();
-    disk.set_capacity(disk.used_bytes() + MIB, true);
     let refused = || {
+        // Less than the reserve, even if the last close has left a segment that the store now removes.
+        disk.set_capacity(disk.used_bytes() + MIB / 8 * 5, true);
         let storage = open(&disk);
         let error = put(&storage, 1).unwrap_err();
         assert!(matches!(error, StorageError::DiskFull { .. }), "{error}");

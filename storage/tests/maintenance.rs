@@ -10,7 +10,7 @@ use std::{
         atomic::{AtomicBool, Ordering},
     },
     thread,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use genomdb_storage::{
@@ -18,6 +18,7 @@ use genomdb_storage::{
     WriteBatch, recover,
     testing::{Fault, SimulatedDisk},
 };
+use genomdb_test_support::{Wait, eventually};
 
 const SECRET: &[u8] = b"withdrawn-consent";
 const LATER: Timestamp = Timestamp(u64::MAX / 2);
@@ -178,15 +179,14 @@ fn node(folder: &Path, join: Option<&ClusterNode>) -> ClusterNode {
 
 /// Waits until the cluster has this many ranges, each with this many voters.
 fn settle(admin: &Admin, ranges: usize, voters: usize) {
-    let deadline = Instant::now() + Duration::from_secs(120);
+    let wait = Wait::new();
     let is_settled = || {
         admin.status().is_ok_and(|status| {
             status.ranges.len() == ranges && status.ranges.iter().all(|range| range.voters.len() == voters)
         })
     };
     while !is_settled() {
-        assert!(Instant::now() < deadline, "{:?}", admin.status());
-        thread::park_timeout(Duration::from_millis(50));
+        wait.pause(format_args!("{:?}", admin.status()));
     }
 }
 
@@ -198,11 +198,7 @@ fn three_nodes(root: &Path) -> (Vec<ClusterNode>, Vec<PathBuf>) {
     }
     let admin = nodes[0].storage().admin().unwrap();
     settle(&admin, 2, 3);
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while admin.split(RangeId::FIRST_USER, Some("r".into())).is_err() {
-        assert!(Instant::now() < deadline);
-        thread::park_timeout(Duration::from_millis(50));
-    }
+    eventually("the range splits", || admin.split(RangeId::FIRST_USER, Some("r".into())).is_ok());
     settle(&admin, 3, 3);
     (nodes, folders)
 }
@@ -221,11 +217,9 @@ fn a_vacuum_reaches_all_live_nodes_and_names_the_others() {
     assert!(folders[..2].iter().all(|folder| files_with_secret(folder).is_empty()));
     nodes.push(node(&folders[2], None));
     let client = Storage::connect(&[nodes[1].address().to_string()], small()).unwrap();
-    let deadline = Instant::now() + Duration::from_secs(60);
-    // The others learn the new address within a second.
-    while client.block_on(client.vacuum()).unwrap().iter().any(|result| result.bytes.is_err()) {
-        assert!(Instant::now() < deadline);
-    }
+    eventually("the other nodes know the new address", || {
+        client.block_on(client.vacuum()).unwrap().iter().all(|result| result.bytes.is_ok())
+    });
     assert_eq!(files_with_secret(root.path()), [] as [PathBuf; 0]);
     check_kept(&client);
 

@@ -103,6 +103,6 @@ async fn a_request_that_a_stopped_raft_never_answers_fails() {
     let (node, group) = start(made, RaftConfig::default(), Arc::new(NoTransport)).await;
     group.raft.shutdown().await.unwrap();
     let lost = group.answer(future::pending::<Result<(), Fatal<TypeConfig>>>());
-    assert_eq!(Runtime::timeout(Duration::from_secs(60), lost).await.ok(), Some(Err(Fatal::Stopped)));
+    assert_eq!(Runtime::timeout(genomdb_test_support::PATIENCE, lost).await.ok(), Some(Err(Fatal::Stopped)));
     node.stop().await.unwrap();
 }
