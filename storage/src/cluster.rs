@@ -273,7 +273,7 @@ impl ClusterNode {
     /// to be, or the other nodes cannot do without them.
     pub fn damage(&self) -> Option<StorageError> {
         let damage = self.current.running().and_then(|running| running.node.damage());
-        damage.or_else(|| self.current.healed())
+        damage.or_else(|| self.current.last_damage())
     }
 
     /// Stops the node: answers open requests, makes a checkpoint, releases the folder.

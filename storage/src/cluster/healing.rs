@@ -161,7 +161,7 @@ pub(super) fn look(current: &Current, diagnosis: &mut Diagnosis) {
     };
     *diagnosis = Diagnosis::default();
     // Before the node ends, so that its damage is reported while it restarts.
-    current.set_healed(damage.clone());
+    current.set_last_damage(damage.clone());
     drop(running);
     if let Err(error) = current.end() {
         tracing::warn!(%error, "the damaged node did not stop cleanly");
@@ -194,7 +194,7 @@ async fn give_up(
         tracing::error!(%damage, %reason, "{NEEDED}");
         return Err(damage);
     }
-    current.set_healed(damage.clone());
+    current.set_last_damage(damage.clone());
     Repair::Node.begin(&current.config, &damage)
 }
 

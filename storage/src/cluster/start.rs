@@ -41,8 +41,8 @@ pub(crate) struct Current {
     advertised: String,
     id: RwLock<NodeId>,
     running: RwLock<Option<Arc<Running>>>,
-    /// The damage that was set aside last.
-    healed: Mutex<Option<StorageError>>,
+    /// The damage whose repair was permitted last.
+    last_damage: Mutex<Option<StorageError>>,
 }
 
 impl std::fmt::Debug for Current {
@@ -94,7 +94,7 @@ impl Current {
             advertised,
             id: RwLock::new(NodeId(0)),
             running: RwLock::new(None),
-            healed: Mutex::new(None),
+            last_damage: Mutex::new(None),
         })
     }
 
@@ -107,12 +107,12 @@ impl Current {
         *self.id.read()
     }
 
-    pub(super) fn healed(&self) -> Option<StorageError> {
-        self.healed.lock().clone()
+    pub(super) fn last_damage(&self) -> Option<StorageError> {
+        self.last_damage.lock().clone()
     }
 
-    pub(super) fn set_healed(&self, damage: StorageError) {
-        *self.healed.lock() = Some(damage);
+    pub(super) fn set_last_damage(&self, damage: StorageError) {
+        *self.last_damage.lock() = Some(damage);
     }
 
     /// Begins a life.

@@ -117,7 +117,7 @@ fn a_damaged_value_costs_one_replica() {
     let mut scrub = Scrub::new(Duration::ZERO);
     wait_for("the scrub", || {
         cluster.node(2).current.running().into_iter().for_each(|running| scrub.step(running.node.store()));
-        cluster.node(2).current.healed()
+        cluster.node(2).current.last_damage()
     });
     wait_for("a new replica", || (members(&cluster, ranges[0]) != before[0]).then_some(()));
     cluster.wait_healthy();
@@ -205,16 +205,17 @@ fn what_no_other_node_has_is_not_set_aside() {
     read_all(&node.storage(), KEYS).unwrap();
     let pages = fs::metadata(&state).unwrap().len() / 4096;
     (16..pages).for_each(|page| flip(&state, page * 4096 + 99));
-    while node.damage().is_none() {
+    wait_for("the damage", || {
         let _error_or_all = read_all(&node.storage(), KEYS);
-    }
+        node.damage()
+    });
     let life = Arc::downgrade(&node.current.running().unwrap());
     let mut diagnosis = healing::Diagnosis::default();
     wait_for("the diagnosis", || {
         healing::look(&node.current, &mut diagnosis);
         diagnosis.is_told.then_some(())
     });
-    assert!(node.current.healed().is_none() && life.strong_count() > 0);
+    assert!(node.current.last_damage().is_none() && life.strong_count() > 0);
     assert_eq!(aside(&cluster.path(1)), [] as [PathBuf; 0]);
 }
 
