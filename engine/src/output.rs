@@ -314,6 +314,15 @@ pub fn writer<'a, W: Write + Send + 'a>(
     schema: SchemaRef,
     output: W,
 ) -> Result<Box<dyn ResultWriter + 'a>, OutputError> {
+    boxed_writer(format, schema, Box::new(output))
+}
+
+/// Not generic, so that all formats are compiled once, and not for each type of output.
+fn boxed_writer<'a>(
+    format: Format,
+    schema: SchemaRef,
+    output: Box<dyn Write + Send + 'a>,
+) -> Result<Box<dyn ResultWriter + 'a>, OutputError> {
     Ok(match format {
         Format::Table => Box::new(table::TableWriter::new(schema, output)),
         Format::Vertical => Box::new(vertical::VerticalWriter::new(&schema, output)),

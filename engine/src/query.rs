@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType, SchemaRef};
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream, scalar::ScalarValue};
+use futures::future::BoxFuture;
 use genomdb_executor::ExplainRequest;
 use genomdb_grammar::ast::{self, CopyTarget, OptionValue};
 use genomdb_planner::{Parameters, Warning, Warnings};
@@ -12,14 +13,16 @@ use crate::{
     Answer, Context, Node, Outcome, QueryError, Registration, Session, Statement, command, context::Started,
 };
 
-/// Runs one statement.
+/// Runs one statement. As an `async fn`, all commands would be compiled again in each crate that awaits it.
 ///
 /// # Errors
 ///
 /// If the statement is wrong, or fails before its first row.
-pub(crate) async fn run(mut context: Context<'_>) -> Result<Answer, QueryError> {
-    let begun = begin(&mut context).await;
-    finish(begun, context.registration)
+pub(crate) fn run(mut context: Context<'_>) -> BoxFuture<'_, Result<Answer, QueryError>> {
+    Box::pin(async move {
+        let begun = begin(&mut context).await;
+        finish(begun, context.registration)
+    })
 }
 
 /// A statement that was begun.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use openraft::{AsyncRuntime as _, Instant as _};
 
 use super::{Client, Instant, Patience};
@@ -59,24 +60,28 @@ impl Client {
     }
 
     /// Sends a request to a node and decodes its answer.
-    pub(super) async fn ask(
+    ///
+    /// Boxed, so that the futures of other crates do not contain those of the node and of Raft.
+    pub(super) fn ask(
         &self,
         node: NodeId,
         request: Request,
         timeout: Duration,
-    ) -> Result<Result<Answer, Failure>, CallError> {
-        if let Some(local) = self.local.as_ref().filter(|local| local.id() == node) {
-            let answer = local.answer(request);
-            if local.is_single() {
-                // A node without others waits for itself, however long that takes.
-                return Ok(answer.await);
+    ) -> BoxFuture<'_, Result<Result<Answer, Failure>, CallError>> {
+        Box::pin(async move {
+            if let Some(local) = self.local.as_ref().filter(|local| local.id() == node) {
+                let answer = local.answer(request);
+                if local.is_single() {
+                    // A node without others waits for itself, however long that takes.
+                    return Ok(answer.await);
+                }
+                let answered = Runtime::timeout(timeout, answer).await;
+                let address = "this node".to_owned();
+                return answered.map_err(|_| CallError::TimedOut { address, timeout, maybe_sent: true });
             }
-            let answered = Runtime::timeout(timeout, answer).await;
-            let address = "this node".to_owned();
-            return answered.map_err(|_| CallError::TimedOut { address, timeout, maybe_sent: true });
-        }
-        let answer = self.transport.call(node, Lane::Client, request.encode(), timeout).await?;
-        Ok(decode(answer))
+            let answer = self.transport.call(node, Lane::Client, request.encode(), timeout).await?;
+            Ok(decode(answer))
+        })
     }
 
     /// Sends a request to the replica of `route` that should answer it.
