@@ -22,8 +22,7 @@ use genomdb_engine::{
     output::{Format, writer},
 };
 use sqllogictest::{
-    AsyncDB, DBOutput, DefaultColumnType, Runner, default_column_validator, default_normalizer,
-    default_validator,
+    DB, DBOutput, DefaultColumnType, Runner, default_column_validator, default_normalizer, default_validator,
 };
 
 /// A session on the data folder of one file.
@@ -37,12 +36,22 @@ struct Connection {
 #[error("{0}")]
 struct Refusal(String);
 
-#[async_trait::async_trait]
-impl AsyncDB for Connection {
+/// Not `AsyncDB`, for the compile time: see `docs/decisions/020-build-times.md`.
+impl DB for Connection {
     type Error = Refusal;
     type ColumnType = DefaultColumnType;
 
-    async fn run(&mut self, text: &str) -> Result<DBOutput<DefaultColumnType>, Refusal> {
+    fn run(&mut self, text: &str) -> Result<DBOutput<DefaultColumnType>, Refusal> {
+        tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(self.output(text)))
+    }
+
+    fn engine_name(&self) -> &str {
+        "GenomDB"
+    }
+}
+
+impl Connection {
+    async fn output(&self, text: &str) -> Result<DBOutput<DefaultColumnType>, Refusal> {
         let refusal = |error: QueryError| {
             let hint = error.hint().map(|hint| format!("; {hint}")).unwrap_or_default();
             Refusal(format!("{error}{hint}"))
@@ -75,12 +84,6 @@ impl AsyncDB for Connection {
         let rows = rows.iter().map(|row| (*row).to_owned()).chain(warnings);
         let rows = rows.map(|row| vec![default_normalizer(&row)]).collect();
         Ok(DBOutput::Rows { types, rows })
-    }
-
-    async fn shutdown(&mut self) {}
-
-    fn engine_name(&self) -> &str {
-        "GenomDB"
     }
 }
 

@@ -278,12 +278,15 @@ fn a_timeout_ends_a_query() {
 /// The rows before an error must never be taken for the whole result.
 #[test]
 fn an_error_in_the_middle_breaks_the_connection() {
-    let served = Served::start();
-    let query = format!("SELECT 1 / (99999 - n) AS r FROM ({}) AS t", numbers(5));
+    // In one partition, the error comes after all other rows, which are more than the server buffers.
+    let mut config = Config::default();
+    config.executor.parallelism = 1;
+    let served = Served::start_with(&config);
+    let query = "SELECT 1 / (99999 - value) AS r, repeat('x', 30) AS padding FROM generate_series(0, 99999)";
     for format in ["csv", "json", "ndjson", "arrow"] {
         let path = format!("/v1/query?format={format}");
-        let reply = call(served.address(), "POST", &path, &[], &query);
-        assert!(reply.status == 422 || !reply.whole, "{format}: {} of {}", reply.status, reply.body.len());
+        let reply = call(served.address(), "POST", &path, &[], query);
+        assert_eq!((reply.status, reply.body.is_empty(), reply.whole), (200, false, false), "{format}");
     }
     served.wait_until_nothing_runs();
 }

@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use genomdb_engine::{Node, Principal};
-use sqllogictest::{AsyncDB as _, DBOutput, DefaultColumnType, Record, parse_file};
+use sqllogictest::{DBOutput, DefaultColumnType, Record, parse_file};
 
 use crate::five_nodes::{FiveNodes, small_blocks};
 use crate::sql::{Connection, files, load_reads};
@@ -80,10 +80,10 @@ async fn embedded(directory: &Path) -> Connection {
     connect(&Arc::new(Node::open(directory, &small_blocks()).unwrap())).await
 }
 
-async fn rows(connection: &mut Connection, text: &str) -> Result<Vec<String>, String> {
+async fn rows(connection: &Connection, text: &str) -> Result<Vec<String>, String> {
     // Clients never see DataFusion's name of the kind of error.
     let message = |text: String| text.replace("Execution error: ", "").replace("External error: ", "");
-    match connection.run(text).await.map_err(|error| message(error.to_string()))? {
+    match connection.output(text).await.map_err(|error| message(error.to_string()))? {
         DBOutput::Rows { rows, .. } => Ok(rows.concat()),
         _ => Ok(Vec::new()),
     }
@@ -106,10 +106,10 @@ async fn five_nodes_answer_as_one_directory_does() {
     let cluster = tokio::task::block_in_place(|| FiveNodes::start(directory.path()));
     let (mut wrong, mut scanning) = (Vec::new(), 0);
     for (index, file) in files().iter().enumerate() {
-        let (mut one, mut five) =
+        let (one, five) =
             (embedded(&directory.path().join(index.to_string())).await, connect(cluster.node()).await);
         for text in statements(file) {
-            let (mut expected, mut found) = (rows(&mut one, &text).await, rows(&mut five, &text).await);
+            let (mut expected, mut found) = (rows(&one, &text).await, rows(&five, &text).await);
             scanning +=
                 u64::from(one.node.queries().log().last().is_some_and(|query| query.used().blocks_read > 0));
             if !text.contains("ORDER BY") {
@@ -133,15 +133,11 @@ async fn every_kind_of_stage_gives_the_rows_of_one_directory() {
     let directory = tempfile::tempdir().unwrap();
     let (cluster, mut wrong) =
         (tokio::task::block_in_place(|| FiveNodes::start(directory.path())), Vec::new());
-    let (mut one, mut five) =
-        (embedded(&directory.path().join("stages")).await, connect(cluster.node()).await);
+    let (one, five) = (embedded(&directory.path().join("stages")).await, connect(cluster.node()).await);
     for text in
         [GENES, "COPY gvcfs FROM '../examples/data/family/kid.g.vcf', '../examples/data/family/dad.g.vcf'"]
     {
-        assert_eq!(
-            (rows(&mut one, text).await.map(drop), rows(&mut five, text).await.map(drop)),
-            (Ok(()), Ok(()))
-        );
+        assert_eq!((rows(&one, text).await.map(drop), rows(&five, text).await.map(drop)), (Ok(()), Ok(())));
     }
     for (text, operator) in DIVIDED {
         // The ranges of a new cluster are on one node at first.
@@ -150,7 +146,7 @@ async fn every_kind_of_stage_gives_the_rows_of_one_directory() {
             tokio::time::sleep(wait.next_pause(&plan)).await;
             plan = cluster_plan(&five, text).await;
         }
-        let (expected, found) = (rows(&mut one, text).await, rows(&mut five, text).await);
+        let (expected, found) = (rows(&one, text).await, rows(&five, text).await);
         let is_right =
             expected.is_ok() && expected == found && plan.starts_with("on nodes") && plan.contains(operator);
         wrong.extend((!is_right).then(|| {

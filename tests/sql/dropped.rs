@@ -4,7 +4,7 @@ use std::{path::Path, time::Instant};
 
 use genomdb_engine::Principal;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
-use sqllogictest::{AsyncDB as _, DefaultColumnType, Record, parse_file};
+use sqllogictest::{DefaultColumnType, Record, parse_file};
 
 use crate::sql::{Connection, files, open};
 
@@ -20,9 +20,9 @@ async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
     for file in files().into_iter().skip(seed as usize % step).step_by(step) {
         let folder = tempfile::tempdir().unwrap();
         let node = open(folder.path()).await;
-        let mut connection = Connection { session: node.session(Principal::local()), node };
+        let connection = Connection { session: node.session(Principal::local()), node };
         for statement in [MEMORY, "SELECT count(*) FROM reads"] {
-            connection.run(statement).await.unwrap();
+            connection.output(statement).await.unwrap();
         }
         let before = tasks();
         for record in parse_file::<DefaultColumnType>(&file).unwrap() {
@@ -31,15 +31,15 @@ async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
                 Record::Query { sql, .. } if chance.random_ratio(1, 5) => sql,
                 Record::Statement { sql, .. } => {
                     // Some are refused, as their file says.
-                    let _ = connection.run(&sql).await;
+                    let _ = connection.output(&sql).await;
                     continue;
                 }
                 _ => continue,
             };
             let began = Instant::now();
-            let _ = connection.run(&text).await;
+            let _ = connection.output(&text).await;
             let moment = began.elapsed().mul_f64(chance.random());
-            let _ = tokio::time::timeout(moment, connection.run(&text)).await;
+            let _ = tokio::time::timeout(moment, connection.output(&text)).await;
             let left = || {
                 let running = connection.node.queries().list().len();
                 (tasks().saturating_sub(before), running, open_files(folder.path()))
@@ -52,7 +52,7 @@ async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
             }
         }
         // No query keeps the folder from others, or holds rows that are dropped.
-        connection.run("DROP TABLE reads CASCADE").await.unwrap();
+        connection.output("DROP TABLE reads CASCADE").await.unwrap();
         connection.node.close().await.unwrap();
     }
 }

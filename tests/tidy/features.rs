@@ -31,10 +31,13 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 
 #[test]
 fn the_tests_reuse_the_build_of_the_programs() {
-    let (programs, tests) =
-        (packages(&["--package=genomdb-cli", "--edges=no-dev"]), packages(&["--workspace"]));
-    let different = Vec::from_iter(programs.difference(&tests));
-    assert!(different.is_empty(), "the tests add features; add them to workspace-hack: {different:#?}");
+    // In the whole tree, the copy of a package that a build script uses can hide that the programs' copy differs.
+    for edges in ["--edges=normal,build", "--edges=normal,no-proc-macro"] {
+        let programs = packages(&["--package=genomdb-cli", edges]);
+        let tests = packages(&["--workspace", edges, "--edges=dev"]);
+        let different = Vec::from_iter(programs.difference(&tests));
+        assert!(different.is_empty(), "the tests add features; add them to workspace-hack: {different:#?}");
+    }
 }
 
 #[test]

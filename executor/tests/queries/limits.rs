@@ -1,6 +1,6 @@
 //! Limits of one query: it is refused, spills or stops, and others go on.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use datafusion::common::{Result, runtime::SpawnedTask};
 use futures::TryStreamExt;
@@ -81,7 +81,7 @@ async fn a_long_computation_holds_up_nobody_and_ends_with_its_query() {
         })
         .collect();
     let other = store.within("64MiB", "SELECT 1");
-    let other = tokio::time::timeout(Duration::from_secs(60), other).await;
+    let other = tokio::time::timeout(genomdb_test_support::PATIENCE, other).await;
     assert_eq!(other.unwrap().unwrap(), ["1"]);
     for (task, usage) in long {
         usage.end();
@@ -131,22 +131,23 @@ async fn many_sources_come_in_order_in_little_memory() {
     let store = Store::random(5, 170, 400, 50);
     let text = "SELECT * EXCLUDE (tags) FROM reads";
     let mut all: Vec<String> = Vec::new();
-    let mut peaks = Vec::new();
-    for memory in ["2GiB", "8MiB"] {
+    for (memory, sorts) in [("2GiB", false), ("8MiB", true)] {
         let executor = store.executor.with_setting("query.max_memory", memory).unwrap();
         let prepared = executor.prepare(&store.catalog, &crate::query(text), text).unwrap();
         let usage = Arc::<Usage>::default();
         let planned = executor.physical(&prepared, None, Arc::clone(&usage)).await.unwrap();
-        let batches: Vec<_> = planned.start().unwrap().stream.try_collect().await.unwrap();
-        let rows: Vec<_> = batches.iter().flat_map(crate::texts).collect();
+        let (mut stream, mut rows) = (planned.start().unwrap().stream, Vec::new());
+        while rows.len() < 170 * 100 {
+            rows.extend(crate::texts(&stream.try_next().await.unwrap().unwrap()));
+        }
+        // A merge reads only a few blocks ahead; a sort has read them all.
+        assert_eq!(usage.now().rows_read == 170 * 400, sorts, "{:?}", usage.now());
+        rows.extend(stream.try_collect::<Vec<_>>().await.unwrap().iter().flat_map(crate::texts));
         assert_eq!(rows.len(), 170 * 400);
         assert!(all.is_empty() || all == rows, "another order");
         all = rows;
-        peaks.push(usage.now().memory_peak);
+        assert!(!sorts || usage.now().memory_peak < 5 << 20, "{:?}", usage.now());
     }
-    // Without a limit, the peak is usually higher, but the scheduler decides how far the sources are read.
-    println!("{peaks:?}");
-    assert!(peaks[1] < 5 << 20, "{peaks:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

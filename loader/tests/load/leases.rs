@@ -8,7 +8,7 @@ use std::{
         mpsc,
     },
     thread,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use genomdb_formats::Source;
@@ -80,13 +80,10 @@ impl Shared {
         let request = LoadRequest { config: tiny(), ..LoadRequest::new(source, "main", "reads") };
         let storage = self.storage();
         let loading = thread::spawn(move || load(&storage, request, &|_| {}, &CancelToken::new()).map(drop));
-        let (storage, begun) = (self.storage(), Instant::now());
+        let (storage, wait) = (self.storage(), genomdb_test_support::Wait::new());
         while !has_journals(&storage) {
-            assert!(
-                begun.elapsed() < Duration::from_secs(60) && !loading.is_finished(),
-                "nothing is written"
-            );
-            thread::sleep(Duration::from_millis(5));
+            assert!(!loading.is_finished(), "the load has ended");
+            wait.pause("nothing is written");
         }
         (rest, loading)
     }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use datafusion::{
     common::{DataFusionError, Result, TableReference, not_impl_err, plan_datafusion_err, plan_err},
     datasource::provider_as_source,
@@ -11,7 +10,7 @@ use datafusion::{
     physical_plan::execute_stream,
     prelude::{DataFrame, SessionContext},
 };
-use futures::FutureExt;
+use futures::{FutureExt, future::BoxFuture};
 use genomdb_grammar::ast::Statement;
 use genomdb_planner::{ContigNumberRule, ExistenceRule, SameTextRule, TableName, Tables, functions, plan};
 use sqllogictest::{AsyncDB, DBOutput};
@@ -36,12 +35,33 @@ pub(crate) struct Database {
     pub(crate) planner: Planner,
 }
 
-#[async_trait]
+/// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
 impl AsyncDB for Database {
     type Error = Refusal;
     type ColumnType = Letter;
 
-    async fn run(&mut self, text: &str) -> Result<DBOutput<Letter>, Refusal> {
+    fn run<'own: 'run, 'text: 'run, 'run>(
+        &'own mut self,
+        text: &'text str,
+    ) -> BoxFuture<'run, Result<DBOutput<Letter>, Refusal>> {
+        self.boxed_output(text)
+    }
+
+    fn shutdown<'own: 'run, 'run>(&'own mut self) -> BoxFuture<'run, ()> {
+        std::future::ready(()).boxed()
+    }
+
+    fn engine_name(&self) -> &str {
+        "DataFusion"
+    }
+}
+
+impl Database {
+    fn boxed_output<'a>(&'a self, text: &'a str) -> BoxFuture<'a, Result<DBOutput<Letter>, Refusal>> {
+        self.output(text).boxed()
+    }
+
+    async fn output(&self, text: &str) -> Result<DBOutput<Letter>, Refusal> {
         let frame = match self.planner {
             Planner::DataFusion => self.session.sql(text).await?,
             Planner::Gql => {
@@ -62,12 +82,6 @@ impl AsyncDB for Database {
             return Ok(DBOutput::StatementComplete(0));
         }
         Ok(DBOutput::Rows { types, rows: all })
-    }
-
-    async fn shutdown(&mut self) {}
-
-    fn engine_name(&self) -> &str {
-        "DataFusion"
     }
 }
 

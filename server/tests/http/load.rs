@@ -1,8 +1,9 @@
 //! Loads over HTTP.
 
-use std::{io::Write as _, time::Instant};
+use std::io::Write as _;
 
 use genomdb_server::Config;
+use genomdb_test_support::Wait;
 use serde_json::{Value, json};
 
 use super::{
@@ -134,14 +135,14 @@ fn an_upload_that_breaks_off_is_taken_back() {
     for stop in [false, true] {
         let mut stream = send_head(to, "POST", "/v1/load?table=t", &[], text.len() + 1000);
         stream.write_all(text.as_bytes()).unwrap();
-        let begun = Instant::now();
+        let wait = Wait::new();
         let id = loop {
             let list = call(to, "GET", "/v1/queries", &[], "").json();
             if let Some(id) = list[0]["id"].as_str() {
                 assert_eq!(list[0]["text"], "LOAD t FROM an upload");
                 break id.to_owned();
             }
-            assert!(begun.elapsed().as_secs() < 60, "it never began");
+            wait.pause("the load has not begun");
         };
         match stop {
             true => assert_eq!(call(to, "DELETE", &format!("/v1/queries/{id}"), &[], "").status, 204),

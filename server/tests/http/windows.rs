@@ -1,6 +1,6 @@
 //! Some rows of a kept result, by `offset` and `limit`.
 
-use std::time::{Duration, Instant};
+use genomdb_test_support::Wait;
 
 use super::{
     Served,
@@ -35,12 +35,13 @@ fn a_running_query_answers_only_with_full_windows() {
     let served = Served::start();
     let query = "SELECT value FROM range(1000000000000) WHERE value % 100 = 0";
     let begun = served.post(query, &["Prefer: respond-async"]);
-    let (id, since) = (begun.header("x-genomdb-query-id").unwrap(), Instant::now());
+    let (id, wait) = (begun.header("x-genomdb-query-id").unwrap(), Wait::new());
     let first = loop {
         let reply = window(&served, id, "limit=3");
-        if reply.status != 409 || since.elapsed() > Duration::from_secs(60) {
+        if reply.status != 409 {
             break reply;
         }
+        wait.pause(reply.text());
     };
     assert_eq!((first.text().lines().count(), first.header("x-genomdb-result-rows")), (4, None));
     assert!(first.header("x-genomdb-result-rows-so-far").unwrap().parse::<u64>().unwrap() >= 3);
