@@ -1,5 +1,5 @@
 //! Tasks for the people who work on GenomDB: `simulate`, `simulate-cluster`, `bench`, `bench-kv`, `cluster`,
-//! `package`, `verify`, `soak`.
+//! `package`, `verify`, `check-api`, `soak`.
 //!
 //! Nothing here is part of the database, and nothing of the database is linked in: the programs that are
 //! measured or checked run as processes of their own.
@@ -9,7 +9,9 @@ mod bench_cluster;
 mod bench_files;
 mod bench_kv;
 mod bench_serve;
+mod check_api;
 mod cluster;
+mod last_release;
 mod package;
 mod simulate;
 mod simulate_cluster;
@@ -86,6 +88,8 @@ enum Task {
     Package(package::PackageArgs),
     /// Run every check that a change must pass: format, lints, documentation, examples, tests.
     Verify(verify::VerifyArgs),
+    /// Compare the public Rust API with that of the last release; needs `cargo-semver-checks`.
+    CheckApi,
     /// Run the slow tests, and all others with a fresh seed; it takes hours.
     Soak(soak::SoakArgs),
 }
@@ -133,6 +137,7 @@ fn main() -> ExitCode {
         Task::BenchServe(args) => bench_serve::run(&args),
         Task::Package(args) => package::run(&args),
         Task::Verify(args) => verify::run(&args),
+        Task::CheckApi => check_api::run(),
         Task::Soak(args) => soak::run(&args),
     };
     match result {

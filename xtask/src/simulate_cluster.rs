@@ -128,7 +128,7 @@ fn parse(seeds: &str) -> Result<(u64, u64), TaskError> {
     Ok((number(first)?, number(end)?))
 }
 
-/// The longest run that is built without optimisation, which takes a quarter of an hour.
+/// The longest run for which an optimised build takes more time than it saves.
 const SHORT_RUN_SECONDS: u64 = 300;
 const SHORT_RUN_SEEDS: u64 = 50;
 

@@ -3,20 +3,16 @@
 use std::{
     env, fs,
     hash::{BuildHasher as _, RandomState},
-    path::{Path, PathBuf},
-    process::Command,
+    path::Path,
 };
 
 use clap::Args;
 
 use crate::{
-    TaskError, say,
+    TaskError, check_api, last_release, say,
     simulate_cluster::{self, SimulateClusterArgs},
-    verify::{step, target_directory, workspace_root},
+    verify::{all_passed, step, workspace_root},
 };
-
-/// The commit of the newest release, from which a cluster is upgraded.
-const RELEASE: &str = "089b5a2c";
 
 /// The arguments of `cargo xtask soak`.
 #[derive(Debug, Args)]
@@ -35,8 +31,8 @@ pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
     let seed = u64::from(args.seed.unwrap_or_else(|| RandomState::new().hash_one(()) as u32));
     let seeds = format!("{seed}..{}", seed + u64::from(args.runs));
     say(&format!("cargo xtask soak --seed {seed} --runs {}", args.runs))?;
-    let released =
-        env::var_os("GENOMDB_RELEASED").map_or_else(|| build_release(&root), |path| Ok(path.into()))?;
+    let released = env::var_os("GENOMDB_RELEASED")
+        .map_or_else(|| last_release::program(&root), |path| Ok(path.into()))?;
     let cargo = |arguments: &str, variables: &[(&str, &str)]| {
         let mut command = crate::cargo();
         command.args(arguments.split(' ')).current_dir(&root).envs(variables.iter().copied());
@@ -59,16 +55,11 @@ pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
             &[("GENOMDB_TEST_ENCRYPTED", "1")],
         ),
         run_outside_program(&root),
+        check_api::run(),
         simulate_cluster::run(&SimulateClusterArgs::with_self_check(seeds.clone())),
         cargo("doc --workspace --no-deps --document-private-items", &[("RUSTDOCFLAGS", "-D warnings")]),
     ];
-    let failures =
-        Vec::from_iter(results.iter().filter_map(|result| Some(result.as_ref().err()?.to_string())));
-    if failures.is_empty() {
-        Ok(())
-    } else {
-        Err(TaskError::Input(format!("seed {seed}: {}", failures.join("; "))))
-    }
+    all_passed(results).map_err(|error| TaskError::Input(format!("seed {seed}: {error}")))
 }
 
 /// Runs an example as a package of its own, for which cargo resolves all dependencies anew.
@@ -87,29 +78,4 @@ fn run_outside_program(root: &Path) -> Result<(), TaskError> {
     let mut run = crate::cargo();
     run.args(["run", "--manifest-path"]).arg(manifest).arg("--target-dir").arg(directory.path());
     step("a program outside the workspace", run.current_dir(root))
-}
-
-/// Builds `genomdb` of the release from the history of the repository, once; returns its path.
-fn build_release(root: &Path) -> Result<PathBuf, TaskError> {
-    let directory = target_directory(root).join("released");
-    let (program, sources) = (directory.join(format!("genomdb-{RELEASE}")), directory.join("sources"));
-    if program.is_file() {
-        return Ok(program);
-    }
-    let archive = directory.join("sources.tar");
-    fs::create_dir_all(&directory).map_err(TaskError::file(&directory))?;
-    step(
-        "git archive",
-        Command::new("git").args(["archive", RELEASE, "--output"]).arg(&archive).current_dir(root),
-    )?;
-    let unpacked = fs::File::open(&archive).and_then(|file| tar::Archive::new(file).unpack(&sources));
-    unpacked.map_err(TaskError::file(&archive))?;
-    let mut build = crate::cargo();
-    build.args(["build", "--locked", "--bin", "genomdb", "--target-dir", "target"]).current_dir(&sources);
-    step("the build of the release", build.envs([("GENOMDB_PAGE", "off"), ("CARGO_INCREMENTAL", "0")]))?;
-    fs::rename(sources.join("target/debug/genomdb"), &program).map_err(TaskError::file(&program))?;
-    fs::remove_file(&archive)
-        .and_then(|()| fs::remove_dir_all(&sources))
-        .map_err(TaskError::file(&sources))?;
-    Ok(program)
 }

@@ -75,6 +75,12 @@ pub(crate) fn step(name: &str, command: &mut Command) -> Result<(), TaskError> {
     say(&format!("   ok, {:.0} s", began.elapsed().as_secs_f64()))
 }
 
+/// Combines the errors of several steps.
+pub(crate) fn all_passed(results: impl IntoIterator<Item = Result<(), TaskError>>) -> Result<(), TaskError> {
+    let failures = Vec::from_iter(results.into_iter().filter_map(|result| Some(result.err()?.to_string())));
+    if failures.is_empty() { Ok(()) } else { Err(TaskError::Input(failures.join("; "))) }
+}
+
 /// Runs the examples: the program, and the quickstart as the README has a newcomer run it, whose output is
 /// compared byte for byte. The build is that of the tests, which then need no other.
 fn examples(root: &Path) -> Result<(), TaskError> {
