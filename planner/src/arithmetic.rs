@@ -12,11 +12,7 @@ use std::sync::Arc;
 use arrow::datatypes::DataType;
 pub(crate) use checked::Checked;
 use datafusion::{
-    common::{
-        DFSchema, Result,
-        config::ConfigOptions,
-        tree_node::{Transformed, TreeNode},
-    },
+    common::{DFSchema, Result, config::ConfigOptions, tree_node::Transformed},
     logical_expr::{
         AggregateUDF, BinaryExpr, Expr, ExprSchemable, LogicalPlan, Operator, WindowFunctionDefinition,
     },
@@ -25,7 +21,10 @@ use datafusion::{
 pub use floats::FloatGuard;
 pub use range::RangeFrameRule;
 
-use crate::expressions::{input_schema, is_ordering, rewrite_expressions};
+use crate::{
+    expressions::{input_schema, is_ordering, rewrite_expressions},
+    traversal::Traversal as _,
+};
 
 /// Replaces integer operators and `sum` by checked ones, and guards comparisons against NaN.
 ///
@@ -39,9 +38,9 @@ impl AnalyzerRule for ArithmeticRule {
     }
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
-        let checked = plan.transform_up_with_subqueries(|node| {
+        let checked = plan.rewrite_up(|node| {
             let schema = input_schema(&node)?;
-            rewrite_expressions(node, &|expr| expr.transform_down(|expr| Ok(rewrite(expr, &schema))))
+            rewrite_expressions(node, &|expr| expr.rewrite_down(|expr| Ok(rewrite(expr, &schema))))
         })?;
         Ok(checked.data)
     }

@@ -20,6 +20,7 @@ use crate::{
     leaf_pushdown::qualify_keys,
     origin::{shown_column, table_of_contigs, table_of_expression},
     table_functions::contigs_of,
+    traversal::Traversal as _,
 };
 
 /// Whether a column of any table is likely to name contigs.
@@ -39,7 +40,7 @@ pub fn check_contig_equality(
     contigs: &TableContigs<'_>,
     warnings: &Warnings,
 ) -> Result<LogicalPlan> {
-    let checked = plan.transform_up_with_subqueries(|mut node| {
+    let checked = plan.rewrite_up(|mut node| {
         check_literals(&node, contigs, warnings)?;
         let LogicalPlan::Join(join) = &mut node else { return Ok(Transformed::no(node)) };
         qualify_keys(join)?;

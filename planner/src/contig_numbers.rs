@@ -4,11 +4,7 @@
 
 use arrow::datatypes::DataType;
 use datafusion::{
-    common::{
-        DFSchema, ExprSchema, Result, ScalarValue,
-        config::ConfigOptions,
-        tree_node::{Transformed, TreeNode},
-    },
+    common::{DFSchema, ExprSchema, Result, ScalarValue, config::ConfigOptions, tree_node::Transformed},
     logical_expr::{
         BinaryExpr, Cast, Expr, ExprSchemable, Join, LogicalPlan, Operator,
         expr::{Case, InList, InSubquery},
@@ -17,7 +13,10 @@ use datafusion::{
     optimizer::AnalyzerRule,
 };
 
-use crate::expressions::{input_schema, rewrite_named};
+use crate::{
+    expressions::{input_schema, rewrite_named},
+    traversal::Traversal as _,
+};
 
 /// Compares contigs and other names of alignments with whole numbers as text, in tests for equality.
 ///
@@ -31,13 +30,13 @@ impl AnalyzerRule for ContigNumberRule {
     }
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
-        Ok(plan.transform_up_with_subqueries(rewrite)?.data)
+        Ok(plan.rewrite_up(rewrite)?.data)
     }
 }
 
 fn rewrite(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     let schema = input_schema(&plan)?;
-    let rewritten = rewrite_named(plan, |expr| expr.transform_up(|expr| compare_names(expr, &schema)))?;
+    let rewritten = rewrite_named(plan, |expr| expr.rewrite_up(|expr| compare_names(expr, &schema)))?;
     rewritten.transform_data(|plan| match plan {
         LogicalPlan::Join(join) => join_names(join, &schema),
         plan => Ok(Transformed::no(plan)),

@@ -43,6 +43,7 @@ use crate::{
     functions::{MASK_CALLS, SampleFunction, calls_of},
     genotypes::MaskCalls,
     guard::{can_fail, guard_condition},
+    traversal::Traversal as _,
 };
 
 /// The function that counts the samples whose calls pass one condition.
@@ -224,7 +225,7 @@ impl AnalyzerRule for SampleRule {
     }
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
-        let plan = plan.transform_up_with_subqueries(|node| {
+        let plan = plan.rewrite_up(|node| {
             let mut asks = false;
             node.apply_expressions(|expr| {
                 asks |= expr.exists(|expr| Ok(function(expr).is_some()))?;
@@ -235,7 +236,7 @@ impl AnalyzerRule for SampleRule {
             }
             let schema = merge_schema(&node.inputs());
             rewrite_named(node, |expr| {
-                expr.transform_up(|expr| match function(&expr) {
+                expr.rewrite_up(|expr| match function(&expr) {
                     Some((function, genotypes, condition)) => {
                         Ok(Transformed::yes(counted(function, genotypes, condition, &schema)?))
                     }
@@ -304,7 +305,7 @@ impl CountSamples {
             return plan_err!("genotypes must be a map of calls");
         };
         let mut outer: Vec<Expr> = Vec::new();
-        let condition = condition.transform_down(|expr| {
+        let condition = condition.rewrite_down(|expr| {
             let found = match (&expr, parameter(&expr)) {
                 (Expr::ScalarFunction(call), _) if call.func.name() == "get_field" => {
                     match call.args.as_slice() {

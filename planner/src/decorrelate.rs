@@ -35,7 +35,7 @@ use datafusion::{
 };
 use domain::{Domain, columns, is_correlated};
 
-use crate::expressions::subquery_of;
+use crate::{expressions::subquery_of, traversal::Traversal as _};
 
 /// Rewrites the correlated subqueries and lateral joins that DataFusion has no plan for.
 #[derive(Debug, Default)]
@@ -48,7 +48,7 @@ impl AnalyzerRule for DecorrelateRule {
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
         let names = AliasGenerator::new();
-        let rewritten = plan.transform_down_with_subqueries(|node| {
+        let rewritten = plan.rewrite_down(|node| {
             let outer = match &node {
                 LogicalPlan::Projection(projection) if has_hard_subquery(&node)? => &projection.input,
                 LogicalPlan::Filter(filter) if has_hard_subquery(&node)? => &filter.input,
@@ -238,7 +238,7 @@ fn subqueries(node: &LogicalPlan, outer: &LogicalPlan, names: &AliasGenerator) -
     let (mut input, mut exprs) = (outer.clone(), Vec::new());
     for expr in node.expressions() {
         let name = NamePreserver::new(node).save(&expr);
-        let rewritten = expr.transform_up(|mut expr| {
+        let rewritten = expr.rewrite_up(|mut expr| {
             if !is_hard(&expr, node)? {
                 return Ok(Transformed::no(expr));
             }

@@ -9,12 +9,7 @@ use arrow::{
     row::{RowConverter, SortField},
 };
 use datafusion::{
-    common::{
-        DFSchema, Result,
-        config::ConfigOptions,
-        tree_node::{Transformed, TreeNode},
-        utils::take_function_args,
-    },
+    common::{DFSchema, Result, config::ConfigOptions, tree_node::Transformed, utils::take_function_args},
     logical_expr::{
         ColumnarValue, Expr, ExprSchemable, LogicalPlan, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl,
         Signature, Volatility,
@@ -22,7 +17,10 @@ use datafusion::{
     optimizer::AnalyzerRule,
 };
 
-use crate::expressions::{input_schema, rewrite_expressions};
+use crate::{
+    expressions::{input_schema, rewrite_expressions},
+    traversal::Traversal as _,
+};
 
 /// Encodes the tuples whose distinct values an aggregate counts.
 #[derive(Debug, Default)]
@@ -34,12 +32,12 @@ impl AnalyzerRule for DistinctTuplesRule {
     }
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
-        let encoded = plan.transform_up_with_subqueries(|node| {
+        let encoded = plan.rewrite_up(|node| {
             if !matches!(node, LogicalPlan::Aggregate(_)) {
                 return Ok(Transformed::no(node));
             }
             let schema = input_schema(&node)?;
-            rewrite_expressions(node, &|expr| expr.transform_up(|expr| Ok(rewrite(expr, &schema))))
+            rewrite_expressions(node, &|expr| expr.rewrite_up(|expr| Ok(rewrite(expr, &schema))))
         })?;
         Ok(encoded.data)
     }

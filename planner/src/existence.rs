@@ -15,7 +15,7 @@ use datafusion::{
     optimizer::AnalyzerRule,
 };
 
-use crate::expressions::rewrite_named;
+use crate::{expressions::rewrite_named, traversal::Traversal as _};
 
 /// Computes EXISTS, IN and correlated subqueries in groups, windows and orders.
 #[derive(Debug, Default)]
@@ -27,7 +27,7 @@ impl AnalyzerRule for ExistenceRule {
     }
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
-        Ok(plan.transform_up_with_subqueries(answer)?.data)
+        Ok(plan.rewrite_up(answer)?.data)
     }
 }
 
@@ -41,7 +41,7 @@ fn answer(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     let input = Arc::new(input.clone());
     let known = plan.schema().columns();
     let asking = rewrite_named(plan, |expr| {
-        expr.transform_down(|expr| {
+        expr.rewrite_down(|expr| {
             if !is_question(&expr) {
                 return Ok(Transformed::no(expr));
             }

@@ -111,6 +111,14 @@ pub(crate) fn rewrite_named(
     node: LogicalPlan,
     mut rewrite: impl FnMut(Expr) -> Result<Transformed<Expr>>,
 ) -> Result<Transformed<LogicalPlan>> {
+    rewrite_named_by(node, &mut rewrite)
+}
+
+/// Not generic, so that the traversal is compiled once.
+fn rewrite_named_by(
+    node: LogicalPlan,
+    rewrite: &mut dyn FnMut(Expr) -> Result<Transformed<Expr>>,
+) -> Result<Transformed<LogicalPlan>> {
     let names = NamePreserver::new(&node);
     let mut named = |expr| {
         let name = names.save(&expr);

@@ -19,7 +19,9 @@ use datafusion::{
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule, push_down_filter::PushDownFilter},
 };
 
-use crate::{can_fail, functions::Call, guard::guard_condition, leaf_pushdown::EXTRACTED};
+use crate::{
+    can_fail, functions::Call, guard::guard_condition, leaf_pushdown::EXTRACTED, traversal::Traversal as _,
+};
 
 /// DataFusion's filter pushdown, which stops at extension nodes and leaves volatile conditions where they are.
 #[derive(Debug, Default)]
@@ -142,7 +144,7 @@ fn below_fields(terms: &[&Expr], projection: &Projection) -> Result<Option<Logic
     if condition.exists(|expr| Ok(expr.contains_outer() || is_subquery(expr)))? {
         return Ok(None);
     }
-    let condition = condition.transform_up(|expr| {
+    let condition = condition.rewrite_up(|expr| {
         let value = expr.try_as_col().and_then(|column| value_of(column, projection));
         Ok(value.map_or(Transformed::no(expr), Transformed::yes))
     })?;

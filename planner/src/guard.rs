@@ -19,6 +19,7 @@ use crate::{
     arithmetic::Checked,
     attribute::AsNumber,
     expressions::{input_schema, is_ordering, rewrite_named, subquery_of},
+    traversal::Traversal as _,
 };
 
 /// The most terms of one chain that guard each other; further ones are computed together.
@@ -130,7 +131,7 @@ impl Guards<'_> {
     /// Guards the chains within an expression; with `is_filter`, NULL is as good as false.
     fn rewrite(&self, expr: Expr, is_filter: bool) -> Result<Transformed<Expr>> {
         let Some(op) = connective(&expr) else {
-            return expr.transform_down(|expr| match connective(&expr) {
+            return expr.rewrite_down(|expr| match connective(&expr) {
                 Some(_) => Ok(Transformed { tnr: TreeNodeRecursion::Jump, ..self.rewrite(expr, false)? }),
                 None => Ok(Transformed::no(expr)),
             });

@@ -21,6 +21,7 @@ use crate::{
     functions::{self, Call, Knowledge, parse_region},
     origin::table_of_contigs,
     table_functions::contigs_of,
+    traversal::Traversal as _,
 };
 
 /// Returns the contigs of a table; `None` if it has none of its own.
@@ -68,12 +69,12 @@ pub fn know_contigs_and_warn(
 ) -> Result<LogicalPlan> {
     let contigs = &|source: &Arc<dyn TableSource>| contigs_of(source, contigs);
     let only = only_table(&plan, contigs)?;
-    let known = plan.transform_up_with_subqueries(|node| {
+    let known = plan.rewrite_up(|node| {
         let tables = tables_of_calls(&node, contigs, only.as_ref())?;
         if tables.is_empty() {
             return Ok(Transformed::no(node));
         }
-        rewrite_named(node, |expr| expr.transform_up(|expr| with_table(expr, &tables, warnings)))
+        rewrite_named(node, |expr| expr.rewrite_up(|expr| with_table(expr, &tables, warnings)))
     })?;
     Ok(known.data)
 }

@@ -18,6 +18,8 @@ use datafusion::{
     optimizer::AnalyzerRule,
 };
 
+use crate::traversal::Traversal as _;
+
 /// Unnests arrays of the tables before an UNNEST.
 #[derive(Debug, Default)]
 pub struct LateralUnnestRule;
@@ -28,7 +30,7 @@ impl AnalyzerRule for LateralUnnestRule {
     }
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
-        Ok(plan.transform_up_with_subqueries(unnested)?.data)
+        Ok(plan.rewrite_up(unnested)?.data)
     }
 }
 

@@ -13,6 +13,8 @@ use datafusion::{
     optimizer::{OptimizerConfig, OptimizerRule},
 };
 
+use crate::traversal::Traversal as _;
+
 /// The prefix of the columns in which the rules extract fields.
 pub(crate) const EXTRACTED: &str = "__datafusion_extracted";
 
@@ -47,7 +49,7 @@ impl OptimizerRule for LeafPushdownRule {
         if self.0.apply_order().is_none() {
             return self.0.rewrite(plan, config);
         }
-        plan.transform_down_with_subqueries(|node| {
+        plan.rewrite_down(|node| {
             let schema = Arc::clone(node.schema());
             let pushed = self.0.rewrite(node, config)?;
             if pushed.transformed { pushed.map_data(|node| in_order_of(&schema, node)) } else { Ok(pushed) }

@@ -55,6 +55,7 @@ mod table_name;
 mod table_sample;
 mod tables;
 mod tag_views;
+mod traversal;
 mod type_name;
 mod unknown_function;
 mod warning;

@@ -25,7 +25,10 @@ use datafusion::{
 
 use genomdb_genome::schema::dictionary;
 
-use crate::expressions::{rewrite_named, subquery_of};
+use crate::{
+    expressions::{rewrite_named, subquery_of},
+    traversal::Traversal as _,
+};
 
 /// The name of the function that marks an answer of which the number is wanted.
 pub const OVERLAP_COUNT: &str = "overlap_count";
@@ -48,7 +51,7 @@ impl AnalyzerRule for OverlapCountRule {
         if !config.optimizer.prefer_hash_join {
             return Ok(plan);
         }
-        Ok(plan.transform_up_with_subqueries(count)?.data)
+        Ok(plan.rewrite_up(count)?.data)
     }
 }
 
@@ -58,7 +61,7 @@ fn count(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
         return Ok(Transformed::no(plan));
     }
     let counting = rewrite_named(plan, |expr| {
-        expr.transform_down(|expr| {
+        expr.rewrite_down(|expr| {
             let Some(subquery) = counted(&expr) else { return Ok(Transformed::no(expr)) };
             let exists = Expr::Exists(Exists { subquery, negated: false });
             let function = Arc::new(ScalarUDF::from(OverlapCount::default()));

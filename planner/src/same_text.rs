@@ -12,12 +12,9 @@ use arrow::{
     datatypes::{DataType, Int32Type},
 };
 
-use crate::expressions::rewrite_named;
+use crate::{expressions::rewrite_named, traversal::Traversal as _};
 use datafusion::{
-    common::{
-        Column, ExprSchema, Result,
-        tree_node::{Transformed, TreeNode},
-    },
+    common::{Column, ExprSchema, Result, tree_node::Transformed},
     logical_expr::{
         BinaryExpr, ColumnarValue, Expr, LogicalPlan, Operator, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl,
         Signature, Volatility, expr::ScalarFunction,
@@ -46,7 +43,7 @@ impl OptimizerRule for SameTextRule {
         let is_dictionary = |column: &Column| {
             schema.field_from_column(column).is_ok_and(|field| *field.data_type() == dictionary())
         };
-        rewrite_named(plan, |expr| expr.transform_up(|expr| Ok(compare_numbers(expr, &is_dictionary))))
+        rewrite_named(plan, |expr| expr.rewrite_up(|expr| Ok(compare_numbers(expr, &is_dictionary))))
     }
 }
 

@@ -14,10 +14,7 @@
 
 use arrow::datatypes::{DataType, Field, Fields};
 use datafusion::{
-    common::{
-        DFSchema, Result, TableReference, plan_err,
-        tree_node::{Transformed, TreeNode},
-    },
+    common::{DFSchema, Result, TableReference, plan_err, tree_node::Transformed},
     functions::core::expr_fn::{coalesce, get_field},
     logical_expr::{
         Between, BinaryExpr, Case, Expr, ExprSchemable, GetFieldAccess, Like, LogicalPlan, Operator, cast,
@@ -28,7 +25,7 @@ use datafusion::{
     },
 };
 
-use crate::expressions::rewrite_named;
+use crate::{expressions::rewrite_named, traversal::Traversal as _};
 use genomdb_genome::schema::alignment::find_tag_view;
 
 /// Finds the views of tags by the names that a query gives them.
@@ -86,12 +83,12 @@ fn named_view(fields: &Fields, name: &str) -> Result<Option<String>> {
 
 /// Replaces plain names of tags in comparisons by the views that have the right type.
 pub(crate) fn resolve(plan: LogicalPlan) -> Result<LogicalPlan> {
-    let resolved = plan.transform_up_with_subqueries(|node| {
+    let resolved = plan.rewrite_up(|node| {
         if !node.inputs().iter().any(|input| has_views(input.schema())) {
             return Ok(Transformed::no(node));
         }
         let schema = merge_schema(&node.inputs());
-        let node = rewrite_named(node, |expr| expr.transform_up(|expr| answered(expr, &schema)))?;
+        let node = rewrite_named(node, |expr| expr.rewrite_up(|expr| answered(expr, &schema)))?;
         if node.transformed { node.map_data(LogicalPlan::recompute_schema) } else { Ok(node) }
     })?;
     Ok(resolved.data)

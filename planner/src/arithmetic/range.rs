@@ -3,16 +3,15 @@
 
 use arrow::datatypes::DataType;
 use datafusion::{
-    common::{
-        DFSchema, Result,
-        config::ConfigOptions,
-        tree_node::{Transformed, TreeNode},
-    },
+    common::{DFSchema, Result, config::ConfigOptions, tree_node::Transformed},
     logical_expr::{Expr, ExprSchemable, LogicalPlan, WindowFrameBound, WindowFrameUnits, cast},
     optimizer::AnalyzerRule,
 };
 
-use crate::expressions::{input_schema, rewrite_expressions};
+use crate::{
+    expressions::{input_schema, rewrite_expressions},
+    traversal::Traversal as _,
+};
 
 /// Widens the keys of frames with an offset. The rule runs before type coercion, which converts the offsets.
 #[derive(Debug, Default)]
@@ -24,7 +23,7 @@ impl AnalyzerRule for RangeFrameRule {
     }
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
-        let widened = plan.transform_up_with_subqueries(|node| {
+        let widened = plan.rewrite_up(|node| {
             let LogicalPlan::Window(window) = &node else { return Ok(Transformed::no(node)) };
             let schema = input_schema(&node)?;
             let Some(key) = window.window_expr.iter().find_map(|call| narrow_key(call, &schema)).cloned()
@@ -32,7 +31,7 @@ impl AnalyzerRule for RangeFrameRule {
                 return Ok(Transformed::no(node));
             };
             // All calls of one node share their order.
-            rewrite_expressions(node, &|expr| expr.transform_up(|expr| Ok(widen(expr, &key))))
+            rewrite_expressions(node, &|expr| expr.rewrite_up(|expr| Ok(widen(expr, &key))))
         })?;
         Ok(widened.data)
     }

@@ -15,7 +15,9 @@ use datafusion::{
 };
 
 use super::{Binder, Findings};
-use crate::{ColumnMetadata, FileCall, TableMetadata, attribute, expressions::input_schema};
+use crate::{
+    ColumnMetadata, FileCall, TableMetadata, attribute, expressions::input_schema, traversal::Traversal as _,
+};
 
 /// The key of an annotation. Its value names a column of a table; each further line is a step that changed its samples.
 const KEY: &str = "genomdb.annotation";
@@ -164,7 +166,7 @@ impl Binder {
     /// Removes the annotations from the leaves of a plan; type coercion derives all other schemas from these.
     pub(crate) fn finish(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
         self.watch_ordered_attributes(&plan)?;
-        let plain = plan.transform_up_with_subqueries(|mut node| {
+        let plain = plan.rewrite_up(|mut node| {
             match &mut node {
                 LogicalPlan::TableScan(scan) => {
                     scan.source = Arc::clone(original_source(&scan.source));
@@ -175,7 +177,7 @@ impl Binder {
                 }
                 LogicalPlan::Union(union) => union.schema = plain_schema(&union.schema)?,
                 LogicalPlan::RecursiveQuery(query) => query.schema = plain_schema(&query.schema)?,
-                _ => return node.map_expressions(|expr| expr.transform_up(|expr| Ok(plain_expr(expr)))),
+                _ => return node.map_expressions(|expr| expr.rewrite_up(|expr| Ok(plain_expr(expr)))),
             }
             Ok(Transformed::yes(node))
         })?;

@@ -19,6 +19,8 @@ use datafusion::{
     },
 };
 
+use crate::traversal::Traversal as _;
+
 /// The distinct values of the outer columns that a subquery uses.
 pub(super) struct Domain<'a> {
     rows: LogicalPlan,
@@ -132,7 +134,7 @@ impl<'a> Domain<'a> {
 
     /// Replaces outer values by their keys, and confines windows to one member of the domain.
     fn bind(&self, expr: &Expr) -> Result<Expr> {
-        let bound = expr.clone().transform_down(|mut expr| {
+        let bound = expr.clone().rewrite_down(|mut expr| {
             if let Expr::WindowFunction(call) = &mut expr {
                 call.params.partition_by.extend(self.keys());
             }

@@ -19,6 +19,7 @@ use crate::{
     functions::{has_genotypes, reads_codes},
     record_plan::shown,
     table_functions::IntervalNode,
+    traversal::Traversal as _,
 };
 
 /// Moves the packing of genotypes through projections, joins and the like, to the scan or the cohort.
@@ -32,7 +33,7 @@ impl AnalyzerRule for PackRule {
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
         let pushdown = Pushdown::default();
-        let plan = plan.transform_up_with_subqueries(|node| {
+        let plan = plan.rewrite_up(|node| {
             let mut has_any = false;
             node.apply_expressions(|expr| {
                 has_any |= expr.exists(|expr| Ok(takes_genotypes(expr)))?;
@@ -59,7 +60,7 @@ fn rewritten(
     mut replace: impl FnMut(&Expr) -> Result<Option<Expr>>,
 ) -> Result<LogicalPlan> {
     let node = rewrite_named(node, |expr| {
-        expr.transform_up(|expr| Ok(replace(&expr)?.map_or(Transformed::no(expr), Transformed::yes)))
+        expr.rewrite_up(|expr| Ok(replace(&expr)?.map_or(Transformed::no(expr), Transformed::yes)))
     })?;
     Ok(node.data)
 }

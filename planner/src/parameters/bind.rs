@@ -20,6 +20,7 @@ use datafusion::{
 };
 
 use super::{Parameters, check_whole, place};
+use crate::traversal::Traversal as _;
 
 /// The most rows that can be bound to a query other than `VALUES`, whose plan repeats the query for each.
 const RUNS_MAX: usize = 256;
@@ -88,7 +89,7 @@ fn of_one_run(values: &Values, parameters: &Parameters) -> Option<LogicalPlan> {
     let mut rows = values.values.clone();
     for row in &mut rows {
         for (cell, known) in row.iter_mut().zip(&mut types) {
-            let bound = std::mem::take(cell).transform_up(|part| match &part {
+            let bound = std::mem::take(cell).rewrite_up(|part| match &part {
                 Expr::Placeholder(placeholder) => match place(&placeholder.id).and_then(|at| given.get(at)) {
                     Some(value) => Ok(Transformed::yes(lit(value.value.clone()))),
                     None => plan_err!("parameter {} has no value", placeholder.id),
@@ -111,7 +112,7 @@ fn of_values(values: &Values, batches: &[RecordBatch]) -> Result<LogicalPlan, Da
     let mut plans = Vec::with_capacity(values.values.len());
     for row in &values.values {
         let row = row.iter().zip(values.schema.fields()).map(|(value, field)| {
-            let value = value.clone().transform_up(|part| match &part {
+            let value = value.clone().rewrite_up(|part| match &part {
                 Expr::Placeholder(placeholder) => {
                     let name = placeholder.id.trim_start_matches('$');
                     let at = place(name).or_else(|| names.iter().position(|known| known == name));

@@ -26,7 +26,7 @@ use super::{
     places::column,
     variants::{Variants, named},
 };
-use crate::bind::MERGED;
+use crate::{bind::MERGED, traversal::Traversal as _};
 
 /// The columns whose values are merged if a query reads them.
 const MERGED_COLUMNS: [&str; 5] = ["id", "qual", "filter", "info", "genotypes"];
@@ -115,7 +115,7 @@ fn kind_of(arguments: Vec<Expr>) -> Expr {
 ///
 /// If a node cannot be built again, which is a bug.
 pub fn with_cohort_filters(plan: LogicalPlan) -> Result<LogicalPlan> {
-    let plan = plan.transform_down_with_subqueries(|node| match node {
+    let plan = plan.rewrite_down(|node| match node {
         LogicalPlan::Filter(mut filter) => {
             let is_of_place = |term: &&Expr| {
                 !term.is_volatile()
