@@ -25,6 +25,16 @@ jobs:
       - run: rustup component add clippy rustfmt
       - run: .ci/run
 
+  macos:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/macos
+
   licences:
     runs-on: ubuntu-latest
     steps:

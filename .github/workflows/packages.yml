@@ -11,23 +11,17 @@ permissions:
 jobs:
   linux:
     runs-on: ubuntu-latest
-    # Its C library is glibc 2.28, as on most compute clusters.
-    container: quay.io/pypa/manylinux_2_28_x86_64
     timeout-minutes: 180
-    env:
-      GENOMDB_PAGE: required
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           node-version: 20
       - uses: dtolnay/rust-toolchain@1.95
-      - run: cargo xtask package
-      - name: Build the wheel
-        run: |
-          mv target/packages/THIRD-PARTY-NOTICES python/genomdb/
-          pipx run maturin build --release --compatibility manylinux_2_28 --out target/packages
-          auditwheel show target/packages/*.whl
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/packages
       - uses: actions/upload-artifact@v4
         with:
           name: packages
