@@ -31,7 +31,17 @@ pub(crate) struct PackageArgs {
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Files that go along with the program, from the top of the repository.
-const DOCUMENTS: [&str; 5] = ["README.md", "LICENSE", "CHANGELOG.md", "docs", "examples"];
+const DOCUMENTS: [&str; 9] = [
+    "README.md",
+    "LICENSE",
+    "CHANGELOG.md",
+    "SECURITY.md",
+    "ARCHITECTURE.md",
+    "CONTRIBUTING.md",
+    "server/proto",
+    "docs",
+    "examples",
+];
 
 /// Builds the program and packs it.
 pub(crate) fn run(args: &PackageArgs) -> Result<(), TaskError> {
@@ -128,6 +138,7 @@ mod tests {
         assert_eq!(files[&format!("{top}/bin/genomdb")].0, 0o755);
         assert_eq!(files[&format!("{top}/bin/gql")].1, b"genomdb");
         assert!(files.contains_key(&format!("{top}/examples/data/NA12878.chr11_chr20.bam")));
+        assert!(files.contains_key(&format!("{top}/server/proto/kv.proto")));
         assert!(files.keys().all(|path| !path.ends_with(".rs")));
         let notices = String::from_utf8_lossy(&files[&format!("{top}/THIRD-PARTY-NOTICES")].1);
         assert!(notices.contains("\nredb 4.") && notices.contains("For Zstandard software"));

@@ -12,6 +12,9 @@ use serde::Deserialize;
 use crate::TaskError;
 
 pub(super) const FILE: &str = "THIRD-PARTY-NOTICES";
+const HEADING: &str = "\
+    The web UI contains the licences of its own packages: its page names that file in <link rel=\"license\">.\n\n\
+    GenomDB contains these Rust crates. Their sources are at https://crates.io.\n\n";
 /// The beginnings of the names of the files with a crate's terms.
 const PREFIXES: [&str; 6] = ["license", "licence", "copying", "copyright", "notice", "unlicense"];
 
@@ -40,8 +43,7 @@ pub(super) fn text(root: &Path) -> Result<String, TaskError> {
     let metadata = cargo("metadata --locked --format-version 1 --filter-platform host-tuple")?;
     let metadata: Metadata = serde_json::from_str(&metadata)
         .map_err(|error| TaskError::Input(format!("cargo metadata: {error}")))?;
-    let mut notices =
-        "GenomDB contains these Rust crates. Their sources are at https://crates.io.\n\n".to_owned();
+    let mut notices = HEADING.to_owned();
     let mut users = BTreeMap::<String, BTreeSet<&str>>::new();
     for Package { name, version, license, source, manifest_path } in &metadata.packages {
         if source.is_none() || !used.contains(format!("{name} v{version}").as_str()) {
