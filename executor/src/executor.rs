@@ -15,7 +15,7 @@ use datafusion::{
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
     Bound, ColumnDefinition, Parameters, Query, RecordPlan, TableMetadata, Warnings, explain_call,
-    know_contigs,
+    know_contigs, needs_parameter_types,
 };
 use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
@@ -339,7 +339,7 @@ impl Executor {
     pub fn prepare(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Prepared> {
         self.clone().with_origin(self.origin()).with_or_without_values(|executor| {
             let Bound { plan, metadata, warnings, .. } = executor.bind(catalog, query, text)?;
-            let unbound = (!self.parameters.are_bound() && !plan.get_parameter_names()?.is_empty())
+            let unbound = (!self.parameters.are_bound() && needs_parameter_types(&plan)?)
                 .then(|| Arc::new(Unbound::new(executor, query, text)));
             Ok(Prepared { metadata, warnings, unbound, ..executor.optimize(catalog, plan)? })
         })

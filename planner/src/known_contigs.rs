@@ -46,6 +46,30 @@ pub fn needs_contigs(plan: &LogicalPlan) -> Result<bool> {
     Ok(needed)
 }
 
+/// Tells whether a plan has a parameter other than a region, which is text whatever its value is.
+///
+/// # Errors
+///
+/// None of its own.
+pub fn needs_parameter_types(plan: &LogicalPlan) -> Result<bool> {
+    let is_parameter = |expr: &Expr| matches!(expr, Expr::Placeholder(_));
+    let (mut parameters, mut regions) = (0, 0);
+    plan.apply_with_subqueries(|node| {
+        node.apply_expressions(|expr| {
+            expr.apply(|expr| {
+                parameters += usize::from(is_parameter(expr));
+                if let Some((function, call)) = call(expr)
+                    && let Some(first) = call.first_region(function.args.len())
+                {
+                    regions += function.args.iter().skip(first).filter(|expr| is_parameter(expr)).count();
+                }
+                Ok(TreeNodeRecursion::Continue)
+            })
+        })
+    })?;
+    Ok(parameters > regions)
+}
+
 /// Gives each call in an optimised plan the contigs of its table, and reads the region text in the query with them.
 ///
 /// Blocks on the store where another name of a contig (`AN`) may be meant.

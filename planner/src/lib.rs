@@ -82,7 +82,9 @@ pub use get_plan::{BlockGet, GetCounts, count_gets};
 pub use guard::{GuardRule, can_fail};
 pub use header_table::HeaderTable;
 pub use insert::{check_insert, column_index, fit_insert, insert_warnings, name_insert, types_of_cells};
-pub use known_contigs::{TableContigs, know_contigs, know_contigs_and_warn, needs_contigs};
+pub use known_contigs::{
+    TableContigs, know_contigs, know_contigs_and_warn, needs_contigs, needs_parameter_types,
+};
 pub use lateral_unnest::LateralUnnestRule;
 pub use leaf_pushdown::LeafPushdownRule;
 pub use overlap_count::{OVERLAP_COUNT, OVERLAP_COUNT_REFUSED, OverlapCountRule};

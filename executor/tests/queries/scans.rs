@@ -6,9 +6,13 @@ use datafusion::{
 };
 use futures::StreamExt;
 use genomdb_layout::key::{Key, TableId};
+use genomdb_planner::{Parameters, needs_parameter_types};
 use genomdb_storage::{KeyRange, ScanLimit, WriteBatch};
 
-use crate::store::{Read, Store};
+use crate::{
+    query,
+    store::{Read, Store},
+};
 
 #[tokio::test]
 async fn rows_come_in_order_of_the_genome() {
@@ -73,6 +77,30 @@ async fn a_prepared_query_takes_its_region_later() {
         let text = format!("SELECT qname FROM reads WHERE interval INTERSECTS '{region}'");
         assert_eq!(rows, store.rows(&text, false).await.unwrap());
         assert!(!rows.is_empty());
+    }
+}
+
+/// The workers of a distributed query plan with the values, and must get the plan of their coordinator.
+#[tokio::test]
+async fn a_reused_plan_equals_the_plan_with_its_regions() {
+    let store = Store::random(5, 2, 200, 10);
+    let values = [ScalarValue::from("chr1:100-300"), ScalarValue::Utf8View(Some("chr2".into()))];
+    let worker = store.executor.clone().with_parameters(Parameters::of_one_run(&values).unwrap());
+    for (text, is_reused) in [
+        ("SELECT count(*) FROM reads WHERE interval INTERSECTS $1", true),
+        ("SELECT qname FROM reads WHERE interval WITHIN 5 OF $1 OR interval INTERSECTS $2", true),
+        ("SELECT count(*) FILTER (WHERE interval WITHIN $2) FROM reads WHERE interval INTERSECTS $1", true),
+        ("SELECT qname FROM reads WHERE interval INTERSECTS $1 AND qname < $1", false),
+    ] {
+        let logical = store.executor.plan(&store.catalog, &query(text), text).unwrap();
+        assert_eq!(needs_parameter_types(&logical).unwrap(), !is_reused, "{text}");
+        let mut plans = Vec::new();
+        for executor in [&store.executor, &worker] {
+            let prepared = executor.prepare(&store.catalog, &query(text), text).unwrap();
+            let running = executor.run(&prepared, Some(values.to_vec().into())).await.unwrap();
+            plans.push(displayable(running.plan.as_ref()).set_show_schema(true).indent(true).to_string());
+        }
+        assert_eq!(plans[0], plans[1], "{text}");
     }
 }
 
