@@ -248,7 +248,7 @@ impl Node {
         if let Ok(durable) = &durable {
             // LOG-2: the log gives up only what a durable checkpoint reaches.
             for (range, group) in durable {
-                let applied = group.applied;
+                let Some(applied) = floor(group) else { continue };
                 // If the log has stopped, the next opening reads these entries.
                 let _stopped = self.shared.log.group(*range, Some(applied)).purge(applied);
             }

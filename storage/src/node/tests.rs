@@ -429,3 +429,14 @@ async fn a_log_gives_up_what_a_snapshot_shows_to_be_no_part_of_it() {
     node.stop().await.unwrap();
     source.stop().await.unwrap();
 }
+
+#[tokio::test]
+async fn an_empty_replica_stays_empty_through_a_stop() {
+    let disk = SimulatedDisk::new();
+    let node = start(&disk).await;
+    node.shared.applier.run(|store| store.create_group(&Group::empty(&descriptor(), 1))).await.unwrap();
+    node.stop().await.unwrap();
+    let node = start(&disk.after_kill()).await;
+    assert_eq!(node.shared.log.group(RANGE, None).state().purged, None);
+    node.stop().await.unwrap();
+}

@@ -255,14 +255,17 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I: IntoIterator<Item = RaftEntry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let entries = entries.into_iter().map(encode_entry).collect();
+        let entries = Vec::from_iter(entries.into_iter().map(encode_entry));
+        let last = entries.last().map(|entry| entry.id.index);
         let appending = Arc::clone(&self.appending);
         let done = move |result: Result<(), StorageError>| {
             callback.io_completed(result.map_err(failed));
             drop(appending);
         };
         self.log.append(entries, Box::new(done));
-        Ok(())
+        // Raft would count entries as applied that a stopped log has refused.
+        let is_taken = self.log.state().last.map(|id| id.index) >= last;
+        if is_taken { Ok(()) } else { Err(failed(StorageError::Closed)) }
     }
 
     async fn truncate_after(&mut self, last: Option<RaftLogId>) -> Result<(), io::Error> {

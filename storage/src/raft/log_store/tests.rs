@@ -95,3 +95,17 @@ async fn streams_read_a_little_at_a_time_and_stop_when_the_leader_changes() {
 }
 
 const COMMAND_TAG: u8 = super::COMMAND;
+
+#[test]
+fn an_append_fails_at_once_if_the_log_refuses_it() {
+    let worked = Worked::new();
+    let mut store = LogStore::new(worked.log.group(RangeId(3), None));
+    let mut append = |index| {
+        let entry =
+            RaftEntry { log_id: to_raft_log_id(LogId { term: 1, index }), payload: RaftPayload::Blank };
+        block_on(store.append([entry], openraft::storage::IOFlushed::noop()))
+    };
+    append(0).unwrap();
+    worked.log.close();
+    append(1).unwrap_err();
+}
