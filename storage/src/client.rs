@@ -4,6 +4,7 @@
 //! only where the map has a hole or is in doubt. A request that may have been delivered is sent again only
 //! with a session, by which the range recognizes it: a retry counts once.
 
+mod bind;
 mod call;
 mod discover;
 mod merge;
@@ -138,9 +139,11 @@ impl Client {
     pub(crate) fn new(
         local: Option<Arc<Node>>,
         transport: Arc<dyn Transport>,
-        seeds: Vec<String>,
+        mut seeds: Vec<String>,
         mut config: Config,
     ) -> Self {
+        let mut seen = std::collections::BTreeSet::new();
+        seeds.retain(|seed| seen.insert(seed.clone()));
         let clock = match &local {
             Some(node) => Arc::clone(&node.clock),
             None => Arc::new(ClusterClock::of_stranger(Arc::clone(&config.clock))),

@@ -1,12 +1,15 @@
 //! Nodes that others can reach, and doors to clusters for processes that are no nodes.
 
+mod addresses;
 mod admin;
 mod healing;
 mod host;
 mod neighbours;
 mod orders;
 mod peers;
+mod readiness;
 mod reporter;
+mod restore;
 mod scrub;
 mod start;
 #[cfg(test)]
@@ -24,7 +27,7 @@ use self::{
 };
 #[cfg(all(test, simulation))]
 pub(crate) use self::{
-    healing::{Diagnosis, Repair, open},
+    healing::{Diagnosis, Repair, start_node},
     neighbours::Neighbours,
     peers::PeersFile,
     start::{identity, join, take_part},
@@ -149,6 +152,13 @@ impl Door {
         let runtime = threads.handle();
         let _entered = runtime.enter();
         network::channel(address, options)
+    }
+
+    pub(crate) async fn check_ready(&self) -> Result<(), StorageError> {
+        let Self::Node(current) = self else { return Ok(()) };
+        let restarting = || StorageError::Unavailable { reason: "the node restarts; see its log".into() };
+        let running = current.running().ok_or_else(restarting)?;
+        InRuntime::new(current.threads.handle(), running.check_ready()).await
     }
 
     pub(crate) fn stats(&self) -> Result<Stats, StorageError> {

@@ -268,7 +268,7 @@ fn write_format(folder: &Path, format: Format, disk: &dyn Disk) -> Result<(), St
 }
 
 /// Replaces a file durably; a crash leaves the old text or the new one.
-fn write_text(folder: &Path, name: &str, text: &str, disk: &dyn Disk) -> Result<(), StorageError> {
+pub(crate) fn write_text(folder: &Path, name: &str, text: &str, disk: &dyn Disk) -> Result<(), StorageError> {
     let (path, draft) = (folder.join(name), folder.join(name).with_extension("new"));
     let written = (|| {
         let file = disk.open(&draft, true)?;

@@ -11,7 +11,7 @@ use std::{
 
 use parking_lot::Mutex;
 
-use crate::{disk::Disk, error::StorageError, log::Log};
+use crate::{disk::Disk, error::StorageError, fence::Fence, log::Log};
 
 /// The purpose of a write, which decides whether a full disk takes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +24,9 @@ pub(crate) enum Purpose {
 /// The state of a node's disk and stored bytes: writers ask before they begin, and report failures.
 #[derive(Debug)]
 pub(crate) struct Health {
+    pub(crate) fence: Arc<Fence>,
+    /// Whether the cluster has said that the node is no member any more.
+    pub(crate) is_removed: AtomicBool,
     folder: PathBuf,
     disk: Arc<dyn Disk>,
     reserve_bytes: u64,
@@ -42,6 +45,8 @@ pub(crate) struct Health {
 impl Health {
     pub(crate) fn new(folder: PathBuf, disk: Arc<dyn Disk>, reserve_bytes: u64) -> Self {
         Self {
+            fence: Arc::default(),
+            is_removed: AtomicBool::new(false),
             folder,
             disk,
             reserve_bytes,

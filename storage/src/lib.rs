@@ -27,6 +27,7 @@ mod data_folder;
 mod disk;
 mod durability;
 mod error;
+mod fence;
 mod fields;
 mod health;
 mod kv;
@@ -64,7 +65,7 @@ pub use kv::{
     WriteBatch,
 };
 pub use log_id::LogId;
-pub use network::{ClusterTls, Extension};
+pub use network::{ClusterTls, Extension, open_files_max};
 pub use node::{Figures, encrypt};
 pub use range::{NodeId, RangeDescriptor, RangeId, Space};
 pub use recovery::{RecoveredRange, recover};

@@ -36,10 +36,13 @@ pub(crate) use call_error::CallError;
 pub(crate) use client::TcpTransport;
 pub use extension::Extension;
 pub(crate) use extension::{ExtensionSlot, channel};
+#[cfg(all(test, simulation))]
+pub(crate) use greeting::Greeting;
 pub(crate) use options::{Identity, NetworkOptions};
 #[cfg(all(test, not(simulation)))]
 pub(crate) use played::Played;
 pub(crate) use server::Server;
+pub use server::open_files_max;
 pub use tls::ClusterTls;
 use tokio::io::{AsyncRead, AsyncWrite};
 
@@ -95,6 +98,11 @@ pub(crate) trait Transport: Send + Sync + 'static {
 
     /// Learns the addresses of nodes.
     fn learn(&self, peers: &[Peer]);
+
+    /// Returns the identity with which connections begin, if they can lead to another cluster.
+    fn identity(&self) -> Option<&Identity> {
+        None
+    }
 }
 
 /// The network of a node that is alone.

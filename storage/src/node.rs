@@ -50,7 +50,7 @@ use self::replicas::Replicas;
 
 use crate::{
     clock::ClusterClock,
-    data_folder::DataFolder,
+    data_folder::{DataFolder, socket::Entrance},
     error::StorageError,
     network::Transport,
     raft::{
@@ -134,6 +134,11 @@ impl Node {
         Runtime::sleep(pause).await;
         // A client may hold the node longer than it runs.
         node.upgrade().filter(|node| !node.is_stopping())
+    }
+
+    /// Returns the entrance of the folder for other processes, until the node has stopped.
+    pub(crate) fn entrance(&self) -> Option<Arc<Entrance>> {
+        self.folder.lock().as_mut().map(DataFolder::entrance)
     }
 
     pub(crate) fn store(&self) -> &Arc<Store> {

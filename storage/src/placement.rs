@@ -42,6 +42,7 @@ pub use record::{ClusterId, NodeRecord, NodeState, RangeRecord};
 pub use registry::Change;
 pub(crate) use report::Update;
 pub use report::{Follower, NodeReport, RangeReport, ReplicaPhase, ReplicaReport};
+pub(crate) use schedule::voters_wanted;
 pub use settings::Settings;
 pub use status::{Lag, NodeStatus, OperatorStatus, RangeStatus, Reason, Status};
 pub(crate) use supervision::Supervision;

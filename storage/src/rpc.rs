@@ -4,6 +4,7 @@ mod answer;
 mod events;
 mod failure;
 mod hello;
+mod inventory;
 mod placement;
 mod request;
 mod update;
@@ -15,7 +16,8 @@ pub(crate) use version::Version;
 pub(crate) use answer::{Answer, Identity, Peer};
 pub(crate) use events::{decode_events, encode_events};
 pub(crate) use failure::Failure;
-pub(crate) use hello::{Hello, Welcome};
+pub(crate) use hello::{Hello, LastHeard, Welcome};
+pub(crate) use inventory::Inventory;
 pub(crate) use placement::{
     Joined, Orders, decode_join, decode_joined, decode_lags, decode_orders, decode_report, decode_status,
     encode_join, encode_joined, encode_lags, encode_orders, encode_report, encode_status,

@@ -230,6 +230,9 @@ impl Client {
     /// Asks nodes for their identity until one knows the placement driver.
     async fn identities(&self, left: Duration) -> Vec<Result<Identity, String>> {
         let timeout = left.min(IDENTIFY_TIMEOUT);
+        if let Err(reason) = self.choose_cluster(timeout).await {
+            return vec![Err(reason)];
+        }
         let mut answers = Vec::new();
         let peers = self.transport.peers();
         let turn = usize::try_from(self.next_turn()).unwrap_or(0);
@@ -243,6 +246,9 @@ impl Client {
                 }
             };
             let identity = match call(Request::Identify).await.map(decode) {
+                Ok(Ok(Answer::Identity(identity))) if let Err(reason) = self.bind(identity.cluster) => {
+                    Err(reason)
+                }
                 Ok(Ok(Answer::Identity(identity))) => {
                     self.learn_addresses(&peers, &identity);
                     if self.local.is_none() {
@@ -279,7 +285,8 @@ impl Client {
                 || peer.node == identity.node
                 || known.iter().all(|known| known.node != peer.node)
         };
-        let own = self.local.as_ref().map(|local| local.id());
+        // A node that has not started yet would wait for itself.
+        let own = self.transport.identity().map(|identity| identity.node());
         let peers: Vec<Peer> =
             identity.peers.iter().filter(is_new).filter(|peer| Some(peer.node) != own).cloned().collect();
         self.transport.learn(&peers);

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 
 use super::{Door, door};
 use crate::{
@@ -99,6 +100,11 @@ impl Admin {
     /// used, and does not block.
     pub fn channel(&self, address: &str) -> tonic::transport::Channel {
         self.0.channel(address)
+    }
+
+    /// Checks that the node of this process, if there is one, can write and has its replicas. Does not block.
+    pub fn check_ready(&self) -> BoxFuture<'_, Result<(), StorageError>> {
+        Box::pin(self.0.check_ready())
     }
 
     /// Returns the replicas that are behind their leaders.

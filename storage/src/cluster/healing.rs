@@ -7,14 +7,14 @@ use std::{
     time::Duration,
 };
 
-use super::{NodeConfig, neighbours::Neighbours, scrub::Scrub, start::Current};
+use super::{NodeConfig, neighbours::Neighbours, peers::PeersFile, scrub::Scrub, start::Current};
 use crate::{
     block_on::block_on,
     client::Client,
     config::Config,
     data_folder::DataFolder,
     error::StorageError,
-    network::Transport,
+    kv::Timestamp,
     node::{Node, NodeIdentity, Opened},
     range::NodeId,
     rpc::{Request, is_unknown_request},
@@ -35,6 +35,13 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 const NEEDED: &str = "\
     damaged; the repair waits until the cluster can do without the damaged data. If that lasts, start the nodes \
     that are down; if none is, save what can still be read";
+
+/// The same message for a node that has forgotten votes or entries.
+const OUTDATED: &str = "\
+    an outdated directory has no vote. Start the nodes that are down and then this one, or start it with its newest \
+    directory. If most directories are old copies, stop all nodes and run `genomdb cluster recover`";
+/// The pause before a node is started again after a failure.
+const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
 /// Watches a node for damage.
 #[derive(Debug)]
@@ -62,7 +69,8 @@ impl Watcher {
 
 fn watch(current: &Current, stopped: &mpsc::Receiver<()>) {
     let (mut diagnosis, mut scrub) = (Diagnosis::default(), Scrub::new(SCRUB_PERIOD));
-    while stopped.recv_timeout(LOOK_EVERY) == Err(mpsc::RecvTimeoutError::Timeout) {
+    let pause = || current.running().map_or(RESTART_PAUSE, |_| LOOK_EVERY);
+    while stopped.recv_timeout(pause()) == Err(mpsc::RecvTimeoutError::Timeout) {
         current.running().into_iter().for_each(|running| scrub.step(running.node.store()));
         look(current, &mut diagnosis);
     }
@@ -126,7 +134,10 @@ impl Repair {
                 tracing::error!(%damage, ?ranges, "damaged: the node starts again, without its replicas of these ranges");
             }
             Self::Node => {
-                let kept = SetAside::begin(folder.path(), clock.wall(), disk.as_ref())?.target(folder.path());
+                // The time becomes the incarnation, and this clock may be behind.
+                let earliest = PeersFile::open(folder.path(), NodeId(0), disk)?.next_incarnation();
+                let now = clock.wall().max(Timestamp(earliest));
+                let kept = SetAside::begin(folder.path(), now, disk.as_ref())?.target(folder.path());
                 tracing::error!(%damage, kept = %kept.display(), "damaged: the node starts again, and gets all its replicas anew");
             }
         }
@@ -134,16 +145,26 @@ impl Repair {
     }
 }
 
-/// Heals the node if it has met damage.
+/// Heals the node if it has met damage, is outdated, or has stopped writing.
 pub(super) fn look(current: &Current, diagnosis: &mut Diagnosis) {
     let Some(running) = current.running() else {
         // The node could not start again: the reason may be gone by now.
         if let Err(error) = current.start() {
-            tracing::error!(%error, "the node does not start again");
+            tracing::error!(%error, "the node cannot start yet, and tries again");
         }
         return;
     };
-    let Some(damage) = running.node.damage() else { return };
+    let (health, damage) = (&running.node.shared.health, running.node.damage());
+    let outdated = health.fence.outdated();
+    let outdated = outdated.inspect(|_| running.peers.mark_outdated(running.node.identity.incarnation));
+    let stopped = || health.stopped(&running.node.shared.log).filter(|_| running.node.damage().is_none());
+    if let Some(reason) = outdated.or_else(stopped) {
+        tracing::error!(%reason, "the node stops, and starts again");
+        drop(running);
+        let _same_reason = current.end();
+        return;
+    }
+    let Some(damage) = damage else { return };
     // Without the key of the read that failed, one damaged value would cost all replicas of the node (HEAL-4).
     if running.node.store().is_damage_being_located() && diagnosis.looks < LOOKS_MAX {
         diagnosis.looks += 1;
@@ -167,7 +188,7 @@ pub(super) fn look(current: &Current, diagnosis: &mut Diagnosis) {
         tracing::warn!(%error, "the damaged node did not stop cleanly");
     }
     if let Err(error) = repair.begin(&current.config, &damage).map(drop).and_then(|()| current.start()) {
-        tracing::error!(%error, "the node does not start again");
+        tracing::error!(%error, "the node cannot start yet, and tries again");
     }
 }
 
@@ -179,67 +200,71 @@ async fn is_spared(client: &Client, node: NodeId, timeout: Duration) -> Result<(
 
 /// Sets aside the files of a node that does not run, if it may give them up; else the damage is the error.
 async fn give_up(
-    current: &Current,
+    config: &NodeConfig,
     node: NodeId,
     damage: StorageError,
-    transport: &Arc<dyn Transport>,
+    neighbours: &Neighbours,
+    note_damage: &NoteDamage<'_>,
 ) -> Result<DataFolder, StorageError> {
-    let NodeConfig { join, storage, .. } = &current.config;
+    let (NodeConfig { join, storage, .. }, transport) = (config, &neighbours.transport);
     if transport.peers().is_empty() && join.is_empty() {
         return Err(damage);
     }
     tracing::warn!(%damage, "damaged: checking whether the cluster needs this node's data");
+    let is_outdated = neighbours.peers.next_incarnation() > 0;
+    if is_outdated {
+        // A clone may advertise the address of its original.
+        neighbours.expect_vacant(node, &neighbours.address).await?;
+    }
     let client = Client::new(None, Arc::clone(transport), join.clone(), storage.clone());
     if let Err(reason) = is_spared(&client, node, storage.request_timeout).await {
-        tracing::error!(%damage, %reason, "{NEEDED}");
+        tracing::error!(%damage, %reason, "{}", if is_outdated { OUTDATED } else { NEEDED });
         return Err(damage);
     }
-    current.set_last_damage(damage.clone());
-    Repair::Node.begin(&current.config, &damage)
+    note_damage(damage.clone());
+    Repair::Node.begin(config, &damage)
 }
 
 /// Opens the folder of a node that is about to take part, and checks that it has all that others know of it.
-pub(crate) async fn open(
+async fn open(
     folder: DataFolder,
     config: &Config,
     (who, founds): (NodeIdentity, bool),
     neighbours: &Neighbours,
 ) -> Result<Opened, StorageError> {
-    let opened = Opened::open(folder, config.clone(), who, founds)?;
-    match neighbours.greet(&opened.identity, &opened.log, &opened.clock).await {
-        Ok(_) => Ok(opened),
-        Err(damage) => {
-            opened.close();
-            Err(damage)
-        }
-    }
+    let mut opened = Opened::open(folder, config.clone(), who, founds)?;
+    neighbours.introduce(&mut opened).await.inspect_err(|_| opened.close())?;
+    Ok(opened)
 }
 
+/// Takes the damage whose repair is permitted.
+type NoteDamage<'a> = dyn Fn(StorageError) + Sync + 'a;
+
 /// Opens the folder and starts the node; damaged files are set aside, if they may be.
-pub(super) async fn start_node(
-    current: &Current,
+pub(crate) async fn start_node(
+    config: &NodeConfig,
     folder: DataFolder,
     (who, founds): (NodeIdentity, bool),
     neighbours: &Neighbours,
+    note_damage: &NoteDamage<'_>,
 ) -> Result<Arc<Node>, StorageError> {
-    let (config, transport) = (&current.config.storage, Arc::clone(&neighbours.transport));
-    let opened = match open(folder, config, (who, founds), neighbours).await {
-        Err(damage) if damage.is_damage() => {
-            let folder = give_up(current, who.node, damage, &transport).await?;
-            open(folder, config, (who, founds), neighbours).await?
-        }
-        opened => opened?,
-    };
-    let store = Arc::clone(&opened.store);
-    match Node::start(opened, Arc::clone(&transport)).await {
-        Err(error) => {
+    neighbours.expect_no_original(who.node).await?;
+    let transport = Arc::clone(&neighbours.transport);
+    let damage = match open(folder, &config.storage, (who, founds), neighbours).await {
+        Ok(opened) => {
+            let store = Arc::clone(&opened.store);
+            let error = match Node::start(opened, Arc::clone(&transport)).await {
+                Ok(node) => return Ok(node),
+                Err(error) => error,
+            };
             // The groups may have met damage while they started.
-            let damage = store.pages().read_failure().filter(StorageError::is_damage);
-            let Some(damage) = damage else { return Err(error) };
+            let damage = store.pages().read_failure().filter(StorageError::is_damage).ok_or(error)?;
             store.close();
-            let folder = give_up(current, who.node, damage, &transport).await?;
-            Node::start(Opened::open(folder, config.clone(), who, founds)?, transport).await
+            damage
         }
-        started => started,
-    }
+        Err(damage) if damage.is_damage() => damage,
+        Err(error) => return Err(error),
+    };
+    let folder = give_up(config, who.node, damage, neighbours, note_damage).await?;
+    Node::start(open(folder, &config.storage, (who, founds), neighbours).await?, transport).await
 }

@@ -13,7 +13,7 @@ use futures_util::future::BoxFuture;
 use openraft::AsyncRuntime as _;
 use parking_lot::Mutex;
 
-use super::peers::PeersFile;
+use super::{neighbours::Neighbours, restore};
 use crate::{
     client::{Client, Transacted},
     clock::Clock as _,
@@ -41,7 +41,7 @@ pub(crate) struct Host {
     /// The record of this node, for the registry of a new cluster.
     record: NodeRecord,
     settings: Settings,
-    peers: Arc<PeersFile>,
+    neighbours: Arc<Neighbours>,
     driver: Mutex<Option<Running>>,
     /// The number of drivers so far.
     loads: AtomicU64,
@@ -68,10 +68,10 @@ impl Host {
         client: Arc<Client>,
         record: NodeRecord,
         settings: Settings,
-        peers: Arc<PeersFile>,
+        neighbours: Arc<Neighbours>,
     ) -> Arc<Self> {
         let (node, driver, loads) = (Arc::downgrade(node), Mutex::new(None), AtomicU64::new(0));
-        Arc::new(Self { node, client, record, settings, peers, driver, loads })
+        Arc::new(Self { node, client, record, settings, neighbours, driver, loads })
     }
 
     /// Runs until the node stops.
@@ -240,6 +240,7 @@ impl Host {
                 self.permit(&node, |driver| driver.give_up_ranges(damaged, &ranges, now)).await
             }
             Request::Hello(hello) => Ok(Answer::Bytes(self.welcome(&node, &hello).encode())),
+            Request::Inventory => Ok(Answer::Bytes(restore::inventory(&node)?.encode())),
             Request::Admin(admin) => self.admin(&node, admin).await,
             other => Err(Failure::Invalid(format!("not a request to the placement driver: {other:?}"))),
         }
@@ -260,12 +261,15 @@ impl Host {
     }
 
     /// Returns the answer to the greeting of another node.
-    fn welcome(&self, node: &Node, hello: &Hello) -> Welcome {
-        let log_end = self.peers.heard(hello);
-        let mut peers = self.peers.said();
+    fn welcome(&self, node: &Arc<Node>, hello: &Hello) -> Welcome {
+        let last_heard = self.neighbours.peers.heard(hello);
+        let mut peers = self.neighbours.peers.said();
         node.transport().learn(&peers);
+        if peers.iter().any(|peer| peer.node == hello.node) {
+            drop(Runtime::spawn(Arc::clone(&self.neighbours).greet_back(Arc::clone(node), hello.node)));
+        }
         peers.push(Peer { node: node.id(), address: self.record.address.clone() });
-        Welcome { time: node.clock.own(), times: node.clock.others(), peers, log_end }
+        Welcome { time: node.clock.own(), times: node.clock.others(), peers, last_heard }
     }
 
     async fn admin(&self, node: &Node, admin: Admin) -> Result<Answer, Failure> {
@@ -308,7 +312,7 @@ impl PlacementService for Host {
     }
 
     fn other_nodes(&self) -> Vec<NodeId> {
-        self.peers.known().iter().map(|peer| peer.node).collect()
+        self.neighbours.peers.known().iter().map(|peer| peer.node).collect()
     }
 }
 

@@ -5,6 +5,7 @@
 //! it counts as damaged, and is repaired as such.
 
 use std::{
+    collections::BTreeSet,
     sync::{Arc, Weak},
     time::Duration,
 };
@@ -16,17 +17,18 @@ use super::peers::PeersFile;
 use crate::{
     clock::{Clock as _, ClusterClock},
     error::StorageError,
+    fence::Fence,
     log::Log,
     network::{CallError, Lane, Transport},
-    node::{Node, NodeIdentity},
+    node::{Node, NodeIdentity, Opened},
     range::NodeId,
-    rpc::{Answer, Hello, Peer, Request, Welcome, decode_result},
+    rpc::{Answer, Hello, LastHeard, Peer, Request, Welcome, decode_result},
 };
 
 /// The time between two greetings.
 const EVERY: Duration = Duration::from_secs(1);
 /// The time that a node has to answer one.
-const TIMEOUT: Duration = Duration::from_secs(1);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
 /// Turns after which the known addresses are written to the folder.
 const KEPT_AFTER: u32 = 10;
 /// Turns without an answer after which the operator is told, and then again.
@@ -43,65 +45,120 @@ pub(crate) struct Neighbours {
     pub(crate) seeds: Vec<String>,
 }
 
+/// The parts of a node that a greeting needs, before its start or after.
+#[derive(Clone, Copy)]
+struct Local<'a> {
+    who: NodeIdentity,
+    log: &'a Log,
+    clock: &'a ClusterClock,
+    fence: &'a Fence,
+}
+
+impl<'a> Local<'a> {
+    fn of(node: &'a Node) -> Self {
+        let shared = &node.shared;
+        Self { who: node.identity, log: &shared.log, clock: &node.clock, fence: &shared.health.fence }
+    }
+}
+
 impl Neighbours {
-    /// Greets all others, and learns the time from them; returns how many answered.
+    /// Raises the fence of a node that has not started yet, and greets the others for the first time.
     ///
     /// # Errors
     ///
-    /// One that [is damage](StorageError::is_damage) if one of them knows more of this node than its log has.
-    pub(crate) async fn greet(
-        &self,
-        who: &NodeIdentity,
-        log: &Log,
-        clock: &ClusterClock,
-    ) -> Result<usize, StorageError> {
-        let log_end = log.end();
-        let (node, incarnation) = (who.node, who.incarnation);
-        let hello = Hello { node, incarnation, address: self.address.clone(), log_end };
-        let request = Request::Hello(hello).encode();
-        let peers = self.peers.known();
-        clock.keep(|node| peers.iter().any(|peer| peer.node == node));
-        let asked = clock.now();
-        let call = |peer: &Peer| self.transport.call(peer.node, Lane::Client, request.clone(), TIMEOUT);
-        let mut answers = join_all(peers.iter().map(call)).await.into_iter().map(welcome).collect::<Vec<_>>();
-        let silent = peers.iter().zip(&answers).filter(|(_, answer)| answer.is_none());
-        let silent: Vec<NodeId> = silent.map(|(peer, _)| peer.node).collect();
-        for (peer, welcome) in peers.iter().zip(&answers) {
-            let Some(welcome) = welcome.as_ref().filter(|welcome| !welcome.peers.is_empty()) else {
-                continue;
-            };
-            // HEAL-3: before it takes part, or soon after.
-            if welcome.log_end > log_end {
-                let reason = format!(
-                    "the directory is older than what node {} knows of it: its log went on to {}, and ends \
-                     at {log_end}",
-                    peer.node, welcome.log_end
-                );
-                return Err(StorageError::corrupt(self.peers.folder(), 0, reason));
-            }
-            let others: Vec<_> = welcome.times.iter().filter(|(of, _)| *of != node).copied().collect();
-            clock.learn(peer.node, welcome.time, &others, asked);
+    /// One that [is damage](StorageError::is_damage) if the directory is outdated.
+    pub(super) async fn introduce(&self, opened: &mut Opened) -> Result<(), StorageError> {
+        let Opened { identity: who, log, clock, health, .. } = &*opened;
+        let fence = &health.fence;
+        if self.peers.begin(who.incarnation, log.end()) {
+            return Err(self.outdated("an earlier start found that the directory is an old copy".into()));
         }
-        if silent.len() == peers.len() {
+        fence.raise(self.peers.known().is_empty() && !opened.is_alone()?);
+        self.greet_all(Local { who: *who, log, clock, fence }).await;
+        self.peers.hold(|node| !fence.is_confirmed(node));
+        fence.outdated().map_or(Ok(()), Err)
+    }
+
+    fn outdated(&self, reason: String) -> StorageError {
+        StorageError::corrupt(self.peers.folder(), 0, reason)
+    }
+
+    /// Greets all others, and learns the time and addresses from them; returns how many answered.
+    async fn greet_all(&self, local: Local<'_>) -> usize {
+        let members = BTreeSet::from_iter(self.peers.known().iter().map(|peer| peer.node));
+        local.clock.keep(|node| members.contains(&node));
+        let addressed = BTreeSet::from_iter(self.transport.peers().iter().map(|peer| peer.node));
+        let is_new = |node: &&NodeId| {
+            **node != local.who.node && (!local.fence.is_confirmed(**node) || local.fence.is_restoring())
+        };
+        let nodes = BTreeSet::from_iter(addressed.iter().filter(is_new).chain(&members).copied());
+        let mut answers = join_all(nodes.iter().map(|node| self.greet(local, *node))).await;
+        let silent = nodes.iter().zip(&answers).filter(|(_, answer)| answer.is_none());
+        let silent: Vec<NodeId> = silent.map(|(node, _)| *node).collect();
+        if silent.len() == nodes.len() || local.fence.is_restoring() {
+            let request = Request::Hello(Hello::default()).encode();
             let call =
                 |seed: &String| self.transport.call_address(seed, Lane::Client, request.clone(), TIMEOUT);
-            answers = join_all(self.seeds.iter().map(call)).await.into_iter().map(welcome).collect();
+            answers.extend(join_all(self.seeds.iter().map(call)).await.into_iter().map(welcome));
         }
         // A node that does not answer may have moved, and told another one where it is.
+        let is_sought = |node: &NodeId| {
+            silent.contains(node)
+                || members.is_empty() && *node != local.who.node && !addressed.contains(node)
+        };
         let moved = answers.iter().flatten().flat_map(|welcome| &welcome.peers);
-        let moved: Vec<Peer> = moved.filter(|peer| silent.contains(&peer.node)).cloned().collect();
+        let moved: Vec<Peer> = moved.filter(|peer| is_sought(&peer.node)).cloned().collect();
         self.transport.learn(&moved);
-        Ok(answers.iter().flatten().count())
+        answers.iter().flatten().count()
+    }
+
+    /// Greets a node, which confirms this directory or shows that it is outdated (HEAL-3).
+    async fn greet(&self, local: Local<'_>, other: NodeId) -> Option<Welcome> {
+        let Local { who: NodeIdentity { node, incarnation, .. }, log, clock, fence } = local;
+        let end = || self.peers.end_for(other, fence.is_confirmed(other).then(|| log.end()));
+        let hello = Hello { node, incarnation, address: self.address.clone(), log_end: end() };
+        let asked = clock.now();
+        let answer = self.transport.call(other, Lane::Client, Request::Hello(hello).encode(), TIMEOUT);
+        let welcome = welcome(answer.await)?;
+        // A later greeting may have overtaken this one.
+        let end = end();
+        let (newest, reason) = match welcome.last_heard {
+            LastHeard::Successor(newest) => (newest, "another directory has replaced it".to_owned()),
+            LastHeard::LogEnd(known) if known > end => {
+                (incarnation, format!("its log went on to {known}, and ends at {end}"))
+            }
+            LastHeard::LogEnd(_) => {
+                fence.confirm(other);
+                self.peers.release(other);
+                if !welcome.peers.is_empty() {
+                    let times: Vec<_> = welcome.times.iter().filter(|(of, _)| *of != node).copied().collect();
+                    clock.learn(other, welcome.time, &times, asked);
+                }
+                return Some(welcome);
+            }
+        };
+        fence.close(
+            self.outdated(format!("the directory is older than what node {other} knows of it: {reason}")),
+        );
+        self.peers.mark_outdated(newest);
+        Some(welcome)
+    }
+
+    /// Greets a node that has greeted this one, unless it has confirmed this directory.
+    pub(super) async fn greet_back(self: Arc<Self>, node: Arc<Node>, other: NodeId) {
+        let local = Local::of(&node);
+        if !local.fence.is_confirmed(other) && local.fence.outdated().is_none() {
+            self.greet(local, other).await;
+        }
     }
 
     /// Greets the others each second, until the node is gone.
-    pub(crate) async fn keep_in_touch(self, node: Weak<Node>) {
+    pub(super) async fn keep_in_touch(self: Arc<Self>, node: Weak<Node>) {
         let (mut turns, mut silent) = (0_u32, 0_u32);
         while let Some(node) = Node::next_turn(&node, EVERY).await {
-            match self.greet(&node.identity, &node.shared.log, &node.clock).await {
-                Ok(0) if !self.peers.known().is_empty() => silent = silent.saturating_add(1),
-                Ok(_) => silent = 0,
-                Err(damage) => node.shared.health.damaged(&damage),
+            match self.greet_all(Local::of(&node)).await {
+                0 if !self.peers.known().is_empty() => silent = silent.saturating_add(1),
+                _ => silent = 0,
             }
             if silent % TOLD_EVERY == TOLD_AFTER {
                 let known = self.peers.known();
@@ -114,19 +171,18 @@ impl Neighbours {
                 );
             }
             turns = turns.wrapping_add(1);
-            if turns.is_multiple_of(KEPT_AFTER)
-                && let Err(error) = self.peers.keep_heard()
-            {
-                tracing::debug!(%error, "peer information was not saved");
+            if turns.is_multiple_of(KEPT_AFTER) {
+                self.peers.keep_heard();
             }
         }
     }
 }
 
-/// Reads an answer; that of a node that has only just begun, or is of an older version, is empty.
+/// Reads an answer; that of a version without greetings is empty.
 fn welcome(answer: Result<Bytes, CallError>) -> Option<Welcome> {
     match decode_result(answer.ok()?).ok()? {
         Ok(Answer::Bytes(bytes)) => Welcome::decode(bytes).ok(),
-        Ok(_) | Err(_) => Some(Welcome::default()),
+        Err(failure) if failure.is_unknown_request() => Some(Welcome::default()),
+        Ok(_) | Err(_) => None,
     }
 }

@@ -3,11 +3,14 @@
 //! ```text
 //! PEERS   node address                      the address of each node, as the placement driver tells it
 //!         log node incarnation segment byte the end of the node's durable log, as it last told
+//!         held node incarnation segment byte the end of this node's log that the node has yet to confirm
+//!         outdated incarnation              this node's directories up to this incarnation are outdated
 //!         reports number                    numbers of this node's reports are below this one
 //! ```
 //! The file is written under another name and renamed.
 
 use std::{
+    cmp::Ordering,
     collections::BTreeMap,
     io,
     path::{Path, PathBuf},
@@ -17,12 +20,13 @@ use std::{
 use parking_lot::Mutex;
 
 use crate::{
+    data_folder::write_text,
     disk::Disk,
     error::StorageError,
     kv::Timestamp,
     log::LogEnd,
     range::NodeId,
-    rpc::{Hello, Peer},
+    rpc::{Hello, LastHeard, Peer},
 };
 
 /// The most bytes that are read of `PEERS`.
@@ -48,6 +52,9 @@ struct Known {
     said: BTreeMap<NodeId, String>,
     /// Number of the last report.
     report: u64,
+    /// The incarnation and the end of the log with which this node started.
+    start: (u64, LogEnd),
+    is_closed: bool,
 }
 
 /// The content of the file.
@@ -55,6 +62,8 @@ struct Known {
 struct Kept {
     peers: Vec<Peer>,
     logs: BTreeMap<NodeId, (u64, LogEnd)>,
+    held: BTreeMap<NodeId, (u64, LogEnd)>,
+    outdated: Option<u64>,
     reports: u64,
 }
 
@@ -102,7 +111,9 @@ impl PeersFile {
             return Ok(());
         }
         let mut next = known.kept.clone();
-        next.logs.retain(|node, _| peers.iter().any(|peer| peer.node == *node));
+        for ends in [&mut next.logs, &mut next.held] {
+            ends.retain(|node, _| peers.iter().any(|peer| peer.node == *node));
+        }
         next.peers = peers;
         self.write(&mut known, next)
     }
@@ -113,31 +124,102 @@ impl PeersFile {
         known.said.iter().map(|(node, address)| Peer { node: *node, address: address.clone() }).collect()
     }
 
-    /// Notes the address of a node and the end of its log; returns the end that it told before.
-    pub(crate) fn heard(&self, hello: &Hello) -> LogEnd {
+    /// Notes the address of a node and the end of its log; returns what was heard of its directory before.
+    pub(crate) fn heard(&self, hello: &Hello) -> LastHeard {
+        if hello.node == self.own || hello.node == NodeId(0) {
+            return LastHeard::default();
+        }
         let mut known = self.known.lock();
-        if hello.node == self.own || !known.kept.peers.iter().any(|peer| peer.node == hello.node) {
-            return LogEnd::default();
-        }
-        let (incarnation, end) = known.kept.logs.get(&hello.node).copied().unwrap_or_default();
-        // A folder that was made later has a log of its own.
-        let before = if incarnation == hello.incarnation { end } else { LogEnd::default() };
+        let before = known.kept.logs.get(&hello.node).copied().unwrap_or_default();
+        let told = (hello.incarnation, hello.log_end);
         // A node with an old copy of its folder may have another address than the right one.
-        if hello.incarnation >= incarnation && hello.log_end >= before {
+        if told >= before {
             known.said.insert(hello.node, hello.address.clone());
+            known.kept.logs.insert(hello.node, told);
+            known.is_newer |= told > before;
         }
-        if hello.incarnation >= incarnation && hello.log_end > before {
-            known.kept.logs.insert(hello.node, (hello.incarnation, hello.log_end));
-            known.is_newer = true;
+        match hello.incarnation.cmp(&before.0) {
+            Ordering::Less => LastHeard::Successor(before.0),
+            Ordering::Equal => LastHeard::LogEnd(before.1),
+            // A folder that was made later has a log of its own.
+            Ordering::Greater => {
+                self.save(&mut known);
+                LastHeard::default()
+            }
         }
-        before
     }
 
     /// Writes the ends of the logs to the file, if they are new.
-    pub(crate) fn keep_heard(&self) -> Result<(), StorageError> {
+    pub(crate) fn keep_heard(&self) {
         let mut known = self.known.lock();
-        let next = known.kept.clone();
-        if known.is_newer { self.write(&mut known, next) } else { Ok(()) }
+        if known.is_newer {
+            self.save(&mut known);
+        }
+    }
+
+    /// Writes the file for the last time: tasks that end later must leave the folder to the next start.
+    pub(crate) fn close(&self) {
+        self.keep_heard();
+        self.known.lock().is_closed = true;
+    }
+
+    /// Notes the directory and the log with which the node starts; returns whether they are known to be outdated.
+    pub(super) fn begin(&self, incarnation: u64, end: LogEnd) -> bool {
+        let mut known = self.known.lock();
+        known.start = (incarnation, end);
+        known.kept.held.retain(|_, (of, _)| *of == incarnation);
+        known.kept.outdated.take_if(|newest| *newest < incarnation);
+        known.kept.outdated.is_some()
+    }
+
+    /// Notes that this directory is outdated, and that its successor needs a higher incarnation than `newest`.
+    pub(crate) fn mark_outdated(&self, newest: u64) {
+        let mut known = self.known.lock();
+        known.kept.outdated = known.kept.outdated.max(Some(newest));
+        self.save(&mut known);
+    }
+
+    /// Returns the lowest incarnation that a successor of this directory may have.
+    pub(super) fn next_incarnation(&self) -> u64 {
+        self.known.lock().kept.outdated.map_or(0, |newest| newest.saturating_add(1))
+    }
+
+    /// Keeps the log end of this start for the nodes that have not confirmed it: the log of an old copy grows, and
+    /// would hide what it lacks.
+    pub(super) fn hold(&self, is_unconfirmed: impl Fn(NodeId) -> bool) {
+        let mut known = self.known.lock();
+        let Known { kept: Kept { peers, held, .. }, start, .. } = &mut *known;
+        let before = held.len();
+        for peer in peers.iter().filter(|peer| is_unconfirmed(peer.node)) {
+            held.entry(peer.node).or_insert(*start);
+        }
+        if held.len() > before {
+            self.save(&mut known);
+        }
+    }
+
+    /// Ends [`Self::hold`] for a node, if that can be made durable.
+    pub(super) fn release(&self, node: NodeId) {
+        let mut known = self.known.lock();
+        if known.kept.held.contains_key(&node) {
+            let mut next = known.kept.clone();
+            next.held.remove(&node);
+            let _again_at_the_next_greeting = self.write(&mut known, next);
+        }
+    }
+
+    /// Returns the end of this node's log that another is told; `current` is given if that has confirmed it.
+    pub(super) fn end_for(&self, node: NodeId, current: Option<LogEnd>) -> LogEnd {
+        let known = self.known.lock();
+        known.kept.held.get(&node).map(|(_, end)| *end).or(current).unwrap_or(known.start.1)
+    }
+
+    /// Writes the file; on a full disk, [`Self::keep_heard`] does that later.
+    fn save(&self, known: &mut Known) {
+        if let Err(error) = self.write(known, known.kept.clone()) {
+            known.is_newer = true;
+            tracing::debug!(%error, "peer information was not saved");
+        }
     }
 
     /// Returns the number of the next report, which grows whatever the clock does, through restarts too.
@@ -155,17 +237,10 @@ impl PeersFile {
     }
 
     fn write(&self, known: &mut Known, next: Kept) -> Result<(), StorageError> {
-        let (path, draft) = (self.folder.join("PEERS"), self.folder.join("PEERS.new"));
-        let text = next.text();
-        let written = (|| {
-            let file = self.disk.open(&draft, true)?;
-            file.set_len(0)?;
-            file.write_all_at(text.as_bytes(), 0)?;
-            file.sync_data()?;
-            self.disk.rename(&draft, &path)?;
-            self.disk.sync_dir(&self.folder)
-        })();
-        written.map_err(|error| StorageError::io("write", &path, error))?;
+        if known.is_closed {
+            return Err(StorageError::Closed);
+        }
+        write_text(&self.folder, "PEERS", &next.text(), self.disk.as_ref())?;
         (known.kept, known.is_newer) = (next, false);
         Ok(())
     }
@@ -178,11 +253,13 @@ impl Kept {
         let first = words.next()?;
         let mut number = || words.next()?.parse::<u64>().ok();
         match first {
-            "log" => {
+            "log" | "held" => {
                 let (node, incarnation) = (NodeId(number()?), number()?);
                 let end = LogEnd { segment: number()?, offset: number()? };
-                self.logs.insert(node, (incarnation, end));
+                let ends = if first == "log" { &mut self.logs } else { &mut self.held };
+                ends.insert(node, (incarnation, end));
             }
+            "outdated" => self.outdated = Some(number()?),
             "reports" => self.reports = number()?,
             node => {
                 let node = NodeId(node.parse().ok()?);
@@ -197,11 +274,14 @@ impl Kept {
 
     fn text(&self) -> String {
         let peers = self.peers.iter().map(|Peer { node, address }| format!("{node} {address}\n"));
-        let logs = self.logs.iter().map(|(node, (incarnation, LogEnd { segment, offset }))| {
-            format!("log {node} {incarnation} {segment} {offset}\n")
+        let logs = [("log", &self.logs), ("held", &self.held)].into_iter().flat_map(|(name, ends)| {
+            ends.iter().map(move |(node, (incarnation, LogEnd { segment, offset }))| {
+                format!("{name} {node} {incarnation} {segment} {offset}\n")
+            })
         });
+        let outdated = self.outdated.map(|newest| format!("outdated {newest}\n"));
         let reports = (self.reports > 0).then(|| format!("reports {}\n", self.reports));
-        peers.chain(logs).chain(reports).collect()
+        peers.chain(logs).chain(outdated).chain(reports).collect()
     }
 }
 
@@ -229,7 +309,7 @@ mod tests {
         assert_eq!(file.known(), known);
         let operations = simulated.operations();
         file.keep(&known).unwrap();
-        file.keep_heard().unwrap();
+        file.keep_heard();
         assert_eq!(simulated.operations(), operations, "nothing changed");
         assert_eq!(open(&simulated.after_power_cut(1)).known(), known);
     }
@@ -241,20 +321,39 @@ mod tests {
         let end = |segment, offset| LogEnd { segment, offset };
         let hello =
             |incarnation, log_end| Hello { node: NodeId(3), incarnation, log_end, address: "c:4".into() };
-        assert_eq!(file.heard(&hello(7, end(4, 100))), end(0, 0));
-        file.keep(&[peer(3, "c:3")]).unwrap();
-        // At the first greeting, no node was known.
-        assert_eq!(file.heard(&hello(7, end(4, 100))), end(0, 0));
-        assert_eq!(file.heard(&hello(7, end(3, 999))), end(4, 100));
+        let heard = |segment, offset| LastHeard::LogEnd(end(segment, offset));
+        assert_eq!(file.heard(&hello(7, end(4, 0))), heard(0, 0));
+        assert_eq!(file.heard(&hello(7, end(4, 100))), heard(4, 0));
+        assert_eq!(file.heard(&hello(7, end(3, 999))), heard(4, 100));
         assert_eq!(file.said(), [peer(3, "c:4")]);
-        file.keep_heard().unwrap();
+        file.keep_heard();
+        let simulated = simulated.after_power_cut(1);
+        let file = open(&simulated);
+        assert_eq!(file.heard(&hello(7, end(5, 0))), heard(4, 100));
+        // An empty folder begins again, and is known at once.
+        assert_eq!(file.heard(&hello(8, end(0, 0))), heard(0, 0));
         let file = open(&simulated.after_power_cut(1));
-        assert_eq!(file.heard(&hello(7, end(5, 0))), end(4, 100));
-        // An empty folder begins again, and the former one is forgotten.
-        assert_eq!(file.heard(&hello(8, end(1, 64))), end(0, 0));
-        assert_eq!(file.heard(&hello(8, end(1, 64))), end(1, 64));
-        assert_eq!(file.heard(&hello(7, end(9, 0))), end(0, 0));
-        assert_eq!(file.heard(&hello(8, end(1, 64))), end(1, 64));
+        assert_eq!(file.heard(&hello(7, end(9, 0))), LastHeard::Successor(8));
+        assert_eq!(file.heard(&hello(8, end(1, 64))), heard(0, 0));
+    }
+
+    /// HEAL-5.
+    #[test]
+    fn a_log_that_grows_through_restarts_hides_nothing() {
+        let (disk, end) = (SimulatedDisk::new(), |segment| LogEnd { segment, offset: 64 });
+        open(&disk).keep(&[peer(3, "c:3")]).unwrap();
+        let start = |incarnation, segment| {
+            let file = open(&disk);
+            assert!(!file.begin(incarnation, end(segment)));
+            file.hold(|_| true);
+            file
+        };
+        assert_eq!([4, 5].map(|segment| start(7, segment).end_for(NodeId(3), None)), [end(4); 2]);
+        start(7, 6).release(NodeId(3));
+        assert_eq!(start(7, 7).end_for(NodeId(3), None), end(7));
+        open(&disk).mark_outdated(9);
+        assert!(open(&disk).begin(7, end(8)));
+        assert_eq!(start(open(&disk).next_incarnation(), 1).end_for(NodeId(3), None), end(1));
     }
 
     #[test]

@@ -12,6 +12,7 @@ use std::{
 use super::{
     orders::{self, Busy},
     peers::PeersFile,
+    readiness::REMOVED,
 };
 use crate::{
     client::Client,
@@ -19,7 +20,9 @@ use crate::{
     data_folder,
     error::StorageError,
     node::{Listed, Node},
-    placement::{Follower, NodeReport, RangeReport, ReplicaPhase, ReplicaReport, Supervision, Update},
+    placement::{
+        Follower, NodeReport, PlacementError, RangeReport, ReplicaPhase, ReplicaReport, Supervision, Update,
+    },
     raft::group::{Group, Lead, Members, Sleeper},
     range::RangeId,
     rpc::{
@@ -61,7 +64,7 @@ impl Reporter {
                 Ok(Some(reply)) => reply,
                 Ok(None) => continue,
                 Err(error) => {
-                    tracing::debug!(%error, "the placement driver does not respond");
+                    note_failure(&node, &error);
                     continue;
                 }
             };
@@ -168,6 +171,19 @@ impl Reporter {
             replicas: BTreeMap::new(),
             led: Vec::new(),
         }
+    }
+}
+
+/// Acts on a report that has failed.
+fn note_failure(node: &Node, error: &StorageError) {
+    let (health, node) = (&node.shared.health, node.id());
+    let is = |refusal: PlacementError| matches!(error, StorageError::Refused { reason } if **reason == refusal.to_string());
+    if is(PlacementError::OldIncarnation { node }) {
+        health.fence.close(StorageError::corrupt(health.folder(), 0, error.to_string()));
+    } else if is(PlacementError::NodeRemoved { node }) && !health.is_removed.swap(true, Ordering::Relaxed) {
+        tracing::error!("{REMOVED}");
+    } else {
+        tracing::debug!(%error, "the placement driver takes no report");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::{
     net::{SocketAddr, TcpListener},
-    sync::{Arc, Weak},
+    sync::{Arc, Weak, atomic::AtomicBool},
 };
 
 use openraft::AsyncRuntime as _;
@@ -10,8 +10,8 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::oneshot;
 
 use super::{
-    NodeConfig, NodeOptions, healing, host::Host, neighbours::Neighbours, peers::PeersFile,
-    reporter::Reporter,
+    NodeConfig, NodeOptions, addresses, healing, host::Host, neighbours::Neighbours, peers::PeersFile,
+    reporter::Reporter, restore,
 };
 use crate::{
     block_on::block_on,
@@ -55,6 +55,9 @@ impl std::fmt::Debug for Current {
 pub(super) struct Running {
     pub(super) node: Arc<Node>,
     pub(super) client: Arc<Client>,
+    pub(super) peers: Arc<PeersFile>,
+    /// Whether the node has had all its replicas.
+    pub(super) has_replicas: AtomicBool,
     transport: Arc<TcpTransport>,
     /// The senders that stop the server for other nodes, and that for processes of this machine.
     shutdown: Mutex<Vec<oneshot::Sender<()>>>,
@@ -63,7 +66,8 @@ pub(super) struct Running {
 impl Running {
     /// Whether the node knows of others.
     pub(super) fn has_others(&self) -> bool {
-        self.transport.peers().iter().any(|peer| peer.node != self.node.id())
+        self.node.shared.health.fence.is_restoring()
+            || self.transport.peers().iter().any(|peer| peer.node != self.node.id())
     }
 }
 
@@ -117,6 +121,11 @@ impl Current {
 
     /// Begins a life.
     pub(super) fn start(&self) -> Result<(), StorageError> {
+        let NodeConfig { folder, storage, .. } = &self.config;
+        // A volume that has failed may be unmounted by now, and must not become a new cluster.
+        if self.id() != NodeId(0) && NodeIdentity::read(folder, storage.disk.as_ref())?.is_none() {
+            return Err(StorageError::NoFolder { path: folder.clone() });
+        }
         let running = block_on(InRuntime::new(self.threads.handle(), self.start_in()))?;
         *self.id.write() = running.node.id();
         *self.running.write() = Some(Arc::new(running));
@@ -130,6 +139,7 @@ impl Current {
             // The server may have ended by itself.
             let _ended = shutdown.send(());
         }
+        running.peers.close();
         let stopped = block_on(InRuntime::new(self.threads.handle(), running.node.stop()));
         running.transport.stop();
         stopped
@@ -146,8 +156,8 @@ impl Current {
 
     async fn start_in(&self) -> Result<Running, StorageError> {
         let config = &self.config;
-        let (mut folder, mut who, founds) = identity(config)?;
-        let (path, entrance) = (folder.path().to_owned(), folder.entrance());
+        let (folder, mut who, founds) = identity(config)?;
+        let path = folder.path().to_owned();
         let book = AddressBook::new();
         let mut peers = PeersFile::open(&path, who.node, &config.storage.disk)?;
         if self.relaxed_durability.is_some() && !(config.join.is_empty() && peers.known().is_empty()) {
@@ -178,7 +188,8 @@ impl Current {
         let failed = |error| StorageError::io("listen at", &config.listen, error);
         let listener = self.listener.lock().as_ref().map(TcpListener::try_clone);
         let listener = listener.ok_or(StorageError::Closed)?.map_err(failed)?;
-        let node = healing::start_node(self, folder, (who, founds), &neighbours).await?;
+        let note_damage = |damage| self.set_last_damage(damage);
+        let node = healing::start_node(config, folder, (who, founds), &neighbours, &note_damage).await?;
         node.version.get_or_init(|| self.version.clone());
         // `PEERS` may have been deleted, so the replicas are checked too.
         if let Some(policy) = &self.relaxed_durability
@@ -197,22 +208,17 @@ impl Current {
                 return Err(failed(error));
             }
         };
+        let peers = Arc::clone(&neighbours.peers);
+        let client = take_part(&node, config, neighbours);
         let mut shutdown = vec![serve(server)];
+        let entrance = node.entrance().ok_or(StorageError::Closed)?;
         match entrance.open().and_then(|socket| Server::local(socket, guests, ours, options)) {
             Ok(server) => shutdown.push(serve(server)),
             // The node serves other machines in the first place, and not every file system has sockets.
             Err(error) => tracing::warn!(%error, "local processes cannot connect to the data directory"),
         }
-        let client = Client::new(
-            Some(Arc::clone(&node)),
-            Arc::clone(&transport) as Arc<dyn Transport>,
-            config.join.clone(),
-            config.storage.clone(),
-        );
-        let client = Arc::new(client);
-        drop(Runtime::spawn(sweep(Arc::downgrade(&client))));
-        take_part(&node, &client, config, neighbours);
-        Ok(Running { node, client, transport, shutdown: Mutex::new(shutdown) })
+        let (has_replicas, shutdown) = (AtomicBool::new(false), Mutex::new(shutdown));
+        Ok(Running { node, client, peers, has_replicas, transport, shutdown })
     }
 }
 
@@ -263,7 +269,12 @@ pub(crate) fn identity(config: &NodeConfig) -> Result<(DataFolder, NodeIdentity,
 }
 
 /// Starts the tasks of a node in a cluster: reports, greetings, and the placement driver where it leads.
-pub(crate) fn take_part(node: &Arc<Node>, client: &Arc<Client>, config: &NodeConfig, neighbours: Neighbours) {
+/// Returns its client.
+pub(crate) fn take_part(node: &Arc<Node>, config: &NodeConfig, neighbours: Neighbours) -> Arc<Client> {
+    let (transport, neighbours) = (Arc::clone(node.transport()), Arc::new(neighbours));
+    let client = Client::new(Some(Arc::clone(node)), transport, config.join.clone(), config.storage.clone());
+    let client = Arc::new(client);
+    drop(Runtime::spawn(sweep(Arc::downgrade(&client))));
     let (address, peers) = (neighbours.address.clone(), Arc::clone(&neighbours.peers));
     let record = NodeRecord {
         id: node.id(),
@@ -272,12 +283,13 @@ pub(crate) fn take_part(node: &Arc<Node>, client: &Arc<Client>, config: &NodeCon
         state: NodeState::Active,
         incarnation: node.identity.incarnation,
     };
-    let host = Host::new(node, Arc::clone(client), record, config.placement.clone(), Arc::clone(&peers));
+    let host =
+        Host::new(node, Arc::clone(&client), record, config.placement.clone(), Arc::clone(&neighbours));
     *node.placement.write() = Some(Arc::downgrade(&host) as Weak<dyn PlacementService>);
     drop(Runtime::spawn(host.run()));
     let reporter = Reporter {
         node: Arc::downgrade(node),
-        client: Arc::clone(client),
+        client: Arc::clone(&client),
         address,
         labels: config.labels.clone(),
         every: config.report_every,
@@ -286,6 +298,13 @@ pub(crate) fn take_part(node: &Arc<Node>, client: &Arc<Client>, config: &NodeCon
     };
     drop(Runtime::spawn(reporter.run()));
     drop(Runtime::spawn(neighbours.keep_in_touch(Arc::downgrade(node))));
+    for seed in &config.join {
+        drop(Runtime::spawn(addresses::check_seed(Arc::downgrade(node), seed.clone())));
+    }
+    if node.shared.health.fence.is_restoring() {
+        drop(Runtime::spawn(restore::run(Arc::downgrade(node))));
+    }
+    client
 }
 
 /// Asks the cluster to take this node; sets its identity in `who`, and returns the nodes of the cluster.

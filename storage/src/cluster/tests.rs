@@ -8,6 +8,7 @@ mod failover;
 mod first_start;
 mod full_disk;
 mod merges;
+mod operators;
 mod sleep;
 
 use std::{

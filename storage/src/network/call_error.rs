@@ -67,6 +67,11 @@ pub(crate) enum CallError {
 }
 
 impl CallError {
+    /// Returns whether a node of another cluster has the address.
+    pub(crate) fn is_other_cluster(&self) -> bool {
+        matches!(self, Self::Refused { reason, .. } if reason.contains(super::greeting::OTHER_CLUSTER))
+    }
+
     /// Whether the request may have been delivered: if so, only a request that may take effect twice, or
     /// that carries a session, may be sent again.
     pub(crate) fn maybe_sent(&self) -> bool {

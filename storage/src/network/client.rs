@@ -115,6 +115,10 @@ impl Transport for TcpTransport {
         )
     }
 
+    fn identity(&self) -> Option<&Identity> {
+        Some(&self.identity)
+    }
+
     fn peers(&self) -> Vec<Peer> {
         let all = self.book.all().into_iter();
         all.map(|(node, address)| Peer { node, address: address.to_string() }).collect()

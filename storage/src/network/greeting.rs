@@ -1,7 +1,7 @@
 //! The greeting, with which both sides of a connection name themselves before anything else.
 //!
 //! The greeting travels as metadata of the stream. A side that does not accept it answers with the reason.
-//! Cluster 0 fits every cluster: it is that of a node that joins and has not learned its cluster yet.
+//! Cluster 0 fits every cluster: it is that of a client or a joining node that has reached no node yet.
 
 use tonic::Status;
 use tonic::metadata::{MetadataMap, MetadataValue};
@@ -13,13 +13,15 @@ use crate::range::NodeId;
 const PROTOCOL: u64 = 1;
 
 pub(super) const PROTOCOL_KEY: &str = "genomdb-protocol";
+/// The words by which a refusal names another cluster, in every release.
+pub(super) const OTHER_CLUSTER: &str = "is of cluster";
 const CLUSTER_KEY: &str = "genomdb-cluster";
 const NODE_KEY: &str = "genomdb-node";
 const LANE_KEY: &str = "genomdb-lane";
 
 /// The cluster and node of a side, and the lane of the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Greeting {
+pub(crate) struct Greeting {
     cluster: u64,
     node: NodeId,
     lane: Lane,
@@ -27,7 +29,7 @@ pub(super) struct Greeting {
 
 impl Greeting {
     /// Returns the greeting of this process on a connection of a lane.
-    pub(super) fn ours(identity: &Identity, lane: Lane) -> Self {
+    pub(crate) fn ours(identity: &Identity, lane: Lane) -> Self {
         Self { cluster: identity.cluster(), node: identity.node(), lane }
     }
 
@@ -64,16 +66,16 @@ impl Greeting {
     }
 
     /// Checks that the other side is of the same cluster.
-    pub(super) fn check(self, identity: &Identity) -> Result<(), String> {
+    pub(crate) fn check(self, identity: &Identity) -> Result<(), String> {
         let ours = identity.cluster();
         if self.cluster != ours && self.cluster != 0 && ours != 0 {
-            return Err(format!("node {} is of cluster {:016x}, not {ours:016x}", self.node, self.cluster));
+            return Err(format!("node {} {OTHER_CLUSTER} {:016x}, not {ours:016x}", self.node, self.cluster));
         }
         Ok(())
     }
 
     /// Checks that the other side is the node that was called.
-    pub(super) fn check_node(self, expected: Option<NodeId>) -> Result<(), String> {
+    pub(crate) fn check_node(self, expected: Option<NodeId>) -> Result<(), String> {
         match expected {
             Some(expected) if expected != self.node => {
                 Err(format!("node {} is there, not node {expected}", self.node))

@@ -35,10 +35,12 @@ impl Identity {
         self.cluster.load(Ordering::Relaxed)
     }
 
-    /// Sets the cluster once a node that joins has learned it, for all later connections.
-    #[cfg(test)]
-    pub(crate) fn set_cluster(&self, cluster: u64) {
-        self.cluster.store(cluster, Ordering::Relaxed);
+    /// Sets the cluster of all later connections, unless it is known; returns the cluster that holds.
+    pub(crate) fn bind(&self, cluster: u64) -> u64 {
+        self.cluster
+            .compare_exchange(0, cluster, Ordering::Relaxed, Ordering::Relaxed)
+            .err()
+            .unwrap_or(cluster)
     }
 }
 

@@ -23,6 +23,12 @@ use socket::{Arrival, Listener, Socket};
 /// Streams of one HTTP/2 connection; the store opens one, and its extension some for each query.
 const STREAMS_MAX: u32 = 4096;
 
+/// Returns the number of files and connections that this process may have open.
+pub fn open_files_max() -> usize {
+    let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
+    limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX)
+}
+
 /// The stage of stopping a server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
@@ -110,7 +116,9 @@ impl Server {
             stage: stage_seen.clone(),
             extension: self.extension,
         };
-        let connections = Arc::new(Semaphore::new(options.connections_max));
+        // Connections must leave files for the store.
+        let share = if matches!(self.listener, Listener::Tcp(_)) { 4 } else { 8 };
+        let connections = Arc::new(Semaphore::new(options.connections_max.min(open_files_max() / share)));
         let arrivals = stream::unfold(self.listener, move |listener| {
             let connections = connections.clone();
             async move { Some((accept(&listener, connections).await, listener)) }

@@ -155,6 +155,13 @@ impl Node {
         // Only the leader answers: another replica may have applied less, and a watcher that moves between
         // replicas must not go back.
         group.barrier().await?;
+        // A position beyond the log is from before a restore. Raft's figure may be a moment behind the state.
+        if after > group.applied()
+            && let Some(row) = self.store().group(range).map_err(|error| self.failure(error))?
+            && after > row.applied.index
+        {
+            return Err(compacted(row.applied.index));
+        }
         // The clock measures the wait, as each pause takes longer than it should.
         let begun = <Runtime as AsyncRuntime>::Instant::now();
         loop {

@@ -115,6 +115,7 @@ impl Node {
             | Request::GiveUp { .. }
             | Request::GiveUpRanges { .. }
             | Request::Hello(_)
+            | Request::Inventory
             | Request::Admin(_) => {
                 let placement = self.placement.read().as_ref().map(Weak::upgrade);
                 match placement {

@@ -46,7 +46,7 @@ impl Driver {
     /// removed, or if its data folder is older than its last one.
     pub fn join(&mut self, join: Join, now: Timestamp) -> Result<(NodeId, u64), PlacementError> {
         check_fields(&join.address, &join.labels)?;
-        let id = join.node.unwrap_or_else(|| self.number(&join));
+        let id = join.node.unwrap_or_else(|| self.number(&join, now));
         let mut state = NodeState::Active;
         if let Some(known) = self.registry.nodes.get(&id) {
             if known.state == NodeState::Removed {
@@ -84,11 +84,19 @@ impl Driver {
         if is_live || self.is_warm(now) { Ok(is_live) } else { Err(PlacementError::JustBegun) }
     }
 
-    /// Returns the number for a node without one: the next, or its earlier number if the answer was lost.
-    fn number(&self, join: &Join) -> NodeId {
+    /// Returns the number for a node without one: the next, or its earlier number if the answer was lost or its
+    /// join was interrupted.
+    fn number(&self, join: &Join, now: Timestamp) -> NodeId {
         let mut members = self.registry.nodes.values().filter(|node| node.state != NodeState::Removed);
+        let is_unused = |node: &NodeRecord| {
+            node.state == NodeState::Active
+                && !self.memory.nodes.contains_key(&node.id)
+                && self.replicas_of(node.id, now) == 0
+        };
         let known = members
-            .find(|node| (&node.address, node.incarnation) == (&join.address, join.incarnation))
+            .find(|node| {
+                node.address == join.address && (node.incarnation == join.incarnation || is_unused(node))
+            })
             .map(|node| node.id);
         let last = self.registry.nodes.last_key_value().map_or(0, |(id, _)| id.0);
         known.unwrap_or(NodeId(last.saturating_add(1)))

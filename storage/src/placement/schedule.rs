@@ -19,6 +19,13 @@ use crate::{
 /// A rule for one range.
 type Rule = fn(&Driver, &RangeMemory, &BTreeMap<NodeId, Load>, Timestamp) -> Option<Task>;
 
+/// Returns the number of voters to which a range grows on so many nodes. It is odd, since an even number survives no
+/// more failures than one fewer.
+pub(crate) fn voters_wanted(replicas: usize, nodes: usize) -> usize {
+    let possible = replicas.min(nodes);
+    if possible.is_multiple_of(2) { possible.saturating_sub(1) } else { possible }
+}
+
 impl Driver {
     /// Starts the tasks that are needed, as far as the limits allow.
     pub(crate) fn schedule(&mut self, now: Timestamp) {
@@ -119,11 +126,8 @@ impl Driver {
         {
             return Some(Task::Voters(goal));
         }
-        // An even number of voters survives no more failures than one fewer, so a range grows to odd numbers
-        // only, at once: with two nodes it stays at one voter. A range is never shrunk for this: one with two
-        // voters keeps both.
-        let possible = settings.replicas.min(voters.len() + self.candidates(range, now).len());
-        let target = if possible % 2 == 0 { possible.saturating_sub(1) } else { possible };
+        // A range grows at once, and is never shrunk for this: one with two voters keeps both.
+        let target = voters_wanted(settings.replicas, voters.len() + self.candidates(range, now).len());
         let missing = target.checked_sub(voters.len()).filter(|missing| *missing > 0)?;
         self.choose(range, voters, missing, loads, now).map(Task::Voters)
     }

@@ -155,6 +155,7 @@ impl Group {
         let network = Network {
             range,
             transport: Arc::clone(&shared.transport),
+            fence: Arc::clone(&shared.health.fence),
             confirmed: Arc::clone(&confirmed),
             receivers: receivers.clone(),
             append_timeout: shared.config.raft.heartbeat_interval,

@@ -145,6 +145,18 @@ fn read_append(reader: &mut Reader) -> Result<AppendEntriesRequest<TypeConfig>, 
 }
 
 impl RaftRequest {
+    /// Returns the node that sends the message; `None` for the parts of a snapshot, which change no replica.
+    pub(crate) fn sender(&self) -> Option<NodeId> {
+        let vote = match self {
+            Self::Append { request, .. } => &request.vote,
+            Self::Vote(request) | Self::PreVote(request) => &request.vote,
+            Self::Transfer(request) => request.from_leader(),
+            Self::SnapshotEnd { vote, .. } => vote,
+            Self::SnapshotBegin { .. } | Self::SnapshotChunk { .. } => return None,
+        };
+        Some(from_raft_vote(vote).node)
+    }
+
     /// Encodes a message to the replica of `range`.
     pub(crate) fn encode(&self, range: RangeId) -> Bytes {
         const OVERHEAD: usize = 128;

@@ -23,6 +23,7 @@ use super::{
     types::{RaftSnapshot, RaftVote, TypeConfig, entry_bytes, from_raft_log_id},
 };
 use crate::{
+    fence::Fence,
     network::{CallError, Lane, Transport},
     range::{NodeId, RangeId},
     runtime::Runtime,
@@ -57,6 +58,7 @@ impl Receivers {
 pub(crate) struct Network {
     pub(crate) range: RangeId,
     pub(crate) transport: Arc<dyn Transport>,
+    pub(crate) fence: Arc<Fence>,
     /// The confirmation of its lead that a leader sends to followers.
     pub(crate) confirmed: Arc<Mutex<Option<Confirmed>>>,
     /// The replicas that take a snapshot.
@@ -95,6 +97,8 @@ impl Connection {
         request: &RaftRequest,
         timeout: Duration,
     ) -> Result<RaftReply, RPCError<TypeConfig>> {
+        let fenced = |reason| RPCError::Unreachable(Unreachable::from_string(reason));
+        self.group.fence.admit(self.peer).map_err(fenced)?;
         let bytes: Bytes = request.encode(self.group.range);
         let answer = self.group.transport.call(self.peer, lane, bytes, timeout).await;
         let answer = answer.map_err(|error| match error {

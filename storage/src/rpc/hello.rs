@@ -31,8 +31,23 @@ pub(crate) struct Welcome {
     pub(crate) times: Vec<(NodeId, Timestamp)>,
     /// The addresses of the node that answers and of those that greeted it.
     pub(crate) peers: Vec<Peer>,
-    /// The end of the asker's durable log, as the node that answers last heard of it.
-    pub(crate) log_end: LogEnd,
+    pub(crate) last_heard: LastHeard,
+}
+
+/// The last that a node has heard of the directory which greets it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LastHeard {
+    /// The end of its durable log.
+    LogEnd(LogEnd),
+    /// The incarnation of a directory that has replaced it. It is sent as a log end in the last possible segment,
+    /// from which earlier releases also learn that they are outdated.
+    Successor(u64),
+}
+
+impl Default for LastHeard {
+    fn default() -> Self {
+        Self::LogEnd(LogEnd::default())
+    }
 }
 
 fn write_end(writer: &mut Writer, end: LogEnd) {
@@ -64,7 +79,11 @@ impl Welcome {
         writer.list(self.peers.iter(), |writer, peer| {
             writer.u64(peer.node.0).bytes(peer.address.as_bytes());
         });
-        write_end(&mut writer, self.log_end);
+        let end = match self.last_heard {
+            LastHeard::LogEnd(end) => end,
+            LastHeard::Successor(incarnation) => LogEnd { segment: u64::MAX, offset: incarnation },
+        };
+        write_end(&mut writer, end);
         writer.finish()
     }
 
@@ -74,8 +93,11 @@ impl Welcome {
         let times = reader.list(|reader| Ok((NodeId(reader.u64()?), Timestamp(reader.u64()?))))?;
         let peers =
             reader.list(|reader| Ok(Peer { node: NodeId(reader.u64()?), address: reader.text()? }))?;
-        let log_end = read_end(&mut reader)?;
-        reader.finish(Self { time, times, peers, log_end })
+        let last_heard = match read_end(&mut reader)? {
+            LogEnd { segment: u64::MAX, offset } => LastHeard::Successor(offset),
+            end => LastHeard::LogEnd(end),
+        };
+        reader.finish(Self { time, times, peers, last_heard })
     }
 }
 
@@ -88,9 +110,12 @@ mod tests {
         let log_end = LogEnd { segment: 7, offset: 4096 };
         let times = vec![(NodeId(3), Timestamp(12)), (NodeId(4), Timestamp(u64::MAX))];
         let peers = vec![Peer { node: NodeId(2), address: "b:2".into() }];
-        let welcome = Welcome { time: Timestamp(11), times, peers, log_end };
-        let bytes = welcome.encode();
-        assert_eq!(Welcome::decode(bytes.clone()), Ok(welcome));
-        assert!(Welcome::decode(bytes.slice(1..)).is_err());
+        for last_heard in [LastHeard::LogEnd(log_end), LastHeard::Successor(9)] {
+            let welcome =
+                Welcome { time: Timestamp(11), times: times.clone(), peers: peers.clone(), last_heard };
+            let bytes = welcome.encode();
+            assert_eq!(Welcome::decode(bytes.clone()), Ok(welcome));
+            assert!(Welcome::decode(bytes.slice(1..)).is_err());
+        }
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Hello, read_key_range, read_ranges, write_key_range, write_ranges};
+use super::{Failure, Hello, read_key_range, read_ranges, write_key_range, write_ranges};
 use crate::{
     action::TransactionId,
     error::StorageError,
@@ -20,6 +20,13 @@ const UNKNOWN_REQUEST: Reason = "unknown request";
 /// Returns whether a request was refused by a node of a version that does not know it.
 pub(crate) fn is_unknown_request(error: &StorageError) -> bool {
     matches!(error, StorageError::Refused { reason } if reason.ends_with(UNKNOWN_REQUEST))
+}
+
+impl Failure {
+    /// As [`is_unknown_request`].
+    pub(crate) fn is_unknown_request(&self) -> bool {
+        matches!(self, Self::Invalid(reason) if reason.ends_with(UNKNOWN_REQUEST))
+    }
 }
 
 /// A request to a node.
@@ -59,6 +66,8 @@ pub(crate) enum Request {
     Vacuum { ticket: u64, everywhere: bool },
     /// Return the version of the node's program.
     Version,
+    /// Return the replicas of a restored node.
+    Inventory,
 }
 
 /// The freshness that a read needs.
@@ -175,6 +184,9 @@ impl Request {
             Self::Version => {
                 writer.u8(16);
             }
+            Self::Inventory => {
+                writer.u8(17);
+            }
             Self::Hello(hello) => hello.write(writer.u8(10)),
             Self::Admin(admin) => {
                 writer.u8(7);
@@ -213,6 +225,7 @@ impl Request {
             14 => Self::Persist { range: RangeId(reader.u64()?), version: reader.u64()? },
             15 => Self::GiveUpRanges { node: NodeId(reader.u64()?), ranges: read_ranges(&mut reader)? },
             16 => Self::Version,
+            17 => Self::Inventory,
             _ => return Err(UNKNOWN_REQUEST),
         };
         reader.finish(request)

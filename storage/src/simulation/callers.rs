@@ -12,6 +12,8 @@ use std::sync::{
 
 use futures_util::FutureExt as _;
 use openraft::AsyncRuntime;
+use parking_lot::Mutex;
+use rand::Rng as _;
 use tokio::sync::Semaphore;
 
 pub(super) use self::{
@@ -60,7 +62,8 @@ struct Seat {
 /// The place of a caller: a machine, or outside of the cluster.
 struct Home {
     machine: Option<NodeId>,
-    outside: Arc<Client>,
+    process: u64,
+    outside: Mutex<Arc<Client>>,
     forever: Arc<Semaphore>,
 }
 
@@ -68,8 +71,8 @@ impl Home {
     fn new(world: &World, process: u64) -> Self {
         let nodes = world.options.nodes as u64;
         let machine = (process % 3 != 2).then_some(NodeId(process % nodes + 1));
-        let outside = Arc::new(world.outside(process));
-        Self { machine, outside, forever: Arc::new(Semaphore::new(0)) }
+        let outside = Mutex::new(world.outside(process));
+        Self { machine, process, outside, forever: Arc::new(Semaphore::new(0)) }
     }
 
     /// Returns the client to use now; `None` during a lull, and while the machine's process is down.
@@ -78,7 +81,10 @@ impl Home {
             return None;
         }
         let Some(machine) = self.machine else {
-            return Some(Seat { client: Arc::clone(&self.outside), dead: Arc::clone(&self.forever) });
+            if world.draw(|random| random.random_bool(0.05)) {
+                *self.outside.lock() = world.outside(self.process);
+            }
+            return Some(Seat { client: Arc::clone(&self.outside.lock()), dead: Arc::clone(&self.forever) });
         };
         let running = world.machine(machine)?.running()?;
         Some(Seat { client: running.client, dead: running.dead })

@@ -24,12 +24,10 @@ pub(super) async fn heal(world: &Arc<World>) -> Result<(), String> {
     world.network.change(|rules| *rules = Rules::default());
     for machine in &world.machines {
         machine.set_space(None);
-        let (world, node) = (Arc::clone(world), machine.node);
-        drop(Runtime::spawn(async move { world.start(node).await }));
+        world.start_in_background(machine.node);
     }
     let end = now() + world.options.heal_within;
-    for machine in &world.machines {
-        let node = machine.node;
+    for node in world.machines.iter().filter_map(|machine| machine.id()) {
         // A node that was drained is used again.
         while let Err(reason) = world.ask(Admin::Drain { node, on: false }, Duration::from_secs(2)).await {
             world.check_broken()?;

@@ -14,12 +14,12 @@ use super::{
     trace::Trace,
 };
 use crate::{
-    client::{Client, sweep},
+    client::Client,
     cluster::{self, Diagnosis, Neighbours, NodeConfig, PeersFile, Repair},
     config::Config,
     error::StorageError,
     kv::Timestamp,
-    network::Transport,
+    network::{Identity, Transport},
     node::{Node, NodeHandler},
     range::{NodeId, Space},
     rpc::Peer,
@@ -32,6 +32,7 @@ const CAPACITY: u64 = 256 << 20;
 
 /// A machine of the cluster.
 pub(super) struct Machine {
+    /// The number of the machine, and of its first node.
     pub(super) node: NodeId,
     pub(super) clock: Arc<SimulatedClock>,
     state: Mutex<State>,
@@ -41,6 +42,8 @@ pub(super) struct Machine {
 }
 
 struct State {
+    /// The id of its node; `None` lets the cluster choose one.
+    id: Option<NodeId>,
     disk: SimulatedDisk,
     life: u64,
     /// Number of processes that have died so far, also while they started.
@@ -54,6 +57,8 @@ struct State {
     dying: bool,
     /// Whether its state file is damaged.
     damaged: bool,
+    /// Whether its disk is an old copy.
+    outdated: bool,
 }
 
 /// A running process.
@@ -110,6 +115,8 @@ impl Machine {
                 lost: false,
                 dying: false,
                 damaged: false,
+                outdated: false,
+                id: Some(node),
             }),
             network: Arc::clone(network),
             options: options.clone(),
@@ -130,6 +137,29 @@ impl Machine {
         self.state.lock().disk.clone()
     }
 
+    /// Replaces the disk of a machine that is down.
+    pub(super) fn set_disk(&self, disk: SimulatedDisk) {
+        disk.set_capacity(CAPACITY, true);
+        let mut state = self.state.lock();
+        (state.disk, state.lost) = (disk, true);
+    }
+
+    pub(super) fn id(&self) -> Option<NodeId> {
+        self.state.lock().id
+    }
+
+    pub(super) fn set_id(&self, id: Option<NodeId>) {
+        self.state.lock().id = id;
+    }
+
+    pub(super) fn is_outdated(&self) -> bool {
+        self.state.lock().outdated
+    }
+
+    pub(super) fn set_outdated(&self, outdated: bool) {
+        self.state.lock().outdated = outdated;
+    }
+
     /// Settings of this machine's node.
     fn config(&self, disk: SimulatedDisk) -> NodeConfig {
         let clock: Arc<SimulatedClock> = Arc::clone(&self.clock);
@@ -137,10 +167,10 @@ impl Machine {
         let zone = format!("z{}", self.node.0);
         NodeConfig {
             folder: PathBuf::from("/data"),
-            node: Some(self.node),
+            node: self.id(),
             listen: String::new(),
             advertise: None,
-            join: if self.node.0 == 1 { Vec::new() } else { vec![address_of(NodeId(1))] },
+            join: if self.id() == Some(NodeId(1)) { Vec::new() } else { vec![address_of(NodeId(1))] },
             labels: BTreeMap::from([("zone".to_owned(), zone)]),
             report_every: Duration::from_millis(300),
             storage,
@@ -192,6 +222,10 @@ impl Machine {
                     self.trace.event(format_args!("node {} does not join: {reason}", self.node));
                     Runtime::sleep(Duration::from_millis(500)).await;
                 }
+                Err(damage) if damage.is_damage() && self.is_outdated() => {
+                    self.trace.event(format_args!("node {} does not start: {damage}", self.node));
+                    Runtime::sleep(Duration::from_millis(500)).await;
+                }
                 // On a full disk a data folder can be opened, but not created.
                 Err(full) if full.is_full() && !is_made(&disk) => {
                     self.trace.event(format_args!("node {} cannot be made: {full}", self.node));
@@ -208,31 +242,31 @@ impl Machine {
     }
 
     /// Does the same as `ClusterNode::start`, on a simulated network.
-    async fn start_once(
+    pub(super) async fn start_once(
         &self,
         disk: SimulatedDisk,
         life: u64,
         seeds: &[String],
     ) -> Result<Running, StorageError> {
         let mut config = self.config(disk);
-        let address = address_of(self.node);
+        let address = self.network.address(self.node);
         if self.state.lock().lost {
             // The operator of a node that lost its disk knows that it must not found another cluster.
             config.join = seeds.iter().filter(|seed| **seed != address).cloned().collect();
         }
         let (folder, mut who, founds) = cluster::identity(&config)?;
         let path = folder.path().to_owned();
-        let endpoint = self.network.endpoint(self.node.0, life);
-        let peers = PeersFile::open(&path, self.node, &config.storage.disk)?;
-        endpoint.learn(&peers.known());
+        let mut peers = PeersFile::open(&path, who.node, &config.storage.disk)?;
         if who.cluster == 0 {
-            let stranger = self.network.endpoint(OUTSIDE + self.node.0, 0);
+            let stranger = self.network.endpoint(OUTSIDE + self.node.0, 0, Identity::new(NodeId(0), 0));
             let others = cluster::join(&config, &mut who, &address, stranger).await?;
-            endpoint.learn(&others);
+            peers = PeersFile::open(&path, who.node, &config.storage.disk)?;
             peers.keep(&others)?;
         }
+        let identity = Identity::new(who.node, who.cluster);
+        let endpoint = self.network.endpoint(self.node.0, life, Arc::clone(&identity));
+        endpoint.learn(&peers.known());
         self.network.open(self.node, life);
-        endpoint.learn(&[Peer { node: who.node, address: address.clone() }]);
         let transport: Arc<dyn Transport> = endpoint;
         let neighbours = Neighbours {
             peers: Arc::new(peers),
@@ -240,13 +274,13 @@ impl Machine {
             address: address.clone(),
             seeds: config.join.clone(),
         };
-        let opened = cluster::open(folder, &config.storage, (who, founds), &neighbours).await?;
-        let node = Node::start(opened, Arc::clone(&transport)).await?;
-        self.network.serve(self.node, life, Arc::new(NodeHandler(Arc::downgrade(&node))));
-        let seeds = config.join.clone();
-        let client = Arc::new(Client::new(Some(Arc::clone(&node)), transport, seeds, config.storage.clone()));
-        drop(Runtime::spawn(sweep(Arc::downgrade(&client))));
-        cluster::take_part(&node, &client, &config, neighbours);
+        let expect_outdated =
+            |damage| assert!(self.is_outdated(), "node {} does not open: {damage}", self.node);
+        let node = cluster::start_node(&config, folder, (who, founds), &neighbours, &expect_outdated).await?;
+        self.set_id(Some(who.node));
+        transport.learn(&[Peer { node: who.node, address }]);
+        self.network.serve(self.node, life, identity, Arc::new(NodeHandler(Arc::downgrade(&node))));
+        let client = cluster::take_part(&node, &config, neighbours);
         Ok(Running { node, client, dead: Arc::new(Semaphore::new(0)) })
     }
 

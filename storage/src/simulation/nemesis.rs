@@ -1,5 +1,6 @@
 //! The nemesis, which causes faults as the seed decides.
 
+mod accidents;
 mod cluster;
 mod network;
 
@@ -28,6 +29,9 @@ impl Nemesis {
     /// Causes faults for a while, and returns when the last one is over.
     pub(super) async fn run(&mut self) -> Result<(), String> {
         let world = Arc::clone(&self.world);
+        if let Some(accident) = world.options.accident {
+            self.cause(accident).await?;
+        }
         let end = now() + world.options.faults_for;
         while now() < end {
             Runtime::sleep(world.draw_time(world.options.pause_max)).await;

@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::trace::{Trace, now};
 use crate::{
-    network::{CallError, Handler, Lane, Transport},
+    network::{CallError, Greeting, Handler, Identity, Lane, Transport},
     range::NodeId,
     rpc::Peer,
     runtime::Runtime,
@@ -38,7 +38,9 @@ pub(super) struct SimulatedNetwork {
 struct State {
     random: SmallRng,
     /// The handler that answers for a node, and the life of the node to which it belongs.
-    served: BTreeMap<NodeId, (u64, Arc<dyn Handler>)>,
+    served: BTreeMap<NodeId, (u64, Arc<Identity>, Arc<dyn Handler>)>,
+    /// The machines that have each other's addresses.
+    swapped: BTreeMap<NodeId, NodeId>,
     /// The life of each node that may send.
     lives: BTreeMap<Place, u64>,
     rules: Rules,
@@ -82,6 +84,7 @@ impl SimulatedNetwork {
         let state = State {
             random: SmallRng::seed_from_u64(seed ^ 0x6e65_7477),
             served: BTreeMap::new(),
+            swapped: BTreeMap::new(),
             lives: BTreeMap::new(),
             rules: Rules::default(),
             calls: 0,
@@ -90,13 +93,18 @@ impl SimulatedNetwork {
     }
 
     /// Returns the endpoint of a place, in one of its lives.
-    pub(super) fn endpoint(self: &Arc<Self>, place: Place, life: u64) -> Arc<Endpoint> {
-        Arc::new(Endpoint { network: Arc::clone(self), place, life, known: Mutex::default() })
+    pub(super) fn endpoint(
+        self: &Arc<Self>,
+        place: Place,
+        life: u64,
+        identity: Arc<Identity>,
+    ) -> Arc<Endpoint> {
+        Arc::new(Endpoint { network: Arc::clone(self), place, life, identity, known: Mutex::default() })
     }
 
     /// Lets this life of a node answer requests.
-    pub(super) fn serve(&self, node: NodeId, life: u64, handler: Arc<dyn Handler>) {
-        self.state.lock().served.insert(node, (life, handler));
+    pub(super) fn serve(&self, node: NodeId, life: u64, identity: Arc<Identity>, handler: Arc<dyn Handler>) {
+        self.state.lock().served.insert(node, (life, identity, handler));
     }
 
     /// Lets this life of a node send requests.
@@ -112,6 +120,21 @@ impl SimulatedNetwork {
         drop(state);
         // The handler may have the last handles of the node, which must not be dropped under the lock.
         drop(served);
+    }
+
+    /// Swaps the addresses of two machines, or swaps them back.
+    pub(super) fn swap_addresses(&self, a: NodeId, b: NodeId) {
+        let swapped = [(a, self.swapped(b)), (b, self.swapped(a))];
+        self.state.lock().swapped.extend(swapped);
+    }
+
+    fn swapped(&self, machine: NodeId) -> NodeId {
+        self.state.lock().swapped.get(&machine).copied().unwrap_or(machine)
+    }
+
+    /// Returns the present address of a machine.
+    pub(super) fn address(&self, machine: NodeId) -> String {
+        address_of(self.swapped(machine))
     }
 
     /// Changes the rules.
@@ -154,12 +177,17 @@ impl SimulatedNetwork {
 
     /// Delivers a request to the handler that serves the node when it arrives. Returns the answer, if there
     /// is one and the node lives to send it.
-    async fn deliver(&self, from: Place, to: NodeId, lane: Lane, request: Bytes, number: u64) -> Delivered {
+    async fn deliver(&self, call: Call) -> Delivered {
+        let Call { from, caller, to, expected, lane, request, number } = call;
         if self.is_cut(from, to.0) {
             return Delivered::Lost;
         }
         let served = self.state.lock().served.get(&to).cloned();
-        let Some((life, handler)) = served else { return Delivered::Nobody };
+        let Some((life, identity, handler)) = served else { return Delivered::Nobody };
+        let greeting = Greeting::ours(&identity, lane);
+        if let Err(reason) = greeting.check(&caller).and_then(|()| greeting.check_node(expected)) {
+            return Delivered::Refused(reason);
+        }
         self.trace.event(format_args!("#{number} arrives at {to}"));
         let answer = handler.handle(lane, request).await;
         drop(handler);
@@ -170,7 +198,21 @@ impl SimulatedNetwork {
     }
 }
 
+/// A request on its way to the machine `to`.
+#[derive(Clone)]
+struct Call {
+    from: Place,
+    caller: Arc<Identity>,
+    to: NodeId,
+    /// The node that the caller expects there.
+    expected: Option<NodeId>,
+    lane: Lane,
+    request: Bytes,
+    number: u64,
+}
+
 enum Delivered {
+    Refused(String),
     Answered(Bytes),
     Lost,
     Nobody,
@@ -182,10 +224,11 @@ pub(super) struct Endpoint {
     network: Arc<SimulatedNetwork>,
     place: Place,
     life: u64,
+    identity: Arc<Identity>,
     known: Mutex<BTreeMap<NodeId, String>>,
 }
 
-/// The address of a node.
+/// The first address of a machine.
 pub(super) fn address_of(node: NodeId) -> String {
     format!("n{}:1", node.0)
 }
@@ -197,9 +240,16 @@ fn node_at(address: &str) -> Option<NodeId> {
 type Answered = BoxFuture<'static, Result<Bytes, CallError>>;
 
 impl Endpoint {
-    fn send(&self, to: NodeId, lane: Lane, request: Bytes, timeout: Duration) -> Answered {
+    fn send(
+        &self,
+        address: String,
+        expected: Option<NodeId>,
+        lane: Lane,
+        request: Bytes,
+        timeout: Duration,
+    ) -> Answered {
         let (network, from) = (Arc::clone(&self.network), self.place);
-        let address = address_of(to);
+        let to = network.swapped(node_at(&address).unwrap_or_default());
         if !network.lives(from, self.life) {
             return Box::pin(std::future::ready(Err(CallError::Stopped { maybe_sent: false })));
         }
@@ -208,11 +258,12 @@ impl Endpoint {
         let digest = xxh3_64(&request);
         network.trace.event(format_args!("#{number} {from} → {to} {lane:?} {digest:016x}"));
         let (sender, receiver) = oneshot::channel();
+        let call = Call { from, caller: Arc::clone(&self.identity), to, expected, lane, request, number };
         if let Some(late) = plan.copy {
-            let (network, request) = (Arc::clone(&network), request.clone());
+            let (network, call) = (Arc::clone(&network), call.clone());
             drop(Runtime::spawn(async move {
                 Runtime::sleep(late).await;
-                let _nobody_takes_it = network.deliver(from, to, lane, request, number).await;
+                let _nobody_takes_it = network.deliver(call).await;
             }));
         }
         let life = self.life;
@@ -226,7 +277,10 @@ impl Endpoint {
                 reason: "it is gone".to_owned(),
                 maybe_sent,
             };
-            let (result, back) = match network.deliver(from, to, lane, request, number).await {
+            let (result, back) = match network.deliver(call).await {
+                Delivered::Refused(reason) => {
+                    (Err(CallError::Refused { address: address_of(to), reason }), plan.delay)
+                }
                 Delivered::Lost => return,
                 Delivered::Nobody if plan.notices => (Err(unreachable(false)), Duration::ZERO),
                 Delivered::Died if plan.notices => (Err(unreachable(true)), Duration::ZERO),
@@ -262,20 +316,18 @@ impl Endpoint {
 
 impl Transport for Endpoint {
     fn call(&self, to: NodeId, lane: Lane, request: Bytes, timeout: Duration) -> Answered {
-        if !self.known.lock().contains_key(&to) {
+        let Some(address) = self.known.lock().get(&to).cloned() else {
             return Box::pin(std::future::ready(Err(CallError::UnknownNode(to))));
-        }
-        self.send(to, lane, request, timeout)
+        };
+        self.send(address, Some(to), lane, request, timeout)
     }
 
     fn call_address(&self, address: &str, lane: Lane, request: Bytes, timeout: Duration) -> Answered {
-        match node_at(address) {
-            Some(node) => self.send(node, lane, request, timeout),
-            None => Box::pin(std::future::ready(Err(CallError::Refused {
-                address: address.to_owned(),
-                reason: "no such address".to_owned(),
-            }))),
-        }
+        self.send(address.to_owned(), None, lane, request, timeout)
+    }
+
+    fn identity(&self) -> Option<&Identity> {
+        Some(&self.identity)
     }
 
     fn peers(&self) -> Vec<Peer> {

@@ -27,6 +27,8 @@ pub(crate) struct Options {
     pub(crate) heal_within: Duration,
     /// The faults; a fault that is named more often is more likely.
     pub(crate) faults: Vec<Fault>,
+    /// The accident that comes before the faults.
+    pub(crate) accident: Option<Accident>,
     /// Longest pause between two faults.
     pub(crate) pause_max: Duration,
     /// Probability that a request is delivered twice.
@@ -87,6 +89,33 @@ pub(crate) enum Fault {
     Transfer,
 }
 
+/// An accident of an operator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Accident {
+    /// A disk is restored from a snapshot, once or twice.
+    OldSnapshot,
+    /// A disk is replaced, and comes back.
+    OldDisk,
+    /// All disks are restored from snapshots of different moments.
+    RestoreAll,
+    /// A machine starts a second cluster at its address.
+    Reinstall,
+    /// A copy of a disk starts beside the original.
+    Clone,
+    /// Two machines get each other's addresses.
+    SwapAddresses,
+    /// A node is removed, and its machine joins again.
+    AddAgain,
+}
+
+impl Accident {
+    /// Returns each accident in turn.
+    pub(crate) const fn of(seed: u64) -> Self {
+        use Accident::*;
+        [OldDisk, OldSnapshot, RestoreAll, Clone, Reinstall, SwapAddresses, AddAgain][(seed % 7) as usize]
+    }
+}
+
 impl Options {
     /// Returns the options of a run of `nodes` nodes with every kind of fault.
     pub(crate) fn new(nodes: usize) -> Self {
@@ -132,6 +161,7 @@ impl Options {
                 Transfer,
                 Transfer,
             ],
+            accident: None,
             pause_max: Duration::from_millis(2500),
             duplicates: 0.03,
             sabotage: Sabotage::default(),

@@ -2,7 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use super::{Failure, Options, options::Fault, run};
+use super::{
+    Failure, Options,
+    options::{Accident, Fault},
+    run,
+};
 use crate::config::Sabotage;
 
 fn variable(name: &str) -> Option<String> {
@@ -16,7 +20,8 @@ fn options(seed: u64) -> Options {
     let usual = Options::new(nodes);
     // In half of the runs no request is delivered twice: a refused request then stays undone.
     let duplicates = if (seed / 2).is_multiple_of(2) { usual.duplicates } else { 0.0 };
-    Options { print, duplicates, merges: (seed / 4).is_multiple_of(2), ..usual }
+    let accident = Some(Accident::of(seed));
+    Options { print, duplicates, accident, merges: (seed / 4).is_multiple_of(2), ..usual }
 }
 
 fn tell(failure: &Failure) -> String {

@@ -8,20 +8,21 @@ use std::{
 
 use openraft::AsyncRuntime as _;
 use parking_lot::Mutex;
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
+use rand::{Rng as _, SeedableRng as _, rngs::SmallRng, seq::SliceRandom as _};
 
 use super::{
     Report, ballast, callers, heal, judge,
-    machine::{Machine, Running},
+    machine::{Death, Machine, Running},
     nemesis::Nemesis,
     network::{OUTSIDE, SimulatedNetwork, address_of},
-    options::Options,
+    options::{Accident, Options},
     records::Records,
     trace::Trace,
 };
 use crate::{
     client::Client,
     config::Config,
+    network::Identity,
     placement::Status,
     raft::group::Members,
     range::{NodeId, RangeDescriptor, RangeId},
@@ -44,7 +45,7 @@ pub(super) struct World {
     /// The time until which the callers make no calls.
     pub(super) lull_until: Mutex<Duration>,
     /// The client of operators.
-    pub(super) operator: Client,
+    pub(super) operator: Arc<Client>,
 }
 
 impl World {
@@ -69,15 +70,30 @@ impl World {
         })
     }
 
-    fn outsider(network: &Arc<SimulatedNetwork>, options: &Options, seeds: &[String], place: u64) -> Client {
+    fn outsider(
+        network: &Arc<SimulatedNetwork>,
+        options: &Options,
+        seeds: &[String],
+        place: u64,
+    ) -> Arc<Client> {
         let clock = Arc::new(super::clock::SimulatedClock::default());
         let config = Config { clock, ..options.config() };
-        Client::new(None, network.endpoint(place, 0), seeds.to_vec(), config)
+        let endpoint = network.endpoint(place, 0, Identity::new(NodeId(0), 0));
+        let client = Arc::new(Client::new(None, endpoint, seeds.to_vec(), config));
+        drop(Runtime::spawn(Client::stay_acquainted(Arc::downgrade(&client))));
+        client
     }
 
-    /// Returns a client that is on no node.
-    pub(super) fn outside(&self, process: u64) -> Client {
-        Self::outsider(&self.network, &self.options, &self.seeds, OUTSIDE + 100 + process)
+    /// Returns a client that is on no node, and has some of the addresses.
+    pub(super) fn outside(&self, process: u64) -> Arc<Client> {
+        // A new client that hears only of the second cluster cannot know that it is the wrong one.
+        let mut seeds =
+            self.seeds[usize::from(self.options.accident == Some(Accident::Reinstall))..].to_vec();
+        self.draw(|random| {
+            seeds.shuffle(random);
+            seeds.truncate(random.random_range(1..=seeds.len()));
+        });
+        Self::outsider(&self.network, &self.options, &seeds, OUTSIDE + 100 + process)
     }
 
     /// Draws a random value.
@@ -118,6 +134,30 @@ impl World {
         }
     }
 
+    pub(super) fn start_in_background(self: &Arc<Self>, node: NodeId) {
+        let world = Arc::clone(self);
+        drop(Runtime::spawn(async move { world.start(node).await }));
+    }
+
+    /// Restarts the nodes that find their directories outdated, as `ClusterNode` does.
+    async fn restart_outdated(self: Arc<Self>) {
+        loop {
+            Runtime::sleep(Duration::from_millis(100)).await;
+            for machine in &self.machines {
+                match machine.running().and_then(|running| running.node.shared.health.fence.outdated()) {
+                    Some(_) if machine.is_outdated() => {
+                        machine.die(Death::Kill);
+                        self.start_in_background(machine.node);
+                    }
+                    Some(reason) => {
+                        self.broke(format!("node {} is taken for outdated: {reason}", machine.node))
+                    }
+                    None => {}
+                }
+            }
+        }
+    }
+
     /// Sends a request to the placement driver, as an operator.
     pub(super) async fn ask(&self, admin: Admin, timeout: Duration) -> Result<Answer, String> {
         let asked = self.operator.ask_placement(Request::Admin(admin), timeout).await;
@@ -139,7 +179,7 @@ impl World {
     }
 
     /// Returns every range that a living node leads, as that node has it, with its members unless they change.
-    fn led(&self) -> BTreeMap<RangeId, (RangeDescriptor, Option<Members>)> {
+    pub(super) fn led(&self) -> BTreeMap<RangeId, (RangeDescriptor, Option<Members>)> {
         let mut found = BTreeMap::new();
         for Running { node, .. } in self.running() {
             for sleeper in node.asleep().into_iter().filter(|sleeper| sleeper.lead.is_some()) {
@@ -190,6 +230,7 @@ impl World {
             self.check_broken()?;
         }
         heal::wait_well(self, Duration::from_secs(60)).await.map_err(|what| format!("at first: {what}"))?;
+        drop(Runtime::spawn(Arc::clone(self).restart_outdated()));
         heal::split_first(self).await?;
         self.trace.event(format_args!("the cluster stands"));
         callers::open_bank(self).await?;

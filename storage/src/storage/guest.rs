@@ -47,7 +47,7 @@ impl Guest {
         let book = AddressBook::new();
         book.set(identity.node, &format!("unix:{}", way.socket().display()));
         let options = NetworkOptions { backoff_max: BACKOFF_MAX, ..NetworkOptions::of(config) };
-        let stranger = Identity::new(NodeId(0), 0);
+        let stranger = Identity::new(NodeId(0), identity.cluster);
         let socket = TcpTransport::new(book, stranger, options, threads.handle());
         let transport = HolderTransport { socket, holder: identity.node, folder: Arc::downgrade(folder) };
         let client = Client::new(None, Arc::new(transport), Vec::new(), config.clone());

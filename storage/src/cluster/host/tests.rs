@@ -8,6 +8,7 @@ use futures_util::future::poll_immediate;
 
 use super::*;
 use crate::{
+    cluster::peers::PeersFile,
     config::Config,
     data_folder::DataFolder,
     network::NoTransport,
@@ -32,7 +33,9 @@ async fn what_a_driver_did_not_write_down_is_not_acknowledged_by_the_next() {
     let record = NodeRecord { id: NodeId(1), address: "one:1".into(), labels, state, incarnation: 1 };
     let disk = Arc::clone(&node.shared.config.disk);
     let peers = PeersFile::open(Path::new("/data"), NodeId(1), &disk).unwrap();
-    let host = Host::new(&node, Arc::new(client), record, Settings::default(), Arc::new(peers));
+    let (peers, address) = (Arc::new(peers), record.address.clone());
+    let neighbours = Neighbours { peers, transport: Arc::new(NoTransport), address, seeds: Vec::new() };
+    let host = Host::new(&node, Arc::new(client), record, Settings::default(), Arc::new(neighbours));
     // The first call writes the registry.
     host.load(&node, 1).await.unwrap();
     host.load(&node, 1).await.unwrap();

@@ -128,7 +128,7 @@ async fn who_does_not_know_its_cluster_yet_is_welcome() {
     let peer = Peer::start_as("127.0.0.1:0", echo(), options(), joining.clone()).await;
     let (transport, _) = transport(peer.address, options());
     transport.call(PEER, Lane::Raft, Bytes::new(), LONG).await.unwrap();
-    joining.set_cluster(CLUSTER + 1);
+    joining.bind(CLUSTER + 1);
     let error = transport.call(PEER, Lane::Client, Bytes::new(), LONG).await.unwrap_err();
     assert!(matches!(error, CallError::Refused { .. }), "{error}");
 }

@@ -19,9 +19,9 @@ fn joining_takes_no_number_or_address_that_is_in_use() {
     let error = driver.join(join(Some(9), "node-2", 1), now).unwrap_err();
     assert_eq!(error, PlacementError::AddressInUse { node: NodeId(2), address: "node-2".into() });
     assert!(driver.join(join(Some(9), "", 1), now).is_err());
-    // A request that is repeated counts once.
+    // A request that is repeated counts once, also by a process that was killed meanwhile.
     for (address, incarnation, number) in
-        [("node-4", 1, 4), ("node-4", 1, 4), ("node-5", 1, 5), ("node-5", 2, 6)]
+        [("node-4", 1, 4), ("node-4", 1, 4), ("node-5", 1, 5), ("node-5", 2, 5)]
     {
         let (joined, _) = driver.join(join(None, address, incarnation), now).unwrap();
         assert_eq!(joined, NodeId(number), "{address}, {incarnation}");

@@ -20,7 +20,10 @@ use crate::{
         membership::decode_membership,
         message::{Confirmed, RaftReply, RaftRequest, SnapshotMeta},
         snapshot::{Incoming, SnapshotData},
-        types::{RaftSnapshot, RaftSnapshotMeta, RaftStoredMembership, RaftVote, TypeConfig, to_raft_log_id},
+        types::{
+            RaftSnapshot, RaftSnapshotMeta, RaftStoredMembership, RaftVote, TypeConfig, from_raft_log_id,
+            to_raft_log_id,
+        },
     },
     range::RangeDescriptor,
     runtime::Runtime,
@@ -45,8 +48,17 @@ fn refuse(reason: &dyn std::fmt::Display) -> RaftReply {
 impl Group {
     /// Answers a message of another replica.
     pub(crate) async fn receive(&self, request: RaftRequest) -> RaftReply {
+        let fence = &self.shared.health.fence;
+        if let Some(Err(reason)) = request.sender().map(|sender| fence.admit(sender)) {
+            return refuse(&reason);
+        }
         self.note_message(&request);
         match request {
+            RaftRequest::Vote(request) | RaftRequest::PreVote(request)
+                if !fence.may_lead(self.range, request.last_log_id.as_ref().map(from_raft_log_id)) =>
+            {
+                refuse(&"a newer replica was restored")
+            }
             RaftRequest::Vote(_) | RaftRequest::PreVote(_) if self.is_empty() => {
                 refuse(&"an empty replica does not vote")
             }
@@ -89,11 +101,35 @@ impl Group {
         !matches!(self.shared.store.group(self.range), Ok(Some(group)) if !group.is_empty())
     }
 
+    /// Checks that the present leader has not replaced an entry that is applied here. Only directories that forgot
+    /// the entry can elect such a leader, and Raft would go on with replicas that differ.
+    fn check_history(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), StorageError> {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let applied = metrics.last_applied.as_ref().map(from_raft_log_id);
+        let Some(applied) = applied.filter(|_| request.vote.leader_id.term >= metrics.current_term) else {
+            return Ok(());
+        };
+        let ids = request.prev_log_id.iter().chain(request.entries.iter().map(|entry| &entry.log_id));
+        let mut ids = ids.map(from_raft_log_id).take_while(|id| id.index <= applied.index);
+        let Some(other) = ids.find(|id| id.term > applied.term) else { return Ok(()) };
+        let reason = format!(
+            "the directory has acknowledged writes that the other nodes have lost, since they run on older copies: \
+             range {} is applied up to {applied}, and its leader has {other}",
+            self.range
+        );
+        Err(StorageError::corrupt(self.shared.health.folder(), 0, reason))
+    }
+
     async fn append(
         &self,
         confirmed: Option<Confirmed>,
         request: AppendEntriesRequest<TypeConfig>,
     ) -> RaftReply {
+        if let Err(error) = self.check_history(&request) {
+            self.shared.health.fence.close(error.clone());
+            return refuse(&error);
+        }
         let bytes: u64 = request.entries.iter().map(crate::raft::types::entry_bytes).sum();
         // A full disk refuses entries before Raft has them; the leader sends them again. A leader whose own
         // disk is full too passes on only deletes, and these must get through.

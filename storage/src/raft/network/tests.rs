@@ -55,6 +55,7 @@ fn long_entries_have_the_time_that_they_take_and_hold_up_no_heartbeat() {
         Box::pin(std::future::ready(Ok(answer))) as BoxFuture<'static, _>
     });
     let mut network = Network {
+        fence: Arc::default(),
         range: RangeId(2),
         transport: Arc::new(transport),
         confirmed: Arc::default(),

@@ -150,7 +150,7 @@ async fn perform(client: &Client, request: &Request, follower: bool) -> Result<A
 
 /// Reads every key of the histories, as the last caller.
 pub(in crate::simulation) async fn read_all(world: &World) -> Result<LastRead, String> {
-    let client = Arc::new(world.outside(99));
+    let client = world.outside(99);
     let seat = Seat { client: Arc::clone(&client), dead: Arc::new(tokio::sync::Semaphore::new(0)) };
     let mut last = LastRead { values: BTreeMap::new(), deques: BTreeMap::new() };
     for key in world.records.all_keys() {

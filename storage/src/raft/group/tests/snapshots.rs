@@ -57,6 +57,7 @@ async fn a_snapshot_is_installed_once_however_long_that_takes() {
     };
     let receivers = Receivers::default();
     let mut network = Network {
+        fence: Default::default(),
         range: RangeId(7),
         transport: played(way),
         confirmed: Arc::default(),
