@@ -393,8 +393,11 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// If the catalog cannot be read.
+    /// If the catalog cannot be read, or this node of a cluster cannot write or waits for its replicas.
     pub async fn ready(&self) -> Result<(), StorageError> {
+        if let Some(admin) = self.storage.admin() {
+            admin.check_ready().await?;
+        }
         let key = genomdb_layout::key::Key::Catalog.to_bytes();
         self.storage.batch_get(vec![key.into()]).await.map(drop)
     }

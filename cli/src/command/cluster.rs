@@ -147,6 +147,9 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
         }
         Action::Join(options) => join(admin, options, addresses, say),
         Action::Remove(options) => {
+            if options.force {
+                warn_of_lost_majorities(&admin.status()?, NodeId(options.node));
+            }
             admin.remove(NodeId(options.node), options.force)?;
             say.done(&format!("node {} is no longer a member", options.node));
             Ok(())
@@ -171,6 +174,23 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
             Ok(())
         }
         Action::Check(options) => check(admin, options, say),
+    }
+}
+
+/// Names the ranges whose other voters are no running majority.
+fn warn_of_lost_majorities(status: &Status, node: NodeId) {
+    let is_left = |voter: &&NodeId| {
+        **voter != node && status.nodes.iter().any(|other| other.id == **voter && other.live)
+    };
+    let lost = status.ranges.iter().filter(|range| {
+        range.voters.contains(&node) && range.voters.iter().filter(is_left).count() <= range.voters.len() / 2
+    });
+    let lost = Vec::from_iter(lost.map(|range| range.descriptor.id.to_string())).join(", ");
+    if !lost.is_empty() {
+        eprintln!(
+            "warning: without node {node}, range {lost} has no majority; keep the node's directory, and start the \
+             other nodes that are down, or run `genomdb cluster recover`"
+        );
     }
 }
 

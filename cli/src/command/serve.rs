@@ -18,6 +18,7 @@ use genomdb_server::{
     cluster::{ClusterNode, ClusterTls, NodeOptions, StorageError, relaxed_durability},
     http::{Options, Server, Tls},
 };
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use self::{
@@ -56,6 +57,7 @@ fn serve(arguments: &Serve) -> Result<ExitCode, ExitCode> {
     let (mut settings, members) = Settings::with_members(arguments).map_err(exit::failing(exit::USAGE))?;
     check_data_directory(&settings.node.folder).map_err(exit::failing(exit::UNREACHABLE))?;
     small_pages::ensure();
+    raise_open_files_limit();
     add_keys(&mut settings.node.storage).map_err(exit::failing(exit::UNREACHABLE))?;
     if let Err(reason) = logging::begin() {
         eprintln!("error: {reason}");
@@ -108,6 +110,15 @@ fn serve(arguments: &Serve) -> Result<ExitCode, ExitCode> {
     });
     tracing::info!("stopping: transferring leadership; a second signal exits at once");
     Ok(stop(node, http, &runtime, &mut signals))
+}
+
+/// Raises the soft limit of open files, which is often 1,024, as far as the system permits.
+fn raise_open_files_limit() {
+    /// The most that every version of macOS takes, whatever the hard limit is.
+    const OPEN_MAX: u64 = 10_240;
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let raise = |current| setrlimit(Resource::Nofile, Rlimit { current, maximum });
+    let _stays = raise(maximum).or_else(|_| raise(current.map(|current| current.max(OPEN_MAX))));
 }
 
 /// Starts the node in a thread of its own, since it may wait for other nodes while a signal comes.

@@ -80,7 +80,7 @@ pub(super) async fn serve(
     mut stop: watch::Receiver<bool>,
 ) {
     let Options { limits, tls, .. } = options;
-    let connections_max = u32::try_from(limits.connections_max).unwrap_or(u32::MAX);
+    let connections_max = u32::try_from(connections_max(&limits)).unwrap_or(u32::MAX);
     let house = House::new(connections_max as usize);
     let router = TowerToHyperService::new(router);
     let tls = tls.as_ref().map(Tls::acceptor);
@@ -107,6 +107,16 @@ pub(super) async fn serve(
     drop(listener);
     // A served connection holds a permit until it ends; nobody closes the semaphore.
     let _all = connections.acquire_many(connections_max).await;
+}
+
+/// Returns the number of connections that are served; with the queue, they take a third of the open files at most.
+fn connections_max(limits: &Limits) -> usize {
+    let files = genomdb_storage::open_files_max();
+    let connections = limits.connections_max.min((files / 3).saturating_sub(QUEUE_MAX).max(1));
+    if connections < limits.connections_max {
+        tracing::warn!(files, connections, "the limit of open files lowers connections_max; see `ulimit -n`");
+    }
+    connections
 }
 
 /// The places for connections that are served, and for those that wait until one of these has ended.
