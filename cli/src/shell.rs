@@ -14,6 +14,7 @@ mod prompt;
 mod segment;
 mod settings_file;
 mod statement_help;
+mod type_ahead;
 mod variables;
 
 use std::{io::IsTerminal as _, process::ExitCode, sync::Arc, time::Duration};

@@ -104,3 +104,15 @@ fn nobody_to_ask() {
     let (code, screen) = place.shell_of((24, 100), &[], &[]).end();
     assert!(code == 3 && screen.contains("cannot reach http://127.0.0.1"), "{code}: {screen}");
 }
+
+#[test]
+fn no_line_is_lost_that_arrives_while_a_statement_runs() {
+    let place = Place::folder();
+    let shell = place.shell(&[]);
+    // While no prompt reads, the terminal turns Enter into a line feed.
+    shell.press("\\o out.csv\nSELECT 1 AS n;\nSELECT\t2 AS n\nWHERE false\n;\nSELECT 3");
+    shell.wait_for_typed("gql> SELECT 3");
+    shell.press(" AS n;\nexit\n");
+    assert_eq!(shell.end().0, 0);
+    assert_eq!(text_of(&place.file("out.csv")), "n\n1\nn\nn\n3\n");
+}

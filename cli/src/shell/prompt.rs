@@ -26,6 +26,7 @@ use super::{
     names::Names,
     plain_words, segment,
     settings_file::EditMode,
+    type_ahead::{LINE_FEED, LineReader},
 };
 use crate::exit;
 
@@ -48,15 +49,16 @@ pub(super) fn run(shell: &mut Shell<'_>, looks: Looks) -> ExitCode {
     // A folder that only this user can write: no other one can put a link in the place of the edited file.
     let scratch =
         tempfile::Builder::new().prefix("gql-").permissions(Permissions::from_mode(0o700)).tempdir().ok();
-    let mut editor = editor(Arc::clone(&shell.names), looks, scratch.as_ref().map(TempDir::path));
+    let editor = editor(Arc::clone(&shell.names), looks, scratch.as_ref().map(TempDir::path));
+    let mut reader = LineReader::new(editor, edit_mode(looks.edit_mode));
     if !shell.printer.style.quiet {
         println!("GenomDB {}. Statements end in `;`, \\? shows help, \\q quits.", env!("CARGO_PKG_VERSION"));
     }
     loop {
         if let Some(text) = shell.prefill.take() {
-            editor.run_edit_commands(&[EditCommand::InsertString(text)]);
+            reader.editor.run_edit_commands(&[EditCommand::InsertString(text)]);
         }
-        let text = match editor.read_line(&GqlPrompt) {
+        let text = match reader.read(&GqlPrompt, is_complete) {
             Ok(Signal::Success(text)) => text,
             Ok(Signal::CtrlD) => return ExitCode::from(exit::DONE),
             Ok(_) => continue,
@@ -64,7 +66,7 @@ pub(super) fn run(shell: &mut Shell<'_>, looks: Looks) -> ExitCode {
         };
         // The history is saved before each run, in case the shell is killed; a missing history file was
         // reported.
-        let _unsaved = editor.sync_history();
+        let _unsaved = reader.editor.sync_history();
         let text = plain_words::command(&text).unwrap_or(text);
         match shell.run(&text) {
             Ok(()) => {}
@@ -88,7 +90,6 @@ fn editor(names: Arc<Names>, looks: Looks, scratch: Option<&Path>) -> Reedline {
         .with_menu(ReedlineMenu::EngineCompleter(Box::new(menu)))
         .with_quick_completions(true)
         .with_partial_completions(true)
-        .with_edit_mode(edit_mode(looks.edit_mode))
         .with_ansi_colors(looks.has_color)
         .use_bracketed_paste(true);
     if looks.has_color {
@@ -120,10 +121,11 @@ fn edit_mode(mode: EditMode) -> Box<dyn ReedlineMode> {
     }
 }
 
-/// Binds Tab to the menu of names, and Alt-Enter to another line.
+/// Binds Tab to the menu of names, Alt-Enter to another line, and the line feed.
 fn with_menu(mut keys: Keybindings) -> Keybindings {
     let next = vec![ReedlineEvent::Menu(MENU.to_owned()), ReedlineEvent::MenuNext];
     keys.add_binding(KeyModifiers::NONE, KeyCode::Tab, ReedlineEvent::UntilFound(next));
+    keys.add_binding(KeyModifiers::CONTROL, KeyCode::Char('j'), LINE_FEED);
     keys.add_binding(KeyModifiers::SHIFT, KeyCode::BackTab, ReedlineEvent::MenuPrevious);
     keys.add_binding(
         KeyModifiers::ALT,
@@ -142,11 +144,15 @@ fn history() -> Option<reedline::Result<FileBackedHistory>> {
 }
 
 /// Lets Enter run a text only if it ends with `;` or a `\` command, or is a plain word such as `exit`.
+fn is_complete(text: &str) -> bool {
+    segment::is_finished(text) || plain_words::command(text).is_some()
+}
+
 struct UntilSemicolon;
 
 impl Validator for UntilSemicolon {
     fn validate(&self, text: &str) -> ValidationResult {
-        match segment::is_finished(text) || plain_words::command(text).is_some() {
+        match is_complete(text) {
             true => ValidationResult::Complete,
             false => ValidationResult::Incomplete,
         }
