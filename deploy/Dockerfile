@@ -1,5 +1,8 @@
 # genomdb and gql in a small image. Built from the root directory of the repository:
 #   docker build --file deploy/Dockerfile --tag genomdb:local .
+# With `--build-arg BINARIES=prebuilt`, it takes deploy/bin/genomdb instead of compiling.
+ARG BINARIES=build
+
 FROM node:22-bookworm-slim AS page
 WORKDIR /page
 COPY page .
@@ -10,7 +13,12 @@ WORKDIR /source
 COPY . .
 COPY --from=page /page/dist /page
 ENV GENOMDB_PAGE=/page
-RUN cargo build --release --locked --bin genomdb --bin gql
+RUN cargo build --release --locked --bin genomdb && install -D target/release/genomdb /out/genomdb
+
+FROM scratch AS prebuilt
+COPY deploy/bin /out
+
+FROM $BINARIES AS binaries
 
 FROM debian:bookworm-slim
 # The CA certificates are for object stores and HTTPS files, and curl is for the health check.
@@ -19,8 +27,9 @@ RUN apt-get update \
     && rm -r /var/lib/apt/lists/* \
     && groupadd --gid 7400 genomdb \
     && useradd --uid 7400 --gid 7400 --home-dir /state genomdb \
-    && install --directory --owner genomdb --group genomdb /data /state /input
-COPY --from=build /source/target/release/genomdb /source/target/release/gql /usr/local/bin/
+    && install --directory --owner genomdb --group genomdb /data /state /input \
+    && ln -s genomdb /usr/local/bin/gql
+COPY --from=binaries /out/genomdb /usr/local/bin/
 USER 7400:7400
 VOLUME /data
 ENV GENOMDB_DATA=/data

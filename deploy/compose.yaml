@@ -9,6 +9,8 @@ x-node: &node
   build:
     context: ..
     dockerfile: deploy/Dockerfile
+    args:
+      BINARIES: ${GENOMDB_BINARIES:-build}
   restart: unless-stopped
   # Leadership transfer and the last checkpoint take seconds; after this period docker kills the node.
   stop_grace_period: 60s

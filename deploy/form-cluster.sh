@@ -7,6 +7,10 @@ genomdb() {
     docker compose exec -T node1 genomdb "$@"
 }
 
+if [ -e bin/genomdb ]; then
+    echo "the image takes $PWD/bin/genomdb instead of compiling"
+    export GENOMDB_BINARIES=prebuilt
+fi
 docker compose build node1
 docker compose up --detach --wait
 genomdb cluster status --wait 300 --healthy

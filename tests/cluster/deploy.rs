@@ -37,6 +37,12 @@ fn image_and_compose_file() {
 }
 
 #[test]
+#[ignore = "soak"]
+fn five_containers() {
+    check("test_containers.py", &["podman", "mmdebstrap", "docker-compose", "unshare", "ip", "samtools"]);
+}
+
+#[test]
 fn start_under_a_supervisor() {
     check("test_start.py", &[]);
 }
