@@ -6,6 +6,7 @@
 
 mod bind;
 mod call;
+mod check;
 mod discover;
 mod merge;
 mod read;
@@ -31,7 +32,7 @@ use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::{Mutex, RwLock};
 
 pub(crate) use sweep::sweep;
-pub use watch::{Position, WatchEvent, WatchPage};
+pub use watch::{Position, WatchEvent, WatchPage, WatchStamp};
 pub(crate) use write::Transacted;
 
 use self::routes::Routes;

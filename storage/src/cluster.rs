@@ -2,6 +2,7 @@
 
 mod addresses;
 mod admin;
+mod comparison;
 mod healing;
 mod host;
 mod neighbours;
@@ -20,6 +21,7 @@ use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, sync::Arc, time
 use parking_lot::Mutex;
 
 pub use admin::{Admin, ReplicaChecksum};
+pub(crate) use peers::PeersFile;
 
 use self::{
     healing::Watcher,
@@ -29,7 +31,6 @@ use self::{
 pub(crate) use self::{
     healing::{Diagnosis, Repair, start_node},
     neighbours::Neighbours,
-    peers::PeersFile,
     start::{identity, join, take_part},
 };
 use crate::{
@@ -151,7 +152,8 @@ impl Door {
         };
         let runtime = threads.handle();
         let _entered = runtime.enter();
-        network::channel(address, options)
+        let cluster = self.client().map_or(0, |(client, _)| client.cluster());
+        network::channel(address, cluster, options)
     }
 
     pub(crate) async fn check_ready(&self) -> Result<(), StorageError> {

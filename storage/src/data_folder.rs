@@ -175,6 +175,11 @@ fn lock(folder: &Path, disk: &dyn Disk) -> Result<Lock, StorageError> {
     Ok(Lock::new(file))
 }
 
+/// Returns the text that names the last holder of a folder; empty if there is none.
+pub(crate) fn lock_text(folder: &Path, disk: &dyn Disk) -> String {
+    read_if_present(&folder.join("LOCK"), disk).ok().flatten().unwrap_or_default()
+}
+
 /// The process that holds a folder, as `LOCK` names it.
 pub(crate) struct Holder {
     /// The number of the process; 0 if `LOCK` does not have it.

@@ -4,6 +4,7 @@
 
 mod keyed;
 mod local;
+mod memory;
 mod read_only;
 
 use std::{
@@ -16,12 +17,17 @@ use std::{
 use genomdb_encryption::Keyring;
 pub(crate) use keyed::with_keys;
 pub use local::LocalDisk;
+pub use memory::MemoryDisk;
 pub(crate) use read_only::ReadOnlyDisk;
 
 /// A file system, as much of it as the store uses.
 pub trait Disk: fmt::Debug + Send + Sync {
     /// Whether every change is refused; another process may then change the files that are read.
     fn is_read_only(&self) -> bool {
+        false
+    }
+    /// Whether the files end with this process; a node on such a disk stays alone.
+    fn is_volatile(&self) -> bool {
         false
     }
     /// Returns the keys with which the store encrypts data before it writes to this disk; see

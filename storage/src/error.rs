@@ -120,11 +120,11 @@ pub enum StorageError {
         reason: Arc<str>,
     },
     /// Stored bytes are not what was written.
-    #[error("`{}` is corrupt at byte {offset}: {reason}", path.display())]
+    #[error("`{}` {}: {reason}", path.display(), corruption(*offset))]
     Corrupt {
         /// The file.
         path: PathBuf,
-        /// The offset of the damaged bytes in the file.
+        /// The offset of the damaged bytes in the file; `u64::MAX` for a directory that is an old copy.
         offset: u64,
         /// The kind of damage.
         reason: Arc<str>,
@@ -248,7 +248,23 @@ pub enum StorageError {
 /// The operation that [`StorageError::Io`] names for a data folder that cannot be made.
 pub(crate) const CREATE_FOLDER: &str = "create directory";
 
+/// The offset that stands for a whole directory which is an old copy.
+const OLD_COPY: u64 = u64::MAX;
+
+fn corruption(offset: u64) -> String {
+    if offset == OLD_COPY { "is outdated".to_owned() } else { format!("is corrupt at byte {offset}") }
+}
+
 impl StorageError {
+    /// Returns the error for a directory that lacks acknowledged votes or entries; it counts as damage.
+    pub(crate) fn old_copy(folder: &std::path::Path, reason: String) -> Self {
+        Self::corrupt(folder, OLD_COPY, reason)
+    }
+
+    pub(crate) const fn is_old_copy(&self) -> bool {
+        matches!(self, Self::Corrupt { offset: OLD_COPY, .. })
+    }
+
     /// Returns the error for a folder or file that cannot be opened because of its encryption keys.
     pub fn from_key_error(path: impl Into<PathBuf>, error: KeyError) -> Self {
         Self::io("open", path, io::Error::other(error))

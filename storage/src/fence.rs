@@ -45,12 +45,14 @@ impl Fence {
 
     /// Checks that Raft messages may be exchanged with a node.
     pub(crate) fn admit(&self, node: NodeId) -> Result<(), &'static str> {
-        match &*self.0.read() {
-            State { outdated: Some(_), .. } => Err("the directory is outdated"),
-            State { is_restoring: true, .. } => Err("the restored directories are not compared yet"),
-            state if state.is_confirmed(node) => Ok(()),
-            _ => Err("the directory is not confirmed yet"),
-        }
+        let state = self.0.read();
+        state.check_open()?;
+        state.is_confirmed(node).then_some(()).ok_or("the directory is not confirmed yet")
+    }
+
+    /// Checks that the node may serve its data.
+    pub(crate) fn check_open(&self) -> Result<(), &'static str> {
+        self.0.read().check_open()
     }
 
     /// Admits no node any more; the first reason stays.
@@ -83,6 +85,16 @@ impl Fence {
 }
 
 impl State {
+    const fn check_open(&self) -> Result<(), &'static str> {
+        match self {
+            Self { outdated: Some(_), .. } => Err("the directory is outdated"),
+            Self { is_restoring: true, .. } => {
+                Err("the directory was restored, and waits for the others; see its log")
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn is_confirmed(&self, by: NodeId) -> bool {
         self.confirmed_by.as_ref().is_none_or(|nodes| nodes.contains(&by))
     }

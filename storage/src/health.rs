@@ -27,6 +27,8 @@ pub(crate) struct Health {
     pub(crate) fence: Arc<Fence>,
     /// Whether the cluster has said that the node is no member any more.
     pub(crate) is_removed: AtomicBool,
+    /// Whether the placement driver has taken a report since the start.
+    pub(crate) has_reported: AtomicBool,
     folder: PathBuf,
     disk: Arc<dyn Disk>,
     reserve_bytes: u64,
@@ -46,6 +48,7 @@ impl Health {
     pub(crate) fn new(folder: PathBuf, disk: Arc<dyn Disk>, reserve_bytes: u64) -> Self {
         Self {
             fence: Arc::default(),
+            has_reported: AtomicBool::new(false),
             is_removed: AtomicBool::new(false),
             folder,
             disk,

@@ -51,12 +51,12 @@ pub mod testing;
 mod value_store;
 
 pub use action::{OperationResult, Session, TransactionId};
-pub use client::{Position, WatchEvent, WatchPage};
+pub use client::{Position, WatchEvent, WatchPage, WatchStamp};
 pub use clock::{Clock, SystemClock};
 pub use cluster::{Admin, ClusterNode, NodeConfig, NodeOptions, ReplicaChecksum};
 pub use config::{Config, RaftConfig, Sabotage};
 pub use data_folder::own_files::is_cache_file;
-pub use disk::{Disk, DiskFile, LocalDisk};
+pub use disk::{Disk, DiskFile, LocalDisk, MemoryDisk};
 pub use durability::RelaxedDurability;
 pub use error::StorageError;
 pub use genomdb_encryption::{KeyError, KeyId, Keyring, TRAILER_BYTES, TempFile};

@@ -52,6 +52,7 @@ use crate::{
     clock::ClusterClock,
     data_folder::{DataFolder, socket::Entrance},
     error::StorageError,
+    fence::LastEntries,
     network::Transport,
     raft::{
         group::{Members, Shared},
@@ -94,6 +95,8 @@ pub(crate) struct Node {
     making_room: tokio::sync::Mutex<()>,
     /// The membership under which each replica was ordered.
     made_under: Mutex<BTreeMap<RangeId, u64>>,
+    /// The moment of the node's start on its monotonic clock, and the last entry of each replica then.
+    start: std::sync::OnceLock<(Duration, LastEntries)>,
     /// The newest checksum of each range, and the entry as of which it is.
     checksums: Mutex<BTreeMap<RangeId, (u64, u64)>>,
     /// The placement driver's part of this node; none on a node that is alone.
@@ -112,6 +115,9 @@ pub(crate) trait PlacementService: Send + Sync {
 
     /// Returns the other members of the cluster.
     fn other_nodes(&self) -> Vec<NodeId>;
+
+    /// Whether another cluster was met at the address of a member.
+    fn is_displaced(&self, node: NodeId) -> bool;
 }
 
 impl Node {
@@ -181,6 +187,15 @@ impl Node {
         let mut made_under = self.made_under.lock();
         let known = made_under.entry(range).or_default();
         *known = configuration.max(*known);
+    }
+
+    /// Returns the last entry of each replica that has data.
+    pub(crate) fn last_entries(&self) -> Result<LastEntries, StorageError> {
+        let last_entries = self.store().groups()?.into_iter().filter(state::Group::is_serving).map(|group| {
+            let last = self.shared.log.last_of(group.descriptor.id);
+            (group.descriptor.id, last.unwrap_or_default().max(group.applied))
+        });
+        Ok(last_entries.collect())
     }
 
     /// Returns the ranges of this node, with their nodes and leaders as far as it knows them.

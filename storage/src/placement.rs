@@ -20,10 +20,12 @@ mod balance;
 mod choice;
 mod codec;
 mod error;
+mod labels;
 mod memory;
 mod merge;
 mod operator;
 mod order;
+mod read_replicas;
 mod record;
 mod registry;
 mod report;
@@ -37,6 +39,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 pub use admin::Join;
 pub(crate) use codec::{decode_range_record, range_keys};
 pub use error::PlacementError;
+pub use labels::READ_REPLICA;
 pub use order::{Knowledge, Order, may_drop, quorum, voters_are_safe};
 pub use record::{ClusterId, NodeRecord, NodeState, RangeRecord};
 pub use registry::Change;
@@ -72,6 +75,8 @@ pub struct Driver {
     failed: BTreeMap<(RangeId, Reason), Timestamp>,
     /// The last time at which building a replica on a node failed.
     failed_builds: BTreeMap<(RangeId, NodeId), Timestamp>,
+    /// The read replicas that were promoted lately, each with the time of that, or of its last new voter.
+    promoted: BTreeMap<NodeId, Timestamp>,
     /// The last time at which all ranges were checked for tasks, and whether any were under way afterwards.
     scheduled: (Timestamp, bool),
 }
@@ -109,6 +114,7 @@ impl Driver {
             moves: VecDeque::new(),
             failed: BTreeMap::new(),
             failed_builds: BTreeMap::new(),
+            promoted: BTreeMap::new(),
             scheduled: (Timestamp(0), true),
         })
     }
@@ -160,7 +166,11 @@ impl Driver {
             return Err(PlacementError::LateReport { node });
         }
         admin::check_fields(&report.address, &report.labels)?;
-        let (address, labels) = (report.address.clone(), report.labels.clone());
+        let (address, mut labels) =
+            (report.address.clone(), labels::merge(report.labels.clone(), &known.labels));
+        if emptied || last.is_some_and(|last| last.replicas.is_empty()) {
+            labels.remove(labels::DIFFERS);
+        }
         let record = NodeRecord { address, labels, incarnation: report.incarnation, ..known.clone() };
         self.registry.set_node(record);
         self.memory.forget_sleep(&update);
@@ -202,6 +212,7 @@ impl Driver {
         }
         let settings = &self.registry.settings;
         self.ordered.retain(|_, ordered| since(now, *ordered) <= settings.shown_after());
+        self.promoted.retain(|_, promoted| since(now, *promoted) < settings.move_timeout);
         let forgotten = settings.move_timeout.max(settings.step_timeout);
         self.failed.retain(|_, failed| since(now, *failed) < forgotten);
         self.failed_builds.retain(|_, failed| since(now, *failed) < forgotten);

@@ -129,6 +129,18 @@ pub(crate) fn decode_result(bytes: Bytes) -> Result<Result<Answer, Failure>, Rea
     reader.finish(result)
 }
 
+/// Decodes the bytes of an answer; that of a version without the request is empty.
+pub(crate) fn decode_or_default<T: Default>(
+    answer: Bytes,
+    decode: fn(Bytes) -> Result<T, Reason>,
+) -> Option<T> {
+    match decode_result(answer).ok()? {
+        Ok(Answer::Bytes(bytes)) => decode(bytes).ok(),
+        Err(failure) if failure.is_unknown_request() => Some(T::default()),
+        Ok(_) | Err(_) => None,
+    }
+}
+
 fn write_ranges(writer: &mut Writer, ranges: &[RangeId]) {
     writer.list(ranges.iter(), |writer, range| {
         writer.u64(range.0);

@@ -15,7 +15,8 @@ use std::{
 };
 
 use crate::{
-    data_folder::own_files::is_quarantine, disk::Disk, error::StorageError, kv::Timestamp, node::NodeIdentity,
+    data_folder::own_files::is_quarantine, data_folder::write_text, disk::Disk, error::StorageError,
+    kv::Timestamp, node::NodeIdentity,
 };
 
 /// The most bytes that are read of `ASIDE`.
@@ -33,20 +34,11 @@ impl SetAside {
     /// Notes durably that log and state are to be set aside; the next opening moves them.
     pub(crate) fn begin(folder: &Path, now: Timestamp, disk: &dyn Disk) -> Result<Self, StorageError> {
         let begun = Self { since: now.0 };
-        let (path, draft) = (folder.join("ASIDE"), folder.join("ASIDE.new"));
-        let written = (|| {
-            let names = disk.read_dir(folder)?;
-            if let Some(earlier) = names.iter().find(|name| name.starts_with(PREFIX)) {
-                tracing::warn!(earlier, folder = %folder.display(), "quarantined files are using disk space");
-            }
-            let file = disk.open(&draft, true)?;
-            file.set_len(0)?;
-            file.write_all_at(format!("{PREFIX}{}\n", begun.since).as_bytes(), 0)?;
-            file.sync_data()?;
-            disk.rename(&draft, &path)?;
-            disk.sync_dir(folder)
-        })();
-        written.map(|()| begun).map_err(|error| StorageError::io("write", &path, error))
+        let names = disk.read_dir(folder).map_err(|error| StorageError::io("list", folder, error))?;
+        if let Some(earlier) = names.iter().find(|name| name.starts_with(PREFIX)) {
+            tracing::warn!(earlier, folder = %folder.display(), "quarantined files are using disk space");
+        }
+        write_text(folder, "ASIDE", &format!("{PREFIX}{}\n", begun.since), disk).map(|()| begun)
     }
 
     /// Reads `ASIDE`, which is there while setting aside is not finished.

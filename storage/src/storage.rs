@@ -1,5 +1,6 @@
 //! The handle that callers hold: the same for an embedded folder, a shared folder and a cluster.
 
+mod directories;
 mod embedded;
 mod guest;
 mod holder;

@@ -47,6 +47,12 @@ impl Client {
         clusters.into_keys().next().ok_or(reason).and_then(|cluster| self.bind(cluster))
     }
 
+    /// Returns the cluster of the client; 0 if it has reached none.
+    pub(crate) fn cluster(&self) -> u64 {
+        let own = self.local.as_ref().map(|node| node.identity.cluster);
+        own.or_else(|| Some(self.transport.identity()?.cluster())).unwrap_or(0)
+    }
+
     /// Binds the client to a cluster; an error if it is bound to another.
     pub(super) fn bind(&self, cluster: u64) -> Result<(), String> {
         match self.transport.identity().map(|identity| identity.bind(cluster)) {

@@ -139,7 +139,7 @@ impl Client {
             && self.turned_away.lock().is_none_or(|then| then.elapsed() > AVOID_LOCAL)
             && let Some(local) = &self.local
             // A route stays as it is while its leader answers, and so lacks replicas that came later.
-            && (route.nodes.contains(&local.id()) || local.is_voter(route.descriptor.id))
+            && (route.nodes.contains(&local.id()) || local.is_member(route.descriptor.id))
         {
             return Some(local.id());
         }

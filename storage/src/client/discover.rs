@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeSet, sync::Weak, time::Duration};
 
-use futures_util::future::join_all;
 use openraft::AsyncRuntime as _;
 
 use super::{
@@ -11,15 +10,13 @@ use super::{
     routes::Routes,
 };
 use crate::{
-    action::{Action, Response},
     clock::Clock as _,
-    cluster::ReplicaChecksum,
     error::StorageError,
     kv::{KeyRange, ScanLimit},
     network::Lane,
     placement,
     range::{NodeId, RangeDescriptor, RangeId, Space},
-    rpc::{Admin, Answer, Hello, Identity, Peer, Query, ReadMode, Request, Route, Welcome, decode_status},
+    rpc::{Answer, Hello, Identity, Peer, Query, ReadMode, Request, Route, Welcome},
     runtime::Runtime,
 };
 
@@ -27,8 +24,6 @@ use crate::{
 const ACQUAINT_EVERY: Duration = Duration::from_secs(5);
 /// The time that one node may take to name itself.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(1);
-/// The most times that replicas are asked for a checksum, as long as one does not answer.
-const CHECKS_MAX: usize = 4;
 
 impl Client {
     /// Guesses that one node has all keys, in one range, now and whenever a lookup fails; its answer corrects that.
@@ -72,59 +67,6 @@ impl Client {
         if routes.find(Space::Placement, b"").is_some_and(|route| route.leader.is_none()) {
             routes.forget(RangeId::PLACEMENT);
         }
-    }
-
-    /// Returns the checksums of all replicas of a range, as of one entry of its log.
-    ///
-    /// A replica that does not answer is asked again: it may have been busy, or have made way for another.
-    pub(crate) async fn check(&self, range: RangeId) -> Result<Vec<ReplicaChecksum>, StorageError> {
-        let mut checked = self.check_once(range).await?;
-        for _ in 1..CHECKS_MAX {
-            if checked.iter().all(|replica| replica.checksum.is_some()) {
-                break;
-            }
-            checked = self.check_once(range).await?;
-        }
-        Ok(checked)
-    }
-
-    async fn check_once(&self, range: RangeId) -> Result<Vec<ReplicaChecksum>, StorageError> {
-        let mut patience = self.patience();
-        // The placement driver knows the present voters: nodes that left the range answer nothing, and the
-        // registry is written a moment later.
-        let voters = self.voters(range, patience.left()).await?;
-        let route = loop {
-            self.refresh(Space::User, patience.left()).await;
-            let known = self.routes.read().by_id(range);
-            match known {
-                Some(route) => break route,
-                None => patience.wait(format!("range {range} is not known")).await?,
-            }
-        };
-        let index = match self.propose_at(&route, Action::Verify, &mut patience).await? {
-            (index, Response::Verified) => index,
-            (_, other) => return Err(super::write::unexpected(&other)),
-        };
-        let asked = join_all(voters.iter().map(|node| async move {
-            let request = Request::Checksum { range, index };
-            let answer = self.ask(*node, request, self.config.attempt_timeout).await;
-            let checksum = match answer {
-                Ok(Ok(Answer::Index(checksum))) => Some(checksum),
-                _ => None,
-            };
-            ReplicaChecksum { node: *node, checksum }
-        }));
-        Ok(asked.await)
-    }
-
-    /// Returns the voters of a range, as the placement driver knows them.
-    async fn voters(&self, range: RangeId, left: Duration) -> Result<BTreeSet<NodeId>, StorageError> {
-        let status = match self.ask_placement(Request::Admin(Admin::Status), left).await? {
-            Answer::Bytes(bytes) => decode_status(bytes).map_err(|_| StorageError::other_answer())?,
-            _ => return Err(StorageError::other_answer()),
-        };
-        let found = status.ranges.into_iter().find(|known| known.descriptor.id == range);
-        found.map(|known| known.voters).ok_or(StorageError::RangeAbsent { range })
     }
 
     /// Learns the route of `key`; the error says why not.

@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 
 use super::Client;
 use crate::{
+    error::StorageError,
     range::NodeId,
     rpc::{Answer, Failure, Request, Version},
 };
@@ -24,6 +25,18 @@ impl Client {
             (*node, version)
         };
         join_all(nodes.iter().map(ask)).await
+    }
+
+    /// Fails if a node runs a release whose placement driver would let a read replica vote.
+    pub(crate) async fn expect_read_replicas(&self) -> Result<(), StorageError> {
+        let nodes: Vec<NodeId> = self.transport.peers().iter().map(|peer| peer.node).collect();
+        for (node, version) in self.versions(&nodes).await {
+            if version.is_some_and(|version| !version.knows_read_replicas) {
+                let reason = format!("node {node} runs a release without read replicas; upgrade it first");
+                return Err(StorageError::Refused { reason: reason.into() });
+            }
+        }
+        Ok(())
     }
 
     /// Returns whether a node may be too old to tell its version. One that is silent may be, unless another node knows

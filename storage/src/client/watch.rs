@@ -7,10 +7,10 @@ use openraft::{AsyncRuntime as _, Instant as _};
 use super::{Client, Instant, Patience, call::Attempt};
 use crate::{
     error::StorageError,
-    kv::{End, Key, KeyRange, Value},
+    kv::{End, Key, KeyRange, Timestamp, Value},
     log_id::LogId,
     range::{RangeDescriptor, RangeId, Space},
-    rpc::{Answer, Query, ReadMode, Request, Route, decode_events},
+    rpc::{Answer, Query, ReadMode, Request, Route, decode_events, is_unknown_request},
     runtime::Runtime,
     state::{Change, Events},
 };
@@ -73,7 +73,53 @@ pub struct WatchPage {
     pub positions: Vec<Position>,
 }
 
+/// The cluster in which positions were given out, and the time; to be kept with them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WatchStamp {
+    cluster: u64,
+    issued: Timestamp,
+}
+
+impl WatchStamp {
+    /// Returns the bytes of the stamp.
+    pub fn to_bytes(self) -> [u8; 16] {
+        (u128::from(self.cluster) << 64 | u128::from(self.issued.0)).to_be_bytes()
+    }
+
+    /// Reads a stamp back.
+    pub const fn from_bytes(bytes: [u8; 16]) -> Self {
+        let both = u128::from_be_bytes(bytes);
+        Self { cluster: (both >> 64) as u64, issued: Timestamp(both as u64) }
+    }
+}
+
 impl Client {
+    pub(crate) fn watch_stamp(&self) -> WatchStamp {
+        WatchStamp { cluster: self.cluster(), issued: self.config.clock.wall() }
+    }
+
+    /// Checks that positions are of this cluster, and not from before a restore.
+    pub(crate) async fn check_positions(
+        &self,
+        positions: &[Position],
+        stamp: WatchStamp,
+    ) -> Result<(), StorageError> {
+        let WatchStamp { cluster, issued } = stamp;
+        for position in positions {
+            let (range, after) = (position.range, position.index);
+            // A client knows its cluster once it has found a range.
+            self.locate(Space::User, &position.keys.start, &mut self.patience()).await?;
+            if cluster != 0 && ![0, cluster].contains(&self.cluster()) {
+                return Err(StorageError::Compacted { range, oldest: after.saturating_add(1) });
+            }
+            match self.ask_at(position, Request::Resume { range, after, issued }, Duration::ZERO).await {
+                Err(error) if !is_unknown_request(&error) => return Err(error),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the positions to watch `keys` from: writes acknowledged before the call are not reported,
     /// writes that begin after it are.
     pub(crate) async fn watch_from_now(&self, keys: &KeyRange) -> Result<Vec<Position>, StorageError> {
@@ -159,6 +205,22 @@ impl Client {
 
     /// Returns the next events of a position.
     async fn events_at(&self, position: &Position, wait: Duration) -> Result<Events, StorageError> {
+        let Position { range, keys, index: after } = position.clone();
+        let request = Request::Watch { range, keys, after, wait };
+        let Answer::Bytes(bytes) = self.ask_at(position, request, wait).await? else {
+            return Err(StorageError::other_answer());
+        };
+        decode_events(bytes)
+            .map_err(|reason| StorageError::Refused { reason: format!("malformed events: {reason}").into() })
+    }
+
+    /// Sends a request, which may take `wait`, to the node that knows the events of a position.
+    async fn ask_at(
+        &self,
+        position: &Position,
+        request: Request,
+        wait: Duration,
+    ) -> Result<Answer, StorageError> {
         let (range, mut patience) = (position.range, self.patience());
         loop {
             let known = self.routes.read().by_id(range);
@@ -171,16 +233,11 @@ impl Client {
             let (found_id, nodes, leader) = (found.descriptor.id, found.nodes, found.leader);
             let descriptor = RangeDescriptor { id: range, ..found.descriptor };
             let route = Route { descriptor, nodes, leader };
-            let (keys, after) = (position.keys.clone(), position.index);
-            let request = Request::Watch { range, keys, after, wait };
-            let (is_absent, reason) = match self.attempt(&route, request, patience.left() + wait).await {
-                Attempt::Answered(Answer::Bytes(bytes)) => {
-                    let malformed = |reason| StorageError::Refused {
-                        reason: format!("malformed events: {reason}").into(),
-                    };
-                    return decode_events(bytes).map_err(malformed);
-                }
-                Attempt::Answered(_) => return Err(StorageError::other_answer()),
+            let (is_absent, reason) = match self
+                .attempt(&route, request.clone(), patience.left() + wait)
+                .await
+            {
+                Attempt::Answered(answer) => return Ok(answer),
                 Attempt::Failed(error) => return Err(error),
                 Attempt::Moved(reason) => (found_id != range, reason),
                 Attempt::Split(reason) | Attempt::Again(reason) | Attempt::Unknown(reason) => (false, reason),
@@ -194,7 +251,7 @@ impl Client {
                 // The range was merged, and the nodes have forgotten where its watchers go on.
                 let is_gone = is_absent && self.routes.read().by_id(range).is_none();
                 return Err(if is_gone {
-                    StorageError::Compacted { range, oldest: after + 1 }
+                    StorageError::Compacted { range, oldest: position.index.saturating_add(1) }
                 } else {
                     expired
                 });

@@ -136,6 +136,11 @@ impl Admin {
         self.tell(rpc::Admin::Remove { node, force })
     }
 
+    /// Makes a [read replica](crate::placement::READ_REPLICA) a node that may vote.
+    pub fn promote(&self, node: NodeId) -> Result<(), StorageError> {
+        self.tell(rpc::Admin::Promote { node })
+    }
+
     /// Cuts a range in two, at a key or in the middle.
     pub fn split(&self, range: RangeId, at: Option<Key>) -> Result<(), StorageError> {
         self.tell(rpc::Admin::Split { range, at })

@@ -211,7 +211,7 @@ async fn give_up(
         return Err(damage);
     }
     tracing::warn!(%damage, "damaged: checking whether the cluster needs this node's data");
-    let is_outdated = neighbours.peers.next_incarnation() > 0;
+    let is_outdated = damage.is_old_copy();
     if is_outdated {
         // A clone may advertise the address of its original.
         neighbours.expect_vacant(node, &neighbours.address).await?;

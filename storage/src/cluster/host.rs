@@ -13,7 +13,7 @@ use futures_util::future::BoxFuture;
 use openraft::AsyncRuntime as _;
 use parking_lot::Mutex;
 
-use super::{neighbours::Neighbours, restore};
+use super::{neighbours::Neighbours, restore, start::VOLATILE};
 use crate::{
     client::{Client, Transacted},
     clock::Clock as _,
@@ -223,6 +223,9 @@ impl Host {
                 Ok(Answer::Bytes(encode_reply(reply)))
             }
             Request::Join(_) if node.shared.log.is_relaxed() => Err(Failure::Invalid(ONLY_ALONE.into())),
+            Request::Join(_) if node.shared.config.disk.is_volatile() => {
+                Err(Failure::Invalid(VOLATILE.into()))
+            }
             Request::Join(join) => {
                 let join = decode_join(join).map_err(malformed)?;
                 let (load, (id, number)) = self.with(&node, |Running { driver, load, .. }| {
@@ -265,7 +268,9 @@ impl Host {
         let last_heard = self.neighbours.peers.heard(hello);
         let mut peers = self.neighbours.peers.said();
         node.transport().learn(&peers);
-        if peers.iter().any(|peer| peer.node == hello.node) {
+        if peers.iter().any(|peer| peer.node == hello.node)
+            && !node.shared.health.fence.is_confirmed(hello.node)
+        {
             drop(Runtime::spawn(Arc::clone(&self.neighbours).greet_back(Arc::clone(node), hello.node)));
         }
         peers.push(Peer { node: node.id(), address: self.record.address.clone() });
@@ -287,6 +292,11 @@ impl Host {
                     .set_settings(Settings::decode(new).map_err(|reason| Failure::Invalid(reason.into()))?),
                 Admin::Drain { node, on: true } => driver.drain(node),
                 Admin::Drain { node, on: false } => driver.activate(node),
+                Admin::Promote { node } => driver.promote(node, now),
+                Admin::Differs { range, node } => {
+                    tracing::error!(%range, %node, "a replica differs from the others; see `genomdb cluster status`");
+                    driver.note_difference(range, node)
+                }
                 Admin::Remove { node, force } => driver.remove(node, force, now),
                 Admin::Split { range, at } => driver.split(range, at, now).map(|()| 0),
                 Admin::Merge { range } => {
@@ -309,6 +319,10 @@ impl Host {
 impl PlacementService for Host {
     fn answer(self: Arc<Self>, request: Request) -> BoxFuture<'static, Result<Answer, Failure>> {
         Box::pin(async move { Self::answer(&self, request).await })
+    }
+
+    fn is_displaced(&self, node: NodeId) -> bool {
+        self.neighbours.peers.is_displaced(node)
     }
 
     fn other_nodes(&self) -> Vec<NodeId> {

@@ -22,7 +22,7 @@ use crate::{
     network::{CallError, Lane, Transport},
     node::{Node, NodeIdentity, Opened},
     range::NodeId,
-    rpc::{Answer, Hello, LastHeard, Peer, Request, Welcome, decode_result},
+    rpc::{Hello, LastHeard, Peer, Request, Welcome, decode_or_default},
 };
 
 /// The time between two greetings.
@@ -80,7 +80,7 @@ impl Neighbours {
     }
 
     fn outdated(&self, reason: String) -> StorageError {
-        StorageError::corrupt(self.peers.folder(), 0, reason)
+        StorageError::old_copy(self.peers.folder(), reason)
     }
 
     /// Greets all others, and learns the time and addresses from them; returns how many answered.
@@ -119,7 +119,11 @@ impl Neighbours {
         let hello = Hello { node, incarnation, address: self.address.clone(), log_end: end() };
         let asked = clock.now();
         let answer = self.transport.call(other, Lane::Client, Request::Hello(hello).encode(), TIMEOUT);
-        let welcome = welcome(answer.await)?;
+        let answer = answer.await;
+        if answer.as_ref().err().is_none_or(CallError::is_other_cluster) {
+            self.peers.set_displaced(other, answer.is_err());
+        }
+        let welcome = welcome(answer)?;
         // A later greeting may have overtaken this one.
         let end = end();
         let (newest, reason) = match welcome.last_heard {
@@ -144,10 +148,10 @@ impl Neighbours {
         Some(welcome)
     }
 
-    /// Greets a node that has greeted this one, unless it has confirmed this directory.
+    /// Greets a node that has greeted this one.
     pub(super) async fn greet_back(self: Arc<Self>, node: Arc<Node>, other: NodeId) {
         let local = Local::of(&node);
-        if !local.fence.is_confirmed(other) && local.fence.outdated().is_none() {
+        if local.fence.outdated().is_none() {
             self.greet(local, other).await;
         }
     }
@@ -178,11 +182,6 @@ impl Neighbours {
     }
 }
 
-/// Reads an answer; that of a version without greetings is empty.
 fn welcome(answer: Result<Bytes, CallError>) -> Option<Welcome> {
-    match decode_result(answer.ok()?).ok()? {
-        Ok(Answer::Bytes(bytes)) => Welcome::decode(bytes).ok(),
-        Err(failure) if failure.is_unknown_request() => Some(Welcome::default()),
-        Ok(_) | Err(_) => None,
-    }
+    decode_or_default(answer.ok()?, Welcome::decode)
 }

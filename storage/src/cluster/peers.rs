@@ -11,7 +11,7 @@
 
 use std::{
     cmp::Ordering,
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io,
     path::{Path, PathBuf},
     sync::Arc,
@@ -50,6 +50,8 @@ struct Known {
     is_newer: bool,
     /// The addresses of other nodes, as they told them since this process began.
     said: BTreeMap<NodeId, String>,
+    /// The nodes at whose address another cluster has answered, and they have not since.
+    displaced: BTreeSet<NodeId>,
     /// Number of the last report.
     report: u64,
     /// The incarnation and the end of the log with which this node started.
@@ -122,6 +124,15 @@ impl PeersFile {
     pub(crate) fn said(&self) -> Vec<Peer> {
         let known = self.known.lock();
         known.said.iter().map(|(node, address)| Peer { node: *node, address: address.clone() }).collect()
+    }
+
+    pub(super) fn set_displaced(&self, node: NodeId, is_displaced: bool) {
+        let displaced = &mut self.known.lock().displaced;
+        let _changed = if is_displaced { displaced.insert(node) } else { displaced.remove(&node) };
+    }
+
+    pub(super) fn is_displaced(&self, node: NodeId) -> bool {
+        self.known.lock().displaced.contains(&node)
     }
 
     /// Notes the address of a node and the end of its log; returns what was heard of its directory before.

@@ -8,7 +8,6 @@ use crate::{
     node::Node,
     placement::{NodeState, RangeStatus, Status, voters_wanted},
     raft::group::Members,
-    rpc::{Admin, Answer, Request, decode_status},
 };
 
 /// The message of a node that was removed.
@@ -25,17 +24,12 @@ impl Running {
         if health.is_removed.load(Ordering::Relaxed) {
             return unavailable(REMOVED);
         }
-        if health.fence.is_restoring() {
-            return unavailable("the node was restored, and waits for the others; see its log");
-        }
+        health.fence.check_open().or_else(unavailable)?;
         // Later moves leave every range its voters.
         if self.has_replicas.load(Ordering::Relaxed) || !self.has_others() {
             return Ok(());
         }
-        let asked =
-            self.client.ask_placement(Request::Admin(Admin::Status), self.client.config.request_timeout);
-        let Answer::Bytes(bytes) = asked.await? else { return Err(StorageError::other_answer()) };
-        let status = decode_status(bytes).map_err(|_| StorageError::other_answer())?;
+        let status = self.client.status(self.client.config.request_timeout).await?;
         let awaited = status.ranges.iter().filter(|range| is_awaited(&self.node, range, &status)).count();
         if awaited > 0 {
             return unavailable(&format!("the node waits for the replicas of {awaited} ranges"));
@@ -49,17 +43,20 @@ impl Running {
     }
 }
 
-/// Returns whether a range counts on a replica that the node lacks, or lacks a voter that the node could be.
+/// Returns whether a range counts on a replica that the node lacks, or lacks a member that the node could be.
 fn is_awaited(node: &Node, range: &RangeStatus, status: &Status) -> bool {
+    let row = node.store().group(range.descriptor.id).ok().flatten().filter(|row| row.is_serving());
+    if let Some(own) = status.nodes.iter().find(|own| own.id == node.id() && own.is_read_replica()) {
+        return own.state == NodeState::Active && (row.is_none() || !range.learners.contains(&own.id));
+    }
     if !range.voters.contains(&node.id()) {
-        let active = status.nodes.iter().filter(|member| member.state == NodeState::Active);
+        let active = status.nodes.iter().filter(|member| member.takes_voters());
         let usable = active
             .clone()
             .filter(|member| member.live || member.id == node.id() || range.voters.contains(&member.id));
         return active.clone().any(|member| member.id == node.id())
             && range.voters.len() < voters_wanted(status.replicas, usable.count());
     }
-    let row = node.store().group(range.descriptor.id).ok().flatten().filter(|row| row.is_serving());
     // A joint membership needs a majority of its former voters, too.
     row.map(|row| Members::applied(&row))
         .is_none_or(|members| !members.voters.contains(&node.id()) || !members.outgoing.is_empty())

@@ -13,6 +13,7 @@ use super::{
     orders::{self, Busy},
     peers::PeersFile,
     readiness::REMOVED,
+    restore,
 };
 use crate::{
     client::Client,
@@ -21,7 +22,8 @@ use crate::{
     error::StorageError,
     node::{Listed, Node},
     placement::{
-        Follower, NodeReport, PlacementError, RangeReport, ReplicaPhase, ReplicaReport, Supervision, Update,
+        Follower, NodeReport, PlacementError, READ_REPLICA, RangeReport, ReplicaPhase, ReplicaReport,
+        Supervision, Update,
     },
     raft::group::{Group, Lead, Members, Sleeper},
     range::RangeId,
@@ -58,7 +60,7 @@ struct Told {
 impl Reporter {
     /// Reports until the node is gone.
     pub(crate) async fn run(self) {
-        let (mut told, mut allows_merges) = (Told::default(), false);
+        let (mut told, mut allows_merges, mut is_restored) = (Told::default(), false, false);
         while let Some(node) = Node::next_turn(&self.node, self.every).await {
             let (orders, supervision) = match self.exchange(&node, &mut told).await {
                 Ok(Some(reply)) => reply,
@@ -69,7 +71,12 @@ impl Reporter {
                 }
             };
             node.transport().learn(&orders.peers);
-            if let Err(error) = self.peers.keep(&orders.peers) {
+            if !node.shared.health.has_reported.swap(true, Ordering::Relaxed) {
+                self.check_role(&node).await;
+            }
+            // Until then, a restart must compare the restored directories again.
+            is_restored = is_restored || restore::is_complete(&node);
+            if is_restored && let Err(error) = self.peers.keep(&orders.peers) {
                 tracing::warn!(%error, "the addresses of the other nodes are not saved");
             }
             if supervision.may_merge && !allows_merges {
@@ -79,6 +86,16 @@ impl Reporter {
             }
             orders::carry_out(&node, orders, &self.busy);
             orders::supervise(&node, &self.client, supervision, &self.busy);
+        }
+    }
+
+    /// Tells the operator if the node was started as a read replica, and is none.
+    async fn check_role(&self, node: &Node) {
+        if self.labels.contains_key(READ_REPLICA)
+            && let Ok(status) = self.client.status(self.every).await
+            && status.nodes.iter().any(|own| own.id == node.id() && !own.is_read_replica())
+        {
+            tracing::warn!("this node may vote: only one that joins with a new id becomes a read replica");
         }
     }
 
@@ -179,7 +196,7 @@ fn note_failure(node: &Node, error: &StorageError) {
     let (health, node) = (&node.shared.health, node.id());
     let is = |refusal: PlacementError| matches!(error, StorageError::Refused { reason } if **reason == refusal.to_string());
     if is(PlacementError::OldIncarnation { node }) {
-        health.fence.close(StorageError::corrupt(health.folder(), 0, error.to_string()));
+        health.fence.close(StorageError::old_copy(health.folder(), error.to_string()));
     } else if is(PlacementError::NodeRemoved { node }) && !health.is_removed.swap(true, Ordering::Relaxed) {
         tracing::error!("{REMOVED}");
     } else {

@@ -3,7 +3,11 @@
 //! A majority of older snapshots would elect a leader that lacks entries which a newer one has applied. So a node
 //! without `PEERS` waits for all others, and then votes only for replicas that have the last entry (HEAL-6).
 
-use std::{collections::BTreeMap, sync::Weak, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Weak, atomic::Ordering},
+    time::Duration,
+};
 
 use futures_util::future::join_all;
 
@@ -11,8 +15,9 @@ use crate::{
     fence::LastEntries,
     network::Lane,
     node::Node,
+    raft::group::Members,
     range::NodeId,
-    rpc::{Answer, Failure, Inventory, Request, Route, decode_result},
+    rpc::{Failure, Inventory, Request, Route, decode_or_default},
 };
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
@@ -20,16 +25,30 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the inventory of this node.
 pub(super) fn inventory(node: &Node) -> Result<Inventory, Failure> {
-    let fence = &node.shared.health.fence;
-    if !fence.is_restoring() {
-        return Ok(Inventory { replicas: None, last_entries: fence.last_entries() });
+    let health = &node.shared.health;
+    let own = node.last_entries().map_err(|error| node.failure(error))?;
+    let last_entries = latest([&own, &health.fence.last_entries()]);
+    if health.has_reported.load(Ordering::Relaxed) && !health.fence.is_restoring() {
+        return Ok(Inventory { last_entries, ..Inventory::default() });
     }
     let groups = node.store().groups().map_err(|error| node.failure(error))?;
-    let last_entries = groups.iter().filter(|group| group.is_serving()).map(|group| {
-        let last = node.shared.log.group(group.descriptor.id, Some(group.applied)).state().last;
-        (group.descriptor.id, last.unwrap_or_default().max(group.applied))
-    });
-    Ok(Inventory { last_entries: last_entries.collect(), replicas: Some(node.routes()?) })
+    let learners = BTreeSet::from_iter(groups.iter().flat_map(|group| Members::applied(group).learners));
+    Ok(Inventory { last_entries, learners: Vec::from_iter(learners), replicas: Some(node.routes()?) })
+}
+
+fn latest<'e>(all: impl IntoIterator<Item = &'e LastEntries>) -> LastEntries {
+    let mut latest = LastEntries::new();
+    for (range, last) in all.into_iter().flatten() {
+        latest.entry(*range).and_modify(|known| *known = *last.max(known)).or_insert(*last);
+    }
+    latest
+}
+
+/// Whether every replica of the node has all that was restored of its range.
+pub(super) fn is_complete(node: &Node) -> bool {
+    let fence = &node.shared.health.fence;
+    let has_all = |(range, last)| fence.may_lead(range, Some(last));
+    !fence.is_restoring() && node.last_entries().is_ok_and(|own| own.into_iter().all(has_all))
 }
 
 /// Compares the directories until the node may take part, or stops.
@@ -55,28 +74,22 @@ pub(super) async fn run(node: Weak<Node>) {
 
 async fn ask(node: &Node, other: NodeId) -> Option<(NodeId, Inventory)> {
     let answer = node.transport().call(other, Lane::Client, Request::Inventory.encode(), TIMEOUT).await;
-    match decode_result(answer.ok()?).ok()? {
-        Ok(Answer::Bytes(bytes)) => Some((other, Inventory::decode(bytes).ok()?)),
-        Err(failure) if failure.is_unknown_request() => Some((other, Inventory::default())),
-        _ => None,
-    }
+    Some((other, decode_or_default(answer.ok()?, Inventory::decode)?))
 }
 
 /// Returns the last entry of each range; the error says why the node cannot take part.
 fn compare(inventories: &BTreeMap<NodeId, Inventory>) -> Result<LastEntries, String> {
     const RECOVER: &str = "stop all nodes and give their directories to `genomdb cluster recover`";
-    let mut last_entries = LastEntries::new();
-    for (range, last) in inventories.values().flat_map(|inventory| &inventory.last_entries) {
-        last_entries.entry(*range).and_modify(|known| *known = *last.max(known)).or_insert(*last);
-    }
-    // Another node has compared them, or only this one has lost its file.
+    let last_entries = latest(inventories.values().map(|inventory| &inventory.last_entries));
+    // The cluster runs: other nodes have compared the directories, or only this one has lost its file.
     if inventories.values().any(|inventory| inventory.replicas.is_none()) {
         return Ok(last_entries);
     }
     let mut replicas: Vec<&Route> =
         inventories.values().flat_map(|inventory| inventory.replicas.iter().flatten()).collect();
-    let mut voters = replicas.iter().flat_map(|replica| &replica.nodes);
-    if let Some(missing) = voters.find(|node| !inventories.contains_key(node)) {
+    let learners = inventories.values().flat_map(|inventory| &inventory.learners);
+    let mut members = replicas.iter().flat_map(|replica| &replica.nodes).chain(learners);
+    if let Some(missing) = members.find(|node| !inventories.contains_key(node)) {
         return Err(format!(
             "it waits for node {missing}. Start that node with --join; if it is lost, {RECOVER}"
         ));
@@ -87,6 +100,15 @@ fn compare(inventories: &BTreeMap<NodeId, Inventory>) -> Result<LastEntries, Str
         if a.descriptor.overlaps(&b.descriptor) && (&a.descriptor, &a.nodes) != (&b.descriptor, &b.nodes) {
             let range = a.descriptor.id;
             return Err(format!("range {range} was split, merged or moved between the snapshots; {RECOVER}"));
+        }
+    }
+    for Route { descriptor, nodes, .. } in replicas {
+        let range = descriptor.id;
+        let of_voters = nodes.iter().filter_map(|node| inventories.get(node)?.last_entries.get(&range));
+        if of_voters.max() < last_entries.get(&range) {
+            return Err(format!(
+                "a read replica has later writes to range {range} than its voters; {RECOVER}"
+            ));
         }
     }
     Ok(last_entries)
@@ -104,7 +126,10 @@ mod tests {
             let descriptor = RangeDescriptor { id, space: Space::User, keys: KeyRange::all(), version };
             let replica = Route { descriptor, nodes: [1, 2, 3].map(NodeId).into(), leader: None };
             let last_entries = [(id, LogId { term: 1, index })].into();
-            Inventory::decode(Inventory { replicas: Some(vec![replica]), last_entries }.encode()).unwrap()
+            Inventory::decode(
+                Inventory { replicas: Some(vec![replica]), last_entries, learners: Vec::new() }.encode(),
+            )
+            .unwrap()
         });
         compare(&(1..).map(NodeId).zip(inventories).collect()).map(|last| last[&id].index)
     }
@@ -115,5 +140,6 @@ mod tests {
         assert_eq!(last_index(&[(1, 10), (1, 30), (1, 20)]), Ok(30));
         assert!(last_index(&[(1, 10), (1, 30)]).unwrap_err().contains("waits for node 3"));
         assert!(last_index(&[(1, 10), (2, 30), (1, 20)]).unwrap_err().contains("was split"));
+        assert!(last_index(&[(1, 10), (1, 30), (1, 20), (1, 31)]).unwrap_err().contains("a read replica"));
     }
 }

@@ -10,8 +10,8 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::oneshot;
 
 use super::{
-    NodeConfig, NodeOptions, addresses, healing, host::Host, neighbours::Neighbours, peers::PeersFile,
-    reporter::Reporter, restore,
+    NodeConfig, NodeOptions, addresses, comparison, healing, host::Host, neighbours::Neighbours,
+    peers::PeersFile, reporter::Reporter, restore,
 };
 use crate::{
     block_on::block_on,
@@ -21,11 +21,13 @@ use crate::{
     error::StorageError,
     network::{self, AddressBook, ExtensionSlot, NetworkOptions, Server, TcpTransport, Transport},
     node::{Node, NodeHandler, NodeIdentity, PlacementService, has_all_alone},
-    placement::{Join, NodeRecord, NodeState},
+    placement::{Join, NodeRecord, NodeState, READ_REPLICA},
     range::NodeId,
     rpc::{Answer, Peer, Request, decode_joined, encode_join},
     runtime::{self, InRuntime, Runtime, Threads},
 };
+
+pub(super) const VOLATILE: &str = "a node that keeps its data in memory cannot be in a cluster with others";
 
 /// A node of this process, with the same address and number in each of its lives.
 pub(crate) struct Current {
@@ -255,6 +257,10 @@ pub(crate) fn identity(config: &NodeConfig) -> Result<(DataFolder, NodeIdentity,
             .into(),
         }),
         (Some(known), _) => Ok((folder, known, false)),
+        (None, _) if !founds && disk.is_volatile() => Err(StorageError::Refused { reason: VOLATILE.into() }),
+        (None, _) if founds && config.labels.contains_key(READ_REPLICA) => {
+            Err(StorageError::Refused { reason: "a new read replica needs a cluster to join".into() })
+        }
         (None, node) if founds => {
             let node = node.unwrap_or(NodeId(1));
             let identity = NodeIdentity { node, cluster: runtime::random(), incarnation: now };
@@ -276,13 +282,14 @@ pub(crate) fn take_part(node: &Arc<Node>, config: &NodeConfig, neighbours: Neigh
     let client = Arc::new(client);
     drop(Runtime::spawn(sweep(Arc::downgrade(&client))));
     let (address, peers) = (neighbours.address.clone(), Arc::clone(&neighbours.peers));
-    let record = NodeRecord {
+    let mut record = NodeRecord {
         id: node.id(),
         address: address.clone(),
         labels: config.labels.clone(),
         state: NodeState::Active,
         incarnation: node.identity.incarnation,
     };
+    record.labels.remove(READ_REPLICA);
     let host =
         Host::new(node, Arc::clone(&client), record, config.placement.clone(), Arc::clone(&neighbours));
     *node.placement.write() = Some(Arc::downgrade(&host) as Weak<dyn PlacementService>);
@@ -298,6 +305,11 @@ pub(crate) fn take_part(node: &Arc<Node>, config: &NodeConfig, neighbours: Neigh
     };
     drop(Runtime::spawn(reporter.run()));
     drop(Runtime::spawn(neighbours.keep_in_touch(Arc::downgrade(node))));
+    drop(Runtime::spawn(comparison::run(
+        Arc::downgrade(node),
+        Arc::downgrade(&client),
+        comparison::PAUSE_MAX,
+    )));
     for seed in &config.join {
         drop(Runtime::spawn(addresses::check_seed(Arc::downgrade(node), seed.clone())));
     }
@@ -316,6 +328,9 @@ pub(crate) async fn join(
 ) -> Result<Vec<Peer>, StorageError> {
     let client = Client::new(None, transport, config.join.clone(), config.storage.clone());
     client.reach(config.storage.request_timeout).await?;
+    if config.labels.contains_key(READ_REPLICA) {
+        client.expect_read_replicas().await?;
+    }
     // The time of the cluster: a folder that replaces a lost one is newer, whatever clock this machine has.
     who.incarnation = client.config.clock.wall().0;
     let join = Join {

@@ -26,6 +26,10 @@ impl Disk for KeyedDisk {
         self.disk.is_read_only()
     }
 
+    fn is_volatile(&self) -> bool {
+        self.disk.is_volatile()
+    }
+
     fn create_dir(&self, path: &Path) -> io::Result<()> {
         self.disk.create_dir(path)
     }

@@ -50,6 +50,11 @@ impl fmt::Debug for Log {
 }
 
 impl Log {
+    /// Returns the last entry of a range, without creating its log.
+    pub(crate) fn last_of(&self, range: RangeId) -> Option<LogId> {
+        self.memory().lock().groups.get(&range)?.last()
+    }
+
     /// Opens the log. Nothing is written, and nothing will be until the worker runs.
     ///
     /// `applied` is the last entry of each range that the state store holds durably.
@@ -294,13 +299,14 @@ impl GroupLog {
         read::entries(shared, (self.range, self.birth), from, to, bytes_max)
     }
 
-    /// Appends entries; they can be read at once, and are durable when `done` is called.
+    /// Appends entries; they can be read at once, and are durable when `done` is called. Returns false if the log has
+    /// refused them; `done` has the reason then.
     ///
     /// # Panics
     ///
     /// The first new entry does not follow the last present one.
-    pub(crate) fn append(&self, entries: Vec<Entry>, done: Done) {
-        self.post(done, |memory, range, done| memory.append(range, entries, done));
+    pub(crate) fn append(&self, entries: Vec<Entry>, done: Done) -> bool {
+        self.post(done, |memory, range, done| memory.append(range, entries, done))
     }
 
     /// Saves a vote; it is durable when `done` is called.
@@ -373,14 +379,16 @@ impl GroupLog {
         Ok(())
     }
 
-    fn post(&self, done: Done, post: impl FnOnce(&mut Memory, RangeId, Done)) {
+    fn post(&self, done: Done, post: impl FnOnce(&mut Memory, RangeId, Done)) -> bool {
         let mut memory = self.log.memory().lock();
         if let Err(error) = memory.group(self.range, self.birth).map(|_| ()) {
             drop(memory);
-            return done(Err(error));
+            done(Err(error));
+            return false;
         }
         post(&mut memory, self.range, done);
         drop(memory);
         self.log.wake();
+        true
     }
 }

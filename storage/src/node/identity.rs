@@ -2,7 +2,7 @@
 
 use std::{io, path::Path};
 
-use crate::{disk::Disk, error::StorageError, range::NodeId};
+use crate::{data_folder::write_text, disk::Disk, error::StorageError, range::NodeId};
 
 /// The most bytes that are read of `NODE`.
 const TEXT_BYTES_MAX: u64 = 1024;
@@ -45,17 +45,8 @@ impl NodeIdentity {
 
     /// Writes `NODE`: a crash leaves either none or a whole one.
     pub(crate) fn write(&self, folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-        let (path, draft) = (folder.join("NODE"), folder.join("NODE.new"));
         let Self { node, cluster, incarnation } = self;
         let text = format!("node {node}\ncluster {cluster:016x}\nincarnation {incarnation:016x}\n");
-        let written = (|| {
-            let file = disk.open(&draft, true)?;
-            file.set_len(0)?;
-            file.write_all_at(text.as_bytes(), 0)?;
-            file.sync_data()?;
-            disk.rename(&draft, &path)?;
-            disk.sync_dir(folder)
-        })();
-        written.map_err(|error| StorageError::io("write", &path, error))
+        write_text(folder, "NODE", &text, disk)
     }
 }

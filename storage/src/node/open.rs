@@ -203,6 +203,7 @@ impl Opened {
             has_time: AtomicBool::new(false),
             making_room: tokio::sync::Mutex::default(),
             made_under: Mutex::default(),
+            start: std::sync::OnceLock::new(),
             checksums: Mutex::default(),
             placement: RwLock::new(None),
             version: std::sync::OnceLock::new(),

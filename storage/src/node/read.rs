@@ -179,4 +179,27 @@ impl Node {
             Runtime::sleep(LOOK_EVERY.min(left)).await;
         }
     }
+
+    /// Refuses a watch position that is older than this node's start, and beyond the log with which it started: after
+    /// a restore, other entries have taken those indexes.
+    pub(super) async fn resume(
+        &self,
+        range: RangeId,
+        after: u64,
+        issued: crate::kv::Timestamp,
+    ) -> Result<Answer, Failure> {
+        if self.has_replica(range) || self.store().events_after_merge(range, after).is_none() {
+            self.use_group(range).await?.barrier().await?;
+        }
+        let Some((started, last_entries)) = self.start.get() else { return Ok(Answer::Done) };
+        let clock = &self.shared.config.clock;
+        let age = Duration::from_millis(clock.wall().0.saturating_sub(issued.0));
+        let last = last_entries.get(&range).map_or(0, |last| last.index);
+        // Both times are rounded to milliseconds.
+        let uptime = clock.now().saturating_sub(*started) + Duration::from_millis(2);
+        if age > uptime && after > last {
+            return Err(Failure::Compacted { range, oldest: after.saturating_add(1) });
+        }
+        Ok(Answer::Done)
+    }
 }

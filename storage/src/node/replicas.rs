@@ -102,13 +102,15 @@ impl Node {
         replicas.running.contains_key(&range) || replicas.asleep.contains_key(&range)
     }
 
-    /// Whether this node has a replica that votes, as far as that knows.
-    pub(crate) fn is_voter(&self, range: RangeId) -> bool {
+    /// Whether this node has a replica that gets the log, as far as that knows.
+    pub(crate) fn is_member(&self, range: RangeId) -> bool {
         let replicas = self.replicas.read();
         let running = replicas.running.get(&range).map(|group| group.members());
         let members =
             running.or_else(|| replicas.asleep.get(&range).map(|slept| Members::applied(&slept.row)));
-        members.is_some_and(|members| members.voters.contains(&self.id()))
+        members.is_some_and(|members| {
+            members.voters.contains(&self.id()) || members.learners.contains(&self.id())
+        })
     }
 
     /// Returns the ranges of all replicas, each with its first key.

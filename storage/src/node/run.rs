@@ -106,6 +106,8 @@ impl Node {
             workers.push(start_worker("storage-log", log)?);
             workers.push(start_worker("storage-state", applier.run())?);
         }
+        let last_entries = self.last_entries()?;
+        self.start.get_or_init(|| (self.shared.config.clock.now(), last_entries));
         self.start_groups().await?;
         self.watch_births();
         self.start_heartbeats();

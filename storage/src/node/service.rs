@@ -77,6 +77,11 @@ impl Node {
 
     /// Answers a request.
     pub(crate) async fn answer(&self, request: Request) -> Result<Answer, Failure> {
+        if request.is_for_data() {
+            // A sole voter needs no message of another node to serve.
+            let fenced = |reason| Failure::Busy(format!("node {}: {reason}", self.id()));
+            self.shared.health.fence.check_open().map_err(fenced)?;
+        }
         match request {
             Request::Identify => Ok(Answer::Identity(self.identify())),
             Request::Propose { range, proposal } => {
@@ -97,6 +102,7 @@ impl Node {
                 Ok(Answer::Index(self.use_group(range).await?.read_index().await?))
             }
             Request::Watch { range, keys, after, wait } => self.watch(range, &keys, after, wait).await,
+            Request::Resume { range, after, issued } => self.resume(range, after, issued).await,
             Request::Checksum { range, index } => {
                 self.use_group(range).await?.wait_applied(index, APPLY_TIMEOUT).await?;
                 self.checksum(range, index).await
@@ -105,8 +111,12 @@ impl Node {
             Request::Version => {
                 let (folder, disk) = (self.shared.health.folder(), self.shared.config.disk.as_ref());
                 let text = self.version.get().map_or(env!("CARGO_PKG_VERSION"), String::as_str).to_owned();
+                let lock = crate::data_folder::lock_text(folder, disk);
                 let is_cluster_upgraded = crate::data_folder::allows_merges(folder, disk);
-                Ok(Answer::Bytes(crate::rpc::Version { text, is_cluster_upgraded }.encode()))
+                Ok(Answer::Bytes(
+                    crate::rpc::Version { text, is_cluster_upgraded, knows_read_replicas: true, lock }
+                        .encode(),
+                ))
             }
             Request::Persist { range, version } => self.persist(range, version).await,
             Request::Report(_)
@@ -161,10 +171,15 @@ impl Node {
     /// Returns the identity of this node, and the nodes that it knows.
     fn identify(&self) -> Identity {
         let placement = self.group(RangeId::PLACEMENT).ok();
+        let mut peers = self.transport().peers();
+        // Clients of 089b5a2c would follow such an address into the other cluster.
+        if let Some(service) = self.placement.read().as_ref().and_then(Weak::upgrade) {
+            peers.retain(|peer| !service.is_displaced(peer.node));
+        }
         Identity {
             cluster: self.identity.cluster,
             node: self.id(),
-            peers: self.transport().peers(),
+            peers,
             placement_leader: placement.as_ref().and_then(|group| group.leader()),
             placement_nodes: placement
                 .map_or_else(Vec::new, |group| group.members().voters.into_iter().collect()),

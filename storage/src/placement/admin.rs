@@ -6,6 +6,7 @@ use super::{
     Driver,
     choice::without,
     error::PlacementError,
+    labels::{self, DIFFERS},
     memory::{Health, RangeMemory, since},
     operator::{Operator, Task},
     order::quorum,
@@ -73,7 +74,11 @@ impl Driver {
         }
         // The new incarnation is stored with the first report, which shows the lost replicas.
         let incarnation = known.unwrap_or(join.incarnation);
-        let Join { address, labels, .. } = join;
+        let Join { address, mut labels, .. } = join;
+        // A node that replaces a lost directory keeps the role of that.
+        if let Some(known) = self.registry.nodes.get(&id).filter(|_| join.node.is_some()) {
+            labels = labels::merge(labels, &known.labels);
+        }
         self.registry.set_node(NodeRecord { id, address, labels, state, incarnation });
         Ok((id, self.registry.next_number()))
     }
@@ -208,13 +213,31 @@ impl Driver {
         Ok(())
     }
 
-    fn set_state(&mut self, node: NodeId, state: NodeState) -> Result<u64, PlacementError> {
+    /// Notes that a replica differs from the others, until its node has given up all replicas: a split or a merge
+    /// may carry the difference into another range. Returns the number of the change.
+    pub(crate) fn note_difference(&mut self, range: RangeId, node: NodeId) -> Result<u64, PlacementError> {
+        let mut record = self.member(node)?.clone();
+        record.labels.insert(DIFFERS.to_owned(), range.to_string());
+        self.registry.set_node(record);
+        Ok(self.registry.next_number())
+    }
+
+    fn differs(&self, node: NodeId) -> bool {
+        self.registry.nodes.get(&node).is_some_and(|record| record.labels.contains_key(DIFFERS))
+    }
+
+    pub(super) fn member(&self, node: NodeId) -> Result<&NodeRecord, PlacementError> {
         let record = self.registry.nodes.get(&node).ok_or(PlacementError::UnknownNode { node })?;
         if record.state == NodeState::Removed {
             return Err(PlacementError::NodeRemoved { node });
         }
+        Ok(record)
+    }
+
+    fn set_state(&mut self, node: NodeId, state: NodeState) -> Result<u64, PlacementError> {
+        let record = self.member(node)?;
         let mut others = self.registry.nodes.values().filter(|other| other.id != node);
-        if state != NodeState::Active && !others.any(|other| other.state == NodeState::Active) {
+        if state != NodeState::Active && !others.any(NodeRecord::takes_voters) {
             return Err(PlacementError::LastNode { node });
         }
         let record = NodeRecord { state, ..record.clone() };
@@ -309,7 +332,10 @@ impl Driver {
             replicas: registry.settings.replicas,
             under_replicated: ranges
                 .iter()
-                .filter(|range| range.healthy < registry.settings.replicas)
+                .filter(|range| {
+                    range.healthy < registry.settings.replicas
+                        || range.voters.union(&range.learners).any(|node| self.differs(*node))
+                })
                 .count(),
             unavailable: ranges.iter().filter(|range| !range.available).count(),
             down: nodes.iter().filter(|node| !node.live).map(|node| node.id).collect(),
@@ -354,7 +380,9 @@ impl Driver {
 
     fn range_status(&self, record: &super::RangeRecord, now: Timestamp) -> RangeStatus {
         let range = self.memory.fresh(record.descriptor.id, &self.registry.settings, now);
-        let healthy = |nodes| range.map_or(0, |range| self.memory.healthy(range, nodes, &self.registry, now));
+        let healthy = |nodes: &BTreeSet<NodeId>| {
+            range.map_or(0, |range| self.memory.healthy(range, nodes, &self.registry, now))
+        };
         let report = range.map(|range| &range.report);
         let available = report.is_some_and(|report| {
             [&report.voters, &report.outgoing]
@@ -366,7 +394,9 @@ impl Driver {
             voters: record.voters.clone(),
             learners: record.learners.clone(),
             leader: record.leader,
-            healthy: report.map_or(0, |report| healthy(&report.voters)),
+            healthy: report.map_or(0, |report| {
+                healthy(&report.voters.iter().copied().filter(|node| !self.differs(*node)).collect())
+            }),
             available,
             bytes: report.map_or(0, |report| report.bytes),
             writes_per_second: report.map_or(0, |report| report.writes_per_second),

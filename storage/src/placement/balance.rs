@@ -7,7 +7,6 @@ use super::{
     choice::{Load, weight, with, without},
     memory::RangeMemory,
     operator::{Operator, Task},
-    record::NodeState,
     status::Reason,
 };
 use crate::{
@@ -57,7 +56,7 @@ impl Driver {
 
     /// Nodes that take part in balance.
     fn balanced(&self, now: Timestamp) -> Vec<NodeId> {
-        let nodes = self.registry.nodes.values().filter(|record| record.state == NodeState::Active);
+        let nodes = self.registry.nodes.values().filter(|record| record.takes_voters());
         nodes
             .map(|record| record.id)
             .filter(|node| self.memory.is_live(*node, &self.registry.settings, now))

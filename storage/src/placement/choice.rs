@@ -6,7 +6,8 @@ use super::{
     Driver,
     memory::{RangeMemory, since},
     operator::Task,
-    record::NodeState,
+    record::{NodeRecord, NodeState},
+    report::ReplicaPhase,
 };
 use crate::{
     kv::Timestamp,
@@ -64,6 +65,20 @@ impl Driver {
                     loads.entry(range.leader).or_default().outgoing += 1;
                 }
             }
+            let is_empty = |node: &&NodeId| {
+                self.registry.nodes.get(node).is_some_and(NodeRecord::is_read_replica)
+                    && self
+                        .memory
+                        .replica(**node, *id)
+                        .is_some_and(|replica| replica.phase == ReplicaPhase::Empty)
+            };
+            let follower = match operator.map(|operator| &operator.task) {
+                Some(Task::Follow(node)) => Some(node),
+                _ => None,
+            };
+            for node in report.learners.iter().filter(is_empty).chain(follower) {
+                loads.entry(*node).or_default().incoming += 1;
+            }
             let load = loads.entry(leader).or_default();
             load.leaders += 1;
             let operations = report.writes_per_second.saturating_add(report.reads_per_second);
@@ -72,8 +87,13 @@ impl Driver {
         loads
     }
 
-    /// Returns whether the node can get a replica, apart from the limits on builds at the same time.
+    /// Returns whether the node can get a voter, apart from the limits on builds at the same time.
     pub(crate) fn is_eligible(&self, node: NodeId, now: Timestamp) -> bool {
+        self.registry.takes_voters(node) && self.has_room(node, now)
+    }
+
+    /// As [`Self::is_eligible`], for any replica.
+    pub(super) fn has_room(&self, node: NodeId, now: Timestamp) -> bool {
         let settings = &self.registry.settings;
         let has_space = self.memory.nodes.get(&node).is_some_and(|memory| {
             let report = &memory.report;

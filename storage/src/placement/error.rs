@@ -87,7 +87,7 @@ pub enum PlacementError {
         range: RangeId,
     },
     /// No other node is left to hold the data.
-    #[error("node {node} is the only active node")]
+    #[error("node {node} is the only active node that may vote")]
     LastNode {
         /// The node.
         node: NodeId,

@@ -56,7 +56,8 @@ impl Driver {
         let is_well = |range: &RangeMemory| {
             let has_space =
                 |node| self.memory.nodes.get(node).is_some_and(|memory| memory.report.free_bytes > 0);
-            range.report.voters.iter().all(has_space) && self.all_healthy(range, &range.report.voters, now)
+            let nodes = &range.report.voters | &range.report.learners;
+            nodes.iter().all(has_space) && self.all_healthy(range, &nodes, now)
         };
         if is_well(left) && is_well(right) {
             Ok(left)

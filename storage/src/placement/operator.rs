@@ -8,7 +8,6 @@ use std::{collections::BTreeSet, time::Duration};
 use super::{
     memory::{Health, Memory, RangeMemory, since},
     order::{Order, drop_replica, voters_are_safe},
-    record::NodeState,
     registry::Registry,
     report::ReplicaPhase,
     settings::Settings,
@@ -32,6 +31,8 @@ pub(crate) struct Operator {
 pub(crate) enum Task {
     /// These nodes are its voters.
     Voters(BTreeSet<NodeId>),
+    /// This read replica is a learner. It catches up afterwards, so that a slow one holds up no other task.
+    Follow(NodeId),
     /// This learner receives the log no more.
     Tidy(NodeId),
     /// The node `to` leads, in place of `from`.
@@ -57,15 +58,17 @@ impl Operator {
     pub(crate) const fn timeout(&self, settings: &Settings) -> Duration {
         match self.task {
             Task::Voters(_) => settings.move_timeout,
-            Task::Tidy(_) | Task::Leader { .. } | Task::Split { .. } | Task::Merge { .. } => {
-                settings.step_timeout
-            }
+            Task::Follow(_)
+            | Task::Tidy(_)
+            | Task::Leader { .. }
+            | Task::Split { .. }
+            | Task::Merge { .. } => settings.step_timeout,
         }
     }
 
     /// Returns whether the operator wants a replica on this node.
     pub(crate) fn wants(&self, node: NodeId) -> bool {
-        matches!(&self.task, Task::Voters(goal) if goal.contains(&node))
+        self.task == Task::Follow(node) || matches!(&self.task, Task::Voters(goal) if goal.contains(&node))
     }
 
     /// Describes the task in words.
@@ -75,6 +78,7 @@ impl Operator {
                 let goal: Vec<String> = goal.iter().map(ToString::to_string).collect();
                 format!("voters become {}", goal.join(", "))
             }
+            Task::Follow(node) => format!("read replica {node} gets a copy"),
             Task::Tidy(node) => format!("node {node} receives nothing any more"),
             Task::Leader { from, to } => format!("node {to} leads in place of node {from}"),
             Task::Split { at: Some(at), .. } => format!("split at `{}`", at.escape_ascii()),
@@ -97,6 +101,7 @@ impl Operator {
         let report = &range.report;
         let done = match &self.task {
             Task::Voters(goal) => !report.is_joint() && !report.changing && report.voters == *goal,
+            Task::Follow(node) => report.names(*node),
             Task::Tidy(node) => !report.learners.contains(node),
             Task::Leader { from, .. } => range.leader != *from,
             Task::Split { version, .. } => report.descriptor.version != *version,
@@ -111,10 +116,11 @@ impl Operator {
             Task::Voters(goal) => {
                 !report.is_joint()
                     && goal.difference(&report.voters).any(|node| {
-                        registry.state(*node) != NodeState::Active
+                        !registry.takes_voters(*node)
                             || memory.silent(*node, now) > registry.settings.suspect_after * 4
                     })
             }
+            Task::Follow(node) => !memory.is_live(*node, &registry.settings, now),
             Task::Leader { to, .. } => memory.health(range, *to, registry, now) != Health::Current,
             Task::Tidy(_) | Task::Split { .. } | Task::Merge { .. } => false,
         };
@@ -142,6 +148,7 @@ impl Operator {
                 let building = build(goal, range, memory, registry);
                 if building.is_empty() { change(goal, range, memory, registry, now) } else { building }
             }
+            Task::Follow(node) => build(&BTreeSet::from([*node]), range, memory, registry),
             Task::Tidy(node) => {
                 vec![(leader, Order::RemoveLearner { range: id, configuration, node: *node })]
             }

@@ -231,6 +231,10 @@ impl Registry {
         self.nodes.get(&node).map_or(NodeState::Removed, |record| record.state)
     }
 
+    pub(crate) fn takes_voters(&self, node: NodeId) -> bool {
+        self.nodes.get(&node).is_some_and(NodeRecord::takes_voters)
+    }
+
     /// Stores the report of `leader`; returns false if it is older than the known record.
     pub(crate) fn observe(&mut self, leader: NodeId, report: &RangeReport) -> bool {
         let id = report.descriptor.id;

@@ -29,13 +29,14 @@ pub(crate) fn voters_wanted(replicas: usize, nodes: usize) -> usize {
 impl Driver {
     /// Starts the tasks that are needed, as far as the limits allow.
     pub(crate) fn schedule(&mut self, now: Timestamp) {
-        let rules: [(Reason, Rule); 7] = [
+        let rules: [(Reason, Rule); 8] = [
             (Reason::Repair, Self::repair),
             (Reason::Drain, Self::drain_leader),
             (Reason::Drain, Self::drain_replica),
             (Reason::Repair, Self::tidy),
             (Reason::Domains, Self::spread),
             (Reason::Split, Self::split_by_need),
+            (Reason::Balance, Self::follow),
             (Reason::Balance, Self::merge_by_need),
         ];
         let ranges: Vec<RangeId> = self.memory.ranges.keys().copied().collect();
@@ -47,7 +48,7 @@ impl Driver {
                     continue;
                 }
                 if let Some(task) = rule(self, range, &loads, now) {
-                    let moves_load = matches!(task, Task::Voters(_) | Task::Leader { .. });
+                    let moves_load = matches!(task, Task::Voters(_) | Task::Follow(_) | Task::Leader { .. });
                     self.start(id, Operator { task, reason, started: now });
                     if moves_load {
                         loads = self.loads();
@@ -78,6 +79,9 @@ impl Driver {
         if let (Task::Voters(goal), Some(memory)) = (&operator.task, self.memory.ranges.get(&range)) {
             let added = goal.difference(&memory.report.voters).count();
             self.moves.extend(std::iter::repeat_n(operator.started, added));
+            for node in goal.intersection(&memory.report.learners) {
+                self.promoted.entry(*node).and_modify(|time| *time = operator.started);
+            }
         }
         if matches!(operator.task, Task::Merge { .. }) {
             // Removing its replicas costs each node checkpoints, as a move does.
@@ -142,7 +146,7 @@ impl Driver {
         let voters = &range.report.voters;
         let worst = voters.iter().copied().min_by_key(|node| {
             let is_current = self.health(range, *node, now) == Health::Current;
-            let is_active = self.registry.state(*node) == NodeState::Active;
+            let is_active = self.registry.takes_voters(*node);
             let weight = loads.get(node).map_or(0, |load| load.weight);
             let conflicts = self.conflicts(without(voters, *node));
             (is_current, is_active, *node == range.leader, conflicts, std::cmp::Reverse(weight), *node)
@@ -172,7 +176,7 @@ impl Driver {
     pub(crate) fn heirs(&self, range: &RangeMemory, now: Timestamp) -> Vec<NodeId> {
         let voters = range.report.voters.iter().copied().filter(|node| *node != range.leader);
         voters
-            .filter(|node| self.registry.state(*node) == NodeState::Active)
+            .filter(|node| self.registry.takes_voters(*node))
             // A node that has no space for a write would refuse all of them.
             .filter(|node| self.memory.nodes.get(node).is_some_and(|memory| memory.report.free_bytes > 0))
             .filter(|node| self.health(range, *node, now) == Health::Current)
@@ -186,7 +190,7 @@ impl Driver {
         self.registry.settings.transfers_max.saturating_sub(transfers.count())
     }
 
-    /// Moves a replica away from a node that is drained.
+    /// Moves a voter away from a node that is drained, or from a read replica: an older driver knows none.
     fn drain_replica(
         &self,
         range: &RangeMemory,
@@ -194,7 +198,9 @@ impl Driver {
         now: Timestamp,
     ) -> Option<Task> {
         let voters = &range.report.voters;
-        let drained = *voters.iter().find(|node| self.registry.state(**node) == NodeState::Draining)?;
+        let drained = *voters.iter().find(|node| {
+            !self.registry.takes_voters(**node) && self.registry.state(**node) != NodeState::Removed
+        })?;
         let rest = without(voters, drained);
         if let Some(goal) = self.choose(range, &rest, 1, loads, now) {
             return self.has_quorum(range, voters, now).then_some(Task::Voters(goal));
@@ -202,7 +208,7 @@ impl Driver {
         // The range goes on with one voter fewer only if no other node can take the replica or may come back.
         let down_after = self.registry.settings.down_after;
         let has_other = self.registry.nodes.values().any(|record| {
-            record.state == NodeState::Active
+            record.takes_voters()
                 && !voters.contains(&record.id)
                 && self.memory.silent(record.id, now) < down_after
         });
@@ -210,9 +216,15 @@ impl Driver {
         (!has_other && is_enough).then_some(Task::Voters(rest))
     }
 
-    /// Removes a learner that no operator is making a voter.
-    fn tidy(&self, range: &RangeMemory, _: &BTreeMap<NodeId, Load>, _: Timestamp) -> Option<Task> {
-        range.report.learners.first().copied().map(Task::Tidy)
+    /// Removes a learner that no operator is making a voter, and that is not to stay.
+    fn tidy(&self, range: &RangeMemory, _: &BTreeMap<NodeId, Load>, now: Timestamp) -> Option<Task> {
+        range
+            .report
+            .learners
+            .iter()
+            .copied()
+            .find(|node| !self.keeps_learner(range, *node, now))
+            .map(Task::Tidy)
     }
 
     /// Moves a voter if that spreads the range over more failure domains.

@@ -64,13 +64,15 @@ impl Driver {
         }
     }
 
-    /// Whether a range lacks a leader, or this node leads it in its sleep while a live voter is not up to date.
+    /// Whether a range lacks a leader, or this node leads it in its sleep while a live member is not up to date.
     fn needs_waking(&self, node: NodeId, range: RangeId, now: Timestamp) -> bool {
         let settings = &self.registry.settings;
         let Some(range) = self.memory.fresh(range, settings, now) else { return true };
-        let is_neglected = |voter: &NodeId| {
-            self.memory.is_live(*voter, settings, now) && self.health(range, *voter, now) != Health::Current
+        let is_neglected = |member: &NodeId| {
+            self.memory.is_live(*member, settings, now) && self.health(range, *member, now) != Health::Current
         };
-        range.is_asleep && range.leader == node && range.report.voters.iter().any(is_neglected)
+        range.is_asleep
+            && range.leader == node
+            && range.report.voters.union(&range.report.learners).any(is_neglected)
     }
 }

@@ -256,15 +256,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I::IntoIter: OptionalSend,
     {
         let entries = Vec::from_iter(entries.into_iter().map(encode_entry));
-        let last = entries.last().map(|entry| entry.id.index);
         let appending = Arc::clone(&self.appending);
         let done = move |result: Result<(), StorageError>| {
             callback.io_completed(result.map_err(failed));
             drop(appending);
         };
-        self.log.append(entries, Box::new(done));
         // Raft would count entries as applied that a stopped log has refused.
-        let is_taken = self.log.state().last.map(|id| id.index) >= last;
+        let is_taken = self.log.append(entries, Box::new(done));
         if is_taken { Ok(()) } else { Err(failed(StorageError::Closed)) }
     }
 

@@ -99,6 +99,11 @@ impl Connection {
     ) -> Result<RaftReply, RPCError<TypeConfig>> {
         let fenced = |reason| RPCError::Unreachable(Unreachable::from_string(reason));
         self.group.fence.admit(self.peer).map_err(fenced)?;
+        if let RaftRequest::Vote(vote) | RaftRequest::PreVote(vote) = request
+            && !self.group.fence.may_lead(self.group.range, vote.last_log_id.as_ref().map(from_raft_log_id))
+        {
+            return Err(fenced("a newer replica was restored"));
+        }
         let bytes: Bytes = request.encode(self.group.range);
         let answer = self.group.transport.call(self.peer, lane, bytes, timeout).await;
         let answer = answer.map_err(|error| match error {

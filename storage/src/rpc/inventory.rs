@@ -7,15 +7,17 @@ use crate::{
     fence::LastEntries,
     fields::{Reader, Reason, Writer},
     log_id::LogId,
-    range::RangeId,
+    range::{NodeId, RangeId},
 };
 
 /// The answer to [`Request::Inventory`](super::Request::Inventory).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Inventory {
-    /// The replicas of a node that waits for the comparison; `None` from a node that takes part in its cluster.
+    /// The replicas of a node whose cluster does not run yet; else `None`.
     pub(crate) replicas: Option<Vec<Route>>,
-    /// The last entries of these replicas, or else the result of the node's comparison.
+    /// The learners of these replicas.
+    pub(crate) learners: Vec<NodeId>,
+    /// The last entries of the node's replicas, or those of its comparison if they are later.
     pub(crate) last_entries: LastEntries,
 }
 
@@ -28,6 +30,9 @@ impl Inventory {
         writer.list(self.last_entries.iter(), |writer, (range, last)| {
             writer.u64(range.0).u64(last.term).u64(last.index);
         });
+        writer.list(self.learners.iter(), |writer, node| {
+            writer.u64(node.0);
+        });
         writer.finish()
     }
 
@@ -37,6 +42,7 @@ impl Inventory {
         let last_entries = reader.list(|reader| {
             Ok((RangeId(reader.u64()?), LogId { term: reader.u64()?, index: reader.u64()? }))
         })?;
-        reader.finish(Self { replicas, last_entries: last_entries.into_iter().collect() })
+        let learners = reader.list(|reader| reader.u64().map(NodeId))?;
+        reader.finish(Self { replicas, learners, last_entries: last_entries.into_iter().collect() })
     }
 }

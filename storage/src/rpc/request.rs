@@ -9,7 +9,7 @@ use crate::{
     action::TransactionId,
     error::StorageError,
     fields::{Reader, Reason, Writer},
-    kv::{Key, KeyRange, ScanLimit},
+    kv::{Key, KeyRange, ScanLimit, Timestamp},
     range::{NodeId, RangeId},
     state::Listing,
 };
@@ -68,6 +68,8 @@ pub(crate) enum Request {
     Version,
     /// Return the replicas of a restored node.
     Inventory,
+    /// Check that a watch position, which was given out at this time, is of the present history of its range.
+    Resume { range: RangeId, after: u64, issued: Timestamp },
 }
 
 /// The freshness that a read needs.
@@ -131,9 +133,30 @@ pub(crate) enum Admin {
     },
     /// Replace the settings of placement with these encoded ones; without any, return them.
     Settings(Option<Bytes>),
+    Promote {
+        node: NodeId,
+    },
+    /// Note that a comparison found this replica to differ.
+    Differs {
+        range: RangeId,
+        node: NodeId,
+    },
 }
 
 impl Request {
+    /// Whether the request reads or writes the keys of a range.
+    pub(crate) const fn is_for_data(&self) -> bool {
+        matches!(
+            self,
+            Self::Propose { .. }
+                | Self::ProposeToDelete { .. }
+                | Self::Read { .. }
+                | Self::ReadIndex { .. }
+                | Self::Watch { .. }
+                | Self::Resume { .. }
+        )
+    }
+
     pub(crate) fn encode(&self) -> Bytes {
         let mut writer = Writer::default();
         match self {
@@ -187,6 +210,9 @@ impl Request {
             Self::Inventory => {
                 writer.u8(17);
             }
+            Self::Resume { range, after, issued } => {
+                writer.u8(18).u64(range.0).u64(*after).u64(issued.0);
+            }
             Self::Hello(hello) => hello.write(writer.u8(10)),
             Self::Admin(admin) => {
                 writer.u8(7);
@@ -226,6 +252,11 @@ impl Request {
             15 => Self::GiveUpRanges { node: NodeId(reader.u64()?), ranges: read_ranges(&mut reader)? },
             16 => Self::Version,
             17 => Self::Inventory,
+            18 => Self::Resume {
+                range: RangeId(reader.u64()?),
+                after: reader.u64()?,
+                issued: Timestamp(reader.u64()?),
+            },
             _ => return Err(UNKNOWN_REQUEST),
         };
         reader.finish(request)
@@ -322,6 +353,8 @@ impl Admin {
             Self::TransferLeader { range, to } => writer.u8(4).u64(range.0).u64(to.0),
             Self::Lags => writer.u8(5),
             Self::Survey => writer.u8(8),
+            Self::Promote { node } => writer.u8(9).u64(node.0),
+            Self::Differs { range, node } => writer.u8(10).u64(range.0).u64(node.0),
             Self::Merge { range } => writer.u8(7).u64(range.0),
             Self::Settings(new) => writer.u8(6).option(new.as_ref(), |writer, new| {
                 writer.bytes(new);
@@ -338,6 +371,8 @@ impl Admin {
             4 => Self::TransferLeader { range: RangeId(reader.u64()?), to: NodeId(reader.u64()?) },
             5 => Self::Lags,
             8 => Self::Survey,
+            9 => Self::Promote { node: NodeId(reader.u64()?) },
+            10 => Self::Differs { range: RangeId(reader.u64()?), node: NodeId(reader.u64()?) },
             6 => Self::Settings(reader.option(Reader::bytes)?),
             7 => Self::Merge { range: RangeId(reader.u64()?) },
             _ => return Err("unknown operation"),

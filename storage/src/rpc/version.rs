@@ -10,23 +10,40 @@ pub(crate) struct Version {
     pub(crate) text: String,
     /// Whether the node has seen a time at which all nodes knew directory format 3.
     pub(crate) is_cluster_upgraded: bool,
+    pub(crate) knows_read_replicas: bool,
+    /// The text of `LOCK` in its directory.
+    pub(crate) lock: String,
 }
 
 impl Version {
     /// Returns the version of a node that does not know the request.
     pub(crate) fn unnumbered() -> Self {
-        Self { text: "0.1.0 (no build id)".to_owned(), is_cluster_upgraded: false }
+        Self {
+            text: "0.1.0 (no build id)".to_owned(),
+            is_cluster_upgraded: false,
+            knows_read_replicas: false,
+            lock: String::new(),
+        }
     }
 
     pub(crate) fn encode(&self) -> Bytes {
         let mut writer = Writer::default();
-        writer.bytes(self.text.as_bytes()).flag(self.is_cluster_upgraded);
+        writer
+            .bytes(self.text.as_bytes())
+            .flag(self.is_cluster_upgraded)
+            .flag(self.knows_read_replicas)
+            .bytes(self.lock.as_bytes());
         writer.finish()
     }
 
     /// Reads a version; later ones may have further fields.
     pub(crate) fn decode(bytes: Bytes) -> Result<Self, Reason> {
         let mut reader = Reader::new(bytes);
-        Ok(Self { text: reader.text()?, is_cluster_upgraded: reader.flag()? })
+        Ok(Self {
+            text: reader.text()?,
+            is_cluster_upgraded: reader.flag()?,
+            knows_read_replicas: reader.flag().unwrap_or(false),
+            lock: reader.text().unwrap_or_default(),
+        })
     }
 }

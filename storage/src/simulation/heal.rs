@@ -82,10 +82,11 @@ fn trouble(world: &World, status: &Status) -> Option<String> {
     if status.under_replicated + status.unavailable > 0 || !status.operators.is_empty() {
         return Some("something is to be done".to_owned());
     }
+    let readers = status.nodes.iter().filter(|node| node.is_read_replica()).map(|node| node.id).collect();
     for range in &status.ranges {
         let id = range.descriptor.id;
-        if range.voters.len() != VOTERS || !range.learners.is_empty() {
-            return Some(format!("range {id} has other voters"));
+        if range.voters.len() != VOTERS || range.learners != readers {
+            return Some(format!("range {id} has other members"));
         }
         let having: BTreeSet<NodeId> = world
             .running()
@@ -93,7 +94,7 @@ fn trouble(world: &World, status: &Status) -> Option<String> {
             .filter(|running| running.node.has_replica(id))
             .map(|running| running.node.id())
             .collect();
-        if having != range.voters {
+        if having != &range.voters | &readers {
             return Some(format!("range {id} is on {having:?}"));
         }
     }
@@ -203,7 +204,7 @@ pub(super) async fn compare(world: &Arc<World>) -> Result<usize, String> {
         loop {
             let said = match world.operator.check(range.id).await {
                 Ok(checksums)
-                    if checksums.len() == VOTERS && checksums.iter().all(|of| of.checksum.is_some()) =>
+                    if checksums.len() >= VOTERS && checksums.iter().all(|of| of.checksum.is_some()) =>
                 {
                     let same = checksums
                         .windows(2)

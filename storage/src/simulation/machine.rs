@@ -21,6 +21,7 @@ use crate::{
     kv::Timestamp,
     network::{Identity, Transport},
     node::{Node, NodeHandler},
+    placement::READ_REPLICA,
     range::{NodeId, Space},
     rpc::Peer,
     runtime::Runtime,
@@ -164,14 +165,17 @@ impl Machine {
     fn config(&self, disk: SimulatedDisk) -> NodeConfig {
         let clock: Arc<SimulatedClock> = Arc::clone(&self.clock);
         let storage = Config { clock, disk: Arc::new(disk), ..self.options.config() };
-        let zone = format!("z{}", self.node.0);
+        let mut labels = BTreeMap::from([("zone".to_owned(), format!("z{}", self.node.0))]);
+        if self.options.joins_as_read_replica(self.node) {
+            labels.insert(READ_REPLICA.to_owned(), String::new());
+        }
         NodeConfig {
             folder: PathBuf::from("/data"),
             node: self.id(),
             listen: String::new(),
             advertise: None,
             join: if self.id() == Some(NodeId(1)) { Vec::new() } else { vec![address_of(NodeId(1))] },
-            labels: BTreeMap::from([("zone".to_owned(), zone)]),
+            labels,
             report_every: Duration::from_millis(300),
             storage,
             placement: self.options.placement(),

@@ -94,6 +94,7 @@ impl Nemesis {
             Fault::Lull => self.lull(),
             Fault::Damage => self.damage(),
             Fault::Drain => self.drain(),
+            Fault::Promote => self.promote(),
             Fault::Transfer => self.transfer(),
         }
     }
@@ -273,6 +274,7 @@ const fn name(fault: Fault) -> &'static str {
         Fault::Lull => "lull",
         Fault::Damage => "damage",
         Fault::Drain => "drain",
+        Fault::Promote => "promote",
         Fault::Transfer => "transfer",
     }
 }

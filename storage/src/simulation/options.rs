@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::{
     config::{Config, RaftConfig, Sabotage},
     placement::Settings,
+    range::NodeId,
 };
 
 /// Largest error of a clock, either way.
@@ -21,6 +22,8 @@ pub(super) const STALE_BOUND: Duration = Duration::from_millis(700);
 pub(crate) struct Options {
     /// Number of nodes.
     pub(crate) nodes: usize,
+    /// Whether the last node joins as a read replica.
+    pub(crate) has_read_replica: bool,
     /// Time for which there are faults.
     pub(crate) faults_for: Duration,
     /// Longest time that the cluster may take to recover afterwards.
@@ -85,6 +88,8 @@ pub(crate) enum Fault {
     Damage,
     /// A node is drained, and used again later.
     Drain,
+    /// A read replica is promoted.
+    Promote,
     /// A range gets another leader.
     Transfer,
 }
@@ -122,6 +127,7 @@ impl Options {
         use Fault::*;
         Self {
             nodes,
+            has_read_replica: false,
             faults_for: Duration::from_secs(30),
             heal_within: Duration::from_secs(180),
             faults: vec![
@@ -158,6 +164,7 @@ impl Options {
                 Lull,
                 Damage,
                 Drain,
+                Promote,
                 Transfer,
                 Transfer,
             ],
@@ -169,6 +176,10 @@ impl Options {
             merges: false,
             print: false,
         }
+    }
+
+    pub(super) const fn joins_as_read_replica(&self, machine: NodeId) -> bool {
+        self.has_read_replica && machine.0 == self.nodes as u64
     }
 
     /// Returns the settings of the store: all sizes are small, so that a minute has a bit of everything.

@@ -13,15 +13,16 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
-/// Returns the options for a seed: three nodes and five in turn.
+/// Returns the options for a seed: three voters and five nodes in turn, and a read replica in every third run.
 fn options(seed: u64) -> Options {
-    let nodes = if seed.is_multiple_of(2) { 3 } else { 5 };
+    let has_read_replica = seed % 3 == 1;
+    let nodes = if seed.is_multiple_of(2) { 3 + usize::from(has_read_replica) } else { 5 };
     let print = variable("GENOMDB_SIM_PRINT").is_some();
     let usual = Options::new(nodes);
     // In half of the runs no request is delivered twice: a refused request then stays undone.
     let duplicates = if (seed / 2).is_multiple_of(2) { usual.duplicates } else { 0.0 };
     let accident = Some(Accident::of(seed));
-    Options { print, duplicates, accident, merges: (seed / 4).is_multiple_of(2), ..usual }
+    Options { has_read_replica, print, duplicates, accident, merges: (seed / 4).is_multiple_of(2), ..usual }
 }
 
 fn tell(failure: &Failure) -> String {

@@ -26,7 +26,7 @@ use crate::{
     placement::Status,
     raft::group::Members,
     range::{NodeId, RangeDescriptor, RangeId},
-    rpc::{Admin, Answer, Request, decode_status},
+    rpc::{Admin, Answer, Request},
     runtime::Runtime,
 };
 
@@ -139,11 +139,18 @@ impl World {
         drop(Runtime::spawn(async move { world.start(node).await }));
     }
 
-    /// Restarts the nodes that find their directories outdated, as `ClusterNode` does.
-    async fn restart_outdated(self: Arc<Self>) {
+    /// Restarts the nodes that find their directories outdated, as `ClusterNode` does, and checks the read replica.
+    async fn supervise(self: Arc<Self>) {
         loop {
             Runtime::sleep(Duration::from_millis(100)).await;
             for machine in &self.machines {
+                if self.options.joins_as_read_replica(machine.node)
+                    && !self.faults.lock().contains_key("promote")
+                    && let Some(Running { node, .. }) = machine.running()
+                    && node.groups().iter().any(|group| group.members().voters.contains(&node.id()))
+                {
+                    self.broke(format!("read replica {} votes", node.id()));
+                }
                 match machine.running().and_then(|running| running.node.shared.health.fence.outdated()) {
                     Some(_) if machine.is_outdated() => {
                         machine.die(Death::Kill);
@@ -165,10 +172,7 @@ impl World {
     }
 
     pub(super) async fn status(&self) -> Result<Status, String> {
-        match self.ask(Admin::Status, Duration::from_secs(2)).await? {
-            Answer::Bytes(bytes) => decode_status(bytes).map_err(str::to_owned),
-            other => Err(format!("{other:?}")),
-        }
+        self.operator.status(Duration::from_secs(2)).await.map_err(|error| error.to_string())
     }
 
     /// Every range that a living node has.
@@ -230,7 +234,7 @@ impl World {
             self.check_broken()?;
         }
         heal::wait_well(self, Duration::from_secs(60)).await.map_err(|what| format!("at first: {what}"))?;
-        drop(Runtime::spawn(Arc::clone(self).restart_outdated()));
+        drop(Runtime::spawn(Arc::clone(self).supervise()));
         heal::split_first(self).await?;
         self.trace.event(format_args!("the cluster stands"));
         callers::open_bank(self).await?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Storage;
 use crate::{
     action::OperationResult,
-    client::{Position, Transacted, WatchPage},
+    client::{Position, Transacted, WatchPage, WatchStamp},
     error::StorageError,
     kv::{Condition, End, Key, KeyRange, Outcome, ScanLimit, Timestamp, Transaction, Value, WriteBatch},
     range::Space,
@@ -172,6 +172,24 @@ impl Storage {
     /// Returns the positions to watch `keys` from: every write that begins after this call is reported.
     pub async fn watch_from_now(&self, keys: KeyRange) -> Result<Vec<Position>, StorageError> {
         self.with_client(|client| async move { client.watch_from_now(&keys).await }).await
+    }
+
+    /// Returns the stamp of positions that have just been returned.
+    pub async fn watch_stamp(&self) -> Result<WatchStamp, StorageError> {
+        self.with_client(|client| async move { Ok(client.watch_stamp()) }).await
+    }
+
+    /// Checks positions that were kept with their stamp, before a watch goes on from them.
+    ///
+    /// # Errors
+    ///
+    /// [`StorageError::Compacted`] if they are of another cluster, or may be from before a restore.
+    pub async fn check_positions(
+        &self,
+        positions: &[Position],
+        stamp: WatchStamp,
+    ) -> Result<(), StorageError> {
+        self.with_client(|client| async move { client.check_positions(positions, stamp).await }).await
     }
 
     /// Returns the changes since `positions`, and positions to go on from; waits for a change, up to `wait`.

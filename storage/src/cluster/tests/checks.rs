@@ -65,3 +65,43 @@ fn a_write_that_meets_a_closed_log_does_not_make_the_stop_fail() {
     assert!(running.shared.health.stopped(&running.shared.log).is_some());
     assert!(running.shared.health.poisoned().is_none());
 }
+
+#[test]
+fn a_replica_that_differs_is_found_and_unhealthy_until_it_is_rebuilt() {
+    let mut cluster = Cluster::start();
+    // Only node 3 applies a write for another version of the range.
+    cluster.running(3).store().check_no_versions();
+    let mut write = Transaction::default();
+    write.batch.put("stray", "value");
+    let proposal =
+        Proposal { version: 99, session: None, now: Timestamp(1), action: Action::Transact(write) };
+    wait_for("the write", || {
+        let current = &cluster.node(leader(&cluster)).current;
+        let node = Arc::clone(&current.running()?.node);
+        let propose = async { node.use_group(RangeId(2)).await?.propose(proposal.encode()).await };
+        current.threads.handle().block_on(propose).ok()
+    });
+    for node in cluster.nodes.iter().flatten() {
+        let running = node.current.running().unwrap();
+        let (own, client) = (Arc::downgrade(&running.node), Arc::downgrade(&running.client));
+        node.current.threads.handle().spawn(crate::cluster::comparison::run(
+            own,
+            client,
+            Duration::from_millis(100),
+        ));
+    }
+    let admin = cluster.admin();
+    let differing = || {
+        let status = admin.status().ok().filter(|status| status.under_replicated == 2)?;
+        let ranges = Vec::from_iter(status.nodes.iter().map(|node| node.differing_range()));
+        (ranges == [None, None, Some("2")]).then_some(())
+    };
+    wait_for("the difference", differing);
+    admin.check(RangeId(2)).unwrap();
+    (1..=3).for_each(|number| cluster.restart(number, |_| ()));
+    wait_for("the difference after a restart", differing);
+    let listen = cluster.nodes[2].take().unwrap().address().to_string();
+    let empty = NodeConfig { listen, node: Some(NodeId(3)), ..cluster.config(4) };
+    cluster.nodes[2] = Some(ClusterNode::start(empty).unwrap());
+    cluster.wait_healthy();
+}

@@ -1,7 +1,13 @@
 //! The signals that operators and their clients get. The simulation has their accidents with disks.
 
+use tonic::codegen::Service as _;
+
 use super::*;
-use crate::{block_on::block_on, testing::Fault};
+use crate::{
+    block_on::block_on,
+    rpc::{Answer, Request},
+    testing::Fault,
+};
 
 fn unready(node: &ClusterNode) -> Option<String> {
     block_on(node.storage().admin().unwrap().check_ready()).err().map(|error| error.to_string())
@@ -19,6 +25,24 @@ fn a_client_stays_in_its_cluster() {
     fill(&Storage::connect(&addresses[1..], Config::default()).unwrap(), 3..5);
     read_all(&cluster.node(2).storage(), 5).unwrap();
     read_all(&other.storage(), 0).unwrap();
+
+    let (node, runtime) = (cluster.running(2), other.current.threads.handle());
+    wait_for("the address to be withheld", || match runtime.block_on(node.answer(Request::Identify)) {
+        Ok(Answer::Identity(identity)) => {
+            identity.peers.iter().all(|peer| peer.node != NodeId(1)).then_some(())
+        }
+        _ => None,
+    });
+    let refusal = |from: &ClusterNode| {
+        let mut channel = from.storage().admin().unwrap().channel(&addresses[0]);
+        runtime.block_on(std::future::poll_fn(|context| channel.poll_ready(context))).unwrap();
+        let response = runtime.block_on(channel.call(Default::default())).unwrap();
+        tonic::Status::from_header_map(response.headers()).unwrap().message().to_owned()
+    };
+    assert_eq!(
+        [&other, cluster.node(2)].map(refusal),
+        ["unknown method", "another cluster has this address"]
+    );
 }
 
 #[test]
@@ -34,7 +58,7 @@ fn a_node_is_ready_with_its_replicas_and_until_it_is_removed() {
     let node = ClusterNode::start(config).unwrap();
     wait_for("readiness", || unready(&node).is_none().then_some(()));
     let own = Arc::clone(&node.current.running().unwrap().node);
-    assert!(own.is_voter(RangeId::PLACEMENT) && own.is_voter(RangeId::FIRST_USER));
+    assert!(own.routes().unwrap().iter().filter(|route| route.nodes.contains(&NodeId(3))).count() == 2);
     let admin = cluster.admin();
     admin.drain(NodeId(3), true).unwrap();
     let reason = wait_for("the removal", || {

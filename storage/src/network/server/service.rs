@@ -17,6 +17,7 @@ use tracing::warn;
 use super::Stage;
 use super::driver::Driver;
 use super::outbox::{Answers, Outbox};
+use crate::network::extension::is_misdirected;
 use crate::network::frame::{FrameCodec, Message, Messages};
 use crate::network::greeting::{self, Greeting};
 use crate::network::{ExtensionSlot, Handler, Identity, NetworkOptions, SERVICE_PATH};
@@ -44,6 +45,9 @@ impl TowerService<http::Request<Body>> for Service {
         let service = self.clone();
         Box::pin(async move {
             if request.uri().path() != SERVICE_PATH {
+                if is_misdirected(&request, service.identity.cluster()) {
+                    return Ok(Status::unavailable("another cluster has this address").into_http());
+                }
                 let extension = service.extension.read().clone();
                 return Ok(match extension {
                     Some(extension) => extension(request).await,

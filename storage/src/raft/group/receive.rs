@@ -118,7 +118,7 @@ impl Group {
              range {} is applied up to {applied}, and its leader has {other}",
             self.range
         );
-        Err(StorageError::corrupt(self.shared.health.folder(), 0, reason))
+        Err(StorageError::old_copy(self.shared.health.folder(), reason))
     }
 
     async fn append(

@@ -16,7 +16,7 @@ use std::{
 use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::Mutex;
 
-use super::{Freshness, Group, Lead, Members, Shared, members::Progress};
+use super::{Freshness, Group, Lead, Shared, members::Progress};
 use crate::{
     log::GroupLog,
     raft::message::RaftRequest,
@@ -155,12 +155,12 @@ impl Group {
         let sleeper = Sleeper { freshness: Arc::clone(&self.freshness), ..sleeper };
         let Some(lead) = self.lead() else { return Some(sleeper) };
         // A follower that is down is caught up when the placement driver hears of it again.
-        let is_done = |(_, progress): &(NodeId, Progress)| {
+        let is_done = |(node, progress): &(NodeId, Progress)| {
             (progress.matched == lead.last_index && progress.is_heard(config.raft.election_timeout))
-                || !progress.is_heard(self.idle_after())
+                || !(progress.is_heard(self.idle_after())
+                    || self.receivers.is_heard(*node, self.idle_after()))
         };
-        let Members { outgoing, learners, .. } = self.members();
-        let is_settled = lead.established && outgoing.is_empty() && learners.is_empty();
+        let is_settled = lead.established && self.members().outgoing.is_empty();
         (is_settled && lead.followers.iter().all(is_done)).then(|| Sleeper {
             leader: Some(*node),
             lead: Some(lead),

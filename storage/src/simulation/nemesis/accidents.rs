@@ -32,6 +32,10 @@ impl Nemesis {
     pub(super) async fn cause(&mut self, accident: Accident) -> Result<(), String> {
         let mut machines = self.world.machines.clone();
         self.world.draw(|random| machines.shuffle(random));
+        if accident == Accident::RestoreAll {
+            // The nodes refuse a read replica that is newer than the voters.
+            machines.sort_by_key(|machine| !self.world.options.joins_as_read_replica(machine.node));
+        }
         self.pause_up_to(1500).await;
         self.world.trace.event(format_args!("nemesis: {accident:?} of machine {}", machines[0].node));
         match accident {

@@ -100,8 +100,16 @@ impl Nemesis {
         true
     }
 
+    pub(super) fn promote(&mut self) -> bool {
+        let world = Arc::clone(&self.world);
+        let last = world.machines.last().filter(|_| world.options.has_read_replica);
+        let Some(node) = last.and_then(|machine| machine.id()) else { return false };
+        self.spawn(async move { _ = ask(&world, Admin::Promote { node }).await });
+        true
+    }
+
     pub(super) fn drain(&mut self) -> bool {
-        if self.world.options.nodes <= 3 {
+        if self.world.options.nodes - usize::from(self.world.options.has_read_replica) <= 3 {
             if !self.all_are_well() {
                 return false;
             }
