@@ -15,7 +15,7 @@ use genomdb_storage::Storage;
 #[derive(Debug, Default)]
 struct Directory(OnceLock<PathBuf>);
 
-/// Notes that a store is the whole content of a directory, which may not exist yet.
+/// Notes that a store was opened through a directory, which may not exist yet.
 pub(crate) fn set(storage: &Storage, directory: &Path) {
     let absolute = || std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
     storage.companion::<Directory>().0.get_or_init(absolute);
@@ -23,7 +23,11 @@ pub(crate) fn set(storage: &Storage, directory: &Path) {
 
 /// Returns the directory of a store; `None` for a cluster.
 pub(crate) fn of(storage: &Storage) -> Option<Location> {
-    find(storage.companion::<Directory>().0.get()?).ok()
+    find(storage.companion::<Directory>().0.get().filter(|directory| !storage.has_peers(directory))?).ok()
+}
+
+pub(crate) fn is_at_its_path(location: &Location) -> bool {
+    find(Path::new(&location.path)).is_ok_and(|found| found.is_same_directory(location))
 }
 
 /// Looks for a directory at its path, and under another name beside it or beside the store's own. Returns `None` if

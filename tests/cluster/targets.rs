@@ -3,12 +3,12 @@
 use std::{fs, path::PathBuf, process::Command};
 
 use genomdb_storage::{Config as StorageConfig, Storage};
-use genomdb_test_support::{Missing, skip};
+use genomdb_test_support::{Missing, eventually, skip};
 use tempfile::TempDir;
 
 use crate::cluster::{
     database::{Database, files, flip, packs, text},
-    process::Cluster,
+    process::{Cluster, Node},
 };
 
 /// A directory with the database `data`.
@@ -274,4 +274,28 @@ fn a_client_writes_no_archive_that_the_nodes_cannot_read() {
     assert_eq!(plain.sql(&format!("{archive} AFTER 0")), "ARCHIVE 1\n");
     keyed.fails(&["query", "INSERT INTO t VALUES (2)"], "could not read this archive");
     assert_eq!((plain.rows("FROM t"), packs(&cold).len()), ("1".to_owned(), 1));
+}
+
+#[test]
+fn the_nodes_of_one_cluster_are_no_copies() {
+    let lab = Lab::with(ARCHIVED);
+    let (saved, first) = (&lab.target("saved"), Node::start(&lab.path("data"), &[]));
+    let is_sole = |database: &Database| !database.run(&["backup", saved]).contains("two copies");
+    let (connected, joined) = (Database::at(&first.address), lab.other("second"));
+    assert!([&lab.database, &connected, &lab.database].into_iter().all(is_sole));
+    let _second = Node::start(&lab.path("second"), &["--read-replica", "--join", &first.address]);
+    eventually("both know each other", || {
+        fs::read_to_string(lab.path("data/PEERS")).is_ok_and(|peers| peers.starts_with("2 "))
+    });
+    assert!([&joined, &lab.database, &connected].into_iter().all(is_sole));
+    assert!(!connected.sql("DROP TABLE t; VACUUM").contains("another copy"));
+}
+
+#[test]
+fn a_copy_that_is_served_is_a_copy() {
+    let lab = Lab::with("CREATE TABLE t AS SELECT 1 AS n");
+    lab.database.run(&["backup", &lab.target("saved")]);
+    lab.copy("copy");
+    let copy = Node::start(&lab.path("copy"), &[]);
+    assert!(Database::at(&copy.address).run(&["backup", &lab.target("saved")]).contains("two copies"));
 }

@@ -24,8 +24,10 @@ pub(super) fn standing(
     let known = storage.batch_get_blocking(&[known_backup_key(name).into()])?.pop().flatten();
     let newest = names::read(target, name);
     let written_in = newest.as_ref().ok().and_then(|newest| newest.location.as_ref());
-    let is_here =
-        written_in.zip(location::of(storage)).is_some_and(|(then, now)| then.is_same_directory(&now));
+    let is_here = written_in.is_some_and(|then| match location::of(storage) {
+        Some(now) => then.is_same_directory(&now),
+        None => storage.runs_in(then.path.as_ref()) && location::is_at_its_path(then),
+    });
     let has_rival =
         !is_here && written_in.is_some_and(|other| location::exists(storage, other) == Some(true));
     let is_shared = match known {
