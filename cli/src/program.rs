@@ -2,12 +2,13 @@
 
 use std::{ffi::OsString, path::Path, process::ExitCode};
 
-use clap::CommandFactory as _;
+use clap::{Args as _, CommandFactory as _};
 
 use crate::{
     args::{
-        Command, Genomdb, Gql, backup,
+        Command, Genomdb, Gql, backup, cluster,
         encryption::{self, from_matches},
+        serve::ServeOptions,
     },
     command, shell,
 };
@@ -17,7 +18,17 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
     if arguments.first().and_then(|called| Path::new(called).file_stem()).is_some_and(|name| name == "gql") {
         return shell::run(&Gql::of(arguments));
     }
-    let matches = encryption::matches(backup::extend(Genomdb::command()), arguments);
+    let genomdb = backup::extend(Genomdb::command()).mut_subcommands(|command| match command.get_name() {
+        "serve" => ServeOptions::augment_args(command),
+        "cluster" => cluster::extend(command),
+        _ => command,
+    });
+    let matches = encryption::matches(genomdb, arguments);
+    if let Some(("cluster", arguments)) = matches.subcommand()
+        && let Some(arguments) = arguments.subcommand_matches(cluster::PROMOTE)
+    {
+        return command::cluster::promote(arguments);
+    }
     if let Some(arguments) = matches.subcommand_matches(backup::TAKE_OVER) {
         return command::backup::take_over(&from_matches(arguments));
     }
@@ -25,7 +36,10 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
         Command::Load(arguments) => command::load::run(&arguments),
         Command::Export(arguments) => command::export::run(&arguments),
         Command::Query(arguments) => command::query::run(&arguments),
-        Command::Serve(arguments) => command::serve::run(&arguments),
+        Command::Serve(arguments) => {
+            let options = matches.subcommand_matches("serve").map(from_matches).unwrap_or_default();
+            command::serve::run_with(&arguments, &options)
+        }
         Command::Kv(arguments) => command::kv::run(&arguments),
         Command::Cluster(arguments) => command::cluster::run(&arguments),
         Command::Token(arguments) => command::token::run(&arguments),

@@ -9,9 +9,13 @@ use std::time::Duration;
 
 use genomdb_layout::key::client_prefix;
 pub use genomdb_storage::{
-    Admin, ClusterNode, ClusterTls, Config as StorageConfig, Key, KeyRange, NodeConfig, NodeId, NodeOptions,
-    RangeDescriptor, RangeId, RecoveredRange, RelaxedDurability, ReplicaChecksum, Space, StorageError,
-    placement::{NodeState, NodeStatus, OperatorStatus, RangeStatus, Reason, Settings, Status},
+    Admin, ClusterNode, ClusterTls, Config as StorageConfig, Key, KeyRange, MemoryDisk, NodeConfig, NodeId,
+    NodeOptions, RangeDescriptor, RangeId, RecoveredRange, RelaxedDurability, ReplicaChecksum, Space,
+    StorageError,
+    placement::{
+        Lag, NodeState, NodeStatus, OperatorStatus, READ_REPLICA, RangeStatus, Reason, Settings, Status,
+        quorum,
+    },
     recover,
 };
 

@@ -1,7 +1,8 @@
 //! Processes of `genomdb`: nodes that run until they are told to stop, and commands that end.
 
 use std::{
-    io::{BufRead, BufReader},
+    io::{BufRead, BufReader, Read as _, Write as _},
+    net::TcpStream,
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
 };
@@ -104,6 +105,22 @@ impl Node {
             first_line.trim_end().rsplit_once(" listens at ").map(|(_, address)| address.to_owned());
         let Some(address) = address else { panic!("{arguments:?}: {first_line:?} {:?}", process.wait()) };
         Self { address, first_line, http, folder: folder.to_owned(), process }
+    }
+
+    /// Sends a request such as `GET /readyz`; returns the status and the body.
+    pub(crate) fn request(&self, request: &str, body: &str) -> (u16, String) {
+        let mut stream = TcpStream::connect(self.http.as_ref().unwrap()).unwrap();
+        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        write!(
+            stream,
+            "{request} HTTP/1.0\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        )
+        .unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        let (head, body) = response.split_once("\r\n\r\n").unwrap();
+        (head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_owned())
     }
 
     /// Returns the bytes of memory that the node holds.

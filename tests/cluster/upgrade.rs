@@ -11,7 +11,10 @@ use std::{
 
 use genomdb_test_support::{Missing, eventually, skip};
 
-use super::process::{BAM, Cluster, Node, genomdb, parts, succeed};
+use super::{
+    operators::{position, resume},
+    process::{BAM, Cluster, Node, genomdb, parts, succeed},
+};
 
 const READS: usize = 3278;
 
@@ -79,6 +82,7 @@ fn a_rolling_upgrade_loses_nothing() {
             if index == 2 {
                 let versions = [1, 2, 3].map(|id| cluster.node(id)["version"].to_string());
                 assert!(versions[0].contains('+') && versions[2] != versions[0], "{versions:?}");
+                expect_mixed_releases_to_work(&cluster);
                 // A release without a build id has no snapshots either.
                 if versions[2].contains("no build id") {
                     let (code, _, refusal) =
@@ -115,4 +119,19 @@ fn a_rolling_upgrade_loses_nothing() {
     );
     assert!(refused < acknowledged.len());
     run(&["cluster", "check", "--all"]);
+}
+
+/// Checks the features that the last node, which is not upgraded yet, does not know.
+fn expect_mixed_releases_to_work(Cluster { nodes, folder }: &Cluster) {
+    let (new, old) = (nodes.first().unwrap(), nodes.last().unwrap());
+    for (from, to) in [(new, old), (old, new)] {
+        let position = position(from);
+        from.request("PUT /v1/kv/watched", "once");
+        let (status, events) = resume(to, &position);
+        assert_eq!((status, events.matches("once").count()), (200, 1), "{events}");
+    }
+    let data = folder.path().join("reader");
+    let join = ["--read-replica", "--listen=127.0.0.1:0", "--http=off", "--join", &new.address];
+    let (code, _, refusal) = genomdb(&[&["serve", "--data", data.to_str().unwrap()][..], &join].concat());
+    assert!(code == 3 && refusal.contains("upgrade it first"), "{refusal}");
 }

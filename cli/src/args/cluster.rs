@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use clap::{Args, Subcommand};
+use clap::{Args, Command, Subcommand};
 use genomdb_engine::ByteCount;
 
 /// `genomdb cluster`.
@@ -66,6 +66,14 @@ pub enum Action {
     Recover(Recover),
     /// Makes the nodes at these addresses the only members: drains all others, and removes them once they stop.
     Resize(Resize),
+}
+
+pub(crate) const PROMOTE: &str = "promote";
+
+/// Adds the command that [`Action`] cannot get without breaking programs.
+pub(crate) fn extend(cluster: Command) -> Command {
+    let promote = Node::augment_args(Command::new(PROMOTE));
+    cluster.subcommand(promote.about("Makes a read replica a node that may vote"))
 }
 
 /// `genomdb cluster resize`.

@@ -9,8 +9,8 @@ use serde::Deserialize;
 /// `genomdb serve`.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Serve {
-    /// The data directory; a directory made by `genomdb load` becomes node 1 of a cluster. [default:
-    /// ./genomdb-data]
+    /// The data directory; a directory made by `genomdb load` becomes node 1 of a cluster. `:memory:` runs a
+    /// single node whose data ends with it. [default: ./genomdb-data]
     #[arg(long, value_name = "DIR", env = "GENOMDB_DATA")]
     pub data: Option<PathBuf>,
     /// The id of this node. A directory keeps its id; by default, a new cluster begins with node 1, and a
@@ -88,6 +88,15 @@ pub struct Serve {
     /// file.
     #[arg(long, value_name = "FILE", env = "GENOMDB_CONFIG")]
     pub config: Option<PathBuf>,
+}
+
+// The arguments that `Serve` cannot get without breaking programs.
+#[derive(Args, Debug, Default)]
+pub(crate) struct ServeOptions {
+    /// Join as a node that gets all data and serves reads, but never votes, and so delays no write; `genomdb cluster
+    /// promote` ends that.
+    #[arg(long, value_name = "BOOL", env = "GENOMDB_READ_REPLICA", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) read_replica: Option<bool>,
 }
 
 /// The values of `--auth`.

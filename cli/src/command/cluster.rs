@@ -6,20 +6,24 @@ mod resize;
 mod show;
 
 use std::{
-    path::Path,
+    path::{Path, PathBuf},
     process::ExitCode,
     time::{Duration, Instant},
 };
 
+use clap::ArgMatches;
 use genomdb_server::cluster::{
     Admin, ClusterNode, NodeConfig, NodeId, NodeState, RangeId, ReplicaChecksum, Status, StorageError,
     key_text::{self, BadKey},
-    report,
+    quorum, report,
 };
 use serde_json::{Value, json};
 
 use crate::{
-    args::cluster::{Action, Check, Cluster, Drain, Join, Settings, Split},
+    args::{
+        cluster::{Action, Check, Cluster, Drain, Join, Node, Settings, Split},
+        encryption::from_matches,
+    },
     command::serve::remembered,
     exit,
 };
@@ -54,6 +58,8 @@ enum ClusterError {
          lower `cluster settings --replicas`"
     )]
     TooFewNodes { nodes: usize, replicas: usize },
+    #[error("node {0} is no read replica")]
+    NoReadReplica(u64),
     #[error(transparent)]
     Key(#[from] BadKey),
 }
@@ -77,18 +83,43 @@ pub fn run(arguments: &Cluster) -> ExitCode {
         Action::Recover(options) => return recover::run(options, Say { json: arguments.json }),
         _ => {}
     }
-    let addresses = super::present(&arguments.connect);
+    connect(&arguments.connect, arguments.cluster_tls.as_deref(), |admin, addresses| {
+        act(admin, arguments, addresses)
+    })
+}
+
+/// Runs `genomdb cluster promote`.
+pub(crate) fn promote(arguments: &ArgMatches) -> ExitCode {
+    let Node { node } = from_matches(arguments);
+    let addresses = Vec::from_iter(arguments.get_many::<String>("connect").into_iter().flatten().cloned());
+    connect(&addresses, arguments.get_one("cluster_tls").map(PathBuf::as_path), |admin, _| {
+        if !admin.status()?.nodes.iter().any(|member| member.id.0 == node && member.is_read_replica()) {
+            return Err(ClusterError::NoReadReplica(node));
+        }
+        admin.promote(NodeId(node))?;
+        Say { json: arguments.get_flag("json") }.done(&format!("node {node} may now vote"));
+        Ok(())
+    })
+}
+
+/// Runs a command on the cluster at some addresses.
+fn connect(
+    addresses: &[String],
+    tls: Option<&Path>,
+    command: impl FnOnce(&Admin, &str) -> Result<(), ClusterError>,
+) -> ExitCode {
+    let addresses = super::present(addresses);
     if addresses.is_empty() {
         eprintln!("error: --connect (GENOMDB_CONNECT) names no node");
         return ExitCode::from(exit::USAGE);
     }
-    let tls = match super::cluster_tls(arguments.cluster_tls.as_deref()) {
+    let tls = match super::cluster_tls(tls) {
         Ok(tls) => tls,
         Err(error) => return exit::fail(exit::USAGE, &error),
     };
     let answer = Admin::connect_with(&addresses, tls)
         .map_err(ClusterError::from)
-        .and_then(|admin| act(&admin, arguments, &addresses.join(",")));
+        .and_then(|admin| command(&admin, &addresses.join(",")));
     match answer {
         Ok(()) => ExitCode::from(exit::DONE),
         Err(error) => error.report(),
@@ -132,7 +163,7 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
                 None => admin.status()?,
             };
             let report = report::Cluster::with_versions(&status, admin);
-            say.both(|| show::status(&status, &report), || json!(report));
+            say.both(|| show::status(&status, &report, &admin.lags().unwrap_or_default()), || json!(report));
             let Status { under_replicated, unavailable, .. } = status;
             let healthy = under_replicated == 0 && unavailable == 0;
             if options.healthy && !healthy {
@@ -183,7 +214,8 @@ fn warn_of_lost_majorities(status: &Status, node: NodeId) {
         **voter != node && status.nodes.iter().any(|other| other.id == **voter && other.live)
     };
     let lost = status.ranges.iter().filter(|range| {
-        range.voters.contains(&node) && range.voters.iter().filter(is_left).count() <= range.voters.len() / 2
+        range.voters.contains(&node)
+            && range.voters.iter().filter(is_left).count() < quorum(range.voters.len())
     });
     let lost = Vec::from_iter(lost.map(|range| range.descriptor.id.to_string())).join(", ");
     if !lost.is_empty() {
@@ -232,8 +264,11 @@ enum Progress {
 
 fn settling(status: &Status) -> Progress {
     // A node that has just joined is not live before its first report.
-    let copies = status.nodes.iter().filter(|node| node.state == NodeState::Active).map(|node| node.replicas);
-    match (is_settled(status), copies.clone().max() <= copies.min().map(|fewest| fewest + 1)) {
+    let copies = status.nodes.iter().filter(|node| node.takes_voters()).map(|node| node.replicas);
+    let mut readers =
+        status.nodes.iter().filter(|node| node.is_read_replica() && node.state == NodeState::Active);
+    let is_copying = readers.any(|node| node.live && node.replicas < status.ranges.len());
+    match (is_settled(status) && !is_copying, copies.clone().max() <= copies.min().map(|fewest| fewest + 1)) {
         (false, _) => Progress::Pending,
         (true, false) => Progress::Likely,
         (true, true) => Progress::Reached,

@@ -1,6 +1,7 @@
 //! `genomdb serve`: runs a node of a cluster until a signal ends it.
 
 mod members;
+mod memory;
 pub(crate) mod remembered;
 pub mod settings;
 mod small_pages;
@@ -26,7 +27,10 @@ use self::{
     settings::{Http, Settings},
 };
 use crate::{
-    args::{encryption::add_keys, serve::Serve},
+    args::{
+        encryption::add_keys,
+        serve::{Serve, ServeOptions},
+    },
     exit, logging,
 };
 
@@ -35,7 +39,11 @@ const START_GRACE: Duration = Duration::from_secs(2);
 
 /// Runs `genomdb serve`.
 pub fn run(arguments: &Serve) -> ExitCode {
-    serve(arguments).unwrap_or_else(|code| code)
+    run_with(arguments, &ServeOptions::default())
+}
+
+pub(crate) fn run_with(arguments: &Serve, options: &ServeOptions) -> ExitCode {
+    serve(arguments, options).unwrap_or_else(|code| code)
 }
 
 fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
@@ -53,11 +61,13 @@ fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
     Ok(options)
 }
 
-fn serve(arguments: &Serve) -> Result<ExitCode, ExitCode> {
-    let (mut settings, members) = Settings::with_members(arguments).map_err(exit::failing(exit::USAGE))?;
+fn serve(arguments: &Serve, options: &ServeOptions) -> Result<ExitCode, ExitCode> {
+    let (mut settings, members) =
+        Settings::with_members(arguments, options).map_err(exit::failing(exit::USAGE))?;
     check_data_directory(&settings.node.folder).map_err(exit::failing(exit::UNREACHABLE))?;
     small_pages::ensure();
     raise_open_files_limit();
+    let _spills = memory::prepare(&mut settings.node).map_err(exit::failing(exit::UNREACHABLE))?;
     add_keys(&mut settings.node.storage).map_err(exit::failing(exit::UNREACHABLE))?;
     if let Err(reason) = logging::begin() {
         eprintln!("error: {reason}");

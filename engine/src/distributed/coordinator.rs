@@ -19,10 +19,7 @@ use genomdb_executor::{
 };
 use genomdb_layout::catalog::TableEntry;
 use genomdb_planner::Parameters;
-use genomdb_storage::{
-    Space,
-    placement::{NodeState, Status},
-};
+use genomdb_storage::{Space, placement::Status};
 
 use super::{
     Peers, RemoteError, VERSION, exchange,
@@ -176,6 +173,9 @@ impl Job {
             Ok(tables) => tables,
             Err(reason) => return Ok(Attempt::Local(reason)),
         };
+        if status.nodes.iter().any(|node| Some(node.id) == self.peers.own && node.is_read_replica()) {
+            return Ok(Attempt::Local("this node is a read replica".to_owned()));
+        }
         let mut open = Open { run: random::number(), ..self.open.clone() };
         (open.team, open.tables) = self.divide(&tables, status);
         if open.team.len() < 2 {
@@ -213,7 +213,7 @@ impl Job {
         tables: &[Arc<TableEntry>],
         status: &Status,
     ) -> (Vec<Member>, HashMap<u32, protocol::Spans>) {
-        let nodes = status.nodes.iter().filter(|node| node.live && node.state == NodeState::Active);
+        let nodes = status.nodes.iter().filter(|node| node.live && node.takes_voters());
         let nodes: Vec<_> = nodes.filter(|node| !self.peers.is_avoided(node.id.0)).collect();
         if nodes.is_empty() {
             return Default::default();

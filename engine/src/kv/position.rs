@@ -1,10 +1,12 @@
 //! The position of a watch, as bytes that a client keeps: `version u8`, then for each range `range u64 ·
 //! index u64 · first key · end`, numbers big-endian, keys behind their length u16.
 //!
+//! A stamp is one more range, whose end is a zero byte and the stamp. Earlier releases take it for an empty span.
+//!
 //! Positions come back from clients, and so may be anything: only spans of clients' keys are accepted.
 
 use genomdb_layout::key;
-use genomdb_storage::{Key, KeyRange, Position, RangeId};
+use genomdb_storage::{Key, KeyRange, Position, RangeId, WatchStamp};
 
 use super::KvError;
 
@@ -29,26 +31,39 @@ pub fn to_bytes(positions: &[Position]) -> Vec<u8> {
     out
 }
 
+pub(super) fn to_stamped_bytes(positions: &[Position], stamp: WatchStamp) -> Vec<u8> {
+    let mut stamped = positions.first().cloned();
+    stamped.iter_mut().for_each(|first| first.keys.end = Some([&[0][..], &stamp.to_bytes()].concat().into()));
+    to_bytes(&[positions, stamped.as_slice()].concat())
+}
+
 /// Reads positions back.
 ///
 /// # Errors
 ///
 /// If the bytes are malformed, or name anything but clients' keys.
 pub fn from_bytes(bytes: &[u8]) -> Result<Vec<Position>, KvError> {
+    from_stamped_bytes(bytes).map(|(positions, _)| positions)
+}
+
+pub(super) fn from_stamped_bytes(bytes: &[u8]) -> Result<(Vec<Position>, Option<WatchStamp>), KvError> {
     let (&[VERSION], mut rest) = bytes.split_first_chunk::<1>().ok_or(KvError::Position)? else {
         return Err(KvError::Position);
     };
-    let mut positions = Vec::new();
+    let (mut positions, mut stamp) = (Vec::new(), None);
     while !rest.is_empty() {
         let position = read(&mut rest).filter(is_of_clients).ok_or(KvError::Position)?;
-        positions.push(position);
+        match position.keys.end.as_ref().and_then(|end| end.strip_prefix(&[0])?.try_into().ok()) {
+            Some(bytes) => stamp = Some(WatchStamp::from_bytes(bytes)),
+            None => positions.push(position),
+        }
         if positions.len() > POSITIONS_MAX {
             return Err(KvError::Position);
         }
     }
     match positions.is_empty() {
         true => Err(KvError::Position),
-        false => Ok(positions),
+        false => Ok((positions, stamp)),
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use genomdb_layout::key;
 use genomdb_storage::{End, Key, KeyRange, Position, Value, WatchEvent};
 
-use super::{KeyValues, KvError, Span};
+use super::{KeyValues, KvError, Span, position};
 
 /// A change of a client's key, in the client's words.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,6 +65,28 @@ impl KeyValues {
             self.storage.watch_from_now(range),
         )
         .await
+    }
+
+    /// Returns the bytes that a client keeps of positions that have just been returned.
+    ///
+    /// # Errors
+    ///
+    /// If the store is closed.
+    pub async fn watch_token(&self, positions: &[Position]) -> Result<Vec<u8>, KvError> {
+        Ok(position::to_stamped_bytes(positions, self.storage.watch_stamp().await?))
+    }
+
+    /// Returns the positions of a [token](Self::watch_token).
+    ///
+    /// # Errors
+    ///
+    /// If it is malformed, of another cluster, or from before a restore.
+    pub async fn resume_watch(&self, token: &[u8]) -> Result<Vec<Position>, KvError> {
+        let (positions, stamp) = position::from_stamped_bytes(token)?;
+        if let Some(stamp) = stamp {
+            self.storage.check_positions(&positions, stamp).await?;
+        }
+        Ok(positions)
     }
 
     /// Returns the changes since `positions`, and the positions to go on from; waits up to `wait` for a

@@ -28,7 +28,7 @@ use prometheus_client::{
 
 pub(super) use self::traffic::Traffic;
 use super::{App, problem::Problem};
-use crate::cluster::{Admin, Status};
+use crate::cluster::{Lag, Status};
 
 /// The media type of the page.
 const MEDIA_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -64,9 +64,9 @@ pub(super) async fn page(State(app): State<App>) -> Result<Response, Problem> {
     let watches = super::WATCHES_MAX.saturating_sub(app.watches.available_permits());
     gauge(&mut registry, "genomdb_kv_watches", "Clients that watch keys", watches);
     store(&app, &mut registry).await;
-    if let Some(status) = cluster(&app).await {
+    if let Some((status, lags)) = cluster(&app).await {
         of_cluster(&status, &mut registry);
-        of_members(&status, &mut registry);
+        of_members(&status, &lags, &mut registry);
     }
     if let Ok(figures) = app.node.storage().figures().await {
         of_node(&figures, &mut registry);
@@ -126,9 +126,11 @@ fn of_node(figures: &Figures, registry: &mut Registry) {
     registry.register_with_unit("genomdb_log_sync", "Total time of log syncs", Unit::Seconds, took);
 }
 
-async fn cluster(app: &App) -> Option<Status> {
+async fn cluster(app: &App) -> Option<(Status, Vec<Lag>)> {
     let admin = app.node.storage().admin()?;
-    let asking = tokio::task::spawn_blocking(move || Admin::status(&admin));
+    let asking = tokio::task::spawn_blocking(move || {
+        admin.status().map(|status| (status, admin.lags().unwrap_or_default()))
+    });
     tokio::time::timeout(CLUSTER_WITHIN, asking).await.ok()?.ok()?.ok()
 }
 
@@ -153,17 +155,24 @@ fn of_cluster(status: &Status, registry: &mut Registry) {
 }
 
 /// Adds the state of each member of the cluster, labelled with its id.
-fn of_members(status: &Status, registry: &mut Registry) {
+fn of_members(status: &Status, lags: &[Lag], registry: &mut Registry) {
     type ByNode = Family<[(&'static str, String); 1], Gauge<f64, AtomicU64>>;
-    let (live, used) = (ByNode::default(), ByNode::default());
+    let (live, used, behind) = (ByNode::default(), ByNode::default(), ByNode::default());
     for node in &status.nodes {
         let labels = [("node_id", node.id.to_string())];
         live.get_or_create(&labels).set(f64::from(node.live));
+        let entries: u64 = lags.iter().filter(|lag| lag.node == node.id).map(|lag| lag.entries).sum();
+        behind.get_or_create(&labels).set(entries as f64);
         if node.live && node.capacity_bytes > 0 {
             used.get_or_create(&labels).set(1.0 - node.free_bytes as f64 / node.capacity_bytes as f64);
         }
     }
     registry.register("genomdb_cluster_member_live", "Whether a node reports", live);
+    registry.register(
+        "genomdb_cluster_member_lag_entries",
+        "Log entries that a node's replicas lack",
+        behind,
+    );
     registry.register("genomdb_cluster_member_disk_used_ratio", "Used part of a node's disk", used);
 }
 

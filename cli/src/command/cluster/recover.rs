@@ -37,7 +37,7 @@ pub(super) fn run(Recover { directories }: &Recover, say: Say) -> ExitCode {
             first.display()
         )];
         if stale > 0 {
-            lines.push(format!("may be missing: the last writes to {stale} of them, if only the lost nodes had received these"));
+            lines.push(format!("may be missing: the last writes to {stale} of them, if only nodes whose directories were not given had received these"));
         }
         lines.extend(lost.iter().map(|keys| format!("missing: {keys}")));
         lines.extend(sources.iter().map(|source| format!("incomplete: {source}")));
@@ -48,6 +48,15 @@ pub(super) fn run(Recover { directories }: &Recover, say: Say) -> ExitCode {
             (false, _) => "drop the incomplete sources, and restore or load them again",
         };
         lines.push(verdict.to_owned());
+        lines.push(
+            "the settings are not kept: give --replicas and `placement` again at the first start".to_owned(),
+        );
+        lines.extend(
+            directories
+                .iter()
+                .skip(1)
+                .map(|other| format!("`{}` is emptied; its old files are in `damaged-*`", other.display())),
+        );
         lines.push(format!(
             "`genomdb serve --data {}` starts the new cluster; other nodes join it with empty directories\n",
             first.display()

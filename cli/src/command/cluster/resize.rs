@@ -13,12 +13,13 @@ pub(super) fn run(admin: &Admin, options: &Resize, say: Say) -> Result<(), Clust
         let seconds = options.timeout.saturating_sub(began.elapsed().as_secs());
         wait(admin, seconds, what, |status| if holds(status) { Progress::Reached } else { Progress::Pending })
     };
-    let stays = |node: &NodeStatus| options.members.contains(&node.address);
+    let stays = |node: &NodeStatus| options.members.contains(&node.address) && !node.is_read_replica();
     let status = until("every address is that of a member", &|status| {
         let is_member = |address: &String| status.nodes.iter().any(|node| node.address == *address);
         options.drain_only || options.members.iter().all(is_member)
     })?;
-    let (staying, leaving): (Vec<_>, Vec<_>) = status.nodes.iter().partition(|node| stays(node));
+    let (staying, leaving): (Vec<_>, Vec<_>) =
+        status.nodes.iter().filter(|node| !node.is_read_replica()).partition(|node| stays(node));
     if !leaving.is_empty() && staying.len() < status.replicas {
         return Err(ClusterError::TooFewNodes { nodes: staying.len(), replicas: status.replicas });
     }

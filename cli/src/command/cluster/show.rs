@@ -3,12 +3,12 @@
 use std::fmt::Write as _;
 
 use genomdb_server::cluster::{
-    KeyRange, NodeId, NodeStatus, RangeId, ReplicaChecksum, Space, Status, key_text, report,
+    KeyRange, Lag, NodeId, NodeStatus, RangeId, ReplicaChecksum, Space, Status, key_text, report,
 };
 use indicatif::HumanBytes;
 
 /// Formats the state of a cluster: its nodes, and the work under way.
-pub(super) fn status(status: &Status, report: &report::Cluster) -> String {
+pub(super) fn status(status: &Status, report: &report::Cluster, lags: &[Lag]) -> String {
     let mut text = format!(
         "cluster {:016x}: {} ranges, {} replicas of each wanted; {} with too few, {} unavailable\n\n",
         status.cluster.0,
@@ -33,6 +33,7 @@ pub(super) fn status(status: &Status, report: &report::Cluster) -> String {
         ]
     }));
     text.push_str(&table(&rows));
+    text.extend(status.nodes.iter().filter_map(|node| remark(node, status, lags)));
     // A node that has every range needs no further replica, however full it is.
     let mut wanted = status.nodes.iter().filter(|node| node.replicas < status.ranges.len());
     if status.under_replicated > 0 && status.operators.is_empty() && wanted.any(is_rather_full) {
@@ -56,6 +57,25 @@ pub(super) fn status(status: &Status, report: &report::Cluster) -> String {
         );
     }
     text
+}
+
+/// Describes a node whose replica differs, or a read replica.
+fn remark(node: &NodeStatus, status: &Status, lags: &[Lag]) -> Option<String> {
+    let id = node.id;
+    if let Some(range) = node.differing_range() {
+        return Some(format!(
+            "\nnode {id}: its replica of range {range} DIFFERS from the others; keep its directory, and start it with an \
+             empty one, --node-id {id} and --join\n"
+        ));
+    }
+    node.is_read_replica().then(|| {
+        let followed = status.ranges.iter().filter(|range| range.learners.contains(&id)).count();
+        let entries: u64 = lags.iter().filter(|lag| lag.node == id).map(|lag| lag.entries).sum();
+        format!(
+            "\nnode {id} is a read replica of {followed} of {} ranges, {entries} log entries behind\n",
+            status.ranges.len()
+        )
+    })
 }
 
 /// Formats the ranges, a line each.

@@ -13,17 +13,18 @@ use std::{
 use genomdb_engine::Config;
 use genomdb_formats::text::{decode_commented, hash_comments};
 use genomdb_server::{
-    cluster::{NodeConfig, NodeId},
+    cluster::{NodeConfig, NodeId, READ_REPLICA},
     http::{NoOrigin, OutOfBounds},
 };
 use serde::Deserialize;
 
 pub use self::http::Http;
+pub(super) use self::queries::half_of_memory;
 use self::{
     http::{HttpLimits, TlsFiles},
     queries::{Queries, SessionSettings},
 };
-use crate::args::serve::{Serve, Switch};
+use crate::args::serve::{Serve, ServeOptions, Switch};
 
 const DATA: &str = "./genomdb-data";
 const LISTEN: &str = "127.0.0.1:7400";
@@ -140,6 +141,7 @@ struct File {
     members: Vec<String>,
     labels: BTreeMap<String, String>,
     replicas: Option<usize>,
+    read_replica: bool,
     cluster_tls: Option<PathBuf>,
     cluster_tls_optional: Option<bool>,
     insecure: Option<bool>,
@@ -184,13 +186,19 @@ impl Settings {
     ///
     /// If one of them is wrong; the message says which.
     pub fn of(arguments: &Serve) -> Result<Self, SettingsError> {
-        Self::with_members(arguments).map(|(settings, _)| settings)
+        Self::with_members(arguments, &ServeOptions::default()).map(|(settings, _)| settings)
     }
 
     /// As [`Self::of`], with the addresses that the file lists as `members`.
-    pub(super) fn with_members(arguments: &Serve) -> Result<(Self, Vec<String>), SettingsError> {
+    pub(super) fn with_members(
+        arguments: &Serve,
+        options: &ServeOptions,
+    ) -> Result<(Self, Vec<String>), SettingsError> {
         let path = arguments.config.as_deref().filter(|path| !path.as_os_str().is_empty());
-        let file = path.map_or_else(|| Ok(File::default()), read)?;
+        let mut file = path.map_or_else(|| Ok(File::default()), read)?;
+        if options.read_replica.unwrap_or(file.read_replica) {
+            file.labels.insert(READ_REPLICA.to_owned(), "true".to_owned());
+        }
         let members = super::super::present(&file.members);
         for member in &members {
             crate::args::node_address(member).map_err(SettingsError::Members)?;

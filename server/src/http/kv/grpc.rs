@@ -16,7 +16,7 @@ use futures::{
 };
 use genomdb_engine::{
     Principal,
-    kv::{self, KeyValues, OperationResult, Transaction, WriteBatch, position},
+    kv::{self, KeyValues, OperationResult, Transaction, WriteBatch},
 };
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
@@ -141,14 +141,17 @@ impl KeyValue for Service {
         let permit = Arc::clone(&self.watches).try_acquire_owned();
         let permit = permit.map_err(|_| Status::unavailable("too many concurrent watches"))?;
         let positions = match start.unwrap_or(Start::Span(proto::Span::default())) {
-            Start::Position(bytes) => position::from_bytes(&bytes),
+            Start::Position(bytes) => kv.resume_watch(&bytes).await,
             Start::Span(keys) => kv.watch_from_now(&span(keys)?).await,
         };
         let first = (kv, permit, positions.map_err(failed)?, Duration::ZERO);
         let responses = stream::try_unfold(first, |(kv, permit, positions, wait)| async move {
             let (changes, positions) = kv.watch(positions, wait).await.map_err(failed)?;
             let events = changes.into_iter().map(convert::event).collect();
-            let response = proto::WatchResponse { events, position: position::to_bytes(&positions).into() };
+            let response = proto::WatchResponse {
+                events,
+                position: kv.watch_token(&positions).await.map_err(failed)?.into(),
+            };
             Ok(Some((response, (kv, permit, positions, WAIT))))
         });
         Ok(Response::new(responses.boxed()))

@@ -16,7 +16,7 @@ use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use futures::{Stream, StreamExt as _, stream};
 use genomdb_engine::{
     Principal,
-    kv::{KeyValues, KvError, position, watch::Change},
+    kv::{KeyValues, KvError, watch::Change},
 };
 use genomdb_storage::Position;
 use serde::Serialize;
@@ -119,7 +119,8 @@ pub(super) async fn watch(
     let mut parameters = Parameters::of(&uri)?;
     let mut token = parameters.base64("position")?;
     let timeout = parameters.number("timeout_ms")?.map(Duration::from_millis);
-    let has_keys = parameters.names().next().is_some();
+    // A browser repeats its first URL, keys included, beside `Last-Event-ID`.
+    let is_ambiguous = token.is_some() && parameters.names().next().is_some();
     let span = span::choose(&mut parameters)?;
     parameters.finish()?;
     if token.is_none()
@@ -134,17 +135,17 @@ pub(super) async fn watch(
     let kv = app.node.key_values(&principal);
     let failed = |error: KvError| Problem::of_kv(&error);
     let (changes, positions) = match token {
-        Some(_) if has_keys => {
+        Some(_) if is_ambiguous => {
             return Err(Problem::bad_request("a position already determines which keys are watched"));
         }
         // A position that is too old must be refused before the answer begins.
         Some(token) => {
-            let positions = position::from_bytes(&token).map_err(failed)?;
+            let positions = kv.resume_watch(&token).await.map_err(failed)?;
             kv.watch(positions, Duration::ZERO).await.map_err(failed)?
         }
         None => (Vec::new(), kv.watch_from_now(&span).await.map_err(failed)?),
     };
-    let first = written(changes, &positions, form);
+    let first = written(changes, &kv.watch_token(&positions).await.map_err(failed)?, form);
     let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
     let watching = Watching { kv, positions: Some(positions), deadline, form, _permit: permit };
     let body = Body::from_stream(chunks(first, watching));
@@ -200,9 +201,15 @@ impl Watching {
             return None;
         }
         let wait = left.map_or(WAIT, |left| left.min(WAIT));
-        Some(match self.kv.watch(positions, wait).await {
-            Ok((changes, positions)) => {
-                let chunk = written(changes, &positions, self.form);
+        let page = async {
+            let (changes, positions) = self.kv.watch(positions, wait).await?;
+            Ok::<_, KvError>((
+                written(changes, &self.kv.watch_token(&positions).await?, self.form),
+                positions,
+            ))
+        };
+        Some(match page.await {
+            Ok((chunk, positions)) => {
                 self.positions = Some(positions);
                 chunk
             }
@@ -216,10 +223,10 @@ impl Watching {
 }
 
 /// Returns the text of changes, and of the position behind them.
-fn written(changes: Vec<Change>, positions: &[Position], form: Form) -> Bytes {
+fn written(changes: Vec<Change>, token: &[u8], form: Form) -> Bytes {
     let mut out = Vec::new();
     changes.into_iter().for_each(|change| write(&change.into(), form, &mut out));
-    let position = BASE64_URL_SAFE_NO_PAD.encode(position::to_bytes(positions));
+    let position = BASE64_URL_SAFE_NO_PAD.encode(token);
     if form == Form::Events {
         out.extend_from_slice(format!("id: {position}\n").as_bytes());
     }

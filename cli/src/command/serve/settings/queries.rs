@@ -41,7 +41,7 @@ impl From<Scalar> for String {
 }
 
 /// Returns half of the memory that this process may have; `None` where the system does not say.
-fn half_of_memory() -> Option<u64> {
+pub(crate) fn half_of_memory() -> Option<u64> {
     machine_memory().into_iter().chain(cgroup_memory_bytes()).min().map(|bytes| bytes / 2)
 }
 
