@@ -33,6 +33,11 @@ pub(crate) struct NodeMemory {
 /// Memory that a query gets whatever the others hold.
 const LEAST_BYTES: usize = 128 << 20;
 
+/// DataFusion's name for the part of a sort that collects rows, and spills them.
+const SORTER: &str = "ExternalSorter";
+/// DataFusion's name for the part of a sort that merges the collected rows, and later the spilled runs.
+const MERGE: &str = "ExternalSorterMerge";
+
 impl NodeMemory {
     /// Grants `bytes` in all; 0 is no limit.
     pub(crate) fn new(bytes: usize) -> Self {
@@ -86,6 +91,8 @@ pub(crate) struct QueryMemory {
 struct Held {
     /// The number of operators that can spill.
     spillers: usize,
+    /// The number of streams that are being sorted.
+    sorts: usize,
     /// Bytes of the operators that can spill.
     spillable: usize,
     /// Bytes of all other operators.
@@ -129,13 +136,17 @@ impl Held {
         }
         let (own, all) = (own.saturating_add(more), self.all().saturating_add(more));
         let share = self.share(bytes_max);
-        if consumer.can_spill() {
+        // The merge of a sort is sure of two such shares, and needs a little more than its sorter held.
+        let sort_share = share.max(spillers_max(bytes_max) / self.sorts.max(1));
+        if kind(consumer.name()) == SORTER && own > sort_share / 2 * 3 {
+            false
+        } else if consumer.can_spill() {
             // An operator that holds more than an even share of scarce memory is refused, and spills.
             let room = bytes_max.saturating_sub(self.fixed).min(spillers_max(bytes_max));
             self.spillable.saturating_add(more) <= room || (own <= share && all <= bytes_max)
-        } else if consumer.name().starts_with("ExternalSorterMerge") {
+        } else if kind(consumer.name()) == MERGE {
             // Sorts merge as many of their runs at a time as they get memory for, and some get it late.
-            own <= share * 2 || all <= bytes_max
+            own <= sort_share * 2 || all <= bytes_max
         } else {
             own <= bytes_max / SMALL || all <= bytes_max
         }
@@ -151,8 +162,7 @@ impl Held {
         } else {
             // The merge of sorted streams has a few rows of each, and cannot do with fewer.
             let name = consumer.name();
-            name.starts_with("SortPreservingMerge")
-                || (name.starts_with("ExternalSorterMerge") && more <= LATE_BYTES)
+            name.starts_with("SortPreservingMerge") || (kind(name) == MERGE && more <= LATE_BYTES)
         };
         is_needed || self.may_have(consumer, own, more, least)
     }
@@ -187,11 +197,15 @@ impl MemoryPool for QueryMemory {
     }
 
     fn register(&self, consumer: &MemoryConsumer) {
-        self.held.lock().spillers += usize::from(consumer.can_spill());
+        let mut held = self.held.lock();
+        held.spillers += usize::from(consumer.can_spill());
+        held.sorts += usize::from(kind(consumer.name()) == MERGE);
     }
 
     fn unregister(&self, consumer: &MemoryConsumer) {
-        self.held.lock().spillers -= usize::from(consumer.can_spill());
+        let mut held = self.held.lock();
+        held.spillers -= usize::from(consumer.can_spill());
+        held.sorts -= usize::from(kind(consumer.name()) == MERGE);
     }
 
     fn grow(&self, reservation: &MemoryReservation, additional: usize) {
@@ -327,7 +341,7 @@ mod tests {
         assert!(first.try_grow(1).is_err());
         second.try_grow(300).unwrap();
         assert!(second.try_grow(1).is_err());
-        let merge = MemoryConsumer::new("ExternalSorterMerge[0]").register(&pool);
+        let [merge, _other] = [MERGE; 2].map(|name| MemoryConsumer::new(name).register(&pool));
         merge.try_grow(700).unwrap();
         assert!(merge.try_grow(1).is_err());
         let join = MemoryConsumer::new("HashJoinInput").register(&pool);
@@ -339,6 +353,25 @@ mod tests {
         merge.free();
         join.try_grow(600).unwrap();
         assert!(second.try_grow(1).is_err());
+    }
+
+    /// One stream runs ahead of the others, and another then takes all free memory for its spilled runs.
+    #[test]
+    fn a_sort_can_merge_the_rows_that_it_has_collected() {
+        for streams in [2, 3, 16] {
+            let pool = pool(32_000, &Arc::new(NodeMemory::new(0)));
+            let register = |name: &str, can_spill| -> Vec<_> {
+                let consumers = (0..streams).map(|stream| MemoryConsumer::new(format!("{name}[{stream}]")));
+                consumers.map(|consumer| consumer.with_can_spill(can_spill).register(&pool)).collect()
+            };
+            let _inputs = register("RepartitionExec", true);
+            let (sorters, merges) = (register(SORTER, true), register(MERGE, false));
+            while sorters[0].try_grow(10).is_ok() {}
+            let collected = sorters[0].free();
+            assert!(collected >= spillers_max(32_000) / streams);
+            while merges[1].try_grow(10).is_ok() {}
+            merges[0].try_grow(collected + collected / 4).unwrap();
+        }
     }
 
     /// A sorter that has spilled all of its rows gets room for the next ones, whatever scans hold.
