@@ -292,9 +292,7 @@ impl ClusterNode {
     pub fn stop(&self) -> Result<(), StorageError> {
         let Some(watcher) = self.watcher.lock().take() else { return Ok(()) };
         watcher.stop();
-        let stopped = self.current.stop();
-        self.current.threads.stop();
-        stopped
+        self.current.stop()
     }
 }
 

@@ -7,7 +7,7 @@ use std::{
 
 use openraft::AsyncRuntime as _;
 use parking_lot::{Mutex, RwLock};
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use super::{
     NodeConfig, NodeOptions, addresses, comparison, healing, host::Host, neighbours::Neighbours,
@@ -39,6 +39,8 @@ pub(crate) struct Current {
     relaxed_durability: Option<RelaxedDurability>,
     /// Stays open between two lives, so that no other process takes the port.
     listener: Mutex<Option<TcpListener>>,
+    /// Has a receiver for each server that still has its socket.
+    servers: watch::Sender<()>,
     /// The address that other nodes are told.
     advertised: String,
     id: RwLock<NodeId>,
@@ -97,6 +99,7 @@ impl Current {
             config,
             threads: Arc::new(Threads::start("storage")?),
             listener: Mutex::new(Some(listener)),
+            servers: watch::Sender::new(()),
             advertised,
             id: RwLock::new(NodeId(0)),
             running: RwLock::new(None),
@@ -153,6 +156,8 @@ impl Current {
         drop(self.listener.lock().take());
         // The extension may hold a handle of this node.
         drop(self.extension.write().take());
+        self.threads.stop();
+        block_on(self.servers.closed());
         stopped
     }
 
@@ -212,10 +217,10 @@ impl Current {
         };
         let peers = Arc::clone(&neighbours.peers);
         let client = take_part(&node, config, neighbours);
-        let mut shutdown = vec![serve(server)];
+        let mut shutdown = vec![serve(server, self.servers.subscribe())];
         let entrance = node.entrance().ok_or(StorageError::Closed)?;
         match entrance.open().and_then(|socket| Server::local(socket, guests, ours, options)) {
-            Ok(server) => shutdown.push(serve(server)),
+            Ok(server) => shutdown.push(serve(server, self.servers.subscribe())),
             // The node serves other machines in the first place, and not every file system has sockets.
             Err(error) => tracing::warn!(%error, "local processes cannot connect to the data directory"),
         }
@@ -224,8 +229,8 @@ impl Current {
     }
 }
 
-/// Serves until the sender is used or dropped.
-fn serve(server: Server) -> oneshot::Sender<()> {
+/// Serves until the sender is used or dropped, and keeps `serving` until the socket is closed.
+fn serve(server: Server, serving: watch::Receiver<()>) -> oneshot::Sender<()> {
     let (shutdown, stopping) = oneshot::channel::<()>();
     drop(Runtime::spawn(async move {
         let stopped = async {
@@ -234,6 +239,7 @@ fn serve(server: Server) -> oneshot::Sender<()> {
         if let Err(error) = server.serve(stopped).await {
             tracing::error!(%error, "the network of this node ended");
         }
+        drop(serving);
     }));
     shutdown
 }

@@ -89,6 +89,21 @@ fn a_node_whose_log_has_stopped_writes_again() {
 }
 
 #[test]
+fn the_port_is_free_once_the_node_has_stopped() {
+    let (folder, address) = (tempfile::tempdir().unwrap(), reserved_address());
+    for _ in 0..5 {
+        let config = NodeConfig { listen: address.to_string(), ..NodeConfig::new(folder.path()) };
+        let node = ClusterNode::start(config).unwrap();
+        // The server waits for a peer that does not hang up.
+        let silent = std::net::TcpStream::connect(address).unwrap();
+        std::io::Write::write_all(&mut &silent, b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").unwrap();
+        silent.peek(&mut [0]).unwrap();
+        node.stop().unwrap();
+        std::net::TcpListener::bind(address).unwrap();
+    }
+}
+
+#[test]
 fn a_watch_from_beyond_the_log_is_gone() {
     let folder = tempfile::tempdir().unwrap();
     let node = ClusterNode::start(NodeConfig::new(folder.path())).unwrap();
