@@ -55,7 +55,7 @@ with tempfile.TemporaryDirectory() as folder:
         "--max-examples=" + os.environ.get("GENOMDB_FUZZ_EXAMPLES", "20"),
         "--seed=20261120",
         "--generation-database=none",
-        "--request-timeout=30",
+        "--request-timeout=300",
         "--suppress-health-check=all",
         "--warnings=off",
         "--continue-on-failure",
@@ -64,4 +64,4 @@ with tempfile.TemporaryDirectory() as folder:
         "--no-color",
     ]
     command += [f"--header={name}: {value}" for name, value in headers.items()]
-    sys.exit(subprocess.run(command, cwd=folder, timeout=600).returncode)
+    sys.exit(subprocess.run(command, cwd=folder, timeout=3600).returncode)

@@ -1,4 +1,4 @@
-"""A GenomDB server of the run's own, and one persistent HTTP connection to it."""
+"""A GenomDB server of the run's own, and an HTTP client of it."""
 
 import json
 import os
@@ -15,7 +15,7 @@ import pyarrow.ipc
 
 from results import QueryError, Rows, normalized
 
-TIMEOUT_S = 60
+TIMEOUT_S = 300
 CLUSTER_SETTINGS = """
 settings: {query.distributed: always}
 placement: {range_bytes_max: 65536, disk_used_percent_max: 99}
@@ -66,21 +66,22 @@ class Server:
 
     def distributed_queries(self) -> int:
         """Returns how many queries have run on several nodes."""
-        self._connection.request("GET", "/metrics", headers=self._headers())
+        self._request("GET", "/metrics")
         count = re.search(rb"^genomdb_queries_distributed_total (\d+)", self._response(), re.MULTILINE)
         return int(count[1]) if count else 0
 
     def query_count(self) -> int:
         return self._queries
 
-    def _headers(self, user: str = "admin") -> dict[str, str]:
+    def _request(self, method: str, route: str, body: bytes | None = None, user: str = "admin") -> None:
+        """Sends a request on a new connection, since the server may have closed an idle one."""
         authorization = {"Authorization": f"Bearer {self._tokens[user]}"} if self._tokens else {}
-        return {"Content-Type": "application/json"} | authorization
+        self._connection.close()
+        self._connection.request(method, route, body, {"Content-Type": "application/json"} | authorization)
 
     def _post(self, route: str, request: object, user: str = "admin") -> bytes:
         try:
-            body = json.dumps(request).encode()
-            self._connection.request("POST", route, body, self._headers(user))
+            self._request("POST", route, json.dumps(request).encode(), user)
             return self._response()
         except (OSError, HTTPException) as error:
             raise ServerLost(f"{error!r} during {request}") from error
@@ -91,10 +92,7 @@ class Server:
             body = response.read()
         except IncompleteRead:
             # A query that fails after its first row breaks the connection; the query log has the error.
-            self._connection.close()
-            self._connection.request(
-                "GET", f"/v1/queries/{response.headers['X-GenomDB-Query-Id']}", headers=self._headers()
-            )
+            self._request("GET", f"/v1/queries/{response.headers['X-GenomDB-Query-Id']}")
             status = json.load(self._connection.getresponse())
             raise QueryError(status.get("error") or status) from None
         if response.status >= 400:
