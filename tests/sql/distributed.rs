@@ -18,6 +18,8 @@ const DIVIDED: &[(&str, &str)] = &[
         "NetworkShuffleExec",
     ),
     ("SELECT qname, flag, tlen FROM reads ORDER BY tlen DESC, qname, flag LIMIT 7 OFFSET 2", "TopK"),
+    // Only the workers see the NULL that this one warns of.
+    ("SELECT qname, flag FROM reads ORDER BY tags.NM DESC, qname, flag LIMIT 3", "TopK"),
     ("SELECT qname, flag FROM reads ORDER BY qname, flag, pos", "SortPreservingMergeExec"),
     (
         "SELECT qname, flag, rank() OVER (PARTITION BY qname ORDER BY pos) FROM reads ORDER BY 1, 2, 3",
