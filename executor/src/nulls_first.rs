@@ -21,13 +21,18 @@ use datafusion::{
 use futures::StreamExt as _;
 use genomdb_planner::{Warning, WarningCode, Warnings};
 
-use crate::genome_order::with_input;
+use crate::{Planned, genome_order::with_input};
 
-/// Returns a plan whose descending sorts report NULL, if the statement has one that does not say where NULL goes.
-pub(crate) fn watched(plan: Arc<dyn ExecutionPlan>, warnings: &Warnings) -> Result<Arc<dyn ExecutionPlan>> {
-    if !warnings.watches(WarningCode::NullsFirst) || plan.is::<AnalyzeExec>() {
-        return Ok(plan);
+impl Planned {
+    /// Whether the statement returns rows, and has a descending sort that does not say where NULL goes.
+    pub(crate) fn watches_nulls(&self) -> bool {
+        let warnings = Warnings::from_options(self.context.session_config().options());
+        warnings.watches(WarningCode::NullsFirst) && !self.plan.is::<AnalyzeExec>()
     }
+}
+
+/// Returns a plan whose descending sorts report NULL.
+pub(crate) fn watched(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
     plan.transform_up(|plan| {
         if let Some(sort) = plan.downcast_ref::<SortExec>() {
             return Ok(watching(Arc::clone(&plan), sort.expr().iter()));

@@ -16,7 +16,6 @@ use datafusion::{
         streaming::StreamingTableExec,
     },
 };
-use genomdb_planner::Warnings;
 
 use crate::{TableScanExec, explain, memory::QueryMemory, nulls_first};
 
@@ -65,10 +64,9 @@ impl Planned {
     ///
     /// If the plan cannot begin.
     pub fn start(mut self) -> Result<Running> {
-        self.plan = nulls_first::watched(
-            self.plan,
-            &Warnings::from_options(self.context.session_config().options()),
-        )?;
+        if self.watches_nulls() {
+            self.plan = nulls_first::watched(self.plan)?;
+        }
         let stream = execute_stream(Arc::clone(&self.plan), self.context)?;
         let analysis = self.plan.downcast_ref::<AnalyzeExec>();
         let stream = match analysis.filter(|analysis| *analysis.format() == ExplainFormat::Indent) {

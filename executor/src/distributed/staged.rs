@@ -20,13 +20,13 @@ use datafusion_distributed::{
     RouteTasksEventResponse, SessionStateBuilderExt as _, Worker, WorkerQueryContext, display_plan_ascii,
 };
 use genomdb_layout::{catalog::TableEntry, key::TableId};
-use genomdb_planner::{Warnings, reads_reference};
+use genomdb_planner::reads_reference;
 use url::Url;
 
 use super::{Dividing, Spans, stages, task};
 use crate::{
-    Planned, SystemTable, TableScanExec, genome_order::with_input, nulls_first,
-    reactor::awaited_off_the_reactor, table::StoredTable,
+    Planned, SystemTable, TableScanExec, genome_order::with_input, reactor::awaited_off_the_reactor,
+    table::StoredTable,
 };
 
 /// The nodes that run the tasks of a query; task `i` of each stage runs on the node at index `i`.
@@ -152,20 +152,14 @@ impl Planned {
         state.config_mut().set_extension(Arc::new(Dividing));
         let plan =
             awaited_off_the_reactor(state.query_planner().create_physical_plan(self.query(), &state)).await?;
-        let (plan, mut stages) = stages::divide(&plan, team)?;
+        let (plan, stages) = stages::divide(&plan, team)?;
         if stages.is_empty() {
             return Ok(None);
         }
         let is_analyzed = self.plan.is::<AnalyzeExec>();
-        // Workers run their stages without `Planned::start`. Metrics need the same operators on all nodes.
-        let warnings = Warnings::from_options(self.context.session_config().options());
-        if !is_analyzed {
-            for stage in stages.values_mut() {
-                *stage = nulls_first::watched(Arc::clone(stage), &warnings)?;
-            }
-        }
+        let codec = task::StageCodec { stages: stages.clone(), watches_nulls: self.watches_nulls() };
         let config = self.context.session_config().clone().with_target_partitions(partitions);
-        let config = configured(config, team, (&stages, is_analyzed));
+        let config = configured(config, team, (codec, is_analyzed));
         let mut plan = numbered(plan, &config, self.query()).await?;
         let description = display_plan_ascii(plan.as_ref(), false);
         if is_analyzed {
@@ -204,7 +198,7 @@ fn reason_to_stay_local(node: &LogicalPlan) -> Option<&'static str> {
 fn configured(
     config: SessionConfig,
     team: &Team,
-    (stages, collect_metrics): (&BTreeMap<u32, Arc<dyn ExecutionPlan>>, bool),
+    (codec, collect_metrics): (task::StageCodec, bool),
 ) -> SessionConfig {
     /// The bytes that may wait in all connections of a shuffle to one node.
     const BUFFER_BYTES: usize = 16 << 20;
@@ -218,7 +212,7 @@ fn configured(
         .with_distributed_option_extension(options)
         .with_distributed_channel_resolver(Arc::clone(&team.channels))
         .with_distributed_route_tasks_handler(route)
-        .with_distributed_user_codec(task::StageCodec(stages.clone()))
+        .with_distributed_user_codec(codec)
 }
 
 /// Lets the library number the stages of a plan, and put its coordinator on top. It offers that only as a planner.

@@ -18,6 +18,7 @@ use datafusion_proto::physical_plan::{PhysicalExtensionCodec, PhysicalProtoConve
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::Team;
+use crate::nulls_first;
 
 /// The root of a stage. Its rows end with an error, never silently, whatever happens below it.
 #[derive(Clone, Debug)]
@@ -55,7 +56,10 @@ pub fn with_stage_number(stage: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn Execut
 
 /// Encodes a stage as its number, and decodes it as the stage that this node has planned.
 #[derive(Debug)]
-pub(super) struct StageCodec(pub(super) BTreeMap<u32, Arc<dyn ExecutionPlan>>);
+pub(super) struct StageCodec {
+    pub(super) stages: BTreeMap<u32, Arc<dyn ExecutionPlan>>,
+    pub(super) watches_nulls: bool,
+}
 
 impl PhysicalExtensionCodec for StageCodec {
     fn try_decode(
@@ -65,7 +69,7 @@ impl PhysicalExtensionCodec for StageCodec {
         _: &TaskContext,
         _: &dyn PhysicalProtoConverterExtension,
     ) -> Result<Arc<dyn ExecutionPlan>> {
-        let stage = bytes.try_into().ok().and_then(|number| self.0.get(&u32::from_le_bytes(number)));
+        let stage = bytes.try_into().ok().and_then(|number| self.stages.get(&u32::from_le_bytes(number)));
         let Some(stage) = stage else { return internal_err!("the query has no such stage") };
         let mut inputs = inputs.iter().filter_map(|input| input.as_network_boundary());
         let connected = Arc::clone(stage).transform_down(|node| {
@@ -77,7 +81,7 @@ impl PhysicalExtensionCodec for StageCodec {
                 TreeNodeRecursion::Jump,
             ))
         })?;
-        Ok(connected.data)
+        if self.watches_nulls { nulls_first::watched(connected.data) } else { Ok(connected.data) }
     }
 
     fn try_encode(
