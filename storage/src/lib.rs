@@ -42,7 +42,9 @@ mod recovery;
 mod rpc;
 mod runtime;
 mod set_aside;
-#[cfg(all(test, simulation))]
+// With one attribute for both, clippy does not treat the module as a test.
+#[cfg(test)]
+#[cfg(simulation)]
 mod simulation;
 mod state;
 mod storage;

@@ -344,7 +344,7 @@ impl Machine {
         old.inject(Fault::Crash(0));
         self.network.close(self.node);
         // A node that was starting or stopping has no process yet, or none any more.
-        running.map(bury);
+        running.into_iter().for_each(bury);
     }
 
     /// Stops the process as an operator would.

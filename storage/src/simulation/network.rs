@@ -35,10 +35,12 @@ pub(super) struct SimulatedNetwork {
     duplicates: f64,
 }
 
+/// The number of a node's start, its identity, and the handler that answers for it.
+type Served = (u64, Arc<Identity>, Arc<dyn Handler>);
+
 struct State {
     random: SmallRng,
-    /// The handler that answers for a node, and the life of the node to which it belongs.
-    served: BTreeMap<NodeId, (u64, Arc<Identity>, Arc<dyn Handler>)>,
+    served: BTreeMap<NodeId, Served>,
     /// The machines that have each other's addresses.
     swapped: BTreeMap<NodeId, NodeId>,
     /// The life of each node that may send.
