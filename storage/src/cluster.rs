@@ -235,11 +235,8 @@ impl ClusterNode {
         let (listener, address) = listen(&config.listen)?;
         let storage = config.storage.clone();
         let current = Arc::new(Current::new(config, options, listener, address)?);
-        if let Err(error) = current.start() {
-            current.threads.stop();
-            return Err(error);
-        }
-        let watcher = Watcher::start(&current)?;
+        let watcher = current.start().and_then(|()| Watcher::start(&current));
+        let watcher = watcher.inspect_err(|_| drop(current.stop()))?;
         Ok(Self { current, address, config: storage, watcher: Mutex::new(Some(watcher)) })
     }
 

@@ -38,9 +38,9 @@ pub(crate) struct Current {
     version: String,
     relaxed_durability: Option<RelaxedDurability>,
     /// Stays open between two lives, so that no other process takes the port.
-    listener: Mutex<Option<TcpListener>>,
+    pub(super) listener: Mutex<Option<TcpListener>>,
     /// Has a receiver for each server that still has its socket.
-    servers: watch::Sender<()>,
+    pub(super) servers: watch::Sender<()>,
     /// The address that other nodes are told.
     advertised: String,
     id: RwLock<NodeId>,
@@ -150,7 +150,7 @@ impl Current {
         stopped
     }
 
-    /// Ends the present life, and releases the port: no other life follows.
+    /// Stops the node and its threads for good, and releases its port.
     pub(super) fn stop(&self) -> Result<(), StorageError> {
         let stopped = self.end();
         drop(self.listener.lock().take());

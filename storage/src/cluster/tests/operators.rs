@@ -91,16 +91,18 @@ fn a_node_whose_log_has_stopped_writes_again() {
 #[test]
 fn the_port_is_free_once_the_node_has_stopped() {
     let (folder, address) = (tempfile::tempdir().unwrap(), reserved_address());
-    for _ in 0..5 {
-        let config = NodeConfig { listen: address.to_string(), ..NodeConfig::new(folder.path()) };
-        let node = ClusterNode::start(config).unwrap();
-        // The server waits for a peer that does not hang up.
-        let silent = std::net::TcpStream::connect(address).unwrap();
-        std::io::Write::write_all(&mut &silent, b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").unwrap();
-        silent.peek(&mut [0]).unwrap();
-        node.stop().unwrap();
-        std::net::TcpListener::bind(address).unwrap();
-    }
+    let config = NodeConfig { listen: address.to_string(), ..NodeConfig::new(folder.path()) };
+    let node = ClusterNode::start(config).unwrap();
+    node.current.end().unwrap();
+    // A server whose thread is descheduled closes its socket late.
+    let socket = node.current.listener.lock().as_ref().unwrap().try_clone().unwrap();
+    let server = (socket, node.current.servers.subscribe());
+    std::thread::spawn(move || {
+        std::thread::sleep(Duration::from_millis(300));
+        drop(server);
+    });
+    node.stop().unwrap();
+    std::net::TcpListener::bind(address).unwrap();
 }
 
 #[test]
