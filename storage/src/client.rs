@@ -28,7 +28,7 @@ use std::{
     time::Duration,
 };
 
-use openraft::{AsyncRuntime, Instant as _};
+use openraft::{AsyncRuntime as _, Instant as _};
 use parking_lot::{Mutex, RwLock};
 
 pub(crate) use sweep::sweep;
@@ -44,10 +44,8 @@ use crate::{
     network::Transport,
     node::Node,
     range::NodeId,
-    runtime::{self, Runtime},
+    runtime::{self, Instant, Runtime},
 };
-
-type Instant = <Runtime as AsyncRuntime>::Instant;
 
 /// Sends requests to ranges.
 pub(crate) struct Client {

@@ -7,11 +7,13 @@ use std::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
+use openraft::Instant as _;
 use parking_lot::Mutex;
 
-use crate::{disk::Disk, error::StorageError, fence::Fence, log::Log};
+use crate::{disk::Disk, error::StorageError, fence::Fence, log::Log, runtime::Instant};
 
 /// The purpose of a write, which decides whether a full disk takes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +40,8 @@ pub(crate) struct Health {
     reusable_bytes: AtomicU64,
     /// Whether the last attempt to write found no space.
     full: AtomicBool,
+    /// The time and the size of the last write that was refused.
+    refusal: Mutex<Option<(Instant, u64)>>,
     /// The reason for which writing has stopped.
     poison: Mutex<Option<Arc<str>>>,
     /// Stored bytes that were found to be damaged.
@@ -56,6 +60,7 @@ impl Health {
             unflushed_bytes: AtomicU64::new(0),
             reusable_bytes: AtomicU64::new(0),
             full: AtomicBool::new(false),
+            refusal: Mutex::new(None),
             poison: Mutex::new(None),
             damage: Mutex::new(None),
         }
@@ -131,6 +136,33 @@ impl Health {
             return Ok(());
         }
         Err(StorageError::DiskFull { path: self.folder.clone(), available, needed })
+    }
+
+    /// Refuses a new write for which the log or the state may not have space.
+    pub(crate) fn check_write(&self, bytes: u64, log: &Log) -> Result<(), StorageError> {
+        // Free pages of the state are no room for the log, where the write would wait with an unknown outcome.
+        if !log.has_room(bytes, || self.free_bytes()) {
+            return Err(self.disk_full(bytes));
+        }
+        self.check_space(bytes, Purpose::Store, log)
+    }
+
+    /// Notes that a write of this size was refused.
+    pub(crate) fn note_refusal(&self, bytes: u64) {
+        *self.refusal.lock() = Some((Instant::now(), bytes));
+    }
+
+    /// Whether the disk is too full for any write, or for one that was refused recently. Writes alone never fill a
+    /// disk to its last byte.
+    pub(crate) fn refuses_writes(&self, log: &Log) -> bool {
+        const RECENT: Duration = Duration::from_mins(1);
+        let refusal = self.refusal.lock().filter(|(time, _)| time.elapsed() < RECENT);
+        let checked = match refusal {
+            Some((_, bytes)) => self.check_write(bytes, log),
+            // Without a reserve, zero bytes would fit on a disk that has nothing free.
+            None => self.check_space(1, Purpose::Store, log),
+        };
+        checked.is_err_and(|error| error.is_full())
     }
 
     /// Bytes that the disk has free; of one that does not say, none.

@@ -18,6 +18,9 @@ pub(crate) type Runtime = openraft_rt_tokio::TokioRuntime;
 #[cfg(simulation)]
 pub(crate) type Runtime = openraft_rt_sim::SimRuntime;
 
+/// A moment on the clock of the runtime.
+pub(crate) type Instant = <Runtime as openraft::AsyncRuntime>::Instant;
+
 /// Runs a function that waits for the disk, on a thread where it holds up no other task: on that of a caller
 /// who waits for it, so that the work has that thread's priority, or on one for such work.
 #[cfg(not(simulation))]

@@ -151,6 +151,10 @@ impl Client {
     }
 
     fn learn_from(&self, node: NodeId, range: RangeId, failure: Failure) -> Attempt {
+        if let Failure::Broken(_) | Failure::DiskFull { .. } | Failure::Stalled = failure {
+            // Such a node lets another one lead, and may be unable to learn which.
+            self.routes.write().leader(range, None);
+        }
         match failure {
             Failure::NotLeader { range, leader } => {
                 self.routes.write().leader(range, leader);
@@ -175,10 +179,7 @@ impl Client {
                 Attempt::Again(format!("node {node} has not heard from the leader of range {range}"))
             }
             Failure::Busy(reason) => Attempt::Again(reason),
-            Failure::Broken(reason) => {
-                self.routes.write().leader(range, None);
-                self.broken(node, reason)
-            }
+            Failure::Broken(reason) => self.broken(node, reason),
             Failure::DiskFull { node, available, needed } => Attempt::Failed(match &self.local {
                 Some(local) if local.id() == node && local.is_single() => {
                     let path = local.shared.health.folder().to_owned();

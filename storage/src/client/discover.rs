@@ -91,7 +91,12 @@ impl Client {
     /// Learns the routes that the node of this process knows.
     pub(super) fn learn_local(&self) -> Result<(), String> {
         let Some(local) = &self.local else { return Ok(()) };
-        let routes = local.routes().map_err(|failure| format!("{failure:?}"))?;
+        let routes = match local.routes() {
+            Ok(routes) => routes,
+            Err(failure) if local.is_single() => return Err(format!("{failure:?}")),
+            // A damaged node asks the others: its repair needs the placement driver.
+            Err(_) => return Ok(()),
+        };
         let mut known = self.routes.write();
         // A node that left the placement driver's range may remember a membership of long ago.
         let current =

@@ -60,10 +60,9 @@ impl Cluster {
         config.listen = reserved_address().to_string();
         let founder = self.nodes.first().and_then(Option::as_ref);
         config.join = founder.map(|node| node.address().to_string()).into_iter().collect();
-        config.report_every = Duration::from_millis(50);
+        config.report_every = Duration::from_millis(200);
         config.placement.moves_per_minute_max = 1000;
-        // Reports and heartbeats come ten times as often as by default.
-        config.placement.suspect_after = Duration::from_secs(2);
+        config.placement.suspect_after = Duration::from_secs(4);
         // A newly elected driver does not know which replicas were given up, and waits for this long.
         config.placement.missing_after = Duration::from_secs(15);
         config.placement.disk_used_percent_max = 99;
@@ -73,8 +72,9 @@ impl Cluster {
             checkpoint_interval: Duration::from_millis(50),
             disk_reserve_bytes: 0,
             raft: RaftConfig {
-                heartbeat_interval: Duration::from_millis(50),
-                election_timeout: Duration::from_millis(500),
+                // This is also the timeout of an append. With much less, a busy machine does little but retry.
+                heartbeat_interval: Duration::from_millis(250),
+                election_timeout: Duration::from_millis(750),
                 ..RaftConfig::default()
             },
             ..Config::default()

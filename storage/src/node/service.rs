@@ -130,7 +130,8 @@ impl Node {
                 let placement = self.placement.read().as_ref().map(Weak::upgrade);
                 match placement {
                     Some(Some(placement)) => placement.answer(request).await,
-                    Some(None) => Err(Failure::Busy("the node is stopping".into())),
+                    // The node is stopping.
+                    Some(None) => Err(Failure::NotLeader { range: RangeId::PLACEMENT, leader: None }),
                     None => Err(Failure::Invalid("this node is not part of a cluster".into())),
                 }
             }
@@ -222,6 +223,10 @@ impl Node {
             let reason = format!("a write of {bytes} bytes; node {} takes {bytes_max}", self.id());
             return Err(Failure::Invalid(reason));
         }
+        // Before the checks of this node's disk, which say nothing about that of the leader.
+        if let leader @ Some(_) = group.leader().filter(|leader| *leader != self.id()) {
+            return Err(Failure::NotLeader { range, leader });
+        }
         group.load.writes.fetch_add(u64::from(!Proposal::is_merge_step(&proposal)), Ordering::Relaxed);
         if self.shared.log.full().is_some() {
             // There may be space by now.
@@ -234,19 +239,12 @@ impl Node {
         let Shared { health, log, .. } = &self.shared;
         if !log.has_room(bytes, || health.free_bytes()) {
             self.make_log_room(bytes).await;
-            // Free pages of the state are no room for the log, where the write would wait with an unknown outcome.
-            if purpose == Purpose::Store
-                && !log.has_room(bytes, || health.free_bytes())
-                && !deletes(&proposal)
-            {
-                return Err(self.failure(health.disk_full(bytes)));
-            }
         }
-        match health.check_space(bytes, purpose, log) {
-            Err(full) if full.is_full() && purpose == Purpose::Store && deletes(&proposal) => {
+        match health.check_write(bytes, log) {
+            Err(full) if full.is_full() && (purpose == Purpose::Delete || deletes(&proposal)) => {
                 health.check_space(bytes, Purpose::Delete, log)
             }
-            checked => checked,
+            checked => checked.inspect_err(|_| health.note_refusal(bytes)),
         }
         .map_err(|error| self.failure(error))?;
         let proposal = Proposal::stamp(proposal, self.shared.config.clock.wall());

@@ -8,7 +8,6 @@ use openraft::AsyncRuntime as _;
 use super::Node;
 use crate::{
     action::{Action, Proposal},
-    health::Purpose,
     kv::{Key, KeyRange},
     raft::group::{Group, Shared},
     range::Space,
@@ -51,12 +50,7 @@ impl Node {
 
     /// Whether this node refuses writes because its disk is full.
     pub(crate) fn is_full(&self) -> bool {
-        // Without a reserve, zero bytes would fit on a disk that has nothing free.
-        const LEAST_BYTES: u64 = 1;
-        self.shared
-            .health
-            .check_space(LEAST_BYTES, Purpose::Store, &self.shared.log)
-            .is_err_and(|error| error.is_full())
+        self.shared.health.refuses_writes(&self.shared.log)
     }
 
     /// Does one turn. It goes on until all expired values are removed: with a limit for each turn, their

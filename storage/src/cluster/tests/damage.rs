@@ -11,6 +11,7 @@ use genomdb_test_support::Wait;
 use super::*;
 use crate::{
     Freshness,
+    client::Client,
     cluster::{healing, scrub::Scrub},
     disk::Disk as _,
 };
@@ -69,10 +70,14 @@ fn damage_that_a_read_meets_is_healed_by_the_others() {
     let cluster = Cluster::start();
     fill(&cluster.node(1).storage(), 0..KEYS);
     cluster.wait_healthy();
+    let ClusterNode { current, watcher, .. } = cluster.node(2);
+    // The repair must not begin while pages are still being damaged.
+    watcher.lock().take().unwrap().stop();
     let path = cluster.path(2).join("state/0.redb");
     let pages = fs::metadata(&path).unwrap().len() / 4096;
     // The header stays whole, and pages in memory are not read again.
     (16..pages).for_each(|page| flip(&path, page * 4096 + 99));
+    *watcher.lock() = Some(healing::Watcher::start(current).unwrap());
     let nearby = cluster.node(2).storage().with_freshness(Freshness::Stale(PATIENCE));
     let wait = Wait::new();
     while cluster.node(2).damage().is_none() {
@@ -82,6 +87,17 @@ fn damage_that_a_read_meets_is_healed_by_the_others() {
         wait.pause("never met");
     }
     expect_healed(&cluster, 2, "0.redb");
+}
+
+#[test]
+fn a_node_that_cannot_read_its_state_finds_the_placement_driver() {
+    let cluster = Cluster::start();
+    let (unreadable, transport) = (cluster.running(2), Arc::clone(cluster.running(1).transport()));
+    cluster.node(2).stop().unwrap();
+    assert!(unreadable.routes().is_err());
+    let client = Client::new(Some(unreadable), transport, Vec::new(), Config::default());
+    let status = cluster.node(1).current.threads.handle().block_on(client.status(PATIENCE));
+    assert_eq!(status.unwrap().nodes.len(), 3);
 }
 
 /// HEAL-4.

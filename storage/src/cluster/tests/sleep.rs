@@ -77,7 +77,7 @@ fn values_expire_in_a_range_that_sleeps() {
     let cluster = Cluster::start();
     let (storage, node) = (cluster.node(1).storage(), cluster.running(1));
     let mut batch = WriteBatch::new();
-    batch.put_until("brief", "value", crate::Timestamp(node.shared.config.clock.wall().0 + 9000));
+    batch.put_until("brief", "value", crate::Timestamp(node.shared.config.clock.wall().0 + 12_000));
     storage.write_blocking(batch).unwrap();
     wait_asleep(&cluster, &[1, 2, 3]);
     wait_for("the removal", || {
