@@ -44,7 +44,7 @@ fn a_follower_with_a_full_disk_makes_up_for_it_when_there_is_space() {
 /// Writes until the write is accepted; returns whether the node that is `full` refused it meanwhile.
 fn is_refused_at_first(storage: &Storage, full: usize) -> bool {
     let (wait, mut is_refused) = (Wait::new(), false);
-    while let Err(error) = put(storage, 19) {
+    while let Err(error) = put(storage, 20) {
         match error {
             StorageError::NodeFull { node, .. } => {
                 assert_eq!(node, NodeId(full as u64));
@@ -74,9 +74,10 @@ fn a_leader_with_a_full_disk_refuses_writes_and_lets_another_lead() {
         // Another node led before the write arrived.
         make_space(&cluster, leader);
         cluster.wait_healthy();
+        storage.block_on(storage.delete(key(20))).unwrap();
         None
     });
-    fill(&storage, 20..50);
+    fill(&storage, 21..50);
     make_space(&cluster, full);
     cluster.wait_healthy();
     read_all(&cluster.node(full).storage(), 50).unwrap();
