@@ -81,7 +81,8 @@ pub(super) async fn get(
     parameters.finish()?;
     let Wanted { keys } = json(&headers, &body)?;
     let names: Vec<&[u8]> = keys.iter().map(|key| key.0.as_slice()).collect();
-    let values = first_values(&app.node.key_values(&principal).with_freshness(freshness), &names).await?;
+    let kv = app.node.key_values(&principal).with_freshness(freshness);
+    let values = first_values(&kv, &names, ANSWER_BYTES_MAX).await?;
     let left = keys.len() - values.len();
     let entries = keys.into_iter().zip(values);
     let entries = entries
@@ -92,14 +93,18 @@ pub(super) async fn get(
     Ok(response)
 }
 
-/// Returns the values of as many of the first keys as fit into a response.
-pub(super) async fn first_values(kv: &KeyValues, keys: &[&[u8]]) -> Result<Vec<Option<Bytes>>, Problem> {
+/// Returns the values of the first keys, and reads no further once they reach `bytes_max`.
+pub(super) async fn first_values(
+    kv: &KeyValues,
+    keys: &[&[u8]],
+    bytes_max: usize,
+) -> Result<Vec<Option<Bytes>>, Problem> {
     if keys.len() > KEYS_MAX {
         return Err(Problem::bad_request(format!("{} keys, more than {KEYS_MAX}", keys.len())));
     }
     let (mut values, mut bytes) = (Vec::new(), 0);
     for some in keys.chunks(KEYS_AT_ONCE) {
-        if bytes >= ANSWER_BYTES_MAX {
+        if bytes >= bytes_max {
             break;
         }
         let found = kv.get_many(some).await.map_err(|error| Problem::of_kv(&error))?;

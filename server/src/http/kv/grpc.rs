@@ -105,7 +105,9 @@ impl KeyValue for Service {
     async fn batch_get(&self, request: Request<proto::BatchGetRequest>) -> Reply<proto::BatchGetResponse> {
         let (kv, get) = self.open(request)?;
         let names: Vec<&[u8]> = get.keys.iter().map(AsRef::as_ref).collect();
-        let values = batch::first_values(&kv.with_freshness(freshness(get.freshness)), &names).await?;
+        let values =
+            batch::first_values(&kv.with_freshness(freshness(get.freshness)), &names, BATCH_BYTES_MAX)
+                .await?;
         let (count, mut bytes, mut entries) = (names.len(), 0, Vec::new());
         for (key, value) in get.keys.into_iter().zip(values) {
             bytes += key.len() + value.as_ref().map_or(0, |value| value.len());
