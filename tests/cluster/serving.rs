@@ -24,8 +24,7 @@ fn numbers(digits: u32) -> String {
 
 fn ask(address: &str, query: &str) -> TcpStream {
     let mut stream = TcpStream::connect(address).unwrap();
-    // Concurrent queries share the processors, so each takes as long as all of them.
-    stream.set_read_timeout(Some(PATIENCE * 6)).unwrap();
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
     let length = query.len();
     let request = format!(
         "POST /v1/query?format=csv HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n\
@@ -124,7 +123,12 @@ fn far_too_many_at_once_are_answered_or_told_to_wait() {
         for number in 0..count {
             let http = cluster.nodes.get(number % 3).unwrap().http.clone().unwrap();
             let query = query.to_owned();
-            threads.push(std::thread::spawn(move || answer(ask(&http, &query))));
+            threads.push(std::thread::spawn(move || {
+                let stream = ask(&http, &query);
+                // The queries share the processors, so each takes as long as all of them.
+                stream.set_read_timeout(Some(PATIENCE * 6)).unwrap();
+                answer(stream)
+            }));
         }
     };
     let mut threads = Vec::new();
