@@ -99,7 +99,7 @@ INVALID = {
     "differing arguments": "{ people { count } ... on Query { people(limit: 1) { count } } }",
     "different fields": "{ people { rows { x: id } } people { rows { x: age } } }",
     "Unknown field": "{ people { count absent @skip(if: true) } }",
-    "`$all` needs a value": "query ($all: Boolean!) { people { count @include(if: $all) } }",
+    "`$rows` needs a value": "query ($rows: Int!) { people(limit: $rows) { count } }",
     "uses of variables": "query ($text: String!) { people(where: {status: {in: ["
     + "$text " * 60
     + "]}}) { count } }",
@@ -112,6 +112,11 @@ def test_invalid_documents(execute, message):
     response = execute(INVALID[message], variables={"text": "x" * 100_000})
     assert response["data"] is None
     assert message in response["errors"][0]["message"]
+
+
+def test_a_condition_without_a_value_is_false(execute):
+    response = execute("query ($x: Boolean!) { people { a: count @include(if: $x) b: count @skip(if: $x) } }")
+    assert list(response["data"]["people"]) == ["b"]
 
 
 def test_a_page_that_fails_has_a_path_and_leaves_no_data(execute):

@@ -9,7 +9,7 @@ use async_graphql::{
     Name, PathSegment, Positioned, Response, ServerError, ServerResult, Variables,
     parser::types::{
         Directive, DocumentOperations, ExecutableDocument, Field, OperationDefinition, Selection,
-        SelectionSet,
+        SelectionSet, VariableDefinition,
     },
 };
 use async_graphql_value::{ConstValue, Value};
@@ -107,7 +107,7 @@ impl<'d> Expansion<'d> {
         let mut merged: Vec<(Field, Vec<&SelectionSet>)> = Vec::new();
         let mut skipped = None;
         while let Some(selection) = waiting.pop() {
-            if self.is_skipped(selection.node.directives())? {
+            if self.is_skipped(selection.node.directives()) {
                 skipped = Some(selection.pos);
                 continue;
             }
@@ -144,18 +144,15 @@ impl<'d> Expansion<'d> {
     }
 
     /// Evaluates `@skip` and `@include`, the only directives of selections.
-    fn is_skipped(&mut self, directives: &[Positioned<Directive>]) -> ServerResult<bool> {
-        for Positioned { node, pos } in directives {
-            let [(_, Positioned { node: Value::Boolean(condition), .. })] =
-                self.arguments(&node.arguments)?[..]
-            else {
-                return Err(ServerError::new(format!("`@{}` needs true or false", node.name), Some(*pos)));
+    fn is_skipped(&self, directives: &[Positioned<Directive>]) -> bool {
+        directives.iter().any(|Positioned { node, .. }| {
+            let condition = match node.get_argument("if").map(|argument| &argument.node) {
+                // The specification refuses a variable without a value, but released clients may rely on false.
+                Some(Value::Variable(name)) => self.value_of(name) == Some(&ConstValue::Boolean(true)),
+                constant => constant == Some(&Value::Boolean(true)),
             };
-            if condition == (node.name.node == "skip") {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+            condition == (node.name.node == "skip")
+        })
     }
 
     fn arguments(&mut self, arguments: &Arguments) -> ServerResult<Arguments> {
@@ -185,11 +182,19 @@ impl<'d> Expansion<'d> {
         }))
     }
 
-    fn variable(&mut self, name: &Name) -> Result<Option<Value>, String> {
+    fn definition(&self, name: &Name) -> Option<&'d VariableDefinition> {
         let mut definitions = self.operation.variable_definitions.iter().map(|definition| &definition.node);
-        let definition = definitions.find(|definition| definition.name.node == *name);
-        let definition = definition.ok_or_else(|| format!("the variable `${name}` is not defined"))?;
-        let value = self.variables.get(name).or(definition.default_value.as_ref().map(|value| &value.node));
+        definitions.find(|definition| definition.name.node == *name)
+    }
+
+    fn value_of(&self, name: &Name) -> Option<&'d ConstValue> {
+        self.variables.get(name).or_else(|| Some(&self.definition(name)?.default_value.as_ref()?.node))
+    }
+
+    fn variable(&mut self, name: &Name) -> Result<Option<Value>, String> {
+        let definition =
+            self.definition(name).ok_or_else(|| format!("the variable `${name}` is not defined"))?;
+        let value = self.value_of(name);
         if value.is_none() && !definition.var_type.node.nullable {
             return Err(format!("the variable `${name}` needs a value"));
         }
