@@ -164,8 +164,9 @@ fn a_full_disk() {
         let earlier = sam(60, Lie::Sorted, 1);
         load_text(&storage, &earlier, "earlier").unwrap();
         let before = keys(&storage);
-        let text = sam(4_000, Lie::Sorted, 2);
-        disk.set_capacity(disk.used_bytes() + (300 << 10), honest);
+        let text = sam(16_000, Lie::Sorted, 2);
+        let capacity = disk.used_bytes() + (200 << 10);
+        disk.set_capacity(capacity, honest);
         let error = load_text(&storage, &text, "late").unwrap_err();
         assert!(matches!(error, LoadError::Storage(_)), "{error}");
         assert_eq!(shown(&storage), "reads: earlier");
@@ -177,7 +178,11 @@ fn a_full_disk() {
         let storage = open(&disk);
         collect_leftovers(&storage).unwrap();
         assert_eq!(keys(&storage), before);
-        load_text(&storage, &text, "late").unwrap();
+        let stored = load_text(&storage, &text, "late").unwrap().stored_bytes;
+        assert!(
+            stored > capacity,
+            "{stored} bytes may fit into {capacity}, once a checkpoint has freed the log"
+        );
         check_dump(&storage, "late", &text);
     }
 }

@@ -358,7 +358,8 @@ fn a_full_disk_in_the_middle_of_an_ingest() {
     ingest_all(&storage, &[rows(0..60)], IngestMode::Create).unwrap();
     load_text(&storage, &sam(60, Lie::Sorted, 1), "earlier").unwrap();
     let before = keys(&storage);
-    disk.set_capacity(disk.used_bytes() + (300 << 10), true);
+    let capacity = disk.used_bytes() + (300 << 10);
+    disk.set_capacity(capacity, true);
     let error = ingest_all(&storage, &[rows(0..40_000)], IngestMode::Append).unwrap_err();
     assert!(matches!(error, LoadError::Storage(_)), "{error}");
     disk.set_capacity(1 << 40, true);
@@ -367,6 +368,7 @@ fn a_full_disk_in_the_middle_of_an_ingest() {
     collect_leftovers(&storage).unwrap();
     assert_eq!(keys(&storage), before);
     check_rows(&storage, &[0..60]);
-    ingest_all(&storage, &[rows(0..40_000)], IngestMode::Append).unwrap();
+    let stored = ingest_all(&storage, &[rows(0..40_000)], IngestMode::Append).unwrap().bytes;
+    assert!(stored > capacity, "{stored} bytes may fit into {capacity}, once a checkpoint has freed the log");
     check_rows(&storage, &[0..60, 0..40_000]);
 }
