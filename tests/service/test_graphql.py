@@ -100,6 +100,7 @@ INVALID = {
     "different fields": "{ people { rows { x: id } } people { rows { x: age } } }",
     "Unknown field": "{ people { count absent @skip(if: true) } }",
     "`$rows` needs a value": "query ($rows: Int!) { people(limit: $rows) { count } }",
+    "needs true or false": "query ($text: Boolean!) { people { count @include(if: $text) } }",
     "uses of variables": "query ($text: String!) { people(where: {status: {in: ["
     + "$text " * 60
     + "]}}) { count } }",

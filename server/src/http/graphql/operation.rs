@@ -107,7 +107,7 @@ impl<'d> Expansion<'d> {
         let mut merged: Vec<(Field, Vec<&SelectionSet>)> = Vec::new();
         let mut skipped = None;
         while let Some(selection) = waiting.pop() {
-            if self.is_skipped(selection.node.directives()) {
+            if self.is_skipped(selection.node.directives())? {
                 skipped = Some(selection.pos);
                 continue;
             }
@@ -144,15 +144,27 @@ impl<'d> Expansion<'d> {
     }
 
     /// Evaluates `@skip` and `@include`, the only directives of selections.
-    fn is_skipped(&self, directives: &[Positioned<Directive>]) -> bool {
-        directives.iter().any(|Positioned { node, .. }| {
+    fn is_skipped(&self, directives: &[Positioned<Directive>]) -> ServerResult<bool> {
+        for Positioned { node, pos } in directives {
             let condition = match node.get_argument("if").map(|argument| &argument.node) {
-                // The specification refuses a variable without a value, but released clients may rely on false.
-                Some(Value::Variable(name)) => self.value_of(name) == Some(&ConstValue::Boolean(true)),
+                Some(Value::Variable(name)) => match self.value_of(name) {
+                    // The specification refuses a variable without a value, but released clients may rely on false.
+                    None => false,
+                    Some(ConstValue::Boolean(condition)) => *condition,
+                    Some(_) => {
+                        return Err(ServerError::new(
+                            format!("`@{}` needs true or false", node.name),
+                            Some(*pos),
+                        ));
+                    }
+                },
                 constant => constant == Some(&Value::Boolean(true)),
             };
-            condition == (node.name.node == "skip")
-        })
+            if condition == (node.name.node == "skip") {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     fn arguments(&mut self, arguments: &Arguments) -> ServerResult<Arguments> {
