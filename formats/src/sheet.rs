@@ -106,7 +106,7 @@ impl Sheet {
             columns.iter_mut().take(4).for_each(Column::make_text);
         }
         let header = read.header.or(rows.has_names.then_some(true)).or(pedigree.as_ref().map(|_| false));
-        let Rows { format, mut findings, .. } = rows;
+        let Rows { format, delimiter, mut findings, .. } = rows;
         findings.at(first.line);
         let has_row_names = name_row_names(&mut first, &columns, header);
         if has_row_names {
@@ -133,7 +133,7 @@ impl Sheet {
         let names = has_names
             .then_some(first)
             .or(pedigree.filter(|own| table.is_none_or(|table| names_columns(own, table))));
-        let found = meanings(&columns, names.as_ref(), &mut findings)?;
+        let found = meanings(&columns, names.as_ref(), delimiter, &mut findings)?;
         let (read_columns, schema) = match table {
             None => own_columns(&found, names.as_ref(), &mut findings)?,
             Some(table) => (columns_of(table, &found, names.as_ref(), &findings)?, Arc::clone(table)),
@@ -269,8 +269,11 @@ fn ambiguous(first: &Row) -> String {
 fn meanings(
     columns: &[Column],
     names: Option<&Row>,
+    delimiter: Option<u8>,
     findings: &mut Findings,
 ) -> Result<Vec<Meaning>, FormatError> {
+    let has_decimal_commas = columns.iter().any(|column| column.meaning() == Ok(Meaning::DecimalComma));
+    let has_decimal_points = columns.iter().any(Column::has_decimal_point);
     let mut meanings = Vec::with_capacity(columns.len());
     for (place, column) in columns.iter().enumerate() {
         let name =
@@ -284,6 +287,27 @@ fn meanings(
                     findings.slips.note("thousands", reason);
                 }
                 Meaning::Text
+            }
+            Ok(Meaning::Decimal)
+                if has_decimal_commas
+                    && !column.has_decimal_point()
+                    && let Some(value) = column.with_thousands() =>
+            {
+                // Spreadsheets with decimal commas write semicolons. Elsewhere, `10,5` may be a list, such as AD.
+                let (meaning, role) = match delimiter {
+                    Some(b';') if !has_decimal_points => {
+                        (Meaning::DecimalComma, "a thousands separator, since")
+                    }
+                    _ => (Meaning::Decimal, "a decimal point, although"),
+                };
+                let reason = || {
+                    format!(
+                        "{}: the point of `{value}` is read as {role} the file has decimal commas",
+                        name()
+                    )
+                };
+                findings.slips.note("points", reason);
+                meaning
             }
             Ok(meaning) => meaning,
             Err(meaning) => {

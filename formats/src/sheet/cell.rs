@@ -12,7 +12,7 @@ pub(super) enum Meaning {
     Boolean,
     Integer,
     Decimal,
-    /// Numbers with a comma before their fraction.
+    /// Numbers with a comma before their fraction; a point separates thousands.
     DecimalComma,
     Date,
     Text,
@@ -142,6 +142,8 @@ pub(super) struct Column {
     pub(super) padded: Option<String>,
     /// Whether a comma stood where it can only begin a fraction.
     has_fraction: bool,
+    /// Whether a point stood where it can only begin a fraction.
+    has_decimal_point: bool,
     /// The first text that may stand for no value.
     pub(super) missing: Option<String>,
     /// The first number that DOUBLE cannot hold.
@@ -159,6 +161,7 @@ impl Default for Column {
             has_value: false,
             padded: None,
             has_fraction: false,
+            has_decimal_point: false,
             missing: None,
             out_of_range: None,
             thousands: (true, None),
@@ -202,7 +205,9 @@ impl Column {
         {
             if has_thousands(cell) {
                 first.get_or_insert_with(|| cell.to_owned());
+                self.has_decimal_point |= cell.trim_start_matches('-').starts_with("0.");
             } else {
+                self.has_decimal_point |= cell.contains('.');
                 *is_numeric = is_number(cell, Some('.')) || is_number(cell, Some(','));
             }
         }
@@ -221,6 +226,11 @@ impl Column {
     /// Returns a value with separators of thousands, if all values are numbers.
     pub(super) fn with_thousands(&self) -> Option<&str> {
         self.thousands.1.as_deref().filter(|_| self.thousands.0)
+    }
+
+    /// Whether the values are numbers, some with a point that cannot separate thousands.
+    pub(super) fn has_decimal_point(&self) -> bool {
+        self.has_decimal_point && self.meaning() == Ok(Meaning::Decimal)
     }
 
     /// Returns the meaning of all texts; `Err` if they may be numbers of thousands, or have a fraction.

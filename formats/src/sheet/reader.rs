@@ -75,7 +75,7 @@ impl SheetReader {
                 bytes += cell.map_or(0, String::len);
                 match cell {
                     Some(cell) if column.meaning == Meaning::DecimalComma => {
-                        texts.append_value(cell.replacen(',', ".", 1));
+                        texts.append_value(cell.replace('.', "").replacen(',', ".", 1));
                     }
                     cell => texts.append_option(cell),
                 }

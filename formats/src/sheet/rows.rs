@@ -31,6 +31,8 @@ pub(super) struct Rows {
     pub(super) findings: Findings,
     /// Whether the format says that the first row has names.
     pub(super) has_names: bool,
+    /// The delimiter of a text.
+    pub(super) delimiter: Option<u8>,
     /// Whether the first row of the table has come.
     has_begun: bool,
     /// The text that stands for NULL.
@@ -92,14 +94,14 @@ impl Rows {
         let (file, progress) = (input.name.clone(), Progress::of(&input));
         let mut findings = Findings { file, line: 1, slips: Slips::new(tolerance.strict) };
         let set_aside = (tolerance.on_bad_record == OnBadRecord::Skip).then(Vec::new);
-        let (source, columns, has_names) = match format {
+        let (source, columns, dialect) = match format {
             Format::Csv | Format::Tsv | Format::Features(_) => {
                 let (text, dialect) = TextRows::open(input, compression, (options, read))?;
-                (RowSource::Text(text), dialect.columns, dialect.section.is_some())
+                (RowSource::Text(text), dialect.columns, Some(dialect))
             }
             Format::Xlsx => {
                 let (workbook, columns) = Workbook::open(input, read.sheet.as_deref(), &mut findings)?;
-                (RowSource::Workbook(workbook), columns, false)
+                (RowSource::Workbook(workbook), columns, None)
             }
             _ => {
                 let found = format!("found {format}, not a tabular file");
@@ -112,7 +114,8 @@ impl Rows {
             columns,
             progress,
             findings,
-            has_names,
+            has_names: dialect.is_some_and(|dialect| dialect.section.is_some()),
+            delimiter: dialect.map(|dialect| dialect.delimiter),
             has_begun: false,
             null: read.null.clone(),
             set_aside,

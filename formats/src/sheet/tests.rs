@@ -262,6 +262,25 @@ fn numbers_that_do_not_fit_get_a_warning() {
 }
 
 #[test]
+fn a_point_beside_decimal_commas_separates_thousands() {
+    for (text, rows, warning) in [
+        ("q;n\n1,5;1.200\n2,5;-980\n", "1.5,1200.0; 2.5,-980.0", "a thousands separator, since"),
+        ("q\tn\n1,5\t1.200\n2,5\t980\n", "1.5,1.2; 2.5,980.0", "a decimal point, although"),
+        ("q;n\n1,5;1.200\n2,5;0.980\n", "1.5,1.2; 2.5,0.98", ""),
+        ("q;n\n1,5;1.200\n2,5;9.8\n", "1.5,1.2; 2.5,9.8", ""),
+        ("q;n\n1.5;1.200\n2.5;980\n", "1.5,1.2; 2.5,980.0", ""),
+    ] {
+        let (table, warnings) = read(text.as_bytes(), &SheetOptions::default()).unwrap();
+        assert_eq!(table, format!("q:Float64 n:Float64; {rows}"));
+        let expected =
+            format!("line 1: n: the point of `1.200` is read as {warning} the file has decimal commas");
+        assert_eq!(warnings, Vec::from_iter((!warning.is_empty()).then_some(expected)), "{text}");
+    }
+    let (table, warnings) = read(b"q;n;k\n1,5;1.200;0.5\n2,5;980;1\n", &SheetOptions::default()).unwrap();
+    assert_eq!((&*table, warnings.len()), ("q:Float64 n:Float64 k:Float64; 1.5,1.2,0.5; 2.5,980.0,1.0", 1));
+}
+
+#[test]
 fn an_endless_row_is_refused() {
     let reader = Box::new(std::io::Read::chain(&b"a,b\n1,2\n3,"[..], std::io::repeat(b'x')));
     let source = Source::Reader { name: "x".into(), reader };
