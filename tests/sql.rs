@@ -149,6 +149,7 @@ macro_rules! files {
 }
 
 files! {
-    arithmetic arrays changes cohorts column_types contigs everyday formats indexes intervals macros names operators
-    patterns queries rewrites samples sets sources stars statements subqueries using variants warnings windows
+    arithmetic arrays changes cohorts column_types comparisons contigs everyday formats indexes intervals macros
+    names operators order patterns queries rewrites samples sets sources stars statements subqueries using
+    variants warnings windows
 }

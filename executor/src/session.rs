@@ -130,6 +130,8 @@ pub(crate) fn state(config: &Config, node: &Arc<NodeMemory>) -> Result<SessionSt
     let settings = options.options_mut();
     settings.sql_parser.map_string_types_to_utf8view = false;
     settings.sql_parser.collect_spans = true;
+    // The planner decides which of these sorts are needed.
+    settings.sql_parser.enable_subquery_sort_elimination = false;
     settings.optimizer.prefer_existing_sort = true;
     // Such a filter waits for all partitions of its join, for ever if a join above needs only some. Our scans get their
     // regions from joins in another way.

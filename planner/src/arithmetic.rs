@@ -22,11 +22,13 @@ pub use floats::FloatGuard;
 pub use range::RangeFrameRule;
 
 use crate::{
+    comparison::{sort_call_by_length, sort_node_by_length},
     expressions::{input_schema, is_ordering, rewrite_expressions},
     traversal::Traversal as _,
 };
 
-/// Replaces integer operators and `sum` by checked ones, and guards comparisons against NaN.
+/// Replaces integer operators and `sum` by checked ones, guards comparisons against NaN, and sorts time intervals by
+/// their lengths.
 ///
 /// The rule runs after type coercion. Its functions print as what they replace, so columns keep their names.
 #[derive(Debug, Default)]
@@ -40,7 +42,10 @@ impl AnalyzerRule for ArithmeticRule {
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
         let checked = plan.rewrite_up(|node| {
             let schema = input_schema(&node)?;
-            rewrite_expressions(node, &|expr| expr.rewrite_down(|expr| Ok(rewrite(expr, &schema))))
+            let rewrite =
+                |expr| sort_call_by_length(expr, &schema).transform_data(|expr| Ok(rewrite(expr, &schema)));
+            sort_node_by_length(node, &schema)
+                .transform_data(|node| rewrite_expressions(node, &|expr| expr.rewrite_down(rewrite)))
         })?;
         Ok(checked.data)
     }

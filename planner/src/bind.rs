@@ -9,16 +9,18 @@ mod calls;
 mod column_case;
 mod fields;
 mod numbers;
+mod order;
 mod planned;
 mod string_agg;
 mod twins;
+mod volatile;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     sync::{Arc, LazyLock},
 };
 
-pub(crate) use annotation::{MERGED, is_annotated, stepped, with_step};
+pub(crate) use annotation::{MERGED, is_annotated, plain_schema, stepped, with_step};
 use arrow::datatypes::{DataType, Field};
 use datafusion::{
     common::{Column, DFSchema, Result, ScalarValue, plan_err},
@@ -37,7 +39,7 @@ pub(crate) use planned::samples_in;
 pub(crate) use twins::{name_of_conversion, without_marks};
 
 use crate::{
-    ColumnMetadata, Warnings, attribute,
+    ColumnMetadata, Warnings, attribute, comparison,
     contig_match::{ContigColumn, match_contigs},
 };
 
@@ -57,7 +59,7 @@ pub(crate) enum Site {
     Number,
     /// The argument of `avg`, a variance or CEIL, whose fraction matters.
     Fraction,
-    /// `=`, `<>`, IN or BETWEEN.
+    /// `=`, `<>`, IN, BETWEEN, IS DISTINCT FROM, ANY, ALL, or a CASE with an operand.
     Comparison,
     /// A field, a sample or an attribute, whose value is used.
     Access,
@@ -77,6 +79,8 @@ pub(crate) enum Site {
     Cigar,
     /// The column `info` of a call of `consequences`, followed by its other arguments.
     Consequences,
+    /// An expression of aggregates, for its value without any row.
+    WithoutRows,
     /// An unquoted column name, followed by its spellings in other case; `written` is the one of the query.
     Column { written: Option<usize> },
 }
@@ -96,6 +100,8 @@ pub(crate) struct Findings {
     has_twin_keys: bool,
     /// The columns that hold an integer divided by a constant, and the spans of these divisions.
     quotients: BTreeMap<String, Option<Span>>,
+    /// The volatile queries in WITH that have several uses.
+    shared_ctes: BTreeSet<String>,
 }
 
 /// Binds the expressions of one attempt to plan a query.
@@ -127,6 +133,7 @@ struct State {
     rows: Vec<arrow::array::RecordBatch>,
     /// The samples of each function that keeps some, by its name.
     picks: HashMap<String, crate::genotypes::SampleSet>,
+    ctes: volatile::Ctes,
 }
 
 impl Binder {
@@ -180,9 +187,11 @@ impl Binder {
             Site::Comparison => {
                 numbers::compare_attribute(&mut expr, schema);
                 self.check_compared_samples(&expr, schema, span)?;
+                comparison::bind(&mut expr, schema)?;
             }
             Site::Access => self.check_access(&expr, schema, span)?,
             Site::Call { is_aggregated } => self.bind_call(&mut expr, schema, span, is_aggregated)?,
+            Site::WithoutRows => expr = crate::spread::without_rows(expr, schema)?,
             Site::SameContig => {
                 if let Expr::BinaryExpr(BinaryExpr { left, right, .. }) = &mut expr {
                     self.same_contig([left, right], schema, span)?;

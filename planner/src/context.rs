@@ -20,7 +20,7 @@ use datafusion::{
 };
 
 use genomdb_grammar::{
-    ast::{ColumnDefinition, Moment, Query, Statement},
+    ast::{ColumnDefinition, Moment, Query, QueryBody, Statement},
     suggest,
 };
 
@@ -60,6 +60,8 @@ pub struct Bound {
     pub metadata: TableMetadata,
     /// The warnings, and the watches for those that depend on the data.
     pub warnings: Warnings,
+    /// Whether the query has an ORDER BY of its own.
+    pub(crate) is_ordered: bool,
 }
 
 /// Plans a query as [`plan`] does, and also returns its warnings and the metadata of its result.
@@ -83,13 +85,18 @@ pub fn bind(query: &Query, text: &str, state: &SessionState, tables: &dyn Tables
         match planned {
             Ok(plan) => {
                 let metadata = binder.metadata_of_result(plan.schema());
-                return Ok(Bound { plan: binder.finish(plan)?, metadata, warnings: binder.warnings.clone() });
+                let (plan, warnings) = (binder.finish(plan)?, binder.warnings.clone());
+                return Ok(Bound { plan, metadata, warnings, is_ordered: is_ordered(query) });
             }
             Err(error) if is_of_names(&error) => first.get_or_insert(error),
             Err(error) => return Err(error),
         };
     }
     first.map_or_else(|| plan_err!("no way to name columns"), Err)
+}
+
+fn is_ordered(query: &Query) -> bool {
+    query.is_ordered() || matches!(&query.body, QueryBody::Nested(inner) if is_ordered(inner))
 }
 
 /// Whether other names of columns may help.
@@ -257,6 +264,7 @@ impl KnownTables for Context<'_> {
                 "a query of samples, a pedigree, a chain or the table of a PIVOT is read while its statement is planned, and takes no parameters"
             );
         }
+        self.binder.add_early_plan(&plan);
         self.tables.rows(self.binder.finish(plan)?)
     }
 

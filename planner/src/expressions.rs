@@ -2,13 +2,15 @@
 
 use std::{ops::ControlFlow, sync::Arc};
 
+use arrow::datatypes::DataType;
 use datafusion::{
     common::{
         Column, DFSchema, DFSchemaRef, Result, plan_datafusion_err,
         tree_node::{Transformed, TreeNode as _},
     },
     logical_expr::{
-        Expr, LogicalPlan, Operator, Subquery, expr_rewriter::NamePreserver, utils::merge_schema,
+        Expr, ExprSchemable as _, LogicalPlan, Operator, Subquery, expr_rewriter::NamePreserver,
+        utils::merge_schema,
     },
     sql::sqlparser::ast as sql,
 };
@@ -42,6 +44,14 @@ pub(crate) fn input_schema(node: &LogicalPlan) -> Result<DFSchemaRef> {
         (_, [input]) => Arc::clone(input.schema()),
         (_, inputs) => Arc::new(merge_schema(inputs)),
     })
+}
+
+/// Returns the type of an expression's values; NULL for an invalid expression, which DataFusion reports later.
+pub(crate) fn value_type(expr: &Expr, schema: &DFSchema) -> DataType {
+    match expr.get_type(schema) {
+        Ok(DataType::Dictionary(_, values)) => *values,
+        known => known.unwrap_or(DataType::Null),
+    }
 }
 
 /// Returns the first column of a name.

@@ -26,7 +26,8 @@ use crate::{
 const NESTED_MAX: usize = 16;
 
 /// Functions that fail for some values of their arguments.
-const PARTIAL_FUNCTIONS: [&str; 11] = [
+const PARTIAL_FUNCTIONS: [&str; 12] = [
+    "parse_timestamp",
     "sqrt",
     "ln",
     "log",

@@ -1,6 +1,6 @@
 //! `INSERT`: the rows of its query, fitted to the columns of the table.
 
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use arrow::{
     compute::can_cast_types,
@@ -12,12 +12,15 @@ use datafusion::{
     scalar::ScalarValue,
 };
 use genomdb_grammar::{
-    ast::{Ident, Insert},
+    ast::{self, ExprKind, Ident, Insert, LiteralKind, QueryBody},
     suggest,
 };
 use genomdb_layout::catalog::{TableEntry, TableKind};
 
-use crate::{PlanError, Warning, WarningCode, Warnings, bind::may_have_fraction, did_you_mean, written};
+use crate::{
+    PlanError, Warning, WarningCode, Warnings, bind::may_have_fraction, did_you_mean,
+    expressions::value_type, lower::cast_to_text, written,
+};
 
 /// Refuses an `INSERT` into a table that rows cannot be added to.
 ///
@@ -32,6 +35,30 @@ pub fn check_insert(table: &TableEntry, insert: &Insert) -> Result<()> {
     Err(PlanError::mistake(insert.table.at.0, message).into())
 }
 
+/// Casts the cells of `VALUES` that go into string columns. Otherwise the rows would first get a common type, in which
+/// `'007'` beside `8` is 7.
+pub fn with_text_cells<'i>(insert: &'i Insert, table: &TableEntry) -> Cow<'i, Insert> {
+    if !matches!(&insert.query.body, QueryBody::Values(values) if values.rows.len() > 1) {
+        return Cow::Borrowed(insert);
+    }
+    let (mut insert, columns) = (insert.clone(), table.columns(false));
+    let places = places(table, &insert.columns).unwrap_or_default();
+    let is_text = |place: usize| match columns.field(place).data_type() {
+        DataType::Dictionary(_, values) => values.is_string(),
+        other => other.is_string(),
+    };
+    if let QueryBody::Values(values) = &mut insert.query.body {
+        for (cell, place) in values.rows.iter_mut().flat_map(|row| row.iter_mut().zip(&places)) {
+            let is_string =
+                matches!(cell.kind, ExprKind::Literal(ast::Literal { kind: LiteralKind::String(_), .. }));
+            if is_text(*place) && !is_string {
+                *cell = cast_to_text(cell.clone());
+            }
+        }
+    }
+    Cow::Owned(insert)
+}
+
 /// Converts the rows of the query, which `plan` yields, to the columns of the table: their order and types, NULL
 /// where none is given.
 ///
@@ -41,6 +68,7 @@ pub fn check_insert(table: &TableEntry, insert: &Insert) -> Result<()> {
 /// NULL is not given.
 pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Result<LogicalPlan> {
     let given = given(&plan, table, insert)?;
+    let plan = with_exact_integers(plan, table, &given)?;
     let mut columns = Vec::with_capacity(table.schema.fields().len());
     for (place, field) in table.schema.fields().iter().enumerate() {
         let value = match given.iter().position(|known| *known == place) {
@@ -58,6 +86,27 @@ pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Res
         columns.push(value.alias(field.name()));
     }
     LogicalPlanBuilder::from(plan).project(columns)?.build()
+}
+
+/// Keeps the integers of `VALUES` from being rounded to a DOUBLE, which is their type if another row has a fraction.
+fn with_exact_integers(plan: LogicalPlan, table: &TableEntry, given: &[usize]) -> Result<LogicalPlan> {
+    let LogicalPlan::Values(mut values) = plan else { return Ok(plan) };
+    let types = values.schema.fields().iter().zip(given).map(|(found, place)| {
+        let wanted = table.schema.field(*place).data_type();
+        (found.data_type().is_floating() && wanted.is_numeric() && !wanted.is_floating()).then_some(wanted)
+    });
+    let types: Vec<_> = types.collect();
+    if types.iter().all(Option::is_none) {
+        return Ok(LogicalPlan::Values(values));
+    }
+    for (cell, wanted) in values.values.iter_mut().flat_map(|row| row.iter_mut().zip(&types)) {
+        let Some(wanted) = wanted.cloned() else { continue };
+        *cell = match std::mem::take(cell) {
+            Expr::Cast(own) if value_type(&own.expr, &values.schema).is_integer() => cast(*own.expr, wanted),
+            other => cast(other, wanted),
+        };
+    }
+    LogicalPlanBuilder::values(values.values)?.build()
 }
 
 /// Returns the warnings about values of the query that the table would change.

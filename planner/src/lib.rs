@@ -5,6 +5,7 @@ mod arithmetic;
 mod attribute;
 mod bind;
 mod column_metadata;
+mod comparison;
 mod consequences;
 mod context;
 mod contig_equality;
@@ -81,7 +82,9 @@ pub use genomdb_grammar::ast::{ColumnDefinition, Name, Query};
 pub use get_plan::{BlockGet, GetCounts, count_gets};
 pub use guard::{GuardRule, can_fail};
 pub use header_table::HeaderTable;
-pub use insert::{check_insert, column_index, fit_insert, insert_warnings, name_insert, types_of_cells};
+pub use insert::{
+    check_insert, column_index, fit_insert, insert_warnings, name_insert, types_of_cells, with_text_cells,
+};
 pub use known_contigs::{
     TableContigs, know_contigs, know_contigs_and_warn, needs_contigs, needs_parameter_types,
 };

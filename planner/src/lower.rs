@@ -100,6 +100,7 @@ use genomdb_grammar::ast::{ColumnDefinition, Expr, Ident, Name, Query};
 use genomdb_grammar::{LineIndex, Span};
 
 pub(crate) use column_name::{ColumnName, Naming};
+pub(crate) use data_type::cast_to_text;
 pub use error::{LowerError, Unplanned};
 use names::Names;
 pub(crate) use predicate::text_of;
@@ -152,7 +153,7 @@ pub fn lower_columns(columns: &[ColumnDefinition], text: &str) -> Result<Vec<sql
 ///
 /// The grammar bounds the depth, but a level of sqlparser's tree takes tens of kilobytes of stack in a debug
 /// build, and the caller's thread may be a small one.
-fn with_stack<T>(level: impl FnOnce() -> T) -> T {
+pub(crate) fn with_stack<T>(level: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(256 << 10, 2 << 20, level)
 }
 

@@ -7,7 +7,7 @@ mod calls;
 mod lineage;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::Arc,
 };
 
@@ -63,6 +63,7 @@ pub struct RecordPlan {
     /// The plan with the carried columns.
     carrying: LogicalPlan,
     metadata: TableMetadata,
+    is_ordered: bool,
 }
 
 /// The form in which the rows reach their writer.
@@ -88,12 +89,21 @@ impl RecordPlan {
         bound: Bound,
         for_file: &dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
     ) -> Result<Self> {
-        let Bound { plan: query, metadata, .. } = bound;
+        let Bound { plan: query, metadata, is_ordered, .. } = bound;
         let (tables, unchanged, info_fields) = Default::default();
         let carrying = query.clone();
         let (selected, is_of_calls) = ([None, None], false);
-        let mut plan =
-            Self { query, tables, unchanged, selected, info_fields, is_of_calls, carrying, metadata };
+        let mut plan = Self {
+            query,
+            tables,
+            unchanged,
+            selected,
+            info_fields,
+            is_of_calls,
+            carrying,
+            metadata,
+            is_ordered,
+        };
         let schema = Arc::clone(plan.query.schema().inner());
         for (column, field) in schema.fields().iter().enumerate() {
             if let Some((scan, id)) = lineage::info_field(&plan.query, column)
@@ -104,7 +114,7 @@ impl RecordPlan {
         }
         // Of the tables of a join, the record is of the one whose `source` the rows have.
         for column in schema.index_of("source").into_iter().chain(0..schema.fields().len()) {
-            let mut carrier = Carrier { for_file, tables: BTreeSet::new() };
+            let mut carrier = Carrier { for_file, tables: BTreeSet::new(), materialized: HashMap::new() };
             let Some(carrying) = carrier.carry(&plan.query, column)? else { continue };
             (plan.carrying, plan.tables) = (carrying, carrier.tables);
             if let Some(Trace { path, .. }) = Trace::of(&plan.query, column) {
@@ -168,9 +178,12 @@ impl RecordPlan {
 
     /// Whether the rows are unchanged records of one table or cohort, in no order of the query's own.
     pub fn is_selection(&self) -> bool {
-        let is_ordered = self.query.exists(|node| Ok(matches!(node, LogicalPlan::Sort(_))));
+        let is_sort = |node: &LogicalPlan| Ok(matches!(node, LogicalPlan::Sort(_)));
+        let has_top_rows =
+            self.query.exists(|node| Ok(matches!(node, LogicalPlan::Limit(_)) && node.exists(is_sort)?));
         (self.is_cohort() || (self.tables.len() == 1 && self.unchanged.len() == self.schema().fields().len()))
-            && is_ordered.is_ok_and(|is_ordered| !is_ordered)
+            && !self.is_ordered
+            && matches!(has_top_rows, Ok(false))
     }
 
     /// Returns the contigs, samples or field definitions that travel with a column.

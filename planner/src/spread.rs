@@ -4,15 +4,43 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use arrow::{
     array::{AsArray as _, StructArray, UInt32Array},
-    compute::{cast, take},
+    compute::{cast, concat, take},
     datatypes::{DataType, Field, Fields},
 };
 use datafusion::{
-    common::{Result, plan_err, utils::take_function_args},
-    logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility},
+    common::{DFSchema, Result, ScalarValue, plan_err, tree_node::Transformed, utils::take_function_args},
+    functions::expr_fn::nullif,
+    logical_expr::{
+        BinaryExpr, ColumnarValue, Expr, ExprSchemable as _, Operator, ScalarFunctionArgs, ScalarUDF,
+        ScalarUDFImpl, Signature, Volatility, lit,
+    },
 };
 
+use crate::{expressions::value_type, traversal::Traversal as _};
+
+/// Returns the value that an expression of aggregates has without any row; a division by 0 is NULL there.
+pub(crate) fn without_rows(expr: Expr, schema: &DFSchema) -> Result<Expr> {
+    let empty = expr.rewrite_up(|mut expr| {
+        match &mut expr {
+            Expr::AggregateFunction(call) => {
+                let function = Arc::clone(&call.func);
+                expr = lit(function.default_value(&expr.get_type(schema)?)?);
+            }
+            Expr::WindowFunction(_) => expr = lit(ScalarValue::try_from(expr.get_type(schema)?)?),
+            Expr::BinaryExpr(BinaryExpr { op: Operator::Divide | Operator::Modulo, right, .. })
+                if let Ok(zero) = ScalarValue::new_zero(&value_type(right, schema)) =>
+            {
+                **right = nullif(std::mem::take(right), lit(zero));
+            }
+            _ => return Ok(Transformed::no(expr)),
+        }
+        Ok(Transformed::yes(expr))
+    })?;
+    Ok(empty.data)
+}
+
 /// Turns a list of keys and a list of their values into a struct with a field for each known key, named by its number.
+/// The third argument is the value for a key that the list lacks.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Spread {
     numbers: BTreeMap<String, usize>,
@@ -22,7 +50,7 @@ pub(crate) struct Spread {
 impl Spread {
     pub(crate) fn function(keys: &[String]) -> ScalarUDF {
         let numbers = keys.iter().cloned().zip(0..).collect();
-        ScalarUDF::from(Self { numbers, signature: Signature::any(2, Volatility::Immutable) })
+        ScalarUDF::from(Self { numbers, signature: Signature::any(3, Volatility::Immutable) })
     }
 
     fn fields(&self, values: &DataType) -> Fields {
@@ -41,29 +69,28 @@ impl ScalarUDFImpl for Spread {
 
     fn return_type(&self, types: &[DataType]) -> Result<DataType> {
         match types {
-            [_, DataType::List(item)] => Ok(DataType::Struct(self.fields(item.data_type()))),
-            _ => plan_err!("`pivot` takes two lists"),
+            [_, DataType::List(item), _] => Ok(DataType::Struct(self.fields(item.data_type()))),
+            _ => plan_err!("`pivot` takes two lists and a value"),
         }
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let [keys, values] = take_function_args(self.name(), ColumnarValue::values_to_arrays(&args.args)?)?;
+        let [keys, values, empty] =
+            take_function_args(self.name(), ColumnarValue::values_to_arrays(&args.args)?)?;
         let (keys, values) = (keys.as_list::<i32>(), values.as_list::<i32>());
         let names = cast(keys.values(), &DataType::Utf8)?;
-        let mut places = vec![vec![None; keys.offsets().len() - 1]; self.numbers.len()];
+        let cells = concat(&[values.values(), &cast(&empty, &values.value_type())?])?;
+        let of_empty = Vec::from_iter(values.values().len() as u32..cells.len() as u32);
+        let mut places = vec![of_empty; self.numbers.len()];
         for (row, (own, first)) in keys.offsets().windows(2).zip(values.offsets().iter()).enumerate() {
             let &[start, end] = own else { continue };
             let own = names.as_string::<i32>().slice(start as usize, (end - start) as usize);
             for (name, place) in own.iter().zip(*first as u32..) {
                 let column = name.and_then(|name| places.get_mut(*self.numbers.get(name)?));
-                column
-                    .and_then(|column| column.get_mut(row))
-                    .into_iter()
-                    .for_each(|cell| *cell = Some(place));
+                column.and_then(|column| column.get_mut(row)).into_iter().for_each(|cell| *cell = place);
             }
         }
-        let columns =
-            places.into_iter().map(|places| take(values.values(), &UInt32Array::from(places), None));
+        let columns = places.into_iter().map(|places| take(&cells, &UInt32Array::from(places), None));
         let row = StructArray::try_new(
             self.fields(&values.value_type()),
             columns.collect::<Result<_, _>>()?,

@@ -65,6 +65,10 @@ pub enum WarningCode {
     PivotNulls,
     /// `length(alt)` counts alleles.
     AlleleCount,
+    /// `&` beside a shift, without parentheses.
+    ShiftPrecedence,
+    /// A random query in WITH runs once for each use.
+    RepeatedRandom,
 }
 
 impl WarningCode {
@@ -91,6 +95,8 @@ impl WarningCode {
         (Self::NullsFirst, "nulls_first"),
         (Self::PivotNulls, "pivot_nulls"),
         (Self::AlleleCount, "allele_count"),
+        (Self::ShiftPrecedence, "shift_precedence"),
+        (Self::RepeatedRandom, "repeated_random"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.

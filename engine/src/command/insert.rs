@@ -5,7 +5,9 @@ use std::sync::Arc;
 use genomdb_executor::{Executor, Prepared};
 use genomdb_grammar::ast::Insert;
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
-use genomdb_planner::{Parameters, check_insert, fit_insert, insert_warnings, types_of_cells};
+use genomdb_planner::{
+    Parameters, check_insert, fit_insert, insert_warnings, types_of_cells, with_text_cells,
+};
 
 use super::{change::without_samples, copy_to, full_name, table};
 use crate::{
@@ -20,7 +22,7 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
     let pin = context.pin().await?;
     let entry = table(pin.catalog(), &insert.table)?;
     check_insert(entry, insert)?;
-    let entry = entry.clone();
+    let (insert, entry) = (&*with_text_cells(insert, entry), entry.clone());
     if entry.kind == TableKind::Rows {
         return Ok(Answer::wrote("INSERT", append(context, insert, &entry, pin).await?));
     }

@@ -146,6 +146,7 @@ impl Binder {
         if let Ok(plan) = outcome {
             findings.mixed.extend(mixed_annotations(plan)?);
             self.add_quotient_columns(plan, &mut findings.quotients)?;
+            findings.shared_ctes.extend(self.shared_ctes(plan)?);
         }
         findings.spellings.extend(self.wanted_spellings(outcome.as_ref().err()));
         if let Err(DataFusionError::SchemaError(error, _)) =
@@ -163,8 +164,10 @@ impl Binder {
         Ok((findings != self.known).then_some(findings))
     }
 
-    /// Removes the annotations from the leaves of a plan; type coercion derives all other schemas from these.
+    /// Places the sorts of a plan, and removes the annotations from its leaves; type coercion derives all other schemas
+    /// from these.
     pub(crate) fn finish(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
+        let plan = super::order::place_sorts(plan)?;
         self.watch_ordered_attributes(&plan)?;
         let plain = plan.rewrite_up(|mut node| {
             match &mut node {
@@ -230,7 +233,7 @@ fn plain_field(field: &FieldRef) -> FieldRef {
     Arc::new(Field::clone(field).with_metadata(metadata))
 }
 
-fn plain_schema(schema: &DFSchemaRef) -> Result<DFSchemaRef> {
+pub(crate) fn plain_schema(schema: &DFSchemaRef) -> Result<DFSchemaRef> {
     let tables = schema.iter().map(|(table, _)| table.cloned()).collect();
     let plain = DFSchema::from_field_specific_qualified_schema(tables, &Binder::plain(schema.as_arrow()))?;
     Ok(Arc::new(plain.with_functional_dependencies(schema.functional_dependencies().clone())?))

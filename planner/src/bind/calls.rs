@@ -25,10 +25,10 @@ use datafusion::{
 };
 use genomdb_grammar::Span;
 
-use super::{Binder, numbers::value_type};
+use super::Binder;
 use crate::{
-    Warning, WarningCode, attribute,
-    expressions::compared_strings,
+    Warning, WarningCode, attribute, comparison,
+    expressions::{compared_strings, value_type},
     functions::{self, FEATURE_CIGAR, counts_alleles, takes_condition},
 };
 
@@ -105,6 +105,7 @@ impl Binder {
         span: Option<Span>,
         is_aggregated: bool,
     ) -> Result<()> {
+        comparison::bind_extreme(expr, schema);
         let (name, arguments) = match expr {
             Expr::Alias(alias) => return self.bind_call(&mut alias.expr, schema, span, is_aggregated),
             Expr::ScalarFunction(call) => {

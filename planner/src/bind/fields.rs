@@ -11,10 +11,10 @@ use datafusion::{
 use genomdb_genome::schema::variant::field_id;
 use genomdb_grammar::{Span, suggest};
 
-use super::{Binder, numbers::value_type};
+use super::Binder;
 use crate::{
     ColumnMetadata, Warning, WarningCode, attribute,
-    expressions::{compared_strings, is_ordering, string_literal},
+    expressions::{compared_strings, is_ordering, string_literal, value_type},
     genotypes::SampleSet,
 };
 

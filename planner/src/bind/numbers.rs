@@ -8,21 +8,13 @@ use datafusion::{
         DFSchema, Result, ScalarValue,
         tree_node::{TreeNode, TreeNodeRecursion},
     },
-    logical_expr::{BinaryExpr, Expr, ExprSchemable, LogicalPlan, Operator, cast, planner::RawBinaryExpr},
+    logical_expr::{BinaryExpr, Expr, LogicalPlan, Operator, cast, planner::RawBinaryExpr},
     sql::sqlparser::ast::BinaryOperator as Op,
 };
 use genomdb_grammar::Span;
 
 use super::Binder;
-use crate::{PlanError, Warning, WarningCode, attribute};
-
-/// Returns the type of an expression's values; NULL for an invalid expression, which DataFusion reports later.
-pub(super) fn value_type(expr: &Expr, schema: &DFSchema) -> DataType {
-    match expr.get_type(schema) {
-        Ok(DataType::Dictionary(_, values)) => *values,
-        known => known.unwrap_or(DataType::Null),
-    }
-}
+use crate::{PlanError, Warning, WarningCode, attribute, comparison, expressions::value_type};
 
 fn is_narrow(data_type: &DataType) -> bool {
     data_type.is_integer() && !matches!(data_type, DataType::Int64 | DataType::UInt64)
@@ -103,10 +95,14 @@ impl Binder {
                 };
                 compare(left, right);
                 compare(right, left);
+                comparison::bind_operands(&mut [left, right], schema);
             }
             Op::PGBitwiseShiftLeft => {}
             Op::StringConcat => return self.check_concatenation([left, right], schema).map(|()| expr),
             _ => return Ok(expr),
+        }
+        if expr.op == Op::Minus {
+            comparison::bind_difference(&mut expr.left, &mut expr.right, schema);
         }
         if matches!(expr.op, Op::Plus | Op::Minus | Op::Multiply | Op::PGBitwiseShiftLeft) {
             widen_operands(&mut expr, schema);

@@ -15,10 +15,17 @@ use datafusion::{
 };
 
 pub(super) fn overload(mut call: RawAggregateExpr) -> RawAggregateExpr {
-    if call.func.inner().is::<StringAgg>() && !call.order_by.is_empty() {
-        call.func = Arc::new(AggregateUDF::from(Ordered(StringAgg::new())));
+    if !call.order_by.is_empty() {
+        make_ordered(&mut call.func);
     }
     call
+}
+
+/// Replaces `string_agg`, for a call with an order.
+pub(super) fn make_ordered(function: &mut Arc<AggregateUDF>) {
+    if function.inner().is::<StringAgg>() {
+        *function = Arc::new(AggregateUDF::from(Ordered(StringAgg::new())));
+    }
 }
 
 /// DataFusion's function, whose accumulator sorts although it demands sorted input.

@@ -2,9 +2,17 @@
 
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
-use genomdb_grammar::ast::{DataType, DataTypeKind, StructStyle, TimeZone};
+use genomdb_grammar::ast::{CastStyle, DataType, DataTypeKind, Expr, ExprKind, StructStyle, TimeZone};
 
 use super::{Lower, LowerError, Result};
+
+/// Returns `CAST(operand AS TEXT)`.
+pub(crate) fn cast_to_text(operand: Expr) -> Expr {
+    let kind = DataTypeKind::Named { name: "TEXT".to_owned(), arguments: Vec::new(), time_zone: None };
+    let (at, operand) = (operand.at, Box::new(operand));
+    let data_type = DataType { kind, at };
+    Expr::new(ExprKind::Cast { operand, data_type, style: CastStyle::Cast, format: None }, at.0)
+}
 
 impl Lower<'_> {
     pub(super) fn data_type(&self, data_type: &DataType) -> Result<sql::DataType> {

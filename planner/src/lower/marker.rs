@@ -71,7 +71,15 @@ impl Lower<'_> {
                 self.watch_contig_equality(operand, span);
                 Site::Comparison
             }
-            (ExprKind::Between { .. }, _) => Site::Comparison,
+            (ExprKind::Between { .. }, _)
+            | (
+                _,
+                sql::Expr::IsDistinctFrom(..)
+                | sql::Expr::IsNotDistinctFrom(..)
+                | sql::Expr::AnyOp { .. }
+                | sql::Expr::AllOp { .. }
+                | sql::Expr::Case { operand: Some(_), .. },
+            ) => Site::Comparison,
             (ExprKind::Placeholder(name), _)
                 if let Some(site) = self.scope.as_ref().and_then(|scope| scope.parameter(name)) =>
             {

@@ -14,13 +14,13 @@ use datafusion::{common::DataFusionError, sql::sqlparser::ast as sql};
 use genomdb_grammar::{
     Span,
     ast::{
-        self, BinaryOperator, CastStyle, Distinct, Expr, ExprKind, GroupBy, Grouping, Ident, Literal,
-        LiteralKind, Reshape, ReshapeKind, Select, SelectItem, TableFactor,
+        BinaryOperator, Distinct, Expr, ExprKind, GroupBy, Grouping, Ident, Literal, LiteralKind, Reshape,
+        ReshapeKind, Select, SelectItem, TableFactor,
     },
 };
 
 use super::{
-    Lower, LowerError, Result, ScopeColumn,
+    Lower, LowerError, Result, ScopeColumn, cast_to_text,
     column_name::all_columns,
     query::plain_query,
     records::derived,
@@ -28,7 +28,9 @@ use super::{
     select::all_of,
     text_of,
 };
-use crate::{PlanError, Warning, WarningCode, distinguish, expressions::each_expression, spread::Spread};
+use crate::{
+    PlanError, Warning, WarningCode, bind::Site, distinguish, expressions::each_expression, spread::Spread,
+};
 
 /// The most columns of values that a PIVOT makes.
 const COLUMNS_MAX: usize = 10_000;
@@ -107,13 +109,15 @@ impl Lower<'_> {
         let list = |name: &str| self.call("array_agg", vec![self.column_named(name, span)], span);
         let spread = scope.binder().name_of(Spread::function(&values));
         let rows = (0..using.len()).filter(|_| !values.is_empty()).map(|index| {
-            let expr = self.call(&spread, vec![list("__key"), list(&format!("__value{index}"))], span);
+            let empty =
+                self.call("first_value", vec![self.column_named(&format!("__empty{index}"), span)], span);
+            let expr = self.call(&spread, vec![list("__key"), list(&format!("__value{index}")), empty], span);
             self.item(expr, &format!("__row{index}"), span)
         });
         let rows = sql::Select {
             projection: keys.iter().cloned().map(sql::SelectItem::UnnamedExpr).chain(rows).collect(),
             group_by: sql::GroupByExpr::Expressions(keys.clone(), Vec::new()),
-            ..all_of(derived(cells, None))
+            ..all_of(derived(self.with_empty_cells(cells, groups.len() + 1, span), None))
         };
         let mut exprs = keys;
         for (place, value) in values.iter().enumerate() {
@@ -124,14 +128,7 @@ impl Lower<'_> {
                     vec![self.column_named(&format!("__row{index}"), span), field],
                     span,
                 );
-                exprs.push(match is_count(item) {
-                    true => self.call(
-                        "coalesce",
-                        vec![cell, self.expr(&constant(LiteralKind::Number("0".into()), span))?],
-                        span,
-                    ),
-                    false => cell,
-                });
+                exprs.push(cell);
                 let suffix = self.item_name(item).filter(|_| using.len() > 1 || is_named(item));
                 names.push(value.split(SEPARATOR).chain(suffix.as_deref()).collect::<Vec<_>>().join("_"));
             }
@@ -145,6 +142,17 @@ impl Lower<'_> {
         let projection =
             exprs.into_iter().zip(&names).map(|(expr, name)| self.item(expr, name, span)).collect();
         Ok(sql::Select { projection, ..all_of(derived(rows, None)) })
+    }
+
+    /// Adds the value without rows of each item after the keys.
+    fn with_empty_cells(&self, mut cells: sql::Select, keys: usize, span: Span) -> sql::Select {
+        for (index, item) in cells.projection.clone().into_iter().skip(keys).enumerate() {
+            if let sql::SelectItem::ExprWithAlias { expr, .. } = item {
+                let empty = self.mark(Site::WithoutRows, expr, span);
+                cells.projection.push(self.item(empty, &format!("__empty{index}"), span));
+            }
+        }
+        cells
     }
 
     /// Returns the values that a key has, sorted; `omits` says that the query itself leaves some out.
@@ -236,11 +244,6 @@ fn constant(kind: LiteralKind, span: Span) -> Expr {
     Expr::new(ExprKind::Literal(Literal { kind, at: span.into() }), span)
 }
 
-/// Whether an aggregate is 0 for no rows.
-fn is_count(item: &SelectItem) -> bool {
-    matches!(item, SelectItem::Expr(Expr { kind: ExprKind::Function(call), .. }, _) if call.name.parts.iter().all(|name| name.is("count")))
-}
-
 /// Whether an item has an alias other than the text of its macro.
 fn is_named(item: &SelectItem) -> bool {
     matches!(item, SelectItem::Expr(expr, Some(alias)) if alias.at.0.start > expr.at.0.start)
@@ -251,7 +254,7 @@ fn key_of(on: &[Expr], span: Span) -> Result<(Expr, Option<Vec<String>>)> {
     let (text, mut listed) = (|text: &str| constant(LiteralKind::String(text.to_owned()), span), None);
     let mut keys = Vec::new();
     for key in on {
-        let kind = if let ExprKind::InList { operand, negated: false, list } = &key.kind {
+        let name = if let ExprKind::InList { operand, negated: false, list } = &key.kind {
             let name = |value: &Expr| match &value.kind {
                 ExprKind::Literal(literal) if let Some(text) = text_of(literal) => text.to_owned(),
                 _ => value.to_string(),
@@ -259,14 +262,11 @@ fn key_of(on: &[Expr], span: Span) -> Result<(Expr, Option<Vec<String>>)> {
             let mut seen = HashSet::new();
             listed = Some(list.iter().map(name).filter(|name| seen.insert(name.clone())).collect());
             let branches = list.iter().map(|value| (value.clone(), text(&name(value)))).collect();
-            ExprKind::Case { operand: Some(operand.clone()), branches, otherwise: None }
+            Expr::new(ExprKind::Case { operand: Some(operand.clone()), branches, otherwise: None }, key.at.0)
         } else {
-            let kind =
-                ast::DataTypeKind::Named { name: "TEXT".to_owned(), arguments: Vec::new(), time_zone: None };
-            let (operand, data_type) = (Box::new(key.clone()), ast::DataType { kind, at: key.at });
-            ExprKind::Cast { operand, data_type, style: CastStyle::Cast, format: None }
+            cast_to_text(key.clone())
         };
-        keys.extend([text(SEPARATOR), Expr::new(kind, key.at.0)]);
+        keys.extend([text(SEPARATOR), name]);
     }
     let mut keys = keys.into_iter().skip(1);
     let first = keys.next().ok_or_else(|| LowerError::unsupported("PIVOT without ON", span))?;

@@ -109,7 +109,8 @@ impl Lower<'_> {
         self.is_in_symmetric.set(false);
         let between = |low: &sql::Expr, high: &sql::Expr| {
             let (low, high) = (Box::new(low.clone()), Box::new(high.clone()));
-            Box::new(sql::Expr::Between { expr: operand.clone(), negated: false, low, high })
+            let between = sql::Expr::Between { expr: operand.clone(), negated: false, low, high };
+            Box::new(self.mark(crate::bind::Site::Comparison, between, span))
         };
         let (left, right) = (between(&low, &high), between(&high, &low));
         Ok(nested(sql::Expr::BinaryOp { left, op: sql::BinaryOperator::Or, right }))

@@ -6,7 +6,7 @@ use datafusion::sql::{parser, resolve::resolve_table_references};
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{Cte, Limit, OrderBy, OrderItem, OrderOptions, Query, QueryBody, Values};
 
-use super::{Lower, LowerError, Result};
+use super::{Lower, LowerError, Result, scope::Scope};
 use crate::WarningCode;
 
 /// A query that is nothing but its body.
@@ -76,6 +76,9 @@ impl Lower<'_> {
         let columns = cte.columns.iter();
         let columns =
             columns.map(|name| sql::TableAliasColumnDef { name: self.ident(name), data_type: None });
+        let is_shared =
+            |scope: &&Scope<'_>| scope.binder().add_cte(cte.name.folded(), scope.in_statement(cte.name.at.0));
+        let materialized = self.scope.as_ref().filter(is_shared).map_or(cte.materialized, |_| Some(true));
         Ok(sql::Cte {
             alias: sql::TableAlias {
                 explicit: false,
@@ -85,7 +88,7 @@ impl Lower<'_> {
             },
             query: Box::new(if recursive { self.recursive(cte)? } else { self.query(&cte.query)? }),
             from: None,
-            materialized: cte.materialized.map(|materialized| {
+            materialized: materialized.map(|materialized| {
                 if materialized {
                     sql::CteAsMaterialized::Materialized
                 } else {

@@ -1,12 +1,15 @@
 //! The way of a column from its scan to the result of a plan.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+};
 
 use datafusion::{
-    common::{Column, JoinType, Result},
+    common::{Column, JoinType, Result, tree_node::Transformed},
     logical_expr::{
-        Expr, LogicalPlan, LogicalPlanBuilder, Operator, Projection, TableScan, TableSource, Union,
-        utils::split_conjunction,
+        Expr, LogicalPlan, LogicalPlanBuilder, MaterializedCte, MaterializedCteId, MaterializedCtePlan,
+        MaterializedCteScan, Operator, Projection, TableScan, TableSource, Union, utils::split_conjunction,
     },
 };
 use genomdb_genome::schema::{LINE, RECORD, ROW_LINE, ROW_SOURCE};
@@ -14,9 +17,11 @@ use genomdb_genome::schema::{LINE, RECORD, ROW_LINE, ROW_SOURCE};
 use super::{RecordTable, column};
 use crate::{
     TableName,
+    bind::plain_schema,
     expressions::{compared_strings, string_literal},
     genotypes::with_input,
     table_functions::{Analysis, IntervalNode, Operation},
+    traversal::Traversal as _,
 };
 
 /// The column with the number of a row's record in its source.
@@ -70,12 +75,26 @@ pub(super) struct Trace<'a> {
 
 impl<'a> Trace<'a> {
     pub(super) fn of(mut node: &'a LogicalPlan, mut column: usize) -> Option<Self> {
-        let mut path = Vec::new();
+        let (mut path, mut materialized) = (Vec::new(), HashMap::new());
         loop {
-            if let LogicalPlan::TableScan(scan) = node {
-                return Some(Self { scan, path, name: node.schema().fields().get(column)?.name().clone() });
-            }
-            let (input, from) = shown(node, column)?;
+            let (input, from) = match node {
+                LogicalPlan::TableScan(scan) => {
+                    return Some(Self {
+                        scan,
+                        path,
+                        name: node.schema().fields().get(column)?.name().clone(),
+                    });
+                }
+                LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)) => {
+                    materialized.insert(with.id, &*with.cte);
+                    (1, column)
+                }
+                LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)) => {
+                    node = materialized.get(&scan.id)?;
+                    continue;
+                }
+                _ => shown(node, column)?,
+            };
             path.push(input);
             (node, column) = (*node.inputs().get(input)?, from);
         }
@@ -141,6 +160,8 @@ pub(super) struct Carrier<'a> {
     pub(super) for_file: &'a dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
     /// The tables of the scans.
     pub(super) tables: BTreeSet<TableName>,
+    /// The materialized queries around the current node, each also with the carried columns once a scan needs them.
+    pub(super) materialized: HashMap<MaterializedCteId, (Arc<LogicalPlan>, Option<LogicalPlan>)>,
 }
 
 impl Carrier<'_> {
@@ -149,6 +170,10 @@ impl Carrier<'_> {
         match node {
             LogicalPlan::TableScan(scan) => return self.scan(scan),
             LogicalPlan::Union(union) => return self.union(union, column),
+            LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)) => return self.with(with, column),
+            LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)) => {
+                return self.materialized_scan(scan, column);
+            }
             _ => {}
         }
         let inputs = node.inputs();
@@ -173,6 +198,38 @@ impl Carrier<'_> {
         Ok(Some(LogicalPlan::Projection(Projection::try_new(exprs, Arc::new(rows))?)))
     }
 
+    fn with(&mut self, with: &MaterializedCte, column: usize) -> Result<Option<LogicalPlan>> {
+        self.materialized.insert(with.id, (Arc::clone(&with.cte), None));
+        let Some(reader) = self.carry(&with.continuation, column)? else { return Ok(None) };
+        let carrying = self.materialized.remove(&with.id).and_then(|(_, carrying)| carrying);
+        let query = carrying.map_or_else(|| Arc::clone(&with.cte), Arc::new);
+        // The other scans of the query leave its carried columns out.
+        let reader = reader.rewrite_up(|node| match node {
+            LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan))
+                if scan.id == with.id && scan.schema.fields().len() < query.schema().fields().len() =>
+            {
+                let own = scan.schema.columns().into_iter().map(Expr::Column);
+                LogicalPlanBuilder::from(scan_of(&scan, &query)?).project(own)?.build().map(Transformed::yes)
+            }
+            node => Ok(Transformed::no(node)),
+        })?;
+        let with = MaterializedCte { cte: query, continuation: Arc::new(reader.data), ..with.clone() };
+        Ok(Some(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with))))
+    }
+
+    fn materialized_scan(
+        &mut self,
+        scan: &MaterializedCteScan,
+        column: usize,
+    ) -> Result<Option<LogicalPlan>> {
+        let Some((query, earlier)) = self.materialized.get(&scan.id).cloned() else { return Ok(None) };
+        let fits = |carrying: &LogicalPlan| earlier.is_none_or(|earlier| earlier == *carrying);
+        let Some(carrying) = self.carry(&query, column)?.filter(fits) else { return Ok(None) };
+        let rows = scan_of(scan, &carrying)?;
+        self.materialized.insert(scan.id, (query, Some(carrying)));
+        Ok(Some(rows))
+    }
+
     fn union(&mut self, union: &Union, column: usize) -> Result<Option<LogicalPlan>> {
         let mut inputs = Vec::new();
         for input in &union.inputs {
@@ -183,6 +240,12 @@ impl Carrier<'_> {
         }
         Ok(Some(LogicalPlan::Union(Union::try_new_with_loose_types(inputs)?)))
     }
+}
+
+/// Returns a scan with the columns that its materialized query has now.
+fn scan_of(scan: &MaterializedCteScan, query: &LogicalPlan) -> Result<LogicalPlan> {
+    let scan = MaterializedCteScan { schema: plain_schema(query.schema())?, ..scan.clone() };
+    Ok(LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)))
 }
 
 /// Returns a projection that also has the carried columns of its input.
