@@ -134,7 +134,8 @@ def _options(trial: Trial) -> None:
 
 def _limit(trial: Trial) -> None:
     """A limit above the number of rows changes no result."""
-    _expect(trial.execute(f"SELECT * FROM ({trial.query.sql}) LIMIT {len(trial.rows) + 1}"), trial.rows)
+    rows = trial.execute(f"SELECT * FROM ({trial.query.sql}) LIMIT {len(trial.rows) + 1}")
+    _expect(rows, trial.rows, trial.query.ordered)
 
 
 def _ternary(trial: Trial) -> None:

@@ -7,7 +7,9 @@ import joins
 import selects
 import subqueries
 import table_functions
+import typed_values
 import variants
+from dialect import either
 from expressions import expand, expression, item
 from interval_predicates import overlap_predicate
 from relations import table
@@ -50,12 +52,22 @@ def _pivot(rng: Choices) -> Query:
     """Makes a column for each of two values, and sometimes rows of these again."""
     scope = selects.filtered(rng, table(rng).scope(rng))
     columns = expand(rng, scope, "{text} AS g, CASE WHEN {bool} THEN 'x' ELSE 'y' END AS k, {int} AS v")
-    function = rng.choice(["sum", "max", "count"])
-    sql = f"(PIVOT (SELECT {columns} {scope.clauses()}) ON k IN ('x', 'y') USING {function}(v) GROUP BY g)"
+    function = rng.choice(["sum(v)", "max(v)", "count(v)", "coalesce(sum(v), 0)", "count(v) + 1"])
+    sql = f"(PIVOT (SELECT {columns} {scope.clauses()}) ON k IN ('x', 'y') USING {function} GROUP BY g)"
     terms = {"text": ["$.g"], "int": ["$.x", "$.y"]}
     if rng.percent(40):
         sql, terms = f"(UNPIVOT {sql} ON x, y)", {"text": ["$.g", "$.name"], "int": ["$.value"]}
     return selects.select(rng, Relation(sql, terms).scope(rng))
+
+
+def _ordered_subquery(rng: Choices) -> Query:
+    """Filters and limits a sorted query. Only the oracle is told its order again."""
+    inner = selects.top(rng, selects.filtered(rng, table(rng).scope(rng)))
+    outer = inner.wrapped(rng)
+    suffix = either("", inner.suffix.partition(" LIMIT")[0]) + rng.choice(
+        ["", " LIMIT 3", " LIMIT 4 OFFSET 2"]
+    )
+    return Query(outer.items, selects.filtered(rng, outer.scope), suffix=suffix, ordered=True)
 
 
 def _overlap_count(rng: Choices) -> Query:
@@ -87,6 +99,9 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "arithmetic": (2, _arithmetic),
     "set_operation": (3, _set_operation),
     "pivot": (2, _pivot),
+    "ordered_subquery": (3, _ordered_subquery),
+    "typed_comparison": (4, typed_values.comparison),
+    "interval_order": (1, typed_values.interval_order),
     "nested": (6, _nested),
     "key_join": (4, _from_scope(joins.key_join)),
     "using_join": (2, _from_scope(joins.using_join)),
