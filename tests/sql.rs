@@ -148,8 +148,9 @@ macro_rules! files {
     };
 }
 
+// `views` tests VIEW-1.
 files! {
     arithmetic arrays changes cohorts column_types comparisons contigs everyday formats indexes intervals macros
-    names operators order patterns queries rewrites samples sets sources stars statements subqueries using
-    variants warnings windows
+    names operators order patterns queries relations rewrites samples sets sources stars statements
+    subqueries using variants views warnings windows
 }

@@ -17,7 +17,7 @@ use tokio::{
 };
 use tokio_rustls::{TlsConnector, rustls::pki_types::ServerName};
 
-use crate::{Config, Error, address::Address, patient::Patient, trust};
+use crate::{Config, Error, address::Address, early_response::Patient, trust};
 
 /// Message for a port that answers, but not in HTTP/1.1.
 const NO_HTTP: &str = "\

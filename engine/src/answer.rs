@@ -3,7 +3,7 @@
 use std::{fmt, sync::Arc};
 
 use arrow::{
-    array::{ArrayRef, RecordBatch},
+    array::{ArrayRef, RecordBatch, StringArray, TimestampMillisecondArray, UInt64Array},
     datatypes::{Field, Schema},
 };
 use datafusion::{execution::SendableRecordBatchStream, physical_plan::memory::MemoryStream};
@@ -62,4 +62,18 @@ impl Answer {
             RecordBatch::try_new(schema.clone(), arrays).map_err(datafusion::error::DataFusionError::from)?;
         Ok(Self::Rows(Box::pin(MemoryStream::try_new(vec![batch], schema, None)?)))
     }
+}
+
+pub(crate) fn numbers(values: impl IntoIterator<Item = u64>) -> ArrayRef {
+    Arc::new(UInt64Array::from_iter_values(values))
+}
+
+pub(crate) fn times(values: impl Iterator<Item = u64>) -> ArrayRef {
+    let values = values.map(|ms| i64::try_from(ms).unwrap_or(i64::MAX));
+    Arc::new(TimestampMillisecondArray::from_iter_values(values).with_timezone("UTC"))
+}
+
+pub(crate) fn strings<S: AsRef<str>>(values: impl IntoIterator<Item = S>) -> ArrayRef {
+    // `from_iter_values` needs the number of values, which a flattened iterator does not know.
+    Arc::new(values.into_iter().map(Some).collect::<StringArray>())
 }

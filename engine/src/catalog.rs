@@ -2,22 +2,25 @@
 
 mod as_of;
 mod pinned;
+mod views;
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
 use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, StoredCatalog, TableEntry, ViewEntry};
 use genomdb_loader::{
-    Garbage, VersionPin, catalog_at_version, is_held_back, latest_catalog, note_catalog, replace_catalog_as,
+    Garbage, VersionPin, catalog_at_version, is_held_back, note_catalog, replace_catalog_as,
 };
 use genomdb_storage::{Outcome, Storage, Transaction};
 
-pub(crate) use self::as_of::names_read;
 use crate::{
-    Principal, QueryError, Statement,
+    Principal, QueryError,
     accounts::{policy, rights::Rights},
+    bind::BoundStatement,
     blocking::off_reactor,
 };
+
+pub(crate) use self::views::check_views;
 
 /// Reads and changes the catalog.
 #[derive(Debug)]
@@ -100,7 +103,7 @@ impl CatalogStore {
     /// their rows from being deleted.
     pub(crate) async fn pin(
         &self,
-        statement: &Statement,
+        bound: &BoundStatement<'_>,
         temporary: Option<Catalog>,
     ) -> Result<Pin, QueryError> {
         // Between reading and pinning, a drop must not find the version unused.
@@ -110,11 +113,15 @@ impl CatalogStore {
         if let Some(Catalog { tables, views, .. }) = temporary {
             pin = pin.with(tables, views);
         }
-        pin.with_earlier_versions((&self.storage, stored), statement).await
+        pin.with_earlier_versions((&self.storage, stored), bound).await
     }
 
     /// As [`CatalogStore::pin`], for the version that another node has read.
-    pub(crate) async fn pin_version(&self, statement: &Statement, version: u64) -> Result<Pin, QueryError> {
+    pub(crate) async fn pin_version(
+        &self,
+        bound: &BoundStatement<'_>,
+        version: u64,
+    ) -> Result<Pin, QueryError> {
         let _known = VersionPin::before_reading(&self.storage);
         let mut catalog = self.read().await?.catalog;
         if catalog.version != version {
@@ -124,7 +131,7 @@ impl CatalogStore {
                 Arc::new(earlier.ok_or_else(|| QueryError::invalid("the catalog has changed meanwhile"))?);
         }
         Pin::of(&self.storage, Arc::clone(&catalog))
-            .with_earlier_versions((&self.storage, catalog), statement)
+            .with_earlier_versions((&self.storage, catalog), bound)
             .await
     }
 
@@ -139,6 +146,10 @@ impl CatalogStore {
             let result = change(&mut next)?;
             if next == *stored.catalog {
                 return Ok(result);
+            }
+            if !views::redefined(&stored.catalog, &next).is_empty() {
+                let (storage, before) = (self.storage.clone(), Arc::clone(&stored.catalog));
+                next = off_reactor(move || check_views(&storage, &before, &next).map(|()| next)).await?;
             }
             next.version += 1;
             let mut transaction = Transaction::default();
@@ -156,24 +167,6 @@ impl CatalogStore {
     }
 
     async fn read(&self) -> Result<StoredCatalog, QueryError> {
-        read_stored(&self.storage).await
-    }
-}
-
-/// Reads the catalog: its root, and more only if that is another. Waits without keeping a thread: its range may have no
-/// leader.
-pub(crate) async fn read_stored<E>(storage: &Storage) -> Result<StoredCatalog, E>
-where
-    E: From<genomdb_storage::StorageError> + From<genomdb_layout::LayoutError>,
-{
-    let (mut reader, began) = (latest_catalog(storage).reader(), Instant::now());
-    loop {
-        let keys = reader.keys().into_iter().map(|key| key.to_bytes().into()).collect();
-        let values = storage.batch_get(keys).await?;
-        if let Some(read) = reader.take(values)? {
-            note_catalog(storage, &read);
-            policy::note(storage, &read.catalog, began);
-            return Ok(read);
-        }
+        policy::read_stored(&self.storage).await
     }
 }

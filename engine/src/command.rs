@@ -7,29 +7,26 @@ pub(crate) mod copy_to;
 pub(crate) mod create;
 pub(crate) mod describe;
 pub(crate) mod drop;
+pub(crate) mod explain;
 pub(crate) mod history;
 mod index;
 pub(crate) mod insert;
 pub(crate) mod kill;
 mod macros;
 pub(crate) mod maintain;
+pub(crate) mod names;
+mod options;
 mod rename;
 mod samples;
 pub(crate) mod set;
 pub(crate) mod show;
 
 pub use copy_to::is_of_records;
-use genomdb_grammar::{
-    Span,
-    ast::{self, Name},
-    suggest,
-};
-use genomdb_layout::catalog::{Catalog, TableEntry};
+use genomdb_grammar::ast::{self, Name};
+use genomdb_layout::catalog::Catalog;
 
-use crate::{Existence, QueryError, Session, Statement};
-
-pub(crate) use genomdb_planner::DEFAULT_DATASET;
-use genomdb_planner::{TableName, did_you_mean, written};
+use self::names::qualified;
+use crate::{Session, Statement};
 
 /// Returns the answer to a statement that took effect earlier, with the number of its rows if they remain.
 pub fn told(statement: &Statement, session: &Session, catalog: &Catalog) -> String {
@@ -46,52 +43,4 @@ pub fn told(statement: &Statement, session: &Session, catalog: &Catalog) -> Stri
         _ => ("DONE", None),
     };
     rows.map_or_else(|| done.to_owned(), |rows| format!("{done} {rows}"))
-}
-
-/// Splits a name into its dataset and the name within it.
-pub(crate) fn qualified(name: &Name) -> Result<(String, String), QueryError> {
-    match TableName::resolve(name) {
-        Some(TableName { dataset, name }) => Ok((dataset, name)),
-        None => Err(QueryError::at(name.at.0, "a table is named as `table` or `dataset.table`")),
-    }
-}
-
-/// Returns the full name of a table or view.
-fn full_name(name: &Name) -> Result<TableName, QueryError> {
-    qualified(name).map(|(dataset, name)| TableName { dataset, name })
-}
-
-/// Finds the table that a statement names.
-pub(crate) fn table<'c>(catalog: &'c Catalog, name: &Name) -> Result<&'c TableEntry, QueryError> {
-    let (dataset, table) = qualified(name)?;
-    catalog.table(&dataset, &table).ok_or_else(|| unknown_table(catalog, &dataset, &table, name.at.0))
-}
-
-/// Returns the error of an unknown table, with a similar name as a hint.
-pub(crate) fn unknown_table(catalog: &Catalog, dataset: &str, table: &str, span: Span) -> QueryError {
-    let names =
-        catalog.tables.iter().filter(|entry| entry.dataset == dataset).map(|entry| entry.name.as_str());
-    let error = QueryError::of_name(span, Existence::Missing, format!("unknown table `{table}`"));
-    let error =
-        error.for_lack_of((dataset == DEFAULT_DATASET && !catalog.has_name(dataset, table)).then_some(table));
-    if catalog.view(dataset, table).is_some() {
-        error.with_hint("this is a view, and the statement needs a table")
-    } else if let Some(near) = suggest(table, names) {
-        error.with_hint(did_you_mean(&written(near)))
-    } else if catalog.tables.is_empty() {
-        error.with_hint("there is no table yet: `genomdb load FILE`, or COPY … FROM 'file'")
-    } else {
-        error.with_hint("SHOW TABLES lists the tables")
-    }
-}
-
-/// Returns the table that `FROM` names, or all tables without `FROM`.
-pub(crate) fn tables<'c>(
-    catalog: &'c Catalog,
-    from: Option<&Name>,
-) -> Result<Vec<&'c TableEntry>, QueryError> {
-    match from {
-        Some(name) => Ok(vec![table(catalog, name)?]),
-        None => Ok(catalog.tables.iter().map(|table| &**table).collect()),
-    }
 }

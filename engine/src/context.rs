@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
 use futures::TryStreamExt as _;
-use genomdb_executor::{Executor, Prepared, QueryOptions};
+use genomdb_executor::{Executor, Planned, Prepared};
 use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::Catalog;
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, QueryRecords};
@@ -14,13 +14,13 @@ use genomdb_planner::{Parameters, TableName};
 use genomdb_storage::Storage;
 
 use crate::{
-    Answer, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
-    Statement, absent,
+    IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent, Statement,
     accounts::quota,
-    admission::{Lane, Permit},
+    admission::Lane,
+    bind::{self, BoundStatement},
     catalog::{Pin, retain},
     heavy::HeavyThreads,
-    query,
+    queries::Started,
     temporary::Gathered,
     value_indexes,
 };
@@ -30,16 +30,12 @@ pub struct Context<'a> {
     pub(crate) node: &'a Node,
     pub(crate) session: &'a Session,
     pub(crate) statement: &'a Statement,
+    pub(crate) bound: BoundStatement<'a>,
+    /// The version that the statement reads, until its command takes it.
+    pub(crate) pinned: parking_lot::Mutex<Option<Pin>>,
     pub(crate) parameters: Parameters,
     pub(crate) observer: Arc<dyn Observer>,
     pub(crate) registration: Registration,
-}
-
-/// The rows of a query that has started, with its place and its options.
-pub(crate) struct Started {
-    pub(crate) rows: SendableRecordBatchStream,
-    pub(crate) permit: Permit,
-    pub(crate) options: QueryOptions,
 }
 
 impl<'a> Context<'a> {
@@ -51,7 +47,16 @@ impl<'a> Context<'a> {
         registration: Registration,
     ) -> Self {
         let (parameters, observer) = (Parameters::default(), Arc::new(Silent));
-        Self { node, session, statement, parameters, observer, registration }
+        Self {
+            node,
+            session,
+            statement,
+            bound: BoundStatement::new(statement),
+            pinned: Default::default(),
+            parameters,
+            observer,
+            registration,
+        }
     }
 
     /// Sets the values of `$1`, `$2`, …: a row for each run of an `INSERT`, one row for a query.
@@ -66,24 +71,23 @@ impl<'a> Context<'a> {
         Self { observer, ..self }
     }
 
-    /// Runs the statement.
-    ///
-    /// # Errors
-    ///
-    /// If the statement is wrong or fails before its first row; later failures come out of the stream, and
-    /// [`Statement::error`] makes them point into the text.
-    pub async fn answer(self) -> Result<Answer, QueryError> {
-        let (storage, statement) = (self.node.storage(), self.statement);
-        if let Err(error) = absent::check(storage, &self.statement.ast) {
-            self.registration.query().fail(&error);
-            return Err(error);
+    /// Pins the catalog that the statement reads, and admits it by the quotas there if it reads rows.
+    pub(crate) async fn pin(&self) -> Result<Pin, QueryError> {
+        if let Some(pin) = self.pinned.lock().take() {
+            return Ok(pin);
         }
-        query::run(self).await.map_err(|error| absent::explain(storage, statement.error(error)))
+        let pin = self.node.pin_catalog(self.session, &self.bound).await?;
+        if self.bound.reads_rows() {
+            self.count_against_quotas(&pin).await?;
+        }
+        Ok(pin)
     }
 
-    /// Pins the catalog that the statement reads.
-    pub(crate) async fn pin(&self) -> Result<Pin, QueryError> {
-        self.node.pin_catalog(self.session, self.statement).await
+    /// Applies the timeout of the session, which also ends planning.
+    pub(crate) fn limit_time(&mut self) {
+        if let Some(timeout) = self.session.query_options().timeout.limit() {
+            self.registration.set_timeout(timeout);
+        }
     }
 
     /// Plans a query of the statement.
@@ -93,7 +97,10 @@ impl<'a> Context<'a> {
 
     /// Returns the executor that plans the queries of the statement.
     pub(crate) fn executor(&self) -> Executor {
-        self.session.executor_for(&self.registration).with_parameters(self.parameters.clone())
+        self.session
+            .executor_for(&self.registration)
+            .with_parameters(self.parameters.clone())
+            .with_purpose(self.bound.purpose())
     }
 
     /// Starts a planned query with the statement's parameters, whose values are those of one run.
@@ -103,7 +110,7 @@ impl<'a> Context<'a> {
 
     /// Returns the values of the parameters for the one run of a query.
     pub(crate) fn values(&self, prepared: &Prepared) -> Result<Option<ParamValues>, QueryError> {
-        query::values(&self.parameters, prepared)
+        bind::values(&self.parameters, prepared)
     }
 
     /// Starts a planned query when its turn comes. The catalog version stays pinned until the last row, or until
@@ -116,22 +123,20 @@ impl<'a> Context<'a> {
     ) -> Result<Started, QueryError> {
         let executor = self.session.executor();
         let options = executor.query_options();
-        if let Some(timeout) = options.timeout.limit() {
-            self.registration.set_timeout(timeout);
-        }
-        self.count_against_quotas(&pin).await?;
-        let usage = self.registration.usage();
-        let plan =
-            async { Ok::<_, QueryError>(executor.physical(prepared, parameters.clone(), usage).await?) };
-        let planned = self.registration.unless_stopped(plan).await?;
+        let planned = self.physical(&executor, prepared, parameters.clone()).await?;
         let admission = self.node.admission();
         let lane = admission.lane(planned.bytes());
         let permit = self.registration.admitted(admission, lane, &options).await?;
         let heavy = self.node.heavy().filter(|_| lane == Lane::Heavy);
+        if let Some(deep) = self.deep_threads(prepared)? {
+            let rows = HeavyThreads::run_on(Some(deep), planned)?;
+            return Ok(Started { rows: pin.until_the_end_of(rows), permit, options });
+        }
         #[cfg(feature = "distributed")]
         if !pin.is_private()
             && let Some(job) = crate::distributed::Job::new(
-                self,
+                self.node.peers(),
+                (self.statement, &self.parameters, &self.registration),
                 (&executor, prepared, parameters.as_ref()),
                 &planned,
                 heavy.cloned(),
@@ -143,8 +148,35 @@ impl<'a> Context<'a> {
         Ok(Started { rows: pin.until_the_end_of(rows), permit, options })
     }
 
+    /// Makes the physical plan of one run, unless the statement is stopped.
+    pub(crate) async fn physical(
+        &self,
+        executor: &Executor,
+        prepared: &Prepared,
+        parameters: Option<ParamValues>,
+    ) -> Result<Planned, QueryError> {
+        let usage = self.registration.usage();
+        let planning = async {
+            let Some(deep) = self.deep_threads(prepared)?.and_then(HeavyThreads::handle) else {
+                return executor.physical(prepared, parameters, usage).await;
+            };
+            // The tasks that it spawns get large stacks, too.
+            let (executor, prepared) = (executor.clone(), prepared.clone());
+            let task = crate::OwnedTask::spawn(&deep, async move {
+                executor.physical(&prepared, parameters, usage).await
+            });
+            task.await
+                .map_err(|failure| datafusion::error::DataFusionError::ExecutionJoin(Box::new(failure)))?
+        };
+        Ok(self.registration.unless_stopped(planning).await?)
+    }
+
+    fn deep_threads(&self, prepared: &Prepared) -> datafusion::error::Result<Option<&'a HeavyThreads>> {
+        Ok(prepared.is_deep().then(|| self.node.deep_threads()).transpose()?)
+    }
+
     /// Counts the statement against the quotas of its user until it ends, or refuses it.
-    pub(crate) async fn count_against_quotas(&self, pin: &Pin) -> Result<(), QueryError> {
+    async fn count_against_quotas(&self, pin: &Pin) -> Result<(), QueryError> {
         let quotas = quota::of_user(&pin.catalog().lifecycle.policy, self.session.principal());
         let admit = || quota::admit_query(self.node.storage(), quotas, &self.registration);
         self.registration.unless_stopped(self.registration.slot.get_or_try_init(admit)).await.map(drop)

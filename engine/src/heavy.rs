@@ -26,8 +26,11 @@ const NICE: i32 = 10;
 pub(crate) struct HeavyThreads(Option<Runtime>);
 
 impl HeavyThreads {
-    pub(crate) fn start() -> io::Result<Self> {
+    pub(crate) fn start(stack_bytes: Option<usize>) -> io::Result<Self> {
         let mut threads = tokio::runtime::Builder::new_multi_thread();
+        if let Some(bytes) = stack_bytes {
+            threads.thread_stack_size(bytes);
+        }
         threads.thread_name("heavy").on_thread_start(|| {
             // On Linux, this sets the priority of the calling thread alone. Elsewhere, or if refused, it
             // stays normal.

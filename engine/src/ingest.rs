@@ -1,18 +1,22 @@
 //! The ingest path: record batches from a client or a query become rows of a table.
 
 pub(crate) mod copied;
+pub(crate) mod plain;
 
 use arrow::array::RecordBatch;
 use datafusion::{error::DataFusionError, execution::SendableRecordBatchStream};
 use futures::StreamExt;
 use genomdb_loader::{CancelToken, IngestReport, LoadError};
-use genomdb_planner::TableName;
+use genomdb_planner::{DEFAULT_DATASET, TableName};
 use tokio::sync::mpsc;
 
-pub use genomdb_loader::IngestMode;
-
 use self::copied::CopiedTable;
-use crate::{Node, QueryError, Role, Session, blocking::ended, command::DEFAULT_DATASET, load::CancelOnDrop};
+use crate::{
+    Node, QueryError, Role, Session,
+    blocking::{CancelOnDrop, ended},
+};
+
+pub use genomdb_loader::IngestMode;
 
 /// The most batches that wait between the stream and the store.
 const BATCHES_WAITING_MAX: usize = 1;

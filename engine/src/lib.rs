@@ -7,11 +7,11 @@
 #![recursion_limit = "256"]
 #![cfg_attr(not(feature = "distributed"), allow(unused, reason = "only workers use the rest"))]
 
-mod absent;
 mod accounts;
 mod admission;
 mod answer;
 pub mod backup;
+mod bind;
 mod blocking;
 mod catalog;
 mod cgroup;
@@ -31,14 +31,17 @@ pub mod kv;
 pub mod load;
 mod metrics;
 pub mod milliseconds;
+mod missing_directory;
 mod node;
 pub mod output;
 mod owned_task;
+mod principal;
 mod queries;
 pub mod query;
 pub mod random;
 mod script_text;
 mod session;
+mod stack;
 mod statement;
 mod system;
 mod temporary;
@@ -72,12 +75,13 @@ pub use load::{LoadRequest, Observer, Silent};
 pub use metrics::{Metrics, Ongoing, durations};
 pub use node::Node;
 pub use owned_task::OwnedTask;
+pub use principal::{Principal, Role, UnknownRole};
 pub use queries::{
     Interruption, NoQueryId, Outcome, Queries, QueryId, QueryState, Registration, RunningQuery, is_of,
 };
 pub use query::Prepared;
 pub use script_text::script_text;
-pub use session::{Principal, Role, Session, UnknownRole};
+pub use session::Session;
 pub use statement::{SettingChange, Statement};
 pub use temporary::MemoryTable;
 pub use token::{NoChance, NoToken, Token};

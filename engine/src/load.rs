@@ -9,8 +9,9 @@ use std::{
 
 use genomdb_formats::{Aliases, OnBadRecord, Source, Tolerance};
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Progress};
+use genomdb_planner::DEFAULT_DATASET;
 
-use crate::{Node, blocking::ended, command::DEFAULT_DATASET, files::redacted, value_indexes};
+use crate::{Node, blocking::ended, files::redacted, value_indexes};
 
 /// The file to load, and its destination.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -143,28 +144,6 @@ pub(crate) async fn run_with(
     result
 }
 
-/// Cancels a load or an export that nobody waits for any more.
-pub(crate) struct CancelOnDrop(Option<CancelToken>);
-
-impl CancelOnDrop {
-    pub(crate) fn new(cancel: &CancelToken) -> Self {
-        Self(Some(cancel.clone()))
-    }
-
-    /// Gives up the token without cancelling it: the load has ended, and others may use the token, too.
-    pub(crate) fn ended(mut self) {
-        self.0 = None;
-    }
-}
-
-impl Drop for CancelOnDrop {
-    fn drop(&mut self) {
-        if let Some(cancel) = &self.0 {
-            cancel.cancel();
-        }
-    }
-}
-
 impl LoadRequest {
     /// Returns the name of the source in messages.
     fn label(&self) -> String {
@@ -190,5 +169,52 @@ impl LoadRequest {
         load.config = config;
         load.config.threads = self.threads.unwrap_or(load.config.threads);
         load
+    }
+}
+
+impl Node {
+    /// Loads one file.
+    ///
+    /// # Errors
+    ///
+    /// If the file is damaged, contradicts the table, or cannot be stored, or the load was cancelled; the
+    /// table is then as it was.
+    pub async fn load(
+        &self,
+        request: &LoadRequest,
+        observer: &Arc<dyn Observer>,
+        cancel: &CancelToken,
+    ) -> Result<LoadReport, LoadError> {
+        run(self, request, observer, cancel).await
+    }
+
+    /// Loads bytes that come from anywhere, such as from a client.
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::load`].
+    pub async fn load_from(
+        &self,
+        request: &LoadRequest,
+        source: Source,
+        observer: &Arc<dyn Observer>,
+        cancel: &CancelToken,
+    ) -> Result<LoadReport, LoadError> {
+        run_from(self, request, source, observer, cancel).await
+    }
+
+    /// Loads the bytes of `source`, or else the file of the request, with further options.
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::load`].
+    pub async fn load_with(
+        &self,
+        request: (&LoadRequest, LoadOptions),
+        source: Option<Source>,
+        observer: &Arc<dyn Observer>,
+        cancel: &CancelToken,
+    ) -> Result<LoadReport, LoadError> {
+        run_with(self, request, source, observer, cancel).await
     }
 }

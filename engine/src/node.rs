@@ -1,36 +1,29 @@
 //! One node: a data folder that is open in this process, or a cluster that is reached from it, and what
 //! answers statements there.
 
+mod open;
+
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
     sync::Arc,
-    time::Duration,
 };
 
-use datafusion::scalar::ScalarValue;
 use genomdb_executor::Executor;
-use genomdb_formats::Source;
 use genomdb_layout::catalog::{Catalog, SourceSummary};
-use genomdb_loader::{CancelToken, Garbage, LoadError, LoadOptions, LoadReport, TieredStore, VersionPin};
-use genomdb_planner::Parameters;
-use genomdb_storage::{ClusterNode, ClusterTls, Freshness, Storage, StorageError};
+use genomdb_loader::{CancelToken, Garbage, LoadError, VersionPin};
+use genomdb_storage::{Storage, StorageError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::{
-    Accounts, Answer, Config, Context, LoadRequest, Observer, OpenError, Prepared, QueryError, Session,
-    Statement, absent,
+    Accounts, OpenError, QueryError,
     admission::Admission,
     blocking::off_reactor,
     catalog::{CatalogStore, retain},
-    data_directory::{self, check_data_directory},
-    distributed::{Peers, check_nodes},
-    files::{DataFiles, lines_of, open_bucket},
+    distributed::Peers,
+    files::DataFiles,
     heavy::HeavyThreads,
-    load,
     queries::Queries,
-    query,
-    upkeep::Upkeep,
 };
 
 /// How many loads may run at once; more wait.
@@ -80,16 +73,24 @@ pub struct Node {
     users: BTreeMap<String, Executor>,
     /// Only where several people ask at once.
     heavy: Option<Arc<HeavyThreads>>,
+    /// Started by the first query that needs large stacks.
+    deep: std::sync::OnceLock<HeavyThreads>,
     /// Only in a cluster.
     peers: Option<Arc<Peers>>,
 }
 
-fn with_settings(executor: Executor, settings: &BTreeMap<String, String>) -> Result<Executor, OpenError> {
-    let set = |executor: Executor, (name, value): (&String, &String)| {
-        genomdb_executor::ignored_setting(name, value).inspect(|warning| tracing::warn!("{warning}"));
-        executor.with_setting(name, value)
-    };
-    settings.iter().try_fold(executor, set).map_err(OpenError::Session)
+/// The state of a node's background work.
+#[derive(Debug)]
+pub(crate) struct Upkeep {
+    /// Ends the periodic work, which may be long.
+    pub(crate) cancel: CancelToken,
+    pub(crate) compacting: Arc<Semaphore>,
+}
+
+impl Default for Upkeep {
+    fn default() -> Self {
+        Self { cancel: CancelToken::new(), compacting: Arc::new(Semaphore::new(1)) }
+    }
 }
 
 async fn turn_among(turns: &Arc<Semaphore>, cancel: &CancelToken) -> Result<OwnedSemaphorePermit, LoadError> {
@@ -102,220 +103,6 @@ async fn turn_among(turns: &Arc<Semaphore>, cancel: &CancelToken) -> Result<Owne
 }
 
 impl Node {
-    /// Opens a data folder, creating it if there is none.
-    ///
-    /// # Errors
-    ///
-    /// If the folder cannot be used, is in use by another process, or was written by a later version.
-    pub fn open(folder: &Path, config: &Config) -> Result<Self, OpenError> {
-        check_data_directory(folder)?;
-        let storage = Storage::open(folder, config.storage.clone())?;
-        let mut loader = config.loader.clone();
-        loader.spill_folder = folder.join("spill");
-        Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
-    }
-
-    /// Opens a data folder together with the other processes of its user on this machine: it does not matter
-    /// which of them began, or ends. Nothing is written before a statement or a load writes, also not the folder.
-    ///
-    /// # Errors
-    ///
-    /// If the folder can neither be used nor read, or was written by a later version; or if the process that has
-    /// it open does not answer.
-    pub fn share(folder: &Path, config: &Config) -> Result<Self, OpenError> {
-        /// The process that has the folder may be busy, and one that was stopped never answers.
-        const REACH_WITHIN: Duration = Duration::from_secs(15);
-        check_data_directory(folder)?;
-        let storage = Storage::share(folder, config.storage.clone())?;
-        storage.reach(REACH_WITHIN)?;
-        let mut loader = config.loader.clone();
-        loader.spill_folder = folder.join("spill");
-        Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
-    }
-
-    /// Reaches a cluster through one of its nodes ("host:port"). What a load spills lies in the folder that
-    /// [`Config::loader`] says.
-    ///
-    /// # Errors
-    ///
-    /// If no node answers within five seconds, or the session cannot be made.
-    pub fn connect(addresses: &[String], config: &Config) -> Result<Self, OpenError> {
-        Self::connect_with(addresses, config, None)
-    }
-
-    /// As [`Node::connect`], with the certificates that the nodes require.
-    ///
-    /// # Errors
-    ///
-    /// As [`Node::connect`].
-    pub fn connect_with(
-        addresses: &[String],
-        config: &Config,
-        tls: Option<ClusterTls>,
-    ) -> Result<Self, OpenError> {
-        /// A node that starts again is back by then; whoever mistyped an address need not wait longer.
-        const REACH_WITHIN: Duration = Duration::from_secs(5);
-        let storage = Storage::connect_with(addresses, config.storage.clone(), tls)?;
-        storage.reach(REACH_WITHIN)?;
-        genomdb_loader::check_archives_with(&storage, check_nodes);
-        let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, None)));
-        let node = Self { peers, ..Self::new(storage.clone(), storage, config.loader.clone(), config)? };
-        data_directory::collect_leftovers(&node.storage);
-        Ok(node)
-    }
-
-    /// Answers statements in a process that is a node of a cluster.
-    ///
-    /// What scans read comes from the replicas of this process where it has them; it is as fresh as if it
-    /// came from their leaders. Nothing is asked of the cluster yet: it may have no leader.
-    ///
-    /// # Errors
-    ///
-    /// If the session cannot be made.
-    pub fn within(cluster: &ClusterNode, folder: &Path, config: &Config) -> Result<Self, OpenError> {
-        let storage = cluster.storage();
-        genomdb_loader::check_archives_with(&storage, check_nodes);
-        let mut loader = config.loader.clone();
-        loader.spill_folder = folder.join("spill");
-        let nearby = storage.with_freshness(Freshness::LinearizableNearby);
-        let heavy = HeavyThreads::start().map_err(|error| OpenError::Session(error.into()))?;
-        let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, Some(cluster.id()))));
-        Ok(Self { heavy: Some(Arc::new(heavy)), peers, ..Self::new(storage, nearby, loader, config)? })
-    }
-
-    fn new(
-        storage: Storage,
-        scanned: Storage,
-        loader: genomdb_loader::Config,
-        config: &Config,
-    ) -> Result<Self, OpenError> {
-        let mut queries = config.executor.clone();
-        // A question leaves nothing in a folder that is not there, or belongs to somebody else.
-        let is_there = loader.spill_folder.parent().is_some_and(|data| data.try_exists().unwrap_or(false));
-        let mut cache = None;
-        if is_there && !storage.is_looking_on() {
-            queries.spill_folder.clone_from(&loader.spill_folder);
-            // Only in a data directory does VACUUM find the cache.
-            cache = (loader.spill_folder != config.loader.spill_folder)
-                .then(|| loader.spill_folder.with_file_name("cache"));
-        }
-        genomdb_loader::configure_archives(&storage, open_bucket, cache);
-        let executor = Executor::new(scanned.clone(), queries).map_err(OpenError::Session)?;
-        let executor = executor.with_lines(lines_of).with_blocks(Arc::new(TieredStore(scanned)));
-        let executor = with_settings(executor, &config.settings)?;
-        let users = config.users.iter().map(|(user, settings)| {
-            Ok::<_, OpenError>((user.clone(), with_settings(executor.clone(), settings)?))
-        });
-        let users = users.collect::<Result<_, _>>()?;
-        Ok(Self {
-            catalogs: CatalogStore::new(storage.clone()),
-            upkeep: Upkeep::default(),
-            executor,
-            loads: Arc::new(Semaphore::new(LOADS_MAX as usize)),
-            ingests: Arc::new(Semaphore::new(INGESTS_MAX as usize)),
-            load_folders: config.load_folders.clone(),
-            files: DataFiles::new(storage.clone(), loader.clone()),
-            queries: Queries::default(),
-            accounts: Accounts::new(storage.clone()),
-            admission: Admission::new(config.admission.clone()),
-            users,
-            heavy: None,
-            peers: None,
-            storage,
-            loader,
-        })
-    }
-
-    /// Runs one statement.
-    ///
-    /// # Errors
-    ///
-    /// As [`Context::answer`].
-    pub async fn query(
-        &self,
-        session: &Session,
-        statement: &Statement,
-        observer: &Arc<dyn Observer>,
-    ) -> Result<Answer, QueryError> {
-        self.query_with(session, statement, (Vec::new(), None), observer).await
-    }
-
-    /// The same, with the values of `$1`, `$2`, … and, if it may not take for ever, so long.
-    ///
-    /// # Errors
-    ///
-    /// As [`Node::query`]; if a value is missing or does not fit; if the time is over.
-    pub async fn query_with(
-        &self,
-        session: &Session,
-        statement: &Statement,
-        (parameters, timeout): (Vec<ScalarValue>, Option<Duration>),
-        observer: &Arc<dyn Observer>,
-    ) -> Result<Answer, QueryError> {
-        let mut registration = self.queries.begin(statement.text.clone(), session.principal());
-        if let Some(timeout) = timeout {
-            registration.set_timeout(timeout);
-        }
-        let parameters = Parameters::of_one_run(&parameters).map_err(|error| statement.error(error))?;
-        let context = Context::new(self, session, statement, registration);
-        context.with_parameters(parameters).with_observer(Arc::clone(observer)).answer().await
-    }
-
-    /// Plans a query once, to be run often: with other parameters for `$1`, `$2`, … each time.
-    ///
-    /// # Errors
-    ///
-    /// If the statement is wrong or no query.
-    pub async fn prepare(&self, session: &Session, statement: &Statement) -> Result<Prepared, QueryError> {
-        let prepared = query::prepare(self, session, statement).await;
-        prepared.map_err(|error| absent::explain(&self.storage, statement.error(error)))
-    }
-
-    /// Loads one file.
-    ///
-    /// # Errors
-    ///
-    /// If the file is damaged, contradicts the table, or cannot be stored, or the load was cancelled; the
-    /// table is then as it was.
-    pub async fn load(
-        &self,
-        request: &LoadRequest,
-        observer: &Arc<dyn Observer>,
-        cancel: &CancelToken,
-    ) -> Result<LoadReport, LoadError> {
-        load::run(self, request, observer, cancel).await
-    }
-
-    /// Loads bytes that come from anywhere, such as from a client.
-    ///
-    /// # Errors
-    ///
-    /// As [`Node::load`].
-    pub async fn load_from(
-        &self,
-        request: &LoadRequest,
-        source: Source,
-        observer: &Arc<dyn Observer>,
-        cancel: &CancelToken,
-    ) -> Result<LoadReport, LoadError> {
-        load::run_from(self, request, source, observer, cancel).await
-    }
-
-    /// Loads the bytes of `source`, or else the file of the request, with further options.
-    ///
-    /// # Errors
-    ///
-    /// As [`Node::load`].
-    pub async fn load_with(
-        &self,
-        request: (&LoadRequest, LoadOptions),
-        source: Option<Source>,
-        observer: &Arc<dyn Observer>,
-        cancel: &CancelToken,
-    ) -> Result<LoadReport, LoadError> {
-        load::run_with(self, request, source, observer, cancel).await
-    }
-
     /// Returns the check by which a file that is loaded for a client names only files in the
     /// [allowed directories](Node::load_folders).
     pub fn client_path_check(&self) -> genomdb_loader::PathCheck {
@@ -335,7 +122,7 @@ impl Node {
     /// the same.
     pub async fn close(&self) -> Result<(), OpenError> {
         // Nobody closes the semaphore, so every permit comes back.
-        self.upkeep.stop();
+        self.upkeep.cancel.cancel();
         let _ingests = self.ingests.acquire_many(INGESTS_MAX).await;
         let _all = self.loads.acquire_many(LOADS_MAX).await;
         let storage = self.storage.clone();
@@ -425,6 +212,14 @@ impl Node {
         self.heavy.as_ref()
     }
 
+    pub(crate) fn deep_threads(&self) -> std::io::Result<&HeavyThreads> {
+        match self.deep.get() {
+            Some(threads) => Ok(threads),
+            None => HeavyThreads::start(Some(genomdb_planner::LARGE_STACK_BYTES))
+                .map(|threads| self.deep.get_or_init(|| threads)),
+        }
+    }
+
     pub(crate) const fn peers(&self) -> Option<&Arc<Peers>> {
         self.peers.as_ref()
     }
@@ -473,7 +268,7 @@ impl Node {
         work: impl FnOnce(&Storage, &CancelToken) -> Result<T, LoadError> + Send + 'static,
     ) -> Result<T, LoadError> {
         let running = self.begin_load(cancel).await?;
-        let stop_when_dropped = load::CancelOnDrop::new(cancel);
+        let stop_when_dropped = crate::blocking::CancelOnDrop::new(cancel);
         let (storage, watched) = (self.storage.clone(), cancel.clone());
         let work = tokio::task::spawn_blocking(move || {
             let _running = running;

@@ -17,17 +17,20 @@ use genomdb_loader::CancelToken;
 use parking_lot::Mutex;
 
 use self::rows::Rows;
+pub(crate) use self::rows::Started;
 pub use self::running::{Interruption, NoQueryId, Outcome, QueryId, QueryState, RunningQuery};
 use crate::{
     Principal, QueryError, Role,
-    accounts::{audit::Audit, quota::Slot},
+    accounts::audit::Audit,
     admission::{Admission, Lane, Permit},
-    context::Started,
     metrics::Metrics,
 };
 
 /// The most queries that the log remembers.
 const LOG_MAX: usize = 1_000;
+
+/// A query counts against its quotas until this is dropped.
+pub(crate) type Slot = tokio::sync::oneshot::Sender<()>;
 
 /// All queries of a node; clones share the lists.
 #[derive(Clone, Debug, Default)]

@@ -9,84 +9,12 @@ use genomdb_planner::TableName;
 use parking_lot::{Mutex, RwLock};
 
 use crate::{
-    MemoryTable, Node, QueryError, Registration, files::DataFiles, kv, system, temporary::Temporary,
+    Interruption, MemoryTable, Node, Principal, QueryError, Registration, Role,
+    bind::{Action, BoundStatement},
+    files::DataFiles,
+    kv, system,
+    temporary::Temporary,
 };
-
-/// The rights of a user.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Role {
-    /// May run queries.
-    Reader,
-    /// May also load, create and drop.
-    Writer,
-    /// May also stop the queries of others, and work on the cluster.
-    Admin,
-}
-
-impl Role {
-    /// Returns the name of the role in commands and answers.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Reader => "reader",
-            Self::Writer => "writer",
-            Self::Admin => "admin",
-        }
-    }
-
-    /// Returns the name of the role with an article, for sentences.
-    pub const fn with_article(self) -> &'static str {
-        match self {
-            Self::Reader => "a reader",
-            Self::Writer => "a writer",
-            Self::Admin => "an admin",
-        }
-    }
-}
-
-impl std::fmt::Display for Role {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str(self.name())
-    }
-}
-
-impl std::str::FromStr for Role {
-    type Err = UnknownRole;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let all = [Self::Reader, Self::Writer, Self::Admin];
-        all.into_iter().find(|role| role.name() == text).ok_or_else(|| UnknownRole(text.to_owned()))
-    }
-}
-
-/// The error of a name that no role has.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown role `{0}`; the roles are reader, writer and admin")]
-pub struct UnknownRole(String);
-
-/// The user who sends statements.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Principal {
-    /// The name of the user in lists and logs.
-    pub name: Arc<str>,
-    /// The role of the user.
-    pub role: Role,
-}
-
-impl Principal {
-    /// Returns the user of a local data folder, or of a server without authentication.
-    pub fn local() -> Self {
-        Self { name: Arc::from("local"), role: Role::Admin }
-    }
-
-    /// Returns the refusal of what needs a higher role; `what` is its subject.
-    pub(crate) fn require(&self, needed: Role, what: &str) -> Result<(), String> {
-        let Self { name, role } = self;
-        if *role >= needed {
-            return Ok(());
-        }
-        Err(format!("{name} is {}; {what} needs {}", role.with_article(), needed.with_article()))
-    }
-}
 
 /// The state that the statements of one client share.
 ///
@@ -130,7 +58,16 @@ impl Node {
         let defaults = self.executor_of(&principal.name).with_files(Arc::new(files.clone()));
         let mut tables = system::tables(self.queries(), &principal);
         tables.extend((principal.role == Role::Admin).then(|| crate::accounts::audit::table(self)));
-        let defaults = defaults.with_system_tables(tables);
+        let admission = self.admission().clone();
+        let defaults =
+            defaults.with_system_tables(tables).with_admission(Arc::new(move |bytes, priority| {
+                let admission = admission.clone();
+                Box::pin(async move {
+                    Ok(Box::new(
+                        admission.admit(admission.lane(bytes), priority).await.map_err(Interruption::Busy)?,
+                    ) as _)
+                })
+            }));
         Session {
             principal,
             executor: RwLock::new(defaults.clone()),
@@ -253,6 +190,7 @@ impl Session {
         self.executor()
             .with_files(Arc::new(self.files.until(query)))
             .with_warnings(query.usage().warnings().clone())
+            .with_usage(query.usage())
             .with_origin(Origin::now())
     }
 
@@ -333,13 +271,8 @@ impl Session {
     }
 
     /// Refuses a statement that the role does not allow, or that takes a table of the embedding program for a stored one.
-    pub(crate) fn allow(&self, statement: &ast::Statement) -> Result<(), QueryError> {
-        let changed = match statement {
-            ast::Statement::Insert(insert) => Some(&insert.table),
-            ast::Statement::Change(change) => Some(&change.table),
-            _ => None,
-        };
-        if let Some(table) = changed
+    pub(crate) fn allow(&self, bound: &BoundStatement<'_>) -> Result<(), QueryError> {
+        if let Some(table) = bound.target()
             && TableName::resolve(table).is_some_and(|name| self.is_in_memory(&name))
         {
             let error = QueryError::at(
@@ -348,15 +281,12 @@ impl Session {
             );
             return Err(error.with_hint(format!("CREATE TABLE copy AS FROM {table} stores it")));
         }
-        if let ast::Statement::Create(create @ ast::Create { kind: ast::CreateKind::View(..), .. }) =
-            statement
-            && !create.temporary
-            && self.memory.is_some()
-        {
-            let error = QueryError::at(create.at.0, "a stored view cannot read data of the program");
+        if matches!(bound.action, Action::StoreView) && self.memory.is_some() {
+            let error =
+                QueryError::at(bound.statement.span(), "a stored view cannot read data of the program");
             return Err(error.with_hint("write CREATE TEMP VIEW, or CREATE TABLE"));
         }
-        self.require(needed(statement), "this statement")
+        self.require(bound.role, "this statement")
     }
 
     /// Refuses what needs a higher role; `what` is the subject of the message.
@@ -370,24 +300,4 @@ pub(crate) fn unknown_setting(name: &str, settings: &[Setting]) -> QueryError {
     let near = genomdb_grammar::suggest(name, settings.iter().map(|(known, ..)| known.as_str()));
     let hint = near.map_or("SHOW ALL lists them".to_owned(), |near| format!("did you mean `{near}`?"));
     QueryError::invalid(format!("unknown setting `{name}`")).with_hint(hint)
-}
-
-/// Returns the lowest role that may run a statement.
-fn needed(statement: &ast::Statement) -> Role {
-    match statement {
-        // Files of the server.
-        statement if statement.reads_files() => Role::Admin,
-        ast::Statement::Copy(copy) if copy.target == ast::CopyTarget::ToClient => Role::Reader,
-        ast::Statement::Query(_)
-        | ast::Statement::Explain(_)
-        | ast::Statement::Describe(_)
-        | ast::Statement::Show(_)
-        | ast::Statement::Set(_)
-        | ast::Statement::Reset(_)
-        // The owner of the query is checked later.
-        | ast::Statement::Kill(_) => Role::Reader,
-        ast::Statement::Create(_) | ast::Statement::Drop(_) | ast::Statement::Insert(_) | ast::Statement::Change(_) => Role::Writer,
-        ast::Statement::Maintain(maintain) => crate::command::maintain::role(&maintain.kind),
-        ast::Statement::Copy(_) => Role::Admin,
-    }
 }

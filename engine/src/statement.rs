@@ -78,21 +78,6 @@ impl Statement {
         &self.ast
     }
 
-    /// Returns the query whose rows the statement shows, explains, copies or makes a table of.
-    pub(crate) fn query(&self) -> Option<&ast::Query> {
-        let explained =
-            if let ast::Statement::Explain(explain) = &self.ast { &explain.statement } else { &self.ast };
-        match explained {
-            ast::Statement::Query(query)
-            | ast::Statement::Copy(ast::Copy { source: ast::CopySource::Query(query), .. })
-            | ast::Statement::Create(ast::Create {
-                kind: ast::CreateKind::Table(ast::TableDefinition::Query(query)),
-                ..
-            }) => Some(query),
-            _ => None,
-        }
-    }
-
     /// Returns the text in which the statement stands; all statements of a script share it.
     pub fn script(&self) -> &Arc<str> {
         &self.text

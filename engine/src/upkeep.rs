@@ -2,33 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
-use genomdb_loader::{self as loader, CancelToken, Config, LoadError};
+use genomdb_loader as loader;
+use genomdb_loader::{CancelToken, Config, LoadError};
 use genomdb_storage::Storage;
-use tokio::sync::Semaphore;
 
 use crate::Node;
 
 const PERIOD: Duration = Duration::from_secs(60);
-
-/// The state of a node's background work.
-#[derive(Debug)]
-pub(crate) struct Upkeep {
-    /// Ends the periodic work, which may be long.
-    cancel: CancelToken,
-    compacting: Arc<Semaphore>,
-}
-
-impl Default for Upkeep {
-    fn default() -> Self {
-        Self { cancel: CancelToken::new(), compacting: Arc::new(Semaphore::new(1)) }
-    }
-}
-
-impl Upkeep {
-    pub(crate) fn stop(&self) {
-        self.cancel.cancel();
-    }
-}
 
 /// Merges small sources, and completes the catalog's summaries of indexes. Blocks.
 pub(crate) fn tidy(storage: &Storage, config: &Config, cancel: &CancelToken) -> Result<(), LoadError> {

@@ -1,6 +1,9 @@
 //! The caches of a node: parts of indexes, and decoded columns.
 
-use crate::{column_cache::ColumnCache, index_cache::IndexCache};
+pub(crate) mod columns;
+pub(crate) mod index;
+
+use self::{columns::ColumnCache, index::IndexCache};
 
 /// The caches of a node.
 #[derive(Debug)]

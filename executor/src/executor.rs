@@ -1,42 +1,41 @@
 //! Runs queries: from a syntax tree and a catalog version to a stream of record batches.
 
+pub(crate) mod early_rows;
+pub(crate) mod origin;
+pub(crate) mod parameters;
+pub(crate) mod row_order;
+mod run;
+
 use std::{fmt, path::Path, sync::Arc};
 
 use arrow::datatypes::Schema;
 use datafusion::{
-    common::{DataFusionError, ParamValues, Result},
+    common::{DataFusionError, Result},
     datasource::source_as_provider,
-    execution::{
-        FunctionRegistry as _, SendableRecordBatchStream, SessionState, TaskContext, runtime_env::RuntimeEnv,
-    },
+    execution::{FunctionRegistry as _, SessionState},
     logical_expr::{ExplainFormat, ExplainOption, LogicalPlan, LogicalPlanBuilder},
-    physical_plan::{ExecutionPlan, execute_stream},
 };
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
-    Bound, ColumnDefinition, Parameters, Query, RecordPlan, TableMetadata, Warnings, explain_call,
-    know_contigs, needs_parameter_types,
+    Bound, ColumnDefinition, Parameters, Purpose, Query, RecordPlan, TableMetadata, WarningCode, Warnings,
+    explain_call, know_contigs, needs_parameter_types,
 };
 use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
 
+use self::parameters::Unbound;
 use crate::{
-    Config, HostFunction, Origin, Planned, Prepared, QueryOptions, Running, SystemTable, TemporaryTables,
-    Usage,
-    cache::Cache,
-    column_cache::ColumnCache,
-    contig_names::{of_source, with_contigs},
-    files::{FileTable, Files, ForbiddenFiles, LinesOf, NoFiles, QueryFiles, no_lines},
-    index_cache::IndexCache,
-    memory::{NodeMemory, QueryMemory},
-    parameters::Unbound,
-    reactor::{awaited_off_the_reactor, off_the_reactor},
-    session::{self, Setting},
-    setting_bounds,
-    snapshot::{Snapshot, SnapshotTables},
+    Config, HostFunction, Origin, Prepared, QueryOptions, SystemTable, TemporaryTables, Usage,
+    cache::{Cache, columns::ColumnCache, index::IndexCache},
+    relations::{
+        contig_names::of_source,
+        files::{FileTable, Files, ForbiddenFiles, LinesOf, NoFiles, QueryFiles, no_lines},
+        snapshot::{Snapshot, SnapshotTables},
+        table::StoredTable,
+    },
+    resources::{memory::NodeMemory, reactor::off_the_reactor},
+    session::{self, Setting, setting_bounds},
     store::Store,
-    table::StoredTable,
-    usage::RunOptions,
 };
 
 /// A catalog version, with the data read of its tables.
@@ -62,6 +61,10 @@ pub struct Executor {
     pub(crate) origin: Option<Origin>,
     /// The values of the statement's parameters, if they are known before it is planned.
     pub(crate) parameters: Parameters,
+    pub(crate) purpose: Purpose,
+    /// The admission and the usage for subqueries that run while a statement is planned.
+    pub(crate) admit: Option<crate::Admit>,
+    pub(crate) usage: Option<Arc<Usage>>,
     /// The newest catalog version that a query named, with the data read of its tables.
     latest: Arc<Mutex<Option<Latest>>>,
 }
@@ -110,6 +113,9 @@ impl Executor {
             warnings: None,
             origin: None,
             parameters: Parameters::default(),
+            purpose: Purpose::Rows,
+            admit: None,
+            usage: None,
             latest,
         })
     }
@@ -163,6 +169,21 @@ impl Executor {
         Self { warnings: Some(warnings), ..self }
     }
 
+    /// The same executor for a query with another use than returning its rows.
+    #[must_use]
+    pub fn with_purpose(self, purpose: Purpose) -> Self {
+        Self { purpose, ..self }
+    }
+
+    /// Plans a query only for the meanings of its names and for its columns; no rows are read.
+    ///
+    /// # Errors
+    ///
+    /// As [`Executor::plan`].
+    pub fn meanings(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {
+        self.clone().with_purpose(Purpose::Meanings).bind(catalog, query, text)
+    }
+
     /// The same executor for queries whose rows become files of variants or features again.
     #[must_use]
     pub fn with_lines(&self, lines: LinesOf) -> Self {
@@ -177,7 +198,13 @@ impl Executor {
 
     /// The same executor without the settings of its session, which could add raw columns to a view or change its meaning.
     pub(crate) fn for_shared_view(&self) -> Self {
-        Self { state: Arc::clone(&self.defaults), is_of_shared_view: true, warnings: None, ..self.clone() }
+        Self {
+            state: Arc::clone(&self.defaults),
+            is_of_shared_view: true,
+            warnings: None,
+            purpose: Purpose::Rows,
+            ..self.clone()
+        }
     }
 
     /// Opens files that queries read where they lie. Blocks.
@@ -327,7 +354,7 @@ impl Executor {
             has_raw_tags: session::has_raw_tags(options),
             files,
             seed: self.origin().seed,
-            early: crate::early_rows::EarlyRows::new(self, catalog),
+            early: crate::executor::early_rows::EarlyRows::new(self, catalog),
         }
     }
 
@@ -339,7 +366,9 @@ impl Executor {
     pub fn prepare(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Prepared> {
         self.clone().with_origin(self.origin()).with_or_without_values(|executor| {
             let Bound { plan, metadata, warnings, .. } = executor.bind(catalog, query, text)?;
-            let unbound = (!self.parameters.are_bound() && needs_parameter_types(&plan)?)
+            let needs_values =
+                warnings.to_vec().iter().any(|warning| warning.code == WarningCode::UnfilteredSamples);
+            let unbound = (!self.parameters.are_bound() && (needs_values || needs_parameter_types(&plan)?))
                 .then(|| Arc::new(Unbound::new(executor, query, text)));
             Ok(Prepared { metadata, warnings, unbound, ..executor.optimize(catalog, plan)? })
         })
@@ -383,6 +412,7 @@ impl Executor {
         let plan =
             off_the_reactor(|| state.optimize(&plan)).map_err(|error| explain_call(error, &self.state))?;
         Ok(Prepared {
+            levels: crate::relations::shared_view::levels(&plan)?,
             schema: Arc::clone(plan.schema().inner()),
             plan,
             catalog: Arc::clone(catalog),
@@ -391,68 +421,6 @@ impl Executor {
             origin,
             unbound: None,
         })
-    }
-
-    /// Starts a query at once.
-    ///
-    /// # Errors
-    ///
-    /// As [`Executor::physical`] and [`Planned::start`].
-    pub async fn run(&self, prepared: &Prepared, parameters: Option<ParamValues>) -> Result<Running> {
-        self.physical(prepared, parameters, Arc::default()).await?.start()
-    }
-
-    /// Makes the physical plan of one run of a query: its blocks and its operators. The run adds the
-    /// resources that it uses to `usage`, which belongs to this run alone.
-    ///
-    /// # Errors
-    ///
-    /// If a parameter is missing or of a wrong type, a region names an unknown contig, or the plan fails.
-    pub async fn physical(
-        &self,
-        prepared: &Prepared,
-        parameters: Option<ParamValues>,
-        usage: Arc<Usage>,
-    ) -> Result<Planned> {
-        let bound = parameters.map(|parameters| prepared.bind(parameters)).transpose()?;
-        let prepared = bound.as_ref().unwrap_or(prepared);
-        let options = self.query_options();
-        usage.warnings().adopt(&prepared.warnings, &options.warnings)?;
-        let memory = Arc::new(QueryMemory::new(options.max_memory, Arc::clone(&self.memory)));
-        let runtime = session::runtime(Arc::clone(&memory), &self.config.spill_folder)?;
-        usage.begin(Arc::clone(&runtime.memory_pool), options.max_bytes_scanned.0);
-        let state = self.state_of_run(&usage, usage.warnings(), &options)?;
-        let logical = Arc::new(with_contigs(prepared.plan.clone(), usage.warnings().clone()).await?);
-        let (plan, context) = (operators(&logical, &state).await?, task_context(&state, runtime, usage));
-        Ok(Planned { plan, context, memory, logical, state: Arc::new(state) })
-    }
-
-    /// Runs a query with the memory and the usage of another one, which does not get its warnings.
-    pub(crate) async fn run_within(
-        &self,
-        prepared: Prepared,
-        outer: &TaskContext,
-    ) -> Result<SendableRecordBatchStream> {
-        let (usage, warnings) = (Usage::of(outer), Warnings::default());
-        let state =
-            self.state_of_run(&usage, &warnings, &QueryOptions::of(outer.session_config().options()))?;
-        let plan = operators(&with_contigs(prepared.plan, warnings).await?, &state).await?;
-        execute_stream(plan, task_context(&state, outer.runtime_env(), usage))
-    }
-
-    fn state_of_run(
-        &self,
-        usage: &Arc<Usage>,
-        warnings: &Warnings,
-        options: &QueryOptions,
-    ) -> Result<SessionState> {
-        let mut state = self.state.as_ref().clone();
-        let settings = state.config_mut().options_mut();
-        settings.extensions.insert(RunOptions(Arc::clone(usage)));
-        settings.extensions.insert(warnings.clone());
-        session::fit_memory(settings, options.max_memory)?;
-        state.mark_start_execution();
-        Ok(state)
     }
 
     pub(crate) fn snapshot(&self, catalog: &Arc<Catalog>) -> Arc<Snapshot> {
@@ -469,15 +437,4 @@ impl Executor {
             }
         }
     }
-}
-
-async fn operators(optimized: &LogicalPlan, state: &SessionState) -> Result<Arc<dyn ExecutionPlan>> {
-    // `SessionState::create_physical_plan` would optimize it again.
-    awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await
-}
-
-fn task_context(state: &SessionState, runtime: Arc<RuntimeEnv>, usage: Arc<Usage>) -> Arc<TaskContext> {
-    let context = TaskContext::from(state).with_runtime(runtime);
-    let config = context.session_config().clone().with_extension(usage);
-    Arc::new(context.with_session_config(config))
 }

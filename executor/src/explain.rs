@@ -10,7 +10,7 @@ use datafusion::{
 use futures::StreamExt as _;
 use genomdb_genome::{ContigId, Contigs, Interval, Region, RegionSet};
 
-use crate::memory::QueryMemory;
+use crate::resources::memory::QueryMemory;
 
 /// The most regions that are printed; further ones are counted.
 const REGIONS_MAX: usize = 8;

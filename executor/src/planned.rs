@@ -3,8 +3,8 @@
 use std::{fmt, sync::Arc};
 
 use datafusion::{
-    common::Result,
-    execution::{SendableRecordBatchStream, SessionState, TaskContext},
+    common::{Result, config::ConfigNonZeroUsize, tree_node::Transformed},
+    execution::{SendableRecordBatchStream, SessionState, TaskContext, runtime_env::RuntimeEnv},
     logical_expr::{ExplainFormat, LogicalPlan},
     physical_plan::{
         ExecutionPlan,
@@ -17,14 +17,21 @@ use datafusion::{
     },
 };
 
-use crate::{TableScanExec, explain, memory::QueryMemory, nulls_first};
+use crate::{
+    TableScanExec, Usage, explain,
+    resources::{large_values::Bounds, memory::QueryMemory, reactor::awaited_off_the_reactor},
+    rules::nulls_first,
+};
 
 /// A query with its physical plan, ready to start.
 #[derive(Clone, Debug)]
 pub struct Planned {
     pub(crate) plan: Arc<dyn ExecutionPlan>,
     pub(crate) context: Arc<TaskContext>,
-    pub(crate) memory: Arc<QueryMemory>,
+    /// `None` if it runs with the memory of another query.
+    pub(crate) memory: Option<Arc<QueryMemory>>,
+    /// Whether parts of it run on other nodes.
+    pub(crate) is_staged: bool,
     /// The logical plan and the session of the run, from which it is planned for several nodes.
     pub(crate) logical: Arc<LogicalPlan>,
     pub(crate) state: Arc<SessionState>,
@@ -67,13 +74,33 @@ impl Planned {
         if self.watches_nulls() {
             self.plan = nulls_first::watched(self.plan)?;
         }
-        let stream = execute_stream(Arc::clone(&self.plan), self.context)?;
-        let analysis = self.plan.downcast_ref::<AnalyzeExec>();
-        let stream = match analysis.filter(|analysis| *analysis.format() == ExplainFormat::Indent) {
-            Some(_) => explain::with_memory(stream, self.memory),
-            None => stream,
-        };
-        Ok(Running { stream, plan: self.plan })
+        let Self { plan, context, memory, logical, state, is_staged } = self;
+        let bounds = Bounds::of(&context);
+        let Transformed { data: plan, transformed: may_restart, .. } =
+            if is_staged { Transformed::no(plan) } else { bounds.apply(plan)? };
+        let mut stream = execute_stream(Arc::clone(&plan), Arc::clone(&context))?;
+        let is_analysis =
+            plan.downcast_ref::<AnalyzeExec>().is_some_and(|own| *own.format() == ExplainFormat::Indent);
+        if let Some(memory) = memory.clone().filter(|_| is_analysis) {
+            stream = explain::with_memory(stream, memory);
+        }
+        if may_restart {
+            stream = bounds.or_again(stream, move |batch_rows| {
+                Box::pin(async move {
+                    let mut state = Arc::unwrap_or_clone(state);
+                    state.config_mut().options_mut().execution.batch_size =
+                        ConfigNonZeroUsize::try_new(batch_rows)?;
+                    let (plan, context) = (
+                        operators(&logical, &state).await?,
+                        task_context(&state, context.runtime_env(), Usage::of(&context)),
+                    );
+                    Ok(Self { plan, context, memory, logical, state: Arc::new(state), is_staged }
+                        .start()?
+                        .stream)
+                })
+            });
+        }
+        Ok(Running { stream, plan })
     }
 }
 
@@ -102,4 +129,22 @@ impl fmt::Debug for Running {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Running").field("plan", &self.plan.name()).finish_non_exhaustive()
     }
+}
+
+pub(crate) async fn operators(
+    optimized: &LogicalPlan,
+    state: &SessionState,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    // `SessionState::create_physical_plan` would optimize it again.
+    awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await
+}
+
+pub(crate) fn task_context(
+    state: &SessionState,
+    runtime: Arc<RuntimeEnv>,
+    usage: Arc<Usage>,
+) -> Arc<TaskContext> {
+    let context = TaskContext::from(state).with_runtime(runtime);
+    let config = context.session_config().clone().with_extension(usage);
+    Arc::new(context.with_session_config(config))
 }

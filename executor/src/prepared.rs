@@ -15,7 +15,7 @@ use datafusion::{
 use genomdb_layout::catalog::Catalog;
 use genomdb_planner::{ContigNumberRule, TableMetadata, Warnings, check_whole, stored_metadata};
 
-use crate::{Origin, parameters::Unbound, reactor::off_the_reactor};
+use crate::{Origin, executor::parameters::Unbound, resources::reactor::off_the_reactor};
 
 /// A query, planned for one catalog version; it can be run many times with other parameters.
 #[derive(Clone, Debug)]
@@ -26,6 +26,7 @@ pub struct Prepared {
     pub(crate) metadata: TableMetadata,
     pub(crate) warnings: Warnings,
     pub(crate) origin: Origin,
+    pub(crate) levels: usize,
     /// The query, if it is planned again with the values of its parameters.
     pub(crate) unbound: Option<Arc<Unbound>>,
 }
@@ -45,9 +46,26 @@ impl Prepared {
         off_the_reactor(|| stored_metadata(&self.metadata))
     }
 
+    /// Returns the samples of the result's column `genotypes`, as far as they are known.
+    pub fn samples(&self) -> Vec<&String> {
+        let column = self
+            .schema
+            .index_of("genotypes")
+            .ok()
+            .and_then(|index| self.metadata.get(index)?.as_ref()?.samples());
+        column.into_iter().flatten().flatten().collect()
+    }
+
     /// Returns the warnings that planning found; a run may find more.
     pub const fn warnings(&self) -> &Warnings {
         &self.warnings
+    }
+
+    /// Whether the query needs [a large stack](genomdb_planner::LARGE_STACK_BYTES), also to run.
+    pub const fn is_deep(&self) -> bool {
+        /// So many fit into the 2 MiB of a default thread, also in a debug build.
+        const SHALLOW_LEVELS: usize = 80;
+        self.levels > SHALLOW_LEVELS
     }
 
     /// Returns the time and the seed with which the query was planned.

@@ -48,12 +48,13 @@ use genomdb_planner::{BlockGet, Pruning, count_gets, functions::PLACE_OF_CONTIG}
 
 use crate::{
     columns::Origin,
-    dataset::Dataset,
     distributed::Dividing,
-    join_names::JoinNames,
+    relations::dataset::Dataset,
+    resources::usage::Usage,
+    rules::join_names::JoinNames,
     selection::{Selection, Survey},
-    usage::Usage,
 };
+
 pub(crate) use dynamic_regions::DynamicRegions;
 pub(crate) use genotypes::Wanted;
 pub(crate) use indexing::indexed_values;

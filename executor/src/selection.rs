@@ -7,7 +7,6 @@ mod values;
 
 use std::{collections::HashSet, sync::Arc};
 
-pub(crate) use cursor::BlockCursor;
 use datafusion::{
     common::Result, physical_optimizer::pruning::PruningPredicate, physical_plan::PhysicalExpr,
 };
@@ -16,13 +15,16 @@ use genomdb_layout::value_index::ValueIndex;
 use genomdb_planner::{BlockGet, GetCounts, Pruning};
 
 use self::values::Candidates;
-pub(crate) use self::values::Lookup;
 use crate::{
     columns::Origin,
-    dataset::Dataset,
     distributed::Share,
+    relations::dataset::Dataset,
     scan::{Counting, zone_predicate},
 };
+
+pub(crate) use cursor::BlockCursor;
+
+pub(crate) use self::values::Lookup;
 
 /// The most blocks that are listed.
 const LISTED_MAX: usize = 4096;

@@ -1,16 +1,20 @@
 //! The DataFusion session of a node: made once, used for every query.
 
+pub(crate) mod host_function;
+pub(crate) mod query_options;
+pub(crate) mod setting_bounds;
+
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
 };
 
 use datafusion::{
-    common::tree_node::Transformed,
     common::{
         Result,
         config::{ConfigExtension, ConfigNonZeroUsize, ConfigOptions, ExtensionOptions},
         extensions_options,
+        tree_node::Transformed,
     },
     execution::{
         FunctionRegistry, SessionState, SessionStateBuilder,
@@ -31,18 +35,19 @@ use genomdb_planner::{
 
 use crate::{
     ByteCount, QueryOptions,
-    bounded_functions::BoundedFunctionsRule,
-    genome_order::GenomeOrderRule,
     interval_join::IntervalJoinRule,
     interval_operator::IntervalPlanner,
-    join_names::JoinNamesRule,
-    large_limit::LargeLimitRule,
-    memory::{NodeMemory, QueryMemory},
-    projection_pushdown::GuardedProjectionPushdown,
+    relations::table::StoredTable,
+    resources::{
+        bounded_functions::BoundedFunctionsRule,
+        memory::{NodeMemory, QueryMemory},
+        spill::SpillFolder,
+    },
+    rules::{
+        genome_order::GenomeOrderRule, join_names::JoinNamesRule, large_limit::LargeLimitRule,
+        projection_pushdown::GuardedProjectionPushdown, yielding::YieldingRule,
+    },
     scan::TopRowsRule,
-    spill::SpillFolder,
-    table::StoredTable,
-    yielding::YieldingRule,
 };
 
 extensions_options! {

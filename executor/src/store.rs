@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use genomdb_storage::{Storage, ValueStore};
 
-use crate::{cache::Cache, files::LinesOf};
+use crate::{cache::Cache, relations::files::LinesOf};
 
 /// The store, with all that reading its tables takes.
 #[derive(Clone, Debug)]

@@ -68,7 +68,7 @@ SELECT pos, allele_frequency(genotypes) FROM variants WHERE allele_number(genoty
 ### Calls
 
 The calls of the table `variants` are the table `variants_calls`: a row for each variant and each sample of its file. A
-filter on `sample` reads only the calls of some samples.
+filter on `sample` reads only the calls of some samples. `calls(relation)` gives those of a view, a query, a file or a copy.
 
 ";
 

@@ -401,7 +401,9 @@ fn words(rule: Rule) -> String {
         Rule::word | Rule::quoted | Rule::name | Rule::setting_name => "a name",
         Rule::string | Rule::escape_string | Rule::dollar_string | Rule::unicode_string => "a quoted string",
         Rule::query | Rule::select | Rule::query_body | Rule::query_tail => "a query",
-        Rule::table_factor | Rule::joined_table | Rule::paren_table | Rule::table_name => "a table",
+        Rule::relation | Rule::table_factor | Rule::joined_table | Rule::paren_table | Rule::table_name => {
+            "a table"
+        }
         Rule::data_type | Rule::type_named | Rule::type_word => "a data type",
         Rule::alias | Rule::table_alias => "AS",
         Rule::select_item | Rule::projection => "a column",

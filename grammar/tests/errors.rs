@@ -68,12 +68,12 @@ fn misspelt_words_are_guessed() {
     check(
         "COPY t FORM 'a.bam'",
         expect![[r#"
-        error: unexpected `FORM`, expected FROM or TO
-         --> line 1, column 8
-          |
-        1 | COPY t FORM 'a.bam'
-          |        ^^^^ did you mean FROM?
-    "#]],
+            error: unexpected `FORM`, expected AS, FROM, SAMPLES, TO or WITH
+             --> line 1, column 8
+              |
+            1 | COPY t FORM 'a.bam'
+              |        ^^^^ did you mean FROM?
+        "#]],
     );
     check(
         "SHOW TABELS FROM t",

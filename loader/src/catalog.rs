@@ -2,8 +2,9 @@
 
 pub(crate) mod policy;
 mod round;
+pub(crate) mod upgrade;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use genomdb_layout::{
@@ -14,7 +15,7 @@ use genomdb_storage::{Condition, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
 use self::round::Writers;
-use crate::{LoadError, history, upgrade};
+use crate::{LoadError, lifecycle::history};
 
 /// A change is tried again so often when somebody else was faster.
 const ATTEMPTS_MAX: u32 = 100;
@@ -25,6 +26,14 @@ type Change<'a, T> = dyn FnMut(&mut Catalog, &mut Transaction) -> Result<T, Load
 /// The catalog of a store that this process read or wrote last.
 #[derive(Debug, Default)]
 struct Latest(Mutex<StoredCatalog>);
+
+/// A rule for the catalog before and after each change, which may block.
+pub type CheckChange = fn(&Storage, &Catalog, &Catalog) -> Result<(), LoadError>;
+
+/// Sets the rule that each change of the catalog obeys beside those of its policy.
+pub fn check_changes_with(storage: &Storage, check: CheckChange) {
+    storage.companion::<OnceLock<CheckChange>>().get_or_init(|| check);
+}
 
 /// Reads the catalog; that of an empty folder is [`Catalog::default`]. Blocks.
 ///
@@ -76,6 +85,12 @@ fn change_among<T>(
     storage: &Storage,
     change: &mut Change<'_, T>,
 ) -> Result<(Arc<Catalog>, T), LoadError> {
+    let check = storage.companion::<OnceLock<CheckChange>>().get().copied();
+    let change = &mut |catalog: &mut Catalog, transaction: &mut Transaction| {
+        let before = check.map(|check| (check, catalog.clone()));
+        let answer = change(catalog, transaction)?;
+        before.map_or(Ok(()), |(check, before)| check(storage, &before, catalog)).map(|()| answer)
+    };
     for _ in 0..ATTEMPTS_MAX {
         if let Some(changed) = writers.attempt(storage, change)? {
             return Ok(changed);

@@ -1,5 +1,6 @@
 //! Writes record batches into a table of rows: all of them at once, or nothing.
 
+pub(crate) mod columns;
 mod compact;
 mod conversion;
 mod cut;
@@ -23,21 +24,24 @@ use genomdb_layout::{
 use genomdb_storage::{Storage, Transaction, WriteBatch};
 use xxhash_rust::xxh3::xxh3_128;
 
+use self::columns::check_columns;
 use crate::{
     CancelToken, Config, Garbage, LoadError, OtherKind,
     catalog::policy::StorageQuota,
-    columns::check_columns,
     journal::JournaledWriter,
-    leftovers,
-    pipeline::write_source,
-    replace::Replaced,
-    reserve::{Reservation, take_numbers},
+    lifecycle::leftovers,
+    load::{
+        pipeline::write_source,
+        replace::Replaced,
+        reserve::{Reservation, take_numbers},
+    },
 };
+use cut::RowCutter;
+use keys::Keys;
+
 pub use compact::{compact, small_sources};
 pub use conversion::Conversion;
-use cut::RowCutter;
 pub use edit::EditedRows;
-use keys::Keys;
 pub(crate) use rewrite::drop_merged_insert;
 pub use rewrite::{Rewrite, Rewritten};
 
@@ -301,7 +305,7 @@ impl<'a> Job<'a> {
         let mut keys = Keys::of(&self.request.table, &self.schema)?;
         while let Some(batch) = next()? {
             cancel.check()?;
-            let fitting = crate::columns::fit(&batch, &self.schema);
+            let fitting = crate::ingest::columns::fit(&batch, &self.schema);
             let fitting = fitting.map_err(|mismatch| self.request.columns(mismatch))?;
             keys.add(&fitting)?;
             cutter.push(fitting, &mut |block| writer.push(block))?;

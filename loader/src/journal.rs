@@ -1,5 +1,8 @@
 //! Writes of a load that name their keys in the journal, so that a crash leaves no unknown keys.
 
+pub(crate) mod lease;
+pub(crate) mod live;
+
 use bytes::Bytes;
 use genomdb_layout::{
     block::EncodedBlock,
@@ -8,7 +11,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 
-use crate::{archive::DirectUpload, catalog::policy::StorageQuota, pipeline::Failure};
+use crate::{catalog::policy::StorageQuota, lifecycle::archive::DirectUpload, load::pipeline::Failure};
 
 /// Gathers puts into writes; each write names its keys in a journal entry.
 pub(crate) struct JournaledWriter<'a> {

@@ -15,97 +15,61 @@
 //! Everything here blocks: an async caller runs it on a thread that may.
 
 mod address;
-mod archive;
-mod backup;
-mod batch;
 mod cancel;
 mod catalog;
-mod checksum;
-mod collect;
-mod columns;
 mod config;
-mod conflicts;
-mod contigs;
-mod cut;
-mod drop;
-mod encode;
+mod direct;
 mod error;
-mod export;
-mod fields;
-mod history;
-mod in_place;
 mod ingest;
-mod input;
-mod intake;
 mod journal;
-mod kind;
-mod lease;
-mod leftovers;
-mod live;
+mod lifecycle;
 mod load;
-mod location;
-mod mark;
-mod packs;
-mod pages;
-mod pipeline;
-mod progress;
-mod publish;
 mod read;
-mod records;
 mod references;
-mod replace;
-mod request;
-mod reserve;
-mod samples;
-mod set_aside;
-mod sheet;
-mod sort;
-mod stored;
-mod target;
-mod upgrade;
 mod warned;
 
 pub use address::{is_url, redacted};
-pub use archive::{
-    CheckNodes, Sources, TieredStore, apply_archive_rules, archive, archives, check_archives_with,
-    clean_archives, configure_archives, create_archive, expect_archive, note_directory,
-    shared_archive_warning, take_over_archive, unarchive,
-};
-pub use backup::{
-    BackupInfo, BackupRequest, Pruned, RestoreRequest, Watch, backup, backup_with, check_backups,
-    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, restore, restore_with,
-};
 pub use cancel::CancelToken;
+pub use catalog::upgrade::is_held_back;
 pub use catalog::{
-    change_catalog, latest_catalog, note_catalog, read_catalog, replace_catalog, replace_catalog_as,
+    CheckChange, change_catalog, check_changes_with, latest_catalog, note_catalog, read_catalog,
+    replace_catalog, replace_catalog_as,
 };
-pub use columns::ColumnMismatch;
 pub use config::Config;
-pub use contigs::ContigMismatch;
-pub use drop::{Garbage, drop_source, drop_table};
-pub use error::{LoadError, OtherKind};
-pub use export::{
-    Export, ExportError, SourceForm, Written, indexed, lines_of, named_header, used_names, write_source,
-};
-pub use history::{
-    Expired, Holder, Kept, VersionPin, catalog_at_time, catalog_at_version, create_snapshot, drop_snapshot,
-    expire_history, history_since, purge_history, read_snapshot, undrop_source, undrop_table, undrop_view,
-};
-pub use in_place::{
+pub use direct::{
     DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, OnWarning, Place, Stopped,
 };
+pub use error::{LoadError, OtherKind};
+pub use ingest::columns::ColumnMismatch;
 pub use ingest::{
     Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile, compact,
     ingest, small_sources,
 };
-pub use leftovers::collect_leftovers;
+pub use lifecycle::archive::{
+    CheckNodes, Sources, TieredStore, apply_archive_rules, archive, archives, check_archives_with,
+    clean_archives, configure_archives, create_archive, expect_archive, note_directory,
+    shared_archive_warning, take_over_archive, unarchive,
+};
+pub use lifecycle::backup::{
+    BackupInfo, BackupRequest, Pruned, RestoreRequest, Watch, backup, backup_with, check_backups,
+    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, restore, restore_with,
+};
+pub use lifecycle::drop::{Garbage, drop_source, drop_table};
+pub use lifecycle::history::{
+    Expired, Holder, Kept, VersionPin, catalog_at_time, catalog_at_version, create_snapshot, drop_snapshot,
+    expire_history, history_since, purge_history, read_snapshot, undrop_source, undrop_table, undrop_view,
+};
+pub use lifecycle::leftovers::collect_leftovers;
+pub use lifecycle::packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
+pub use lifecycle::samples::{DropSamples, drop_samples, rename_samples};
+pub use load::contigs::ContigMismatch;
+pub use load::progress::{Phase, Progress};
+pub use load::request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
 pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
-pub use packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
-pub use progress::{Phase, Progress};
+pub use read::export::{
+    Export, ExportError, SourceForm, Written, indexed, lines_of, named_header, used_names, write_source,
+};
+pub use read::stored::{check_source, count_blocks, summarize_indexes};
 pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};
-pub use request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
-pub use samples::{DropSamples, drop_samples, rename_samples};
-pub use stored::{check_source, count_blocks, summarize_indexes};
-pub use upgrade::is_held_back;
 pub use warned::Warned;

@@ -1,7 +1,29 @@
 //! A load, from the first byte of a file to the moment at which its records are visible.
 
+pub(crate) mod batch;
+pub(crate) mod checksum;
+pub(crate) mod collect;
+pub(crate) mod conflicts;
+pub(crate) mod contigs;
+pub(crate) mod cut;
+pub(crate) mod encode;
+pub(crate) mod fields;
+pub(crate) mod input;
+pub(crate) mod intake;
+pub(crate) mod kind;
 mod of_query;
+pub(crate) mod pipeline;
+pub(crate) mod progress;
+pub(crate) mod publish;
+pub(crate) mod records;
+pub(crate) mod rejected;
+pub(crate) mod replace;
 mod replacement;
+pub(crate) mod request;
+pub(crate) mod reserve;
+pub(crate) mod sort;
+pub(crate) mod tabular;
+pub(crate) mod target;
 
 use std::{
     marker::PhantomData,
@@ -17,30 +39,30 @@ use genomdb_genome::Contigs;
 use genomdb_layout::catalog::{MergedContigs, SourceEntry, TableEntry, TableKind};
 use genomdb_storage::Storage;
 
-use crate::{
-    CancelToken, Config, Garbage, LoadError, LoadOptions, LoadReport, LoadRequest, SetAsideRows,
+use self::{
     batch::Pool,
-    catalog::{policy::StorageQuota, read_catalog},
     collect::Written,
-    conflicts,
     contigs::{as_named, own_names},
-    fields,
-    ingest::Unpublished,
     input::Input,
     intake::{Content, Intake},
     kind::Kind,
-    leftovers,
     pipeline::{Stop, write_blocks},
     progress::{Phase, Progress, Reporter},
     publish::{Finished, publish},
-    references::{PathCheck, StoredReferences},
+    rejected::{Incomplete, Origin},
     replace::Replaced,
     reserve::{Destination, Reservation, reserve},
-    set_aside::{Incomplete, Origin},
-    sheet,
-    sort::{self, Order, SortConfig},
+    sort::{Order, SortConfig},
     target::Target,
 };
+use crate::{
+    CancelToken, Config, Garbage, LoadError, LoadOptions, LoadReport, LoadRequest, SetAsideRows,
+    catalog::{policy::StorageQuota, read_catalog},
+    ingest::Unpublished,
+    lifecycle::leftovers,
+    references::{PathCheck, StoredReferences},
+};
+
 pub use of_query::{QueryRecords, RecordsFile, load_records};
 pub(crate) use replacement::replace_sources;
 
@@ -124,8 +146,8 @@ fn load_any(
     }
     let format = format_with(input.source(false), &wish.read)?;
     match format {
-        Format::Features(_) if sheet::is_for_rows(storage, &input, &wish)? => {
-            sheet::load(storage, (input, wish), format, reporter, cancel, started)
+        Format::Features(_) if tabular::is_for_rows(storage, &input, &wish)? => {
+            tabular::load(storage, (input, wish), format, reporter, cancel, started)
         }
         Format::Features(_) => load_kind::<FeatureCodec>(storage, (input, wish), reporter, cancel, started),
         Format::Sam | Format::Bam | Format::Cram => {
@@ -141,7 +163,7 @@ fn load_any(
         | Format::Json
         | Format::Arrow
         | Format::Fasta
-        | Format::Fastq => sheet::load(storage, (input, wish), format, reporter, cancel, started),
+        | Format::Fastq => tabular::load(storage, (input, wish), format, reporter, cancel, started),
     }
 }
 
@@ -260,7 +282,7 @@ impl<'a, K: Kind> Job<'a, K> {
         let names = own_names(&header.contigs, &named, &contigs.ids);
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
         let Reservation { table, source, .. } = reservation;
-        let is_held_back = crate::upgrade::is_held_back_now(storage)?;
+        let is_held_back = crate::catalog::upgrade::is_held_back_now(storage)?;
         let quota = StorageQuota::of_table(storage, to.dataset, to.table);
         let (storage, line_ends) = (storage.clone(), OnceLock::new());
         let target =

@@ -1,5 +1,9 @@
 //! Reads a source back as it stood in its file.
 
+pub(crate) mod export;
+pub(crate) mod pages;
+pub(crate) mod stored;
+
 use std::{fmt, vec};
 
 use genomdb_genome::{
@@ -13,13 +17,15 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
+use self::stored::Stored;
 use crate::{
     CancelToken, Config, LoadError, OtherKind,
-    batch::{Batch, Ordinals, Pool},
-    drop::find_source,
-    records::Sortable,
-    sort::{self, Order, SortConfig, Sorted},
-    stored::Stored,
+    lifecycle::drop::find_source,
+    load::{
+        batch::{Batch, Ordinals, Pool},
+        records::Sortable,
+        sort::{self, Order, SortConfig, Sorted},
+    },
 };
 
 /// The header and the records of a source, in the order of its file.

@@ -5,14 +5,24 @@
 //! [`Binder`], which returns it checked or rewritten. No marker remains in the plan.
 
 mod annotation;
+pub(crate) mod attribute;
 mod calls;
 mod column_case;
+pub(crate) mod comparison;
+pub(crate) mod data_types;
 mod fields;
+mod meanings;
+pub(crate) mod modifiers;
 mod numbers;
+pub(crate) mod operators;
 mod order;
 mod planned;
+pub(crate) mod result_names;
+mod sources;
 mod string_agg;
+pub(crate) mod tag_views;
 mod twins;
+mod union;
 mod volatile;
 
 use std::{
@@ -20,12 +30,11 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
-pub(crate) use annotation::{MERGED, is_annotated, plain_schema, stepped, with_step};
-use arrow::datatypes::{DataType, Field};
+use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::{
     common::{Column, DFSchema, Result, ScalarValue, plan_err},
     logical_expr::{
-        BinaryExpr, Expr, ScalarUDF, Volatility, create_udf,
+        BinaryExpr, Expr, LogicalPlan, MaterializedCteId, ScalarUDF, Volatility, create_udf,
         planner::{
             ExprPlanner, PlannerResult, RawAggregateExpr, RawBinaryExpr, RawFieldAccessExpr, RawScalarExpr,
             RawWindowExpr,
@@ -33,15 +42,18 @@ use datafusion::{
     },
 };
 use genomdb_grammar::Span;
-pub(crate) use numbers::may_have_fraction;
 use parking_lot::Mutex;
-pub(crate) use planned::samples_in;
-pub(crate) use twins::{name_of_conversion, without_marks};
 
 use crate::{
-    ColumnMetadata, Warnings, attribute, comparison,
-    contig_match::{ContigColumn, match_contigs},
+    ColumnMetadata, Warnings,
+    contigs::matching::{ContigColumn, match_contigs},
 };
+
+pub(crate) use annotation::{FORMAT, MERGED, SAMPLE, is_annotated, plain_schema, stepped, with_step};
+pub use meanings::Meanings;
+pub(crate) use numbers::may_have_fraction;
+pub(crate) use planned::samples_in;
+pub(crate) use twins::{name_of_conversion, without_marks};
 
 /// The name of markers: `__bind(site, expression, …)`.
 pub(crate) const MARKER: &str = "__bind";
@@ -81,6 +93,10 @@ pub(crate) enum Site {
     Consequences,
     /// An expression of aggregates, for its value without any row.
     WithoutRows,
+    /// A cell of VALUES that is inserted into this column.
+    Cell(FieldRef),
+    /// A name whose meaning is noted.
+    Name(String),
     /// An unquoted column name, followed by its spellings in other case; `written` is the one of the query.
     Column { written: Option<usize> },
 }
@@ -102,6 +118,10 @@ pub(crate) struct Findings {
     quotients: BTreeMap<String, Option<Span>>,
     /// The volatile queries in WITH that have several uses.
     shared_ctes: BTreeSet<String>,
+    /// Whether the query has a UNION, and variants of several tables.
+    unites_variants: bool,
+    /// The samples of each roster query, by its plan; `None` if a parameter lacks its value.
+    rosters: BTreeMap<String, Option<crate::genotypes::SampleSet>>,
 }
 
 /// Binds the expressions of one attempt to plan a query.
@@ -134,6 +154,14 @@ struct State {
     /// The samples of each function that keeps some, by its name.
     picks: HashMap<String, crate::genotypes::SampleSet>,
     ctes: volatile::Ctes,
+    has_union: bool,
+    /// The operators of the plans of all views.
+    operators: usize,
+    /// The roster queries whose samples are not known yet.
+    rosters: Vec<(String, LogicalPlan)>,
+    /// The materialized queries that rosters read, with the indexes of their genotypes.
+    materialized_rosters: Vec<(MaterializedCteId, usize)>,
+    meanings: Meanings,
 }
 
 impl Binder {
@@ -151,6 +179,13 @@ impl Binder {
 
     pub(crate) const fn has_twin_keys(&self) -> bool {
         self.known.has_twin_keys
+    }
+
+    /// Adds the operators of a plan; returns those of all plans so far.
+    pub(crate) fn count_operators(&self, more: usize) -> usize {
+        let operators = &mut self.state.lock().operators;
+        *operators += more;
+        *operators
     }
 
     /// Registers a site, and returns the number by which its marker names it.
@@ -185,13 +220,19 @@ impl Binder {
                 self.truncated_quotient(&expr).map_or(Ok(()), |warning| self.warnings.report(warning))?;
             }
             Site::Comparison => {
+                // Only the sites of views have no span.
+                if span.is_none() {
+                    meanings::check_list(&expr)?;
+                }
                 numbers::compare_attribute(&mut expr, schema);
                 self.check_compared_samples(&expr, schema, span)?;
                 comparison::bind(&mut expr, schema)?;
             }
             Site::Access => self.check_access(&expr, schema, span)?,
             Site::Call { is_aggregated } => self.bind_call(&mut expr, schema, span, is_aggregated)?,
-            Site::WithoutRows => expr = crate::spread::without_rows(expr, schema)?,
+            Site::WithoutRows => expr = crate::functions::pivot_cells::without_rows(expr, schema)?,
+            Site::Cell(column) => expr = self.bind_cell(expr, schema, &column, span)?,
+            Site::Name(name) => self.note_meaning(name, span.unwrap_or_default(), &expr),
             Site::SameContig => {
                 if let Expr::BinaryExpr(BinaryExpr { left, right, .. }) = &mut expr {
                     self.same_contig([left, right], schema, span)?;
@@ -221,7 +262,8 @@ impl Binder {
             Site::Cigar => expr = calls::cigar_of(expr, arguments.collect(), schema)?,
             Site::Consequences => {
                 let metadata = self.metadata(&expr, schema);
-                expr = crate::consequences::call(expr, &Vec::from_iter(arguments), metadata, schema)?;
+                expr =
+                    crate::functions::consequences::call(expr, &Vec::from_iter(arguments), metadata, schema)?;
             }
             Site::Column { written } => {
                 let others: Vec<Expr> = arguments.collect();

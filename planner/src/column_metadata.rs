@@ -4,6 +4,7 @@
 //! (`bind/annotation.rs`). The metadata therefore follows the column through views, CTEs, joins and aliases.
 //! `CREATE TABLE … AS` stores it with the new table's schema (`stored.rs`).
 
+pub(crate) mod field_numbers;
 mod stored;
 
 use std::{collections::BTreeSet, sync::Arc};
@@ -12,9 +13,11 @@ use arrow::datatypes::Schema;
 use datafusion::common::Result;
 use genomdb_genome::variant::{Number, Section};
 use genomdb_layout::catalog::TableKind;
-pub use stored::stored_metadata;
 
-use crate::{ContigNames, TableName, field_numbers::FieldNumbers, genotypes::SampleSet};
+use self::field_numbers::FieldNumbers;
+use crate::{ContigNames, TableName, genotypes::SampleSet};
+
+pub use stored::stored_metadata;
 
 /// The metadata of each column of a table or a result.
 pub type TableMetadata = Arc<[Option<ColumnMetadata>]>;
@@ -101,6 +104,27 @@ impl ColumnMetadata {
     /// Returns the metadata of a column that names these contigs.
     pub(crate) fn of_contigs(contigs: Arc<ContigNames>) -> Self {
         Self { is_complete: !contigs.is_copy(), contigs: Some(contigs), ..Self::default() }
+    }
+
+    /// Returns the metadata of a UNION of columns with VCF fields; may block on the store.
+    pub(crate) fn of_union(columns: &[&Self]) -> Result<Self> {
+        let mut numbers = FieldNumbers::default();
+        for definitions in columns.iter().filter_map(|column| column.definitions.as_ref()) {
+            let sources = match definitions {
+                Definitions::InHeaders(table, _) => {
+                    table.table().sources.iter().map(|source| &*source.name).collect()
+                }
+                Definitions::Known(_) => Vec::new(),
+            };
+            numbers.merge(&definitions.numbers()?, &sources);
+        }
+        let samples: Option<Vec<_>> = columns.iter().map(|column| column.samples()).collect();
+        Ok(Self {
+            contigs: None,
+            samples: samples.map(|tables| tables.into_iter().flatten().map(<[String]>::to_vec).collect()),
+            definitions: Some(Definitions::Known(numbers)),
+            is_complete: false,
+        })
     }
 
     /// Returns the metadata for the readers of a shared view, who learn neither its tables nor the samples that it hides.

@@ -8,7 +8,8 @@ use datafusion::{
     datasource::{ViewTable, cte_worktable::CteWorkTable, provider_as_source},
     execution::SessionState,
     logical_expr::{
-        AggregateUDF, HigherOrderUDF, LogicalPlan, LogicalPlanBuilder, ScalarUDF, TableSource, WindowUDF,
+        AggregateUDF, HigherOrderUDF, LogicalPlan, LogicalPlanBuilder, LogicalTableSource, ScalarUDF,
+        TableSource, WindowUDF,
         planner::{ContextProvider, ExprPlanner, RelationPlanner, TypePlanner},
         simplify::SimplifyContext,
     },
@@ -18,24 +19,28 @@ use datafusion::{
         sqlparser::ast as sql,
     },
 };
-
 use genomdb_grammar::{
-    ast::{ColumnDefinition, Moment, Query, QueryBody, Statement},
+    ast::{ColumnDefinition, Moment, Query, Statement},
     suggest,
 };
 
 use crate::{
-    CATALOG, DEFAULT_DATASET, FILES, HeaderTable, PlanError, TableMetadata, TableName, Tables, Warnings,
-    bind::{self, Binder, Findings},
-    data_types::{DataTypes, keep_digits},
-    explain_call, functions, left_aligned,
-    lower::{KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan},
-    macros, modifiers,
-    operators::Operators,
-    pattern, result_names, split_fields,
+    CATALOG, DEFAULT_DATASET, FILES, HeaderTable, Meanings, PlanError, PlanSize, Purpose, TableMetadata,
+    TableName, Tables, Warnings,
+    bind::{
+        self, Binder, Findings,
+        data_types::{DataTypes, keep_digits},
+        modifiers,
+        operators::Operators,
+        result_names, tag_views,
+    },
+    explain_call,
+    functions::{self, left_aligned, pattern, split_fields},
+    lower::{KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan, names_in},
+    macros,
+    plan_size::{OPERATORS_MAX, too_large},
     table_functions::BoundTableFunctions,
     table_sample::Sampling,
-    tag_views,
 };
 
 /// The most levels of views that name other views.
@@ -60,6 +65,8 @@ pub struct Bound {
     pub metadata: TableMetadata,
     /// The warnings, and the watches for those that depend on the data.
     pub warnings: Warnings,
+    /// The meanings of its names, for [`Purpose::Meanings`].
+    pub meanings: Meanings,
     /// Whether the query has an ORDER BY of its own.
     pub(crate) is_ordered: bool,
 }
@@ -76,8 +83,11 @@ pub fn bind(query: &Query, text: &str, state: &SessionState, tables: &dyn Tables
         // Findings only grow, and are limited by the names in the query.
         let (binder, planned) = loop {
             let context = Context::new(state, tables, naming, findings.clone());
-            let planned = context.plan(query, text, false);
-            match context.binder.new_findings(&planned)? {
+            let planned = context.plan(query, text, false).and_then(|plan| match tables.purpose() {
+                Purpose::Table => context.binder.with_chosen_samples(plan),
+                _ => Ok(plan),
+            });
+            match context.binder.new_findings(&planned, tables)? {
                 Some(more) => findings = more,
                 None => break (context.binder, planned),
             }
@@ -85,18 +95,18 @@ pub fn bind(query: &Query, text: &str, state: &SessionState, tables: &dyn Tables
         match planned {
             Ok(plan) => {
                 let metadata = binder.metadata_of_result(plan.schema());
+                let meanings = match tables.purpose() {
+                    Purpose::Meanings => binder.meanings_with(&plan)?,
+                    _ => Meanings::default(),
+                };
                 let (plan, warnings) = (binder.finish(plan)?, binder.warnings.clone());
-                return Ok(Bound { plan, metadata, warnings, is_ordered: is_ordered(query) });
+                return Ok(Bound { plan, metadata, warnings, meanings, is_ordered: query.is_ordered() });
             }
             Err(error) if is_of_names(&error) => first.get_or_insert(error),
             Err(error) => return Err(error),
         };
     }
     first.map_or_else(|| plan_err!("no way to name columns"), Err)
-}
-
-fn is_ordered(query: &Query) -> bool {
-    query.is_ordered() || matches!(&query.body, QueryBody::Nested(inner) if is_ordered(inner))
 }
 
 /// Whether other names of columns may help.
@@ -165,6 +175,12 @@ impl Context<'_> {
         modifiers::check(&mut statement, self)?;
         let plan = self.sql_to_rel().sql_statement_to_plan(statement);
         let plan = plan.map_err(|error| explain_call(error, self.state))?;
+        // Each level of views counts the plans below it again.
+        if self.binder.count_operators(PlanSize::of(&plan).check()?.operators)
+            > OPERATORS_MAX * VIEW_DEPTH_MAX
+        {
+            return too_large();
+        }
         let plan = tag_views::resolve(plan)?;
         if unique && self.naming == Naming::Engine {
             Ok(plan)
@@ -183,7 +199,7 @@ impl Context<'_> {
         if names.is_empty() {
             return Vec::new();
         }
-        let tables = TableName::all_of(query, text).into_iter().filter(|table| table.dataset != FILES);
+        let tables = names_in(query, text).0.into_iter().filter(|table| table.dataset != FILES);
         let sources = tables.filter_map(|table| self.tables.table(&self.current(table)));
         let schemas: Vec<SchemaRef> = sources.map(|source| source.schema()).collect();
         let has = |name: &str| schemas.iter().any(|schema| schema.index_of(name).is_ok());
@@ -242,8 +258,11 @@ impl Context<'_> {
             relations,
             ..*self
         };
-        let plan = inner.plan(&query, text, true)?;
+        let plan = crate::stack::with_stack(|| inner.plan(&query, text, true))?;
         self.binder.note_columns(plan.schema().fields().iter().map(|field| field.name()));
+        if *self.tables.purpose() == Purpose::Meanings {
+            return Ok(Arc::new(LogicalTableSource::new(Arc::clone(plan.schema().inner()))));
+        }
         Ok(provider_as_source(Arc::new(ViewTable::new(plan, Some(text.to_owned())))))
     }
 }
@@ -264,6 +283,13 @@ impl KnownTables for Context<'_> {
                 "a query of samples, a pedigree, a chain or the table of a PIVOT is read while its statement is planned, and takes no parameters"
             );
         }
+        PlanSize::of(&plan).check()?;
+        if *self.tables.purpose() == Purpose::Meanings {
+            if !self.is_view() {
+                self.binder.meanings_with(&plan)?;
+            }
+            return Ok(arrow::array::RecordBatch::new_empty(Arc::clone(plan.schema().inner())));
+        }
         self.binder.add_early_plan(&plan);
         self.tables.rows(self.binder.finish(plan)?)
     }
@@ -274,6 +300,10 @@ impl KnownTables for Context<'_> {
 
     fn binder(&self) -> &Binder {
         &self.binder
+    }
+
+    fn purpose(&self) -> &Purpose {
+        self.tables.purpose()
     }
 
     fn is_view(&self) -> bool {

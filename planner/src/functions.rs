@@ -6,6 +6,7 @@ mod base_mods;
 mod blocks;
 mod call;
 mod cigar;
+pub(crate) mod consequences;
 mod contig;
 mod dosages;
 mod exact_tests;
@@ -17,15 +18,21 @@ mod genotype_class;
 mod genotype_counts;
 mod identity;
 mod interval;
+pub(crate) mod left_aligned;
 mod list;
+pub(crate) mod pattern;
+pub(crate) mod pick_samples;
+pub(crate) mod pivot_cells;
 mod printf;
 mod protein;
 mod quality;
 mod quantile;
+pub(crate) mod references;
 mod regexp;
 mod samples;
 mod sequence;
 mod soft_clips;
+pub(crate) mod split_fields;
 mod tags;
 mod variant;
 
@@ -284,7 +291,7 @@ impl Parameter {
             // The lowering put the columns of the read in its place.
             Self::Read => None,
             Self::Tags(_) => matches!(given, DataType::Struct(_)).then(|| given.clone()),
-            Self::Attributes => crate::attribute::is_string_map(given).then(|| given.clone()),
+            Self::Attributes => crate::bind::attribute::is_string_map(given).then(|| given.clone()),
             Self::Modification | Self::Name => (text || integer).then_some(DataType::Utf8),
             Self::Probability => (given.is_numeric() || given.is_null()).then_some(DataType::Float64),
             // One allele is a list of one.

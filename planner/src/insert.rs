@@ -1,25 +1,24 @@
 //! `INSERT`: the rows of its query, fitted to the columns of the table.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::collections::BTreeMap;
 
 use arrow::{
     compute::can_cast_types,
     datatypes::{DataType, Field},
 };
 use datafusion::{
-    common::{Column, Result},
+    common::{Column, DFSchema, Result},
     logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit},
     scalar::ScalarValue,
 };
 use genomdb_grammar::{
-    ast::{self, ExprKind, Ident, Insert, LiteralKind, QueryBody},
+    ast::{Ident, Insert},
     suggest,
 };
 use genomdb_layout::catalog::{TableEntry, TableKind};
 
 use crate::{
-    PlanError, Warning, WarningCode, Warnings, bind::may_have_fraction, did_you_mean,
-    expressions::value_type, lower::cast_to_text, written,
+    PlanError, Purpose, Warning, WarningCode, Warnings, bind::may_have_fraction, did_you_mean, written,
 };
 
 /// Refuses an `INSERT` into a table that rows cannot be added to.
@@ -35,28 +34,30 @@ pub fn check_insert(table: &TableEntry, insert: &Insert) -> Result<()> {
     Err(PlanError::mistake(insert.table.at.0, message).into())
 }
 
-/// Casts the cells of `VALUES` that go into string columns. Otherwise the rows would first get a common type, in which
-/// `'007'` beside `8` is 7.
-pub fn with_text_cells<'i>(insert: &'i Insert, table: &TableEntry) -> Cow<'i, Insert> {
-    if !matches!(&insert.query.body, QueryBody::Values(values) if values.rows.len() > 1) {
-        return Cow::Borrowed(insert);
+impl Purpose {
+    /// Returns the purpose of the query of an `INSERT`. The numbers of a record are checked when it is encoded.
+    pub fn of_insert(table: &TableEntry, insert: &Insert) -> Self {
+        let columns = table.columns(false);
+        let cell = |index: usize| {
+            let column = columns.field(index);
+            let values = if let DataType::Dictionary(_, values) = column.data_type() {
+                values
+            } else {
+                column.data_type()
+            };
+            (table.kind == TableKind::Rows || values.is_string())
+                .then(|| Field::new(column.name(), values.clone(), true).into())
+        };
+        Self::Insert(places(table, &insert.columns).unwrap_or_default().into_iter().map(cell).collect())
     }
-    let (mut insert, columns) = (insert.clone(), table.columns(false));
-    let places = places(table, &insert.columns).unwrap_or_default();
-    let is_text = |place: usize| match columns.field(place).data_type() {
-        DataType::Dictionary(_, values) => values.is_string(),
-        other => other.is_string(),
-    };
-    if let QueryBody::Values(values) = &mut insert.query.body {
-        for (cell, place) in values.rows.iter_mut().flat_map(|row| row.iter_mut().zip(&places)) {
-            let is_string =
-                matches!(cell.kind, ExprKind::Literal(ast::Literal { kind: LiteralKind::String(_), .. }));
-            if is_text(*place) && !is_string {
-                *cell = cast_to_text(cell.clone());
-            }
-        }
-    }
-    Cow::Owned(insert)
+}
+
+/// Returns the warning for a value that may lose its fraction in a column.
+pub(crate) fn cut_fraction(value: &Expr, schema: &DFSchema, column: &Field) -> Option<Warning> {
+    (column.data_type().is_integer() && may_have_fraction(value, schema)).then(|| {
+        let message = format!("the integer column `{}` drops the fraction: 1.9 becomes 1", column.name());
+        Warning::new(WarningCode::CastTruncates, message).with_hint("write round(x) to round, or trunc(x)")
+    })
 }
 
 /// Converts the rows of the query, which `plan` yields, to the columns of the table: their order and types, NULL
@@ -68,7 +69,6 @@ pub fn with_text_cells<'i>(insert: &'i Insert, table: &TableEntry) -> Cow<'i, In
 /// NULL is not given.
 pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Result<LogicalPlan> {
     let given = given(&plan, table, insert)?;
-    let plan = with_exact_integers(plan, table, &given)?;
     let mut columns = Vec::with_capacity(table.schema.fields().len());
     for (place, field) in table.schema.fields().iter().enumerate() {
         let value = match given.iter().position(|known| *known == place) {
@@ -86,27 +86,6 @@ pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Res
         columns.push(value.alias(field.name()));
     }
     LogicalPlanBuilder::from(plan).project(columns)?.build()
-}
-
-/// Keeps the integers of `VALUES` from being rounded to a DOUBLE, which is their type if another row has a fraction.
-fn with_exact_integers(plan: LogicalPlan, table: &TableEntry, given: &[usize]) -> Result<LogicalPlan> {
-    let LogicalPlan::Values(mut values) = plan else { return Ok(plan) };
-    let types = values.schema.fields().iter().zip(given).map(|(found, place)| {
-        let wanted = table.schema.field(*place).data_type();
-        (found.data_type().is_floating() && wanted.is_numeric() && !wanted.is_floating()).then_some(wanted)
-    });
-    let types: Vec<_> = types.collect();
-    if types.iter().all(Option::is_none) {
-        return Ok(LogicalPlan::Values(values));
-    }
-    for (cell, wanted) in values.values.iter_mut().flat_map(|row| row.iter_mut().zip(&types)) {
-        let Some(wanted) = wanted.cloned() else { continue };
-        *cell = match std::mem::take(cell) {
-            Expr::Cast(own) if value_type(&own.expr, &values.schema).is_integer() => cast(*own.expr, wanted),
-            other => cast(other, wanted),
-        };
-    }
-    LogicalPlanBuilder::values(values.values)?.build()
 }
 
 /// Returns the warnings about values of the query that the table would change.
@@ -128,11 +107,10 @@ pub fn insert_warnings(plan: &LogicalPlan, table: &TableEntry, insert: &Insert) 
             }
             _ => (vec![&column], plan),
         };
-        let is_cut = |value: &&Expr| may_have_fraction(&Expr::clone(value).unalias(), input.schema());
-        if field.data_type().is_integer() && values.iter().any(is_cut) {
-            let message = format!("the integer column `{}` drops the fraction: 1.9 becomes 1", field.name());
-            let warning = Warning::new(WarningCode::CastTruncates, message).at(Some(insert.query.at.0));
-            warnings.report(warning.with_hint("write round(x) to round, or trunc(x)"))?;
+        if let Some(warning) =
+            values.into_iter().find_map(|value| cut_fraction(&value.clone().unalias(), input.schema(), field))
+        {
+            warnings.report(warning.at(Some(insert.query.at.0)))?;
         }
     }
     Ok(warnings)

@@ -33,7 +33,7 @@
 //! | SQL | becomes |
 //! |---|---|
 //! | `TABLE t`; `MINUS`; `FETCH FIRST n ROWS ONLY` | `SELECT * FROM t`; `EXCEPT`; `LIMIT n` |
-//! | `x LIKE p ESCAPE 'e'`, `x SIMILAR TO p` | `x LIKE q`, `x ~ q`, the pattern written anew (`planner/src/pattern.rs`) |
+//! | `x LIKE p ESCAPE 'e'`, `x SIMILAR TO p` | `x LIKE q`, `x ~ q`, the pattern written anew (`planner/src/functions/pattern.rs`) |
 //! | `x RLIKE p`, `x REGEXP p`; `x IN UNNEST(a)` | `x ~ p`; `x = ANY (a)` |
 //! | `x BETWEEN SYMMETRIC a AND b` | `x BETWEEN a AND b OR x BETWEEN b AND a` |
 //! | `a ** b` | `power(CAST(a AS DOUBLE), b)` |
@@ -78,6 +78,7 @@ mod samples;
 mod scope;
 mod select;
 mod set_operation;
+mod size;
 mod star;
 mod summarize;
 mod table;
@@ -100,12 +101,14 @@ use genomdb_grammar::ast::{ColumnDefinition, Expr, Ident, Name, Query};
 use genomdb_grammar::{LineIndex, Span};
 
 pub(crate) use column_name::{ColumnName, Naming};
-pub(crate) use data_type::cast_to_text;
+use data_type::cast_to_text;
 pub use error::{LowerError, Unplanned};
 use names::Names;
 pub(crate) use predicate::text_of;
 use scope::Scope;
 pub(crate) use scope::{KnownTables, ScopeColumn};
+
+use crate::{TableName, stack::with_stack};
 
 type Result<T> = std::result::Result<T, LowerError>;
 
@@ -113,6 +116,13 @@ type Result<T> = std::result::Result<T, LowerError>;
 pub fn lower_query(query: &Query, text: &str) -> Result<sql::Statement> {
     let lower = Lower::new(text, Names::of(query), None);
     Ok(sql::Statement::Query(Box::new(lower.query(query)?)))
+}
+
+/// Returns the tables that a query names, without its own, and the references that its functions name.
+pub(crate) fn names_in(query: &Query, text: &str) -> (Vec<TableName>, Vec<String>) {
+    let lower = Lower::new(text, Names::of(query), None);
+    let tables = lower.query(query).map(query::tables_of).unwrap_or_default();
+    (tables.iter().map(|name| TableName::new(name.schema(), name.table())).collect(), lower.references.take())
 }
 
 /// Lowers a query whose tables are known, and have columns called `plain`. Also returns the names of the result's
@@ -125,7 +135,9 @@ pub(crate) fn lower_to_plan(
 ) -> Result<(sql::Statement, Vec<ColumnName>)> {
     let scope = Scope::new(tables, naming, column_name::first_select(query));
     let lower = Lower::new(text, Names::of(query).with_columns(plain), Some(scope));
-    let statement = sql::Statement::Query(Box::new(lower.query(query)?));
+    let mut lowered = lower.query(query)?;
+    lower.mark_cells(&mut lowered, query.at.0);
+    let statement = sql::Statement::Query(Box::new(lowered));
     Ok((statement, lower.result_names(query)))
 }
 
@@ -147,14 +159,6 @@ pub fn lower_columns(columns: &[ColumnDefinition], text: &str) -> Result<Vec<sql
         })
     });
     columns.collect()
-}
-
-/// Runs one level of the recursion, on a new piece of stack where the present one is nearly used up.
-///
-/// The grammar bounds the depth, but a level of sqlparser's tree takes tens of kilobytes of stack in a debug
-/// build, and the caller's thread may be a small one.
-pub(crate) fn with_stack<T>(level: impl FnOnce() -> T) -> T {
-    stacker::maybe_grow(256 << 10, 2 << 20, level)
 }
 
 /// The state that all lowering functions share.
@@ -182,6 +186,9 @@ struct Lower<'t> {
     repeated_items: RefCell<Vec<Span>>,
     /// The keys of the joins with USING or NATURAL in the SELECT that is lowered.
     merged_keys: RefCell<Vec<merged_key::MergedKey>>,
+    /// The references that functions name, if the tables are not known.
+    references: RefCell<Vec<String>>,
+    size: size::Size,
 }
 
 /// The state of lowering the items of one SELECT.
@@ -209,6 +216,8 @@ impl<'t> Lower<'t> {
             repeated_bytes: Cell::new(0),
             repeated_items: RefCell::default(),
             merged_keys: RefCell::default(),
+            references: RefCell::default(),
+            size: size::Size::default(),
         }
     }
 }

@@ -100,7 +100,7 @@ pub(crate) fn function_names(state: &SessionState) -> Vec<&str> {
     names
 }
 
-/// Whether a name is that of a function or a table function, which no macro may take.
+/// Whether a name is that of a function or a table function, which no macro may take. A release allowed `calls`.
 pub fn is_built_in(name: &Name, state: &SessionState) -> bool {
     let Some(own) = name.last().map(|last| Name { parts: vec![last.clone()], at: name.at }) else {
         return false;
@@ -108,7 +108,7 @@ pub fn is_built_in(name: &Name, state: &SessionState) -> bool {
     let folded = own.folded().concat();
     function_names(state).contains(&folded.as_str())
         || state.table_functions().contains_key(&folded)
-        || table_functions::find(&folded).is_some()
+        || (table_functions::find(&folded).is_some() && folded != table_functions::CALLS)
         || HeaderTable::named(&own).is_some()
         || folded == "read_file"
         || ["normalize", "split_multiallelic", "consequences"].contains(&folded.as_str())

@@ -3,17 +3,20 @@
 //! The filters are evaluated on every row that is read, so only the cost is decided here (PLAN-1): an
 //! expression that is not understood reaches everything.
 
+pub(crate) mod get_plan;
+pub(crate) mod regions;
+pub(crate) mod zone;
+
 use datafusion::{
     common::{Result, ScalarValue, tree_node::TreeNode as _},
     logical_expr::{BinaryExpr, Expr, Operator, expr::InList},
 };
 use genomdb_genome::{Contigs, Interval, Region, RegionSet};
 
+use self::{regions::Reach, zone::Zone};
 use crate::{
     PlanError,
     functions::{Call, FlagTest, flag_test, parse_region},
-    reach::Reach,
-    zone::Zone,
 };
 
 /// The deepest expression that is read, as the walk must not outgrow the stack; deeper ones reach everything.

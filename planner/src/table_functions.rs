@@ -5,6 +5,7 @@
 
 mod analysis;
 mod arguments;
+mod calls;
 mod cohort;
 mod contigs;
 mod liftover;
@@ -24,6 +25,7 @@ use datafusion::{common::Result, logical_expr::LogicalPlan};
 
 pub use analysis::{ALLELE_COUNTS, Analysis, COUNTED, CohortOptions, FieldDefinitions, Trio, TrioTest};
 use arguments::Arguments;
+pub(crate) use calls::CALLS;
 pub use cohort::with_cohort_filters;
 pub(crate) use contigs::contigs_of;
 pub use node::IntervalNode;

@@ -5,7 +5,7 @@
 use datafusion::{
     common::{
         Result,
-        tree_node::{Transformed, TreeNode},
+        tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
     logical_expr::{Expr, LogicalPlan},
 };
@@ -39,4 +39,12 @@ impl Traversal for LogicalPlan {
     fn rewrite_down(self, mut rule: impl FnMut(Self) -> Rewritten<Self>) -> Rewritten<Self> {
         self.transform_down_with_subqueries::<Rule<'_, Self>>(&mut rule)
     }
+}
+
+/// Whether a node of a plan or of its subqueries passes a test.
+pub(crate) fn has_node(plan: &LogicalPlan, test: fn(&LogicalPlan) -> bool) -> Result<bool> {
+    let visit = |node: &LogicalPlan| {
+        Ok(if test(node) { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
+    };
+    Ok(plan.apply_with_subqueries(visit)? == TreeNodeRecursion::Stop)
 }

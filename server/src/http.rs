@@ -29,7 +29,6 @@
 
 mod activity;
 mod admission;
-mod asked;
 mod auth;
 mod body;
 mod browser;
@@ -58,6 +57,7 @@ mod query;
 mod refget;
 mod request_body;
 mod results;
+mod statement;
 mod tls;
 mod tokens;
 mod user;

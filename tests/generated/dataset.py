@@ -11,7 +11,7 @@ from server import Server
 from tables import TABLES, Table
 
 FILE_FORMS = ("file", "indexed")
-FORMS = ("view", "cte", "subquery", "copy", "plain", "inserted", "earlier", "archived", *FILE_FORMS)
+FORMS = ("view", "cte", "subquery", "macro", "copy", "plain", "inserted", "earlier", "archived", *FILE_FORMS)
 KINDS: dict[FileFormat | None, str] = {BAM: "ALIGNMENTS", VCF: "VARIANTS", BED: "FEATURES", GFF3: "FEATURES"}
 
 INDEXES = ["reads (qname)", "variants (id)", "variants (filter)", "peaks (name)", "genes (attributes.ID)"]
@@ -30,6 +30,7 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
         oracle.create(table, rows)
     server.execute("CREATE USER reader")
     server.execute("GRANT SELECT ON DATASET main TO reader")
+    server.execute("CREATE MACRO rows_of(t) AS TABLE SELECT * FROM t")
     for index in INDEXES:
         server.execute(f"CREATE INDEX ON {index}")
     names = [*TABLES, "variants_calls"]
@@ -58,6 +59,8 @@ def table_as(form: str, name: str, directory: Path) -> str:
     """Returns a table in one of `FORMS`. A table without files is its own file form."""
     if form == "subquery":
         return f"(SELECT * FROM {name})"
+    if form == "macro":
+        return f"rows_of({name})"
     if form == "earlier":
         return f"(FROM {name}_earlier AS OF SNAPSHOT earlier)"
     if form not in FILE_FORMS:

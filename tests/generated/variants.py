@@ -78,7 +78,10 @@ def calls(rng: Choices) -> Relation:
     definition = """(SELECT *, unnest(map_keys(genotypes)) AS sample, unnest(map_values(genotypes)) AS format
         FROM variants)"""
     terms = merged(SITE, call_terms("$.format."), {"text": ["$.sample"] * 4})
-    return sometimes_filtered(rng, Relation(either("@variants_calls", definition), terms, VARIANTS.contigs))
+    others = "SELECT sample FROM samples(variants) WHERE sample <> 'A'"
+    halves = f"FROM @variants SAMPLES ('A') UNION ALL FROM @variants SAMPLES ({others})"
+    sql = rng.choice(["@variants_calls", "@variants_calls", "calls(@variants)", f"calls(({halves}))"])
+    return sometimes_filtered(rng, Relation(either(sql, definition), terms, VARIANTS.contigs))
 
 
 def sample_condition(rng: Choices) -> Query:

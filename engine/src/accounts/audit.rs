@@ -1,19 +1,21 @@
 //! The audit log: a node collects entries, and writes them to the replicated store once a second.
 
 mod table;
+mod writer;
 
 use std::{
     sync::{Arc, OnceLock},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use genomdb_layout::access::AuditEntry;
 use genomdb_storage::{KeyRange, Storage, WriteBatch};
 use parking_lot::Mutex;
 
-pub(crate) use self::table::table;
 use super::policy;
-use crate::{Node, QueryError, random};
+use crate::{QueryError, random};
+
+pub(crate) use self::table::table;
 
 const WRITE_EVERY: Duration = Duration::from_secs(1);
 const EXPIRE_EVERY: Duration = Duration::from_secs(3600);
@@ -128,39 +130,4 @@ pub(crate) async fn expire(storage: &Storage) -> Result<(), QueryError> {
     let mut batch = WriteBatch::new();
     batch.delete_range(KeyRange::new(AuditEntry::key(0, 0), end));
     Ok(storage.write(batch).await?)
-}
-
-impl Node {
-    /// Switches the audit log on, and returns the endless work that writes it.
-    pub fn start_audit(&self) -> impl Future<Output = ()> + Send + use<> {
-        let audit = self.queries().audit();
-        let storage = audit.0.storage.get_or_init(|| self.storage().clone()).clone();
-        async move {
-            let mut expired = Instant::now();
-            loop {
-                tokio::time::sleep(WRITE_EVERY).await;
-                let mut done = audit.flush().await;
-                if expired.elapsed() > EXPIRE_EVERY {
-                    (done, expired) = (done.and(expire(&storage).await), Instant::now());
-                }
-                if let Err(error) = done {
-                    tracing::warn!(%error, "the audit log was not written; its entries wait");
-                }
-            }
-        }
-    }
-
-    /// Records a request that the engine does not see, if the audit log is on.
-    pub fn audit(&self, entry: AuditEntry) {
-        self.queries().audit().add(entry);
-    }
-
-    /// Writes the entries of the audit log that are still in memory.
-    ///
-    /// # Errors
-    ///
-    /// If the store does not take them.
-    pub async fn flush_audit(&self) -> Result<(), QueryError> {
-        self.queries().audit().flush().await
-    }
 }

@@ -2,11 +2,15 @@
 
 use std::{sync::Arc, time::Instant};
 
-use genomdb_layout::{access::Policy, catalog::Catalog};
+use genomdb_layout::{
+    access::Policy,
+    catalog::{Catalog, StoredCatalog},
+};
+use genomdb_loader::{latest_catalog, note_catalog};
 use genomdb_storage::{Freshness, Storage};
 use parking_lot::Mutex;
 
-use crate::{REVOKED_WITHIN, catalog::read_stored};
+use crate::REVOKED_WITHIN;
 
 #[derive(Default)]
 struct Cache(Mutex<Latest>);
@@ -48,4 +52,22 @@ where
     }
     let stored = read_stored::<E>(&storage.with_freshness(Freshness::Linearizable)).await?;
     Ok(Arc::clone(&stored.catalog.lifecycle.policy))
+}
+
+/// Reads the catalog: its root, and more only if that is another. Waits without keeping a thread: its range may have no
+/// leader.
+pub(crate) async fn read_stored<E>(storage: &Storage) -> Result<StoredCatalog, E>
+where
+    E: From<genomdb_storage::StorageError> + From<genomdb_layout::LayoutError>,
+{
+    let (mut reader, began) = (latest_catalog(storage).reader(), Instant::now());
+    loop {
+        let keys = reader.keys().into_iter().map(|key| key.to_bytes().into()).collect();
+        let values = storage.batch_get(keys).await?;
+        if let Some(read) = reader.take(values)? {
+            note_catalog(storage, &read);
+            note(storage, &read.catalog, began);
+            return Ok(read);
+        }
+    }
 }

@@ -17,7 +17,8 @@ use tokio::sync::oneshot;
 
 use super::policy;
 use crate::{
-    Busy, Interruption, Node, Principal, QueryError, Registration, Role, command::history::duration, random,
+    Busy, Interruption, Node, Principal, QueryError, Registration, Role, milliseconds::duration,
+    queries::Slot, random,
 };
 
 /// A node reserves one part in this many of a period's requests at a time, so that few requests wait for a write.
@@ -121,9 +122,6 @@ impl Node {
         Ok(())
     }
 }
-
-/// A query counts as running until this is dropped.
-pub(crate) type Slot = oneshot::Sender<()>;
 
 /// Counts one query in the records of its holders.
 struct Meter {

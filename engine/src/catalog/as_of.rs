@@ -1,46 +1,71 @@
 //! `AS OF`: the earlier versions that a statement names join its catalog, each in datasets of its own.
 
-use std::sync::Arc;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use arrow::compute::kernels::cast_utils::string_to_timestamp_nanos;
-use genomdb_grammar::ast::{self, CopySource, CreateKind, DescribeTarget, Moment, TableDefinition};
+use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, TableEntry, ViewEntry};
 use genomdb_loader::{VersionPin, catalog_at_time, catalog_at_version, read_snapshot};
-use genomdb_planner::TableName;
+use genomdb_planner::{Relation, TableName};
 use genomdb_storage::Storage;
 
 use super::Pin;
-use crate::{Existence, QueryError, Statement, blocking::off_reactor};
+use crate::{Existence, QueryError, bind::BoundStatement, blocking::off_reactor};
 
 impl Pin {
     /// Adds the versions that a statement reads, also through views.
     pub(super) async fn with_earlier_versions(
         mut self,
         (storage, current): (&Storage, Arc<Catalog>),
-        statement: &Statement,
+        bound: &BoundStatement<'_>,
     ) -> Result<Self, QueryError> {
-        if !may_name_moment(&statement.text)
+        if !may_name_moment(&bound.statement.text)
             && !self.catalog.views.iter().any(|view| may_name_moment(&view.text))
         {
             return Ok(self);
         }
-        let named = names_read(&self.catalog, &statement.ast, &statement.text);
-        loop {
-            let read = TableName::through_views(&self.catalog, named.clone());
-            let Some((_, moment)) = read
-                .iter()
-                .filter_map(TableName::moment)
-                .find(|(_, moment)| !self.moments.contains_key(moment))
-            else {
-                return Ok(self);
-            };
-            let (store, current, wanted, at) =
-                (storage.clone(), Arc::clone(&current), moment.clone(), statement.ast.at());
-            let earlier = off_reactor(move || catalog_at(&store, &current, &wanted, at.0)).await?;
-            self.versions.push(Arc::new(VersionPin::of(storage, &earlier)));
-            add(Arc::make_mut(&mut self.catalog), &earlier, &moment);
-            self.moments.insert(moment, earlier.version);
-        }
+        let (named, span, storage) = (bound.reads(&self.catalog), bound.statement.span(), storage.clone());
+        off_reactor(move || {
+            let mut catalog = Catalog::clone(&self.catalog);
+            let earlier = add_earlier_versions(&storage, &current, &mut catalog, named, span)?;
+            if !earlier.is_empty() {
+                self.catalog = Arc::new(catalog);
+            }
+            for (moment, (version, pin)) in earlier {
+                self.moments.insert(moment, version);
+                self.versions.push(Arc::new(pin));
+            }
+            Ok::<_, QueryError>(self)
+        })
+        .await
+    }
+}
+
+/// Adds the versions that some relations read to a catalog; returns their numbers and pins. Blocks.
+pub(super) fn add_earlier_versions(
+    storage: &Storage,
+    current: &Catalog,
+    catalog: &mut Catalog,
+    named: BTreeSet<Relation>,
+    span: genomdb_grammar::Span,
+) -> Result<BTreeMap<Moment, (u64, VersionPin)>, QueryError> {
+    let mut added = BTreeMap::new();
+    loop {
+        // An earlier version is known as a view only when its catalog has been added.
+        let read = Relation::closure(
+            catalog,
+            named.iter().map(|relation| Relation::resolve(catalog, relation.name().clone())),
+        );
+        let mut moments = read.iter().filter_map(|relation| relation.name().moment());
+        let Some((_, moment)) = moments.find(|(_, moment)| !added.contains_key(moment)) else {
+            return Ok(added);
+        };
+        let earlier = catalog_at(storage, current, &moment, span)?;
+        add(catalog, &earlier, &moment);
+        added.insert(moment, (earlier.version, VersionPin::of(storage, &earlier)));
     }
 }
 
@@ -48,29 +73,6 @@ impl Pin {
 fn may_name_moment(text: &str) -> bool {
     let mut words = text.split(|letter: char| !letter.is_ascii_alphabetic());
     words.any(|word| word.eq_ignore_ascii_case("of"))
-}
-
-/// Returns the tables and views whose rows or columns a statement reads.
-pub(crate) fn names_read(catalog: &Catalog, statement: &ast::Statement, text: &str) -> Vec<TableName> {
-    let query = match statement {
-        ast::Statement::Explain(explain) => return names_read(catalog, &explain.statement, text),
-        ast::Statement::Change(change) => return TableName::named_by(catalog, &change.query(), text),
-        ast::Statement::Copy(ast::Copy { source: CopySource::Table(name), .. })
-        | ast::Statement::Describe(ast::Describe { target: DescribeTarget::Table(name), .. })
-        | ast::Statement::Show(ast::Show { what: ast::ShowWhat::Objects { from: Some(name), .. }, .. }) => {
-            return TableName::resolve(name).into_iter().collect();
-        }
-        ast::Statement::Query(query)
-        | ast::Statement::Insert(ast::Insert { query, .. })
-        | ast::Statement::Copy(ast::Copy { source: CopySource::Query(query), .. })
-        | ast::Statement::Describe(ast::Describe { target: DescribeTarget::Query(query), .. })
-        | ast::Statement::Create(ast::Create {
-            kind: CreateKind::View(_, query) | CreateKind::Table(TableDefinition::Query(query)),
-            ..
-        }) => query,
-        _ => return Vec::new(),
-    };
-    TableName::named_by(catalog, query, text)
 }
 
 fn catalog_at(

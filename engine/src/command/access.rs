@@ -12,7 +12,7 @@ use genomdb_layout::{
 };
 use genomdb_planner::{TableName, written};
 
-use super::{qualified, unknown_table};
+use super::names::{qualified, unknown_table};
 use crate::{
     Account, AccountError, Answer, Context, ErrorClass, Existence, QueryError, Role,
     accounts::{audit, check_name},

@@ -15,9 +15,10 @@ use genomdb_loader::{CancelToken, EditedRows, LoadError, Rewrite};
 use tokio::sync::mpsc;
 
 use self::edit::Edit;
+use super::names::{full_name, table};
+use crate::{Answer, Context, QueryError, QueryErrorKind, catalog::retain, queries::Started, random};
+
 pub(super) use self::edit::without_samples;
-use super::{full_name, table};
-use crate::{Answer, Context, QueryError, QueryErrorKind, catalog::retain, context::Started, random};
 
 /// The longest pause before a statement begins again, in multiples of the time that its last attempt took.
 const PAUSE_ATTEMPTS_MAX: u32 = 8;
@@ -33,9 +34,6 @@ pub(super) const fn done(kind: &ChangeKind) -> &'static str {
 
 /// Changes all chosen rows, or none.
 pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<Answer, QueryError> {
-    if let Some(timeout) = context.session.query_options().timeout.limit() {
-        context.registration.set_timeout(timeout);
-    }
     let (storage, name) = (context.node.storage(), full_name(&change.table)?);
     let waiting = async { Ok::<_, QueryError>(turn::take(storage, &name).await) };
     let _turn = context.registration.unless_stopped(waiting).await?;

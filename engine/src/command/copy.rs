@@ -3,9 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use genomdb_formats::OnBadRecord;
-use genomdb_grammar::ast::{Copy, CopySource, CopyTarget, OptionEntry, OptionValue, OptionValueKind};
+use genomdb_grammar::ast::{Copy, CopySource, CopyTarget, OptionEntry, OptionValue};
 
-use super::{full_name, qualified};
+use super::{
+    names::{full_name, qualified},
+    options::is_on,
+};
 use crate::{Answer, Context, LoadOptions, LoadRequest, QueryError};
 
 /// The options that `COPY … FROM` takes.
@@ -103,13 +106,4 @@ fn set_option(
         }
     }
     Ok(())
-}
-
-/// Returns whether an option is on; one without a value is.
-pub(super) fn is_on(option: &OptionEntry) -> Result<bool, QueryError> {
-    match option.value.as_ref().map(|value| &value.kind) {
-        None | Some(OptionValueKind::Boolean(true)) => Ok(true),
-        Some(OptionValueKind::Boolean(false)) => Ok(false),
-        Some(_) => Err(QueryError::at(option.at.0, "the value must be TRUE or FALSE")),
-    }
 }

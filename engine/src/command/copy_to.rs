@@ -17,19 +17,24 @@ use std::{path::Path, sync::Arc};
 
 use genomdb_formats::{Beside, CramOptions, CramVersion};
 use genomdb_genome::{alignment::tag::TagKey, schema::variant::fields, variant::Section};
-use genomdb_grammar::ast::{Copy, CopySource, Name, OptionValue, Query, Statement, Text};
-use genomdb_layout::catalog::{TableEntry, TableKind};
+use genomdb_grammar::ast::{
+    self, Argument, ArgumentValue, Copy, CopySource, Expr, ExprKind, Ident, Literal, LiteralKind, Name,
+    OptionValue, Query, TableFactor, Text,
+};
+use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
 use genomdb_loader::{CancelToken, known_references};
+use genomdb_planner::Relation;
 use tokio::task::JoinHandle;
 
-use super::{copy::is_on, qualified};
+use super::{names::full_name, options::is_on};
 use crate::{
     Answer, Context, QueryError,
     admission::Permit,
+    bind::rows_of,
     blocking::ended,
-    context::Started,
     files::DataFiles,
     output::{self, Dialect, FileFormat, ResultFile},
+    queries::Started,
 };
 use target::{FileKind, Target};
 
@@ -183,36 +188,29 @@ impl Working {
 enum Subject<'a> {
     /// A table, and the name of one of its files, which is written as it came.
     Whole(&'a Name, String),
-    /// A query with its text.
-    Selected(Box<Query>, Arc<str>),
+    Selected(Box<Query>),
 }
 
 impl<'a> Subject<'a> {
-    async fn of(
-        context: &Context<'_>,
+    fn of(
+        catalog: &Catalog,
         copy: &'a Copy,
         (options, target): (&Options, &Target),
     ) -> Result<Self, QueryError> {
         let name = match &copy.source {
             CopySource::Query(query) => {
-                return Ok(Self::Selected(query.clone(), Arc::clone(&context.statement.text)));
+                return Ok(Self::Selected(query.clone()));
             }
             CopySource::Table(name) => name,
         };
-        let pin = context.pin().await?;
-        let (dataset, view) = qualified(name)?;
-        let catalog = pin.catalog();
-        let is_view = catalog.table(&dataset, &view).is_none()
-            && (catalog.view(&dataset, &view).is_some() || catalog.table_of_calls(&dataset, &view).is_some());
-        let mut text = format!("SELECT * FROM {name}");
-        if !is_view && target.big.is_none() && (target.kind.is_some() || options.source.is_some()) {
-            let entry = super::table(catalog, name)?;
+        let is_table = matches!(Relation::resolve(catalog, full_name(name)?), Relation::Table(_));
+        let mut is_merged = false;
+        if is_table && target.big.is_none() && (target.kind.is_some() || options.source.is_some()) {
+            let entry = super::names::table(catalog, name)?;
             let source = whole::find_source(entry, name.at.0, options.source.as_deref())?;
             let is_one_vcf = target.kind.is_some_and(|kind| kind.kind == TableKind::Variants)
                 && options.partition.is_none();
-            if is_one_vcf && source.is_none() && has_files_to_merge(entry) {
-                text = format!("SELECT * FROM cohort({name}, absent => 'missing', blocks => true)");
-            }
+            is_merged = is_one_vcf && source.is_none() && has_files_to_merge(entry);
             if let (Some(source), Some(kind), None) = (source, target.kind, &options.partition) {
                 match kind.takes(source) {
                     Ok(()) => {
@@ -229,7 +227,7 @@ impl<'a> Subject<'a> {
                 }
             }
         }
-        Ok(Self::Selected(Box::new(query_of(&text)?), text.into()))
+        Ok(Self::Selected(Box::new(if is_merged { cohort_of(name) } else { rows_of(name) })))
     }
 }
 
@@ -245,14 +243,7 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy, file: &Text) -> 
     let options = Options::read(copy, context.session.files())?;
     let written = async {
         let target = Target::of(Path::new(&file.value), options.format.as_deref())?;
-        match Subject::of(context, copy, (&options, &target)).await? {
-            Subject::Whole(name, source) => {
-                whole::begin(context, name, &source, (&options, &target)).await?.end(context).await
-            }
-            Subject::Selected(query, text) => {
-                plan::begin(context, (&query, &text), &options, &target).await?.end(context).await
-            }
-        }
+        begin(context, copy, &options, &target).await?.end(context).await
     };
     written.await.map(|records| Answer::wrote("COPY", records)).map_err(|error| error.place(file.at.0))
 }
@@ -267,10 +258,7 @@ pub(crate) async fn send(context: &mut Context<'_>, copy: &Copy) -> Result<Start
     let (chunks, received) = client::way();
     let format = options.format.as_deref().unwrap_or("tsv");
     let target = Target::of(Path::new(""), Some(format))?.for_client(chunks);
-    let mut working = match Subject::of(context, copy, (&options, &target)).await? {
-        Subject::Whole(name, source) => whole::begin(context, name, &source, (&options, &target)).await?,
-        Subject::Selected(query, text) => plan::begin(context, (&query, &text), &options, &target).await?,
-    };
+    let mut working = begin(context, copy, &options, &target).await?;
     let permit = working.permit.take().ok_or_else(|| QueryError::invalid("the query has no source span"))?;
     // The chunks end when the work alone could send them, and has ended.
     drop(target);
@@ -279,12 +267,31 @@ pub(crate) async fn send(context: &mut Context<'_>, copy: &Copy) -> Result<Start
     Ok(Started { rows, permit, options: context.session.query_options() })
 }
 
-/// Parses a query that this module wrote.
-fn query_of(text: &str) -> Result<Query, QueryError> {
-    match genomdb_grammar::parse(text).map_err(crate::QueryErrorKind::Parse)? {
-        Statement::Query(query) => Ok(*query),
-        _ => Err(QueryError::invalid("a query is expected")),
+/// Begins to write what the statement names.
+async fn begin(
+    context: &mut Context<'_>,
+    copy: &Copy,
+    options: &Options,
+    target: &Target,
+) -> Result<Working, QueryError> {
+    let (pin, text) = (context.pin().await?, &context.statement.text);
+    match Subject::of(pin.catalog(), copy, (options, target))? {
+        Subject::Whole(name, source) => whole::begin(context, pin, name, &source, (options, target)).await,
+        Subject::Selected(query) => plan::begin(context, pin, (&query, text), options, target).await,
     }
+}
+
+/// Returns `FROM cohort(table, 'missing', 0, 0, true)`, which merges its files and keeps their reference blocks.
+fn cohort_of(table: &Name) -> Query {
+    let at = table.at;
+    let zero = || LiteralKind::Number("0".to_owned());
+    let options = [LiteralKind::String("missing".to_owned()), zero(), zero(), LiteralKind::Boolean(true)];
+    let values = std::iter::once(ExprKind::Column(table.parts.clone()))
+        .chain(options.map(|kind| ExprKind::Literal(Literal { kind, at })));
+    let arguments =
+        values.map(|kind| Argument { name: None, value: ArgumentValue::Expr(Expr::new(kind, at.0)), at });
+    let function = Name { parts: vec![Ident::new("cohort", at.0)], at };
+    Query::of_table(TableFactor::of(ast::TableKind::Function(function, arguments.collect(), false), at))
 }
 
 /// Returns the indexes of some samples, with commas between their `names`, among all.

@@ -5,19 +5,12 @@ mod location;
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
-use arrow::{
-    array::RecordBatch,
-    datatypes::{Field, Metadata, Schema, SchemaRef},
-};
+use arrow::datatypes::{Field, Schema};
 use datafusion::{
-    error::DataFusionError,
-    execution::SendableRecordBatchStream,
-    physical_plan::{EmptyRecordBatchStream, stream::RecordBatchStreamAdapter},
+    error::DataFusionError, execution::SendableRecordBatchStream, physical_plan::EmptyRecordBatchStream,
 };
-use futures::StreamExt as _;
 use genomdb_formats::Aliases;
 use genomdb_genome::Contigs;
 use genomdb_grammar::ast::{
@@ -28,11 +21,15 @@ use genomdb_layout::{
     catalog::{Catalog, TableEntry, TableKind, ViewEntry, with_unique_key},
     key::TableId,
 };
-use genomdb_planner::{column_index, distinguish, written};
+use genomdb_planner::{DEFAULT_DATASET, column_index, written};
 
-use super::{DEFAULT_DATASET, copy_to, full_name, macros, qualified, table};
+use super::{
+    copy_to, macros,
+    names::{full_name, qualified, table},
+};
 use crate::{
     Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError, catalog::Pin,
+    ingest::plain::nullable,
 };
 
 /// Creates the table, view or dataset of the statement.
@@ -239,8 +236,13 @@ async fn create_from(
     let prepared = context.prepare(&pin, query)?;
     let mut warnings = Vec::new();
     if let Some(kind) = copy_to::table::kind_of(prepared.schema()).filter(|_| !create.temporary) {
-        match copy_to::table::create(context, query, kind, request.clone()).await {
-            Ok(Some(count)) => return Ok(Answer::wrote(done, count)),
+        match copy_to::table::create(context, pin.clone(), query, kind, request.clone()).await {
+            Ok(Some(count)) => {
+                let catalog = genomdb_loader::latest_catalog(context.node.storage()).catalog;
+                let copy = catalog.table(&dataset, &table).filter(|_| count > 0);
+                return Ok(Answer::wrote(done, count)
+                    .with_warnings(copy.and_then(|copy| copy_to::table::lost_samples(&prepared, copy))));
+            }
             Ok(None) => {}
             Err(error) if matches!(error.class(), ErrorClass::Invalid | ErrorClass::Load) => {
                 warnings.push(format!("`{table}` is a plain table, not one of {}: {error}", kind.name()));
@@ -309,26 +311,6 @@ async fn new_rows(
     }
     let mode = if create.or_replace { IngestMode::Replace } else { IngestMode::Create };
     Ok(Some((pin, IngestRequest { dataset, table, mode })))
-}
-
-/// Lets every column hold NULL, as later rows may need it. Columns with the same name get numbers, so that
-/// queries can name each.
-pub(crate) fn plain_schema(schema: &Schema, mut metadata: Metadata) -> SchemaRef {
-    let mut names: Vec<String> = schema.fields().iter().map(|field| field.name().clone()).collect();
-    distinguish(&mut names);
-    let fields = schema.fields().iter().zip(names);
-    let fields = fields.map(|(field, name)| field.as_ref().clone().with_nullable(true).with_name(name));
-    metadata.extend(schema.metadata().clone());
-    Schema::new_with_metadata(fields.collect::<Vec<_>>(), metadata).into()
-}
-
-/// Gives rows their [`plain_schema`].
-pub(crate) fn nullable(rows: SendableRecordBatchStream, metadata: Metadata) -> SendableRecordBatchStream {
-    let schema = plain_schema(&rows.schema(), metadata);
-    let renamed = Arc::clone(&schema);
-    let rows =
-        rows.map(move |batch| Ok(RecordBatch::try_new(Arc::clone(&renamed), batch?.columns().to_vec())?));
-    Box::pin(RecordBatchStreamAdapter::new(schema, rows))
 }
 
 fn table_kind(kind: &Ident) -> Result<TableKind, QueryError> {

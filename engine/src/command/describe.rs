@@ -6,48 +6,31 @@ use arrow::{
     array::{ArrayRef, BooleanArray, StringArray},
     datatypes::{DataType, Fields, Schema},
 };
-use genomdb_grammar::ast::{Describe, DescribeTarget, Name};
-use genomdb_layout::catalog::{Catalog, TableEntry};
+use genomdb_grammar::ast::{Describe, DescribeTarget, Query};
+use genomdb_planner::Relation;
 
-use super::table as find_table;
-use crate::{Answer, Context, QueryError, QueryErrorKind};
+use super::names::full_name;
+use crate::{Answer, Context, QueryError, bind::rows_of};
 
 /// Describes the table, view or query of the statement.
 pub(crate) async fn run(context: &Context<'_>, describe: &Describe) -> Result<Answer, QueryError> {
-    let Context { session, statement, .. } = context;
-    let catalog = Arc::clone(context.pin().await?.catalog());
-    match &describe.target {
-        DescribeTarget::Query(query) => {
-            schema(session.executor().plan(&catalog, query, &statement.text)?.schema().as_arrow())
-        }
-        DescribeTarget::Table(name) => {
-            let (dataset, view) = super::qualified(name)?;
-            match catalog.view(&dataset, &view) {
-                Some(view) => {
-                    let query = genomdb_grammar::parse(&view.text).map_err(QueryErrorKind::Parse)?;
-                    let genomdb_grammar::ast::Statement::Query(query) = query else {
-                        return Err(QueryError::at(
-                            name.at.0,
-                            format!("the text of view `{}` is not a query", view.name),
-                        ));
-                    };
-                    schema(session.executor().plan(&catalog, &query, &view.text)?.schema().as_arrow())
-                }
-                None => table(&catalog, name),
-            }
-        }
-    }
-}
-
-/// Describes a table, or the calls of a table of variants: its columns, and each tag as `tags.NM`; a tag of several
-/// types once more for each type, as `tags['XS:A']`.
-pub(crate) fn table(catalog: &Catalog, name: &Name) -> Result<Answer, QueryError> {
-    let (dataset, table) = super::qualified(name)?;
-    let calls = catalog.table_of_calls(&dataset, &table).and_then(TableEntry::call_columns);
-    match calls.filter(|_| catalog.table(&dataset, &table).is_none()) {
-        Some(columns) => schema(&columns),
-        None => schema(&find_table(catalog, name)?.columns(false)),
-    }
+    let pin = context.pin().await?;
+    let catalog = pin.catalog();
+    let of_query = |query: &Query| {
+        schema(context.session.executor().plan(catalog, query, &context.statement.text)?.schema().as_arrow())
+    };
+    let name = match &describe.target {
+        DescribeTarget::Query(query) => return of_query(query),
+        DescribeTarget::Table(name) => name,
+    };
+    // A table also lists each tag of several types once more for each type, as `tags['XS:A']`.
+    let relation = Relation::resolve(catalog, full_name(name)?);
+    let columns =
+        catalog.table(&relation.name().dataset, &relation.name().name).and_then(|table| match relation {
+            Relation::Calls(_) => table.call_columns(),
+            _ => Some(table.columns(false)),
+        });
+    columns.map_or_else(|| of_query(&rows_of(name)), |columns| schema(&columns))
 }
 
 /// Describes the columns of a schema; the fields of a struct, or of structs in a map, follow it.

@@ -2,12 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use genomdb_grammar::ast::{Drop, DropKind, Name, Statement, Text};
+use genomdb_grammar::ast::{Drop, DropKind, Name, Text};
 use genomdb_layout::catalog::Catalog;
 use genomdb_loader::{LoadError, drop_source};
-use genomdb_planner::TableName;
+use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
 
-use super::{DEFAULT_DATASET, create::is_variable, full_name, macros, qualified, table, unknown_table};
+use super::{
+    create::is_variable,
+    macros,
+    names::{full_name, qualified, table, unknown_table},
+};
 use crate::{
     Answer, Context, Existence, Node, QueryError, QueryErrorKind, Session, accounts::rights::Rights,
 };
@@ -65,7 +69,7 @@ async fn drop_temporary(
             let error = QueryError::at(name.at.0, format!("`{dropped}` is a temporary {kind}"));
             return Err(error.with_hint(format!("{statement} removes it")));
         }
-        let views = dependents(catalog, [dropped.clone()]);
+        let views = Relation::dependents(catalog, [dropped.clone()]);
         refuse_dependents(&views, cascade, name)?;
         if cascade == Some(true) {
             without_views(catalog, &views);
@@ -130,7 +134,7 @@ async fn drop_view(
     let (dataset, view) = qualified(name)?;
     let dropped = TableName::new(Some(&dataset), &view);
     let change = |catalog: &mut Catalog| {
-        if catalog.view(&dataset, &view).is_none() {
+        if !catalog.named_queries().any(|own| own.dataset == dataset && own.name == view) {
             let message = format!("unknown view `{view}`");
             return if if_exists {
                 Ok(())
@@ -168,7 +172,7 @@ async fn drop_dataset(
     let catalog = node.catalog().await?;
     let tables = catalog.tables.iter().filter(|table| table.dataset == dataset);
     let tables: Vec<_> = tables.map(|table| TableName::new(Some(&dataset), &table.name)).collect();
-    let views = dependents(&catalog, tables.iter().cloned());
+    let views = Relation::dependents(&catalog, tables.iter().cloned());
     if cascade == Some(true) {
         // The tables are dropped one by one; after an interruption, the statement can be repeated.
         for TableName { dataset, name } in tables {
@@ -196,34 +200,12 @@ async fn drop_dataset(
     node.catalogs().update(change).await
 }
 
-/// Returns the views that read one of the dropped tables or views, directly or through other views.
-pub(super) fn dependents(
-    catalog: &Catalog,
-    dropped: impl IntoIterator<Item = TableName>,
-) -> BTreeSet<TableName> {
-    let mut gone: BTreeSet<TableName> = dropped.into_iter().collect();
-    let mut found = BTreeSet::new();
-    let reads = catalog.views.iter().filter_map(|view| match genomdb_grammar::parse(&view.text) {
-        Ok(Statement::Query(query)) => Some((
-            TableName::new(Some(&view.dataset), &view.name),
-            TableName::named_by(catalog, &query, &view.text),
-        )),
-        _ => None,
-    });
-    let reads: Vec<_> = reads.collect();
-    while let Some((view, _)) =
-        reads.iter().find(|(view, read)| !gone.contains(view) && read.iter().any(|name| gone.contains(name)))
-    {
-        gone.insert(view.clone());
-        found.insert(view.clone());
-    }
-    found
-}
-
 /// Returns the dependent views that the user may drop; it must not learn of the others.
 fn droppable_dependents(catalog: &Catalog, dropped: TableName, session: &Session) -> BTreeSet<TableName> {
-    let (mut views, rights) =
-        (dependents(catalog, [dropped]), Rights::of(&catalog.lifecycle.policy, session.principal()));
+    let (mut views, rights) = (
+        Relation::dependents(catalog, [dropped]),
+        Rights::of(&catalog.lifecycle.policy, session.principal()),
+    );
     views.retain(|view| rights.as_ref().is_none_or(|rights| rights.may_define(&view.dataset)));
     views
 }

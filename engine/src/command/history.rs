@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, StringArray, TimestampMillisecondArray, UInt64Array};
+use arrow::array::{ArrayRef, StringArray};
 use genomdb_grammar::ast::Name;
 use genomdb_layout::{
     catalog::{Catalog, TableEntry},
@@ -11,8 +11,14 @@ use genomdb_layout::{
 };
 use genomdb_loader::{archives, history_since};
 
-use super::{qualified, show::strings};
-use crate::{Answer, Context, Node, QueryError, accounts::rights::Rights, blocking::off_reactor};
+use super::names::qualified;
+use crate::{
+    Answer, Context, Node, QueryError,
+    accounts::rights::Rights,
+    answer::{numbers, strings, times},
+    blocking::off_reactor,
+    milliseconds::duration,
+};
 
 /// Lists the changes that are kept, oldest first; of one table or view if it is named, which may be dropped.
 pub(super) async fn show_history(
@@ -110,20 +116,4 @@ const fn state_name(state: ArchiveState) -> &'static str {
         ArchiveState::Archived => "archived",
         ArchiveState::Restoring | ArchiveState::Restored => "unarchiving",
     }
-}
-
-/// Writes a duration in the largest unit that divides it.
-pub(crate) fn duration(ms: u64) -> String {
-    let units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1_000, "s"), (1, "ms")];
-    let unit = units.into_iter().find(|(length, _)| ms > 0 && ms.is_multiple_of(*length));
-    unit.map_or_else(|| "0".to_owned(), |(length, name)| format!("{}{name}", ms / length))
-}
-
-pub(crate) fn numbers(values: impl IntoIterator<Item = u64>) -> ArrayRef {
-    Arc::new(UInt64Array::from_iter_values(values))
-}
-
-pub(crate) fn times(values: impl Iterator<Item = u64>) -> ArrayRef {
-    let values = values.map(|ms| i64::try_from(ms).unwrap_or(i64::MAX));
-    Arc::new(TimestampMillisecondArray::from_iter_values(values).with_timezone("UTC"))
 }

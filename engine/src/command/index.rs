@@ -8,8 +8,13 @@ use genomdb_layout::{
 };
 use genomdb_storage::{KeyRange, WriteBatch};
 
-use super::{history::numbers, qualified, show::strings, table};
-use crate::{Answer, Context, Existence, Node, QueryError, blocking::off_reactor, value_indexes};
+use super::names::{qualified, table};
+use crate::{
+    Answer, Context, Existence, Node, QueryError,
+    answer::{numbers, strings},
+    blocking::off_reactor,
+    value_indexes,
+};
 
 pub(super) async fn create(context: &Context<'_>, create: &CreateIndex) -> Result<(), QueryError> {
     let define = context.node.catalogs().update(|catalog| {

@@ -5,16 +5,18 @@ use std::sync::Arc;
 use genomdb_executor::{Executor, Prepared};
 use genomdb_grammar::ast::Insert;
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
-use genomdb_planner::{
-    Parameters, check_insert, fit_insert, insert_warnings, types_of_cells, with_text_cells,
-};
+use genomdb_planner::{Parameters, Purpose, check_insert, fit_insert, insert_warnings, types_of_cells};
 
-use super::{change::without_samples, copy_to, full_name, table};
+use super::{
+    change::without_samples,
+    copy_to,
+    names::{full_name, table},
+};
 use crate::{
     Answer, Context, ErrorClass, IngestMode, IngestRequest, Node, QueryError, Session, Statement,
+    bind::{BoundStatement, ParameterTypes},
     catalog::Pin,
     ingest::copied::{CopiedTable, is_copy},
-    query::ParameterTypes,
 };
 
 /// Adds the rows of the query to the table, all of them or none.
@@ -22,7 +24,7 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
     let pin = context.pin().await?;
     let entry = table(pin.catalog(), &insert.table)?;
     check_insert(entry, insert)?;
-    let (insert, entry) = (&*with_text_cells(insert, entry), entry.clone());
+    let entry = entry.clone();
     if entry.kind == TableKind::Rows {
         return Ok(Answer::wrote("INSERT", append(context, insert, &entry, pin).await?));
     }
@@ -79,7 +81,11 @@ pub(crate) fn prepare(
     (insert, text): (&Insert, &str),
     parameters: &Parameters,
 ) -> Result<Prepared, QueryError> {
-    let mut plan = executor.plan(catalog, &insert.query, text)?;
+    let mut plan = executor.clone().with_purpose(Purpose::of_insert(entry, insert)).plan(
+        catalog,
+        &insert.query,
+        text,
+    )?;
     if parameters.are_bound() {
         plan = parameters.bind(plan)?;
     }
@@ -94,10 +100,10 @@ pub(crate) async fn parameters(
     statement: &Statement,
     insert: &Insert,
 ) -> Result<ParameterTypes, QueryError> {
-    let catalog = Arc::clone(node.pin_catalog(session, statement).await?.catalog());
+    let catalog = Arc::clone(node.pin_catalog(session, &BoundStatement::new(statement)).await?.catalog());
     let entry = table(&catalog, &insert.table)?;
     check_insert(entry, insert)?;
-    let executor = session.executor();
+    let executor = session.executor().with_purpose(Purpose::of_insert(entry, insert));
     let plan = executor.plan(&catalog, &insert.query, &statement.text)?;
     let known = types_of_cells(&plan, entry, insert)?;
     let mut found = executor.optimize(&catalog, plan)?.parameters()?;

@@ -4,8 +4,8 @@ use genomdb_grammar::ast::{Create, Macro, MacroBody, Name, Statement};
 use genomdb_layout::catalog::{Catalog, ViewEntry};
 use genomdb_planner::{TableName, macros};
 
-use super::{create::is_free, full_name, show::strings};
-use crate::{Answer, Context, Existence, QueryError, QueryErrorKind};
+use super::{create::is_free, names::full_name};
+use crate::{Answer, Context, Existence, QueryError, QueryErrorKind, answer::strings};
 
 /// Returns the name of the entry of a macro.
 pub(super) fn entry_name(name: &Name) -> Result<TableName, QueryError> {

@@ -3,32 +3,17 @@
 use genomdb_executor::Timeout;
 use genomdb_grammar::ast::{Maintain, MaintainKind, TableOrSource, Text};
 use genomdb_layout::catalog::ArchiveRule;
-use genomdb_loader::{self as loader, Holder, Kept, Sources};
+use genomdb_loader as loader;
+use genomdb_loader::{Holder, Kept, Sources};
 
-use super::{access, index, qualified, rename, samples, table};
-use crate::{
-    Answer, Context, ErrorClass, Existence, QueryError, Role, backup::archive_address, milliseconds, upkeep,
+use super::{
+    access, index,
+    names::{qualified, table},
+    rename, samples,
 };
-
-/// Returns the lowest role that may run a statement: only an administrator erases history, or names paths of the server.
-pub(crate) const fn role(kind: &MaintainKind) -> Role {
-    match kind {
-        MaintainKind::Undrop(_)
-        | MaintainKind::UndropView(_)
-        | MaintainKind::CreateSnapshot(..)
-        | MaintainKind::DropSnapshot(..)
-        | MaintainKind::CreateIndex(_)
-        | MaintainKind::DropIndex(..)
-        | MaintainKind::DropSamples { .. }
-        | MaintainKind::Rename(..)
-        | MaintainKind::RenameSamples(..) => Role::Writer,
-        MaintainKind::Vacuum
-        | MaintainKind::SetRetention(_)
-        | MaintainKind::Archive { .. }
-        | MaintainKind::Access(_)
-        | MaintainKind::Unarchive(_) => Role::Admin,
-    }
-}
+use crate::{
+    Answer, Context, ErrorClass, Existence, QueryError, backup::archive_address, milliseconds, upkeep,
+};
 
 /// Returns the message of a statement that took effect.
 pub(super) const fn done(kind: &MaintainKind) -> &'static str {

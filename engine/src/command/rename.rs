@@ -2,9 +2,9 @@
 
 use genomdb_grammar::ast::{Ident, Name};
 use genomdb_layout::catalog::Catalog;
-use genomdb_planner::TableName;
+use genomdb_planner::Relation;
 
-use super::{drop::dependents, full_name, unknown_table};
+use super::names::{full_name, unknown_table};
 use crate::{Context, Existence, QueryError};
 
 /// Renames a table or view; returns a warning for each view that reads it by its old name.
@@ -38,8 +38,7 @@ pub(super) async fn run(
     };
     let is_temporary = context.session.temporary().has(&old);
     context.update(is_temporary, rename).await?;
-    let calls = TableName { name: format!("{}_calls", old.name), ..old.clone() };
-    let views = dependents(&before, [old.clone(), calls]).into_iter();
+    let views = Relation::dependents(&before, [old.clone()]).into_iter();
     Ok(views
         .map(|view| {
             format!("view `{view}` still reads `{old}`; CREATE OR REPLACE VIEW gives it the new name")

@@ -6,7 +6,7 @@ use genomdb_grammar::ast::{Name, Text};
 use genomdb_layout::catalog::TableEntry;
 use genomdb_loader::{DropSamples, drop_samples, rename_samples};
 
-use super::table;
+use super::names::table;
 use crate::{Context, Existence, QueryError, catalog::retain};
 
 /// Drops samples; returns a warning if alleles went with them.

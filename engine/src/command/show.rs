@@ -13,11 +13,13 @@ use genomdb_grammar::{
     suggest,
 };
 use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind};
-use genomdb_planner::{did_you_mean, functions, table_functions, written};
+use genomdb_planner::{DEFAULT_DATASET, did_you_mean, functions, table_functions, written};
 
-use super::{DEFAULT_DATASET, access, history, macros, tables};
+use super::{access, history, macros, names::tables};
 use crate::{
-    Answer, Context, Existence, Node, QueryError, QueryId, QuerySummary, Session, session::unknown_setting,
+    Answer, Context, Existence, Node, QueryError, QueryId, QuerySummary, Session,
+    answer::{strings, times},
+    session::unknown_setting,
 };
 
 /// Answers `SHOW TABLES`, `SHOW SOURCES [FROM t]`, `SHOW setting` and the like.
@@ -146,7 +148,7 @@ async fn show_queries(context: &Context<'_>) -> Result<Answer, QueryError> {
     };
     let columns = [
         ("id", strings(queries.iter().map(|query| QueryId::from_number(query.id).to_string()))),
-        ("began", history::times(queries.iter().map(|query| query.began_ms))),
+        ("began", times(queries.iter().map(|query| query.began_ms))),
         ("elapsed_ms", numbers(|query| query.elapsed_ms)),
         ("rows", numbers(|query| query.rows)),
         ("user", strings(queries.iter().map(|query| &query.user))),
@@ -243,7 +245,7 @@ fn show_sources(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
         ("records", Arc::new(all().map(|(_, source)| Some(source.records)).collect::<UInt64Array>())),
         ("bytes", Arc::new(all().map(|(_, source)| Some(source.bytes)).collect::<UInt64Array>())),
         ("samples", strings(all().map(|(_, source)| source.samples.join(",")))),
-        ("loaded_at", history::times(all().map(|(_, source)| source.loaded_at_ms))),
+        ("loaded_at", times(all().map(|(_, source)| source.loaded_at_ms))),
         ("checksum", strings(checksums)),
     ])
 }
@@ -342,9 +344,4 @@ fn show_functions() -> Result<Answer, QueryError> {
             ),
         ),
     ])
-}
-
-pub(super) fn strings<S: AsRef<str>>(values: impl IntoIterator<Item = S>) -> ArrayRef {
-    // `from_iter_values` needs the number of values, which a flattened iterator does not know.
-    Arc::new(values.into_iter().map(Some).collect::<StringArray>())
 }

@@ -26,7 +26,7 @@ use super::{
     protocol::{self, Member, Open},
     run::Run,
 };
-use crate::{Context, ErrorClass, Statement, heavy::HeavyThreads, random};
+use crate::{ErrorClass, Registration, Statement, heavy::HeavyThreads, random};
 
 /// Below this many bytes, starting tasks costs more than they save.
 const BYTES_MIN: ByteCount = ByteCount(16 << 20);
@@ -70,18 +70,18 @@ fn tables(planned: &Planned, distribution: Distribution) -> Result<Vec<Arc<Table
 impl Job {
     /// Returns the job of a statement's query; `None` if it is plain that it runs here.
     pub(crate) fn new(
-        context: &Context<'_>,
+        peers: Option<&Arc<Peers>>,
+        (statement, parameters, registration): (&Statement, &Parameters, &Registration),
         (executor, prepared, values): (&Executor, &Prepared, Option<&ParamValues>),
         planned: &Planned,
         heavy: Option<Arc<HeavyThreads>>,
     ) -> Result<Option<Self>> {
-        let Some(peers) = context.node.peers().cloned() else { return Ok(None) };
+        let Some(peers) = peers.cloned() else { return Ok(None) };
         if planned.explanation().is_none() && tables(planned, executor.query_options().distributed).is_err() {
             return Ok(None);
         }
-        let (statement, origin) = (context.statement.clone(), prepared.origin());
-        let parameters =
-            values.map(Parameters::of_values).transpose()?.unwrap_or_else(|| context.parameters.clone());
+        let (statement, origin) = (statement.clone(), prepared.origin());
+        let parameters = values.map(Parameters::of_values).transpose()?.unwrap_or_else(|| parameters.clone());
         let open = Open {
             version: VERSION.to_owned(),
             script: statement.text.to_string(),
@@ -99,11 +99,11 @@ impl Job {
                 .catalog()
                 .unrestricted
                 .as_ref()
-                .map(|_| context.session.principal().name.to_string()),
-            trace: context.registration.query().trace.headers(),
+                .map(|_| registration.query().principal.name.to_string()),
+            trace: registration.query().trace.headers(),
             ..Open::default()
         };
-        let (executor, usage, planned) = (executor.clone(), context.registration.usage(), planned.clone());
+        let (executor, usage, planned) = (executor.clone(), registration.usage(), planned.clone());
         Ok(Some(Self { peers, executor, statement, open, usage, planned, heavy }))
     }
 

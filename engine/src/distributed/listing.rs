@@ -1,13 +1,19 @@
 //! The running queries of the whole cluster.
 
-use std::time::Duration;
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use futures::future::join_all;
 use prost::Message;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic_prost::ProstCodec;
 
-use super::protocol::{self, CANCEL, LIST, Listing, Request};
+use super::{
+    DistributionCounts, Peers,
+    protocol::{self, CANCEL, LIST, Listing, Request},
+};
 use crate::{Node, Principal, QueryId, Role, RunningQuery, is_of, milliseconds};
 
 /// The longest wait for a node; the queries of one that is silent are left out.
@@ -163,5 +169,21 @@ impl Node {
         });
         let answers = join_all(answers.collect::<Vec<_>>()).await;
         (!others.is_empty()).then(|| answers.into_iter().flatten().collect())
+    }
+}
+
+impl Node {
+    /// Returns the work of this node on queries that run on several.
+    pub fn distribution_counts(&self) -> DistributionCounts {
+        let of = |peers: &Arc<Peers>| DistributionCounts {
+            coordinated: peers.coordinated.load(Ordering::Relaxed),
+            restarted: peers.restarted.load(Ordering::Relaxed),
+            working: peers.runs.lock().len(),
+            memory: 0,
+        };
+        DistributionCounts {
+            memory: self.executor().memory_held(),
+            ..self.peers().map(of).unwrap_or_default()
+        }
     }
 }

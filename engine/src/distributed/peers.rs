@@ -3,20 +3,16 @@
 use std::{
     collections::HashMap,
     fmt,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, atomic::AtomicU64},
     time::{Duration, Instant},
 };
 
-#[cfg(feature = "distributed")]
-use datafusion_distributed::Worker;
 use genomdb_storage::{Admin, NodeId, placement::Status};
 use parking_lot::Mutex;
 use tonic::transport::Channel;
 
-use crate::Node;
+#[cfg(feature = "distributed")]
+use datafusion_distributed::Worker;
 
 #[cfg(not(feature = "distributed"))]
 type Worker = std::convert::Infallible;
@@ -91,21 +87,5 @@ impl Peers {
 
     pub(super) fn is_avoided(&self, node: u64) -> bool {
         self.avoided.lock().get(&node).is_some_and(|since| since.elapsed() < AVOIDED_FOR)
-    }
-}
-
-impl Node {
-    /// Returns the work of this node on queries that run on several.
-    pub fn distribution_counts(&self) -> DistributionCounts {
-        let of = |peers: &Arc<Peers>| DistributionCounts {
-            coordinated: peers.coordinated.load(Ordering::Relaxed),
-            restarted: peers.restarted.load(Ordering::Relaxed),
-            working: peers.runs.lock().len(),
-            memory: 0,
-        };
-        DistributionCounts {
-            memory: self.executor().memory_held(),
-            ..self.peers().map(of).unwrap_or_default()
-        }
     }
 }

@@ -12,7 +12,6 @@ use futures::{
     stream::BoxStream,
 };
 use genomdb_executor::{Origin, Usage};
-use genomdb_grammar::ast;
 use genomdb_storage::ClusterNode;
 use tokio::sync::mpsc;
 use tonic::{
@@ -30,8 +29,12 @@ use super::{
     },
 };
 use crate::{
-    Node, OwnedTask, Principal, QueryError, QueryState, Role, Statement, catalog::Pin, command,
-    queries::trace::Trace, query,
+    Node, OwnedTask, Principal, QueryError, QueryState, Role, Statement,
+    bind::{self, Action, BoundStatement},
+    catalog::Pin,
+    command,
+    queries::trace::Trace,
+    stack::with_stack,
 };
 
 impl Node {
@@ -164,7 +167,7 @@ async fn work(
     let run =
         Registered { peers, run: open.run, usage: Arc::default(), trace: Trace::of_worker(&open.trace) };
     let planning = plan(Arc::clone(&node), Arc::clone(&run.peers), open, Arc::clone(&run.usage));
-    let (mut planning, mut pin) = (OwnedTask::spawn(&threads, planning), None);
+    let (mut planning, mut pin) = (OwnedTask::spawn(&threads, with_stack(true, planning)), None);
     loop {
         let is_last = tokio::select! {
             planned = &mut planning, if pin.is_none() => {
@@ -199,24 +202,29 @@ async fn plan(
         statements.find(|statement| statement.span().start as u64 == open.offset).ok_or_else(differs)?;
     let user = open.restricted_user.as_deref();
     let user = user.map_or_else(Principal::local, |name| Principal { name: name.into(), role: Role::Reader });
-    let pin = node.catalogs().pin_version(&statement, open.catalog_version).await?.restricted_to(&user);
+    let bound = BoundStatement::new(&statement);
+    let pin = node.catalogs().pin_version(&bound, open.catalog_version).await?.restricted_to(&user);
     let origin = Origin { time: UNIX_EPOCH + Duration::from_nanos(open.time), seed: open.seed };
     let parameters = protocol::decode_parameters(&open.parameters)?;
     let executor = node
         .executor()
         .with_settings(&open.settings)?
         .with_origin(origin)
+        .with_purpose(bound.purpose())
         .with_warnings(usage.warnings().clone())
         .with_parameters(parameters.clone());
-    let (prepared, values) = match &statement.ast {
-        ast::Statement::Insert(insert) => {
-            let table = (pin.catalog(), command::table(pin.catalog(), &insert.table)?);
+    let (prepared, values) = match bound.action {
+        Action::Insert(insert) => {
+            let table = (pin.catalog(), command::names::table(pin.catalog(), &insert.table)?);
             (command::insert::prepare(&executor, table, (insert, &statement.text), &parameters)?, None)
         }
         _ => {
-            let prepared =
-                executor.prepare(pin.catalog(), statement.query().ok_or_else(differs)?, &statement.text)?;
-            let values = query::values(&parameters, &prepared)?;
+            let prepared = executor.prepare(
+                pin.catalog(),
+                bound.query.as_deref().ok_or_else(differs)?,
+                &statement.text,
+            )?;
+            let values = bind::values(&parameters, &prepared)?;
             (prepared, values)
         }
     };

@@ -11,8 +11,9 @@ use tokio::runtime::Handle;
 
 use crate::{
     Node, QueryError, Statement,
+    bind::BoundStatement,
     catalog::Pin,
-    command::create::{nullable, plain_schema},
+    ingest::plain::{nullable, plain_schema},
 };
 
 /// Whether a table of records is a copy; the first source of one that only INSERTs have filled has an automatic name.
@@ -40,7 +41,7 @@ impl CopiedTable {
             return Ok(None);
         }
         let (query, text) = name.query_of_rows()?;
-        let pin = node.catalogs().pin(&Statement::parse(&text)?, None).await?;
+        let pin = node.catalogs().pin(&BoundStatement::new(&Statement::parse(&text)?), None).await?;
         let Some(entry) =
             pin.catalog().table(&name.dataset, &name.name).filter(|table| is_copy(table)).cloned()
         else {

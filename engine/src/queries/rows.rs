@@ -12,10 +12,11 @@ use datafusion::{
     execution::{RecordBatchStream, SendableRecordBatchStream},
 };
 use futures::Stream;
+use genomdb_executor::QueryOptions;
 use genomdb_layout::rows::rows_bytes;
 
 use super::{Interruption, Outcome, Registration, RunningQuery};
-use crate::{admission::Permit, context::Started};
+use crate::admission::Permit;
 
 /// Rows that end with an error when the query is stopped or returns more than it may.
 pub(super) struct Rows {
@@ -107,4 +108,11 @@ impl RecordBatchStream for Rows {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()
     }
+}
+
+/// The rows of a query that has started, with its place and its options.
+pub(crate) struct Started {
+    pub(crate) rows: SendableRecordBatchStream,
+    pub(crate) permit: Permit,
+    pub(crate) options: QueryOptions,
 }

@@ -70,7 +70,7 @@ async fn a_value_whose_type_does_not_fit_is_converted_but_never_cut() {
     let insert = "INSERT INTO u VALUES ($1, $2), (1, $3)";
     test.ask_with(insert, vec![0.5.into(), "x".into(), 3_i64.into()]).await.unwrap();
     assert_eq!(test.rows("FROM u ORDER BY 1").await, ["0.5|x", "1.0|3"]);
-    let insert = "INSERT INTO u VALUES ($1, repeat('a', $2)), (1, 'b')";
+    let insert = "INSERT INTO u FROM (VALUES ($1, repeat('a', $2)), (1, 'b'))";
     let error = test.ask_with(insert, vec![0.5.into(), 2.0.into()]).await.unwrap_err();
     assert!(error.to_string().contains("0.5 is used as an integer"), "{error}");
 }

@@ -25,10 +25,13 @@ use datafusion::{
 };
 use futures::{Stream, TryStreamExt as _};
 use genomdb_planner::table_functions::CohortOptions;
+
+use crate::{
+    distributed::Pieces,
+    resources::{reactor::off_the_reactor, usage::Usage},
+};
 use parts::{Cursor, Divider, Step};
 use sites::Sites;
-
-use crate::{distributed::Pieces, reactor::off_the_reactor, usage::Usage};
 
 /// The rows of one cohort, or of a task's pieces of it.
 pub(crate) struct Cohort {

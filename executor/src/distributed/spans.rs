@@ -11,7 +11,7 @@ use genomdb_planner::BlockGet;
 use genomdb_storage::KeyRange;
 
 use super::Pieces;
-use crate::dataset::Dataset;
+use crate::relations::dataset::Dataset;
 
 /// With fewer ranges than this for each task, the holders of a range share it.
 const RANGES_PER_TASK_MIN: usize = 16;

@@ -25,8 +25,8 @@ use url::Url;
 
 use super::{Dividing, Spans, stages, task};
 use crate::{
-    Planned, SystemTable, TableScanExec, genome_order::with_input, reactor::awaited_off_the_reactor,
-    table::StoredTable,
+    Planned, SystemTable, TableScanExec, relations::table::StoredTable,
+    resources::reactor::awaited_off_the_reactor, rules::genome_order::with_input,
 };
 
 /// The nodes that run the tasks of a query; task `i` of each stage runs on the node at index `i`.
@@ -185,7 +185,9 @@ fn reason_to_stay_local(node: &LogicalPlan) -> Option<&'static str> {
             is_file
                 .then_some("it reads a file")
                 .or(table.is::<SystemTable>().then_some("it reads a system table"))
-                .or(table.is::<crate::shared_view::SharedView>().then_some("it reads a shared view"))
+                .or(table
+                    .is::<crate::relations::shared_view::SharedView>()
+                    .then_some("it reads a shared view"))
         }
         // Its name is known only while the query runs, and may be that of a file.
         _ => {
@@ -257,7 +259,7 @@ impl Staged {
 
     /// Returns the part of the query that runs on the coordinator.
     pub fn into_head(self) -> Planned {
-        self.head
+        Planned { is_staged: true, ..self.head }
     }
 
     /// Returns the service that runs this node's tasks. They share the memory and the counters of the query.

@@ -38,8 +38,9 @@ use datafusion_distributed::{BroadcastExec, NetworkBroadcastExec, NetworkCoalesc
 
 use super::{Pieces, Share, Team, task::TaskExec};
 use crate::{
-    IntervalJoinExec, TableScanExec, interval_operator::IntervalExec, join_names::NamesExec,
-    yielding::PacedExec,
+    IntervalJoinExec, TableScanExec,
+    interval_operator::IntervalExec,
+    rules::{join_names::NamesExec, yielding::PacedExec},
 };
 
 pub(crate) type Plan = Arc<dyn ExecutionPlan>;

@@ -18,7 +18,7 @@ use datafusion_proto::physical_plan::{PhysicalExtensionCodec, PhysicalProtoConve
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::Team;
-use crate::nulls_first;
+use crate::rules::nulls_first;
 
 /// The root of a stage. Its rows end with an error, never silently, whatever happens below it.
 #[derive(Clone, Debug)]

@@ -26,8 +26,8 @@ use super::{
     zones::keep_blocks,
 };
 use crate::{
-    files::{FilePart, FileParts, FileTable},
-    usage::Usage,
+    relations::files::{FilePart, FileParts, FileTable},
+    resources::usage::Usage,
 };
 
 /// The memory of a part while it is filtered: its records, and their columns.

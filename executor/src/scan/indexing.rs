@@ -24,7 +24,7 @@ use super::{TableScanExec, properties, read_metrics::ReadMetrics};
 use crate::{
     Executor,
     columns::{Columns, Origin, View},
-    dataset::Dataset,
+    relations::dataset::Dataset,
     selection::{BlockCursor, Selection},
 };
 

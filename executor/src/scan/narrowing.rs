@@ -12,7 +12,7 @@ use datafusion::{
 };
 
 use super::TableScanExec;
-use crate::{columns::Origin, genome_order::with_input};
+use crate::{columns::Origin, rules::genome_order::with_input};
 
 /// A function that returns a scan which reads less, given the origins of some of its columns.
 type Narrow<'a, const N: usize> = dyn Fn(&TableScanExec, [&Origin; N]) -> Option<TableScanExec> + 'a;

@@ -42,8 +42,8 @@ use super::{
 };
 use crate::{
     columns::{Origin, StructField},
-    dataset::Dataset,
     error::{ExecutorError, HexKey},
+    relations::dataset::Dataset,
 };
 
 /// The plan for reading each block of a scan.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use datafusion::physical_plan::metrics::{Count, ExecutionPlanMetricsSet, MetricBuilder, Time};
 
-use crate::usage::Usage;
+use crate::resources::usage::Usage;
 
 /// The counters of a scan.
 #[derive(Clone, Debug)]

@@ -11,8 +11,7 @@ use arrow::{
     datatypes::DataType,
 };
 use datafusion::{
-    common::runtime::SpawnedTask,
-    common::{Result, exec_datafusion_err},
+    common::{Result, exec_datafusion_err, runtime::SpawnedTask},
     execution::{
         SendableRecordBatchStream, TaskContext,
         memory_pool::{MemoryConsumer, MemoryLimit, MemoryReservation},
@@ -36,8 +35,8 @@ use super::{
     read_metrics::ReadMetrics,
 };
 use crate::{
+    resources::usage::Usage,
     selection::{BlockCursor, Selection},
-    usage::Usage,
 };
 
 /// The most blocks of a unit of work.

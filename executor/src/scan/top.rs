@@ -27,7 +27,7 @@ use genomdb_planner::BlockGet;
 use parking_lot::Mutex;
 
 use super::{ReadColumns, TableScanExec};
-use crate::{genome_order::with_input, selection::bounds, session::pushdown};
+use crate::{rules::genome_order::with_input, selection::bounds, session::pushdown};
 
 /// With more rows, most blocks have one of them.
 const ROWS_MAX: usize = 4096;

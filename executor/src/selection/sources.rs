@@ -11,7 +11,7 @@ use datafusion::{
     physical_expr::{PhysicalExpr, conjunction},
 };
 
-use crate::{columns::Origin, dataset::Dataset, scan::ReadColumns};
+use crate::{columns::Origin, relations::dataset::Dataset, scan::ReadColumns};
 
 /// The sources, by their indexes in the table, and the samples of which rows may pass.
 pub(super) struct Passing {

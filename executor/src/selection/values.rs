@@ -10,8 +10,8 @@ use datafusion::{
 use genomdb_layout::value_index::{self, ValueIndex};
 
 use crate::{
-    dataset::Dataset,
     error::{ExecutorError, HexKey},
+    relations::dataset::Dataset,
 };
 
 /// The most keys of one get.

@@ -75,7 +75,10 @@ impl SheetReader {
                 bytes += cell.map_or(0, String::len);
                 match cell {
                     Some(cell) if column.meaning == Meaning::DecimalComma => {
-                        texts.append_value(cell.replace('.', "").replacen(',', ".", 1));
+                        let digits = cell.chars().filter(|sign| *sign != '.');
+                        texts.append_value(String::from_iter(
+                            digits.map(|sign| if sign == ',' { '.' } else { sign }),
+                        ));
                     }
                     cell => texts.append_option(cell),
                 }

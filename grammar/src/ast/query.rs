@@ -29,9 +29,23 @@ impl Query {
         Self { recursive: false, ctes: Vec::new(), body, order_by: None, limit, pipes: Vec::new(), at }
     }
 
+    /// Returns the query of all rows and columns of a table.
+    pub fn of_table(table: TableFactor) -> Self {
+        let at = table.at;
+        Self::of(
+            QueryBody::Select(Box::new(Select::all_of(
+                vec![TableWithJoins { table, joins: Vec::new() }],
+                at,
+            ))),
+            at,
+        )
+    }
+
     /// Returns whether the query itself orders its rows.
     pub fn is_ordered(&self) -> bool {
-        self.order_by.is_some() || self.pipes.iter().any(|pipe| matches!(pipe, Pipe::OrderBy(_)))
+        self.order_by.is_some()
+            || self.pipes.iter().any(|pipe| matches!(pipe, Pipe::OrderBy(_)))
+            || matches!(&self.body, QueryBody::Nested(inner) if inner.is_ordered())
     }
 }
 

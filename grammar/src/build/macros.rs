@@ -69,8 +69,13 @@ pub(crate) fn expand(query: &Query, text: &str, find: Find<'_>) -> Result<Option
         return Ok(None);
     }
     let shared = Shared { find, bytes: Cell::new(0), columns: RefCell::default() };
-    let (build, root) = run(Rule::statement_text, text, query.at.0, &Limits::default())?;
+    // Outside of FROM, the text of a query may be that of its relation.
+    let parse = |rule| run(rule, text, query.at.0, &Limits::default());
+    let (build, root) = parse(Rule::statement_text).or_else(|_| parse(Rule::relation))?;
     let build = Build { expansion: Some(Expansion { shared: &shared, frame: None }), ..build };
+    if root.as_rule() == Rule::relation {
+        return Ok(Some(Query::of_table(build.table_factor(root)?)));
+    }
     Ok(match root.into_inner().next().map(|node| build.statement(node)).transpose()? {
         Some(Statement::Change(change)) => Some(change.query()),
         Some(

@@ -237,6 +237,7 @@ impl Build<'_> {
         for kid in node.clone().into_inner() {
             match kid.as_rule() {
                 Rule::name => source = Some(CopySource::Table(self.name(kid))),
+                Rule::relation => source = Some(self.relation(kid, CopySource::Table, CopySource::Query)?),
                 Rule::paren_query => match kid.clone().into_inner().next() {
                     Some(query) => source = Some(CopySource::Query(Box::new(self.query(query)?))),
                     None => return self.confused(&kid),
@@ -333,7 +334,7 @@ impl Build<'_> {
         let at = self.at(&node);
         for kid in node.clone().into_inner() {
             let target = match kid.as_rule() {
-                Rule::name => DescribeTarget::Table(self.name(kid)),
+                Rule::relation => self.relation(kid, DescribeTarget::Table, DescribeTarget::Query)?,
                 Rule::query => DescribeTarget::Query(Box::new(self.query(kid)?)),
                 _ => continue,
             };

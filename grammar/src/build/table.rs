@@ -124,6 +124,21 @@ impl Build<'_> {
         Ok(own_name.into_iter().fold(table, TableFactor::or_named))
     }
 
+    /// Builds a relation outside of FROM: its name, or else the query of its rows.
+    pub(super) fn relation<T>(
+        &self,
+        node: Node<'_>,
+        named: fn(crate::ast::Name) -> T,
+        selected: fn(Box<Query>) -> T,
+    ) -> Result<T> {
+        Ok(match self.table_factor(node)? {
+            TableFactor { kind: TableKind::Table(name, false), samples, .. } if samples.is_empty() => {
+                named(name)
+            }
+            table => selected(Box::new(Query::of_table(table))),
+        })
+    }
+
     /// Builds TABLESAMPLE, whose size is a percentage by default, and USING SAMPLE, where it is a number of rows.
     pub(super) fn sample(&self, node: Node<'_>) -> Result<Sample> {
         let at = self.at(&node);

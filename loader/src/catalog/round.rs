@@ -16,7 +16,7 @@ use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 use parking_lot::{Condvar, Mutex};
 
 use super::{Change, note_catalog, read, record, swap};
-use crate::{LoadError, is_held_back, lease::random};
+use crate::{LoadError, is_held_back, journal::lease::random};
 
 /// The most changes of one transaction.
 const MEMBERS_MAX: usize = 64;

@@ -15,9 +15,9 @@ use genomdb_storage::Storage;
 use super::{IngestMode, IngestRequest, merged::MergedInserts, write};
 use crate::{
     CancelToken, Config, LoadError,
-    backup::is_staging,
     catalog::{change_together, read_catalog, settled, source_numbered},
-    stored::{Stored, values_of_sources},
+    lifecycle::backup::is_staging,
+    read::stored::{Stored, values_of_sources},
 };
 
 /// The fewest and the most adjacent small sources that are merged.

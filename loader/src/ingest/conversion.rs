@@ -9,7 +9,7 @@ use super::{IngestMode, IngestReport, IngestRequest, NextRows, Unpublished, writ
 use crate::{
     CancelToken, Garbage, LoadError,
     catalog::{change_catalog, settled, source_numbered},
-    columns::check_columns,
+    ingest::columns::check_columns,
 };
 
 /// The conversion of a copied table into a plain one.

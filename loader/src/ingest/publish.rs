@@ -13,10 +13,12 @@ use super::{IngestMode, Job, Unpublished, Written, compact::is_merged};
 use crate::{
     Garbage, LoadError, VersionPin,
     catalog::{change_together, read_catalog, settled, source_numbered},
-    lease::Lease,
-    publish::{free_name, now_ms},
-    replace::Replaced,
-    reserve::Reservation,
+    journal::lease::Lease,
+    load::{
+        publish::{free_name, now_ms},
+        replace::Replaced,
+        reserve::Reservation,
+    },
 };
 
 /// Makes the rows visible, as a source of this name if one is given, together with other rows; returns the name of

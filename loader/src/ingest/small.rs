@@ -15,10 +15,8 @@ use super::{IngestMode, IngestReport, IngestRequest, Job, NextRows, Unpublished,
 use crate::{
     CancelToken, LoadError,
     catalog::{change_together, latest_catalog},
-    journal::JournaledWriter,
-    live::Live,
-    pipeline::Failure,
-    reserve::Reservation,
+    journal::{JournaledWriter, live::Live},
+    load::{pipeline::Failure, reserve::Reservation},
 };
 
 /// The most bytes of rows that go with a change of the catalog.

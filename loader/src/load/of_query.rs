@@ -13,14 +13,11 @@ use super::{Job, Wish};
 use crate::{
     CancelToken, Config, Garbage, IngestMode, LoadError,
     catalog::{change_together, settled, source_numbered},
-    collect::Written,
-    input::Input,
-    intake::Content,
-    kind::Kind,
-    leftovers,
-    progress::Reporter,
-    publish::Finished,
-    reserve::Destination,
+    lifecycle::leftovers,
+    load::{
+        collect::Written, input::Input, intake::Content, kind::Kind, progress::Reporter, publish::Finished,
+        reserve::Destination,
+    },
 };
 
 /// Records that a query wrote, and their table.

@@ -11,10 +11,8 @@ use super::{Job, Wish};
 use crate::{
     CancelToken, Config, Garbage, LoadError,
     catalog::{change_together, settled, source_numbered},
-    input::Input,
-    leftovers,
-    progress::Reporter,
-    publish::Finished,
+    lifecycle::leftovers,
+    load::{input::Input, progress::Reporter, publish::Finished},
 };
 
 /// A source, and the VCF that takes its place, if one does.

@@ -14,13 +14,14 @@ use datafusion::{
     logical_expr::{Expr, ExprSchemable, LogicalPlan, MaterializedCtePlan, TableSource, expr::Placeholder},
 };
 
-use super::{Binder, Findings};
+use super::{Binder, Findings, union::Conform};
 use crate::{
-    ColumnMetadata, FileCall, TableMetadata, attribute, expressions::input_schema, traversal::Traversal as _,
+    ColumnMetadata, FileCall, Purpose, TableMetadata, Tables, bind::attribute, expressions::input_schema,
+    traversal::Traversal as _,
 };
 
 /// The key of an annotation. Its value names a column of a table; each further line is a step that changed its samples.
-const KEY: &str = "genomdb.annotation";
+pub(super) const KEY: &str = "genomdb.annotation";
 
 /// Functions that return one of their arguments, with the field metadata of the first.
 const CHOICES: [&str; 5] = ["coalesce", "nvl", "nvl2", "greatest", "least"];
@@ -57,8 +58,11 @@ pub(crate) fn is_annotated(field: &Field) -> bool {
 
 /// The step after which every row has all samples.
 pub(crate) const MERGED: &str = "merged";
+/// The steps that make these columns of calls out of genotypes.
+pub(crate) const SAMPLE: &str = "sample";
+pub(crate) const FORMAT: &str = "format";
 
-/// Returns the field metadata of genotypes after a step: [`MERGED`], or the function of a SAMPLES.
+/// Returns the field metadata of genotypes after a step: one of those above, or the function of a SAMPLES.
 pub(crate) fn with_step(genotypes: &Field, step: &str) -> Metadata {
     genotypes.metadata().get(KEY).map(|column| (KEY, format!("{column}\n{step}"))).into_iter().collect()
 }
@@ -118,8 +122,12 @@ impl Binder {
             &Field::new("", DataType::Null, true).with_metadata(Metadata::from_iter([(KEY, before)])),
         )?;
         let state = &mut self.state.lock();
-        let column =
-            if step == MERGED { column.merged() } else { column.with_samples(state.picks.get(step)?) };
+        let column = match step {
+            MERGED => column.merged(),
+            SAMPLE => ColumnMetadata { definitions: None, ..column },
+            FORMAT => ColumnMetadata { samples: None, ..column },
+            pick => column.with_samples(state.picks.get(pick)?),
+        };
         state.columns.push((annotation.to_owned(), column.clone()));
         Some(column)
     }
@@ -141,9 +149,21 @@ impl Binder {
     }
 
     /// Returns the findings for another attempt, if this one has learnt something that it should have known.
-    pub(crate) fn new_findings(&self, outcome: &Result<LogicalPlan>) -> Result<Option<Findings>> {
+    pub(crate) fn new_findings(
+        &self,
+        outcome: &Result<LogicalPlan>,
+        tables: &dyn Tables,
+    ) -> Result<Option<Findings>> {
         let mut findings = self.known.clone();
+        // This changes the annotations that a UNION mixes.
+        if !findings.unites_variants && self.may_unite_variants() {
+            return Ok(Some(Findings { unites_variants: true, ..findings }));
+        }
+        if *tables.purpose() != Purpose::Meanings {
+            self.run_rosters(tables, &mut findings)?;
+        }
         if let Ok(plan) = outcome {
+            self.check_materialized_rosters(plan)?;
             findings.mixed.extend(mixed_annotations(plan)?);
             self.add_quotient_columns(plan, &mut findings.quotients)?;
             findings.shared_ctes.extend(self.shared_ctes(plan)?);
@@ -252,6 +272,11 @@ fn plain_expr(mut expr: Expr) -> Transformed<Expr> {
         {
             alias.metadata = None;
             Transformed::yes(expr)
+        }
+        Expr::ScalarFunction(call)
+            if call.func.inner().downcast_ref::<Conform>().is_some_and(|own| own.is_identity) =>
+        {
+            Transformed::yes(call.args.pop().unwrap_or_default())
         }
         _ => Transformed::no(expr),
     }

@@ -27,7 +27,8 @@ use genomdb_grammar::Span;
 
 use super::Binder;
 use crate::{
-    Warning, WarningCode, attribute, comparison,
+    Warning, WarningCode,
+    bind::{attribute, comparison},
     expressions::{compared_strings, value_type},
     functions::{self, FEATURE_CIGAR, counts_alleles, takes_condition},
 };

@@ -13,7 +13,8 @@ use genomdb_grammar::{Span, suggest};
 
 use super::Binder;
 use crate::{
-    ColumnMetadata, Warning, WarningCode, attribute,
+    ColumnMetadata, Warning, WarningCode,
+    bind::attribute,
     expressions::{compared_strings, is_ordering, string_literal, value_type},
     genotypes::SampleSet,
 };

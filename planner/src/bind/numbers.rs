@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use arrow::datatypes::DataType;
+use arrow::{
+    compute::can_cast_types,
+    datatypes::{DataType, Field},
+};
 use datafusion::{
     common::{
         DFSchema, Result, ScalarValue,
@@ -14,7 +17,12 @@ use datafusion::{
 use genomdb_grammar::Span;
 
 use super::Binder;
-use crate::{PlanError, Warning, WarningCode, attribute, comparison, expressions::value_type};
+use crate::{
+    PlanError, Warning, WarningCode,
+    bind::{attribute, comparison},
+    expressions::value_type,
+    insert::cut_fraction,
+};
 
 fn is_narrow(data_type: &DataType) -> bool {
     data_type.is_integer() && !matches!(data_type, DataType::Int64 | DataType::UInt64)
@@ -42,13 +50,9 @@ pub(super) fn make_summable(expr: &mut Expr, schema: &DFSchema) {
     }
 }
 
-/// Reads an attribute as a number where IN or BETWEEN compares it with numbers.
+/// Reads an attribute as a number where IN, BETWEEN or the like compares it with numbers.
 pub(super) fn compare_attribute(expr: &mut Expr, schema: &DFSchema) {
-    let operands: Vec<&mut Expr> = match expr {
-        Expr::InList(test) => std::iter::once(&mut *test.expr).chain(&mut test.list).collect(),
-        Expr::Between(test) => vec![&mut test.expr, &mut test.low, &mut test.high],
-        _ => return,
-    };
+    let operands = comparison::operands(expr);
     if operands.iter().any(|operand| value_type(operand, schema).is_numeric()) {
         operands.into_iter().for_each(|operand| attribute::make_float(operand, schema));
     }
@@ -216,6 +220,22 @@ impl Binder {
             "a cast to an integer drops the fraction: 1.9 becomes 1",
         );
         self.warnings.report(warning.with_hint("write round(x)::INT to round, or trunc(x)::INT").at(span))
+    }
+
+    /// Casts a cell of VALUES to the type of its column. A parameter without a value gets that type later.
+    pub(super) fn bind_cell(
+        &self,
+        cell: Expr,
+        schema: &DFSchema,
+        column: &Field,
+        span: Option<Span>,
+    ) -> Result<Expr> {
+        if let Some(warning) = cut_fraction(&cell, schema, column) {
+            self.warnings.report(warning.at(span))?;
+        }
+        let (found, wanted) = (value_type(&cell, schema), column.data_type());
+        let stays = found.is_null() || found == *wanted || !can_cast_types(&found, wanted);
+        Ok(if stays { cell } else { cast(cell, wanted.clone()) })
     }
 
     /// Warns of `ref || '>' || alt`, which adds an element to a list.

@@ -17,7 +17,7 @@ use datafusion::{
 };
 
 use super::string_agg;
-use crate::{expressions::column_named, genotypes::with_input, lower::with_stack};
+use crate::{expressions::column_named, genotypes::with_input, stack::with_stack, traversal::has_node};
 
 /// Aggregates and window functions whose result depends on the order of their rows.
 const ORDER_SENSITIVE: [&str; 9] = [
@@ -34,7 +34,11 @@ const ORDER_SENSITIVE: [&str; 9] = [
 
 /// Moves each sort of a plan to where its order is needed.
 pub(super) fn place_sorts(plan: LogicalPlan) -> Result<LogicalPlan> {
-    Sorts::default().sorted(plan)
+    if has_node(&plan, |node| matches!(node, LogicalPlan::Sort(_)))? {
+        Sorts::default().sorted(plan)
+    } else {
+        Ok(plan)
+    }
 }
 
 #[derive(Default)]

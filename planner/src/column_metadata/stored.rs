@@ -8,7 +8,7 @@ use genomdb_genome::{Contig, Contigs, header_lines};
 use genomdb_layout::catalog::{COLUMN_METADATA_PREFIX, TableEntry, TableKind};
 
 use super::{ColumnMetadata, Definitions, TableMetadata};
-use crate::{ContigNames, field_numbers::FieldNumbers};
+use crate::{ContigNames, column_metadata::field_numbers::FieldNumbers};
 
 /// The most bytes of metadata of a table: half of what the catalog allows a schema.
 const BYTES_MAX: usize = 512 << 10;

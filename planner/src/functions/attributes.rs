@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use arrow::datatypes::DataType;
 
 use super::{Function, Parameter};
-use crate::attribute::all_values;
+use crate::bind::attribute::all_values;
 
 pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
     vec![Function {

@@ -9,7 +9,7 @@ use arrow::{array::StringArray, datatypes::DataType};
 use datafusion::common::{Result, exec_datafusion_err};
 
 use super::{Function, Parameter};
-use crate::attribute::Maps;
+use crate::bind::attribute::Maps;
 
 /// The name of the function.
 pub(crate) const FEATURE_CIGAR: &str = "feature_cigar";

@@ -26,9 +26,9 @@ use super::{
 };
 use crate::{
     CountSamples, can_fail,
+    contigs::origin::shown_column,
     expressions::{column_named, input_schema, string_literal, subquery_of},
     functions::has_genotypes,
-    origin::shown_column,
     table_functions::{Analysis, COUNTED, IntervalNode, Operation},
 };
 

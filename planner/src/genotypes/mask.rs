@@ -13,7 +13,7 @@ use datafusion::{
 use genomdb_genome::variant::CallsBuilder;
 
 use super::{Effect, gt_array};
-use crate::{CountSamples, count_samples::arguments};
+use crate::{CountSamples, rules::count_samples::arguments};
 
 /// Takes the arguments of its condition.
 #[derive(Debug, PartialEq, Eq, Hash)]

@@ -16,7 +16,7 @@ use datafusion::{
 use genomdb_genome::variant::{CallsBuilder, LEFT_OUT, Roster, put_masked};
 
 use super::{MaskCalls, PackedArray, SampleSet, counts_type, packed_type};
-use crate::{CountSamples, PickSamples, count_samples::arguments, split_fields};
+use crate::{CountSamples, PickSamples, functions::split_fields, rules::count_samples::arguments};
 
 /// The effect of a condition on the calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

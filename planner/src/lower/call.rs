@@ -55,7 +55,23 @@ impl Lower<'_> {
         })
     }
 
+    /// Notes the reference that an argument names, if it is a constant.
+    pub(super) fn note_reference(&self, argument: Option<&Argument>) {
+        if let Some(ArgumentValue::Expr(name)) = argument.map(|argument| &argument.value)
+            && let ExprKind::Literal(name) = &name.kind
+        {
+            self.references.borrow_mut().extend(super::text_of(name).map(str::to_owned));
+        }
+    }
+
     pub(super) fn function(&self, call: &FunctionCall) -> Result<sql::Expr> {
+        if self.scope.is_none()
+            && call.name.last().is_some_and(|name| {
+                crate::functions::references::READERS.iter().any(|reader| name.is(reader))
+            })
+        {
+            self.note_reference(call.arguments.first());
+        }
         let mut clauses = Vec::new();
         if let Some(treatment) = call.inner_null_treatment {
             clauses.push(sql::FunctionArgumentClause::IgnoreOrRespectNulls(null_treatment(treatment)));

@@ -7,7 +7,7 @@ use genomdb_grammar::ast::{CastStyle, DataType, DataTypeKind, Expr, ExprKind, St
 use super::{Lower, LowerError, Result};
 
 /// Returns `CAST(operand AS TEXT)`.
-pub(crate) fn cast_to_text(operand: Expr) -> Expr {
+pub(super) fn cast_to_text(operand: Expr) -> Expr {
     let kind = DataTypeKind::Named { name: "TEXT".to_owned(), arguments: Vec::new(), time_zone: None };
     let (at, operand) = (operand.at, Box::new(operand));
     let data_type = DataType { kind, at };

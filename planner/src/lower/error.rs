@@ -5,7 +5,7 @@ use std::{fmt, sync::Arc};
 use datafusion::error::DataFusionError;
 use genomdb_grammar::{Span, render_caret};
 
-use crate::pattern::PatternError;
+use crate::functions::pattern::PatternError;
 
 /// A construct that cannot be lowered, with its place.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

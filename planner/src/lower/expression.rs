@@ -3,7 +3,8 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{
-    Access, CastStyle, DataType, Expr, ExprKind, Ident, Literal, LiteralKind, TrimSide, UnaryOperator,
+    Access, BinaryOperator, CastStyle, DataType, Expr, ExprKind, Ident, Literal, LiteralKind, TrimSide,
+    UnaryOperator,
 };
 
 use super::{Lower, LowerError, Result};
@@ -28,7 +29,11 @@ impl Lower<'_> {
                 Ok(sql::Expr::Value(sql::ValueWithSpan { value, span: self.span(span) }))
             }
             ExprKind::Unary(operator, operand) => self.unary(*operator, operand),
-            ExprKind::Chain { first, rest } => self.chain(first, rest, span),
+            ExprKind::Chain { first, rest } => {
+                let is_balanced = matches!(rest.first(), Some((BinaryOperator::And | BinaryOperator::Or, _)));
+                self.size
+                    .chain(if is_balanced { 1 } else { rest.len() }, span, || self.chain(first, rest, span))
+            }
             ExprKind::Nested(inner) => Ok(sql::Expr::Nested(self.boxed(inner)?)),
             ExprKind::Subquery(query) => Ok(sql::Expr::Subquery(Box::new(self.query(query)?))),
             ExprKind::Exists(query) => {

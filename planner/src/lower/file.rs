@@ -11,7 +11,7 @@ use super::{
     column_name::all_columns,
     table::{table_named, with_alias},
 };
-use crate::{FILES, FileCall, table_name::name_of_file};
+use crate::{FILES, FileCall, names::table_name::name_of_file};
 
 impl Lower<'_> {
     pub(super) fn file(

@@ -6,11 +6,11 @@ use genomdb_grammar::{
     ast::{Expr, ExprKind, FunctionCall, Ident},
 };
 
-use super::Lower;
+use super::{Lower, Scope};
 use crate::{
-    WarningCode,
+    Purpose, WarningCode,
     bind::{MARKER, Site},
-    contig_equality::is_contig_column,
+    contigs::equality::is_contig_column,
 };
 
 /// Returns the site of the argument of an aggregate that takes only numbers.
@@ -58,8 +58,35 @@ impl Lower<'_> {
         }
     }
 
-    /// Marks a lowered expression by its kind.
+    /// Marks the cells of the rows that an `INSERT` lists. A single row needs no common type.
+    pub(super) fn mark_cells(&self, query: &mut sql::Query, span: Span) {
+        if let Some(Purpose::Insert(columns)) = self.scope.as_ref().and_then(Scope::purpose)
+            && let sql::SetExpr::Values(values) = &mut *query.body
+            && values.rows.len() > 1
+        {
+            for (cell, column) in values.rows.iter_mut().flat_map(|row| row.iter_mut().zip(columns)) {
+                let Some(column) = column.clone() else { continue };
+                *cell = self.mark(
+                    Site::Cell(column),
+                    std::mem::replace(cell, sql::Expr::value(sql::Value::Null)),
+                    span,
+                );
+            }
+        }
+    }
+
+    /// Marks a lowered expression.
     pub(super) fn marked(&self, expr: &Expr, lowered: sql::Expr) -> sql::Expr {
+        let lowered = self.marked_by_kind(expr, lowered);
+        match (&expr.kind, self.scope.as_ref().and_then(Scope::purpose)) {
+            (ExprKind::Column(_), Some(Purpose::Meanings)) => {
+                self.mark(Site::Name(expr.to_string()), lowered, expr.at.0)
+            }
+            _ => lowered,
+        }
+    }
+
+    fn marked_by_kind(&self, expr: &Expr, lowered: sql::Expr) -> sql::Expr {
         let span = expr.at.0;
         let site = match (&expr.kind, &lowered) {
             (ExprKind::Column(_), sql::Expr::Identifier(_) | sql::Expr::CompoundIdentifier(_)) => {
@@ -71,10 +98,10 @@ impl Lower<'_> {
                 self.watch_contig_equality(operand, span);
                 Site::Comparison
             }
-            (ExprKind::Between { .. }, _)
-            | (
+            (
                 _,
-                sql::Expr::IsDistinctFrom(..)
+                sql::Expr::Between { .. }
+                | sql::Expr::IsDistinctFrom(..)
                 | sql::Expr::IsNotDistinctFrom(..)
                 | sql::Expr::AnyOp { .. }
                 | sql::Expr::AllOp { .. }

@@ -11,7 +11,7 @@ use super::{
     Lower,
     value::{FIELD_COLUMNS, has_fields},
 };
-use crate::{FileCall, consequences::CONSEQUENCES, table_name::name_of_file};
+use crate::{FileCall, functions::consequences::CONSEQUENCES, names::table_name::name_of_file};
 
 /// The names that a query defines, folded.
 #[derive(Debug, Default)]

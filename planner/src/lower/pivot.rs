@@ -29,7 +29,8 @@ use super::{
     text_of,
 };
 use crate::{
-    PlanError, Warning, WarningCode, bind::Site, distinguish, expressions::each_expression, spread::Spread,
+    PlanError, Warning, WarningCode, bind::Site, distinguish, expressions::each_expression,
+    functions::pivot_cells::Spread,
 };
 
 /// The most columns of values that a PIVOT makes.

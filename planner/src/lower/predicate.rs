@@ -1,13 +1,13 @@
 //! Predicates: IS, IN, BETWEEN, LIKE and its kin, comparisons with ANY and ALL.
 
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::Span;
-use genomdb_grammar::ast::{Expr, ExprKind, LikeKind, Literal, LiteralKind, Quantifier, TruthTest};
+use genomdb_grammar::{
+    Span,
+    ast::{Expr, ExprKind, LikeKind, Literal, LiteralKind, Quantifier, TruthTest},
+};
 
-use super::operator::binary_operator;
-use super::region::nested;
-use super::{Lower, LowerError, Result};
-use crate::pattern::Pattern;
+use super::{Lower, LowerError, Result, operator::binary_operator, region::nested};
+use crate::functions::pattern::Pattern;
 
 /// The most values of an IN list: DataFusion plans some 50,000 a second, and a plan must take less than one.
 const IN_LIST_MAX: usize = 32_768;

@@ -25,9 +25,17 @@ pub(super) fn plain_query(body: sql::SetExpr) -> sql::Query {
     }
 }
 
+/// Returns the tables that a query names, without those that it defines itself.
+pub(super) fn tables_of(query: sql::Query) -> Vec<datafusion::common::TableReference> {
+    let statement = parser::Statement::Statement(Box::new(sql::Statement::Query(Box::new(query))));
+    resolve_table_references(&statement, true).map(|(tables, _)| tables).unwrap_or_default()
+}
+
 impl Lower<'_> {
     pub(super) fn query(&self, query: &Query) -> Result<sql::Query> {
-        super::with_stack(|| self.apart(|| self.query_parts(query)))
+        super::with_stack(|| {
+            self.size.chain(query.pipes.len(), query.at.0, || self.apart(|| self.query_parts(query)))
+        })
     }
 
     fn query_parts(&self, query: &Query) -> Result<sql::Query> {
@@ -79,6 +87,7 @@ impl Lower<'_> {
         let is_shared =
             |scope: &&Scope<'_>| scope.binder().add_cte(cte.name.folded(), scope.in_statement(cte.name.at.0));
         let materialized = self.scope.as_ref().filter(is_shared).map_or(cte.materialized, |_| Some(true));
+        let query = || if recursive { self.recursive(cte) } else { self.query(&cte.query) };
         Ok(sql::Cte {
             alias: sql::TableAlias {
                 explicit: false,
@@ -86,7 +95,7 @@ impl Lower<'_> {
                 columns: columns.collect(),
                 at: None,
             },
-            query: Box::new(if recursive { self.recursive(cte)? } else { self.query(&cte.query)? }),
+            query: Box::new(self.size.cte(&cte.name, materialized == Some(true), query)?),
             from: None,
             materialized: materialized.map(|materialized| {
                 if materialized {
@@ -109,9 +118,7 @@ impl Lower<'_> {
         if self.scope.is_none() || !has_more || !matches!(*query.body, sql::SetExpr::SetOperation { .. }) {
             return Ok(query);
         }
-        let statement = sql::Statement::Query(Box::new(query.clone()));
-        let statement = parser::Statement::Statement(Box::new(statement));
-        let tables = resolve_table_references(&statement, true).map(|(tables, _)| tables).unwrap_or_default();
+        let tables = tables_of(query.clone());
         let name = cte.name.folded();
         if tables.iter().any(|table| table.schema().is_none() && table.table() == name) {
             let what = "WITH, ORDER BY, LIMIT or OFFSET in a recursive query";
@@ -126,14 +133,19 @@ impl Lower<'_> {
             QueryBody::Values(values) => sql::SetExpr::Values(self.values(values)?),
             QueryBody::Nested(query) => sql::SetExpr::Query(Box::new(self.query(query)?)),
             QueryBody::Reshape(reshape) => sql::SetExpr::Select(Box::new(self.reshape(reshape)?)),
-            QueryBody::Table(name) => sql::SetExpr::Select(Box::new(self.whole_table(name))),
-            QueryBody::Set { first, rest } => {
-                let mut left = self.body(first, span)?;
-                for (operator, body) in rest {
-                    left = self.set_operation(left, *operator, self.body(body, span)?, span)?;
-                }
-                left
+            QueryBody::Table(name) => {
+                self.size.count_table(name)?;
+                sql::SetExpr::Select(Box::new(self.whole_table(name)))
             }
+            QueryBody::Set { first, rest } => self.size.chain(rest.len(), span, || {
+                let mut left = self.body(first, span)?;
+                let others = rest.iter().map(|(operator, body)| Ok((*operator, self.body(body, span)?)));
+                let mut others = others.collect::<Result<Vec<_>>>()?;
+                self.unite_variants(&mut left, &mut others, span)?;
+                others
+                    .into_iter()
+                    .try_fold(left, |left, (operator, right)| self.set_operation(left, operator, right, span))
+            })?,
         })
     }
 

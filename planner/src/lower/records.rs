@@ -9,16 +9,19 @@
 //! | `split_multiallelic` | `SELECT …, alt[n:n], split_fields(info, n, …) FROM (SELECT *, unnest(generate_series(1, cardinality(alt))) AS n FROM t)` |
 
 use datafusion::sql::sqlparser::ast as sql;
-
-use genomdb_grammar::Span;
-use genomdb_grammar::ast::{Argument, ArgumentValue, TableFactor, TableKind};
+use genomdb_grammar::{
+    Span,
+    ast::{Argument, ArgumentValue, TableFactor, TableKind},
+};
 
 use super::{
     Lower, LowerError, Result, ScopeColumn, call::cast, column_name::all_columns, query::plain_query,
     scope::Scope, select::empty_select,
 };
 use crate::{
-    WarningCode, field_numbers::FieldNumbers, left_aligned::LEFT_ALIGNED, split_fields::SPLIT_FIELDS,
+    WarningCode,
+    column_metadata::field_numbers::FieldNumbers,
+    functions::{left_aligned::LEFT_ALIGNED, split_fields::SPLIT_FIELDS},
 };
 
 /// The column that the inner query adds: the record anew, or the number of the allele.
@@ -46,7 +49,10 @@ impl Lower<'_> {
         };
         let table = self.factor(&table)?;
         // Without the columns, the names of the tables are all that is asked for.
-        let Some(scope) = &self.scope else { return Ok(Some(table)) };
+        let Some(scope) = &self.scope else {
+            self.note_reference(rest.first());
+            return Ok(Some(table));
+        };
         let select = match rest {
             [reference] if normalizes && is_reference(reference) => {
                 self.normalized(table, reference, scope, span)?

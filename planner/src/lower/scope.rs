@@ -15,7 +15,7 @@ use genomdb_grammar::{
 
 use super::{Lower, LowerError, Naming, Result, query::plain_query};
 use crate::{
-    ColumnMetadata,
+    ColumnMetadata, Purpose,
     bind::{Binder, Site},
 };
 
@@ -37,6 +37,9 @@ pub(crate) trait KnownTables {
 
     /// Whether the text is that of a view, and not of the statement.
     fn is_view(&self) -> bool;
+
+    /// Returns the use of the statement's query.
+    fn purpose(&self) -> &Purpose;
 }
 
 /// A column of a table, or of another query.
@@ -91,6 +94,11 @@ impl<'t> Scope<'t> {
 
     pub(super) fn binder(&self) -> &Binder {
         self.tables.binder()
+    }
+
+    /// Returns the use of the query, unless it is that of a view.
+    pub(super) fn purpose(&self) -> Option<&Purpose> {
+        (!self.tables.is_view()).then(|| self.tables.purpose())
     }
 
     /// Returns the site of a parameter whose type is known.

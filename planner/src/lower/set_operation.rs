@@ -1,10 +1,17 @@
 //! UNION, EXCEPT and INTERSECT.
 
+use std::collections::{BTreeMap, HashSet};
+
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{SetOperator, SetOperatorKind};
 
-use super::{Lower, LowerError, Result, query::plain_query, scope::Scope, select::empty_select};
+use super::{
+    Lower, LowerError, Result, ScopeColumn,
+    query::plain_query,
+    scope::{Scope, unplanned},
+    select::empty_select,
+};
 
 /// The number of a row among those that are equal.
 const NUMBER: &str = "__number";
@@ -32,6 +39,55 @@ impl Lower<'_> {
             }
             _ => Ok(operation(left, set_operator(operator.kind), set_quantifier(operator), right)),
         }
+    }
+
+    /// Gives the operands of a chain of UNION the same INFO and FORMAT fields.
+    pub(super) fn unite_variants(
+        &self,
+        first: &mut sql::SetExpr,
+        others: &mut [(SetOperator, sql::SetExpr)],
+        span: Span,
+    ) -> Result<()> {
+        let is_union = others.iter().all(|(operator, _)| operator.kind == SetOperatorKind::Union);
+        let Some(scope) = self.scope.as_ref().filter(|scope| is_union && scope.binder().add_union()) else {
+            return Ok(());
+        };
+        let by_name = others.iter().any(|(operator, _)| operator.by_name);
+        let sides: Vec<_> = std::iter::once(first).chain(others.iter_mut().map(|(_, side)| side)).collect();
+        // A lateral or recursive operand cannot be planned alone.
+        let columns = sides.iter().map(|side| self.columns_of(scope, sql::SetExpr::clone(side), span));
+        let Ok(columns) = columns.collect::<Result<Vec<_>>>() else { return Ok(()) };
+        if columns
+            .iter()
+            .any(|own| HashSet::<_>::from_iter(own.iter().map(|column| &column.name)).len() < own.len())
+        {
+            return Ok(());
+        }
+        let key = |index: usize, column: &ScopeColumn| {
+            if by_name { column.name.clone() } else { index.to_string() }
+        };
+        let mut united = BTreeMap::<_, Vec<_>>::new();
+        for (index, column) in columns.iter().flat_map(|own| own.iter().enumerate()) {
+            united.entry(key(index, column)).or_default().push(column);
+        }
+        let functions = united.into_iter().map(|(key, own)| {
+            Ok((key, scope.binder().conforming(&own).map_err(unplanned(span))?.into_iter()))
+        });
+        let mut functions = functions.collect::<Result<BTreeMap<_, _>>>()?;
+        if functions.values().all(|names| names.len() == 0) {
+            return Ok(());
+        }
+        for (side, own) in sides.into_iter().zip(&columns) {
+            let items = own.iter().enumerate().map(|(index, column)| {
+                let function = functions.get_mut(&key(index, column)).and_then(Iterator::next);
+                let expr = function.iter().fold(self.column_named(&column.name, span), |value, name| {
+                    self.call(name, vec![value], span)
+                });
+                sql::SelectItem::ExprWithAlias { expr, alias: self.made(&column.name, span) }
+            });
+            *side = self.select_from(items.collect(), side.clone(), &[], span);
+        }
+        Ok(())
     }
 
     /// EXCEPT ALL and INTERSECT ALL, which count equal rows: `{a, a, b} EXCEPT ALL {a}` is `{a, b}`. The planner's

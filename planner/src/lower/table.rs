@@ -10,7 +10,7 @@ use genomdb_grammar::ast::{
 use super::{Lower, LowerError, Result, column_name::all_columns};
 use crate::{
     FileCall, TableName,
-    header_table::{HeaderTable, table_of},
+    names::header_table::{HeaderTable, table_of},
     table_functions::NEAREST,
 };
 
@@ -98,7 +98,10 @@ impl Lower<'_> {
                 let what = "WITH ORDINALITY after anything but UNNEST";
                 return Err(LowerError::unsupported(what, factor.at.0));
             }
-            TableKind::Table(name, false) if !lateral => with_alias(self.plain_table(name), alias),
+            TableKind::Table(name, false) if !lateral => {
+                self.size.count_table(name)?;
+                with_alias(self.plain_table(name), alias)
+            }
             TableKind::AsOf(name, moment) if !lateral => self.earlier_table(name, moment, alias)?,
             TableKind::Function(name, arguments, false) if let Some(function) = self.table_function(name) => {
                 self.call_of_tables(function, (name, arguments), lateral, alias)?

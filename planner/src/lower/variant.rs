@@ -4,12 +4,16 @@
 //! compares their alleles.
 
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::Span;
-use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident};
+use genomdb_grammar::{
+    Span,
+    ast::{Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident},
+};
 
-use super::region::{binary, nested};
-use super::{Lower, LowerError, Result};
-use crate::{bind::Site, consequences::CONSEQUENCES};
+use super::{
+    Lower, LowerError, Result,
+    region::{binary, nested},
+};
+use crate::{bind::Site, functions::consequences::CONSEQUENCES};
 
 /// The columns that say how a record changes the sequence.
 const COLUMNS: [&str; 4] = ["start", "end", "ref", "alt"];

@@ -17,8 +17,7 @@ use genomdb_genome::{
 use super::PLACE_COLUMNS;
 use crate::{
     CountSamples,
-    column_metadata::Definitions,
-    field_numbers::FieldNumbers,
+    column_metadata::{Definitions, field_numbers::FieldNumbers},
     genotypes::{PACKED, packed_type},
 };
 

@@ -29,9 +29,11 @@ use super::{
 use crate::{
     ColumnMetadata, ContigNames,
     bind::{Binder, samples_in},
-    contig_match::{Aliases, compare_contigs},
+    contigs::{
+        matching::{Aliases, compare_contigs},
+        origin::table_of_expression,
+    },
     genotypes::SampleSet,
-    origin::table_of_expression,
 };
 
 /// The error of a call that has no tables before it.
@@ -80,7 +82,7 @@ impl Arguments {
                 (ParameterKind::Table, sql::Expr::Subquery(subquery)) => {
                     let table =
                         sql::TableFactor::Derived { lateral: false, subquery, alias: None, sample: None };
-                    read.tables.push((parameter.name, context.plan(table)?));
+                    read.tables.push((parameter.name, crate::stack::with_stack(|| context.plan(table))?));
                 }
                 (ParameterKind::Interval, sql::Expr::Tuple(columns)) => {
                     let Some(before) = &mut read.before else { return plan_err!("{NOT_LATERAL}") };

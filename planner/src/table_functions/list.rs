@@ -6,8 +6,8 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, CoverMode, IntervalNode, Operation, ParameterKind, TableFunction, TableParameter, cohort,
-    liftover, nearest,
+    Arguments, CoverMode, IntervalNode, Operation, ParameterKind, TableFunction, TableParameter, calls,
+    cohort, liftover, nearest,
     places::{interval, placed, placed_at, strand},
     reads::{by_key, coverage, depth, flagstat, pileup},
     resize, statistics, trios,
@@ -35,7 +35,8 @@ const BY: TableParameter = parameter("by", ParameterKind::Key, "NULL");
 const MATES: TableParameter = parameter("mates", ParameterKind::Word(&["twice", "once"]), "'twice'");
 
 /// The functions of genotypes.
-pub(super) const OF_GENOTYPES: [&str; 10] = [
+pub(super) const OF_GENOTYPES: [&str; 11] = [
+    "calls",
     "case_control",
     "cohort",
     "compound_hets",
@@ -49,6 +50,7 @@ pub(super) const OF_GENOTYPES: [&str; 10] = [
 ];
 
 pub(super) const FUNCTIONS: &[TableFunction] = &[
+    calls::FUNCTION,
     statistics::CASE_CONTROL,
     TableFunction {
         name: "cluster",

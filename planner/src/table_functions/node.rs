@@ -8,7 +8,7 @@ use datafusion::{
 };
 
 use super::{Analysis, Operation};
-use crate::leaf_pushdown::EXTRACTED;
+use crate::rules::leaf_pushdown::EXTRACTED;
 
 /// The index of the contig's name in the rows of an input.
 const CHROM: usize = 1;

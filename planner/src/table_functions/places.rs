@@ -8,7 +8,7 @@ use datafusion::{
 use genomdb_genome::schema::alignment::dictionary;
 
 use super::PLACE_COLUMNS;
-use crate::{contig_match::expect_names, functions};
+use crate::{contigs::matching::expect_names, functions};
 
 /// Returns a column of a plan by its name, if it has one of that name.
 pub(super) fn column(plan: &LogicalPlan, name: &str) -> Option<Expr> {

@@ -33,6 +33,7 @@ impl Variants {
     /// Takes the table of a call, whose rows may be those of separate files.
     pub(super) fn of_files(arguments: &mut Arguments) -> Result<Self> {
         let (plan, function) = (arguments.table("table")?, arguments.function());
+        let plan = arguments.binder()?.with_chosen_samples(plan)?;
         let has_calls =
             |genotypes: &Expr| genotypes.get_type(plan.schema()).is_ok_and(|known| has_genotypes(&known));
         let Some(genotypes) = column(&plan, "genotypes").filter(has_calls) else {
@@ -76,7 +77,7 @@ impl Variants {
     pub(super) fn samples(&self) -> Result<Arc<[String]>> {
         let Some(samples) = self.metadata.distinct_samples() else {
             return plan_err!(
-                "`{}` must know the samples of its table; INSERT the rows of a UNION into one table first, \
+                "`{}` must know the samples of its table; INSERT computed genotypes into a table first, \
                  and define a shared view of several files with SAMPLES",
                 self.function
             );

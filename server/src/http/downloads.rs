@@ -23,14 +23,13 @@ use tokio::{runtime::Handle, sync::mpsc};
 use utoipa::ToSchema;
 
 use super::{
-    App,
-    asked::{self, Asked},
-    format,
+    App, format,
     load::LINES,
     openapi::{Asking, Operating},
     problem::Problem,
     query::Request,
     request_body,
+    statement::{self, Asked},
 };
 
 /// The beginning of the addresses under which answers wait.
@@ -128,7 +127,7 @@ pub(super) async fn begin_download(
         }
         (None, Some(id)) => {
             let (id, result) = app.results.named(&id, &principal)?;
-            asked::fetch(&app, id, result, format::choose(format.as_deref(), &no_headers)?, None)?
+            statement::fetch(&app, id, result, format::choose(format.as_deref(), &no_headers)?, None)?
         }
         _ => return Err(Problem::bad_request("a download has either a `query` or a `result`")),
     };

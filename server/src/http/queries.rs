@@ -10,7 +10,7 @@ use genomdb_engine::{Principal, QueryId, QuerySummary, RunningQuery};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{App, asked, format, openapi::Answered, problem::Problem};
+use super::{App, format, openapi::Answered, problem::Problem, statement};
 use crate::warnings::{self, QueryWarning};
 
 /// A running or ended query.
@@ -148,7 +148,7 @@ pub(super) async fn result(
     let format = format::choose(options.format.as_deref(), &headers)?;
     let (id, result) = app.results.named(&id, &principal)?;
     let end = options.offset.saturating_add(options.limit.unwrap_or(u64::MAX));
-    let mut response = asked::fetch(&app, id, result, format, Some(options.offset..end))?;
+    let mut response = statement::fetch(&app, id, result, format, Some(options.offset..end))?;
     if let Some(query) = app.node.queries().find(id, &principal) {
         warnings::add(response.headers_mut(), &query);
     }

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use super::{App, asked::Asked, openapi::Answered, problem::Problem, request_body::decoded};
+use super::{App, openapi::Answered, problem::Problem, request_body::decoded, statement::Asked};
 
 /// The header with the id of a query, by which it can be stopped.
 pub(super) const QUERY_ID: HeaderName = HeaderName::from_static(QueryId::HEADER);

@@ -19,7 +19,7 @@ use genomdb_storage::{KeyRange, ScanLimit, Storage};
 use super::Audit;
 use crate::{
     Node, QueryError,
-    command::history::{numbers, times},
+    answer::{numbers, times},
 };
 
 /// The stored values of one batch of rows; they are compressed.

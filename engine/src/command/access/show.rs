@@ -13,10 +13,8 @@ use genomdb_planner::{TableName, written};
 use crate::{
     Answer, Context, QueryError, Role,
     accounts::{quota, rights::Rights},
-    command::{
-        history::{duration, numbers},
-        show::strings,
-    },
+    answer::{numbers, strings},
+    milliseconds::duration,
 };
 
 /// Returns the test whether the user may know about a holder.

@@ -109,7 +109,9 @@ impl Origins {
     ) -> Result<Option<Self>, QueryError> {
         let executor = context.session.executor_for(&context.registration);
         let work = tokio::task::spawn_blocking(move || {
-            let table = executor.open_files(&address)?;
+            let table = executor.open_files(&address).or_else(|error| {
+                address.strip_suffix("_calls").map_or(Err(error), |variants| executor.open_files(variants))
+            })?;
             let (entry, _) = table.entry();
             if entry.kind != kind {
                 return Ok(None);

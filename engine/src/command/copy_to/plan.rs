@@ -19,8 +19,8 @@ use super::{
 use crate::{
     Context, QueryError,
     catalog::Pin,
-    context::Started,
     output::{self, Format},
+    queries::Started,
 };
 
 const BED: RecordFormat = RecordFormat::Features(FeatureFormat::Bed);
@@ -30,11 +30,12 @@ const BIGWIG: RecordFormat = RecordFormat::Features(FeatureFormat::BedGraph);
 /// Starts a query, and the work that writes its rows.
 pub(super) async fn begin(
     context: &mut Context<'_>,
+    pin: Pin,
     query: (&Query, &str),
     options: &Options,
     target: &Target,
 ) -> Result<Working, QueryError> {
-    let pin = context.pin().await?;
+    context.limit_time();
     let planner = Planner { context, pin: &pin, query, options, target };
     let records = match target.records()?.zip(target.kind) {
         Some((format, FileKind { kind, .. })) => {
@@ -306,11 +307,8 @@ impl Planner<'_> {
         if ["chrom", "start", "pos"].into_iter().any(|name| plan.changes(name)) {
             return Ok(false);
         }
-        let usage = self.context.registration.usage();
-        Ok(executor
-            .physical(prepared, values(self.context, prepared, self.target)?, usage)
-            .await?
-            .keeps_order())
+        let values = values(self.context, prepared, self.target)?;
+        Ok(self.context.physical(executor, prepared, values).await?.keeps_order())
     }
 
     fn warn_of(&self, ColumnUse { lost, .. }: &ColumnUse, format: RecordFormat) -> Result<(), QueryError> {

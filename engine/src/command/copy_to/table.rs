@@ -12,7 +12,7 @@ use genomdb_layout::{
     key::TableId,
 };
 use genomdb_loader::{QueryRecords, RecordsFile};
-use genomdb_planner::{RecordPlan, name_insert};
+use genomdb_planner::{Purpose, RecordPlan, name_insert};
 use genomdb_storage::TempFile;
 use parking_lot::Mutex;
 
@@ -79,11 +79,12 @@ pub(in crate::command) fn kind_of(schema: &Schema) -> Option<TableKind> {
 /// table would not keep the values and the order of the rows.
 pub(in crate::command) async fn create(
     context: &mut Context<'_>,
+    pin: Pin,
     query: &Query,
     kind: TableKind,
     IngestRequest { dataset, table: name, mode }: IngestRequest,
 ) -> Result<Option<u64>, QueryError> {
-    let (pin, text) = (context.pin().await?, Arc::clone(&context.statement.text));
+    let text = Arc::clone(&context.statement.text);
     let plan = executor(context, kind)?.plan_records(pin.catalog(), (query, &text), kind, Ok)?;
     // A request that can be repeated is recognized by the name of its one source.
     if !plan.is_selection() || context.session.source_name().is_some() {
@@ -97,6 +98,19 @@ pub(in crate::command) async fn create(
     let written =
         write(context, ((query, &text), plan, pin), (kind, mode, Contigs::default()), table).await?;
     Ok(written.map(|(count, _)| count))
+}
+
+/// Returns the warning for a copy that has fewer samples than its query, since some files had no row for it.
+pub(in crate::command) fn lost_samples(
+    query: &genomdb_executor::Prepared,
+    copy: &TableEntry,
+) -> Option<String> {
+    let kept: std::collections::HashSet<_> = copy.sources.iter().flat_map(|source| &source.samples).collect();
+    let lost = query.samples().into_iter().find(|sample| !kept.contains(sample))?;
+    Some(format!(
+        "`{}` lacks the samples of files without a row in it, such as '{lost}'; a view, or a copy of cohort(…), keeps them",
+        copy.name
+    ))
 }
 
 /// Adds the rows of a query to a table of alignments, variants or features; returns their number, and warnings.
@@ -113,7 +127,12 @@ pub(in crate::command) async fn insert(
         name_insert(if parameters.are_bound() { parameters.bind(plan)? } else { plan }, &entry, insert)
     };
     let query = (&*insert.query, &*text);
-    let plan = executor(context, entry.kind)?.plan_records(pin.catalog(), query, entry.kind, fit)?;
+    let plan = executor(context, entry.kind)?.with_purpose(Purpose::of_insert(&entry, insert)).plan_records(
+        pin.catalog(),
+        query,
+        entry.kind,
+        fit,
+    )?;
     let how = (entry.kind, IngestMode::Append, entry.contigs.clone());
     Ok(write(context, (query, plan, pin), how, |_| Some(entry)).await?.unwrap_or_default())
 }

@@ -8,21 +8,21 @@ use super::{Options, Working, cram_options, failed, finish, indexes_of, target::
 use crate::{
     Context, QueryError,
     admission::Lane,
-    command::{qualified, table},
+    catalog::Pin,
+    command::names::{qualified, table},
 };
 
 /// Begins to write a source.
 pub(super) async fn begin(
     context: &Context<'_>,
+    pin: Pin,
     name: &Name,
     source: &str,
     (options, target): (&Options, &Target),
 ) -> Result<Working, QueryError> {
-    let pin = context.pin().await?;
     let entry = table(pin.catalog(), name)?;
     let source = named_source(entry, name.at.0, source)?;
     let (dataset, table) = qualified(name)?;
-    context.count_against_quotas(&pin).await?;
     context.registration.usage().copy_bytes(source.bytes)?;
     let form = match target.ending.as_str() {
         "bam" => SourceForm::Bam,

@@ -1,0 +1,230 @@
+//! Binding: the one place that knows what each statement reads and changes, and who may run it.
+//!
+//! Authorization, the audit log, quotas, version pins, EXPLAIN and the workers of a distributed query use only the result.
+
+use std::{borrow::Cow, collections::BTreeSet};
+
+use datafusion::common::ParamValues;
+use genomdb_grammar::ast::{
+    self, CopySource, CopyTarget, CreateKind, DescribeTarget, DropKind, MaintainKind, Name, Query, ShowWhat,
+    TableDefinition, TableFactor, TableKind,
+};
+use genomdb_layout::catalog::Catalog;
+use genomdb_planner::{Parameters, Purpose, Relation, TableName};
+
+use crate::{QueryError, Role, Statement};
+
+/// A right that a statement needs beyond its role.
+pub(crate) enum Need {
+    /// To change the rows of a table.
+    Write(TableName),
+    /// To create, rename or drop an object of a dataset.
+    Define(TableName),
+    /// To refer to a table.
+    Read(TableName),
+    /// No grant gives it: the statement concerns the whole database, or data from before any grant.
+    Unrestricted(Option<TableName>),
+}
+
+/// What a statement does with its query.
+#[derive(Clone, Copy)]
+pub(crate) enum Action<'s> {
+    /// Only the catalog, the session or the columns of the query matter.
+    Command,
+    /// The query is stored as a view.
+    StoreView,
+    /// Its rows are returned.
+    Return,
+    /// Its rows become a file.
+    Export,
+    /// Its plan is shown, maybe after a run.
+    Explain,
+    /// Its rows become a table.
+    CreateTable,
+    Insert(&'s ast::Insert),
+    /// Its rows replace those of this table.
+    Change(&'s Name),
+}
+
+/// A statement with what it reads and changes.
+pub(crate) struct BoundStatement<'s> {
+    pub(crate) statement: &'s Statement,
+    pub(crate) action: Action<'s>,
+    /// The query of what it reads; of a relation that it names, that of all rows.
+    pub(crate) query: Option<Cow<'s, Query>>,
+    /// The lowest role that may run it.
+    pub(crate) role: Role,
+    pub(crate) needs: Vec<Need>,
+}
+
+impl<'s> BoundStatement<'s> {
+    pub(crate) fn new(statement: &'s Statement) -> Self {
+        Self::of_part(statement, &statement.ast)
+    }
+
+    /// Binds a statement, or the one that it explains. No match has a wildcard, so that no right is forgotten.
+    pub(crate) fn of_part(statement: &'s Statement, part: &'s ast::Statement) -> Self {
+        use ast::Statement as S;
+        let bound =
+            Self { statement, action: Action::Command, query: None, role: Role::Reader, needs: Vec::new() };
+        match part {
+            S::Query(query) => bound.reading(Action::Return, query),
+            S::Explain(explain) => Self {
+                action: Action::Explain,
+                query: Self::of_part(statement, &explain.statement).query,
+                ..bound
+            },
+            S::Describe(ast::Describe { target: DescribeTarget::Query(query), .. }) => {
+                bound.reading(Action::Command, query)
+            }
+            S::Describe(ast::Describe { target: DescribeTarget::Table(name), .. })
+            | S::Show(ast::Show { what: ShowWhat::Objects { from: Some(name), .. }, .. }) => {
+                bound.naming(Action::Command, name)
+            }
+            // KILL checks the owner of its query.
+            S::Show(_) | S::Set(_) | S::Reset(_) | S::Kill(_) => bound,
+            S::Insert(insert) => {
+                bound.reading(Action::Insert(insert), &insert.query).needing(Need::Write, &insert.table)
+            }
+            S::Change(change) => Self {
+                action: Action::Change(&change.table),
+                query: Some(Cow::Owned(change.query())),
+                ..bound
+            }
+            .needing(Need::Write, &change.table),
+            S::Copy(copy) => bound.copy(copy),
+            S::Create(create) => bound.create(create),
+            S::Drop(drop) => match &drop.kind {
+                DropKind::Table(name, _)
+                | DropKind::View(name, _)
+                | DropKind::Reference(name, _)
+                | DropKind::Macro(name) => bound.needing(Need::Define, name),
+                DropKind::Source { table, .. } => bound.needing(Need::Write, table),
+                DropKind::Dataset(name, _) => bound.unrestricted(Role::Writer, Some(name)),
+            },
+            S::Maintain(maintain) => bound.maintain(&maintain.kind),
+        }
+    }
+
+    fn copy(self, copy: &'s ast::Copy) -> Self {
+        let bound = match (&copy.source, &copy.target) {
+            (CopySource::Table(name), CopyTarget::From(_)) => {
+                return self.unrestricted(Role::Admin, Some(name));
+            }
+            (CopySource::Table(name), _) => self.naming(Action::Export, name),
+            (CopySource::Query(query), _) => self.reading(Action::Export, query),
+        };
+        match copy.target {
+            CopyTarget::From(_) | CopyTarget::To(_) => bound.unrestricted(Role::Admin, None),
+            // That option names a file of the server.
+            CopyTarget::ToClient
+                if copy.options.iter().any(|option| option.name.folded() == ["reference"]) =>
+            {
+                bound.unrestricted(Role::Reader, None)
+            }
+            CopyTarget::ToClient => bound,
+        }
+    }
+
+    fn create(self, ast::Create { name, kind, temporary, .. }: &'s ast::Create) -> Self {
+        match kind {
+            CreateKind::Table(TableDefinition::Kind { reference: Some(reference), .. }) => {
+                self.needing(Need::Define, name).needing(Need::Read, reference)
+            }
+            CreateKind::Table(TableDefinition::Query(query)) => {
+                self.reading(Action::CreateTable, query).needing(Need::Define, name)
+            }
+            CreateKind::View(_, query) => self
+                .reading(if *temporary { Action::Command } else { Action::StoreView }, query)
+                .needing(Need::Define, name),
+            CreateKind::Table(_) | CreateKind::Macro(_) => self.needing(Need::Define, name),
+            CreateKind::Dataset => self.unrestricted(Role::Writer, Some(name)),
+            CreateKind::Reference(..) => self.unrestricted(Role::Admin, Some(name)),
+        }
+    }
+
+    /// Only an admin erases history, or names paths of the server.
+    fn maintain(self, kind: &MaintainKind) -> Self {
+        use MaintainKind as M;
+        match kind {
+            M::DropSamples { table, .. } | M::RenameSamples(table, _) => self.needing(Need::Write, table),
+            M::Rename(name, _) | M::DropIndex(name, _) => self.needing(Need::Define, name),
+            M::CreateIndex(index) => self.needing(Need::Define, &index.table),
+            M::Undrop(what) => self.unrestricted(Role::Writer, Some(&what.table)),
+            M::UndropView(name) => self.unrestricted(Role::Writer, Some(name)),
+            M::CreateSnapshot(..) | M::DropSnapshot(..) => self.unrestricted(Role::Writer, None),
+            M::Archive { what, .. } | M::Unarchive(what) => self.unrestricted(Role::Admin, Some(&what.table)),
+            M::Vacuum | M::SetRetention(_) | M::Access(_) => self.unrestricted(Role::Admin, None),
+        }
+    }
+
+    fn reading(self, action: Action<'s>, query: &'s Query) -> Self {
+        Self { action, query: Some(Cow::Borrowed(query)), ..self }
+    }
+
+    fn naming(self, action: Action<'s>, name: &Name) -> Self {
+        Self { action, query: Some(Cow::Owned(rows_of(name))), ..self }
+    }
+
+    fn needing(mut self, need: fn(TableName) -> Need, name: &Name) -> Self {
+        self.needs.push(TableName::resolve(name).map_or(Need::Unrestricted(None), need));
+        Self { role: Role::Writer, ..self }
+    }
+
+    fn unrestricted(self, role: Role, changed: Option<&Name>) -> Self {
+        Self { role, needs: vec![Need::Unrestricted(changed.and_then(TableName::resolve))], ..self }
+    }
+
+    /// Returns the relations that the statement names to read them. Few statements ask, so they are found on demand.
+    pub(crate) fn reads(&self, catalog: &Catalog) -> BTreeSet<Relation> {
+        self.query
+            .as_ref()
+            .map(|query| Relation::named_by(catalog, query, &self.statement.text))
+            .unwrap_or_default()
+    }
+
+    /// Returns the table whose rows the query adds to or replaces.
+    pub(crate) const fn target(&self) -> Option<&'s Name> {
+        match self.action {
+            Action::Insert(insert) => Some(&insert.table),
+            Action::Change(table) => Some(table),
+            _ => None,
+        }
+    }
+
+    /// Returns the purpose of the query; that of an INSERT follows from its table.
+    pub(crate) const fn purpose(&self) -> Purpose {
+        if matches!(self.action, Action::CreateTable) { Purpose::Table } else { Purpose::Rows }
+    }
+
+    pub(crate) const fn reads_rows(&self) -> bool {
+        !matches!(self.action, Action::Command | Action::StoreView)
+    }
+
+    pub(crate) const fn takes_parameters(&self) -> bool {
+        matches!(self.action, Action::Return | Action::Export | Action::Insert(_) | Action::Change(_))
+    }
+}
+
+/// Returns the query of all rows of a relation.
+pub(crate) fn rows_of(name: &Name) -> Query {
+    Query::of_table(TableFactor::of(TableKind::Table(name.clone(), false), name.at))
+}
+
+/// Returns the values of the one run of a query, unless its plan has them.
+pub(crate) fn values(
+    parameters: &Parameters,
+    prepared: &genomdb_executor::Prepared,
+) -> Result<Option<ParamValues>, QueryError> {
+    if !parameters.are_bound() {
+        return Ok(None);
+    }
+    let names = prepared.parameters()?;
+    let runs = parameters.runs(names.iter().map(|(name, _)| name.as_str()))?;
+    let [run] = <[_; 1]>::try_from(runs)
+        .map_err(|runs| QueryError::invalid(format!("a query runs once, not {} times", runs.len())))?;
+    Ok(run.filter(|_| !names.is_empty()))
+}
+
+/// The parameters of a statement, by name, with their types where these are known.
+pub type ParameterTypes = Vec<(String, Option<arrow::datatypes::DataType>)>;

@@ -1,0 +1,196 @@
+//! VIEW-1: no change of the catalog gives a column name in a view another meaning, or a granted view more columns.
+//!
+//! Each view that reads a changed object is planned before and after the change. A change that makes a view fail is
+//! allowed; the one that repairs it is compared with the last version in which the view worked.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use genomdb_executor::Executor;
+use genomdb_grammar::ast::Statement;
+use genomdb_layout::{
+    access::{Grant, Grantee},
+    catalog::{Catalog, TableEntry, TableKind, ViewEntry},
+};
+use genomdb_loader::{LoadError, history_since};
+use genomdb_planner::{Meanings, Relation, TableName, with_large_stack};
+use genomdb_storage::Storage;
+
+use super::as_of::add_earlier_versions;
+
+/// Refuses a change that breaks VIEW-1. Blocks.
+pub(crate) fn check_views(storage: &Storage, before: &Catalog, after: &Catalog) -> Result<(), LoadError> {
+    let changed = redefined(before, after);
+    if changed.is_empty() {
+        return Ok(());
+    }
+    with_large_stack(|| {
+        let views = Relation::dependents(after, changed.clone());
+        if views.is_empty() {
+            return Ok(());
+        }
+        let refused = |reason| LoadError::Refused { reason };
+        // This executor opens no files.
+        let executor =
+            Executor::new(storage.clone(), Default::default()).map_err(|error| refused(error.to_string()))?;
+        for name in &views {
+            let view = View { storage, executor: &executor, name };
+            let Some(fault) = view.fault(before, after)? else { continue };
+            // The author of the change may be a restricted user, who must not learn of the view.
+            let grants = &after.lifecycle.policy.grants;
+            let writes = |grant: &&Grant| {
+                grant.may_write && changed.iter().any(|own| grant.on.covers(&own.dataset, &own.name))
+            };
+            if grants.iter().filter(writes).all(|grant| may_read(after, &grant.to, name)) {
+                return Err(refused(format!("view `{name}` {fault}")));
+            }
+            tracing::warn!("a change was refused: view `{name}` {fault}");
+            return Err(refused("this would change the meaning of a view; the log names it".to_owned()));
+        }
+        Ok(())
+    })
+}
+
+/// Returns the objects that are new, or have other column names or another text; none if there was no view.
+pub(super) fn redefined(before: &Catalog, after: &Catalog) -> Vec<TableName> {
+    fn columns(table: &TableEntry) -> (TableKind, Vec<&String>) {
+        let own = table.schema.fields().iter().filter(|_| table.kind == TableKind::Rows);
+        (table.kind, own.map(|field| field.name()).collect())
+    }
+    if before.views.is_empty() {
+        return Vec::new();
+    }
+    let kept: BTreeSet<_> = before.tables.iter().map(Arc::as_ptr).collect();
+    let tables = after.tables.iter().filter(|new| {
+        !kept.contains(&Arc::as_ptr(new))
+            && before.table(&new.dataset, &new.name).map(columns) != Some(columns(new))
+    });
+    let has_same_views = before.views == after.views;
+    let views = after.views.iter().filter(|new| !has_same_views && !before.views.contains(new));
+    let names = tables.map(|own| (&own.dataset, &own.name)).chain(views.map(|own| (&own.dataset, &own.name)));
+    names.map(|(dataset, name)| TableName::new(Some(dataset), name)).collect()
+}
+
+struct View<'a> {
+    storage: &'a Storage,
+    executor: &'a Executor,
+    name: &'a TableName,
+}
+
+/// A view as one catalog version has it.
+struct Planned {
+    columns: Vec<String>,
+    meanings: Meanings,
+    /// The macros that it calls. One that is replaced is meant to change the view.
+    macros: Vec<ViewEntry>,
+}
+
+impl View<'_> {
+    /// Returns what a change would do to the view, with the way out.
+    fn fault(&self, before: &Catalog, after: &Catalog) -> Result<Option<String>, LoadError> {
+        let Some(now) = self.plan(after) else { return Ok(None) };
+        let is_granted = self.hides_tables(after);
+        let Some(then) = self.last_plan(before)? else {
+            return Ok(now.meanings.outer_name().filter(|_| is_granted).map(|name| {
+                format!("is granted, and would take `{name}` from an outer query; DROP the view, and create it again afterwards")
+            }));
+        };
+        if let Some(name) = now.meanings.changed_since(&then.meanings).filter(|_| now.macros == then.macros) {
+            return Ok(Some(format!(
+                "would read another column as `{name}`; DROP the view, and create it again afterwards"
+            )));
+        }
+        // A column that is renamed shows nothing new.
+        let is_rename = now.columns.len() == then.columns.len() && self.has_same_sources(before, after);
+        let mut shown =
+            now.columns.iter().chain(now.meanings.arguments().filter(|_| now.macros == then.macros));
+        let was_shown = |column: &String| {
+            then.columns.contains(column)
+                || (!now.columns.contains(column) && then.meanings.arguments().any(|own| own == column))
+        };
+        let gained = shown.find(|column| is_granted && !is_rename && !was_shown(column));
+        Ok(gained.map(|column| {
+            format!("is granted, and would gain the column `{column}`; list its columns in place of `*`, or REVOKE it first")
+        }))
+    }
+
+    fn entry<'c>(&self, catalog: &'c Catalog) -> Option<&'c ViewEntry> {
+        catalog.view(&self.name.dataset, &self.name.name)
+    }
+
+    fn plan(&self, catalog: &Catalog) -> Option<Planned> {
+        let text = &self.entry(catalog)?.text;
+        let Statement::Query(query) = genomdb_grammar::parse(text).ok()? else { return None };
+        let named = |catalog: &Catalog| Relation::named_by(catalog, &query, text);
+        let mut whole = catalog.clone();
+        add_earlier_versions(self.storage, catalog, &mut whole, named(catalog), query.at.0).ok()?;
+        let bound = self.executor.meanings(&Arc::new(whole), &query, text).ok()?;
+        let macros = named(catalog).into_iter().filter_map(|relation| match relation {
+            Relation::Macro(name) => catalog.view(&name.dataset, &name.name).cloned(),
+            _ => None,
+        });
+        let columns = bound.plan.schema().fields().iter().map(|field| field.name().to_lowercase()).collect();
+        Some(Planned { columns, meanings: bound.meanings, macros: macros.collect() })
+    }
+
+    /// Plans the view in the newest version that allows it, as far as the history goes back.
+    fn last_plan(&self, current: &Catalog) -> Result<Option<Planned>, LoadError> {
+        if let Some(planned) = self.plan(current) {
+            return Ok(Some(planned));
+        }
+        let mut catalog = current.clone();
+        for change in history_since(self.storage, current, current.lifecycle.oldest)?.iter().rev() {
+            let later = catalog.clone();
+            if change.undo(&mut catalog).is_err() || self.entry(&catalog) != self.entry(current) {
+                break;
+            }
+            if !redefined(&later, &catalog).is_empty()
+                && let Some(planned) = self.plan(&catalog)
+            {
+                return Ok(Some(planned));
+            }
+        }
+        Ok(None)
+    }
+
+    fn tables(&self, catalog: &Catalog) -> Vec<TableName> {
+        let read = Relation::closure(catalog, [Relation::View(self.name.clone())]).into_iter();
+        read.filter(|own| matches!(own, Relation::Table(_) | Relation::Calls(_)))
+            .map(|own| own.name().clone())
+            .collect()
+    }
+
+    /// Whether a change keeps all views, and the tables of this one with their sources and widths, as RENAME COLUMN does.
+    fn has_same_sources(&self, before: &Catalog, after: &Catalog) -> bool {
+        let sources = |catalog: &Catalog, name: &TableName| {
+            let table = catalog.table(&name.dataset, &name.name)?;
+            Some((
+                table.id,
+                table.schema.fields().len(),
+                Vec::from_iter(table.sources.iter().map(|source| (source.name.clone(), source.records))),
+            ))
+        };
+        before.views == after.views
+            && self.tables(after).iter().all(|name| sources(before, name) == sources(after, name))
+    }
+
+    /// Whether somebody may read the view, but not all of its tables.
+    fn hides_tables(&self, catalog: &Catalog) -> bool {
+        let (TableName { dataset, name }, tables) = (self.name, self.tables(catalog));
+        let mut grants =
+            catalog.lifecycle.policy.grants.iter().filter(|grant| grant.on.covers(dataset, name));
+        self.entry(catalog).is_some_and(ViewEntry::is_shared)
+            && grants.any(|grant| !tables.iter().all(|table| may_read(catalog, &grant.to, table)))
+    }
+}
+
+fn may_read(catalog: &Catalog, holder: &Grantee, object: &TableName) -> bool {
+    let policy = &catalog.lifecycle.policy;
+    let own = match holder {
+        Grantee::User(user) => policy.grantees_of(user),
+        other => vec![other.clone(), Grantee::Public],
+    };
+    policy
+        .grants
+        .iter()
+        .any(|grant| own.contains(&grant.to) && grant.on.covers(&object.dataset, &object.name))
+}

@@ -1,0 +1,57 @@
+//! `EXPLAIN`: the plan of the query of a statement.
+
+use genomdb_executor::ExplainRequest;
+use genomdb_grammar::ast::{self, OptionValue};
+use genomdb_planner::Purpose;
+
+use crate::{
+    Context, QueryError,
+    bind::{Action, BoundStatement},
+    queries::Started,
+};
+
+pub(crate) async fn run(context: &mut Context<'_>, explain: &ast::Explain) -> Result<Started, QueryError> {
+    let (explained, at) =
+        (BoundStatement::of_part(context.statement, &explain.statement), explain.statement.at().0);
+    let Some(query) = explained.query.as_deref().filter(|_| explained.reads_rows()) else {
+        return Err(QueryError::at(at, "EXPLAIN explains queries, and statements that run one"));
+    };
+    if explain.analyze && !matches!(explained.action, Action::Return) {
+        return Err(QueryError::at(at, "EXPLAIN ANALYZE runs only queries")
+            .with_hint("leave ANALYZE out, or give it the query alone"));
+    }
+    if let Some(option) = explain.options.first() {
+        let message = format!("`{}` is not an option of EXPLAIN", option.name);
+        return Err(
+            QueryError::at(option.at.0, message).with_hint("the options are ANALYZE, VERBOSE and FORMAT")
+        );
+    }
+    let request = ExplainRequest {
+        analyze: explain.analyze,
+        verbose: explain.verbose,
+        format: explain.format.as_ref().map(explain_format).transpose()?,
+    };
+    let pin = context.pin().await?;
+    let purpose = match (
+        explained.target().map(|name| super::names::table(pin.catalog(), name)).transpose()?,
+        explained.action,
+    ) {
+        (Some(table), Action::Insert(insert)) => Purpose::of_insert(table, insert),
+        _ => explained.purpose(),
+    };
+    let text = &context.statement.text;
+    let prepared = context.executor().with_purpose(purpose).explain(pin.catalog(), query, text, &request)?;
+    context.start(&prepared, None, pin).await
+}
+
+/// The engine's name of a format; psql's names mean the same.
+fn explain_format(format: &OptionValue) -> Result<String, QueryError> {
+    let name = format.as_text().unwrap_or_default().to_lowercase();
+    match name.as_str() {
+        "json" => Ok("pgjson".to_owned()),
+        "text" => Ok("indent".to_owned()),
+        "pgjson" | "indent" | "tree" | "graphviz" => Ok(name),
+        _ => Err(QueryError::at(format.at.0, format!("unknown EXPLAIN format `{name}`"))
+            .with_hint("the formats are text, tree, json and graphviz")),
+    }
+}

@@ -1,0 +1,156 @@
+//! Opens a node: on a data directory, as a client of a cluster, or within one.
+
+use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
+
+use genomdb_executor::Executor;
+use genomdb_loader::TieredStore;
+use genomdb_storage::{ClusterNode, ClusterTls, Freshness, Storage};
+use tokio::sync::Semaphore;
+
+use super::{INGESTS_MAX, LOADS_MAX, Node, Upkeep};
+use crate::{
+    Accounts, Config, OpenError,
+    admission::Admission,
+    catalog::{CatalogStore, check_views},
+    data_directory::{self, check_data_directory},
+    distributed::{Peers, check_nodes},
+    files::{DataFiles, lines_of, open_bucket},
+    heavy::HeavyThreads,
+    queries::Queries,
+};
+
+fn with_settings(executor: Executor, settings: &BTreeMap<String, String>) -> Result<Executor, OpenError> {
+    let set = |executor: Executor, (name, value): (&String, &String)| {
+        genomdb_executor::ignored_setting(name, value).inspect(|warning| tracing::warn!("{warning}"));
+        executor.with_setting(name, value)
+    };
+    settings.iter().try_fold(executor, set).map_err(OpenError::Session)
+}
+
+impl Node {
+    /// Opens a data folder, creating it if there is none.
+    ///
+    /// # Errors
+    ///
+    /// If the folder cannot be used, is in use by another process, or was written by a later version.
+    pub fn open(folder: &Path, config: &Config) -> Result<Self, OpenError> {
+        check_data_directory(folder)?;
+        let storage = Storage::open(folder, config.storage.clone())?;
+        let mut loader = config.loader.clone();
+        loader.spill_folder = folder.join("spill");
+        Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
+    }
+
+    /// Opens a data folder together with the other processes of its user on this machine: it does not matter
+    /// which of them began, or ends. Nothing is written before a statement or a load writes, also not the folder.
+    ///
+    /// # Errors
+    ///
+    /// If the folder can neither be used nor read, or was written by a later version; or if the process that has
+    /// it open does not answer.
+    pub fn share(folder: &Path, config: &Config) -> Result<Self, OpenError> {
+        /// The process that has the folder may be busy, and one that was stopped never answers.
+        const REACH_WITHIN: Duration = Duration::from_secs(15);
+        check_data_directory(folder)?;
+        let storage = Storage::share(folder, config.storage.clone())?;
+        storage.reach(REACH_WITHIN)?;
+        let mut loader = config.loader.clone();
+        loader.spill_folder = folder.join("spill");
+        Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
+    }
+
+    /// Reaches a cluster through one of its nodes ("host:port"). What a load spills lies in the folder that
+    /// [`Config::loader`] says.
+    ///
+    /// # Errors
+    ///
+    /// If no node answers within five seconds, or the session cannot be made.
+    pub fn connect(addresses: &[String], config: &Config) -> Result<Self, OpenError> {
+        Self::connect_with(addresses, config, None)
+    }
+
+    /// As [`Node::connect`], with the certificates that the nodes require.
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::connect`].
+    pub fn connect_with(
+        addresses: &[String],
+        config: &Config,
+        tls: Option<ClusterTls>,
+    ) -> Result<Self, OpenError> {
+        /// A node that starts again is back by then; whoever mistyped an address need not wait longer.
+        const REACH_WITHIN: Duration = Duration::from_secs(5);
+        let storage = Storage::connect_with(addresses, config.storage.clone(), tls)?;
+        storage.reach(REACH_WITHIN)?;
+        genomdb_loader::check_archives_with(&storage, check_nodes);
+        let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, None)));
+        let node = Self { peers, ..Self::new(storage.clone(), storage, config.loader.clone(), config)? };
+        data_directory::collect_leftovers(&node.storage);
+        Ok(node)
+    }
+
+    /// Answers statements in a process that is a node of a cluster.
+    ///
+    /// What scans read comes from the replicas of this process where it has them; it is as fresh as if it
+    /// came from their leaders. Nothing is asked of the cluster yet: it may have no leader.
+    ///
+    /// # Errors
+    ///
+    /// If the session cannot be made.
+    pub fn within(cluster: &ClusterNode, folder: &Path, config: &Config) -> Result<Self, OpenError> {
+        let storage = cluster.storage();
+        genomdb_loader::check_archives_with(&storage, check_nodes);
+        let mut loader = config.loader.clone();
+        loader.spill_folder = folder.join("spill");
+        let nearby = storage.with_freshness(Freshness::LinearizableNearby);
+        let heavy = HeavyThreads::start(None).map_err(|error| OpenError::Session(error.into()))?;
+        let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, Some(cluster.id()))));
+        Ok(Self { heavy: Some(Arc::new(heavy)), peers, ..Self::new(storage, nearby, loader, config)? })
+    }
+
+    fn new(
+        storage: Storage,
+        scanned: Storage,
+        loader: genomdb_loader::Config,
+        config: &Config,
+    ) -> Result<Self, OpenError> {
+        let mut queries = config.executor.clone();
+        // A question leaves nothing in a folder that is not there, or belongs to somebody else.
+        let is_there = loader.spill_folder.parent().is_some_and(|data| data.try_exists().unwrap_or(false));
+        let mut cache = None;
+        if is_there && !storage.is_looking_on() {
+            queries.spill_folder.clone_from(&loader.spill_folder);
+            // Only in a data directory does VACUUM find the cache.
+            cache = (loader.spill_folder != config.loader.spill_folder)
+                .then(|| loader.spill_folder.with_file_name("cache"));
+        }
+        genomdb_loader::check_changes_with(&storage, check_views);
+        genomdb_loader::configure_archives(&storage, open_bucket, cache);
+        let executor = Executor::new(scanned.clone(), queries).map_err(OpenError::Session)?;
+        let executor = executor.with_lines(lines_of).with_blocks(Arc::new(TieredStore(scanned)));
+        let executor = with_settings(executor, &config.settings)?;
+        let users = config.users.iter().map(|(user, settings)| {
+            Ok::<_, OpenError>((user.clone(), with_settings(executor.clone(), settings)?))
+        });
+        let users = users.collect::<Result<_, _>>()?;
+        Ok(Self {
+            catalogs: CatalogStore::new(storage.clone()),
+            upkeep: Upkeep::default(),
+            executor,
+            loads: Arc::new(Semaphore::new(LOADS_MAX as usize)),
+            ingests: Arc::new(Semaphore::new(INGESTS_MAX as usize)),
+            load_folders: config.load_folders.clone(),
+            files: DataFiles::new(storage.clone(), loader.clone()),
+            queries: Queries::default(),
+            accounts: Accounts::new(storage.clone()),
+            admission: Admission::new(config.admission.clone()),
+            users,
+            heavy: None,
+            deep: Default::default(),
+            peers: None,
+            storage,
+            loader,
+        })
+    }
+}

@@ -1,0 +1,189 @@
+//! Statements that are planned before their parameters have values.
+
+use std::sync::Arc;
+
+use arrow::datatypes::SchemaRef;
+use datafusion::{common::ParamValues, execution::SendableRecordBatchStream, scalar::ScalarValue};
+use genomdb_grammar::ast;
+use genomdb_planner::{Warning, Warnings};
+
+use super::path::{Begun, admit, finish};
+use crate::{
+    Answer, Context, Node, QueryError, Registration, Session, Statement,
+    bind::{BoundStatement, ParameterTypes},
+    command, missing_directory,
+    queries::Started,
+    stack::{Deep, may_be_deep, on_stack, with_stack},
+};
+
+/// A query that was planned once, to be run often.
+#[derive(Clone, Debug)]
+pub struct Prepared {
+    statement: Statement,
+    plan: Arc<Deep<genomdb_executor::Prepared>>,
+    /// The user with whose rights it was planned.
+    principal: crate::Principal,
+}
+
+/// Returns the parameters of an `INSERT`, without changing anything.
+///
+/// # Errors
+///
+/// If the statement is wrong.
+pub async fn parameters_of_insert(
+    node: &Node,
+    session: &Session,
+    statement: &Statement,
+    insert: &ast::Insert,
+) -> Result<ParameterTypes, QueryError> {
+    let parameters = with_stack(true, command::insert::parameters(node, session, statement, insert)).await;
+    parameters.map_err(|error| statement.error(error))
+}
+
+/// Returns the parameters of an `UPDATE` or `DELETE`, without changing anything.
+///
+/// # Errors
+///
+/// If the statement is wrong.
+pub async fn parameters_of_change(
+    node: &Node,
+    session: &Session,
+    statement: &Statement,
+    change: &ast::Change,
+) -> Result<ParameterTypes, QueryError> {
+    let pin = node.pin_catalog(session, &BoundStatement::new(statement)).await?;
+    on_stack(true, || {
+        session.executor().prepare(pin.catalog(), &change.query(), &statement.text)?.parameters()
+    })
+    .map_err(|error| statement.error(error))
+}
+
+/// Plans a query.
+///
+/// # Errors
+///
+/// If the statement is wrong or no query.
+pub async fn prepare(node: &Node, session: &Session, statement: &Statement) -> Result<Prepared, QueryError> {
+    let ast::Statement::Query(query) = &statement.ast else {
+        return Err(QueryError::at(statement.ast.at().0, "only a query can be prepared"));
+    };
+    let pin = node.pin_catalog(session, &BoundStatement::new(statement)).await?;
+    let is_deep = may_be_deep(statement, pin.catalog());
+    let plan = on_stack(is_deep, || session.executor().prepare(pin.catalog(), query, &statement.text))
+        .map_err(QueryError::from);
+    if let Err(error) = &plan {
+        node.audit_unplanned(session.principal(), &BoundStatement::new(statement), error).await;
+    }
+    Ok(Prepared {
+        statement: statement.clone(),
+        plan: plan.map(|plan| Arc::new(Deep::new(is_deep, plan)))?,
+        principal: session.principal().clone(),
+    })
+}
+
+impl Prepared {
+    /// Returns the columns of the result.
+    pub fn schema(&self) -> &SchemaRef {
+        self.plan.schema()
+    }
+
+    /// Returns the warnings that planning found, at the levels of a session; a run may find more.
+    pub fn warnings(&self, session: &Session) -> Vec<Warning> {
+        let warnings = Warnings::default();
+        // A warning that is an error is reported when the query runs.
+        let _error = warnings.adopt(self.plan.warnings(), &session.query_options().warnings);
+        warnings.to_vec()
+    }
+
+    /// Returns the columns of the result with the values of parameters, which may decide their types.
+    ///
+    /// # Errors
+    ///
+    /// If a value is missing or does not fit.
+    pub fn schema_with(&self, parameters: Option<ParamValues>) -> Result<SchemaRef, QueryError> {
+        match parameters {
+            Some(parameters) => on_stack(self.plan.is_deep, || {
+                Ok(Arc::clone(
+                    self.plan.bind(parameters).map_err(|error| self.statement.error(error))?.schema(),
+                ))
+            }),
+            None => Ok(Arc::clone(self.plan.schema())),
+        }
+    }
+
+    /// Returns the parameters, `$1` or `$name`, with their types where these are known.
+    ///
+    /// # Errors
+    ///
+    /// If a parameter is used with two types.
+    pub fn parameters(&self) -> Result<ParameterTypes, QueryError> {
+        self.plan.parameters().map_err(|error| self.statement.error(error))
+    }
+
+    /// Runs the query with the values of `$1`, `$2`, …; on the newest data, planned anew if that changed.
+    ///
+    /// # Errors
+    ///
+    /// If a value is missing or does not fit, or the query fails before its first row.
+    pub async fn run(
+        &self,
+        node: &Node,
+        session: &Session,
+        parameters: Vec<ScalarValue>,
+    ) -> Result<SendableRecordBatchStream, QueryError> {
+        let registration = node.queries().begin(self.statement.text.clone(), session.principal());
+        let parameters = (!parameters.is_empty()).then(|| ParamValues::from(parameters));
+        self.run_as(node, session, parameters, registration).await
+    }
+
+    /// Runs the query as [`Prepared::run`] does, under an entry that is listed already.
+    ///
+    /// # Errors
+    ///
+    /// As [`Prepared::run`].
+    pub async fn run_as(
+        &self,
+        node: &Node,
+        session: &Session,
+        parameters: Option<ParamValues>,
+        registration: Registration,
+    ) -> Result<SendableRecordBatchStream, QueryError> {
+        let mut context = Context::new(node, session, &self.statement, registration);
+        let begun = self.begin(&mut context, parameters).await;
+        match finish(begun.map(Begun::Rows), context.registration) {
+            Ok(Answer::Rows(rows)) => Ok(rows),
+            Ok(Answer::Done(message)) => Err(QueryError::invalid(message)),
+            Err(error) => Err(self.statement.error(error)),
+        }
+    }
+
+    async fn begin(
+        &self,
+        context: &mut Context<'_>,
+        parameters: Option<ParamValues>,
+    ) -> Result<Started, QueryError> {
+        admit(context).await?;
+        let pin = context.pin().await?;
+        let is_current = !pin.is_private() && pin.catalog().version == self.plan.catalog().version;
+        let renewed;
+        let prepared = if is_current && self.principal == *context.session.principal() {
+            self
+        } else {
+            renewed = prepare(context.node, context.session, &self.statement).await?;
+            &renewed
+        };
+        with_stack(prepared.plan.is_deep, context.start(&prepared.plan, parameters, pin)).await
+    }
+}
+
+impl Node {
+    /// Plans a query once, to be run often: with other parameters for `$1`, `$2`, … each time.
+    ///
+    /// # Errors
+    ///
+    /// If the statement is wrong or no query.
+    pub async fn prepare(&self, session: &Session, statement: &Statement) -> Result<Prepared, QueryError> {
+        let prepared = prepare(self, session, statement).await;
+        prepared.map_err(|error| missing_directory::explain(self.storage(), statement.error(error)))
+    }
+}

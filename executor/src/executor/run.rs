@@ -1,0 +1,85 @@
+//! From a prepared query to the physical plan of one run.
+
+use std::sync::Arc;
+
+use datafusion::{
+    common::{ParamValues, Result},
+    execution::{SendableRecordBatchStream, SessionState, TaskContext},
+};
+use genomdb_planner::Warnings;
+
+use crate::{
+    Executor, Planned, Prepared, QueryOptions, Running, Usage,
+    planned::{operators, task_context},
+    relations::contig_names::with_contigs,
+    resources::{memory::QueryMemory, usage::RunOptions},
+    session,
+};
+
+impl Executor {
+    /// Starts a query at once.
+    ///
+    /// # Errors
+    ///
+    /// As [`Executor::physical`] and [`Planned::start`].
+    pub async fn run(&self, prepared: &Prepared, parameters: Option<ParamValues>) -> Result<Running> {
+        self.physical(prepared, parameters, Arc::default()).await?.start()
+    }
+
+    /// Makes the physical plan of one run of a query: its blocks and its operators. The run adds the
+    /// resources that it uses to `usage`, which belongs to this run alone.
+    ///
+    /// # Errors
+    ///
+    /// If a parameter is missing or of a wrong type, a region names an unknown contig, or the plan fails.
+    pub async fn physical(
+        &self,
+        prepared: &Prepared,
+        parameters: Option<ParamValues>,
+        usage: Arc<Usage>,
+    ) -> Result<Planned> {
+        let bound = parameters.map(|parameters| prepared.bind(parameters)).transpose()?;
+        let prepared = bound.as_ref().unwrap_or(prepared);
+        let options = self.query_options();
+        usage.warnings().adopt(&prepared.warnings, &options.warnings)?;
+        let memory = Arc::new(QueryMemory::new(options.max_memory, Arc::clone(&self.memory)));
+        let runtime = session::runtime(Arc::clone(&memory), &self.config.spill_folder)?;
+        usage.begin(Arc::clone(&runtime.memory_pool), options.max_bytes_scanned.0);
+        let state = self.state_of_run(&usage, usage.warnings(), &options)?;
+        let logical = Arc::new(with_contigs(prepared.plan.clone(), usage.warnings().clone()).await?);
+        let (plan, context) = (operators(&logical, &state).await?, task_context(&state, runtime, usage));
+        Ok(Planned { plan, context, memory: Some(memory), logical, state: Arc::new(state), is_staged: false })
+    }
+
+    /// Runs a query with the memory and the usage of another one, which does not get its warnings.
+    pub(crate) async fn run_within(
+        &self,
+        prepared: Prepared,
+        outer: &TaskContext,
+    ) -> Result<SendableRecordBatchStream> {
+        let (usage, warnings) = (Usage::of(outer), Warnings::default());
+        let state =
+            self.state_of_run(&usage, &warnings, &QueryOptions::of(outer.session_config().options()))?;
+        let logical = Arc::new(with_contigs(prepared.plan, warnings).await?);
+        let (plan, context) =
+            (operators(&logical, &state).await?, task_context(&state, outer.runtime_env(), usage));
+        Ok(Planned { plan, context, memory: None, logical, state: Arc::new(state), is_staged: false }
+            .start()?
+            .stream)
+    }
+
+    fn state_of_run(
+        &self,
+        usage: &Arc<Usage>,
+        warnings: &Warnings,
+        options: &QueryOptions,
+    ) -> Result<SessionState> {
+        let mut state = self.state.as_ref().clone();
+        let settings = state.config_mut().options_mut();
+        settings.extensions.insert(RunOptions(Arc::clone(usage)));
+        settings.extensions.insert(warnings.clone());
+        session::fit_memory(settings, options.max_memory)?;
+        state.mark_start_execution();
+        Ok(state)
+    }
+}

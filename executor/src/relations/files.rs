@@ -1,0 +1,294 @@
+//! Files that a query reads where they lie. The crates above open them; a scan treats them as any table.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    sync::Arc,
+};
+
+use arrow::array::StringArray;
+use datafusion::{
+    common::{Result, plan_err, tree_node::TreeNodeRecursion},
+    datasource::source_as_provider,
+    logical_expr::{LogicalPlan, TableScan},
+};
+use genomdb_genome::{
+    Interval, RegionSet,
+    alignment::tag::{TagKey, TagType},
+};
+use genomdb_layout::{
+    block::{BlockReader, Field, PartRows, RowRanges},
+    catalog::{SourceSummary, TableEntry},
+    rows::KeepBlocks,
+};
+use genomdb_planner::Warnings;
+use parking_lot::Mutex;
+
+use crate::relations::table::StoredTable;
+
+/// Opens files for queries.
+pub trait Files: fmt::Debug + Send + Sync {
+    /// Opens the file, or the files, of an address as one table. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If they cannot be read, or the user may not read them.
+    fn open(&self, address: &str) -> Result<Arc<dyn FileTable>>;
+
+    /// Opens a FASTA whose sequences are read in part. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If it cannot be read, or the user may not read it.
+    fn sequences(&self, address: &str) -> Result<Arc<dyn Sequences>>;
+
+    /// Returns the error of a statement that was stopped while it is planned.
+    fn interruption(&self) -> Option<datafusion::common::DataFusionError> {
+        None
+    }
+}
+
+/// The sequences of a file. All methods may block.
+pub trait Sequences: fmt::Debug + Send + Sync {
+    /// Returns the name of a sequence, if there is one of this name.
+    fn named(&self, name: &str) -> Option<&str>;
+
+    /// Returns the letters of a sequence in a stretch, as far as it goes.
+    ///
+    /// # Errors
+    ///
+    /// If there is no such sequence, or the file cannot be read.
+    fn letters(&self, name: &str, stretch: Interval) -> Result<String>;
+}
+
+/// A function that makes the rows of a part of a file, on any thread.
+pub type FilePart = Box<dyn FnOnce() -> Result<PartRows> + Send>;
+
+/// The parts of files in their order, each with the place of its file.
+pub type FileParts = Box<dyn Iterator<Item = Result<(usize, FilePart)>> + Send>;
+
+/// Files as a table. All methods may block.
+pub trait FileTable: fmt::Debug + Send + Sync {
+    /// Returns the table that a load of the files would make, and whether all of its columns are known: the tags of
+    /// alignments may not be.
+    fn entry(&self) -> (Arc<TableEntry>, bool);
+
+    /// Returns the headers of the files.
+    fn headers(&self) -> Vec<Vec<u8>>;
+
+    /// Returns the table with the tags of its alignments in `regions`, or of all.
+    ///
+    /// # Errors
+    ///
+    /// If a file cannot be read.
+    fn surveyed(&self, regions: Option<&RegionSet>) -> Result<Arc<TableEntry>>;
+
+    /// Says how the files are read for rows in `regions`.
+    fn access(&self, regions: Option<&RegionSet>) -> String;
+
+    /// Reads the rows that may lie in `regions`, or all. Those with places have the `fields` only.
+    fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts;
+
+    /// Reads as [`FileTable::read`] does, and reports where the files depart from their specification. Row groups
+    /// that are not to be kept need not be read.
+    fn read_with_warnings(
+        &self,
+        fields: &BTreeSet<Field>,
+        (regions, _): (Option<&RegionSet>, Option<KeepBlocks>),
+        _: Warnings,
+    ) -> FileParts {
+        self.read(fields, regions)
+    }
+}
+
+/// A function that returns rows of a block, which are variants or features, as the lines of their file.
+pub type LinesOf = fn(&TableEntry, &SourceSummary, &BlockReader, &RowRanges) -> Result<StringArray>;
+
+/// Refuses every block.
+pub(crate) fn no_lines(
+    _: &TableEntry,
+    source: &SourceSummary,
+    _: &BlockReader,
+    _: &RowRanges,
+) -> Result<StringArray> {
+    plan_err!("records of `{}` cannot be written here", source.name)
+}
+
+/// Refuses every file.
+#[derive(Debug)]
+pub(crate) struct NoFiles;
+
+impl Files for NoFiles {
+    fn open(&self, address: &str) -> Result<Arc<dyn FileTable>> {
+        plan_err!("`{address}`: files cannot be queried here")
+    }
+
+    fn sequences(&self, address: &str) -> Result<Arc<dyn Sequences>> {
+        plan_err!("`{address}`: files cannot be queried here")
+    }
+}
+
+/// The files of a restricted user: none, as those of the server may hold what the grants hide.
+#[derive(Debug)]
+pub(crate) struct ForbiddenFiles(pub(crate) Arc<dyn Files>);
+
+impl Files for ForbiddenFiles {
+    fn open(&self, address: &str) -> Result<Arc<dyn FileTable>> {
+        plan_err!("`{address}`: a restricted user cannot query files; upload the file into a table")
+    }
+
+    fn sequences(&self, address: &str) -> Result<Arc<dyn Sequences>> {
+        plan_err!("unknown reference `{address}`")
+    }
+
+    fn interruption(&self) -> Option<datafusion::common::DataFusionError> {
+        self.0.interruption()
+    }
+}
+
+/// The files that one query names.
+#[derive(Debug)]
+pub(crate) struct QueryFiles<'a> {
+    pub(crate) files: Arc<dyn Files>,
+    /// The text of the query, which may name tags.
+    text: &'a str,
+    opened: Mutex<BTreeMap<String, OpenedFile>>,
+}
+
+/// Files that a query names, with the table as far as it is known.
+#[derive(Clone, Debug)]
+pub(crate) struct OpenedFile {
+    pub(crate) table: Arc<dyn FileTable>,
+    pub(crate) entry: Arc<TableEntry>,
+    /// Whether the tags are only those that the query names, in types that are guessed.
+    is_guess: bool,
+}
+
+impl<'a> QueryFiles<'a> {
+    pub(crate) fn new(files: Arc<dyn Files>, text: &'a str) -> Self {
+        Self { files, text, opened: Mutex::default() }
+    }
+
+    /// Opens files, unless the query has named them before.
+    pub(crate) fn open(&self, address: &str) -> Result<OpenedFile> {
+        if let Some(opened) = self.opened.lock().get(address) {
+            return Ok(opened.clone());
+        }
+        let table = self.files.open(address)?;
+        let (mut entry, is_known) = table.entry();
+        if !is_known {
+            Arc::make_mut(&mut entry).merge_tags(named_tags(self.text));
+        }
+        let opened = OpenedFile { table, entry, is_guess: !is_known };
+        self.opened.lock().insert(address.to_owned(), opened.clone());
+        Ok(opened)
+    }
+
+    /// Tells whether a plan may lack tags of alignments.
+    pub(crate) fn has_guesses(&self) -> bool {
+        self.opened.lock().values().any(|opened| opened.is_guess)
+    }
+
+    /// Finds the tags of the alignments whose tags a query reads; returns whether it must be planned anew. `plan` is
+    /// its optimised plan, if the guessed tags allow one.
+    ///
+    /// `has_raw_tags` tells that all tags are read as they stand in the file, whatever they are.
+    pub(crate) fn survey(&self, plan: Option<&LogicalPlan>, has_raw_tags: bool) -> Result<bool> {
+        let mut wanted: BTreeMap<String, Option<RegionSet>> = BTreeMap::new();
+        let mut opened = self.opened.lock();
+        match plan {
+            None => wanted.extend(opened.keys().map(|address| (address.clone(), None))),
+            Some(plan) => {
+                plan.apply_with_subqueries(|node| {
+                    if let LogicalPlan::TableScan(scan) = node
+                        && let Some((address, regions)) = tags_read_by(scan)?
+                    {
+                        // Of several scans of a file, one may need the tags that another does not.
+                        let regions = if wanted.contains_key(&address) { None } else { regions };
+                        wanted.insert(address, regions);
+                    }
+                    Ok(TreeNodeRecursion::Continue)
+                })?;
+            }
+        }
+        let mut is_new = false;
+        for (address, opened) in opened.iter_mut().filter(|(_, opened)| opened.is_guess) {
+            opened.is_guess = false;
+            let is_enough = plan.is_some() && has_raw_tags && opened.entry.tags.is_empty();
+            let Some(regions) = wanted.get(address).filter(|_| !is_enough) else { continue };
+            opened.entry = opened.table.surveyed(regions.as_ref())?;
+            is_new = true;
+        }
+        Ok(is_new)
+    }
+}
+
+/// Returns the address of the files that a scan reads, and its regions, if it reads tags of alignments there.
+fn tags_read_by(scan: &TableScan) -> Result<Option<(String, Option<RegionSet>)>> {
+    let provider = source_as_provider(&scan.source)?;
+    let Some((address, table)) = provider.downcast_ref::<StoredTable>().and_then(StoredTable::files) else {
+        return Ok(None);
+    };
+    let is_tags = |index: usize| scan.source.schema().field(index).name() == "tags";
+    let of_output = match &scan.projection {
+        Some(columns) => columns.iter().any(|index| is_tags(*index)),
+        None => true,
+    };
+    let of_filter = || {
+        let columns = scan.filters.iter().flat_map(|filter| filter.column_refs());
+        columns.into_iter().any(|column| column.name == "tags")
+    };
+    if !of_output && !of_filter() {
+        return Ok(None);
+    }
+    Ok(Some((address.to_owned(), table.pruning(&scan.filters)?.regions)))
+}
+
+/// Returns the tags that a text names, as `tags.NM` or `tags['NM']`, with their usual types.
+fn named_tags(text: &str) -> BTreeSet<(TagKey, TagType)> {
+    let rests = text.match_indices(['t', 'T']).filter_map(|(start, _)| {
+        let (word, rest) = text.get(start..)?.split_at_checked(4)?;
+        word.eq_ignore_ascii_case("tags").then_some(rest)
+    });
+    let keys = rests.filter_map(|rest| {
+        let rest = rest.trim_start();
+        let name = rest.strip_prefix('.').or_else(|| rest.strip_prefix('['))?;
+        let name = name.trim_start().trim_start_matches(['\'', '"']);
+        let key = *name.as_bytes().first_chunk::<2>()?;
+        key.iter().all(u8::is_ascii_alphanumeric).then_some(TagKey(key))
+    });
+    keys.map(|key| (key, TagType::Single(usual_type(key)))).collect()
+}
+
+/// Returns the type that the specification of tags gives one, as far as a query can tell it from a number.
+const fn usual_type(key: TagKey) -> u8 {
+    match &key.0 {
+        b"BC" | b"BQ" | b"BZ" | b"CB" | b"CC" | b"CO" | b"CQ" | b"CR" | b"CS" | b"CT" | b"CY" | b"E2"
+        | b"FS" | b"LB" | b"MC" | b"MD" | b"MI" | b"MM" | b"OA" | b"OC" | b"OQ" | b"OX" | b"PG" | b"PT"
+        | b"PU" | b"Q2" | b"QT" | b"QX" | b"R2" | b"RG" | b"RX" | b"SA" | b"U2" | b"UB" | b"UR" | b"UY"
+        | b"XA" => b'Z',
+        _ => b'i',
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tags_are_found_in_a_text() {
+        let found = |text: &str| {
+            let tags = named_tags(text).into_iter();
+            let tags = tags.map(|(key, kind)| match kind {
+                TagType::Single(kind) => format!("{key}:{}", char::from(kind)),
+                TagType::Array(_) => panic!("{text}"),
+            });
+            tags.collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!(
+            found("SELECT tags.NM, r.tags['MD'] FROM 'x.bam' r WHERE TAGS [ 'AS'] > 3"),
+            "AS:i MD:Z NM:i"
+        );
+        assert_eq!(found("SELECT tags, stags, tagsNM, 'tags' FROM 'tags.b' -- tags.é"), "");
+    }
+}

@@ -1,0 +1,198 @@
+//! Reads letters of references for the function `sequence`: only the pieces that hold them.
+
+use std::{fmt, sync::Arc};
+
+use datafusion::common::{Result, plan_err};
+use genomdb_genome::{ContigId, Interval, Region, RegionSet};
+use genomdb_layout::{
+    block::{BlockReader, Field, RowRanges},
+    catalog::TableKind,
+};
+use genomdb_planner::{BlockGet, Place, Pruning, References, Relation};
+use parking_lot::Mutex;
+
+use crate::{
+    columns::View,
+    error::{ExecutorError, HexKey},
+    relations::{
+        dataset::Dataset,
+        files::{Files, Sequences},
+        snapshot::Snapshot,
+    },
+    resources::reactor::off_the_reactor,
+    selection::{BlockCursor, Selection},
+};
+
+/// The references of a snapshot.
+pub(crate) struct SnapshotReferences {
+    snapshot: Arc<Snapshot>,
+    files: Arc<dyn Files>,
+    /// The file that was opened last, by its address.
+    file: Mutex<Option<(String, Arc<dyn Sequences>)>>,
+    /// The piece that was read last: neighbours are often asked for one after the other.
+    last: Mutex<Option<Piece>>,
+}
+
+/// Letters of a reference that lie in one block.
+struct Piece {
+    dataset: Arc<Dataset>,
+    contig: ContigId,
+    start: u64,
+    letters: Arc<str>,
+}
+
+impl fmt::Debug for SnapshotReferences {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SnapshotReferences").finish_non_exhaustive()
+    }
+}
+
+impl References for SnapshotReferences {
+    fn letters(&self, reference: &str, place: Place<'_>) -> Result<String> {
+        if self.is_file(reference) {
+            let file = off_the_reactor(|| self.open(reference))?;
+            let region = |text: &str| {
+                let region = Region::read(text, |name| file.named(name));
+                region.or_else(|error| plan_err!("invalid region `{text}` for '{reference}': {error}"))
+            };
+            let Some((contig, stretch)) = stretch(place, region)? else { return Ok(String::new()) };
+            return off_the_reactor(|| file.letters(&contig, stretch));
+        }
+        let dataset = self.dataset(reference)?;
+        match stretch(place, |text| dataset.contigs.region(text))? {
+            Some((contig, stretch)) => self.read(&dataset, dataset.contigs.id(&contig)?, stretch),
+            None => Ok(String::new()),
+        }
+    }
+}
+
+/// Returns the sequence and the stretch of a place; `None` if it is empty.
+fn stretch(
+    place: Place<'_>,
+    region: impl FnOnce(&str) -> Result<Region>,
+) -> Result<Option<(String, Interval)>> {
+    match place {
+        Place::Region(text) => match region(text)? {
+            Region::Placed { contig, interval } => Ok(Some((contig, interval))),
+            Region::Unplaced => plan_err!("`*` is not a region of a reference"),
+        },
+        Place::Bases { chrom, start, end } => {
+            let bounds = u64::try_from(start).ok().zip(u64::try_from(end).ok());
+            let Some((start, end)) = bounds.filter(|(start, end)| start <= end) else {
+                return plan_err!("invalid sequence interval: {start} to {end}");
+            };
+            if start == end {
+                return Ok(None);
+            }
+            let interval = Interval::new(start, end).or_else(|error| plan_err!("{error}"))?;
+            Ok(Some((chrom.to_owned(), interval)))
+        }
+    }
+}
+
+impl SnapshotReferences {
+    pub(crate) fn new(snapshot: Arc<Snapshot>, files: Arc<dyn Files>) -> Self {
+        Self { snapshot, files, file: Mutex::new(None), last: Mutex::new(None) }
+    }
+
+    /// Tells whether a name is the address of a file, and not that of a reference.
+    fn is_file(&self, name: &str) -> bool {
+        name.contains(['/', '.']) && Relation::reference(self.snapshot.catalog(), name).is_none()
+    }
+
+    fn open(&self, address: &str) -> Result<Arc<dyn Sequences>> {
+        let mut last = self.file.lock();
+        if let Some((_, file)) = last.as_ref().filter(|(known, _)| known == address) {
+            return Ok(Arc::clone(file));
+        }
+        let file = self.files.sequences(address)?;
+        *last = Some((address.to_owned(), Arc::clone(&file)));
+        Ok(file)
+    }
+
+    /// Finds a reference by its name.
+    fn dataset(&self, name: &str) -> Result<Arc<Dataset>> {
+        match Relation::reference(self.snapshot.catalog(), name) {
+            Some(table) if table.kind == TableKind::Sequences => {
+                Ok(self.snapshot.dataset(table, View::Records))
+            }
+            Some(table) => plan_err!(
+                "`{name}` is a table of {}, not a reference: CREATE REFERENCE name FROM 'file.fa' creates \
+                 one",
+                table.kind.name()
+            ),
+            None => {
+                plan_err!("unknown reference `{name}`: CREATE REFERENCE {name} FROM 'file.fa' creates one")
+            }
+        }
+    }
+
+    /// Reads the letters of a sequence in an interval, as far as it goes.
+    fn read(&self, dataset: &Arc<Dataset>, contig: ContigId, wanted: Interval) -> Result<String> {
+        let mut found = String::new();
+        let mut last = self.last.lock();
+        let mut next = wanted.start();
+        if let Some(piece) = &*last
+            && Arc::ptr_eq(&piece.dataset, dataset)
+            && piece.contig == contig
+        {
+            next = piece.put(next, wanted.end(), &mut found);
+        }
+        if next >= wanted.end() {
+            return Ok(found);
+        }
+        let Ok(rest) = Interval::new(next, wanted.end()) else { return Ok(found) };
+        off_the_reactor(|| {
+            let regions = Some(RegionSet::from_iter([(contig, rest)]));
+            let selection = Selection::new(Arc::clone(dataset), Pruning { regions, ..Pruning::default() });
+            let (mut cursor, mut blocks) =
+                (BlockCursor::in_coordinate_order(selection).caching(), Vec::new());
+            while let Some(more) = cursor.next_blocks()? {
+                blocks.extend(more);
+            }
+            for block in blocks {
+                let letters = letters(dataset, &block)?;
+                // A block of a reference begins with its first letter.
+                let start = u64::try_from(block.start).unwrap_or_default();
+                let piece = Piece { dataset: Arc::clone(dataset), contig, start, letters };
+                next = piece.put(next, wanted.end(), &mut found);
+                *last = Some(piece);
+            }
+            Ok(found)
+        })
+    }
+}
+
+impl Piece {
+    /// Appends the letters from `next` up to `end` that the piece has; returns the place behind them.
+    fn put(&self, next: u64, end: u64, out: &mut String) -> u64 {
+        let place = |place: u64| usize::try_from(place.saturating_sub(self.start)).unwrap_or(usize::MAX);
+        let own_end = self.start + self.letters.len() as u64;
+        if next < self.start || own_end <= next {
+            return next;
+        }
+        let end = end.min(own_end);
+        out.push_str(self.letters.get(place(next)..place(end)).unwrap_or_default());
+        end
+    }
+}
+
+/// Reads the letters of a block.
+fn letters(dataset: &Dataset, block: &BlockGet) -> Result<Arc<str>, ExecutorError> {
+    let found = block.entry().zip(dataset.source(block.source));
+    let Some((entry, source)) = found else { return Ok("".into()) };
+    let mut reader = BlockReader::new(entry.clone());
+    let pieces = entry.pieces([Field::Value(0)]);
+    let keys = pieces.iter().map(|piece| entry.key(dataset.entry.id, source.id, *piece).to_bytes().into());
+    let keys: Vec<bytes::Bytes> = keys.collect();
+    for ((piece, key), value) in pieces.iter().zip(&keys).zip(dataset.store.blocks.values(&keys)?) {
+        let missing = || ExecutorError::Missing { key: HexKey(key.to_vec()), named_by: "an index page" };
+        reader.insert(*piece, value.ok_or_else(missing)?);
+    }
+    let letters =
+        reader.letters(0, &RowRanges::all(reader.rows())).map_err(|source| ExecutorError::Corrupt {
+            key: HexKey(keys.first().map(|key| key.to_vec()).unwrap_or_default()),
+            source,
+        })?;
+    Ok(letters.iter().flatten().collect::<String>().into())
+}

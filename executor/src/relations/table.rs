@@ -1,0 +1,195 @@
+//! A table as DataFusion plans it.
+
+use std::sync::Arc;
+
+use arrow::datatypes::SchemaRef;
+use datafusion::{
+    catalog::{Session, TableProvider},
+    common::{
+        DFSchema, Result, Statistics, exec_datafusion_err, runtime::SpawnedTask, stats::Precision,
+        tree_node::TreeNode,
+    },
+    datasource::{provider_as_source, source_as_provider},
+    logical_expr::{Expr, TableProviderFilterPushDown, TableSource, TableType},
+    physical_plan::ExecutionPlan,
+};
+use futures::future::BoxFuture;
+use genomdb_layout::catalog::TableKind;
+use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, TableName, can_fail};
+
+use crate::{
+    columns::View,
+    distributed::Dividing,
+    relations::dataset::Dataset,
+    scan::{TableScanExec, indexed_values, reading_less},
+    selection::{Lookup, Selection},
+};
+
+/// A table of one catalog version.
+#[derive(Debug)]
+pub(crate) struct StoredTable {
+    dataset: Arc<Dataset>,
+    /// Whether filters are evaluated in the scan and decide what it reads.
+    pushdown: bool,
+}
+
+impl StoredTable {
+    pub(crate) fn new(dataset: Arc<Dataset>, pushdown: bool) -> Self {
+        Self { dataset, pushdown }
+    }
+
+    /// The address of the files that are read where they lie, if the rows are not stored.
+    pub(crate) fn files(&self) -> Option<(&str, &Self)> {
+        self.dataset.files.as_ref().map(|_| (self.dataset.entry.name.as_str(), self))
+    }
+
+    /// Returns the table as a file of its records needs it, if these are of a `kind`.
+    pub(crate) fn for_file(&self, kind: TableKind) -> Option<RecordTable> {
+        let entry = Some(&self.dataset.entry).filter(|entry| entry.kind == kind)?;
+        let dataset = if self.dataset.files.is_some() { FILES } else { &entry.dataset };
+        let table = Self::new(Arc::new(self.dataset.with_lines()?), self.pushdown);
+        let name = TableName { dataset: dataset.to_owned(), name: entry.name.clone() };
+        Some(RecordTable { name, source: provider_as_source(Arc::new(table)) })
+    }
+
+    /// Returns a plain table with the position of each row.
+    pub(crate) fn numbered(&self) -> Arc<dyn TableSource> {
+        provider_as_source(Arc::new(Self::new(Arc::new(self.dataset.seen_as(View::Numbered)), self.pushdown)))
+    }
+
+    /// Returns the variants whose calls a table has, unless they have so few that counting them first would not pay: only
+    /// the rows of calls let filters and joins on `sample` skip sources.
+    pub(crate) fn variants_of(calls: &Arc<dyn TableSource>) -> Option<Arc<dyn TableSource>> {
+        let provider = source_as_provider(calls).ok()?;
+        let Self { dataset, pushdown } =
+            provider.downcast_ref().filter(|table: &&Self| table.dataset.has_calls())?;
+        let sources = &dataset.entry.sources;
+        let samples_min = if sources.len() > 1 { 32 * sources.len() } else { 2 };
+        let is_wide = sources.iter().map(|source| source.samples.len()).sum::<usize>() >= samples_min;
+        is_wide.then(|| {
+            provider_as_source(Arc::new(Self::new(Arc::new(dataset.seen_as(View::Records)), *pushdown)))
+        })
+    }
+
+    pub(crate) fn metadata(&self) -> TableMetadata {
+        Arc::clone(self.dataset.metadata())
+    }
+
+    /// Reads from filters what need not be read.
+    pub(crate) fn pruning(&self, filters: &[Expr]) -> Result<Pruning> {
+        if self.pushdown { self.dataset.pruning(filters) } else { Ok(Pruning::default()) }
+    }
+
+    /// The contigs by every name that region text may give them, if the table has a list of them.
+    pub(crate) fn contigs(&self) -> Option<Arc<ContigNames>> {
+        let chrom = self.dataset.columns.schema.index_of("chrom").ok()?;
+        self.dataset.metadata().get(chrom)?.as_ref()?.contigs().cloned()
+    }
+}
+
+impl TableProvider for StoredTable {
+    fn schema(&self) -> SchemaRef {
+        Arc::clone(&self.dataset.columns.schema)
+    }
+
+    fn table_type(&self) -> TableType {
+        TableType::Base
+    }
+
+    /// The scan evaluates every filter itself on each row that it reads, so that none is left to do.
+    fn supports_filters_pushdown(&self, filters: &[&Expr]) -> Result<Vec<TableProviderFilterPushDown>> {
+        let support = |filter: &&Expr| {
+            if self.pushdown && !filter.is_volatile() && !has_subquery(filter) {
+                TableProviderFilterPushDown::Exact
+            } else {
+                TableProviderFilterPushDown::Unsupported
+            }
+        };
+        Ok(filters.iter().map(support).collect())
+    }
+
+    fn statistics(&self) -> Option<Statistics> {
+        if self.dataset.files.is_some() {
+            return None;
+        }
+        let mut statistics = Statistics::new_unknown(&self.dataset.columns.schema);
+        statistics.num_rows = Precision::Exact(usize::try_from(self.dataset.rows()).ok()?);
+        Some(statistics)
+    }
+
+    /// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
+    fn scan<'table: 'plan, 'session: 'plan, 'projection: 'plan, 'filters: 'plan, 'plan>(
+        &'table self,
+        state: &'session dyn Session,
+        projection: Option<&'projection [usize]>,
+        filters: &'filters [Expr],
+        limit: Option<usize>,
+    ) -> BoxFuture<'plan, Result<Arc<dyn ExecutionPlan>>> {
+        self.boxed_scan(state, projection, filters, limit)
+    }
+}
+
+impl StoredTable {
+    fn boxed_scan<'a>(
+        &'a self,
+        state: &'a dyn Session,
+        projection: Option<&'a [usize]>,
+        filters: &'a [Expr],
+        limit: Option<usize>,
+    ) -> BoxFuture<'a, Result<Arc<dyn ExecutionPlan>>> {
+        Box::pin(self.plan_scan(state, projection, filters, limit))
+    }
+
+    async fn plan_scan(
+        &self,
+        state: &dyn Session,
+        projection: Option<&[usize]>,
+        filters: &[Expr],
+        limit: Option<usize>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
+        let (conditions, pruning) = (filters, self.pruning(filters)?);
+        // The other filters guard those that can fail.
+        let (guarded, safe): (Vec<_>, Vec<_>) = filters.iter().partition(|filter| can_fail(filter, &schema));
+        let filters = safe
+            .iter()
+            .chain(&guarded)
+            .map(|&filter| reading_less(state.create_physical_expr(filter.clone(), &schema)?));
+        let filters = filters.collect::<Result<Vec<_>>>()?;
+        let mut selection =
+            Selection::new(Arc::clone(&self.dataset), pruning).filtered(&filters, safe.len())?;
+        // The nodes of a distributed query must make the same plan, also while an index is built or dropped.
+        if state.config().get_extension::<Dividing>().is_none() {
+            let indexes = self.dataset.value_indexes.iter();
+            selection.indexes = indexes
+                .filter(|index| indexed_values(&self.dataset.columns, index).is_ok())
+                .cloned()
+                .collect();
+        }
+        let lookups = Lookup::all_of(&selection.indexes, conditions);
+        // The first query of a table reads index pages.
+        let surveyed = SpawnedTask::spawn_blocking(move || {
+            let selection = selection.looked_up(&lookups)?;
+            selection.survey().map(|survey| (selection, survey))
+        });
+        let surveyed = surveyed.await.map_err(|error| exec_datafusion_err!("{error}"))??;
+        let scan =
+            TableScanExec::try_new(surveyed, (filters, safe.len()), projection, (limit, state.config()))?;
+        Ok(Arc::new(scan))
+    }
+}
+
+/// Whether an expression has a subquery: a plan of its own, which the scan cannot run.
+fn has_subquery(expr: &Expr) -> bool {
+    let is_subquery = |expr: &Expr| {
+        matches!(
+            expr,
+            Expr::ScalarSubquery(_)
+                | Expr::InSubquery(_)
+                | Expr::Exists(_)
+                | Expr::SetComparison(_)
+                | Expr::OuterReferenceColumn(..)
+        )
+    };
+    expr.exists(|expr| Ok(is_subquery(expr))).unwrap_or(true)
+}

@@ -1,0 +1,79 @@
+//! An operator that passes the stream of each partition through a function. It is added to a finished plan.
+
+use std::{fmt, sync::Arc};
+
+use arrow::array::RecordBatch;
+use datafusion::{
+    common::{Result, internal_err, tree_node::TreeNodeRecursion},
+    execution::{SendableRecordBatchStream, TaskContext},
+    physical_expr::PhysicalExpr,
+    physical_plan::{
+        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties, stream::RecordBatchStreamAdapter,
+    },
+};
+use futures::stream::BoxStream;
+
+type Batches = BoxStream<'static, Result<RecordBatch>>;
+type Adapt = dyn Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync;
+
+#[derive(Clone)]
+struct AdapterExec {
+    name: &'static str,
+    input: Arc<dyn ExecutionPlan>,
+    adapt: Arc<Adapt>,
+}
+
+/// Returns a plan whose streams pass through `adapt`, which keeps their columns and their order.
+pub(crate) fn adapted(
+    name: &'static str,
+    input: Arc<dyn ExecutionPlan>,
+    adapt: impl Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync + 'static,
+) -> Arc<dyn ExecutionPlan> {
+    Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt) })
+}
+
+impl fmt::Debug for AdapterExec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple(self.name).field(&self.input).finish()
+    }
+}
+
+impl DisplayAs for AdapterExec {
+    fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl ExecutionPlan for AdapterExec {
+    fn name(&self) -> &str {
+        self.name
+    }
+
+    fn properties(&self) -> &Arc<PlanProperties> {
+        self.input.properties()
+    }
+
+    fn children(&self) -> Vec<&Arc<dyn ExecutionPlan>> {
+        vec![&self.input]
+    }
+
+    fn apply_expressions(
+        &self,
+        _: &mut dyn FnMut(&Arc<dyn PhysicalExpr>) -> Result<TreeNodeRecursion>,
+    ) -> Result<TreeNodeRecursion> {
+        Ok(TreeNodeRecursion::Continue)
+    }
+
+    fn with_new_children(
+        self: Arc<Self>,
+        mut children: Vec<Arc<dyn ExecutionPlan>>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let Some(input) = children.pop() else { return internal_err!("an adapter has one input") };
+        Ok(Arc::new(Self { input, ..Self::clone(&self) }))
+    }
+
+    fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
+        let rows = (self.adapt)(self.input.execute(partition, Arc::clone(&context))?, &context);
+        Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), rows)))
+    }
+}

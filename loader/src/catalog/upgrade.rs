@@ -1,0 +1,62 @@
+//! While a node of the cluster may run the previous release, only its layout is written.
+//!
+//! The first change of the catalog after the last node was upgraded writes the current layout, and there is no way back.
+
+use std::sync::Arc;
+
+use genomdb_layout::{
+    catalog::{Catalog, StoredCatalog, TableKind, unique_keys},
+    history::HistoryEntry,
+};
+use genomdb_storage::{Storage, WriteBatch};
+
+use crate::{LoadError, catalog::read, lifecycle::history};
+
+/// Returns whether a catalog must be replaced by one in the layout of the previous release. Blocks.
+pub fn is_held_back(storage: &Storage, stored: &StoredCatalog) -> bool {
+    let may_have_old_node = || storage.admin().is_some_and(|admin| admin.may_have_old_node().unwrap_or(true));
+    !stored.has_lifecycle() && may_have_old_node()
+}
+
+/// As [`is_held_back`], for the catalog as it is now.
+pub(crate) fn is_held_back_now(storage: &Storage) -> Result<bool, LoadError> {
+    Ok(storage.admin().is_some() && is_held_back(storage, &read(storage)?))
+}
+
+/// Returns the error of a feature that the previous release could not read.
+pub(crate) fn refusal(feature: &str) -> LoadError {
+    LoadError::refused(format!(
+        "{feature} cannot be used until every node has been upgraded and responds; `genomdb cluster status` shows \
+         their versions"
+    ))
+}
+
+/// Adds the writes of a change that keeps no history: the sources that it removes expire at once.
+pub(crate) fn record(batch: &mut WriteBatch, before: &Catalog, next: &mut Catalog) -> Result<(), LoadError> {
+    if next.lifecycle != before.lifecycle {
+        return Err(refusal("snapshots, retention, archives, indexes, users and quotas"));
+    }
+    if widened_fields(next) > widened_fields(before) {
+        return Err(refusal("a file that gives an INFO or FORMAT field another type"));
+    }
+    let has_keys = next.tables.iter().any(|table| !unique_keys(&table.schema).is_empty());
+    if has_keys || next.named_queries().count() < next.views.len() {
+        return Err(refusal("macros and keys of tables"));
+    }
+    if let Some((entry, retired)) = HistoryEntry::between(before, next, 0) {
+        history::retire(batch, (&entry, &retired), next);
+    }
+    (next.lifecycle.oldest, next.indexes) = (next.version, Arc::default());
+    Ok(())
+}
+
+/// Counts the notes of sources that give a field of variants another type.
+fn widened_fields(catalog: &Catalog) -> usize {
+    let variants = catalog.tables.iter().filter(|table| table.kind == TableKind::Variants);
+    let columns = variants.flat_map(|table| table.schema.fields().iter());
+    let fields = columns.flat_map(|column| match column.data_type() {
+        arrow_schema::DataType::Struct(fields) => &fields[..],
+        _ => &[],
+    });
+    fields.map(|field| field.metadata().len()).sum()
+}

@@ -1,0 +1,255 @@
+//! Files that queries read where they lie. Their records go the way of a load up to its blocks, which have only the
+//! columns that the query reads and are never stored, so that a file answers as its table would.
+
+mod data_file;
+mod first_bytes;
+mod index;
+mod location;
+mod parts;
+mod remote;
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::{Arc, OnceLock},
+};
+
+use arrow_array::{RecordBatch, StringArray};
+use arrow_schema::{DataType, FieldRef, Schema};
+use genomdb_formats::{Format, ReadOptions};
+use genomdb_genome::RegionSet;
+use genomdb_layout::{
+    block::{Field, PartRows},
+    catalog::{SourceSummary, TableEntry, TableKind},
+    key::TableId,
+    rows::KeepBlocks,
+};
+use genomdb_storage::Storage;
+
+use crate::{Config, LoadError, PathCheck, load::Wish};
+use data_file::DataFile;
+pub use location::{DistantFile, Fetch, Place};
+pub use parts::{FilePart, FileParts};
+
+/// Tells whether the query for which files are read was stopped.
+pub type Stopped = Arc<dyn Fn() -> bool + Send + Sync>;
+
+/// Receives the warnings of a file that a query reads; the same one may come several times.
+pub type OnWarning = Arc<dyn Fn(String) + Send + Sync>;
+
+/// The options for opening files as a table.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct FileOptions {
+    /// What is not to be detected of the files.
+    pub read: ReadOptions,
+    /// Whether tabular files get a last column `source`, with the name of each file.
+    pub has_source: bool,
+    /// Decides which files the headers of local ones may name; by default any.
+    pub check: Option<PathCheck>,
+}
+
+/// Files of one kind as a table.
+#[derive(Debug)]
+pub struct FileTable {
+    /// The table that a load of the files would make, with its tags unless these are alignments.
+    entry: Arc<TableEntry>,
+    /// The same with the tags of all alignments, once they were looked for.
+    surveyed: OnceLock<Arc<TableEntry>>,
+    files: Vec<Arc<DataFile>>,
+    /// The column that is added to those of tabular files.
+    source: Option<FieldRef>,
+}
+
+impl FileTable {
+    /// Opens files as the table `name`. Those whose headers do not tell their contigs or columns are read once for
+    /// these.
+    ///
+    /// # Errors
+    ///
+    /// If a file cannot be read or is damaged, or they are of several kinds or do not fit together.
+    pub fn open(
+        name: &str,
+        places: Vec<Place>,
+        storage: &Storage,
+        config: &Config,
+        stopped: &Stopped,
+    ) -> Result<Self, LoadError> {
+        Self::open_with(name, places, storage, config, stopped, &FileOptions::default())
+    }
+
+    /// Opens files as [`FileTable::open`] does, with options.
+    ///
+    /// # Errors
+    ///
+    /// As [`FileTable::open`].
+    pub fn open_with(
+        name: &str,
+        places: Vec<Place>,
+        storage: &Storage,
+        config: &Config,
+        stopped: &Stopped,
+        options: &FileOptions,
+    ) -> Result<Self, LoadError> {
+        let (mut table, mut files) = (None::<TableEntry>, Vec::with_capacity(places.len()));
+        for place in places {
+            let schema = table.as_ref().filter(|table| table.kind == TableKind::Rows);
+            let check = matches!(place, Place::Here(_))
+                .then(|| options.check.clone().unwrap_or_else(|| Arc::new(|_| true)));
+            let wish = Wish::to_read(storage, config, options.read.clone(), check);
+            let mut file = DataFile::open(place, wish, stopped, schema.map(|table| table.schema.clone()))?;
+            let entry = table.get_or_insert_with(|| TableEntry::new(TableId(0), "", name, file.kind()));
+            if entry.kind != file.kind() {
+                let first = files.first().map(DataFile::name).unwrap_or_default();
+                return Err(LoadError::SeveralKinds {
+                    files: [first, file.name()],
+                    kinds: [entry.kind, file.kind()],
+                });
+            }
+            file.join(entry)?;
+            files.push(file);
+        }
+        let mut entry = table.ok_or_else(|| LoadError::NoFile { name: name.to_owned() })?;
+        // A column for which no sheet has a value is one of strings.
+        if files
+            .first()
+            .is_some_and(|first| !matches!(first.format, Format::Parquet | Format::Arrow | Format::Json))
+            && entry.kind == TableKind::Rows
+        {
+            let fields = entry.schema.fields().iter().map(|field| match field.data_type() {
+                DataType::Null => Arc::new(field.as_ref().clone().with_data_type(DataType::Utf8)),
+                _ => Arc::clone(field),
+            });
+            entry.schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
+        }
+        files.iter_mut().for_each(|file| file.adopt(&entry.schema));
+        let names = distinct_names(&files.iter().map(DataFile::name).collect::<Vec<_>>());
+        entry.sources.iter_mut().zip(names).for_each(|(source, name)| source.name = name);
+        let files = files.into_iter().map(Arc::new).collect();
+        let lacks_source = entry.kind == TableKind::Rows && entry.schema.index_of("source").is_err();
+        let source = (options.has_source && lacks_source)
+            .then(|| Arc::new(arrow_schema::Field::new("source", DataType::Utf8, false)));
+        if let Some(source) = &source {
+            entry.schema = Arc::new(with_field(&entry.schema, source));
+        }
+        Ok(Self { entry: Arc::new(entry), surveyed: OnceLock::new(), files, source })
+    }
+
+    /// Returns the table, and whether all of its columns are known: the tags of alignments stand in no header.
+    pub fn entry(&self) -> (&Arc<TableEntry>, bool) {
+        match self.surveyed.get() {
+            Some(entry) => (entry, true),
+            None => (&self.entry, self.entry.kind != TableKind::Alignments),
+        }
+    }
+
+    /// Whether a file has got an index since it was opened. Blocks.
+    pub fn has_new_index(&self) -> bool {
+        self.files.iter().any(|file| file.has_new_index())
+    }
+
+    /// Returns the headers as they stand in the files.
+    pub fn headers(&self) -> Vec<Vec<u8>> {
+        self.files.iter().map(|file| file.header.text.clone()).collect()
+    }
+
+    /// Returns the table with the tags of its alignments in `regions`, or of all, for which they are read.
+    ///
+    /// # Errors
+    ///
+    /// If a file cannot be read or is damaged, or the query was stopped.
+    pub fn surveyed(
+        &self,
+        regions: Option<&RegionSet>,
+        stopped: &Stopped,
+    ) -> Result<Arc<TableEntry>, LoadError> {
+        if let (entry, true) = self.entry() {
+            return Ok(Arc::clone(entry));
+        }
+        let mut entry = TableEntry::clone(&self.entry);
+        for file in &self.files {
+            entry.merge_tags(parts::tags(file, regions, stopped)?);
+        }
+        let entry = Arc::new(entry);
+        Ok(match regions {
+            None => Arc::clone(self.surveyed.get_or_init(|| entry)),
+            Some(_) => entry,
+        })
+    }
+
+    /// Says how each file is read for rows in `regions`: by its index, or as a whole.
+    pub fn access(&self, regions: Option<&RegionSet>) -> String {
+        let mut found: Vec<String> = self.files.iter().map(|file| file.access(regions)).collect();
+        found.dedup();
+        match found.as_slice() {
+            [] | [_] => found.concat(),
+            [first, others @ ..] => format!("{first} and {} more", others.len()),
+        }
+    }
+
+    /// Reads the records that may lie in `regions`, or all, in the order of the files; blocks of them have the columns
+    /// that `fields` need.
+    pub fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {
+        self.read_with_warnings(fields, (regions, None), Arc::new(drop))
+    }
+
+    /// Reads as [`FileTable::read`] does, and reports what a load of the same records would warn of. Of a
+    /// Parquet file, only the row groups to `keep` are read.
+    pub fn read_with_warnings(
+        &self,
+        fields: &BTreeSet<Field>,
+        (regions, keep): (Option<&RegionSet>, Option<KeepBlocks>),
+        warn: OnWarning,
+    ) -> FileParts {
+        let (files, fields, regions) = (self.files.clone(), fields.clone(), regions.cloned());
+        let (entry, column) = (Arc::clone(&self.entry), self.source.clone());
+        let parts = (0..).zip(files).flat_map(move |(source, file)| {
+            let parts = parts::of(&file, &fields, (regions.as_ref(), keep.as_ref()), Arc::clone(&warn));
+            let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
+            let named = column
+                .clone()
+                .zip(entry.sources.get(source).map(|source: &SourceSummary| source.name.clone()));
+            parts.map(move |part| match named.clone() {
+                Some((column, name)) => Ok((source, with_source(part?, column, name))),
+                None => Ok((source, part?)),
+            })
+        });
+        Box::new(parts)
+    }
+}
+
+fn with_field(schema: &Schema, field: &FieldRef) -> Schema {
+    let fields: Vec<_> = schema.fields().iter().chain([field]).cloned().collect();
+    Schema::new_with_metadata(fields, schema.metadata().clone())
+}
+
+/// Adds a column with the name of their file to some rows.
+fn with_source(part: FilePart, column: FieldRef, name: String) -> FilePart {
+    Box::new(move || match part()? {
+        PartRows::Batch(batch) => {
+            let mut columns = batch.columns().to_vec();
+            columns.push(Arc::new(StringArray::new_repeated(name, batch.num_rows())));
+            let batch = RecordBatch::try_new(Arc::new(with_field(&batch.schema(), &column)), columns);
+            Ok(PartRows::Batch(
+                batch.expect("the new column has the type of its field, and a value for each row"),
+            ))
+        }
+        blocks @ PartRows::Blocks(_) => Ok(blocks),
+    })
+}
+
+/// Returns the names of files as sources: each with as many directories as tell it from the others.
+fn distinct_names(paths: &[String]) -> Vec<String> {
+    fn last(path: &str, segments: usize) -> &str {
+        let slash = path.rmatch_indices('/').nth(segments - 1);
+        slash.and_then(|(offset, _)| path.get(offset + 1..)).unwrap_or(path)
+    }
+    let mut names: Vec<Option<&str>> = vec![None; paths.len()];
+    for segments in 1..=paths.iter().map(|path| path.matches('/').count() + 1).max().unwrap_or(0) {
+        let mut counts: HashMap<&str, usize> = HashMap::new();
+        paths.iter().for_each(|path| *counts.entry(last(path, segments)).or_default() += 1);
+        for (name, path) in names.iter_mut().zip(paths) {
+            *name = name.or_else(|| Some(last(path, segments)).filter(|name| counts.get(name) == Some(&1)));
+        }
+    }
+    names.into_iter().zip(paths).map(|(name, path)| name.unwrap_or(path).to_owned()).collect()
+}

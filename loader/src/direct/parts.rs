@@ -1,0 +1,279 @@
+//! The records of a file in parts: one thread reads them, and any thread makes blocks of them.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use genomdb_formats::{AlignmentCodec, FeatureCodec, Header, Slip, VariantCodec};
+use genomdb_genome::{
+    Arena, ContigId, RegionSet,
+    alignment::tag::{TagKey, TagType, tags as tags_of},
+    variant::{self, Section, VariantField},
+};
+use genomdb_layout::{
+    block::{EncodedBlock, Field, NamedColumn, PartRows, Selection, VariantBlockBuilder},
+    catalog::TableKind,
+    rows::{ColumnZones, KeepBlocks},
+};
+use parking_lot::Mutex;
+
+use super::{
+    OnWarning, Stopped,
+    data_file::{DataFile, InPlace},
+};
+use crate::{
+    LoadError,
+    load::{
+        batch::{Batch, Ordinals, Place, Pool},
+        cut::Cutter,
+        encode::encode,
+        fields::{self, FieldsSeen},
+        kind::{BlockForm, Encoder, Kind},
+        tabular::Rows,
+    },
+};
+
+/// A function that makes the rows of a part of a file, on any thread.
+pub type FilePart = Box<dyn FnOnce() -> Result<PartRows, LoadError> + Send>;
+
+/// The parts of files in their order, each with the place of its file; nothing follows an error.
+pub type FileParts = Box<dyn Iterator<Item = Result<(usize, FilePart), LoadError>> + Send>;
+
+/// The parts of one file.
+type Parts = Box<dyn Iterator<Item = Result<FilePart, LoadError>> + Send>;
+
+/// Begins to read a file.
+pub(super) fn of(
+    file: &Arc<DataFile>,
+    fields: &BTreeSet<Field>,
+    (regions, keep): (Option<&RegionSet>, Option<&KeepBlocks>),
+    warn: OnWarning,
+) -> Result<Parts, LoadError> {
+    let warn = Warner { file: file.name(), is_whole: regions.is_none(), warn };
+    warn.report(&file.field_warnings);
+    match file.kind() {
+        TableKind::Alignments => of_records::<AlignmentCodec>(file, fields, regions, warn),
+        TableKind::Variants => of_records::<VariantCodec>(file, fields, regions, warn),
+        TableKind::Features => of_records::<FeatureCodec>(file, fields, regions, warn),
+        TableKind::Sequences | TableKind::Rows => of_rows(file, fields, keep, warn),
+    }
+}
+
+/// Words the warnings of one file.
+struct Warner {
+    file: String,
+    /// Whether the file is read from its start, so that the numbers of records and lines are right.
+    is_whole: bool,
+    warn: OnWarning,
+}
+
+impl Warner {
+    fn report(&self, slips: &[Slip]) {
+        for Slip { first, reason, .. } in slips {
+            let location = if self.is_whole { format!("{first}: ") } else { String::new() };
+            (self.warn)(format!("{}: {location}{reason}", self.file));
+        }
+    }
+}
+
+fn of_rows(
+    file: &DataFile,
+    fields: &BTreeSet<Field>,
+    keep: Option<&KeepBlocks>,
+    warn: Warner,
+) -> Result<Parts, LoadError> {
+    let mut rows = Some(file.rows()?);
+    if let Some(Rows::Batches(reader)) = &mut rows {
+        if let Some(keep) = keep {
+            let zones = fields.iter().filter_map(|field| {
+                let Field::Value(column) = *field else { return None };
+                let (smallest, largest, nulls) = reader.bounds(column.into())?;
+                Some(ColumnZones { column, smallest, largest, nulls })
+            });
+            let zones: Vec<_> = zones.collect();
+            reader.keep_row_groups(|rows| keep(&zones, rows));
+        }
+        reader
+            .read_only(|index| u16::try_from(index).is_ok_and(|index| fields.contains(&Field::Value(index))));
+    }
+    Ok(Box::new(std::iter::from_fn(move || {
+        let batch = rows.as_mut()?.next_batch().transpose();
+        warn.report(rows.as_ref()?.slips());
+        if !matches!(batch, Some(Ok(_))) {
+            rows = None;
+        }
+        let part = |batch| Box::new(move || Ok(PartRows::Batch(batch))) as FilePart;
+        batch.map(|batch| batch.map(part).map_err(LoadError::Rows))
+    })))
+}
+
+fn of_records<K>(
+    file: &Arc<DataFile>,
+    fields: &BTreeSet<Field>,
+    regions: Option<&RegionSet>,
+    warn: Warner,
+) -> Result<Parts, LoadError>
+where
+    K: InPlace + Send + 'static,
+    K::Encoder: Send,
+{
+    let mut reader = K::reader(file, file.source(regions)?)?;
+    K::narrow(&mut reader, fields);
+    if reader.header().contigs != file.header.contigs {
+        return Err(LoadError::FileChanged { file: file.name() });
+    }
+    let maker = Arc::new(Maker::<K> {
+        file: Arc::clone(file),
+        form: form(file, Selection::of(fields.clone())),
+        fields: fields.clone(),
+        pool: Pool::default(),
+        encoders: Mutex::default(),
+    });
+    let (mut reader, mut read) = (Some(reader), 0);
+    Ok(Box::new(std::iter::from_fn(move || {
+        let mut records = maker.pool.take();
+        let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.wish.config.batch_bytes);
+        warn.report(reader.as_ref()?.slips());
+        match is_more {
+            Ok(true) => {}
+            Ok(false) => {
+                reader = None;
+                return None;
+            }
+            Err(error) => {
+                reader = None;
+                return Some(Err(error.into()));
+            }
+        }
+        let batch = Batch { ordinals: Ordinals::From(read), records };
+        read += batch.records.len() as u64;
+        let maker = Arc::clone(&maker);
+        Some(Ok(Box::new(move || maker.blocks(batch).map(PartRows::Blocks)) as FilePart))
+    })))
+}
+
+/// Makes blocks of the records of a file.
+struct Maker<K: Kind> {
+    file: Arc<DataFile>,
+    fields: BTreeSet<Field>,
+    form: BlockForm,
+    pool: Pool<K::Head>,
+    /// Encoders that are not in use: their buffers have grown.
+    encoders: Mutex<Vec<K::Encoder>>,
+}
+
+impl<K: InPlace> Maker<K> {
+    fn blocks(&self, mut batch: Batch<K::Head>) -> Result<Vec<EncodedBlock>, LoadError> {
+        let (file, ids) = (self.file.name(), &self.file.ids);
+        if !(0..).zip(ids).all(|(number, &ContigId(id))| number == id) {
+            // Codecs let no contig pass that their header does not list.
+            batch.records.renumber_contigs(|id| ids.get(id.0 as usize).copied().unwrap_or(id));
+        }
+        let batch = Arc::new(in_order(batch));
+        let known = self.encoders.lock().pop();
+        let mut encoder = known.unwrap_or_else(|| K::Encoder::new(&self.form));
+        let blocks = encoded(&mut encoder, &batch, (&self.form, &file))?;
+        if let Some(reason) = K::fault(&self.file, &self.fields, (&encoder, &blocks)) {
+            return Err(LoadError::UnknownColumns { file, reason });
+        }
+        self.encoders.lock().push(encoder);
+        self.pool.put(batch);
+        Ok(blocks)
+    }
+}
+
+/// Makes blocks of records in the order of their places.
+fn encoded<E: Encoder>(
+    encoder: &mut E,
+    batch: &Arc<Batch<E::Head>>,
+    (form, file): (&BlockForm, &str),
+) -> Result<Vec<EncodedBlock>, LoadError> {
+    let (mut cutter, mut cuts) = (Cutter::new(form.config), Vec::new());
+    cutter.push(batch, |cut| cuts.push(cut));
+    cuts.extend(cutter.finish());
+    cuts.iter().map(|cut| encode(encoder, cut, file)).collect()
+}
+
+/// Sorts records by their places, if they are not in this order.
+fn in_order<H: genomdb_genome::Head>(batch: Batch<H>) -> Batch<H> {
+    let place = |index: &usize| Place::of(&batch.records, *index);
+    if (0..batch.records.len()).is_sorted_by_key(|index| place(&index)) {
+        return batch;
+    }
+    let mut order: Vec<usize> = (0..batch.records.len()).collect();
+    order.sort_by_key(place);
+    let mut records = Arena::default();
+    order.iter().for_each(|index| records.push(&batch.records.get(*index)));
+    let ordinals = Ordinals::Listed(order.iter().map(|index| batch.ordinals.get(*index)).collect());
+    Batch { records, ordinals }
+}
+
+fn check(stopped: &Stopped) -> Result<(), LoadError> {
+    if stopped() { Err(LoadError::Cancelled) } else { Ok(()) }
+}
+
+/// Returns the tags of the alignments that may lie in `regions`, or of all, with their exact types.
+pub(super) fn tags(
+    file: &DataFile,
+    regions: Option<&RegionSet>,
+    stopped: &Stopped,
+) -> Result<Vec<(TagKey, TagType)>, LoadError> {
+    let mut reader = AlignmentCodec::reader(file, file.source_to_read_twice(regions)?)?;
+    let (mut records, mut seen) = (Arena::default(), Vec::new());
+    while reader.read_batch(&mut records, file.wish.config.batch_bytes)? {
+        for tag in records.iter().flat_map(|record| tags_of(record.tags)).flatten() {
+            if !seen.contains(&(tag.key, tag.kind)) {
+                seen.push((tag.key, tag.kind));
+            }
+        }
+        records.clear();
+        check(stopped)?;
+    }
+    Ok(seen)
+}
+
+/// Returns the fields of the variants of a file, in the form that their values need.
+pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<FieldsSeen, LoadError> {
+    let mut reader = VariantCodec::reader(file, file.source(None)?)?;
+    let form = form(file, Selection::default());
+    let (mut encoder, mut seen) = (VariantBlockBuilder::new(variant::TEXTS, form.samples), FieldsSeen::new());
+    let mut records = Arena::default();
+    while reader.read_batch(&mut records, file.wish.config.batch_bytes)? {
+        check(stopped)?;
+        let records = std::mem::take(&mut records);
+        let batch = Arc::new(in_order(Batch { records, ordinals: Ordinals::default() }));
+        for block in encoded(&mut encoder, &batch, (&form, &file.name()))? {
+            fields::add(&mut seen, block.fields_seen);
+        }
+    }
+    Ok(seen)
+}
+
+/// Finds a field of variants that the header defines wrongly, or that it does not define although a query asks for all
+/// fields.
+pub(super) fn wrong_field(
+    header: &Header,
+    asked: &BTreeSet<Field>,
+    (encoder, blocks): (&VariantBlockBuilder, &[EncodedBlock]),
+) -> Option<String> {
+    let mut seen = FieldsSeen::new();
+    blocks.iter().for_each(|block| fields::add(&mut seen, block.fields_seen.clone()));
+    if let Some(slip) = fields::slips(header, &seen).into_iter().next() {
+        return Some(slip.reason);
+    }
+    let defined = |section| header.fields.iter().filter(move |field| field.section == section);
+    let is_asked = |field: &VariantField| {
+        let name = NamedColumn::of(field.section, &field.id).name;
+        asked.range(Field::Named(name, None)..=Field::Named(name, Some(u16::MAX))).next().is_some()
+    };
+    [(Section::Info, "INFO"), (Section::Format, "FORMAT")].into_iter().find_map(|(section, name)| {
+        let mut found = encoder.fields().filter(|field| field.0 == section);
+        let (_, id) = found.find(|(_, id)| !defined(section).any(|field| field.id == *id))?;
+        (defined(section).next().is_some() && defined(section).all(is_asked))
+            .then(|| format!("{name}/{id} is not defined in the header"))
+    })
+}
+
+/// Returns the form of the blocks of a file.
+fn form(file: &DataFile, selection: Selection) -> BlockForm {
+    let (format, samples) = (file.format, file.header.samples.len());
+    BlockForm { format, samples, config: file.wish.config.block, selection, is_held_back: false }
+}

@@ -1,0 +1,257 @@
+//! Backups: one catalog version with its snapshots, the packs of their sources, and the key-value data.
+//!
+//! ```text
+//! backups/<name>          the catalogs and the list of their packs, written last
+//! packs/<content>.pack    shared by all backups that have this content
+//! sources/<identity>/     the packs of backups before layout 14, which later ones use where they are
+//! items/<checksum>        tokens, the audit log and the keys of clients
+//! keys/<id>               the key of all files, if they are encrypted
+//! locks/                  keep a prune and a backup apart
+//! ```
+
+mod contents;
+mod inspect;
+mod items;
+mod key;
+mod lock;
+mod names;
+mod owner;
+mod prune;
+mod restore;
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    thread,
+};
+
+use genomdb_layout::{
+    catalog::{Catalog, SourceSummary, TableEntry},
+    pack::{Backup, BackupManifest, PackManifest, Standing},
+};
+use genomdb_storage::Storage;
+use parking_lot::Mutex;
+
+use crate::{
+    CancelToken, LoadError, Target, VersionPin, Warned,
+    lifecycle::{
+        archive, location,
+        packs::{PackFiles, PackWriter},
+    },
+    load::publish::now_ms,
+    read_snapshot,
+};
+
+pub use contents::forget_packs;
+pub use inspect::{BackupInfo, check_backups, list_backups};
+pub use names::has_backups;
+pub(crate) use names::is_timestamp;
+pub use prune::{Pruned, prune_backups, prune_backups_with};
+pub(crate) use restore::is_staging;
+pub use restore::{RestoreRequest, restore, restore_with};
+
+/// The sources that are copied or checked at the same time.
+const THREADS: usize = 4;
+
+/// The observer of a long copy.
+#[derive(Clone, Copy)]
+pub struct Watch<'a> {
+    /// Gets the bytes of table data that are done, and those of all.
+    pub progress: &'a (dyn Fn(u64, u64) + Sync),
+    /// Stops the copy.
+    pub cancel: &'a CancelToken,
+}
+
+/// Counts the bytes of a copy.
+struct Meter<'a> {
+    watch: Watch<'a>,
+    done: AtomicU64,
+    total: u64,
+}
+
+impl<'a> Meter<'a> {
+    const fn new(watch: Watch<'a>, total: u64) -> Self {
+        Self { watch, done: AtomicU64::new(0), total }
+    }
+
+    fn add(&self, bytes: u64) -> Result<(), LoadError> {
+        (self.watch.progress)(
+            (self.done.fetch_add(bytes, Ordering::Relaxed) + bytes).min(self.total),
+            self.total,
+        );
+        self.watch.cancel.check()
+    }
+}
+
+/// The name and the options of a backup.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct BackupRequest {
+    /// The name, which sorts behind those of earlier backups. A time that does not gets a number after the newest.
+    pub name: String,
+    /// Whether every pack is read back, and damaged ones are written again.
+    pub verifies: bool,
+    /// Whether the backup declares that no other directory needs the earlier ones.
+    pub takes_over: bool,
+}
+
+/// As [`backup_with`], with a name and whether it verifies; warnings go to the log.
+///
+/// # Errors
+///
+/// As [`backup_with`].
+pub fn backup(
+    storage: &Storage,
+    target: &Arc<Target>,
+    (name, verifies): (&str, bool),
+    watch: Watch<'_>,
+) -> Result<(BackupInfo, u64), LoadError> {
+    let request = BackupRequest { name: name.to_owned(), verifies, takes_over: false };
+    backup_with(storage, target, &request, watch).map(Warned::logged)
+}
+
+/// Writes a backup; returns it with the bytes that the target lacked. Blocks.
+///
+/// # Errors
+///
+/// If the storage or the target fails, or the target is another database's. Earlier backups are unharmed, and the next
+/// call does not send the finished packs again.
+pub fn backup_with(
+    storage: &Storage,
+    target: &Arc<Target>,
+    request: &BackupRequest,
+    watch: Watch<'_>,
+) -> Result<Warned<(BackupInfo, u64)>, LoadError> {
+    storage.expect_folder()?;
+    let target = &target.for_store(storage);
+    lock::holding(target, lock::BACKUP, || {
+        key::claim(target)?;
+        let time_ms = now_ms();
+        let (_pin, catalog) = VersionPin::newest(storage)?;
+        let earlier = names::list(target)?;
+        let name = names::after(&earlier, &request.name);
+        let standing = owner::standing(storage, target, &earlier, request.takes_over)?;
+        let mut backup = Backup::new(BackupManifest {
+            time_ms,
+            catalog: Catalog::clone(&catalog),
+            item_files: Vec::new(),
+        });
+        let snapshots = catalog.lifecycle.snapshots.iter().map(|snapshot| read_snapshot(storage, snapshot));
+        backup.snapshots = snapshots.collect::<Result<_, _>>()?;
+        let written = copy(storage, target, &mut backup, request.verifies, watch)?;
+        // Another directory may have written meanwhile.
+        let now = names::list(target)?;
+        backup.standing =
+            match now.last().map(|newest| &newest.name) == earlier.last().map(|newest| &newest.name) {
+                true => standing,
+                false => owner::standing(storage, target, &now, request.takes_over)?,
+            };
+        (backup.name, backup.location) = (Some(name.clone()), location::of(storage));
+        (backup.writer, backup.archives) =
+            (archive::writer(storage)?, archive::all_archives(storage)?.into_iter().collect());
+        backup
+            .archives
+            .retain(|source, entry| entry.state.needs_packs() && backup.packs.contains_key(source));
+        owner::note(storage, &name, backup.standing == Standing::Shared)?;
+        target.put(&names::file(&name), backup.to_bytes())?;
+        let mut warnings =
+            Vec::from_iter((backup.standing == Standing::Shared).then(|| owner::warning(target)));
+        if let Some(table) = catalog.tables.iter().find(|table| is_staging(table)) {
+            warnings.push(format!(
+                "a restore is unfinished, so the backup has the partial table `{}`",
+                table.name
+            ));
+        }
+        if target.has_offline_files() {
+            warnings.push(format!(
+                "{} has files in an archive storage class; a restore or a check fails until they are retrieved",
+                target.address()
+            ));
+        }
+        Ok(Warned::new((BackupInfo::of(&name, &backup.manifest.catalog), written), warnings))
+    })
+}
+
+/// Writes the packs and the items that the target lacks, and lists all of them in the backup; returns the bytes written.
+fn copy(
+    storage: &Storage,
+    target: &Arc<Target>,
+    backup: &mut Backup,
+    verifies: bool,
+    watch: Watch<'_>,
+) -> Result<u64, LoadError> {
+    let sources = contents::sources(backup);
+    let meter = Meter::new(watch, sources.iter().map(|(_, source)| source.bytes).sum());
+    let copy = Copy { storage, files: contents::pack_files(target)?, verifies, meter };
+    let noted = Vec::from_iter(sources.iter().zip(contents::noted(storage, &sources)?));
+    let copied = each(&noted, |((table, source), noted)| {
+        Ok((source.id, copy.source(table, source, noted.as_ref())?))
+    })?;
+    let written: u64 = copied.iter().map(|(_, (_, written))| written).sum();
+    backup.packs = copied.into_iter().map(|(source, (packs, _))| (source, packs)).collect();
+    let item_bytes;
+    (backup.manifest.item_files, item_bytes) = items::save(storage, target, verifies, watch.cancel)?;
+    // If this process was stopped for long, a prune may have taken its lock for dead.
+    let (files, items) = (contents::pack_files(target)?, items::present(target)?);
+    if !backup.packs.values().all(|packs| files.lists(packs))
+        || !backup.manifest.item_files.iter().all(|file| items.contains(&items::name(*file)))
+    {
+        return Err(LoadError::refused("files were deleted from the target during the backup; run it again"));
+    }
+    Ok(written + item_bytes)
+}
+
+struct Copy<'a> {
+    storage: &'a Storage,
+    files: Arc<PackFiles>,
+    verifies: bool,
+    meter: Meter<'a>,
+}
+
+impl Copy<'_> {
+    /// Copies a source unless the target has it; returns its packs, and the bytes written.
+    fn source(
+        &self,
+        table: &TableEntry,
+        source: &SourceSummary,
+        noted: Option<&PackManifest>,
+    ) -> Result<(PackManifest, u64), LoadError> {
+        if let Some(packs) = noted
+            && packs.0.iter().all(|pack| self.files.has(pack, self.verifies))
+        {
+            return self.meter.add(source.bytes).map(|()| (packs.clone(), 0));
+        }
+        let mut writer = PackWriter::new(Arc::clone(&self.files), self.verifies);
+        contents::each_value(self.storage, table, source, &mut |key, value| {
+            self.meter.add(value.len() as u64)?;
+            Ok(writer.push(key, value)?)
+        })?;
+        let (packs, written) = writer.finish()?;
+        contents::note(self.storage, table, source, &packs);
+        Ok((packs, written))
+    }
+}
+
+/// Runs a function for each item on several threads, until the first error; the results come in any order.
+fn each<I: Sync, T: Send>(
+    items: &[I],
+    run: impl Fn(&I) -> Result<T, LoadError> + Sync,
+) -> Result<Vec<T>, LoadError> {
+    let (queue, results) = (Mutex::new(items.iter()), Mutex::new(Vec::new()));
+    let next = || queue.lock().next();
+    thread::scope(|scope| {
+        for _ in 0..THREADS {
+            scope.spawn(|| {
+                while let Some(result) = next().map(&run) {
+                    if result.is_err() {
+                        *queue.lock() = [].iter();
+                    }
+                    results.lock().push(result);
+                }
+            });
+        }
+    });
+    results.into_inner().into_iter().collect()
+}

@@ -1,0 +1,60 @@
+//! The archived sources of a backup, whose rows a restore may leave in their archives.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use genomdb_layout::{
+    key::SourceId,
+    pack::{ArchiveEntry, ArchiveState, Backup},
+};
+use genomdb_storage::{Storage, StorageError};
+
+use crate::{LoadError, lifecycle::archive, redacted};
+
+/// The entries of the sources that stay archived, by their numbers in the backup.
+pub(super) type Kept = BTreeMap<SourceId, ArchiveEntry>;
+
+/// Returns the sources that stay archived: with `keeps`, those whose packs are still there.
+pub(super) fn keep(
+    storage: &Storage,
+    backup: &Backup,
+    keeps: bool,
+    warnings: &mut Vec<String>,
+) -> Result<Kept, LoadError> {
+    let (mut kept, mut reached, mut unused) = (Kept::new(), BTreeSet::new(), BTreeSet::new());
+    for (source, entry) in &backup.archives {
+        if keeps && reached.insert(&entry.target) {
+            archive::check_readable(storage, &entry.target)?;
+        }
+        if keeps && has_packs(storage, entry)? {
+            kept.insert(*source, ArchiveEntry { state: ArchiveState::Archived, ..entry.clone() });
+        } else {
+            unused.insert(redacted(&entry.target));
+        }
+    }
+    warnings.extend(unused.into_iter().map(|target| match keeps {
+        true => format!("sources that are no longer in the archive {target} were restored into the database"),
+        false => format!(
+            "the sources of the archive {target} were restored into the database, which will not read or erase \
+             their packs there; --keep-archives leaves them archived"
+        ),
+    }));
+    Ok(kept)
+}
+
+fn has_packs(storage: &Storage, entry: &ArchiveEntry) -> Result<bool, StorageError> {
+    let folder = archive::folder_of(storage, entry)?;
+    if !folder.list()?.lists(&entry.packs) {
+        return Ok(false);
+    }
+    entry.packs.0.iter().take(1).try_for_each(|pack| folder.target.check_key(&folder.name_of(pack)))?;
+    Ok(true)
+}
+
+/// Gives the restored database its standing in the archives of the original.
+pub(super) fn inherit(storage: &Storage, backup: &Backup, kept: &Kept) -> Result<(), StorageError> {
+    if backup.writer.is_none() && kept.is_empty() {
+        return Ok(());
+    }
+    let targets: Vec<_> = kept.values().map(|entry| entry.target.clone()).collect();
+    archive::inherit(storage, backup.writer.as_ref(), &targets)
+}

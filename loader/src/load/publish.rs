@@ -1,0 +1,225 @@
+//! Makes a load visible: one transaction on the catalog, which also ends its journal.
+
+use std::{
+    collections::HashSet,
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+use genomdb_formats::{Format, Header};
+use genomdb_genome::{
+    Contigs,
+    alignment::tag::{TagKey, TagType},
+};
+use genomdb_layout::catalog::{
+    Catalog, JournalEntry, MergedContigs, ReadGroupEntry, SourceSummary, TableEntry, TableKind,
+};
+use genomdb_storage::{Storage, Transaction};
+
+use crate::{
+    LoadError,
+    catalog::{change_together, settled, source_numbered},
+    ingest::Unpublished,
+    journal::lease::Lease,
+    load::{
+        collect::Written,
+        fields,
+        replace::Replaced,
+        reserve::{Destination, Reservation},
+    },
+};
+
+/// A load that is written, but not visible.
+#[derive(Clone)]
+pub(crate) struct Finished<'a> {
+    pub(crate) to: Destination<'a>,
+    pub(crate) reservation: &'a Reservation,
+    pub(crate) contigs: &'a MergedContigs,
+    pub(crate) header: &'a Header,
+    /// The contigs of the file, as the table calls them.
+    pub(crate) named: &'a Contigs,
+    pub(crate) format: Format,
+    pub(crate) written: &'a Written,
+    pub(crate) replaced: Option<&'a Replaced>,
+    pub(crate) checksum: u128,
+    pub(crate) force: bool,
+    /// The name that the user gave.
+    pub(crate) name: Option<&'a str>,
+    /// The name that the source gets if the user gave none.
+    pub(crate) default_name: String,
+    pub(crate) sample: Option<&'a str>,
+}
+
+/// Makes a load visible, with the rows that it set aside, and returns the name of its source.
+///
+/// LOAD-1: this one transaction makes the load visible, and all values that it names are written before.
+pub(crate) fn publish(
+    storage: &Storage,
+    load: &Finished<'_>,
+    set_aside: Option<&Unpublished<'_>>,
+) -> Result<String, LoadError> {
+    let Reservation { table, source, .. } = *load.reservation;
+    let changed = change_together(storage, |catalog, transaction| {
+        if let Some(rows) = set_aside {
+            rows.add_to(catalog, transaction)?;
+        }
+        if let Some(replaced) = load.replaced {
+            replaced.remove(catalog);
+        }
+        load.add_to(catalog, transaction)
+    });
+    let find = |catalog: &Catalog| Some(source_numbered(catalog, table, source)?.name.clone());
+    let (_, name) = settled(storage, changed, find)?;
+    Ok(name)
+}
+
+/// The time of the machine's clock, in milliseconds since 1970.
+pub(crate) fn now_ms() -> u64 {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
+}
+
+fn is_free(table: &TableEntry, name: &str) -> bool {
+    !table.sources.iter().any(|known| known.name == name)
+}
+
+/// Returns the name of a file, with a number if a source of the table has that name.
+pub(crate) fn free_name(table: &TableEntry, file: &str) -> String {
+    let numbered = (2_u64..).map(|number| format!("{file}#{number}"));
+    let mut names = std::iter::once(file.to_owned()).chain(numbered);
+    names.find(|name| is_free(table, name)).unwrap_or_default()
+}
+
+/// Returns the samples and the read groups of a file; `sample` is the name that the user gave to its only sample.
+pub(crate) fn samples(
+    header: &Header,
+    kind: TableKind,
+    sample: Option<&str>,
+) -> (Vec<String>, Vec<ReadGroupEntry>) {
+    let named = |found: Option<&str>| sample.or(found).map(str::to_owned);
+    // A read group without an ID has no reads; of several with the same ID, the first counts.
+    let mut ids = HashSet::new();
+    let groups = header.read_groups.iter();
+    let read_groups: Vec<_> = groups
+        .filter(|group| !group.id.is_empty() && ids.insert(group.id.as_str()))
+        .map(|group| ReadGroupEntry { id: group.id.clone(), sample: named(group.sample.as_deref()) })
+        .collect();
+    // Calls are found by the place of their sample, of which no other may stand here.
+    if kind == TableKind::Variants && (sample.is_none() || header.samples.is_empty()) {
+        return (header.samples.clone(), read_groups);
+    }
+    let mut samples: Vec<String> = sample.map(str::to_owned).into_iter().collect();
+    let mut known: HashSet<&str> = sample.into_iter().collect();
+    let others = read_groups.iter().filter_map(|group| group.sample.as_deref());
+    samples.extend(others.filter(|sample| known.insert(sample)).map(str::to_owned));
+    (samples, read_groups)
+}
+
+impl Finished<'_> {
+    /// Returns the name that the load's source would get in a catalog.
+    pub(crate) fn name_in(&self, catalog: &Catalog) -> Result<String, LoadError> {
+        match self.to.find(catalog)? {
+            Some(table) => self.source_name(table),
+            None => Ok(self.name.unwrap_or(&self.default_name).to_owned()),
+        }
+    }
+
+    /// Adds the source to its table and ends its journal; returns its name.
+    pub(crate) fn add_to(
+        &self,
+        catalog: &mut Catalog,
+        transaction: &mut Transaction,
+    ) -> Result<String, LoadError> {
+        let Reservation { table, source, live, .. } = self.reservation;
+        // LOAD-3: data that others have collected must not become visible.
+        transaction.conditions.extend(live.lease().map(Lease::is_held));
+        for part in 0..self.written.journal_parts {
+            transaction.batch.delete(JournalEntry::key(*table, *source, part).to_bytes());
+        }
+        let known = self.to.find(catalog)?;
+        // The contigs must still have the numbers with which the blocks were written, whatever was loaded in
+        // between.
+        let contigs = self.to.reconcile(known, self.named)?;
+        let same_table = match known {
+            Some(table) => table.id == self.reservation.table,
+            None => !self.reservation.table_exists,
+        };
+        if !same_table || contigs.ids != self.contigs.ids {
+            let (dataset, table) = (self.to.dataset.to_owned(), self.to.table.to_owned());
+            return Err(LoadError::TableChanged { dataset, table });
+        }
+        if known.is_none() {
+            catalog.tables.push(self.new_table().into());
+        }
+        let table = catalog.table_mut(self.to.dataset, self.to.table);
+        let table = table.ok_or_else(|| self.unknown_table())?;
+        self.check_duplicate(table)?;
+        let name = self.source_name(table)?;
+        table.contigs = contigs.contigs;
+        table.merge_tags(self.seen());
+        if self.to.kind == TableKind::Variants {
+            table.merge_fields_of(
+                self.reservation.source,
+                &fields::fields(self.header, &self.written.fields_seen),
+            );
+        }
+        table.sources.push(self.summary(&name));
+        catalog.note_index(self.reservation.source, self.written.index.summary());
+        Ok(name)
+    }
+
+    fn seen(&self) -> impl Iterator<Item = (TagKey, TagType)> + '_ {
+        self.written.tags_seen.iter().copied()
+    }
+
+    fn unknown_table(&self) -> LoadError {
+        LoadError::UnknownTable { dataset: self.to.dataset.to_owned(), table: self.to.table.to_owned() }
+    }
+
+    fn new_table(&self) -> TableEntry {
+        TableEntry::new(self.reservation.table, self.to.dataset, self.to.table, self.to.kind)
+    }
+
+    fn check_duplicate(&self, table: &TableEntry) -> Result<(), LoadError> {
+        let same = table.sources.iter().find(|known| known.checksum == self.checksum);
+        match same.filter(|_| !self.force) {
+            None => Ok(()),
+            Some(existing) => Err(LoadError::Duplicate {
+                file: self.to.file.to_owned(),
+                dataset: self.to.dataset.to_owned(),
+                table: self.to.table.to_owned(),
+                existing: existing.name.clone(),
+            }),
+        }
+    }
+
+    /// Returns the user's name if it is free; the file's otherwise, with a number where needed.
+    fn source_name(&self, table: &TableEntry) -> Result<String, LoadError> {
+        match self.name {
+            Some(name) if is_free(table, name) => Ok(name.to_owned()),
+            Some(name) => Err(LoadError::NameTaken {
+                dataset: self.to.dataset.to_owned(),
+                table: self.to.table.to_owned(),
+                name: name.to_owned(),
+            }),
+            None => Ok(free_name(table, &self.default_name)),
+        }
+    }
+
+    fn summary(&self, name: &str) -> SourceSummary {
+        let narrow = |bytes: usize| u32::try_from(bytes).unwrap_or(u32::MAX);
+        let (samples, read_groups) = samples(self.header, self.to.kind, self.sample);
+        SourceSummary {
+            id: self.reservation.source,
+            name: name.to_owned(),
+            format: self.format.to_string(),
+            records: self.written.records,
+            bytes: self.written.index.bytes(),
+            loaded_at_ms: now_ms(),
+            checksum: self.checksum,
+            index_root_bytes: narrow(self.written.index_root_bytes),
+            entry_bytes: narrow(self.written.entry_bytes),
+            samples,
+            read_groups,
+        }
+    }
+}

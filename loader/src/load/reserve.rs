@@ -1,0 +1,144 @@
+//! Checks, before the first record, that the file fits the table, and takes the numbers of table and source.
+
+use genomdb_genome::Contigs;
+use genomdb_layout::{
+    catalog::{Catalog, MergedContigs, TableEntry, TableKind},
+    key::{SourceId, TableId},
+};
+use genomdb_storage::{Storage, Transaction};
+
+use crate::{
+    LoadError,
+    catalog::{change_together, latest_catalog},
+    error::OtherKind,
+    journal::{
+        lease::Lease,
+        live::{Live, Running},
+    },
+    load::contigs::reconcile,
+};
+
+/// The table and the source of a load; nobody collects the load's data as long as this value lives.
+#[derive(Debug)]
+pub(crate) struct Reservation {
+    pub(crate) table: TableId,
+    pub(crate) source: SourceId,
+    /// Whether the table was there already.
+    pub(crate) table_exists: bool,
+    pub(crate) live: Live,
+}
+
+/// The table that a load goes into, as messages name it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Destination<'a> {
+    pub(crate) dataset: &'a str,
+    pub(crate) table: &'a str,
+    /// The file that is loaded.
+    pub(crate) file: &'a str,
+    /// The kind that the table must have.
+    pub(crate) kind: TableKind,
+}
+
+/// Checks the contigs of a file against its table's and takes the numbers. A `planned` table is one that the load's
+/// transaction will have changed or created by the time of this file.
+pub(crate) fn reserve(
+    storage: &Storage,
+    to: Destination<'_>,
+    contigs: &Contigs,
+    planned: Option<&TableEntry>,
+) -> Result<(Reservation, MergedContigs), LoadError> {
+    take_numbers(storage, (to.dataset, to.table), |catalog| {
+        let known = if planned.is_some() { catalog.table(to.dataset, to.table) } else { to.find(catalog)? };
+        Ok((known.map(|table| table.id), to.reconcile(planned.or(known), contigs)?))
+    })
+}
+
+/// Takes the numbers of table and source; `check` returns the table, if it exists, and a result for the
+/// caller.
+///
+/// Only the counters of the catalog change: nothing is visible yet.
+pub(crate) fn take_numbers<T>(
+    storage: &Storage,
+    (dataset, table): (&str, &str),
+    check: impl Fn(&Catalog) -> Result<(Option<TableId>, T), LoadError>,
+) -> Result<(Reservation, T), LoadError> {
+    let running = Running::of(storage);
+    let take = |catalog: &mut Catalog, transaction: &mut Transaction, may_make: bool| {
+        let (known, checked) = check(catalog)?;
+        if known.is_none() && !may_make {
+            return Ok(None);
+        }
+        let in_the_making = match known {
+            None => running.table_in_the_making(storage, dataset, table)?,
+            Some(_) => None,
+        };
+        let id = known.or(in_the_making).unwrap_or_else(|| {
+            catalog.next_table += 1;
+            TableId(catalog.next_table - 1)
+        });
+        let source = catalog.take_source_id();
+        let makes = known.is_none().then(|| (dataset.to_owned(), table.to_owned()));
+        // The lease is written with the numbers, so that others never take the source for a leftover.
+        let lease = storage.is_shared().then(|| Lease::new(id, source, makes.clone()));
+        if let Some(lease) = &lease {
+            lease.put_first(storage, &mut transaction.batch);
+        }
+        Ok(Some(((id, source, makes, lease), known.is_some(), checked)))
+    };
+    // Loads that make a table take turns, as each has to see the lease of the one before.
+    let mut turn =
+        latest_catalog(storage).catalog.table(dataset, table).is_none().then(|| running.reserving());
+    let reserved = loop {
+        match change_together(storage, |catalog, transaction| take(catalog, transaction, turn.is_some()))?.1 {
+            Some(reserved) => break reserved,
+            None => turn = Some(running.reserving()),
+        }
+    };
+    let ((table, source, makes, lease), table_exists, checked) = reserved;
+    let live = Live::load(storage, table, source, makes, lease);
+    // A wrong clock is found here, not when hours of work are to be published.
+    if let Some(lease) = live.lease()
+        && !lease.renew(storage)?
+    {
+        return Err(LoadError::LeaseLost);
+    }
+    Ok((Reservation { table, source, table_exists, live }, checked))
+}
+
+impl Destination<'_> {
+    /// Returns the table if it exists; it must then be of the right kind.
+    pub(crate) fn find<'a>(&self, catalog: &'a Catalog) -> Result<Option<&'a TableEntry>, LoadError> {
+        if !catalog.datasets.iter().any(|known| known == self.dataset) {
+            return Err(LoadError::UnknownDataset { dataset: self.dataset.to_owned() });
+        }
+        let wrong = |found| {
+            let (dataset, table) = (self.dataset.to_owned(), self.table.to_owned());
+            Err(LoadError::WrongKind { dataset, table, found, loaded: self.kind })
+        };
+        if catalog.view(self.dataset, self.table).is_some() {
+            return wrong(OtherKind::View);
+        }
+        match catalog.table(self.dataset, self.table) {
+            Some(table) if table.kind != self.kind => wrong(OtherKind::Table(table.kind)),
+            found => Ok(found),
+        }
+    }
+
+    /// Numbers the contigs of the file as the table does.
+    pub(crate) fn reconcile(
+        &self,
+        table: Option<&TableEntry>,
+        contigs: &Contigs,
+    ) -> Result<MergedContigs, LoadError> {
+        let none = Default::default();
+        let known = table.map_or(&none, |table| &table.contigs);
+        // Only a header of alignments lists contigs that have no record.
+        let is_listed = self.kind == TableKind::Alignments;
+        reconcile(known, contigs, is_listed).map_err(|source| LoadError::Contigs {
+            file: self.file.to_owned(),
+            dataset: self.dataset.to_owned(),
+            table: self.table.to_owned(),
+            source: Box::new(source),
+        })
+    }
+}

@@ -1,0 +1,265 @@
+//! Loads files of rows: sheets, sequences, Parquet, Arrow and JSON lines. Their rows are written as those of any other
+//! table of rows.
+
+use std::time::Instant;
+
+use arrow_array::RecordBatch;
+use arrow_schema::SchemaRef;
+use genomdb_formats::{
+    BatchReader, Format, FormatError, OnBadRecord, SequenceReader, SetAside, Sheet, SheetReader, Slip,
+    is_named_as_features,
+};
+use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
+use genomdb_storage::Storage;
+
+use crate::{
+    CancelToken, IngestMode, IngestReport, IngestRequest, LoadError, LoadReport, RowsFile, SetAsideRows,
+    catalog::read_catalog,
+    ingest::{self, Unpublished},
+    load::{
+        Wish,
+        input::Input,
+        progress::{Phase, Progress, Reporter},
+        publish::free_name,
+        rejected::{Incomplete, Log, Origin},
+    },
+};
+
+/// Whether a file that looks like features is loaded as a tabular file: into an existing plain table, or with an option
+/// that only tabular files have.
+pub(crate) fn is_for_rows(storage: &Storage, input: &Input, wish: &Wish) -> Result<bool, LoadError> {
+    let catalog = read_catalog(storage)?;
+    let is_requested =
+        || wish.read.header.is_some() && wish.read.format.is_none() && !is_named_as_features(&input.name());
+    Ok(catalog.table(&wish.dataset, &wish.table).map_or_else(is_requested, is_of_rows))
+}
+
+fn is_of_rows(table: &TableEntry) -> bool {
+    table.kind == TableKind::Rows
+}
+
+/// A file of rows that is being read.
+pub(crate) enum Rows {
+    Sheet(Box<SheetReader>),
+    Sequences(Box<SequenceReader>),
+    Batches(Box<BatchReader>),
+}
+
+impl Rows {
+    /// Opens a file; its rows get the columns of `table` if there is one.
+    pub(crate) fn open(
+        input: &Input,
+        format: Format,
+        wish: &Wish,
+        table: Option<SchemaRef>,
+    ) -> Result<Self, LoadError> {
+        if matches!(format, Format::Parquet | Format::Arrow) {
+            let folder = &wish.config.spill_folder;
+            let file = input.file(folder);
+            let file = file.map_err(|source| LoadError::Spill { folder: folder.clone(), source })?;
+            return Ok(Self::Batches(Box::new(BatchReader::open(file, &input.path(), format, table)?)));
+        }
+        if format == Format::Json {
+            let reader = BatchReader::of_json(|last| input.source(last), &wish.options, table)?;
+            return Ok(Self::Batches(Box::new(reader)));
+        }
+        if matches!(format, Format::Fasta | Format::Fastq) {
+            let reader = SequenceReader::open(input.source(true), &wish.options, wish.tolerance)?;
+            return Ok(Self::Sequences(Box::new(reader)));
+        }
+        let options = (&wish.options, wish.read.clone());
+        let sheet = Sheet::with_options(input.source(false), options, wish.tolerance, table.as_ref())?;
+        Ok(Self::Sheet(Box::new(SheetReader::open(input.source(true), &wish.options, sheet)?)))
+    }
+
+    pub(crate) fn schema(&self) -> &SchemaRef {
+        match self {
+            Self::Sheet(reader) => reader.sheet().schema(),
+            Self::Sequences(reader) => reader.schema(),
+            Self::Batches(reader) => reader.schema(),
+        }
+    }
+
+    /// Returns the columns of the table, with wider types where its own cannot hold the values of this file.
+    pub(crate) fn widened_schema(&self) -> &SchemaRef {
+        match self {
+            Self::Sheet(reader) => reader.sheet().widened_schema(),
+            Self::Sequences(reader) => reader.schema(),
+            Self::Batches(reader) => reader.widened_schema(),
+        }
+    }
+
+    /// Returns the breaches of the format; those of sequences are known when all have been read.
+    pub(crate) fn slips(&self) -> &[Slip] {
+        match self {
+            Self::Sheet(reader) => reader.sheet().slips(),
+            Self::Sequences(reader) => reader.slips(),
+            Self::Batches(_) => &[],
+        }
+    }
+
+    pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, FormatError> {
+        match self {
+            Self::Sheet(reader) => reader.next_batch(),
+            Self::Sequences(reader) => reader.next_batch(),
+            Self::Batches(reader) => reader.next_batch(),
+        }
+    }
+
+    /// Takes the rows that were set aside since the last call; columns have none.
+    fn take_set_aside(&mut self) -> Vec<SetAside> {
+        match self {
+            Self::Sheet(reader) => reader.take_set_aside(),
+            Self::Sequences(reader) => reader.take_set_aside(),
+            Self::Batches(_) => Vec::new(),
+        }
+    }
+
+    /// Returns how many bytes of the file have been read, and its size; neither is known of columns.
+    fn bytes(&self) -> (u64, Option<u64>) {
+        match self {
+            Self::Sheet(reader) => (reader.bytes_read(), reader.bytes_total()),
+            Self::Sequences(reader) => (reader.bytes_read(), reader.bytes_total()),
+            Self::Batches(_) => (0, None),
+        }
+    }
+}
+
+/// Loads a file of rows into a table, which is made if there is none.
+pub(crate) fn load(
+    storage: &Storage,
+    (input, mut wish): (Input, Wish),
+    format: Format,
+    mut reporter: Reporter<'_>,
+    cancel: &CancelToken,
+    started: Instant,
+) -> Result<LoadReport, LoadError> {
+    if wish.table.is_empty() {
+        wish.table = table_of(&input.name());
+    }
+    let path = input.path();
+    let catalog = read_catalog(storage)?;
+    let origin = Origin { dataset: &wish.dataset, table: &wish.table, file: &path };
+    if wish.tolerance.on_bad_record == OnBadRecord::Skip {
+        origin.check(&catalog)?;
+    }
+    let known = catalog.table(&wish.dataset, &wish.table).filter(|table| is_of_rows(table));
+    let rows = Rows::open(&input, format, &wish, known.map(|table| table.schema.clone()));
+    let mut rows = rows.map_err(|error| match error {
+        LoadError::Format(error) => LoadError::Rows(error),
+        other => other,
+    })?;
+    let file = RowsFile {
+        path: path.clone(),
+        name: input.name(),
+        format: format.to_string(),
+        sample: wish.sample.clone(),
+        force: wish.force,
+    };
+    let request = IngestRequest {
+        dataset: wish.dataset.clone(),
+        table: wish.table.clone(),
+        mode: IngestMode::CreateOrAppend,
+        schema: rows.schema().clone(),
+        name: wish.name.clone(),
+        file: Some(file),
+        config: wish.config.clone(),
+    };
+    let (mut records, mut bytes_read) = (0, 0);
+    let mut set_aside = Log::new(&request.config.spill_folder);
+    let mut next = || {
+        let batch = rows.next_batch().map_err(LoadError::Rows)?;
+        set_aside.push(&rows.take_set_aside())?;
+        records += batch.as_ref().map_or(0, |batch| batch.num_rows() as u64);
+        let bytes_total;
+        (bytes_read, bytes_total) = rows.bytes();
+        let (phase, records_total) = (Phase::Loading, None);
+        reporter.report(Progress { phase, records, records_total, bytes_read, bytes_total });
+        Ok(batch)
+    };
+    let written = ingest::write(storage, &request, &mut next, cancel)?;
+    let load =
+        Incomplete { storage, config: &request.config, origin, is_named: request.name.is_some(), cancel };
+    let published = cancel.check().and_then(|()| publish(&written, (&request, &wish), load, &mut set_aside));
+    let (report, set_aside) = published.inspect_err(|error| written.undo(error))?;
+    let name = report.source.unwrap_or_else(|| input.name());
+    let slips = rows.slips().iter().cloned().chain(wish.warning_of_name(&input, &name)).collect();
+    Ok(LoadReport {
+        table: report.table,
+        table_name: request.table.clone(),
+        source: report.source_id,
+        name,
+        format,
+        records: report.rows,
+        blocks: report.blocks,
+        stored_bytes: report.bytes,
+        bytes_read,
+        slips,
+        set_aside,
+        sorted_here: false,
+        duration: started.elapsed(),
+    })
+}
+
+/// Makes the rows visible, with those that were set aside.
+fn publish(
+    written: &Unpublished<'_>,
+    (request, wish): (&IngestRequest, &Wish),
+    load: Incomplete<'_>,
+    set_aside: &mut Log,
+) -> Result<(IngestReport, Option<SetAsideRows>), LoadError> {
+    wish.find_replaced(load.storage)?;
+    let replaced = wish.replaced.as_deref();
+    if set_aside.records() == 0 {
+        return Ok((written.publish(request.name.as_deref(), None, replaced)?, None));
+    }
+    let file = request.file.as_ref().map_or("", |file| file.name.as_str());
+    let name_in = |catalog: &Catalog| {
+        let own = || match catalog.table(&request.dataset, &request.table) {
+            Some(table) => free_name(table, file),
+            None => file.to_owned(),
+        };
+        Ok(request.name.clone().unwrap_or_else(own))
+    };
+    let publish = |name: &str, rows: &Unpublished<'_>| written.publish(Some(name), Some(rows), replaced);
+    let (report, rows) = load.publish(set_aside, name_in, publish)?;
+    Ok((report, Some(rows)))
+}
+
+/// Returns the name of the table for a file, in letters that need no quotes: `sample_sheet` for `Sample sheet.csv`.
+fn table_of(file: &str) -> String {
+    const ENDINGS: [&str; 22] = [
+        ".gz", ".bgz", ".zst", ".csv", ".tsv", ".txt", ".tab", ".bed", ".xlsx", ".parquet", ".arrow",
+        ".feather", ".jsonl", ".ndjson", ".json", ".fa", ".fasta", ".fna", ".faa", ".ffn", ".fq", ".fastq",
+    ];
+    let mut name = file.to_lowercase();
+    while let Some(rest) = ENDINGS.iter().find_map(|ending| name.strip_suffix(ending)) {
+        name = rest.to_owned();
+    }
+    let name: String =
+        name.chars().map(|letter| if letter.is_alphanumeric() { letter } else { '_' }).collect();
+    match name.chars().next() {
+        None => "sheet".to_owned(),
+        Some(first) if first.is_numeric() => format!("_{name}"),
+        Some(_) => name,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_table_is_named_after_its_file() {
+        for (file, table) in [
+            ("samples.csv", "samples"),
+            ("Sample sheet (final).tsv.gz", "sample_sheet__final_"),
+            ("hg38.chrom.sizes", "hg38_chrom_sizes"),
+            ("1000g.txt", "_1000g"),
+            ("GRCh38.p14.fa.gz", "grch38_p14"),
+            (".csv", "sheet"),
+        ] {
+            assert_eq!(table_of(file), table);
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! The destination of one load.
+
+use std::sync::OnceLock;
+
+use bytes::Bytes;
+use genomdb_formats::{Format, LineEnds};
+use genomdb_layout::{
+    block::{BlockConfig, Selection},
+    catalog::SourceEntry,
+    key::{SourceId, TableId},
+};
+use genomdb_storage::Storage;
+
+use crate::{catalog::policy::StorageQuota, load::kind::BlockForm};
+
+/// The storage, the numbers of table and source, and the source's entry.
+#[derive(Clone, Debug)]
+pub(crate) struct Target {
+    /// The name of the file in messages.
+    pub(crate) file: String,
+    pub(crate) format: Format,
+    /// The number of samples whose calls stand in the file.
+    pub(crate) samples: usize,
+    pub(crate) storage: Storage,
+    pub(crate) table: TableId,
+    pub(crate) source: SourceId,
+    pub(crate) entry: SourceEntry,
+    /// Whether a node of the previous release may have to read the source.
+    pub(crate) is_held_back: bool,
+    pub(crate) quota: Option<StorageQuota>,
+    /// Set when the last record is read.
+    pub(crate) line_ends: OnceLock<LineEnds>,
+}
+
+impl Target {
+    /// Keeps the line endings of the file, unless a node of the previous release would have to read them.
+    pub(crate) fn note_line_ends(&self, line_ends: LineEnds) {
+        if !self.is_held_back {
+            self.line_ends.get_or_init(|| line_ends);
+        }
+    }
+
+    /// Returns the stored form of the source's entry.
+    pub(crate) fn stored_entry(&self) -> Bytes {
+        self.entry.to_bytes_with(&self.line_ends.get().map(LineEnds::to_bytes).unwrap_or_default()).into()
+    }
+
+    /// Returns the form of the blocks that are stored, with all of their columns.
+    pub(crate) fn form(&self, config: BlockConfig) -> BlockForm {
+        let Self { format, samples, is_held_back, .. } = *self;
+        BlockForm { format, samples, config, selection: Selection::default(), is_held_back }
+    }
+}

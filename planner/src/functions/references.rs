@@ -1,0 +1,42 @@
+//! The letters of references, as a function returns them; whoever has the store reads them.
+
+use std::fmt;
+
+use datafusion::{common::Result, logical_expr::Expr};
+
+use crate::functions::left_aligned::LEFT_ALIGNED;
+
+/// The functions whose first argument names a reference.
+pub(crate) const READERS: [&str; 2] = [LEFT_ALIGNED, "sequence"];
+
+/// The references that a query may name.
+pub trait References: fmt::Debug + Send + Sync {
+    /// Returns the letters at a place, as far as the sequence goes; blocks on the store.
+    ///
+    /// # Errors
+    ///
+    /// If there is no such reference or sequence, the place is none, or the store fails.
+    fn letters(&self, reference: &str, place: Place<'_>) -> Result<String>;
+}
+
+/// A place in a reference.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Place<'a> {
+    /// Region text.
+    Region(&'a str),
+    /// A sequence, and the letters from a start up to an end, counted from 0.
+    Bases {
+        /// The name of the sequence.
+        chrom: &'a str,
+        /// The first letter.
+        start: i64,
+        /// The letter behind the last.
+        end: i64,
+    },
+}
+
+/// Tells whether an expression is the call of a function that reads a reference.
+pub fn reads_reference(expr: &Expr) -> bool {
+    // By name, since the executor wraps functions.
+    matches!(expr, Expr::ScalarFunction(call) if READERS.contains(&call.name()))
+}

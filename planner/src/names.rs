@@ -1,0 +1,7 @@
+//! The names of relations, and what they resolve to.
+
+pub(crate) mod file_call;
+pub(crate) mod header_table;
+pub(crate) mod relation;
+pub(crate) mod table_name;
+pub(crate) mod tables;

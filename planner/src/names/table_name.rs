@@ -1,0 +1,216 @@
+//! The full name of a table: a dataset, and a name in it; and how names are written.
+
+use std::collections::BTreeSet;
+
+use genomdb_layout::catalog::Catalog;
+use std::fmt;
+
+use genomdb_grammar::{
+    ast::{Moment, Name, Query},
+    is_reserved,
+};
+
+use crate::{lower::names_in, macros, with_large_stack};
+
+/// The dataset that a name without one belongs to.
+pub const DEFAULT_DATASET: &str = "main";
+
+/// The one catalog, which tools write before a dataset.
+pub const CATALOG: &str = "genomdb";
+
+/// The dataset to which files belong that are read where they lie; their names are their addresses.
+pub const FILES: &str = "file:";
+
+/// Stands between a dataset and a moment. The earlier version of a table is in the dataset of both.
+const AS_OF: &str = "\u{a0}AS OF ";
+
+/// Returns the name by which a query knows the columns of a file: `sample` for `runs/sample.sorted.bam`.
+pub(crate) fn name_of_file(address: &str) -> String {
+    let file = address.rsplit('/').next().unwrap_or(address);
+    file.split('.').next().unwrap_or(file).to_lowercase()
+}
+
+/// The full name of a table or view.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct TableName {
+    /// Its dataset.
+    pub dataset: String,
+    /// Its name in the dataset.
+    pub name: String,
+}
+
+impl TableName {
+    /// Creates a name; without a dataset it belongs to `main`.
+    pub fn new(dataset: Option<&str>, name: &str) -> Self {
+        Self { dataset: dataset.unwrap_or(DEFAULT_DATASET).to_owned(), name: name.to_owned() }
+    }
+
+    /// Resolves a name: `table`, `dataset.table` or `genomdb.dataset.table`; `None` for any other.
+    pub fn resolve(name: &Name) -> Option<Self> {
+        match name.folded().as_slice() {
+            [name] => Some(Self::new(None, name)),
+            [dataset, name] => Some(Self::new(Some(dataset), name)),
+            [catalog, dataset, name] if catalog == CATALOG => Some(Self::new(Some(dataset), name)),
+            _ => None,
+        }
+    }
+
+    /// Returns the name of the table's version at a moment. Files, and names with a moment, stay as they are.
+    #[must_use]
+    pub fn as_of(self, moment: &Moment) -> Self {
+        if self.dataset == FILES || self.moment().is_some() {
+            return self;
+        }
+        let moment = match moment {
+            Moment::Version(version) => format!("VERSION {version}"),
+            Moment::Timestamp(time) => format!("TIMESTAMP {time}"),
+            Moment::Snapshot(name) => format!("SNAPSHOT {name}"),
+        };
+        Self { dataset: format!("{}{AS_OF}{moment}", self.dataset), name: self.name }
+    }
+
+    /// Splits the name of an earlier version into the plain name and the moment.
+    pub fn moment(&self) -> Option<(Self, Moment)> {
+        let (dataset, moment) = self.dataset.split_once(AS_OF)?;
+        let moment = match moment.split_once(' ')? {
+            ("VERSION", version) => Moment::Version(version.parse().ok()?),
+            ("TIMESTAMP", time) => Moment::Timestamp(time.to_owned()),
+            (_, name) => Moment::Snapshot(name.to_owned()),
+        };
+        Some((Self::new(Some(dataset), &self.name), moment))
+    }
+
+    /// The name as a statement has to write it.
+    pub fn written(&self) -> String {
+        if let Some((plain, moment)) = self.moment() {
+            return format!("{} AS OF {moment}", plain.written());
+        }
+        if self.dataset == FILES {
+            return format!("'{}'", self.name.replace('\'', "''"));
+        }
+        let name = written(&self.name);
+        if self.dataset == DEFAULT_DATASET { name } else { format!("{}.{name}", written(&self.dataset)) }
+    }
+
+    /// Returns the query of all rows of the table, and its text.
+    ///
+    /// # Errors
+    ///
+    /// If no statement can name the table.
+    pub fn query_of_rows(&self) -> datafusion::common::Result<(Box<Query>, String)> {
+        let text = format!("SELECT * FROM {}", self.written());
+        match genomdb_grammar::parse(&text) {
+            Ok(genomdb_grammar::ast::Statement::Query(query)) => Ok((query, text)),
+            _ => datafusion::common::plan_err!("invalid table name `{self}`"),
+        }
+    }
+
+    /// The tables and views that a query reads, without those that it defines itself; `text` is what it was parsed
+    /// from.
+    pub fn all_of(query: &Query, text: &str) -> Vec<Self> {
+        with_large_stack(|| names_in(query, text).0)
+    }
+
+    /// Returns the tables that a query reads, also through views.
+    pub fn read_by(catalog: &Catalog, query: &Query, text: &str) -> BTreeSet<Self> {
+        Self::through_views(catalog, Self::named_by(catalog, query, text))
+    }
+
+    /// Returns the tables and views that a query names, also within its macros.
+    pub fn named_by(catalog: &Catalog, query: &Query, text: &str) -> Vec<Self> {
+        let stored = |name: Self| Some(catalog.view(&name.dataset, &name.name)?.text.clone());
+        Self::all_of(macros::expanded(query, text, &stored).as_deref().unwrap_or(query), text)
+    }
+
+    /// Replaces the names of views by those of the tables that they read.
+    pub fn through_views(catalog: &Catalog, mut waiting: Vec<Self>) -> BTreeSet<Self> {
+        let (mut tables, mut views) = (BTreeSet::new(), BTreeSet::new());
+        while let Some(name) = waiting.pop() {
+            match catalog.view(&name.dataset, &name.name) {
+                Some(view) if views.insert(name.clone()) => {
+                    if let Ok(genomdb_grammar::ast::Statement::Query(query)) =
+                        genomdb_grammar::parse(&view.text)
+                    {
+                        let read = Self::named_by(catalog, &query, &view.text).into_iter();
+                        match name.moment() {
+                            Some((_, moment)) => waiting.extend(read.map(|read| read.as_of(&moment))),
+                            None => waiting.extend(read),
+                        }
+                    }
+                }
+                Some(_) => {}
+                None => {
+                    tables.insert(name);
+                }
+            }
+        }
+        tables
+    }
+}
+
+/// Writes a name as a statement has to: in quotes if it would be another name without them.
+pub fn written(name: &str) -> String {
+    let is_plain = |part: &str| {
+        let mut letters = part.chars();
+        letters.next().is_some_and(|first| first.is_lowercase() || first == '_')
+            && letters.all(|letter| letter == '_' || letter.is_numeric() || letter.is_lowercase())
+            && !is_reserved(part)
+    };
+    if is_plain(name) { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
+}
+
+/// Returns the hint for an unknown name that is close to this one, which is written as [`written`] has it.
+pub fn did_you_mean(written: &str) -> String {
+    if written.contains('"') {
+        format!("did you mean {written}? It needs quotes: unquoted names are converted to lowercase")
+    } else {
+        format!("did you mean `{written}`?")
+    }
+}
+
+impl fmt::Display for TableName {
+    /// Writes the name alone for the default dataset, as people do.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some((plain, moment)) = self.moment() {
+            write!(f, "{plain} AS OF {moment}")
+        } else if self.dataset == DEFAULT_DATASET || self.dataset == FILES {
+            f.write_str(&self.name)
+        } else {
+            write!(f, "{}.{}", self.dataset, self.name)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_as_they_are_written() {
+        for (name, text) in [
+            ("reads", "reads"),
+            ("wgs_2", "wgs_2"),
+            ("WGS", "\"WGS\""),
+            ("my reads", "\"my reads\""),
+            ("2023", "\"2023\""),
+            ("order", "\"order\""),
+            ("a\"b", "\"a\"\"b\""),
+        ] {
+            assert_eq!(written(name), text);
+        }
+        assert_eq!(did_you_mean("reads"), "did you mean `reads`?");
+        assert!(did_you_mean(&written("WGS")).starts_with("did you mean \"WGS\"? It needs quotes"));
+        assert_eq!(TableName::new(Some("a"), "WGS").written(), "a.\"WGS\"");
+    }
+
+    #[test]
+    fn the_tables_of_a_query() {
+        let text = "WITH x AS (SELECT * FROM a) SELECT * FROM x JOIN \"B\".c ON x.i IN (SELECT i FROM d)";
+        let Ok(genomdb_grammar::ast::Statement::Query(query)) = genomdb_grammar::parse(text) else {
+            panic!("{text}")
+        };
+        let mut names: Vec<_> = TableName::all_of(&query, text).iter().map(TableName::to_string).collect();
+        names.sort();
+        assert_eq!(names, ["B.c", "a", "d"]);
+    }
+}

@@ -1,0 +1,15 @@
+//! Rules that rewrite a bound plan; `executor/src/session.rs` gives their order.
+
+pub(crate) mod arithmetic;
+pub(crate) mod contig_numbers;
+pub(crate) mod count_samples;
+pub(crate) mod decorrelate;
+pub(crate) mod dictionary_equality;
+pub(crate) mod distinct_tuples;
+pub(crate) mod existence;
+pub(crate) mod filter_pushdown;
+pub(crate) mod guard;
+pub(crate) mod lateral_unnest;
+pub(crate) mod leaf_pushdown;
+pub(crate) mod overlap_count;
+pub(crate) mod single_distinct;

@@ -1,0 +1,112 @@
+"""Recursive constructs at and beyond their limits, and repeated large values: the server stays up and small."""
+
+import os
+import re
+from pathlib import Path
+
+import pytest
+
+LIMIT = "256MiB"
+PEAK_MIB = 768
+SOAK = os.environ.get("GENOMDB_SOAK")
+CHAIN = 1000 if SOAK else 200
+ROW = "SELECT 'chr1' AS chrom, 1 AS start, 5 AS \"end\", 1 AS n"
+
+
+def nested(template, count, innermost):
+    for _ in range(count):
+        innermost = template.format(innermost)
+    return innermost
+
+
+def ctes(template, count):
+    rest = "".join(f", c{index + 1} AS ({template.format(f'c{index}')})" for index in range(count - 1))
+    return f"WITH c0 AS (FROM t){rest} SELECT count(*) FROM c{count - 1} WHERE n > 0"
+
+
+# Each construct with a size that runs, and one that is refused. The result is 1.
+CONSTRUCTS = {
+    "functions": (lambda n: f"SELECT {nested('abs({})', n, 'n')} FROM t", 90, 100),
+    "case": (lambda n: f"SELECT {nested('CASE WHEN n > 0 THEN {} END', n, 'n')} FROM t", 90, 100),
+    "not": (lambda n: f"SELECT n FROM t WHERE {'NOT NOT ' * 2 * n}n = 1", 22, 30),
+    "subqueries": (lambda n: nested("SELECT n FROM ({}) LIMIT 5", n, "FROM t"), 90, 100),
+    "scalar subqueries": (
+        lambda n: nested("SELECT ({}) AS n FROM t", n, "SELECT n FROM t"),
+        20 if SOAK else 12,
+        21,
+    ),
+    "table functions": (lambda n: f"SELECT count(*) FROM {nested('merge({})', n, 't')}", 90, 100),
+    "product": (lambda n: f"SELECT {' * '.join(['n'] * n)} AS n FROM t", CHAIN, 1002),
+    "products": (lambda n: f"SELECT {nested('({})' + ' * n' * 100, n, 'n')} AS n FROM t", 2, 41),
+    "or": (lambda n: "SELECT n FROM t WHERE " + " OR ".join(f"n > {i}" for i in range(n)), 1000, 100_000),
+    "and": (lambda n: "SELECT n FROM t WHERE " + " AND ".join(f"n > -{i}" for i in range(n)), 1000, 100_000),
+    "union": (lambda n: f"SELECT max(n) FROM ({' UNION ALL '.join(['SELECT n FROM t'] * n)})", CHAIN, 1002),
+    "joins": (lambda n: "SELECT count(*) FROM " + ", ".join(f"t t{i}" for i in range(n)), CHAIN, 1002),
+    "pipes": (lambda n: "SELECT n FROM t" + " |> SELECT abs(n) AS n" * n, CHAIN, 1002),
+    "with": (lambda n: ctes("FROM {} WHERE n < 9", n), 300, 301),
+    "with of sums": (lambda n: ctes("SELECT n" + " + 1" * 100 + " AS n FROM {}", n), 10, 45),
+    "doubling with": (lambda n: ctes("SELECT a.n FROM {0} a JOIN {0} b USING (n)", n), 6, 60),
+}
+
+
+@pytest.fixture(scope="module")
+def node(start, tmp_path_factory):
+    config = tmp_path_factory.mktemp("config") / "config.yaml"
+    config.write_text(f"settings: {{query.max_memory: {LIMIT}}}")
+    node = start("--config", config)
+    node.sql(f"CREATE TABLE t AS {ROW}; CREATE TABLE long AS SELECT 1 AS k, repeat('ACGTT', 34000) AS seq")
+    node.sql("CREATE TABLE many AS SELECT 1 AS k, value AS i FROM range(1, 8001)")
+    node.sql(
+        "CREATE TABLE late AS SELECT 'ACGTT' AS seq FROM range(20000); INSERT INTO late SELECT seq FROM long"
+    )
+    return node
+
+
+def peak_mib(node):
+    status = Path(f"/proc/{node.process.pid}/status")
+    if not status.exists():
+        pytest.skip("no /proc")
+    return int(re.search(r"VmHWM:\s*(\d+)", status.read_text())[1]) // 1024
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        "long, UNNEST(range(1, 8001)) u (i)",
+        "long, UNNEST(range(1, 8001), range(3)) u (i, j)",
+        "long JOIN many USING (k)",
+        "many LEFT JOIN long USING (k)",
+        "long, many",
+        "long JOIN many ON i >= long.k",
+    ],
+)
+def test_a_repeated_large_value_stays_within_the_memory(node, rows):
+    query = f"SELECT count(*), sum(i), min(octet_length(seq) + i) FROM {rows}"
+    assert node.sql(query) == [(8000, 4000 * 8001, 170_001)]
+    assert peak_mib(node) <= PEAK_MIB
+
+
+def test_a_large_value_after_the_first_rows(node):
+    positions = "UNNEST(range(octet_length(seq) // 17 + 1)) u (i)"
+    rows = node.sql(f"SELECT octet_length(seq) + i FROM late, {positions} WHERE i <> 1")
+    assert sorted(rows) == [(5,)] * 20_000 + [(170_000 + i,) for i in range(10_001) if i != 1]
+    assert peak_mib(node) <= PEAK_MIB
+
+
+@pytest.mark.parametrize("construct", CONSTRUCTS)
+def test_a_construct_runs_or_is_refused(node, construct):
+    query, allowed, refused = CONSTRUCTS[construct]
+    # A shallow plan runs on threads with the default stack.
+    for size in {min(size, allowed) for size in (12, 70, 140, allowed)}:
+        assert node.sql(query(size)) == [(1,)]
+    assert node.post(query(refused)).status_code in (400, 413)
+
+
+def test_nested_views(node):
+    node.sql("CREATE VIEW v1 AS FROM t; CREATE USER guest")
+    for index in range(1, 16):
+        node.sql(f"CREATE VIEW v{index + 1} AS FROM merge(merge(v{index}))")
+    node.sql("GRANT SELECT ON v16 TO guest; CREATE VIEW v17 AS FROM v16")
+    node.token("guest", "reader")
+    assert node.sql("SELECT count(*) FROM v16") == node.sql("SELECT count(*) FROM v16", "guest") == [(1,)]
+    assert "nested more than 16 deep" in node.error("FROM v17")
