@@ -81,6 +81,7 @@ const OWNED: &[(&str, &[&str])] = &[
 /// Returns the folder and the parsed text of every member's manifest.
 fn members(tree: &Tree) -> Vec<(&str, Table)> {
     let manifests = tree.ending_in("/Cargo.toml").filter_map(|(path, text)| {
+        let path = path.strip_prefix("support/").unwrap_or(path);
         let folder = path.strip_suffix("/Cargo.toml").filter(|folder| !folder.contains('/'))?;
         Some((folder, text.parse::<Table>().unwrap()))
     });

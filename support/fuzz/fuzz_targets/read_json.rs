@@ -1,7 +1,7 @@
 //! JSON lines.
 #![no_main]
 
-#[path = "../../tests/fuzz/targets.rs"]
+#[path = "../../../tests/fuzz/targets.rs"]
 mod targets;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| targets::read_json(bytes));

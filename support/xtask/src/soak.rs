@@ -50,7 +50,7 @@ pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
             &[("GENOMDB_MODEL_SEEDS", &seeds)],
         ),
         cargo("test --workspace --no-fail-fast --test system --test published -- --include-ignored", &[]),
-        cargo("test --workspace --no-fail-fast --tests --config xtask/encrypted-tests.toml", &[]),
+        cargo("test --workspace --no-fail-fast --tests --config support/xtask/encrypted-tests.toml", &[]),
         run_outside_program(&root),
         check_api::run(),
         simulate_cluster::run(&SimulateClusterArgs::with_self_check(seeds.clone())),

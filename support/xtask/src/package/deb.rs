@@ -24,9 +24,9 @@ pub(super) fn package(
     data.link("usr/bin/gql", "genomdb")?;
     data.file(
         "usr/lib/systemd/system/genomdb.service",
-        include_bytes!("../../../deploy/debian/genomdb.service"),
+        include_bytes!("../../../../deploy/debian/genomdb.service"),
     )?;
-    data.file(SETTINGS, include_bytes!("../../../deploy/debian/genomdb.yaml"))?;
+    data.file(SETTINGS, include_bytes!("../../../../deploy/debian/genomdb.yaml"))?;
     let mut bytes = program.len();
     for (path, content) in documents {
         let path = if path.as_os_str() == "LICENSE" { "copyright".into() } else { path.to_string_lossy() };
@@ -36,8 +36,8 @@ pub(super) fn package(
     let mut control = Content::new("");
     control.file("control", control_text(version, architecture, program, bytes).as_bytes())?;
     control.file("conffiles", format!("/{SETTINGS}\n").as_bytes())?;
-    control.program("postinst", include_bytes!("../../../deploy/debian/postinst"))?;
-    control.program("prerm", include_bytes!("../../../deploy/debian/prerm"))?;
+    control.program("postinst", include_bytes!("../../../../deploy/debian/postinst"))?;
+    control.program("prerm", include_bytes!("../../../../deploy/debian/prerm"))?;
 
     let mut archive = ar::Builder::new(Vec::new());
     let members = [

@@ -48,7 +48,7 @@ pub(crate) fn run(args: &VerifyArgs) -> Result<(), TaskError> {
 /// Returns the folder that holds the workspace.
 pub(crate) fn workspace_root() -> Result<PathBuf, TaskError> {
     let own = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let root = own.parent().map(Path::to_owned);
+    let root = own.ancestors().nth(2).map(Path::to_owned);
     root.ok_or_else(|| TaskError::Input(format!("{} is not inside a workspace", own.display())))
 }
 
