@@ -9,6 +9,7 @@
 mod access;
 mod call;
 mod change;
+mod compose;
 mod data_type;
 mod expression;
 mod maintain;

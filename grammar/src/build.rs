@@ -22,8 +22,7 @@ use std::cell::Cell;
 use pest::Parser;
 use pest::iterators::Pairs;
 
-use self::macros::Expansion;
-pub(crate) use self::macros::expand;
+pub(crate) use self::macros::{Definition, definition};
 use crate::ast::{Expr, Ident, Name, Statement};
 use crate::error::{ParseError, ParseErrorKind};
 use crate::limits::Limits;
@@ -66,7 +65,7 @@ fn run<'t>(rule: Rule, text: &'t str, place: Span, limits: &Limits) -> Result<(B
         limits: limits.clone(),
         height: Cell::new(0),
         depth: Cell::new(0),
-        expansion: None,
+        call_of_macro: None,
     };
     match pairs.next() {
         Some(root) => Ok((build, root)),
@@ -99,13 +98,13 @@ struct Build<'t> {
     height: Cell<usize>,
     /// The number of open `nest`s; the bound on them also limits the recursion of the builder.
     depth: Cell<usize>,
-    /// The macros, if their calls are replaced.
-    expansion: Option<Expansion<'t>>,
+    /// The span of all parts, if they are those of a macro's body.
+    call_of_macro: Option<Span>,
 }
 
 impl Build<'_> {
     fn span(&self, node: &Node<'_>) -> Span {
-        if let Some(call) = self.call_of_macro() {
+        if let Some(call) = self.call_of_macro {
             return call;
         }
         let span = node.as_span();

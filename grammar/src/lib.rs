@@ -15,6 +15,7 @@ mod display;
 mod error;
 mod keyword;
 mod limits;
+mod macros;
 mod parser;
 mod scan;
 mod span;
@@ -73,5 +74,5 @@ pub fn expand(
     text: &str,
     find: &dyn Fn(&Name) -> Option<String>,
 ) -> Result<Option<Query>, ParseError> {
-    build::expand(query, text, find)
+    macros::expand(query, text, find)
 }

@@ -28,6 +28,25 @@ pub struct FunctionCall {
     pub over: Option<Window>,
 }
 
+impl FunctionCall {
+    /// Creates a plain call with these arguments.
+    pub fn new(name: Name, arguments: impl IntoIterator<Item = Expr>) -> Self {
+        let argument = |expr: Expr| Argument { name: None, at: expr.at, value: ArgumentValue::Expr(expr) };
+        Self {
+            name,
+            distinct: None,
+            arguments: arguments.into_iter().map(argument).collect(),
+            order_by: None,
+            limit: None,
+            inner_null_treatment: None,
+            within_group: None,
+            filter: None,
+            null_treatment: None,
+            over: None,
+        }
+    }
+}
+
 /// An argument of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Argument {

@@ -7,6 +7,7 @@ use crate::ast::{
 };
 use crate::parser::{Node, Rule};
 use crate::scan::{Piece, Scanner};
+use crate::span::Span;
 
 impl Build<'_> {
     /// Builds a column, a call, or a lambda of one parameter.
@@ -28,38 +29,29 @@ impl Build<'_> {
         };
         let name_span = first.at.0.to(last.at.0);
         let kind = match tail {
-            None => return self.column(parts, span),
+            None => ExprKind::Column(parts),
             Some(body) if body.as_rule() == Rule::lambda_body => {
                 if parts.len() > 1 {
                     return self.invalid(name_span, "a parameter of a lambda must be a plain name");
                 }
-                return self.lambda((parts, false), span, || self.only_expr(body));
+                return Ok(lambda(parts, false, self.only_expr(body)?, span));
             }
             Some(call) => {
-                let name = Name { parts, at: name_span.into() };
-                match self.find_macro(&name) {
-                    Some(definition) => return self.expanded_call(name, (call, span), &definition),
-                    None => ExprKind::Function(Box::new(self.call(name, call, |kid| self.argument(kid))?)),
-                }
+                ExprKind::Function(Box::new(self.call(Name { parts, at: name_span.into() }, call)?))
             }
         };
         Ok(Expr::new(kind, span))
     }
 
-    pub(super) fn call(
-        &self,
-        name: Name,
-        node: Node<'_>,
-        mut argument: impl FnMut(Node<'_>) -> Result<Argument>,
-    ) -> Result<FunctionCall> {
-        let mut call = call_of(name, []);
+    fn call(&self, name: Name, node: Node<'_>) -> Result<FunctionCall> {
+        let mut call = FunctionCall::new(name, []);
         // IGNORE NULLS stands inside or after the parentheses; the next `)` tells which.
         let text = node.as_str();
         let start = node.as_span().start();
         for kid in node.into_inner() {
             match kid.as_rule() {
                 Rule::quantifier => call.distinct = Some(has(&kid.into_inner(), Rule::kw_distinct)),
-                Rule::argument => call.arguments.push(argument(kid)?),
+                Rule::argument => call.arguments.push(self.argument(kid)?),
                 Rule::order_by => call.order_by = Some(self.order_by(kid)?),
                 Rule::limit => call.limit = self.limit_of_call(kid)?.map(Box::new),
                 Rule::null_treatment => {
@@ -105,7 +97,7 @@ impl Build<'_> {
                 _ => {}
             }
         }
-        Ok(ExprKind::Function(Box::new(call_of(Name { parts: vec![function], at }, arguments))))
+        Ok(ExprKind::Function(Box::new(FunctionCall::new(Name { parts: vec![function], at }, arguments))))
     }
 
     fn limit_of_call(&self, node: Node<'_>) -> Result<Option<Expr>> {
@@ -131,8 +123,12 @@ impl Build<'_> {
                 Rule::lambda => {
                     let (span, parameters) = (self.span(&kid), self.idents(kid.clone()));
                     let are_several = parameters.len() > 1;
-                    let lambda = self.lambda((parameters, are_several), span, || self.only_expr(kid))?;
-                    value = Some(ArgumentValue::Expr(lambda));
+                    value = Some(ArgumentValue::Expr(lambda(
+                        parameters,
+                        are_several,
+                        self.only_expr(kid)?,
+                        span,
+                    )));
                 }
                 Rule::qualified_star => value = Some(ArgumentValue::QualifiedStar(self.star_name(kid)?)),
                 Rule::expr => value = Some(ArgumentValue::Expr(self.expr(kid)?)),
@@ -263,19 +259,6 @@ fn closes_next(mut rest: &str) -> bool {
     }
 }
 
-/// Returns a plain call with these arguments.
-pub(super) fn call_of(name: Name, arguments: impl IntoIterator<Item = Expr>) -> FunctionCall {
-    let argument = |expr: Expr| Argument { name: None, at: expr.at, value: ArgumentValue::Expr(expr) };
-    FunctionCall {
-        name,
-        distinct: None,
-        arguments: arguments.into_iter().map(argument).collect(),
-        order_by: None,
-        limit: None,
-        inner_null_treatment: None,
-        within_group: None,
-        filter: None,
-        null_treatment: None,
-        over: None,
-    }
+pub(super) fn lambda(parameters: Vec<Ident>, parenthesised: bool, body: Expr, span: Span) -> Expr {
+    Expr::new(ExprKind::Lambda { parameters, parenthesised, body: Box::new(body) }, span)
 }

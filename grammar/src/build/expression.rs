@@ -1,7 +1,9 @@
 //! Builds operands: literals, columns, parentheses, CASE, CAST and the calls with a syntax of their own.
 
-use super::{Build, Result, call::call_of, has};
-use crate::ast::{CastStyle, Expr, ExprKind, Ident, Literal, LiteralKind, Name, Query, QueryBody, TrimSide};
+use super::{Build, Result, call::lambda, has};
+use crate::ast::{
+    CastStyle, Expr, ExprKind, FunctionCall, Ident, Literal, LiteralKind, Name, Query, QueryBody, TrimSide,
+};
 use crate::parser::{Node, Rule};
 use crate::span::Span;
 
@@ -67,7 +69,7 @@ impl Build<'_> {
         if let Some(body) = body {
             let row = node.into_inner().filter(|kid| kid.as_rule() == Rule::expr);
             let parameters = row.map(|kid| self.parameter(kid)).collect::<Result<Vec<Ident>>>()?;
-            return self.lambda((parameters, true), span, || self.only_expr(body));
+            return Ok(lambda(parameters, true, self.only_expr(body)?, span));
         }
         let trailing = has(&node.clone().into_inner(), Rule::trailing_comma);
         let kind = match self.list_or_query(node)? {
@@ -85,7 +87,7 @@ impl Build<'_> {
 
     fn parameter(&self, node: Node<'_>) -> Result<Ident> {
         let span = self.span(&node);
-        match self.without_macros().expr(node)?.kind {
+        match self.expr(node)?.kind {
             ExprKind::Column(mut parts) if parts.len() == 1 => match parts.pop() {
                 Some(name) => Ok(name),
                 None => Err(self.missing(span, "a name")),
@@ -143,10 +145,10 @@ impl Build<'_> {
             [("array_filter", parts.next()), ("array_transform", node.into_inner().next())]
         {
             let Some(body) = body else { continue };
-            let lambda = self.lambda((vec![parameter.clone()], false), span, || self.expr(body))?;
+            let lambda = lambda(vec![parameter.clone()], false, self.expr(body)?, span);
             let name = Name { parts: vec![Ident::new(function, span)], at: span.into() };
             self.grow(span)?;
-            list = Expr::new(ExprKind::Function(Box::new(call_of(name, [list, lambda]))), span);
+            list = Expr::new(ExprKind::Function(Box::new(FunctionCall::new(name, [list, lambda]))), span);
         }
         Ok(list.kind)
     }

@@ -15,7 +15,7 @@ impl Build<'_> {
     /// Builds the rule `query`.
     pub(super) fn query(&self, node: Node<'_>) -> Result<Query> {
         let span = self.span(&node);
-        self.nest(span, || self.within_query(|| self.query_parts(None, node, span)))
+        self.nest(span, || self.query_parts(None, node, span))
     }
 
     /// Builds a query whose first operand was already read as an expression or a table.

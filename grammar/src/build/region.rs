@@ -1,8 +1,8 @@
 //! Builds region predicates.
 
 use super::operators::{Tokens, precedence};
-use super::{Build, Result, call::call_of, has};
-use crate::ast::{Expr, ExprKind, Ident, Name, RegionOperator, RegionTarget, UnaryOperator};
+use super::{Build, Result, has};
+use crate::ast::{Expr, ExprKind, FunctionCall, Ident, Name, RegionOperator, RegionTarget, UnaryOperator};
 use crate::parser::{Node, Rule};
 
 impl Build<'_> {
@@ -45,7 +45,7 @@ impl Build<'_> {
         let right = self.nest_operand(tokens, precedence::COMPARISON)?;
         let span = left.at.0.to(right.at.0);
         let name = Name { parts: vec![Ident::new("matches", self.span(node))], at: self.at(node) };
-        let call = Expr::new(ExprKind::Function(Box::new(call_of(name, [left, right]))), span);
+        let call = Expr::new(ExprKind::Function(Box::new(FunctionCall::new(name, [left, right]))), span);
         Ok(if negated { Expr::new(ExprKind::Unary(UnaryOperator::Not, Box::new(call)), span) } else { call })
     }
 

@@ -68,10 +68,7 @@ impl Build<'_> {
                 Rule::qualified_star => {
                     item = Some(SelectItem::QualifiedStar(self.star_name(kid)?, StarOptions::default()));
                 }
-                Rule::expr => {
-                    let (expr, name) = self.named_as_written(kid)?;
-                    item = Some(SelectItem::Expr(expr, name));
-                }
+                Rule::expr => item = Some(SelectItem::Expr(self.expr(kid)?, None)),
                 Rule::star_option => self.star_option(kid, &mut options)?,
                 Rule::alias => {
                     let alias = kid.into_inner().find(|kid| !kid.as_rule().is_keyword());

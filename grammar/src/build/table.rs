@@ -77,7 +77,7 @@ impl Build<'_> {
     pub(super) fn table_factor(&self, node: Node<'_>) -> Result<TableFactor> {
         let at = self.at(&node);
         let (mut lateral, mut kind, mut samples) = (false, None, Vec::new());
-        let (mut alias, mut sample, mut own_name) = (None, None, None);
+        let (mut alias, mut sample) = (None, None);
         for kid in node.into_inner() {
             match kid.as_rule() {
                 Rule::kw_lateral => lateral = true,
@@ -87,9 +87,6 @@ impl Build<'_> {
                     kind = Some(TableKind::Unnest(self.exprs(kid)?, ordinality));
                 }
                 Rule::values_table => kind = Some(self.values_table(kid)?),
-                Rule::table_name if let Some((table, name)) = self.expanded_table(&kid, lateral)? => {
-                    (kind, own_name) = (Some(table), name);
-                }
                 Rule::table_name => kind = Some(self.table_name(kid)?),
                 Rule::table_file => {
                     kind =
@@ -120,8 +117,7 @@ impl Build<'_> {
             }
         }
         let kind = kind.ok_or_else(|| self.missing(at.0, "a table"))?;
-        let table = TableFactor { lateral, kind, samples, alias, sample, at };
-        Ok(own_name.into_iter().fold(table, TableFactor::or_named))
+        Ok(TableFactor { lateral, kind, samples, alias, sample, at })
     }
 
     /// Builds a relation outside of FROM: its name, or else the query of its rows.
