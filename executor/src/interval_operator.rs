@@ -35,7 +35,10 @@ use std::{fmt, sync::Arc};
 use arrow::{compute::SortOptions, datatypes::SchemaRef, record_batch::RecordBatch};
 use datafusion::{
     common::{DataFusionError, Result, internal_err, tree_node::TreeNodeRecursion},
-    execution::{SendableRecordBatchStream, TaskContext, memory_pool::MemoryConsumer},
+    execution::{
+        SendableRecordBatchStream, TaskContext,
+        memory_pool::{MemoryConsumer, MemoryReservation},
+    },
     physical_expr::{
         EquivalenceProperties, LexOrdering, OrderingRequirements, PhysicalExpr, PhysicalSortExpr,
         expressions::Column,
@@ -50,10 +53,10 @@ use datafusion::{
     },
 };
 use futures::{StreamExt, TryStreamExt};
-use genomdb_planner::table_functions::{Analysis, Operation, PLACE_COLUMNS};
+use genomdb_planner::table_functions::{Analysis, Descriptor, Division, Kernel, Operation, PLACE_COLUMNS};
 
 use crate::{
-    analysis::{SampleClasses, cohort::Cohort},
+    analysis::{self, SampleClasses, cohort::Cohort},
     distributed::Pieces,
     scan::DynamicRegions,
 };
@@ -65,7 +68,7 @@ pub(crate) use sweep::{Begun, Finished, Staged, Sweep, Task};
 /// Runs the operation of a table function.
 #[derive(Debug)]
 pub(crate) struct IntervalExec {
-    operation: Operation,
+    descriptor: Descriptor,
     inputs: Vec<Arc<dyn ExecutionPlan>>,
     /// Whether the rows of the first table have to be sorted by their places.
     needs_sort: bool,
@@ -79,13 +82,68 @@ pub(crate) struct IntervalExec {
     metrics: ExecutionPlanMetricsSet,
 }
 
-const fn is_by_partition(operation: &Operation) -> bool {
-    matches!(operation, Operation::Genotypes(analysis) if analysis.is_by_partition())
+/// Starts a kernel, with the rows of its second table.
+fn start(
+    kernel: &Kernel,
+    schema: SchemaRef,
+    other: &[RecordBatch],
+    memory: MemoryReservation,
+) -> Result<Begun> {
+    fn swept(sweep: impl Sweep + 'static) -> Begun {
+        Begun::Sweep(Box::new(sweep))
+    }
+    Ok(match kernel {
+        Kernel::Flagstat => swept(flagstat::Flagstat::new(schema)),
+        Kernel::Operation(operation) => match operation {
+            Operation::Merge { distance, by_strand } => {
+                swept(merge::Merge::new(schema, *distance, *by_strand))
+            }
+            Operation::Cluster { distance, by_strand } => {
+                swept(cluster::Cluster::new(schema, *distance, *by_strand))
+            }
+            Operation::Subtract { by_strand } => {
+                swept(subtract::Subtract::new(schema, *by_strand, other, memory)?)
+            }
+            Operation::Disjoin => swept(disjoin::Disjoin::new(schema)),
+            Operation::Cover { min, max, mode } => swept(cover::Cover::new(schema, (*min, *max), *mode)),
+            Operation::Depth(options) => swept(depth::Depth::new(schema, options.clone())),
+            Operation::Coverage { depth, thresholds } => {
+                swept(coverage::Coverage::new(schema, depth.clone(), thresholds, other, memory)?)
+            }
+            Operation::Tile { size, step } => Begun::Each(Arc::new(tile::Tile::new(schema, *size, *step))),
+            Operation::Pileup { quality_min, within } => {
+                Begun::Pileup(pileup::Pileup { schema, quality_min: *quality_min, within: within.clone() })
+            }
+            other => return internal_err!("no kernel computes {}", other.name()),
+        },
+        other => return internal_err!("no kernel computes {other:?}"),
+    })
+}
+
+/// Starts an operator. Neighbours are indexed off the reactor, and analyses may have a table of samples.
+async fn begin(
+    descriptor: &Descriptor,
+    schema: SchemaRef,
+    (other, classes): (&[RecordBatch], Option<Arc<SampleClasses>>),
+    memory: MemoryReservation,
+) -> Result<Begun> {
+    match &descriptor.kernel {
+        _ if descriptor.is_by_key => {
+            Ok(Begun::Sweep(Box::new(by_key::ByKey::new(descriptor, schema, other, memory)?)))
+        }
+        Kernel::Operation(Operation::Nearest(options)) => {
+            Ok(Begun::Each(Arc::new(nearest::Nearest::new(schema, options.clone(), other, memory).await?)))
+        }
+        Kernel::Operation(Operation::Genotypes(analysis)) => {
+            analysis::begin(analysis, classes, schema, memory)
+        }
+        kernel => start(kernel, schema, other, memory),
+    }
 }
 
 impl IntervalExec {
-    fn new(operation: Operation, inputs: Vec<Arc<dyn ExecutionPlan>>, schema: SchemaRef) -> Self {
-        let first = inputs.first().filter(|_| is_by_partition(&operation));
+    fn new(descriptor: Descriptor, inputs: Vec<Arc<dyn ExecutionPlan>>, schema: SchemaRef) -> Self {
+        let first = inputs.first().filter(|_| descriptor.division == Division::ByPartition);
         let properties = PlanProperties::new(
             EquivalenceProperties::new(schema),
             Partitioning::UnknownPartitioning(
@@ -94,17 +152,11 @@ impl IntervalExec {
             EmissionType::Incremental,
             Boundedness::Bounded,
         );
-        // Windows, neighbours and flags belong to rows in any order.
-        let needs_sort = match &operation {
-            Operation::Genotypes(analysis) => analysis.has_places(),
-            Operation::ByKey(inner) => **inner != Operation::Flagstat,
-            other => !matches!(other, Operation::Tile { .. } | Operation::Nearest(_) | Operation::Flagstat),
-        };
         let (properties, metrics) = (Arc::new(properties), ExecutionPlanMetricsSet::new());
         Self {
-            operation,
+            needs_sort: descriptor.needs_order,
+            descriptor,
             inputs,
-            needs_sort,
             regions: None,
             pieces: None,
             classes: None,
@@ -115,7 +167,7 @@ impl IntervalExec {
 
     /// Whether each partition of the input gives one of the result.
     pub(crate) const fn is_by_partition(&self) -> bool {
-        is_by_partition(&self.operation)
+        matches!(self.descriptor.division, Division::ByPartition)
     }
 
     fn sort_columns(&self) -> Option<LexOrdering> {
@@ -130,12 +182,12 @@ impl IntervalExec {
 
 impl DisplayAs for IntervalExec {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}Exec", self.operation.name())?;
-        match &self.operation {
-            Operation::Genotypes(analysis) if let Some(details) = analysis.details() => {
+        write!(f, "{}Exec", self.descriptor.name)?;
+        match &self.descriptor.kernel {
+            Kernel::Operation(Operation::Genotypes(analysis)) if let Some(details) = analysis.details() => {
                 write!(f, ": {details}")
             }
-            Operation::ByKey(_) => write!(f, ": by key"),
+            _ if self.descriptor.is_by_key => write!(f, ": by key"),
             _ => Ok(()),
         }
     }
@@ -191,16 +243,16 @@ impl ExecutionPlan for IntervalExec {
                 children.len()
             );
         }
-        let operator = Self::new(self.operation.clone(), children, self.schema());
+        let operator = Self::new(self.descriptor.clone(), children, self.schema());
         let (regions, pieces, classes) = (self.regions.clone(), self.pieces.clone(), self.classes.clone());
         Ok(Arc::new(Self { needs_sort: self.needs_sort, regions, pieces, classes, ..operator }))
     }
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
         let Some(first) = self.inputs.first() else { return internal_err!("a table function has an input") };
-        let (operation, schema, classes) = (self.operation.clone(), self.schema(), self.classes.clone());
+        let (descriptor, schema, classes) = (self.descriptor.clone(), self.schema(), self.classes.clone());
         let metrics = BaselineMetrics::new(&self.metrics, partition);
-        if let Operation::Genotypes(Analysis::Cohort(options)) = operation {
+        if let Kernel::Operation(Operation::Genotypes(Analysis::Cohort(options))) = descriptor.kernel {
             let (input, pieces) = (Arc::clone(first), self.pieces.clone());
             let sites =
                 Cohort { options, input, is_scanned: !self.needs_sort, pieces, schema }.batches(context);
@@ -212,7 +264,7 @@ impl ExecutionPlan for IntervalExec {
         let config = context.session_config();
         let limits = (config.batch_size(), config.target_partitions());
         let started = async move {
-            let memory = MemoryConsumer::new(operation.name()).register(context.memory_pool());
+            let memory = MemoryConsumer::new(descriptor.name).register(context.memory_pool());
             let mut other: Vec<RecordBatch> = Vec::new();
             if let Some(second) = second {
                 let mut batches = second.execute(0, Arc::clone(&context))?;
@@ -226,7 +278,7 @@ impl ExecutionPlan for IntervalExec {
                 regions.set(divided::stretches(&other, gap)?);
             }
             // An operation keeps less of the second table than its rows.
-            let begun = sweep::begin(&operation, schema, (&other, classes), memory.new_empty()).await?;
+            let begun = begin(&descriptor, schema, (&other, classes), memory.new_empty()).await?;
             drop((other, memory));
             Ok::<_, DataFusionError>(sweep::batches(begun, rows, limits, metrics))
         };

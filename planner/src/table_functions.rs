@@ -1,13 +1,14 @@
 //! Table functions: tables made of the intervals of others, as `merge(peaks, distance => 100)`.
 //!
 //! One list, which the planner calls and the reference page prints. Each function checks its arguments, and puts an
-//! [`IntervalNode`] over the rows of its tables; the executor does the work.
+//! [`IntervalNode`] with its [`Descriptor`] over the rows of its tables; a kernel of the executor does the work.
 
 mod analysis;
 mod arguments;
 mod calls;
 mod cohort;
 mod contigs;
+mod descriptor;
 mod liftover;
 mod list;
 mod nearest;
@@ -28,6 +29,8 @@ use arguments::Arguments;
 pub(crate) use calls::CALLS;
 pub use cohort::with_cohort_filters;
 pub(crate) use contigs::contigs_of;
+pub use descriptor::{Descriptor, Division};
+pub use list::Kernel;
 pub use node::IntervalNode;
 pub use operation::{
     CoverMode, DepthOptions, NearestOptions, NearestTies, Operation, PILEUP_COLUMNS, PLACE_COLUMNS, Stretches,
@@ -48,6 +51,8 @@ pub struct TableFunction {
     pub columns: &'static str,
     /// A call, as it stands behind FROM.
     pub example: &'static str,
+    /// Whether it works on the genotypes of its first table, so that SAMPLES selects among these.
+    pub(crate) reads_genotypes: bool,
     plan: fn(&mut Arguments) -> Result<LogicalPlan>,
 }
 
@@ -85,13 +90,6 @@ pub enum ParameterKind {
     Rows,
     /// A column of the table `table`, or an expression of its columns.
     Key,
-}
-
-impl TableFunction {
-    /// Whether the function works on the genotypes of its first table, so that SAMPLES selects among these.
-    pub(crate) fn reads_genotypes(&self) -> bool {
-        list::OF_GENOTYPES.contains(&self.name)
-    }
 }
 
 /// Returns every table function, sorted by name.

@@ -9,14 +9,14 @@ use arrow::{
     row::{RowConverter, SortField},
 };
 use datafusion::{
-    common::{HashMap, Result},
+    common::{HashMap, Result, internal_err},
     execution::memory_pool::MemoryReservation,
 };
-use genomdb_planner::table_functions::Operation;
+use genomdb_planner::table_functions::{Descriptor, Kernel, Operation};
 
 use super::{
-    runs,
-    sweep::{Finished, Sweep, sweep_of},
+    runs, start,
+    sweep::{Begun, Finished, Sweep},
 };
 
 /// The memory of a group, without that of its depths and intervals.
@@ -24,7 +24,9 @@ const GROUP_BYTES: usize = 2 << 10;
 
 /// The key is the last column of the rows that come, and of those that leave.
 pub(super) struct ByKey {
-    operation: Operation,
+    kernel: Kernel,
+    /// The index of the key in the rows that come.
+    key: usize,
     schema: SchemaRef,
     /// The schema without the key.
     inner: SchemaRef,
@@ -46,7 +48,7 @@ struct Group {
 
 impl ByKey {
     pub(super) fn new(
-        operation: &Operation,
+        descriptor: &Descriptor,
         schema: SchemaRef,
         other: &[RecordBatch],
         memory: MemoryReservation,
@@ -56,7 +58,8 @@ impl ByKey {
         let key = SortField::new_with_options(schema.field(width).data_type().clone(), order);
         memory.try_grow(other.iter().map(RecordBatch::get_array_memory_size).sum())?;
         Ok(Self {
-            operation: operation.clone(),
+            kernel: descriptor.kernel.clone(),
+            key: descriptor.own_columns[0] - 1,
             inner: Arc::new(schema.project(&Vec::from_iter(0..width))?),
             schema,
             other: other.to_vec(),
@@ -73,14 +76,15 @@ impl ByKey {
         for (key, row) in self.converter.convert_columns(&[Arc::clone(keys)])?.iter().zip(0..) {
             let index = self.indexes.get(key.data()).copied().unwrap_or(self.groups.len());
             if index == self.groups.len() {
-                let depths = if matches!(self.operation, Operation::Flagstat | Operation::Merge { .. }) {
-                    0
-                } else {
-                    runs::BYTES
-                };
+                let counts_depth = matches!(
+                    self.kernel,
+                    Kernel::Operation(Operation::Depth(_) | Operation::Coverage { .. })
+                );
+                let depths = if counts_depth { runs::BYTES } else { 0 };
                 self.memory.try_grow(GROUP_BYTES + depths + 2 * key.data().len())?;
-                let sweep =
-                    sweep_of(&self.operation, Arc::clone(&self.inner), &self.other, self.memory.new_empty())?;
+                let begun =
+                    start(&self.kernel, Arc::clone(&self.inner), &self.other, self.memory.new_empty())?;
+                let Begun::Sweep(sweep) = begun else { return internal_err!("only a sweep takes a key") };
                 self.indexes.insert(key.data().to_vec(), index);
                 let key = take(keys, &UInt32Array::from_value(row, 1), None)?;
                 self.groups.push(Group { key, sweep, rows: Vec::new() });
@@ -126,7 +130,7 @@ impl Sweep for ByKey {
             })));
         };
         let mut finished = Vec::new();
-        for index in self.divide(batch.column(self.operation.own_columns(0)))? {
+        for index in self.divide(batch.column(self.key))? {
             if let Some(group) = self.groups.get_mut(index) {
                 let rows = take_record_batch(&batch, &UInt32Array::from(std::mem::take(&mut group.rows)))?;
                 finished.extend(group.take(Some(rows), &schema)?);

@@ -1,4 +1,4 @@
-//! Flag counts, coverage and depth as several tasks compute them.
+//! Counts, cohorts, coverage and depth as several tasks compute them.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -12,7 +12,7 @@ use datafusion::{
     physical_plan::ExecutionPlan as _,
 };
 use genomdb_layout::block::Field;
-use genomdb_planner::table_functions::{Analysis, DepthOptions, Operation, PLACE_COLUMNS};
+use genomdb_planner::table_functions::{Analysis, DepthOptions, Division, Kernel, Operation, PLACE_COLUMNS};
 
 use super::{IntervalExec, coverage, depth_pieces, places::Places};
 use crate::{
@@ -30,24 +30,27 @@ impl IntervalExec {
         share: Option<Plan>,
         second: Option<&Plan>,
     ) -> Result<Option<Plan>> {
-        match (&self.operation, share, second) {
-            (Operation::Flagstat, Some(share), _) => {
+        match (self.descriptor.division, &self.descriptor.kernel, share) {
+            (Division::Summed, _, Some(share)) => {
                 let counts = stages.gather(Arc::new(self.over(vec![share], &self.schema())))?;
-                Ok(Some(summed(coalesced(counts))))
+                Ok(Some(summed(self.descriptor.name, coalesced(counts))))
             }
-            (Operation::Genotypes(Analysis::Cohort(options)), ..) if !options.has_blocks => {
-                self.cohort(stages)
-            }
-            (Operation::Depth(options), ..) => self.depth(stages, options),
-            (Operation::Coverage { depth, thresholds }, _, Some(targets)) => {
-                self.coverage(stages, (depth, thresholds.len()), targets)
-            }
+            (Division::ByRegion, Kernel::Operation(operation), _) => match (operation, second) {
+                (Operation::Genotypes(Analysis::Cohort(options)), _) if !options.has_blocks => {
+                    self.cohort(stages)
+                }
+                (Operation::Depth(options), _) => self.depth(stages, options),
+                (Operation::Coverage { depth, thresholds }, Some(targets)) => {
+                    self.coverage(stages, (depth, thresholds.len()), targets)
+                }
+                _ => Ok(None),
+            },
             _ => Ok(None),
         }
     }
 
     fn over(&self, inputs: Vec<Plan>, schema: &Arc<Schema>) -> Self {
-        Self { needs_sort: false, ..Self::new(self.operation.clone(), inputs, Arc::clone(schema)) }
+        Self { needs_sort: false, ..Self::new(self.descriptor.clone(), inputs, Arc::clone(schema)) }
     }
 
     /// Returns the first table with another scan, if its rows cover what the scan's index says they do.
@@ -162,28 +165,25 @@ pub(super) fn stretches(targets: &[RecordBatch], gap: i64) -> Result<HashMap<Str
     Ok(contigs)
 }
 
-/// Adds up the lines of flag counts that have the same name.
-fn summed(counts: Plan) -> Plan {
-    let (schema, mut lines) = (counts.schema(), Vec::<(String, i64, i64)>::new());
-    StepExec::plan("FlagstatSumExec", (counts, schema), move |batch| {
+/// Adds up the counts of the rows that begin with the same string.
+fn summed(name: &str, counts: Plan) -> Plan {
+    let (schema, mut sums) = (counts.schema(), Vec::<(String, Vec<i64>)>::new());
+    let width = schema.fields().len() - 1;
+    StepExec::plan(format!("{name}SumExec"), (counts, schema), move |batch| {
         let Some(batch) = batch else {
-            let names = Arc::new(StringArray::from_iter_values(lines.iter().map(|line| &line.0))) as ArrayRef;
-            let passed = Arc::new(Int64Array::from_iter_values(lines.iter().map(|line| line.1)));
-            let failed = Arc::new(Int64Array::from_iter_values(lines.iter().map(|line| line.2)));
-            return Ok(Some(vec![names, passed, failed]));
+            let keys = Arc::new(StringArray::from_iter_values(sums.iter().map(|(key, _)| key))) as ArrayRef;
+            let column = |index| {
+                Arc::new(Int64Array::from_iter(sums.iter().map(|(_, row)| row.get(index).copied())))
+                    as ArrayRef
+            };
+            return Ok(Some([keys].into_iter().chain((0..width).map(column)).collect()));
         };
-        let [names, passed, failed] = batch.columns() else {
-            return internal_err!("flag counts have three columns");
-        };
-        let numbers = passed
-            .as_primitive::<Int64Type>()
-            .values()
-            .iter()
-            .zip(failed.as_primitive::<Int64Type>().values());
-        for (name, (passed, failed)) in names.as_string::<i32>().iter().flatten().zip(numbers) {
-            match lines.iter_mut().find(|line| line.0 == name) {
-                Some(line) => (line.1, line.2) = (line.1 + passed, line.2 + failed),
-                None => lines.push((name.to_owned(), *passed, *failed)),
+        let [keys, counts @ ..] = batch.columns() else { return internal_err!("counts have a key") };
+        for (row, key) in keys.as_string::<i32>().iter().flatten().enumerate() {
+            let counts = counts.iter().map(|column| column.as_primitive::<Int64Type>().value(row));
+            match sums.iter_mut().find(|(known, _)| known == key) {
+                Some((_, sums)) => sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count),
+                None => sums.push((key.to_owned(), counts.collect())),
             }
         }
         Ok(None)

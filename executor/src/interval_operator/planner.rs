@@ -11,7 +11,7 @@ use datafusion::{
     physical_planner::{DefaultPhysicalPlanner, ExtensionPlanner, PhysicalPlanner},
 };
 use futures::future::BoxFuture;
-use genomdb_planner::table_functions::{Analysis, IntervalNode, Operation, with_cohort_filters};
+use genomdb_planner::table_functions::{Analysis, IntervalNode, Kernel, Operation, with_cohort_filters};
 
 use super::IntervalExec;
 use crate::analysis::SampleClasses;
@@ -65,13 +65,14 @@ fn plan_node<'a>(
         let Some(node) = node.as_any().downcast_ref::<IntervalNode>() else { return Ok(None) };
         let (mut inputs, mut classes) = (inputs.to_vec(), None);
         // Every partition, on every node, needs the whole sheet.
-        if let (Operation::Genotypes(Analysis::CountByVariant { .. }), 2) = (node.operation(), inputs.len())
+        if let (Kernel::Operation(Operation::Genotypes(Analysis::CountByVariant { .. })), 2) =
+            (&node.descriptor().kernel, inputs.len())
             && let Some(sheet) = inputs.pop()
         {
             classes = Some(Arc::new(SampleClasses::of(execute_stream(sheet, session.task_ctx())?).await?));
         }
         let operator =
-            IntervalExec { classes, ..IntervalExec::new(node.operation().clone(), inputs, schema) };
+            IntervalExec { classes, ..IntervalExec::new(node.descriptor().clone(), inputs, schema) };
         Ok(Some(Arc::new(operator) as Arc<dyn ExecutionPlan>))
     })
 }

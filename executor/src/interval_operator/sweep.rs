@@ -2,20 +2,15 @@
 
 use std::sync::Arc;
 
-use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use arrow::array::RecordBatch;
 use datafusion::{
-    common::{Result, exec_datafusion_err, internal_err, runtime::SpawnedTask},
-    execution::{SendableRecordBatchStream, memory_pool::MemoryReservation},
+    common::{Result, exec_datafusion_err, runtime::SpawnedTask},
+    execution::SendableRecordBatchStream,
     physical_plan::metrics::{BaselineMetrics, RecordOutput as _},
 };
 use futures::{Stream, StreamExt, TryStreamExt};
-use genomdb_planner::table_functions::Operation;
 
-use super::{
-    by_key::ByKey, cluster::Cluster, cover::Cover, coverage::Coverage, depth::Depth, disjoin::Disjoin,
-    flagstat::Flagstat, merge::Merge, nearest::Nearest, pileup::Pileup, subtract::Subtract, tile::Tile,
-};
-use crate::analysis::{self, SampleClasses};
+use super::pileup::Pileup;
 
 /// The rows that are finished.
 pub(crate) type Finished = Box<dyn Iterator<Item = Result<RecordBatch>> + Send>;
@@ -47,54 +42,6 @@ pub(crate) enum Begun {
     Sweep(Box<dyn Sweep>),
     Each(Arc<dyn Each>),
     Pileup(Pileup),
-}
-
-/// Begins an operation, with the rows of its second table.
-pub(super) async fn begin(
-    operation: &Operation,
-    schema: SchemaRef,
-    (other, classes): (&[RecordBatch], Option<Arc<SampleClasses>>),
-    memory: MemoryReservation,
-) -> Result<Begun> {
-    Ok(match operation {
-        Operation::Nearest(options) => {
-            Begun::Each(Arc::new(Nearest::new(schema, options.clone(), other, memory).await?))
-        }
-        Operation::Genotypes(analysis) => analysis::begin(analysis, classes, schema, memory)?,
-        Operation::Tile { size, step } => Begun::Each(Arc::new(Tile::new(schema, *size, *step))),
-        Operation::Pileup { quality_min, within } => {
-            Begun::Pileup(Pileup { schema, quality_min: *quality_min, within: within.clone() })
-        }
-        _ => Begun::Sweep(sweep_of(operation, schema, other, memory)?),
-    })
-}
-
-/// Begins an operation that takes its rows in one thread.
-pub(super) fn sweep_of(
-    operation: &Operation,
-    schema: SchemaRef,
-    other: &[RecordBatch],
-    memory: MemoryReservation,
-) -> Result<Box<dyn Sweep>> {
-    Ok(match operation {
-        Operation::Merge { distance, by_strand } => Box::new(Merge::new(schema, *distance, *by_strand)),
-        Operation::Cluster { distance, by_strand } => Box::new(Cluster::new(schema, *distance, *by_strand)),
-        Operation::Subtract { by_strand } => Box::new(Subtract::new(schema, *by_strand, other, memory)?),
-        Operation::Disjoin => Box::new(Disjoin::new(schema)),
-        Operation::Flagstat => Box::new(Flagstat::new(schema)),
-        Operation::Cover { min, max, mode } => Box::new(Cover::new(schema, (*min, *max), *mode)),
-        Operation::Depth(options) => Box::new(Depth::new(schema, options.clone())),
-        Operation::Coverage { depth, thresholds } => {
-            Box::new(Coverage::new(schema, depth.clone(), thresholds, other, memory)?)
-        }
-        Operation::ByKey(operation) => Box::new(ByKey::new(operation, schema, other, memory)?),
-        Operation::Nearest(_)
-        | Operation::Genotypes(_)
-        | Operation::Tile { .. }
-        | Operation::Pileup { .. } => {
-            return internal_err!("{} is not a sweep", operation.name());
-        }
-    })
 }
 
 /// Returns the batches of an operation, of at most `rows_max` rows. `at_once` batches are worked on at a time, where rows

@@ -76,7 +76,7 @@ impl Lower<'_> {
             _ => None,
         };
         let alias = factor.alias.as_ref().map(|alias| self.alias(alias)).transpose()?.or(own);
-        let reads_genotypes = matches!(&table.kind, TableKind::Function(name, ..) if self.table_function(name).is_some_and(|function| function.reads_genotypes()));
+        let reads_genotypes = matches!(&table.kind, TableKind::Function(name, ..) if self.table_function(name).is_some_and(|function| function.reads_genotypes));
         match &mut lowered {
             // A function of genotypes gets the table of these samples, and so reads no others.
             sql::TableFactor::Function { args, .. } if reads_genotypes => {

@@ -20,7 +20,7 @@ use crate::{
     bind::plain_schema,
     expressions::{compared_strings, string_literal},
     genotypes::with_input,
-    table_functions::{Analysis, IntervalNode, Operation},
+    table_functions::IntervalNode,
     traversal::Traversal as _,
 };
 
@@ -110,8 +110,7 @@ pub(super) fn path_to_cohort(mut node: &LogicalPlan, mut column: usize, name: &s
     let mut path = Vec::new();
     loop {
         if let [LogicalPlan::Extension(below)] = node.inputs()[..]
-            && let Some(Operation::Genotypes(Analysis::Cohort(_))) =
-                below.node.as_any().downcast_ref().map(IntervalNode::operation)
+            && below.node.as_any().downcast_ref().is_some_and(IntervalNode::is_cohort)
         {
             return (node.schema().fields().get(column)?.name() == name).then_some(path);
         }

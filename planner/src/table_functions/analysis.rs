@@ -7,14 +7,14 @@ use std::{
     sync::Arc,
 };
 
-use arrow::datatypes::{DataType, Field, FieldRef};
+use arrow::datatypes::DataType;
 use datafusion::{common::Result, logical_expr::Expr};
 use genomdb_genome::{
     schema::alignment::dictionary,
     variant::{GenotypeClass, Number},
 };
 
-use super::PLACE_COLUMNS;
+use super::{Descriptor, Division, Kernel, Operation, PLACE_COLUMNS, descriptor::Shown};
 use crate::{
     CountSamples,
     column_metadata::{Definitions, field_numbers::FieldNumbers},
@@ -188,7 +188,23 @@ impl Analysis {
         )
     }
 
-    pub(super) const fn own_columns(&self, input: usize) -> usize {
+    pub(super) fn descriptor(&self) -> Descriptor {
+        let (shown, division) = match self {
+            Self::Cohort(_) => (Shown::Merged, Division::ByRegion),
+            _ if self.is_by_partition() => (Shown::Unchanged, Division::ByPartition),
+            _ => (Shown::Unchanged, Division::Undivided),
+        };
+        let kernel = Kernel::Operation(Operation::Genotypes(self.clone()));
+        Descriptor {
+            own_columns: [self.own_columns(0), self.own_columns(1)],
+            shown: [shown, Shown::No],
+            needs_order: self.has_places(),
+            division,
+            ..Descriptor::new(self.name(), kernel, 0, self.computed())
+        }
+    }
+
+    const fn own_columns(&self, input: usize) -> usize {
         let own = match self {
             Self::CountByVariant { sheet_columns } if input == 1 => return *sheet_columns,
             Self::CountBySample { .. }
@@ -203,7 +219,7 @@ impl Analysis {
         own + if self.has_places() { PLACE_COLUMNS.len() } else { 0 }
     }
 
-    pub(super) fn computed(&self) -> Vec<FieldRef> {
+    fn computed(&self) -> Vec<(&'static str, DataType)> {
         use DataType::{Float64, Int64, Utf8};
         let (texts, alt) = (
             |names: &[&'static str]| names.iter().map(|name| (*name, Utf8)).collect(),
@@ -240,10 +256,6 @@ impl Analysis {
                 vec![texts(&["child", "father", "mother", "child_gt", "father_gt", "mother_gt", "__parent"])]
             }
         };
-        columns
-            .into_iter()
-            .flatten()
-            .map(|(name, data_type)| Arc::new(Field::new(name, data_type, true)))
-            .collect()
+        columns.concat()
     }
 }

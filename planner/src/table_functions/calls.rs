@@ -20,6 +20,7 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
               table `t`, `t_calls` has the same rows, and is faster.",
     columns: "those of the table, with sample and format in place of genotypes",
     example: "calls(cohort(calls, absent => 'missing'))",
+    reads_genotypes: true,
     plan,
 };
 

@@ -13,14 +13,14 @@ use datafusion::{
         utils::take_function_args,
     },
     logical_expr::{
-        ColumnarValue, Expr, Extension, LogicalPlan, LogicalPlanBuilder, Volatility, cast, create_udf, lit,
+        ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, Volatility, cast, create_udf, lit,
         utils::split_conjunction,
     },
 };
 use genomdb_genome::{schema::alignment::dictionary, variant::RecordKind};
 
 use super::{
-    Analysis, Arguments, CohortOptions, FieldDefinitions, IntervalNode, Operation, ParameterKind,
+    Analysis, Arguments, CohortOptions, FieldDefinitions, IntervalNode, Kernel, Operation, ParameterKind,
     TableFunction,
     list::{parameter, table},
     places::column,
@@ -44,6 +44,7 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
               record there has the call of its gVCF reference block, if that meets the thresholds, and is otherwise `absent`.",
     columns: "those of a table of variants",
     example: "cohort(calls, absent => 'reference')",
+    reads_genotypes: true,
     plan,
 };
 
@@ -140,8 +141,8 @@ fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>>
     let input = match plan {
         LogicalPlan::Extension(extension) => {
             let node = extension.node.as_any().downcast_ref::<IntervalNode>();
-            let Some((node, Operation::Genotypes(Analysis::Cohort(options)))) =
-                node.map(|node| (node, node.operation()))
+            let Some(Kernel::Operation(Operation::Genotypes(Analysis::Cohort(options)))) =
+                node.map(|node| &node.descriptor().kernel)
             else {
                 return Ok(None);
             };
@@ -149,9 +150,8 @@ fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>>
                 filters: [options.filters.clone(), terms].concat(),
                 ..CohortOptions::clone(options)
             };
-            let node =
-                Arc::new(node.with_operation(Operation::Genotypes(Analysis::Cohort(Arc::new(options)))));
-            return Ok(Some(LogicalPlan::Extension(Extension { node })));
+            let inputs = plan.inputs().into_iter().cloned().collect();
+            return IntervalNode::plan(Analysis::Cohort(Arc::new(options)).descriptor(), inputs).map(Some);
         }
         LogicalPlan::Filter(filter) => &filter.input,
         LogicalPlan::Projection(projection) => {

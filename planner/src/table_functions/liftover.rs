@@ -34,6 +34,7 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
               Any other row stays in the result, with NULL coordinates and the reason in `unmapped`.",
     columns: "all of the table, original, unmapped",
     example: "liftover(peaks, 'hg19ToHg38.over.chain.gz')",
+    reads_genotypes: false,
     plan,
 };
 

@@ -1,15 +1,16 @@
-//! The list of all table functions.
+//! The list of all table functions, and of the kernels that compute them.
 
 use datafusion::{
+    arrow::datatypes::DataType,
     common::{Result, plan_err},
     logical_expr::{LogicalPlan, LogicalPlanBuilder},
 };
 
 use super::{
-    Arguments, CoverMode, IntervalNode, Operation, ParameterKind, TableFunction, TableParameter, calls,
-    cohort, liftover, nearest,
-    places::{interval, placed, placed_at, strand},
-    reads::{by_key, coverage, depth, flagstat, pileup},
+    Arguments, CoverMode, Descriptor, Division, IntervalNode, Operation, ParameterKind, TableFunction,
+    TableParameter, calls, cohort, liftover, nearest,
+    places::{column, interval, placed, placed_at, strand},
+    reads::{by_key, coverage, depth, pileup},
     resize, statistics, trios,
 };
 
@@ -34,20 +35,15 @@ const BASE_QUALITY: TableParameter = parameter("min_baseq", ParameterKind::Numbe
 const BY: TableParameter = parameter("by", ParameterKind::Key, "NULL");
 const MATES: TableParameter = parameter("mates", ParameterKind::Word(&["twice", "once"]), "'twice'");
 
-/// The functions of genotypes.
-pub(super) const OF_GENOTYPES: [&str; 11] = [
-    "calls",
-    "case_control",
-    "cohort",
-    "compound_hets",
-    "de_novo",
-    "kinship",
-    "ld",
-    "mendel_errors",
-    "polygenic_score",
-    "sample_qc",
-    "variant_qc",
-];
+/// The computation of a table function, with its options. The executor has a kernel for each.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
+#[non_exhaustive]
+pub enum Kernel {
+    /// The numbers of reads by their flags.
+    Flagstat,
+    /// An operation on intervals or genotypes; neither [`Operation::Flagstat`] nor [`Operation::ByKey`].
+    Operation(Operation),
+}
 
 pub(super) const FUNCTIONS: &[TableFunction] = &[
     calls::FUNCTION,
@@ -58,6 +54,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         purpose: "Assigns one cluster number to the rows that `merge` would join, for use with GROUP BY.",
         columns: "all of the table, cluster",
         example: "cluster(peaks, distance => 100)",
+        reads_genotypes: false,
         plan: |arguments| {
             let by_strand = arguments.text("strand") == Some("same");
             let operation = Operation::Cluster { distance: arguments.number("distance", 0)?, by_strand };
@@ -72,6 +69,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
                   provides their lengths, if this one does not.",
         columns: "chrom, start, end",
         example: "complement(peaks)",
+        reads_genotypes: false,
         plan: complement,
     },
     trios::COMPOUND_HETS,
@@ -81,6 +79,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         purpose: "Returns the contigs of a table as its headers list them, each as an interval.",
         columns: "chrom, start, end, length, md5",
         example: "contigs(reads)",
+        reads_genotypes: false,
         plan: |arguments| {
             let table = arguments.table("table")?;
             arguments.contig_table(arguments.contigs(&table)?)
@@ -99,6 +98,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
                   maxima (`summit`), or each segment with its row count (`histogram`).",
         columns: "chrom, start, end, count",
         example: "cover(peaks, min => 2)",
+        reads_genotypes: false,
         plan: cover,
     },
     TableFunction {
@@ -117,6 +117,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         purpose: "Returns each interval with the rows that overlap it, and the depth of its bases; each threshold adds a column with the bases of at least that depth.",
         columns: "all of the intervals, count, covered, fraction, mean_depth, min_depth, max_depth, bases_10x",
         example: "coverage(targets, reads, thresholds => [10, 20])",
+        reads_genotypes: false,
         plan: coverage,
     },
     trios::DE_NOVO,
@@ -138,6 +139,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
                   adjacent bases of equal depth form one row.",
         columns: "chrom, start, end, depth",
         example: "depth(reads, region => 'chr20', min_mapq => 20)",
+        reads_genotypes: false,
         plan: depth,
     },
     TableFunction {
@@ -156,6 +158,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         purpose: "The same as `coverage`, with the reads first.",
         columns: "as `coverage`",
         example: "depth_by(reads, contigs(reads))",
+        reads_genotypes: false,
         plan: coverage,
     },
     TableFunction {
@@ -165,6 +168,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
                   rows that cover it.",
         columns: "chrom, start, end, count",
         example: "disjoin(peaks)",
+        reads_genotypes: false,
         plan: |arguments| one_table(arguments, Operation::Disjoin, false, false),
     },
     TableFunction {
@@ -173,6 +177,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         purpose: "Counts the reads by their flags, as `samtools flagstat` does; `failed` are those that did not pass the quality control.",
         columns: "name, passed, failed",
         example: "flagstat(reads)",
+        reads_genotypes: false,
         plan: flagstat,
     },
     resize::FLANK,
@@ -186,6 +191,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         purpose: "Joins rows that overlap, touch, or have at most `distance` bases between them.",
         columns: "chrom, start, end, count; with `strand => 'same'` also strand",
         example: "merge(peaks, distance => 100)",
+        reads_genotypes: false,
         plan: |arguments| {
             let by_strand = arguments.text("strand") == Some("same");
             let operation = Operation::Merge { distance: arguments.number("distance", 0)?, by_strand };
@@ -200,6 +206,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
                   out deletions, and an insertion counts at the base before it.",
         columns: "chrom, start, end, depth, a, c, g, t, n, deletions, insertions, forward, reverse",
         example: "pileup(reads, region => 'chr20:1000-2000')",
+        reads_genotypes: false,
         plan: pileup,
     },
     statistics::POLYGENIC_SCORE,
@@ -211,6 +218,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         purpose: "Returns the parts of the rows that no row of the other table covers.",
         columns: "all of the table",
         example: "subtract(genes, exons)",
+        reads_genotypes: false,
         plan: |arguments| {
             let (table, other) = (arguments.table("table")?, arguments.table("other")?);
             subtract(arguments, table, other)
@@ -227,6 +235,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
                   step, the windows are adjacent.",
         columns: "all of the table",
         example: "tile(contigs(reads), 1000)",
+        reads_genotypes: false,
         plan: |arguments| {
             let size = arguments.number("size", 1)?;
             let step = if arguments.gives("step") { arguments.number("step", 1)? } else { size };
@@ -289,4 +298,23 @@ fn cover(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let min = arguments.number("min", 1)?;
     let max = if arguments.gives("max") { arguments.number("max", min)? } else { i64::MAX };
     one_table(arguments, Operation::Cover { min, max, mode }, false, false)
+}
+
+fn flagstat(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let table = arguments.table("table")?;
+    let of = |name| match column(&table, name) {
+        Some(column) => Ok(column),
+        None => plan_err!("`flagstat` needs a table of alignments"),
+    };
+    let (flag, mapq, is_elsewhere) = (of("flag")?, of("mapq")?, of("mate_chrom")?.not_eq(of("chrom")?));
+    let key = arguments.key.clone().map(|key| key.alias("__key"));
+    let columns = [flag, mapq, is_elsewhere.alias("__elsewhere")].into_iter().chain(key);
+    let rows = LogicalPlanBuilder::from(table).project(columns)?;
+    by_key(arguments, flag_counts(), vec![rows.build()?])
+}
+
+/// The kernel reads FLAG, MAPQ, and whether the mate is on another contig.
+pub(super) fn flag_counts() -> Descriptor {
+    let columns = [("name", DataType::Utf8), ("passed", DataType::Int64), ("failed", DataType::Int64)];
+    Descriptor { division: Division::Summed, ..Descriptor::new("Flagstat", Kernel::Flagstat, 3, columns) }
 }

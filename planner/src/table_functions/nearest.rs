@@ -33,6 +33,7 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
               `downstream` are relative to the strand of the row.",
     columns: "all of the tables before it, all of the table, distance",
     example: "peaks p CROSS JOIN LATERAL nearest(genes, p.interval, k => 3) AS n",
+    reads_genotypes: false,
     plan,
 };
 

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::{DataType, Field, FieldRef};
+use arrow::datatypes::{DataType, FieldRef};
 use genomdb_genome::schema::alignment::dictionary;
 
-use super::Analysis;
+use super::{Analysis, Descriptor, Division, Kernel, descriptor::Shown, list};
 
 /// The columns that stand before all others in the rows of a node's tables: the place of the contig in its genome, its
 /// name, start and end.
@@ -18,7 +18,7 @@ pub const PILEUP_COLUMNS: [&str; 10] =
 /// Stretches of contigs, each with its start and end, in genome order.
 pub type Stretches = Arc<Vec<(String, i64, i64)>>;
 
-/// An operation on tables of intervals, whose rows come in the order of their places.
+/// An operation on tables of intervals. Programs match it exhaustively, so a new one is a [`Kernel`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
 pub enum Operation {
     /// Joins intervals with at most `distance` bases between them; with the strand as first column, those of a strand.
@@ -186,21 +186,7 @@ impl Operation {
 
     /// The number of columns before the table's own, in the rows of an input.
     pub fn own_columns(&self, input: usize) -> usize {
-        let more = match self {
-            // FLAG, MAPQ, and whether the mate is on another contig.
-            Self::Flagstat => return 3,
-            Self::Genotypes(analysis) => return analysis.own_columns(input),
-            Self::ByKey(operation) => return operation.own_columns(input) + usize::from(input == 0),
-            Self::Merge { by_strand, .. }
-            | Self::Cluster { by_strand, .. }
-            | Self::Subtract { by_strand } => usize::from(*by_strand),
-            Self::Nearest(options) => usize::from(options.has_strand(input)),
-            // The CIGAR, the bases, their qualities and the strand.
-            Self::Pileup { .. } => 4,
-            Self::Depth(depth) | Self::Coverage { depth, .. } if input == 0 => depth.columns(),
-            _ => 0,
-        };
-        PLACE_COLUMNS.len() + more
+        Descriptor::from(self.clone()).own_columns_of(input)
     }
 
     /// Whether the result has the columns of an input.
@@ -218,35 +204,68 @@ impl Operation {
 
     /// Returns the columns that the result has of its own, behind those of the inputs.
     pub fn computed(&self) -> Vec<FieldRef> {
-        let place = [("chrom", dictionary()), ("start", DataType::Int64), ("end", DataType::Int64)];
+        Descriptor::from(self.clone()).computed
+    }
+
+    /// Returns the operation of a descriptor; `None` for a kernel that this type lacks.
+    pub(super) fn of(descriptor: &Descriptor) -> Option<Self> {
+        let operation = match &descriptor.kernel {
+            Kernel::Operation(operation) => Some(operation.clone()),
+            other => (*other == Kernel::Flagstat).then_some(Self::Flagstat),
+        }?;
+        Some(if descriptor.is_by_key { Self::ByKey(Box::new(operation)) } else { operation })
+    }
+}
+
+impl From<Operation> for Descriptor {
+    fn from(operation: Operation) -> Self {
+        use Shown::{Cut, No, Optional, Unchanged};
         let number = |name: &str| (name.to_owned(), DataType::Int64);
-        let mut columns: Vec<(String, DataType)> = match self.shows(0) || self.shows(1) {
-            true => Vec::new(),
-            false => place.map(|(name, data_type)| (name.to_owned(), data_type)).to_vec(),
+        // A sweep reads the coordinates of each input, and some more columns.
+        let sweep = |more: [usize; 2], shown: [Shown; 2], computed: Vec<(String, DataType)>| {
+            let interval = [("chrom".to_owned(), dictionary()), number("start"), number("end")];
+            let computed = interval.into_iter().filter(|_| shown == [No; 2]).chain(computed);
+            let own_columns = more.map(|more| PLACE_COLUMNS.len() + more);
+            let kernel = Kernel::Operation(operation.clone());
+            Self { own_columns, shown, needs_order: true, ..Self::new(operation.name(), kernel, 0, computed) }
         };
-        match self {
-            Self::Genotypes(analysis) => return analysis.computed(),
-            Self::ByKey(operation) => return operation.computed(),
-            Self::Flagstat => {
-                columns = vec![("name".to_owned(), DataType::Utf8), number("passed"), number("failed")];
+        match &operation {
+            Operation::Merge { by_strand, .. } => {
+                let strand = by_strand.then(|| ("strand".to_owned(), DataType::Utf8));
+                sweep(
+                    [usize::from(*by_strand); 2],
+                    [No; 2],
+                    strand.into_iter().chain([number("count")]).collect(),
+                )
             }
-            Self::Merge { by_strand, .. } => {
-                columns.extend(by_strand.then(|| ("strand".to_owned(), DataType::Utf8)));
-                columns.push(number("count"));
+            Operation::Cluster { by_strand, .. } => {
+                sweep([usize::from(*by_strand); 2], [Unchanged, No], vec![number("cluster")])
             }
-            Self::Cluster { .. } => columns.push(number("cluster")),
-            Self::Subtract { .. } | Self::Tile { .. } => {}
-            Self::Disjoin | Self::Cover { .. } => columns.push(number("count")),
-            Self::Depth(_) => columns.push(number("depth")),
-            Self::Nearest(_) => columns.push(number("distance")),
-            Self::Pileup { .. } => columns.extend(PILEUP_COLUMNS.map(number)),
-            Self::Coverage { thresholds, .. } => {
-                columns.extend([number("count"), number("covered")]);
+            Operation::Subtract { by_strand } => sweep([usize::from(*by_strand); 2], [Cut, No], Vec::new()),
+            Operation::Disjoin | Operation::Cover { .. } => sweep([0; 2], [No; 2], vec![number("count")]),
+            Operation::Depth(depth) => Self {
+                division: Division::ByRegion,
+                ..sweep([depth.columns(), 0], [No; 2], vec![number("depth")])
+            },
+            Operation::Coverage { depth, thresholds } => {
+                let mut columns = vec![number("count"), number("covered")];
                 columns.extend(["fraction", "mean_depth"].map(|name| (name.to_owned(), DataType::Float64)));
                 columns.extend([number("min_depth"), number("max_depth")]);
                 columns.extend(thresholds.iter().map(|threshold| number(&format!("bases_{threshold}x"))));
+                Self { division: Division::ByRegion, ..sweep([depth.columns(), 0], [No, Unchanged], columns) }
             }
+            Operation::Nearest(options) => {
+                let strands = [0, 1].map(|input| usize::from(options.has_strand(input)));
+                let shown = [Unchanged, if options.outer { Optional } else { Unchanged }];
+                let qualifier = Some(options.name.clone());
+                Self { qualifier, needs_order: false, ..sweep(strands, shown, vec![number("distance")]) }
+            }
+            // The CIGAR, the bases, their qualities and the strand.
+            Operation::Pileup { .. } => sweep([4; 2], [No; 2], PILEUP_COLUMNS.map(number).into()),
+            Operation::Tile { .. } => Self { needs_order: false, ..sweep([0; 2], [Cut, No], Vec::new()) },
+            Operation::Flagstat => list::flag_counts(),
+            Operation::Genotypes(analysis) => analysis.descriptor(),
+            Operation::ByKey(inner) => Self::from(Operation::clone(inner)).by_key(),
         }
-        columns.into_iter().map(|(name, data_type)| Arc::new(Field::new(name, data_type, true))).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! The table functions that count reads: depth, coverage, pileup and flagstat.
+//! The table functions that count reads: depth, coverage and pileup.
 
 use datafusion::{
     arrow::datatypes::DataType,
@@ -8,7 +8,7 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, DepthOptions, IntervalNode, Operation, Stretches,
+    Arguments, DepthOptions, Descriptor, IntervalNode, Operation, Stretches,
     places::{column, interval, needed, placed, placed_at},
 };
 use crate::{distinguish, expressions::string_literal, functions::call};
@@ -16,10 +16,11 @@ use crate::{distinguish, expressions::string_literal, functions::call};
 /// Plans an operation, for each value of the argument `by` if there is one. That value is then the first column.
 pub(super) fn by_key(
     arguments: &Arguments,
-    operation: Operation,
+    descriptor: impl Into<Descriptor>,
     inputs: Vec<LogicalPlan>,
 ) -> Result<LogicalPlan> {
-    let Some(key) = &arguments.key else { return IntervalNode::plan(operation, inputs) };
+    let descriptor = descriptor.into();
+    let Some(key) = &arguments.key else { return IntervalNode::plan(descriptor, inputs) };
     let function = arguments.function();
     let name = match key.clone().unalias() {
         Expr::Column(column) => column.name,
@@ -31,13 +32,13 @@ pub(super) fn by_key(
         }
         _ => "key".to_owned(),
     };
-    let is_computed = operation.computed().iter().any(|field| *field.name() == name);
+    let is_computed = descriptor.computed.iter().any(|field| *field.name() == name);
     if is_computed || ["chrom", "start", "end"].contains(&name.as_str()) {
         return plan_err!(
             "the result of `{function}` has a column `{name}`: rename the key, as in (SELECT *, {name} AS k FROM …)"
         );
     }
-    let rows = IntervalNode::plan(Operation::ByKey(Box::new(operation)), inputs)?;
+    let rows = IntervalNode::plan(descriptor.by_key(), inputs)?;
     let mut columns = rows.schema().columns();
     columns.rotate_right(1);
     // The key keeps its name; a column of the intervals with that name, such as `source`, gets a number.
@@ -151,19 +152,6 @@ fn in_region(
     let [chrom, start, end] = interval(&table, arguments.function())?;
     let overlaps = call("intersects", vec![chrom, start, end, lit(region)])?;
     Ok((LogicalPlanBuilder::from(table).filter(overlaps)?.build()?, Some(stretch)))
-}
-
-pub(super) fn flagstat(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    let table = arguments.table("table")?;
-    let of = |name| match column(&table, name) {
-        Some(column) => Ok(column),
-        None => plan_err!("`flagstat` needs a table of alignments"),
-    };
-    let (flag, mapq, is_elsewhere) = (of("flag")?, of("mapq")?, of("mate_chrom")?.not_eq(of("chrom")?));
-    let key = arguments.key.clone().map(|key| key.alias("__key"));
-    let columns = [flag, mapq, is_elsewhere.alias("__elsewhere")].into_iter().chain(key);
-    let rows = LogicalPlanBuilder::from(table).project(columns)?;
-    by_key(arguments, Operation::Flagstat, vec![rows.build()?])
 }
 
 pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {

@@ -37,6 +37,7 @@ pub(super) const SLOP: TableFunction = TableFunction {
               A row ends with its contig, if the table or `genome` has the length.",
     columns: "all of the table, but `cigar`",
     example: "slop(peaks, 100)",
+    reads_genotypes: false,
     plan: |arguments| {
         let (table, [outer_start, _, _, outer_end]) = bounds(arguments)?;
         let columns = replaced(&table, &[("start", outer_start), ("end", outer_end)]);
@@ -50,6 +51,7 @@ pub(super) const FLANK: TableFunction = TableFunction {
     purpose: "Returns the two intervals that `slop` would add to each row, unless they are empty. With `stranded`, a row without a strand counts as `+`.",
     columns: "all of the table, but `cigar`",
     example: "flank(peaks, left => 2000)",
+    reads_genotypes: false,
     plan: |arguments| {
         const IS_LEFT: &str = "__is_left";
         let (table, [outer_start, start, end, outer_end]) = bounds(arguments)?;

@@ -29,6 +29,7 @@ pub(super) const CASE_CONTROL: TableFunction = TableFunction {
     purpose: "Counts the alleles of `alt`, and all called ones, in two sets of samples, and compares them by Fisher's exact test.",
     columns: "chrom, pos, id, ref, alt, case_ac, case_an, control_ac, control_an, odds_ratio, p",
     example: "case_control(calls, (SELECT 'NA12878'), (SELECT 'NA12891'))",
+    reads_genotypes: true,
     plan: case_control,
 };
 
@@ -38,6 +39,7 @@ pub(super) const KINSHIP: TableFunction = TableFunction {
     purpose: "Returns the KING-robust kinship of each pair of samples, from the variants outside X, Y and MT that both have called.",
     columns: "sample1, sample2, variants, het_het, ibs0, kinship",
     example: "kinship(calls, min => 0.0884)",
+    reads_genotypes: true,
     plan: |arguments| {
         let mut variants = Variants::of(arguments)?;
         let is_autosome = call("is_autosome", vec![variants.column("chrom")?])?;
@@ -60,6 +62,7 @@ pub(super) const LD: TableFunction = TableFunction {
     purpose: "Returns the squared correlation of the `alt` dosages of variants at most `distance` bases apart, in the samples called in both.",
     columns: "chrom, pos1, id1, ref1, alt1, pos2, id2, ref2, alt2, samples, r2",
     example: "ld(calls, distance => 50000, min_r2 => 0.8)",
+    reads_genotypes: true,
     plan: |arguments| {
         let variants = Variants::of(arguments)?;
         let [reference, alternatives] = variants.alleles()?;
@@ -78,6 +81,7 @@ pub(super) const POLYGENIC_SCORE: TableFunction = TableFunction {
               The weights name variants by `chrom`, `pos` and `other_allele`, or by `id`.",
     columns: "sample, score, variants, missing",
     example: "polygenic_score(calls, (SELECT id, alt[1] AS effect_allele, 0.5 AS weight FROM calls))",
+    reads_genotypes: true,
     plan: score,
 };
 
@@ -88,6 +92,7 @@ pub(super) const SAMPLE_QC: TableFunction = TableFunction {
     columns: "sample, variants, call_rate, hom_ref, het, hom_alt, haploid_ref, haploid_alt, missing, singletons, transitions, \
               transversions, insertions, deletions, ti_tv, het_hom",
     example: "sample_qc(calls)",
+    reads_genotypes: true,
     plan: |arguments| {
         let variants = Variants::of(arguments)?;
         let (alleles, counts) = (variants.alleles()?, [&GenotypeClass::NAMES[..], &ALLELE_COUNTS].concat());
@@ -108,6 +113,7 @@ pub(super) const VARIANT_QC: TableFunction = TableFunction {
     purpose: "Counts the calls of each variant by their class, with the frequency of `alt` and the exact Hardy-Weinberg test.",
     columns: "chrom, pos, id, ref, alt, ac, an, af, call_rate, hom_ref, het, hom_alt, haploid_ref, haploid_alt, missing, hwe",
     example: "variant_qc(calls)",
+    reads_genotypes: true,
     plan: |arguments| {
         let variants = Variants::of(arguments)?;
         let functions = [

@@ -35,6 +35,7 @@ pub(super) const COMPOUND_HETS: TableFunction = TableFunction {
               the mother has, with the positions of these. The table needs a column `gene`.",
     columns: "chrom, gene, child, paternal, maternal",
     example: "compound_hets((SELECT *, 'PRNP' AS gene FROM trio), pedigree)",
+    reads_genotypes: true,
     plan: |arguments| {
         let inherited = LogicalPlanBuilder::from(tested(arguments, TrioTest::Inherited, &["gene", "pos"])?);
         let positions = |(parent, name): (&str, &str)| {
@@ -62,6 +63,7 @@ pub(super) const DE_NOVO: TableFunction = TableFunction {
     purpose: "Returns the variants that a child has, while its parents are called with only the reference allele.",
     columns: COLUMNS,
     example: "de_novo(trio, pedigree, min_depth => 15)",
+    reads_genotypes: true,
     plan: |arguments| without_parent(tested(arguments, TrioTest::DeNovo, &[])?),
 };
 
@@ -71,6 +73,7 @@ pub(super) const MENDEL_ERRORS: TableFunction = TableFunction {
     purpose: "Returns the calls of children that cannot come from the calls of their parents.",
     columns: COLUMNS,
     example: "mendel_errors(trio, pedigree)",
+    reads_genotypes: true,
     plan: |arguments| without_parent(tested(arguments, TrioTest::MendelError, &[])?),
 };
 

@@ -12,7 +12,7 @@ use datafusion::{
 };
 
 use super::{
-    Analysis, Arguments, IntervalNode, Operation,
+    Analysis, Arguments, IntervalNode,
     places::{column, place_columns},
 };
 use crate::{
@@ -140,7 +140,7 @@ impl Variants {
         }
         columns.push(PackCalls::new(true).call(&self.genotypes, &[]).alias(PACKED));
         let rows = LogicalPlanBuilder::from(self.plan).project(columns.into_iter().chain(others))?.build()?;
-        IntervalNode::plan(Operation::Genotypes(analysis), vec![rows])
+        IntervalNode::plan(analysis.descriptor(), vec![rows])
     }
 }
 

@@ -1,0 +1,95 @@
+//! The descriptor of a table function's operator: all that plans need to know of it.
+
+use std::sync::Arc;
+
+use arrow::datatypes::{DataType, Field, FieldRef};
+
+use super::Kernel;
+
+/// The columns of an operator, the order that it needs, and how its work divides.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
+#[non_exhaustive]
+pub struct Descriptor {
+    /// The name, as EXPLAIN shows it.
+    pub name: &'static str,
+    /// The computation, with its options.
+    pub kernel: Kernel,
+    /// The number of columns that the kernel reads, before the table's own, in each input.
+    pub own_columns: [usize; 2],
+    /// How the result shows the other columns of each input.
+    pub(super) shown: [Shown; 2],
+    /// The columns that follow those of the inputs.
+    pub(super) computed: Vec<FieldRef>,
+    /// The table name of the computed columns. With it, the columns of the inputs keep theirs.
+    pub(super) qualifier: Option<String>,
+    /// Whether the first input must be coordinate-sorted.
+    pub needs_order: bool,
+    /// How several tasks share the work.
+    pub division: Division,
+    /// Whether the kernel runs for each value of a key: the last own column of the first input, and of the result.
+    pub is_by_key: bool,
+}
+
+/// How the result of an operator shows the columns of an input.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
+pub(super) enum Shown {
+    No,
+    Unchanged,
+    /// Unchanged, or NULL.
+    Optional,
+    /// Unchanged but for the coordinates.
+    Cut,
+    /// Several rows become one.
+    Merged,
+}
+
+/// How several tasks share the work of an operator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
+#[non_exhaustive]
+pub enum Division {
+    /// One task does all.
+    Undivided,
+    /// Each partition of the input gives one of the result.
+    ByPartition,
+    /// Each task takes any rows. The result has a string and then counts, which are added up for equal strings.
+    Summed,
+    /// Each task takes regions of the genome, in the kernel's own way.
+    ByRegion,
+}
+
+impl Descriptor {
+    /// Describes an undivided kernel of one unsorted input, whose result has only computed columns.
+    pub(super) fn new<N: Into<String>>(
+        name: &'static str,
+        kernel: Kernel,
+        own_columns: usize,
+        computed: impl IntoIterator<Item = (N, DataType)>,
+    ) -> Self {
+        let field = |(name, data_type)| Arc::new(Field::new(name, data_type, true));
+        Self {
+            name,
+            kernel,
+            own_columns: [own_columns, 0],
+            shown: [Shown::No; 2],
+            computed: computed.into_iter().map(field).collect(),
+            qualifier: None,
+            needs_order: false,
+            division: Division::Undivided,
+            is_by_key: false,
+        }
+    }
+
+    /// Returns the same operator for each value of a key.
+    pub(super) fn by_key(self) -> Self {
+        let [first, second] = self.own_columns;
+        Self { own_columns: [first + 1, second], division: Division::Undivided, is_by_key: true, ..self }
+    }
+
+    pub(super) fn own_columns_of(&self, input: usize) -> usize {
+        self.own_columns.get(input).copied().unwrap_or_default()
+    }
+
+    pub(super) fn shown_of(&self, input: usize) -> Shown {
+        self.shown.get(input).copied().unwrap_or(Shown::No)
+    }
+}
