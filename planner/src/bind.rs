@@ -21,6 +21,7 @@ pub(crate) mod result_names;
 mod sources;
 mod string_agg;
 pub(crate) mod tag_views;
+mod times;
 mod twins;
 mod union;
 mod volatile;

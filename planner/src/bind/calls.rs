@@ -107,6 +107,7 @@ impl Binder {
         is_aggregated: bool,
     ) -> Result<()> {
         comparison::bind_extreme(expr, schema);
+        super::times::bind_field(expr, schema);
         let (name, arguments) = match expr {
             Expr::Alias(alias) => return self.bind_call(&mut alias.expr, schema, span, is_aggregated),
             Expr::ScalarFunction(call) => {

@@ -4,7 +4,7 @@
 //! - A string beside a time is parsed.
 //! - A constant beside a FLOAT is the FLOAT that prints like it.
 
-mod conversion;
+pub(super) mod conversion;
 
 use std::sync::Arc;
 
@@ -86,18 +86,6 @@ fn convert(operands: &mut [&mut Expr], types: &[DataType]) {
         if applies(operand, known) {
             conversion.wrap(operand);
         }
-    }
-}
-
-/// Parses a string that is subtracted from a timestamp, or the reverse.
-pub(crate) fn bind_difference(left: &mut Expr, right: &mut Expr, schema: &DFSchema) {
-    let is_timestamp = |known: &DataType| matches!(known, DataType::Timestamp(..));
-    // The left operand may be a long chain, whose type is costly to find.
-    let subtracted = value_type(right, schema);
-    if subtracted.is_string() && is_timestamp(&value_type(left, schema)) {
-        Conversion::Timestamp.wrap(right);
-    } else if is_timestamp(&subtracted) && value_type(left, schema).is_string() {
-        Conversion::Timestamp.wrap(left);
     }
 }
 

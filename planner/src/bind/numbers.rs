@@ -106,7 +106,10 @@ impl Binder {
             _ => return Ok(expr),
         }
         if expr.op == Op::Minus {
-            comparison::bind_difference(&mut expr.left, &mut expr.right, schema);
+            super::times::bind_difference(&mut expr.left, &mut expr.right, schema);
+        }
+        if matches!(expr.op, Op::Plus | Op::Minus) {
+            super::times::bind_sum(&mut expr.left, &mut expr.right, schema);
         }
         if matches!(expr.op, Op::Plus | Op::Minus | Op::Multiply | Op::PGBitwiseShiftLeft) {
             widen_operands(&mut expr, schema);

@@ -234,8 +234,10 @@ impl<'a> Roster<'a> {
         let has = |column: &Column| roster.schema().has_column(column) || other.schema().has_column(column);
         // With a weaker condition, the other joins would lose their rows without a match.
         let may_weaken = matches!(kind, JoinType::Inner | JoinType::Right | JoinType::LeftSemi);
-        let condition =
-            (may_weaken || is_computable(&whole, &has)).then(|| self.implied(&whole, &has)).flatten();
+        let is_usable = may_weaken || is_computable(&whole, &has);
+        // EXCEPT is such a join.
+        self.is_uncertain |= !is_usable && kind == JoinType::LeftAnti && self.is_derived(&whole);
+        let condition = is_usable.then(|| self.implied(&whole, &has)).flatten();
         match condition.filter(|condition| self.is_derived(condition)) {
             Some(condition) => roster.join_on(LogicalPlan::clone(other), kind, [condition]),
             None => Ok(roster),

@@ -93,7 +93,9 @@ impl Lower<'_> {
                 return self.in_any_meaning(lowered, span);
             }
             (ExprKind::Column(_) | ExprKind::Access(..), _) => Site::Access,
-            (ExprKind::Function(_), _) => Site::Call { is_aggregated: self.is_aggregated.get() },
+            (ExprKind::Function(_) | ExprKind::Extract { .. }, _) => {
+                Site::Call { is_aggregated: self.is_aggregated.get() }
+            }
             (ExprKind::InList { operand, .. } | ExprKind::InQuery { operand, .. }, _) => {
                 self.watch_contig_equality(operand, span);
                 Site::Comparison

@@ -33,12 +33,14 @@ const INTERVAL: DataType = DataType::Interval(IntervalUnit::MonthDayNano);
 const LENGTH: DataType = DataType::Decimal128(38, 0);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Conversion {
+pub(in crate::bind) enum Conversion {
     /// An interval or a duration as nanoseconds. A month has 30 days, as in PostgreSQL and DuckDB.
     IntervalLength,
     /// An interval as bytes that sort by its length.
     EncodeInterval,
     DecodeInterval,
+    /// A duration as an interval of days and a time of day.
+    DaysAndTime,
     /// A DOUBLE as the FLOAT that prints the same, if there is one.
     PrintedFloat,
     /// A string of a date or a timestamp as a timestamp; any other string is an error.
@@ -48,7 +50,7 @@ pub(super) enum Conversion {
 }
 
 impl Conversion {
-    pub(super) fn wrap(self, expr: &mut Expr) {
+    pub(in crate::bind) fn wrap(self, expr: &mut Expr) {
         *expr = ScalarUDF::from(self).call(vec![std::mem::take(expr)]);
     }
 
@@ -73,6 +75,18 @@ impl Conversion {
             Self::DecodeInterval => Arc::new(IntervalMonthDayNanoArray::from_iter(
                 cast(DataType::Binary)?.as_binary::<i32>().iter().map(|bytes| decode(bytes?)),
             )),
+            Self::DaysAndTime => {
+                let (lengths, day) = (Self::IntervalLength.apply(values)?, i128::from(NANOSECONDS_IN_DAY));
+                let split = |length: i128| match i32::try_from(length / day) {
+                    Ok(days) => Ok(IntervalMonthDayNano::new(0, days, (length % day) as i64)),
+                    Err(_) => Err(exec_datafusion_err!("the duration has too many days for an interval")),
+                };
+                Arc::new(
+                    lengths
+                        .as_primitive::<Decimal128Type>()
+                        .try_unary::<_, IntervalMonthDayNanoType, _>(split)?,
+                )
+            }
             Self::PrintedFloat => Arc::new(
                 cast(DataType::Float64)?.as_primitive::<Float64Type>().unary::<_, Float64Type>(printed_float),
             ),
@@ -158,6 +172,7 @@ impl ScalarUDFImpl for Conversion {
             Self::IntervalLength => "interval_length",
             Self::EncodeInterval => "encode_interval",
             Self::DecodeInterval => "decode_interval",
+            Self::DaysAndTime => "days_and_time",
             Self::PrintedFloat => "printed_float",
             Self::Timestamp => "parse_timestamp",
             Self::SortableTime => "sortable_time",
@@ -177,7 +192,7 @@ impl ScalarUDFImpl for Conversion {
         Ok(match self {
             Self::IntervalLength => LENGTH,
             Self::EncodeInterval => DataType::Binary,
-            Self::DecodeInterval => INTERVAL,
+            Self::DecodeInterval | Self::DaysAndTime => INTERVAL,
             Self::PrintedFloat => DataType::Float64,
             Self::Timestamp => DataType::Timestamp(TimeUnit::Microsecond, None),
             Self::SortableTime => DataType::Utf8,
