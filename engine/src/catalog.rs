@@ -8,9 +8,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
 use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, StoredCatalog, TableEntry, ViewEntry};
-use genomdb_loader::{
-    Garbage, VersionPin, catalog_at_version, is_held_back, note_catalog, replace_catalog_as,
-};
+use genomdb_loader::{CatalogTransaction, Garbage, VersionPin, catalog_at_version};
 use genomdb_storage::{Outcome, Storage, Transaction};
 
 use crate::{
@@ -147,20 +145,18 @@ impl CatalogStore {
             if next == *stored.catalog {
                 return Ok(result);
             }
-            if !views::redefined(&stored.catalog, &next).is_empty() {
-                let (storage, before) = (self.storage.clone(), Arc::clone(&stored.catalog));
-                next = off_reactor(move || check_views(&storage, &before, &next).map(|()| next)).await?;
-            }
-            next.version += 1;
-            let mut transaction = Transaction::default();
-            let (storage, read) = (self.storage.clone(), stored.clone());
-            let is_held_back = !stored.has_lifecycle()
-                && off_reactor(move || Ok::<_, QueryError>(is_held_back(&storage, &read))).await?;
-            let next = replace_catalog_as(&mut transaction, &stored, next, is_held_back)?;
-            let began = Instant::now();
-            if self.storage.transact(transaction).await? == Outcome::Committed {
-                note_catalog(&self.storage, &next);
-                policy::note(&self.storage, &next.catalog, began);
+            let storage = self.storage.clone();
+            let is_committed = off_reactor(move || {
+                let mut transaction = CatalogTransaction::begin(&storage, stored);
+                transaction.add(next, Transaction::default())?;
+                let (next, began) = (Arc::clone(transaction.catalog()), Instant::now());
+                let is_committed = transaction.commit()? == Outcome::Committed;
+                if is_committed {
+                    policy::note(&storage, &next, began);
+                }
+                Ok::<_, QueryError>(is_committed)
+            });
+            if is_committed.await? {
                 return Ok(result);
             }
         }

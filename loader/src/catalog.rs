@@ -2,6 +2,7 @@
 
 pub(crate) mod policy;
 mod round;
+mod transaction;
 pub(crate) mod upgrade;
 
 use std::sync::{Arc, OnceLock};
@@ -15,13 +16,14 @@ use genomdb_storage::{Condition, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
 use self::round::Writers;
+pub use self::transaction::CatalogTransaction;
 use crate::{LoadError, lifecycle::history};
 
 /// A change is tried again so often when somebody else was faster.
 const ATTEMPTS_MAX: u32 = 100;
 
 /// A change of the catalog, with the writes and conditions that belong to it.
-type Change<'a, T> = dyn FnMut(&mut Catalog, &mut Transaction) -> Result<T, LoadError> + 'a;
+type Change<'a, T, E> = dyn FnMut(&mut Catalog, &mut Transaction) -> Result<T, E> + 'a;
 
 /// The catalog of a store that this process read or wrote last.
 #[derive(Debug, Default)]
@@ -77,26 +79,28 @@ pub(crate) fn change_together<T>(
     storage: &Storage,
     mut change: impl FnMut(&mut Catalog, &mut Transaction) -> Result<T, LoadError>,
 ) -> Result<(Arc<Catalog>, T), LoadError> {
-    change_among(&storage.companion::<Writers>(), storage, &mut change)
+    try_change_together(storage, &mut change)
 }
 
-fn change_among<T>(
+/// As [`change_together`], for a change with reasons of its own to give up.
+pub(crate) fn try_change_together<T, E: From<LoadError>>(
+    storage: &Storage,
+    change: &mut Change<'_, T, E>,
+) -> Result<(Arc<Catalog>, T), E> {
+    change_among(&storage.companion::<Writers>(), storage, change)
+}
+
+fn change_among<T, E: From<LoadError>>(
     writers: &Writers,
     storage: &Storage,
-    change: &mut Change<'_, T>,
-) -> Result<(Arc<Catalog>, T), LoadError> {
-    let check = storage.companion::<OnceLock<CheckChange>>().get().copied();
-    let change = &mut |catalog: &mut Catalog, transaction: &mut Transaction| {
-        let before = check.map(|check| (check, catalog.clone()));
-        let answer = change(catalog, transaction)?;
-        before.map_or(Ok(()), |(check, before)| check(storage, &before, catalog)).map(|()| answer)
-    };
+    change: &mut Change<'_, T, E>,
+) -> Result<(Arc<Catalog>, T), E> {
     for _ in 0..ATTEMPTS_MAX {
         if let Some(changed) = writers.attempt(storage, change)? {
             return Ok(changed);
         }
     }
-    Err(LoadError::CatalogBusy { attempts: ATTEMPTS_MAX })
+    Err(LoadError::CatalogBusy { attempts: ATTEMPTS_MAX }.into())
 }
 
 /// Returns what a change of the catalog gave; if its answer was lost, finds out what became of it.
@@ -133,6 +137,7 @@ pub(crate) fn source_numbered(catalog: &Catalog, table: TableId, source: SourceI
 
 /// Has a transaction put `next` in the place of the catalog that was read, if that is still there: the last of its
 /// conditions. Returns the catalog as it is stored when the transaction is committed.
+#[deprecated(note = "`CatalogTransaction` also applies the rules of the catalog")]
 pub fn replace_catalog(
     transaction: &mut Transaction,
     stored: &StoredCatalog,
@@ -147,6 +152,7 @@ pub fn replace_catalog(
 /// # Errors
 ///
 /// If that layout cannot hold the change.
+#[deprecated(note = "`CatalogTransaction` also applies the rules of the catalog")]
 pub fn replace_catalog_as(
     transaction: &mut Transaction,
     stored: &StoredCatalog,

@@ -32,9 +32,11 @@ pub use address::{is_url, redacted};
 pub use cancel::CancelToken;
 pub use catalog::upgrade::is_held_back;
 pub use catalog::{
-    CheckChange, change_catalog, check_changes_with, latest_catalog, note_catalog, read_catalog,
-    replace_catalog, replace_catalog_as,
+    CatalogTransaction, CheckChange, change_catalog, check_changes_with, latest_catalog, note_catalog,
+    read_catalog,
 };
+#[expect(deprecated, reason = "releases had them")]
+pub use catalog::{replace_catalog, replace_catalog_as};
 pub use config::Config;
 pub use direct::{
     DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, OnWarning, Place, Stopped,

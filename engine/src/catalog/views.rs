@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use arrow::datatypes::{DataType, Field, Fields, Schema};
 use genomdb_executor::Executor;
 use genomdb_grammar::ast::Statement;
 use genomdb_layout::{
@@ -16,6 +17,8 @@ use genomdb_planner::{Meanings, Relation, TableName, with_large_stack};
 use genomdb_storage::Storage;
 
 use super::as_of::add_earlier_versions;
+
+const AGAIN: &str = "DROP the view, and create it again afterwards";
 
 /// Refuses a change that breaks VIEW-1. Blocks.
 pub(crate) fn check_views(storage: &Storage, before: &Catalog, after: &Catalog) -> Result<(), LoadError> {
@@ -51,7 +54,7 @@ pub(crate) fn check_views(storage: &Storage, before: &Catalog, after: &Catalog) 
 }
 
 /// Returns the objects that are new, or have other column names or another text; none if there was no view.
-pub(super) fn redefined(before: &Catalog, after: &Catalog) -> Vec<TableName> {
+fn redefined(before: &Catalog, after: &Catalog) -> Vec<TableName> {
     fn columns(table: &TableEntry) -> (TableKind, Vec<&String>) {
         let own = table.schema.fields().iter().filter(|_| table.kind == TableKind::Rows);
         (table.kind, own.map(|field| field.name()).collect())
@@ -89,15 +92,20 @@ impl View<'_> {
     fn fault(&self, before: &Catalog, after: &Catalog) -> Result<Option<String>, LoadError> {
         let Some(now) = self.plan(after) else { return Ok(None) };
         let is_granted = self.hides_tables(after);
-        let Some(then) = self.last_plan(before)? else {
-            return Ok(now.meanings.outer_name().filter(|_| is_granted).map(|name| {
-                format!("is granted, and would take `{name}` from an outer query; DROP the view, and create it again afterwards")
+        let then = self.last_plan(before)?;
+        // The body of a macro may change, but must not lose a column to the query around it.
+        let known = then.as_ref().map(|then| then.meanings.clone()).unwrap_or_default();
+        if let Some(name) = now.meanings.new_outer_name(&known).filter(|_| is_granted) {
+            return Ok(Some(format!("is granted, and would take `{name}` from an outer query; {AGAIN}")));
+        }
+        let Some(then) = then else {
+            let is_open = || now.meanings.has_natural_join() || self.shows_any_column(&now, before, after);
+            return Ok((is_granted && is_open()).then(|| {
+                format!("is granted, and the history no longer has the columns of its `*` or NATURAL JOIN; {AGAIN}")
             }));
         };
         if let Some(name) = now.meanings.changed_since(&then.meanings).filter(|_| now.macros == then.macros) {
-            return Ok(Some(format!(
-                "would read another column as `{name}`; DROP the view, and create it again afterwards"
-            )));
+            return Ok(Some(format!("would read another column as `{name}`; {AGAIN}")));
         }
         // A column that is renamed shows nothing new.
         let is_rename = now.columns.len() == then.columns.len() && self.has_same_sources(before, after);
@@ -111,6 +119,21 @@ impl View<'_> {
         Ok(gained.map(|column| {
             format!("is granted, and would gain the column `{column}`; list its columns in place of `*`, or REVOKE it first")
         }))
+    }
+
+    /// Whether the view would show one more column of the plain tables that a change makes.
+    fn shows_any_column(&self, now: &Planned, before: &Catalog, after: &Catalog) -> bool {
+        let mut wider = after.clone();
+        for TableName { dataset, name } in redefined(before, after) {
+            if let Some(table) =
+                wider.table_mut(&dataset, &name).filter(|table| table.kind == TableKind::Rows)
+            {
+                let more = Arc::new(Field::new("one more column", DataType::Utf8, true));
+                let fields = Fields::from_iter(table.schema.fields().iter().cloned().chain([more]));
+                table.schema = Arc::new(Schema::new_with_metadata(fields, table.schema.metadata().clone()));
+            }
+        }
+        self.plan(&wider).is_none_or(|wider| wider.columns != now.columns)
     }
 
     fn entry<'c>(&self, catalog: &'c Catalog) -> Option<&'c ViewEntry> {

@@ -11,12 +11,12 @@ use std::{
     time::Duration,
 };
 
-use genomdb_layout::catalog::{Catalog, StoredCatalog};
+use genomdb_layout::catalog::Catalog;
 use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 use parking_lot::{Condvar, Mutex};
 
-use super::{Change, note_catalog, read, record, swap};
-use crate::{LoadError, is_held_back, journal::lease::random};
+use super::{CatalogTransaction, Change, read};
+use crate::{LoadError, journal::lease::random};
 
 /// The most changes of one transaction.
 const MEMBERS_MAX: usize = 64;
@@ -40,15 +40,8 @@ struct Round {
 struct State {
     /// The members that have not made their change yet.
     waiting: usize,
-    draft: Option<Draft>,
+    draft: Option<CatalogTransaction>,
     end: Option<End>,
-}
-
-/// The catalog with the changes so far.
-struct Draft {
-    catalog: Arc<Catalog>,
-    transaction: Transaction,
-    is_held_back: bool,
 }
 
 #[derive(Clone)]
@@ -65,31 +58,33 @@ type Made<T> = (Arc<Catalog>, T, Range<usize>);
 
 impl Writers {
     /// Tries a change once; `None` if another change came in between.
-    pub(super) fn attempt<T>(
+    pub(super) fn attempt<T, E: From<LoadError>>(
         &self,
         storage: &Storage,
-        change: &mut Change<'_, T>,
-    ) -> Result<Option<(Arc<Catalog>, T)>, LoadError> {
+        change: &mut Change<'_, T, E>,
+    ) -> Result<Option<(Arc<Catalog>, T)>, E> {
         let (round, leads) = self.join();
         let mut turn = leads.then(|| self.turn.lock());
         if let Some(refusals @ 1..) = turn.as_deref() {
             // Writers that try again at the same moment would meet again. The members wait together.
             thread::sleep(Duration::from_micros(random() % (1000 << (refusals / 4).min(7))));
         }
-        let stored = leads.then(|| self.begin(storage, &round)).transpose()?;
+        if leads {
+            self.begin(storage, &round)?;
+        }
         let made = round.make(change);
-        if let Some((stored, refusals)) = stored.zip(turn.as_deref_mut()) {
-            round.commit(storage, &stored);
+        if let Some(refusals) = turn.as_deref_mut() {
+            round.commit();
             *refusals = if matches!(round.wait(), End::Refused(_)) { refusals.saturating_add(1) } else { 0 };
         }
         drop(turn);
         match (round.wait(), made.transpose().unwrap_or_else(|panic| resume_unwind(panic))) {
-            (End::Failed(error), _) => Err(error.into()),
+            (End::Failed(error), _) => Err(LoadError::from(error).into()),
             // The error of a change may follow from another one, so it counts only if that took effect.
             (End::Committed, made) => Ok(made.transpose()?.map(|(catalog, answer, _)| (catalog, answer))),
             // The conditions of a change are leases, and a lost lease does not come back.
             (End::Refused(Some(failed)), Some(Ok((.., own)))) if own.contains(&failed) => {
-                Err(LoadError::LeaseLost)
+                Err(LoadError::LeaseLost.into())
             }
             (End::Refused(_), _) => Ok(None),
         }
@@ -111,33 +106,28 @@ impl Writers {
     }
 
     /// Closes the round and then reads the catalog, so that each member sees all changes from before its call.
-    fn begin(&self, storage: &Storage, round: &Arc<Round>) -> Result<StoredCatalog, LoadError> {
+    fn begin(&self, storage: &Storage, round: &Arc<Round>) -> Result<(), LoadError> {
         self.open.lock().take_if(|open| Arc::ptr_eq(open, round));
-        let stored = read(storage);
-        let is_held_back = stored.as_ref().is_ok_and(|stored| is_held_back(storage, stored));
+        let begun = read(storage).map(|stored| CatalogTransaction::begin(storage, stored));
         let mut state = round.state.lock();
-        match &stored {
-            Ok(stored) => {
-                state.draft = Some(Draft {
-                    catalog: Arc::clone(&stored.catalog),
-                    transaction: Transaction::default(),
-                    is_held_back,
-                });
-            }
-            Err(LoadError::Storage(error)) => state.end = Some(End::Failed(error.clone())),
-            Err(_) => state.end = Some(End::Refused(None)),
-        }
+        state.end = begun.as_ref().err().map(|error| match error {
+            LoadError::Storage(error) => End::Failed(error.clone()),
+            _ => End::Refused(None),
+        });
         round.changed.notify_all();
-        stored
+        begun.map(|draft| state.draft = Some(draft))
     }
 }
 
 impl Round {
     /// Adds a member's change to the draft; `None` if the round has ended without one.
-    fn make<T>(&self, change: &mut Change<'_, T>) -> Option<thread::Result<Result<Made<T>, LoadError>>> {
+    fn make<T, E: From<LoadError>>(
+        &self,
+        change: &mut Change<'_, T, E>,
+    ) -> Option<thread::Result<Result<Made<T>, E>>> {
         let mut state = self.state.lock();
         self.changed.wait_while(&mut state, |state| state.draft.is_none() && state.end.is_none());
-        let made = state.draft.as_mut().map(|draft| catch_unwind(AssertUnwindSafe(|| draft.add(change))));
+        let made = state.draft.as_mut().map(|draft| catch_unwind(AssertUnwindSafe(|| add(draft, change))));
         state.waiting -= 1;
         if state.waiting == 0 {
             self.changed.notify_all();
@@ -145,23 +135,17 @@ impl Round {
         made
     }
 
-    fn commit(&self, storage: &Storage, stored: &StoredCatalog) {
+    fn commit(&self) {
         let draft = {
             let mut state = self.state.lock();
             self.changed.wait_while(&mut state, |state| state.waiting > 0);
-            state.draft.take().filter(|draft| !Arc::ptr_eq(&draft.catalog, &stored.catalog))
+            state.draft.take()
         };
-        let end = draft.map_or(End::Committed, |Draft { catalog, mut transaction, is_held_back }| {
-            let next = swap(&mut transaction, stored, Arc::unwrap_or_clone(catalog), is_held_back);
-            match storage.transact_blocking(transaction) {
-                Ok(Outcome::Committed) => {
-                    note_catalog(storage, &next);
-                    End::Committed
-                }
-                Ok(Outcome::ConditionFailed { condition, .. }) => End::Refused(Some(condition)),
-                Err(error) => End::Failed(error),
-            }
-        });
+        let end = match draft.map_or(Ok(Outcome::Committed), CatalogTransaction::commit) {
+            Ok(Outcome::Committed) => End::Committed,
+            Ok(Outcome::ConditionFailed { condition, .. }) => End::Refused(Some(condition)),
+            Err(error) => End::Failed(error),
+        };
         self.state.lock().end = Some(end);
         self.changed.notify_all();
     }
@@ -173,17 +157,13 @@ impl Round {
     }
 }
 
-impl Draft {
-    /// Makes a change as a version of its own; after an error the draft is as it was.
-    fn add<T>(&mut self, change: &mut Change<'_, T>) -> Result<Made<T>, LoadError> {
-        let (mut next, mut own) = (Catalog::clone(&self.catalog), Transaction::default());
-        let answer = change(&mut next, &mut own)?;
-        next.version += 1;
-        record(&mut own, &self.catalog, &mut next, self.is_held_back)?;
-        let first = self.transaction.conditions.len();
-        self.transaction.conditions.append(&mut own.conditions);
-        self.transaction.batch.append(own.batch);
-        self.catalog = Arc::new(next);
-        Ok((Arc::clone(&self.catalog), answer, first..self.transaction.conditions.len()))
-    }
+/// Makes a change as a version of its own; after an error the draft is as it was.
+fn add<T, E: From<LoadError>>(
+    draft: &mut CatalogTransaction,
+    change: &mut Change<'_, T, E>,
+) -> Result<Made<T>, E> {
+    let (mut next, mut own) = (Catalog::clone(draft.catalog()), Transaction::default());
+    let answer = change(&mut next, &mut own)?;
+    let conditions = draft.add(next, own)?;
+    Ok((Arc::clone(draft.catalog()), answer, conditions))
 }

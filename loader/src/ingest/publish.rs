@@ -12,7 +12,7 @@ use genomdb_storage::{StorageError, Transaction};
 use super::{IngestMode, Job, Unpublished, Written, compact::is_merged};
 use crate::{
     Garbage, LoadError, VersionPin,
-    catalog::{change_together, read_catalog, settled, source_numbered},
+    catalog::{read_catalog, settled, source_numbered, try_change_together},
     journal::lease::Lease,
     load::{
         publish::{free_name, now_ms},
@@ -20,6 +20,15 @@ use crate::{
         reserve::Reservation,
     },
 };
+
+/// The reasons for which rows do not become visible.
+#[derive(Debug, thiserror::Error)]
+enum Refusal {
+    #[error("another writer has added rows, whose keys are not yet compared")]
+    UncheckedKeys,
+    #[error(transparent)]
+    Failed(#[from] LoadError),
+}
 
 /// Makes the rows visible, as a source of this name if one is given, together with other rows; returns the name of
 /// their source, and the replaced sources.
@@ -35,22 +44,22 @@ pub(super) fn publish(
     let mut checked = HashSet::new();
     let changed = loop {
         job.check_keys(written, replaced, &mut checked)?;
-        let mut is_behind = false;
-        let changed = change_together(job.storage, |catalog, transaction| {
+        let changed = try_change_together(job.storage, &mut |catalog, transaction| {
             if let Some(others) = others {
                 others.add_to(catalog, transaction)?;
             }
             if let Some(replaced) = replaced {
                 replaced.remove(catalog);
             }
-            is_behind = !job.unchecked(catalog, written, &checked).is_empty();
-            if is_behind {
-                return Err(LoadError::Cancelled);
+            if !job.unchecked(catalog, written, &checked).is_empty() {
+                return Err(Refusal::UncheckedKeys);
             }
-            job.add_to(catalog, transaction, (written, name))
+            Ok(job.add_to(catalog, transaction, (written, name))?)
         });
-        if !is_behind {
-            break changed;
+        match changed {
+            Ok(changed) => break Ok(changed),
+            Err(Refusal::Failed(error)) => break Err(error),
+            Err(Refusal::UncheckedKeys) => {}
         }
     };
     let unknown = match &changed {

@@ -19,6 +19,7 @@ pub struct Meanings {
     outer: BTreeSet<String>,
     /// The keys of NATURAL joins and of USING.
     keys: BTreeSet<String>,
+    has_natural_join: bool,
     /// Names with the columns that they may take by position: aliases, or those of a numbered operand of UNION.
     aliases: BTreeSet<(String, (usize, String))>,
     operands: usize,
@@ -40,9 +41,14 @@ impl Meanings {
         name.map(|((_, name), _)| name).or(key).or(alias).map(String::as_str)
     }
 
-    /// Returns a name without a table that means a column of an outer query.
-    pub fn outer_name(&self) -> Option<&str> {
-        self.outer.first().map(String::as_str)
+    /// Returns a name without a table that means a column of an outer query, and did not before.
+    pub fn new_outer_name<'a>(&'a self, before: &'a Self) -> Option<&'a str> {
+        self.outer.difference(&before.outer).next().map(String::as_str)
+    }
+
+    /// Whether the columns of its tables decide the keys of a join.
+    pub const fn has_natural_join(&self) -> bool {
+        self.has_natural_join
     }
 
     /// Returns the columns that values of the result are computed from, as those of UNPIVOT are; not the planner's own.
@@ -91,6 +97,10 @@ impl Binder {
             meanings.outer.insert(name.clone());
         }
         meanings.names.entry((span.range().start, name)).or_default().insert(expr.to_string().to_lowercase());
+    }
+
+    pub(crate) fn note_natural_join(&self) {
+        self.state.lock().meanings.has_natural_join = true;
     }
 
     /// Notes the columns that a plan takes without naming them; returns all meanings so far.

@@ -40,6 +40,7 @@ impl Lower<'_> {
                 sql::JoinConstraint::Using(self.using(names, left, &mut relation)?)
             }
             JoinConstraint::Natural => {
+                self.scope.iter().for_each(|scope| scope.binder().note_natural_join());
                 if let Some(left) = left {
                     let right = sql::TableWithJoins { relation: relation.clone(), joins: Vec::new() };
                     self.check_names_match(

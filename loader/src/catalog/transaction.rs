@@ -1,0 +1,73 @@
+//! The one way in which the catalog changes: a transaction on the version that was read.
+
+use std::{
+    ops::Range,
+    sync::{Arc, OnceLock},
+};
+
+use genomdb_layout::catalog::{Catalog, StoredCatalog};
+use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
+
+use super::{CheckChange, note_catalog, record, swap};
+use crate::{LoadError, is_held_back};
+
+/// Changes of the catalog that take effect together, unless another transaction came first. All methods block.
+#[derive(Debug)]
+pub struct CatalogTransaction {
+    storage: Storage,
+    read: StoredCatalog,
+    /// The catalog with the changes so far.
+    catalog: Arc<Catalog>,
+    writes: Transaction,
+    is_held_back: bool,
+}
+
+impl CatalogTransaction {
+    /// Begins a transaction on a catalog that was read.
+    pub fn begin(storage: &Storage, read: StoredCatalog) -> Self {
+        let (catalog, is_held_back) = (Arc::clone(&read.catalog), is_held_back(storage, &read));
+        Self { storage: storage.clone(), read, catalog, writes: Transaction::default(), is_held_back }
+    }
+
+    /// Returns the catalog with the changes so far.
+    pub const fn catalog(&self) -> &Arc<Catalog> {
+        &self.catalog
+    }
+
+    /// Adds a changed catalog as a version of its own, with the writes and conditions that belong to it. Returns the
+    /// numbers of these conditions.
+    ///
+    /// # Errors
+    ///
+    /// If the change breaks a rule, or a node of the previous release could not read it. Nothing is added then.
+    pub fn add(&mut self, mut next: Catalog, mut own: Transaction) -> Result<Range<usize>, LoadError> {
+        if let Some(check) = self.storage.companion::<OnceLock<CheckChange>>().get() {
+            check(&self.storage, &self.catalog, &next)?;
+        }
+        next.version += 1;
+        record(&mut own, &self.catalog, &mut next, self.is_held_back)?;
+        let first = self.writes.conditions.len();
+        self.writes.conditions.append(&mut own.conditions);
+        self.writes.batch.append(own.batch);
+        self.catalog = Arc::new(next);
+        Ok(first..self.writes.conditions.len())
+    }
+
+    /// Writes the changes, if there are any. The last condition is that the catalog is still the one that was read.
+    ///
+    /// # Errors
+    ///
+    /// If the storage fails; after [`StorageError::Unknown`], the changes may still take effect.
+    pub fn commit(self) -> Result<Outcome, StorageError> {
+        let Self { storage, read, catalog, mut writes, is_held_back } = self;
+        if Arc::ptr_eq(&catalog, &read.catalog) {
+            return Ok(Outcome::Committed);
+        }
+        let next = swap(&mut writes, &read, Arc::unwrap_or_clone(catalog), is_held_back);
+        let outcome = storage.transact_blocking(writes)?;
+        if outcome == Outcome::Committed {
+            note_catalog(&storage, &next);
+        }
+        Ok(outcome)
+    }
+}
