@@ -198,6 +198,24 @@ fn a_sheet_keeps_digits_and_texts() {
 }
 
 #[test]
+fn a_sheet_keeps_characters_that_xml_escapes() {
+    use calamine::Reader as _;
+    let texts = [" <a> & \"b\" ", "two\nlines\r\n", "\u{1b}[0m\t", "_x0041_", "µ😀"];
+    let batch =
+        RecordBatch::try_from_iter([("a&b", Arc::new(StringArray::from(texts.to_vec())) as ArrayRef)])
+            .unwrap();
+    let mut bytes = Vec::new();
+    let mut sheet = writer(Format::Xlsx, batch.schema(), &mut bytes).unwrap();
+    sheet.write(&batch).unwrap();
+    sheet.finish().unwrap();
+    let read = calamine::Xlsx::new(std::io::Cursor::new(bytes)).unwrap().worksheet_range("Sheet1").unwrap();
+    assert_eq!(
+        Vec::from_iter(read.cells().map(|(.., cell)| cell.to_string())),
+        [&["a&b"], &texts[..]].concat()
+    );
+}
+
+#[test]
 fn tables_of_other_kinds() {
     check(
         Format::Vertical,
