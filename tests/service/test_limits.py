@@ -1,8 +1,11 @@
 """Recursive constructs at and beyond their limits, and repeated large values: the server stays up and small."""
 
+import io
 import os
 import re
+import zipfile
 from pathlib import Path
+from xml.etree.ElementTree import iterparse
 
 import pytest
 
@@ -59,6 +62,8 @@ def node(start, tmp_path_factory):
     node.sql(
         "CREATE TABLE late AS SELECT 'ACGTT' AS seq FROM range(20000); INSERT INTO late SELECT seq FROM long"
     )
+    short = "CASE WHEN i = 1 THEN seq ELSE repeat('A', 40) END"
+    node.sql(f"CREATE TABLE sparse AS SELECT i, {short} AS seq FROM long, many ORDER BY i")
     return node
 
 
@@ -83,6 +88,54 @@ def peak_mib(node):
 def test_a_repeated_large_value_stays_within_the_memory(node, rows):
     query = f"SELECT count(*), sum(i), min(octet_length(seq) + i) FROM {rows}"
     assert node.sql(query) == [(8000, 4000 * 8001, 170_001)]
+    assert peak_mib(node) <= PEAK_MIB
+
+
+@pytest.mark.parametrize(
+    ("value", "length"),
+    [
+        ("first_value(seq) OVER (ORDER BY i)", 170_000),
+        ("max(seq) OVER (PARTITION BY i // 4001 ORDER BY i ROWS UNBOUNDED PRECEDING)", 170_000),
+        ("string_agg(left(seq, 40), '') OVER (ORDER BY i)", 40 * 8000),
+        ("max(seq) OVER (PARTITION BY i // 20)", 170_000),
+    ],
+)
+def test_a_window_that_repeats_a_large_value(node, value, length):
+    rows = f"SELECT i, {value} AS v FROM sparse"
+    assert node.sql(f"SELECT count(*), max(octet_length(v)) FROM ({rows})") == [(8000, length)]
+    assert peak_mib(node) <= PEAK_MIB
+
+
+@pytest.mark.parametrize("value", ["max(seq)", "array_agg(left(seq, 40))", "last_value(seq)"])
+def test_a_window_of_whole_partitions_is_refused(node, value):
+    assert "max_memory" in node.error(f"SELECT count(v) FROM (SELECT {value} OVER () AS v FROM sparse)")
+    assert peak_mib(node) <= PEAK_MIB
+
+
+@pytest.mark.parametrize(
+    ("value", "expected"),
+    [
+        ("length(list_filter({}, i -> substr(seq, i, 2) = 'CG'))", 1600),
+        ("array_to_string(list_transform({}, i -> substr(seq, i, 1)), '') = left(seq, 8000)", True),
+        ("any_match({}, i -> substr(seq, i, 2) = 'CA')", False),
+        ("array_first({}, i -> i > 7000 AND substr(seq, i, 1) = 'G')", 7003),
+    ],
+)
+def test_a_lambda_that_reads_a_large_value(node, value, expected):
+    assert node.sql(f"SELECT {value.format('range(1, 8001)')} FROM long") == [(expected,)]
+    assert peak_mib(node) <= PEAK_MIB
+
+
+def test_a_workbook_is_not_held_in_memory(node):
+    response = node.post("SELECT left(seq, 30000) || i AS bases FROM long, many", format="xlsx")
+    with (
+        zipfile.ZipFile(io.BytesIO(response.content)) as book,
+        book.open("xl/worksheets/sheet1.xml") as sheet,
+    ):
+        assert (
+            sum(1 for _, element in iterparse(sheet) if element.tag.endswith("}row") and not element.clear())
+            == 8001
+        )
     assert peak_mib(node) <= PEAK_MIB
 
 

@@ -27,7 +27,7 @@ use datafusion::{
     logical_expr::{
         ColumnarValue, Documentation, Expr, LogicalPlan, Operator, ReturnFieldArgs, ScalarFunctionArgs,
         ScalarUDF, ScalarUDFImpl, Signature,
-        expr::ScalarFunction,
+        expr::{HigherOrderFunction, ScalarFunction},
         simplify::{ExprSimplifyResult, SimplifyContext},
     },
     optimizer::AnalyzerRule,
@@ -40,6 +40,7 @@ use self::{
     work::{Estimate, Work},
 };
 use crate::resources::{
+    large_values::with_bounded_copies,
     reactor::off_the_reactor,
     usage::{RunOptions, Usage},
 };
@@ -82,6 +83,9 @@ fn bounded(expr: Expr) -> Transformed<Expr> {
                 }
                 None => Transformed::no(Expr::ScalarFunction(call)),
             }
+        }
+        Expr::HigherOrderFunction(call) if let Some(func) = with_bounded_copies(&call.func) => {
+            Transformed::yes(Expr::HigherOrderFunction(HigherOrderFunction { func, args: call.args }))
         }
         Expr::BinaryExpr(binary) if binary.op == Operator::StringConcat => {
             let inner = Arc::new(ScalarUDF::new_from_impl(JoinedText::default()));

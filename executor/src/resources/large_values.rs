@@ -1,9 +1,11 @@
-//! Bounds the bytes of batches in which a join or UNNEST repeats a large value, such as a long read.
+//! Bounds the bytes of batches in which a join, a window or UNNEST repeats a large value, such as a long read.
 //!
 //! DataFusion limits a batch by its rows. So the inputs of these operators are measured. If a batch full of one row would
 //! not fit the memory of the query, the query starts again with fewer rows in a batch, unless it has returned some.
 
+mod lambdas;
 mod pieces;
+mod windows;
 
 use std::{
     ops::Range,
@@ -31,6 +33,8 @@ use datafusion::{
 use futures::{StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
 
 use crate::{IntervalJoinExec, QueryOptions, resources::bounded_functions::bytes, rules::adapter::adapted};
+
+pub(crate) use self::lambdas::with_bounded_copies;
 
 type Plan = Arc<dyn ExecutionPlan>;
 
@@ -72,6 +76,9 @@ impl Bounds {
             {
                 return Ok(Transformed::yes(Arc::new(filter.with_batch_size(1)?) as _));
             }
+            if let Some(input) = windows::bounded_input(self, &node) {
+                return node.map_children(|_| Ok(Transformed::yes(Arc::clone(&input))));
+            }
             let lists: Vec<_> = match node.downcast_ref::<UnnestExec>() {
                 Some(unnest) => {
                     unnest.list_column_indices().iter().map(|list| list.index_in_input_schema).collect()
@@ -100,13 +107,18 @@ impl Bounds {
     }
 
     fn check(&self, repeated: &RecordBatch) -> Result<()> {
-        if self.restart.get() == Some(&None) || self.batch_rows == 1 {
+        if self.restart.get() == Some(&None) {
             return Ok(());
         }
-        let Some(largest) = largest_row(repeated.columns(), 0..repeated.num_rows(), self.row_bytes_max)
-        else {
+        let largest = largest_row(repeated.columns(), 0..repeated.num_rows(), self.row_bytes_max);
+        largest.map_or(Ok(()), |largest| self.admit_row(largest))
+    }
+
+    /// Fails if the query starts again, because a batch full of a row of so many bytes would be too large.
+    fn admit_row(&self, largest: usize) -> Result<()> {
+        if largest <= self.row_bytes_max || self.batch_rows == 1 {
             return Ok(());
-        };
+        }
         match self.restart.get_or_init(|| Some((self.batch_bytes / largest).max(1))) {
             Some(_) => exec_err!("a row of {largest} bytes needs smaller batches"),
             None => Ok(()),
@@ -145,13 +157,14 @@ fn is_join(node: &Plan) -> bool {
 
 /// Returns the columns, beside some lists, whose values have any size and are copied for each repetition.
 fn repeated_columns(plan: &Plan, lists: &[usize]) -> Vec<usize> {
-    let is_small = |known: &DataType| {
-        known.is_primitive() || matches!(known, DataType::Null | DataType::Boolean | DataType::Dictionary(..))
-    };
     let schema = plan.schema();
     (0..schema.fields().len())
         .filter(|index| !lists.contains(index) && !is_small(schema.field(*index).data_type()))
         .collect()
+}
+
+fn is_small(known: &DataType) -> bool {
+    known.is_primitive() || matches!(known, DataType::Null | DataType::Boolean | DataType::Dictionary(..))
 }
 
 fn row_bytes(columns: &[ArrayRef], rows: &Range<usize>) -> usize {
