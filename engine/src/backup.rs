@@ -2,19 +2,19 @@
 
 use std::{io, sync::Arc};
 
-use genomdb_grammar::ast::{Moment, Statement};
+use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::Catalog;
 pub use genomdb_loader::{
     BackupInfo, Pruned, RestoreRequest, Target, Warned, Watch, check_backups, has_backups, list_backups,
     prune_backups, prune_backups_with,
 };
 use genomdb_loader::{BackupRequest, LoadError, archives, check_source, read_catalog};
-use genomdb_planner::TableName;
+use genomdb_planner::{Relation, TableName};
 use genomdb_storage::StorageError;
 
 use crate::{
     Node,
-    files::{file_of, is_url, open_bucket, redacted},
+    files::{is_url, open_bucket, redacted},
 };
 
 /// Opens the path or URL of a target; nothing is read or created yet.
@@ -192,11 +192,12 @@ impl Node {
 fn omissions(catalog: &Catalog) -> Vec<String> {
     let mut lines = Vec::new();
     for view in catalog.named_queries() {
-        let Ok(Statement::Query(query)) = genomdb_grammar::parse(&view.text) else { continue };
-        let reader = TableName::new(Some(&view.dataset), &view.name).written();
-        for name in TableName::all_of(&query, &view.text) {
-            let omitted = match (file_of(catalog, &name), name.moment()) {
-                (Some(path), _) => format!("the file '{}'", redacted(&path)),
+        let view = TableName::new(Some(&view.dataset), &view.name);
+        let reader = view.written();
+        for relation in Relation::named_by_view(catalog, &view) {
+            let name = relation.name();
+            let omitted = match (&relation, name.moment()) {
+                (Relation::File(_), _) => format!("the file '{}'", redacted(&name.name)),
                 (_, Some((_, Moment::Version(_) | Moment::Timestamp(_)))) => name.written(),
                 _ => continue,
             };

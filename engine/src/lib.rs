@@ -54,6 +54,7 @@ pub use admission::{AdmissionConfig, Busy};
 pub use answer::Answer;
 /// The version of Arrow in which results come.
 pub use arrow;
+pub use bind::Effect;
 pub use cgroup::cgroup_memory_bytes;
 pub use command::{is_of_records, told};
 pub use config::Config;

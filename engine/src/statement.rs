@@ -7,7 +7,12 @@ use std::{
 
 use genomdb_grammar::{self as grammar, Span, ast};
 
-use crate::{ExportRequest, QueryError, QueryErrorKind, export::option, output};
+use crate::{
+    ExportRequest, QueryError, QueryErrorKind,
+    bind::{BoundStatement, Effect},
+    export::option,
+    output,
+};
 
 /// One statement of GQL.
 ///
@@ -35,6 +40,24 @@ pub enum SettingChange {
     Set(String, String),
     /// A setting, or all of them, gets the value that it began with.
     Reset(Option<String>),
+}
+
+/// The statement of a query that a program made. Its text is for logs and for other nodes.
+impl From<ast::Query> for Statement {
+    fn from(query: ast::Query) -> Self {
+        let text: Arc<str> = query.to_string().into();
+        let at = Span::new(0, text.len()).into();
+        Self { text, ast: ast::Statement::Query(Box::new(ast::Query { at, ..query })) }
+    }
+}
+
+impl From<ast::ShowWhat> for Statement {
+    fn from(what: ast::ShowWhat) -> Self {
+        let show = ast::Show { what, at: Default::default() };
+        let text: Arc<str> = show.to_string().into();
+        let at = Span::new(0, text.len()).into();
+        Self { text, ast: ast::Statement::Show(ast::Show { at, ..show }) }
+    }
 }
 
 impl Statement {
@@ -136,16 +159,12 @@ impl Statement {
 
     /// Returns whether the statement may change stored data: then its outcome matters even if it is stopped.
     pub fn writes(&self) -> bool {
-        self.sent_format().is_none()
-            && matches!(
-                &self.ast,
-                ast::Statement::Create(_)
-                    | ast::Statement::Insert(_)
-                    | ast::Statement::Drop(_)
-                    | ast::Statement::Copy(_)
-                    | ast::Statement::Maintain(_)
-                    | ast::Statement::Change(_)
-            )
+        BoundStatement::new(self).effect == Effect::Write
+    }
+
+    /// Returns what the statement does, as far as a protocol needs to know.
+    pub fn effect(&self) -> Effect {
+        BoundStatement::new(self).effect
     }
 
     /// Returns whether the statement loads a file, whose progress an [`Observer`](crate::Observer) receives.

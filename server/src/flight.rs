@@ -41,8 +41,7 @@ use std::{sync::Arc, time::Duration};
 use arrow_flight::flight_service_server::FlightServiceServer;
 use axum::{Router, middleware};
 use futures::stream::BoxStream;
-use genomdb_engine::{Node, OwnedTask, Session, Statement};
-use genomdb_grammar::ast;
+use genomdb_engine::{Effect, Node, OwnedTask, Session, Statement};
 use genomdb_planner::CATALOG;
 use tokio::runtime::Handle;
 use tonic::Status;
@@ -93,8 +92,8 @@ impl Flight {
 
     /// Returns the session of a statement, and keeps it for later calls if the statement changes it.
     fn session(&self, caller: &Caller, statement: &Statement) -> Result<Arc<Session>, Status> {
-        match (statement.ast(), caller.session) {
-            (ast::Statement::Set(_) | ast::Statement::Reset(_), Some(key)) => self.sessions.keep(key, caller),
+        match (statement.effect(), caller.session) {
+            (Effect::Setting, Some(key)) => self.sessions.keep(key, caller),
             _ => Ok(self.sessions.find(caller)),
         }
     }

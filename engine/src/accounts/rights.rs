@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use genomdb_grammar::ast::Moment;
+use genomdb_grammar::ast::{Moment, Query};
 use genomdb_layout::{
     access::{Grant, Policy, Securable},
     catalog::{Catalog, Lifecycle, ViewEntry},
@@ -97,5 +97,5 @@ fn without_definition(view: &ViewEntry) -> Option<ViewEntry> {
     let name = TableName::new(Some(&view.dataset), &view.name);
     name.moment()
         .is_none()
-        .then(|| ViewEntry { text: format!("SELECT * FROM {}", name.written()), ..view.clone() })
+        .then(|| ViewEntry { text: Query::select_all(name.to_table(), None).to_string(), ..view.clone() })
 }

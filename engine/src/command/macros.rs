@@ -1,11 +1,13 @@
 //! `CREATE MACRO`, `DROP MACRO` and `SHOW MACROS`. A macro is an entry among the views of a catalog.
 
-use genomdb_grammar::ast::{Create, Macro, MacroBody, Name, Statement};
+use genomdb_grammar::ast::{
+    Create, Expr, ExprKind, FunctionCall, Macro, Name, Query, QueryBody, Select, SelectItem,
+};
 use genomdb_layout::catalog::{Catalog, ViewEntry};
 use genomdb_planner::{TableName, macros};
 
 use super::{create::is_free, names::full_name};
-use crate::{Answer, Context, Existence, QueryError, QueryErrorKind, answer::strings};
+use crate::{Answer, Context, Existence, QueryError, answer::strings};
 
 /// Returns the name of the entry of a macro.
 pub(super) fn entry_name(name: &Name) -> Result<TableName, QueryError> {
@@ -34,14 +36,12 @@ pub(super) async fn create(
         false => Some(pin.catalog().view(&wanted.dataset, &wanted.name)?.text.clone()),
     };
     // A macro that calls itself, or grows too much, is refused now.
-    let arguments =
-        Vec::from_iter(definition.parameters.iter().map(|(parameter, _)| format!("{parameter} := 'x'")));
-    let verb = if matches!(definition.body, MacroBody::Table(_)) { "FROM" } else { "SELECT" };
-    let call = format!("{verb} {}({})", create.name, arguments.join(", "));
-    if let Statement::Query(query) = genomdb_grammar::parse(&call).map_err(QueryErrorKind::Parse)? {
-        macros::expanded(&query, &call, &stored)
-            .map_err(|error| QueryError::at(at, QueryError::from(error).to_string()))?;
-    }
+    let call =
+        FunctionCall::new(create.name.clone(), definition.parameters.iter().map(|_| Expr::string("x")));
+    let call = SelectItem::Expr(ExprKind::Function(Box::new(call)).into(), None);
+    let call = Query::of(QueryBody::Select(Box::new(Select::of(vec![call], None, create.at))), create.at);
+    macros::expanded(&call, "", &stored)
+        .map_err(|error| QueryError::at(at, QueryError::from(error).to_string()))?;
     let TableName { dataset, name } = &name;
     let add = |catalog: &mut Catalog| {
         if create.or_replace {

@@ -4,6 +4,7 @@
 use datafusion::{error::DataFusionError, execution::SendableRecordBatchStream};
 use futures::TryStreamExt as _;
 use genomdb_executor::Prepared;
+use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::{TableEntry, TableKind};
 use genomdb_loader::{Conversion, LoadError};
 use genomdb_planner::TableName;
@@ -40,14 +41,19 @@ impl CopiedTable {
         {
             return Ok(None);
         }
-        let (query, text) = name.query_of_rows()?;
-        let pin = node.catalogs().pin(&BoundStatement::new(&Statement::parse(&text)?), None).await?;
+        let query = Query::select_all(name.to_table(), None);
+        let statement = Statement::from(query.clone());
+        let pin = node.catalogs().pin(&BoundStatement::new(&statement), None).await?;
         let Some(entry) =
             pin.catalog().table(&name.dataset, &name.name).filter(|table| is_copy(table)).cloned()
         else {
             return Ok(None);
         };
-        Ok(Some(Self { entry, prepared: node.executor().prepare(pin.catalog(), &query, &text)?, pin }))
+        Ok(Some(Self {
+            entry,
+            prepared: node.executor().prepare(pin.catalog(), &query, &statement.text)?,
+            pin,
+        }))
     }
 
     /// Returns the plain table that it would become, without rows.

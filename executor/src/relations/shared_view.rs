@@ -20,7 +20,7 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
 use genomdb_layout::catalog::{Catalog, TableKind};
-use genomdb_planner::{ContigNames, PlanSize, TableMetadata, TableName, is_coordinate_filter};
+use genomdb_planner::{ContigNames, PlanSize, Query, TableMetadata, TableName, is_coordinate_filter};
 use genomdb_storage::StorageError;
 
 use crate::{Executor, NodeBusy, Prepared, compact, session::has_raw_tags};
@@ -46,7 +46,7 @@ impl SharedView {
     /// Plans a view of the unrestricted catalog.
     pub(crate) fn new(of_reader: &Executor, catalog: &Arc<Catalog>, name: &TableName) -> Result<Self> {
         let mut executor = of_reader.for_shared_view();
-        let (query, text) = name.query_of_rows()?;
+        let (query, text) = (Query::select_all(name.to_table(), None), String::new());
         // The bytes of the tags keep their order and types in an export, but would show those that a view removes.
         if has_raw_tags(of_reader.state.config_options())
             && executor.plan_records(catalog, (&query, &text), TableKind::Alignments, Ok).is_ok_and(|plan| {

@@ -6,8 +6,8 @@ use genomdb_layout::catalog::Catalog;
 use std::fmt;
 
 use genomdb_grammar::{
-    ast::{Moment, Name, Query},
-    is_reserved,
+    At,
+    ast::{Ident, Moment, Name, Query, TableFactor, TableKind, Text},
 };
 
 use crate::{lower::names_in, macros, with_large_stack};
@@ -82,27 +82,36 @@ impl TableName {
 
     /// The name as a statement has to write it.
     pub fn written(&self) -> String {
-        if let Some((plain, moment)) = self.moment() {
-            return format!("{} AS OF {moment}", plain.written());
-        }
-        if self.dataset == FILES {
-            return format!("'{}'", self.name.replace('\'', "''"));
-        }
-        let name = written(&self.name);
-        if self.dataset == DEFAULT_DATASET { name } else { format!("{}.{name}", written(&self.dataset)) }
+        self.to_table().to_string()
+    }
+
+    /// Returns the table as a query names it.
+    pub fn to_table(&self) -> TableFactor {
+        let name = |Self { dataset, name }: &Self| {
+            Name::exact(
+                (dataset != DEFAULT_DATASET).then_some(dataset.as_str()).into_iter().chain([name.as_str()]),
+            )
+        };
+        let kind = match self.moment() {
+            Some((plain, moment)) => TableKind::AsOf(name(&plain), moment),
+            None if self.dataset == FILES => {
+                TableKind::File(Text { value: self.name.clone(), at: At::default() })
+            }
+            None => TableKind::Table(name(self), false),
+        };
+        TableFactor::of(kind, At::default())
     }
 
     /// Returns the query of all rows of the table, and its text.
     ///
     /// # Errors
     ///
-    /// If no statement can name the table.
+    /// Never.
+    #[deprecated(note = "`Query::select_all` takes the result of `to_table`")]
     pub fn query_of_rows(&self) -> datafusion::common::Result<(Box<Query>, String)> {
-        let text = format!("SELECT * FROM {}", self.written());
-        match genomdb_grammar::parse(&text) {
-            Ok(genomdb_grammar::ast::Statement::Query(query)) => Ok((query, text)),
-            _ => datafusion::common::plan_err!("invalid table name `{self}`"),
-        }
+        let query = Query::select_all(self.to_table(), None);
+        let text = query.to_string();
+        Ok((Box::new(query), text))
     }
 
     /// The tables and views that a query reads, without those that it defines itself; `text` is what it was parsed
@@ -150,13 +159,7 @@ impl TableName {
 
 /// Writes a name as a statement has to: in quotes if it would be another name without them.
 pub fn written(name: &str) -> String {
-    let is_plain = |part: &str| {
-        let mut letters = part.chars();
-        letters.next().is_some_and(|first| first.is_lowercase() || first == '_')
-            && letters.all(|letter| letter == '_' || letter.is_numeric() || letter.is_lowercase())
-            && !is_reserved(part)
-    };
-    if is_plain(name) { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
+    Ident::exact(name).to_string()
 }
 
 /// Returns the hint for an unknown name that is close to this one, which is written as [`written`] has it.

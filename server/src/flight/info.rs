@@ -34,8 +34,10 @@ impl Asked {
     fn of(descriptor: &FlightDescriptor) -> Result<Self, Status> {
         match descriptor.r#type() {
             DescriptorType::Path => match descriptor.path.as_slice() {
-                [table] => Ok(Self::Statement(Handle::of(metadata::select(None, table)))),
-                [dataset, table] => Ok(Self::Statement(Handle::of(metadata::select(Some(dataset), table)))),
+                [table] => Ok(Self::Statement(Handle::of(metadata::select(None, table).to_string()))),
+                [dataset, table] => {
+                    Ok(Self::Statement(Handle::of(metadata::select(Some(dataset), table).to_string())))
+                }
                 _ => Err(Status::invalid_argument("a path must be `table` or `dataset`, `table`")),
             },
             DescriptorType::Cmd => Self::of_bytes(&descriptor.cmd),

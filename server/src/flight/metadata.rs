@@ -14,7 +14,7 @@ use arrow_flight::{
     },
 };
 use genomdb_engine::{Node, Session, Statement};
-use genomdb_grammar::Quoted;
+use genomdb_grammar::ast::{Name, Query, TableFactor, TableKind};
 use genomdb_layout::catalog::Catalog;
 use prost::Message as _;
 use tonic::Status;
@@ -67,7 +67,7 @@ pub(super) async fn flights(node: &Node, session: &Session) -> Result<Vec<Flight
     let mut flights = Vec::new();
     for (dataset, name, _) in named(&catalog) {
         let Some(schema) = columns(node, session, dataset, name).await else { continue };
-        let mut handle = Handle::of(select(Some(dataset), name));
+        let mut handle = Handle::of(select(Some(dataset), name).to_string());
         statement::reserve(&mut handle);
         let ticket = TicketStatementQuery { statement_handle: handle.to_bytes()? }.as_any().encode_to_vec();
         let path = vec![dataset.to_owned(), name.to_owned()];
@@ -81,13 +81,10 @@ pub(super) async fn flights(node: &Node, session: &Session) -> Result<Vec<Flight
     Ok(flights)
 }
 
-/// Returns the text of a query for all rows of a table.
-pub(super) fn select(dataset: Option<&str>, table: &str) -> String {
-    let quoted = |name: &str| Quoted(name, '"').to_string();
-    match dataset {
-        Some(dataset) => format!("SELECT * FROM {}.{}", quoted(dataset), quoted(table)),
-        None => format!("SELECT * FROM {}", quoted(table)),
-    }
+/// Returns the query of all rows of a table.
+pub(super) fn select(dataset: Option<&str>, table: &str) -> Query {
+    let table = TableKind::Table(Name::exact(dataset.into_iter().chain([table])), false);
+    Query::select_all(TableFactor::of(table, Default::default()), None)
 }
 
 /// Returns the dataset, name and type of all tables and views.
@@ -125,7 +122,7 @@ async fn tables(node: &Node, session: &Session, command: CommandGetTables) -> Re
 
 /// Returns the columns of a table or view; `None` if it cannot be planned.
 async fn columns(node: &Node, session: &Session, dataset: &str, name: &str) -> Option<SchemaRef> {
-    let statement = Statement::parse(&select(Some(dataset), name)).ok()?;
+    let statement = Statement::from(select(Some(dataset), name));
     let prepared = node.prepare(session, &statement).await.ok()?;
     Some(wire_schema::of(prepared.schema()))
 }

@@ -9,8 +9,8 @@ use arrow::{
 use datafusion::common::ParamValues;
 use futures::{StreamExt as _, TryStreamExt as _, stream, stream::BoxStream};
 use genomdb_engine::{
-    Answer, Context, Node, Observer, Outcome, Parameters, Prepared, QueryId, Registration, RunningQuery,
-    Session, Silent, Statement,
+    Answer, Context, Effect, Node, Observer, Outcome, Parameters, Prepared, QueryId, Registration,
+    RunningQuery, Session, Silent, Statement,
     query::{ParameterTypes, parameters_of_insert},
 };
 use genomdb_grammar::ast;
@@ -29,10 +29,10 @@ pub(super) fn parse(text: &str, caller: &Caller) -> Result<Statement, Status> {
             "COPY reads and writes files of the server, which clients may not do; use bulk ingest to add \
              rows",
         )),
-        statement if statement.reads_files() => Err(Status::permission_denied(
+        _ if statement.loads() => Err(Status::permission_denied(
             "CREATE REFERENCE and ARCHIVE access files of the server, which clients may not do",
         )),
-        ast::Statement::Set(_) | ast::Statement::Reset(_) if caller.session.is_none() => {
+        _ if statement.effect() == Effect::Setting && caller.session.is_none() => {
             Err(Status::failed_precondition(
                 "the connection has no session that could keep a setting; connect with a user name, or let \
                  the client keep cookies",
@@ -43,14 +43,8 @@ pub(super) fn parse(text: &str, caller: &Caller) -> Result<Statement, Status> {
 }
 
 /// Returns whether a statement has rows; one without rows is carried out as soon as it is asked for.
-pub(super) const fn returns_rows(statement: &Statement) -> bool {
-    matches!(
-        statement.ast(),
-        ast::Statement::Query(_)
-            | ast::Statement::Explain(_)
-            | ast::Statement::Show(_)
-            | ast::Statement::Describe(_)
-    )
+pub(super) fn returns_rows(statement: &Statement) -> bool {
+    matches!(statement.effect(), Effect::Query | Effect::Report)
 }
 
 /// The description of a statement before it runs.

@@ -3,7 +3,7 @@
 use axum::{Extension, Json, body::Bytes, extract::State, http::HeaderMap};
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Principal, Statement,
+    Effect, Principal, Statement,
     completion::{self, Offer},
 };
 use genomdb_grammar::ast;
@@ -71,7 +71,9 @@ pub(super) async fn complete(
         let mut batches = Vec::new();
         for text in wanted.statements().iter().take(STATEMENTS_MAX) {
             // A table whose name is misspelt has no names to offer.
-            if let Ok(rows) = on_behalf::rows(&app, &principal, text).await {
+            if let Ok(statement) = Statement::parse(text)
+                && let Ok(rows) = on_behalf::rows(&app, &principal, statement).await
+            {
                 batches.extend(rows.try_collect::<Vec<_>>().await.unwrap_or_default());
             }
         }
@@ -118,12 +120,10 @@ enum StatementKind {
 }
 
 impl StatementKind {
-    const fn of(statement: &Statement) -> Self {
-        match statement.ast() {
-            ast::Statement::Query(_) => Self::Query,
-            ast::Statement::Explain(_) | ast::Statement::Show(_) | ast::Statement::Describe(_) => {
-                Self::Report
-            }
+    fn of(statement: &Statement) -> Self {
+        match statement.effect() {
+            Effect::Query => Self::Query,
+            Effect::Report => Self::Report,
             _ => Self::Change,
         }
     }

@@ -3,7 +3,7 @@
 //! A client asks for a ticket, which says where the file is. Here that is a query whose answer is a file, so that the
 //! server keeps nothing. An id is a table, a view, or a query in parentheses.
 
-use std::{collections::BTreeMap, fmt::Write as _};
+use std::collections::BTreeMap;
 
 use axum::{
     Extension, Json,
@@ -12,9 +12,12 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use genomdb_engine::{ExportRequest, Principal, Statement};
-use genomdb_grammar::ast;
+use genomdb_grammar::{
+    At,
+    ast::{self, Expr, Ident, LiteralKind, TableFactor},
+};
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
-use genomdb_planner::{FILES, TableName};
+use genomdb_planner::{Relation, TableName};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -270,16 +273,15 @@ async fn ticket(
     let catalog = app.node.catalog_for(principal).await;
     let catalog = catalog
         .map_err(|error| Refused(StatusCode::SERVICE_UNAVAILABLE, "InternalError", error.to_string()))?;
-    let from = relation(&catalog, id);
-    let all = format!("SELECT * FROM {from}");
-    let statement = Statement::parse(&all).map_err(|error| Problem::of_statement(&error, &all))?;
-    let ast::Statement::Query(query) = statement.ast() else {
-        return Err(Refused::input("the id is not a query"));
-    };
-    let read = TableName::read_by(&catalog, query, &all);
-    let mut stored = read.iter().filter_map(|table| catalog.table(&table.dataset, &table.name));
-    let entry = stored.find(|entry| entry.kind == records.kind);
-    if entry.is_none() && read.iter().all(|table| table.dataset != FILES) {
+    let from = relation(&catalog, id)?;
+    let all = ast::Query::select_all(from.clone(), None);
+    let read = Relation::closure(&catalog, Relation::named_by(&catalog, &all, id));
+    let mut stored = read.iter().filter_map(|relation| match relation {
+        Relation::Table(table) => catalog.table(&table.dataset, &table.name),
+        _ => None,
+    });
+    let (entry, statement) = (stored.find(|entry| entry.kind == records.kind), Statement::from(all));
+    if entry.is_none() && !read.iter().any(|relation| matches!(relation, Relation::File(_))) {
         // Only its columns tell the kind of a shared view.
         let plan = on_behalf::plan(app, principal, statement).await;
         if catalog.unrestricted.is_none()
@@ -297,11 +299,12 @@ async fn ticket(
     }
     let condition = match wish.class.as_deref() {
         None => wish.regions.as_deref().map(|regions| condition(entry, regions)).transpose()?,
-        Some("header") => Some("FALSE".to_owned()),
+        Some("header") => Some(LiteralKind::Boolean(false).into()),
         Some(class) => return Err(Refused::input(format!("invalid class: `{class}`"))),
     };
-    let condition = condition.map(|condition| format!(" WHERE {condition}")).unwrap_or_default();
-    let request = ExportRequest::of_query(&(all + &condition)).with_text("format", Some(format));
+    // The address is the only state, so the ticket has the text of the statement.
+    let request = ExportRequest::of_query(&ast::Query::select_all(from, condition).to_string())
+        .with_text("format", Some(format));
     let query = request.without("program").with_text("source", wish.source.as_deref()).to_string();
     let origin = own_address::origin(app, uri, headers);
     let url = format!("{origin}/v1/query?q={}", utf8_percent_encode(&query, NON_ALPHANUMERIC));
@@ -313,20 +316,27 @@ async fn ticket(
     Ok(answer(StatusCode::OK, &json!({ "format": format, "urls": [file] })))
 }
 
-/// Returns an id as it stands behind FROM. A dot follows a dataset, unless only a name with the dot exists.
-fn relation(catalog: &Catalog, id: &str) -> String {
+/// Returns the table of an id. A dot follows a dataset, unless only a name with the dot exists.
+fn relation(catalog: &Catalog, id: &str) -> Result<TableFactor, Refused> {
     let exists = |TableName { dataset, name }: &TableName| catalog.has_name(dataset, name);
     let whole = TableName::new(None, id);
     let divided = id.split_once('.').map(|(dataset, name)| TableName::new(Some(dataset), name));
     match divided.filter(exists) {
-        Some(name) => name.written(),
-        None if id.starts_with('(') && !exists(&whole) => format!("{id} AS asked"),
-        None => whole.written(),
+        Some(name) => Ok(name.to_table()),
+        None if id.starts_with('(') && !exists(&whole) => {
+            let statement = Statement::parse(id).map_err(|error| Problem::of_statement(&error, id))?;
+            let ast::Statement::Query(query) = statement.ast() else {
+                return Err(Refused::input("the id is not a query"));
+            };
+            Ok(TableFactor::of(ast::TableKind::Query(query.clone()), At::default())
+                .or_named(Ident::exact("records")))
+        }
+        None => Ok(whole.to_table()),
     }
 }
 
 /// Returns the condition for the records of some regions. Files in place have no `table` that knows their contigs.
-fn condition(table: Option<&TableEntry>, regions: &[Region]) -> Result<String, Refused> {
+fn condition(table: Option<&TableEntry>, regions: &[Region]) -> Result<Expr, Refused> {
     if regions.is_empty() {
         return Err(Refused::input("`regions` is empty"));
     }
@@ -335,7 +345,7 @@ fn condition(table: Option<&TableEntry>, regions: &[Region]) -> Result<String, R
             format!("a ticket has at most {REGIONS_MAX} regions, but {} were requested", regions.len());
         return Err(Refused(StatusCode::PAYLOAD_TOO_LARGE, "PayloadTooLarge", message));
     }
-    let (mut texts, mut unplaced) = (String::new(), false);
+    let (mut placed, mut unplaced) = (Vec::new(), false);
     for Region { reference_name: contig, start, end, may_be_empty } in regions {
         if contig == UNPLACED {
             if start.or(*end).is_some() {
@@ -355,12 +365,8 @@ fn condition(table: Option<&TableEntry>, regions: &[Region]) -> Result<String, R
             let message = format!("the region starts at {start} and ends at {end}");
             return Err(Refused(StatusCode::BAD_REQUEST, "InvalidRange", message));
         }
-        let comma = if texts.is_empty() { "" } else { ", " };
-        let contig = contig.replace('\'', "''");
-        // Writing to a text cannot fail.
-        let _ = write!(texts, "{comma}'{{{contig}}}:{}-{end}'", start.saturating_add(1));
+        placed.push(Expr::string(format!("{{{contig}}}:{}-{end}", start.saturating_add(1))));
     }
-    let placed = (!texts.is_empty()).then(|| format!("interval INTERSECTS ANY ({texts})"));
-    let conditions = placed.into_iter().chain(unplaced.then(|| "chrom IS NULL".to_owned()));
-    Ok(conditions.reduce(|all, next| format!("{all} OR {next}")).unwrap_or_else(|| "FALSE".to_owned()))
+    let placed = (!placed.is_empty()).then(|| Expr::in_regions(placed));
+    Ok(Expr::any(placed.into_iter().chain(unplaced.then(|| Expr::column("chrom").null_test(true)))))
 }

@@ -11,9 +11,9 @@ use super::{App, problem::Problem};
 pub(super) async fn rows(
     app: &App,
     principal: &Principal,
-    text: &str,
+    statement: Statement,
 ) -> Result<SendableRecordBatchStream, Problem> {
-    let statement = Statement::parse(text).map_err(|error| Problem::of_statement(&error, text))?;
+    let text = &Arc::clone(statement.script());
     let (node, session) = (Arc::clone(&app.node), app.node.session_of_client(principal.clone()));
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     match among_queries(app, text, async move { node.query(&session, &statement, &observer).await }).await? {

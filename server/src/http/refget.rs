@@ -21,8 +21,9 @@ use datafusion::{
 };
 use futures::{SinkExt as _, StreamExt as _, channel::mpsc};
 use genomdb_engine::{OwnedTask, Principal};
-use genomdb_grammar::Quoted;
+use genomdb_grammar::ast::{self, Expr, Name, SelectItem, ShowObject, ShowWhat};
 use genomdb_layout::catalog::{TableEntry, TableKind};
+use genomdb_planner::TableName;
 use serde_json::{Value, json};
 
 use super::{App, format, on_behalf::rows, openapi::OfSequences, own_address, problem::Problem};
@@ -35,8 +36,8 @@ const PIECES_AHEAD: usize = 4;
 /// A sequence of a stored reference.
 #[derive(Debug)]
 struct Sequence {
-    /// Its reference, as a statement names it.
-    table: String,
+    /// Its reference.
+    table: TableName,
     name: String,
     length: u64,
     md5: String,
@@ -75,14 +76,11 @@ pub(super) async fn get(
         }
         Some(range) => of_header(range, sequence.length)?,
     };
-    let statement = format!(
-        "SELECT start, seq FROM {} WHERE interval INTERSECTS '{{{}}}:{}-{}'",
-        sequence.table,
-        sequence.name.replace('\'', "''"),
-        start + 1,
-        end.max(start + 1)
-    );
-    let rows = rows(&app, &principal, &statement).await?;
+    let region = Expr::string(format!("{{{}}}:{}-{}", sequence.name, start + 1, end.max(start + 1)));
+    let columns = ["start", "seq"].map(|name| SelectItem::Expr(Expr::column(name), None));
+    let query =
+        ast::Query::select(columns.into(), sequence.table.to_table(), Some(Expr::in_regions(vec![region])));
+    let rows = rows(&app, &principal, query.into()).await?;
     let (sender, letters) = mpsc::channel(PIECES_AHEAD);
     // Dropping the answer ends the work.
     let work = OwnedTask::spawn(&app.queries, send(rows, start..end, sender));
@@ -174,7 +172,7 @@ pub(super) async fn metadata(
 ) -> Result<Response, Problem> {
     accept(&headers, "application", "json")?;
     let Sequence { table, name, length, md5, ga4gh } = find(&app, &principal, &id).await?;
-    let aliases = [json!({ "alias": name, "naming_authority": table.replace('"', "") })];
+    let aliases = [json!({ "alias": name, "naming_authority": format!("{}.{}", table.dataset, table.name) })];
     let body =
         Json(json!({ "metadata": { "md5": md5, "ga4gh": ga4gh, "length": length, "aliases": aliases } }));
     let wants_plain_json = format::wishes(&headers)?.first().is_some_and(|first| first == "application/json");
@@ -232,9 +230,10 @@ async fn find(app: &App, principal: &Principal, id: &str) -> Result<Sequence, Pr
 
 /// Returns the sequences of a reference, as its header lists them.
 async fn sequences(app: &App, principal: &Principal, table: &TableEntry) -> Result<Vec<Sequence>, Problem> {
-    let quoted = |name: &str| Quoted(name, '"').to_string();
-    let name = format!("{}.{}", quoted(&table.dataset), quoted(&table.name));
-    let mut rows = rows(app, principal, &format!("SHOW HEADER FROM {name}")).await?;
+    let from = Some(Name::exact([table.dataset.as_str(), &table.name]));
+    let mut rows =
+        rows(app, principal, ShowWhat::Objects { object: ShowObject::Header, from, like: None }.into())
+            .await?;
     let mut sequences = Vec::new();
     while let Some(batch) = rows.next().await {
         let batch = batch.map_err(|error| Problem::unavailable(error.to_string()))?;
@@ -245,7 +244,7 @@ async fn sequences(app: &App, principal: &Principal, table: &TableEntry) -> Resu
                 line.split('\t').filter_map(|field| field.split_once(':')).collect();
             let field = |name: &str| fields.get(name).map(|value| (*value).to_owned());
             sequences.extend(field("SN").zip(field("M5")).map(|(contig, md5)| Sequence {
-                table: name.clone(),
+                table: TableName::new(Some(&table.dataset), &table.name),
                 name: contig,
                 length: field("LN").and_then(|length| length.parse().ok()).unwrap_or(0),
                 md5,

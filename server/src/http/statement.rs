@@ -14,7 +14,7 @@ use axum::{
 use datafusion::{execution::SendableRecordBatchStream, scalar::ScalarValue};
 use futures::{StreamExt as _, future::BoxFuture};
 use genomdb_engine::{
-    Answer, Context, NoQueryId, Node, Outcome, OwnedTask, Parameters, Principal, QueryError, QueryId,
+    Answer, Context, Effect, NoQueryId, Node, Outcome, OwnedTask, Parameters, Principal, QueryError, QueryId,
     Registration, RunningQuery, Session, Statement,
     kv::{self, KvError},
     output::{self, Format},
@@ -83,7 +83,7 @@ impl Asked {
                 format => format,
             }
         };
-        allow(statement.ast(), only_reads)?;
+        allow(&statement, only_reads)?;
         let parameters = request.params.iter().map(parameter).collect::<Result<Vec<_>, _>>()?;
         let node = Arc::clone(&app.node);
         let named = match statement.writes() {
@@ -326,20 +326,16 @@ fn id_value(id: QueryId) -> HeaderValue {
 }
 
 /// Refuses statements that have no use over HTTP, and changes in a GET.
-fn allow(statement: &ast::Statement, only_reads: bool) -> Result<(), Problem> {
-    match statement {
-        ast::Statement::Query(_)
-        | ast::Statement::Explain(_)
-        | ast::Statement::Show(_)
-        | ast::Statement::Describe(_) => Ok(()),
-        ast::Statement::Set(_) | ast::Statement::Reset(_) => Err(Problem::forbidden(
+fn allow(statement: &Statement, only_reads: bool) -> Result<(), Problem> {
+    match statement.effect() {
+        Effect::Query | Effect::Report | Effect::Download => Ok(()),
+        Effect::Setting => Err(Problem::forbidden(
             "requests share no session, so a setting would be lost or affect other requests",
         )),
-        ast::Statement::Copy(copy) if copy.target == ast::CopyTarget::ToClient => Ok(()),
-        ast::Statement::Copy(_) => {
+        _ if matches!(statement.ast(), ast::Statement::Copy(_)) => {
             Err(Problem::forbidden("COPY reads and writes files of the server, which requests may not do"))
         }
-        _ if statement.reads_files() => Err(Problem::forbidden(
+        _ if statement.loads() => Err(Problem::forbidden(
             "CREATE REFERENCE and ARCHIVE access files of the server, which requests may not do",
         )),
         _ if only_reads => {

@@ -1,10 +1,10 @@
-//! The argument `where`: its input types, and its condition in GQL.
+//! The argument `where`: its input types, and its condition.
 
 use async_graphql::{
     Error, Number, Result, Value,
     dynamic::{InputObject, InputValue, TypeRef, ValueAccessor},
 };
-use genomdb_grammar::Quoted;
+use genomdb_grammar::ast::{BinaryOperator, Expr, ExprKind, LikeKind, LiteralKind, UnaryOperator};
 
 use super::table::{Column, Kind, LONG};
 
@@ -53,20 +53,22 @@ pub(super) fn type_of(stem: &str, columns: &[Column]) -> InputObject {
     fields.chain(lists).fold(InputObject::new(&name), InputObject::field).field(input("_not", &name))
 }
 
-pub(super) fn condition(columns: &[Column], filter: &Value) -> Result<String> {
+pub(super) fn condition(columns: &[Column], filter: &Value) -> Result<Expr> {
     let term =
         |(name, value): (&str, &Value)| match (name, columns.iter().find(|column| column.field == name)) {
             (_, Some(Column { kind: Kind::Struct(inner), .. })) => condition(inner, value),
-            (_, Some(Column { kind: Kind::Scalar(LONG) | Kind::List(LONG), gql, .. })) => {
-                comparisons(gql, &with_integers(value))
+            (_, Some(Column { kind: Kind::Scalar(LONG) | Kind::List(LONG), expr, .. })) => {
+                comparisons(expr, &with_integers(value))
             }
-            (_, Some(column)) => comparisons(&column.gql, value),
-            ("_not", _) => Ok(format!("NOT {}", condition(columns, value)?)),
-            ("_or", _) => joined(items(value).iter().map(|item| condition(columns, item)), " OR ", "FALSE"),
-            ("_and", _) => joined(items(value).iter().map(|item| condition(columns, item)), " AND ", "TRUE"),
+            (_, Some(column)) => comparisons(&column.expr, value),
+            ("_not", _) => {
+                Ok(ExprKind::Unary(UnaryOperator::Not, Box::new(condition(columns, value)?)).into())
+            }
+            ("_or", _) => each(value, |item| condition(columns, item)).map(Expr::any),
+            ("_and", _) => each(value, |item| condition(columns, item)).map(Expr::all),
             _ => Err(Error::new(format!("unknown field `{name}`"))),
         };
-    joined(entries(filter)?.into_iter().map(term), " AND ", "TRUE")
+    entries(filter)?.into_iter().map(term).collect::<Result<Vec<_>>>().map(Expr::all)
 }
 
 /// Replaces strings of digits by integers: JavaScript has no other way to send those beyond 2^53.
@@ -83,33 +85,37 @@ pub(super) fn with_integers(value: &Value) -> Value {
     }
 }
 
-fn comparisons(column: &str, filter: &Value) -> Result<String> {
+fn comparisons(column: &Expr, filter: &Value) -> Result<Expr> {
     let (keys, others): (Vec<_>, Vec<_>) = entries(filter)?.into_iter().partition(|(name, _)| *name == "key");
-    let column = keys
-        .first()
-        .map_or(Ok(column.to_owned()), |(_, key)| literal(key).map(|key| format!("{column}[{key}]")))?;
+    let key = keys.first().map(|(_, key)| literal(key)).transpose()?;
+    let column = key.into_iter().fold(column.clone(), Expr::element);
     let term = |(name, value): (&str, &Value)| {
+        let (operand, negated) = (Box::new(column.clone()), false);
         Ok(match (name, value) {
-            ("isNull", Value::Boolean(is)) => format!("{column} IS {}NULL", if *is { "" } else { "NOT " }),
-            ("in", Value::List(none)) if none.is_empty() => "FALSE".to_owned(),
-            ("in", _) => format!("{column} IN {}", literals(value)?),
-            ("like", _) => format!("{column} LIKE {}", literal(value)?),
-            ("has", _) => format!("array_has({column}, {})", literal(value)?),
-            ("first", _) => comparisons(&format!("{column}[1]"), value)?,
+            ("isNull", Value::Boolean(is)) => operand.null_test(*is),
+            ("in", Value::List(none)) if none.is_empty() => LiteralKind::Boolean(false).into(),
+            ("in", _) => ExprKind::InList { operand, negated, list: each(value, literal)? }.into(),
+            ("like", _) => {
+                let pattern = Box::new(literal(value)?);
+                ExprKind::Like { operand, negated, kind: LikeKind::Like, pattern, escape: None }.into()
+            }
+            ("has", _) => Expr::call("array_has", [*operand, literal(value)?]),
+            ("first", _) => comparisons(&operand.element(Expr::number(1)), value)?,
             _ => match COMPARISONS.iter().find(|(known, _)| *known == name) {
-                Some((_, operator)) => format!("{column} {operator} {}", literal(value)?),
+                Some((_, operator)) => ExprKind::Chain {
+                    first: operand,
+                    rest: vec![(BinaryOperator::Symbol(operator), literal(value)?)],
+                }
+                .into(),
                 None => return Err(Error::new(format!("invalid value of `{name}`"))),
             },
         })
     };
-    joined(others.into_iter().map(term), " AND ", "TRUE")
+    others.into_iter().map(term).collect::<Result<Vec<_>>>().map(Expr::all)
 }
 
-pub(super) fn regions(regions: &ValueAccessor<'_>) -> Result<String> {
-    match items(regions.as_value()) {
-        [] => Ok("FALSE".to_owned()),
-        _ => Ok(format!("interval INTERSECTS ANY {}", literals(regions.as_value())?)),
-    }
+pub(super) fn regions(regions: &ValueAccessor<'_>) -> Result<Expr> {
+    each(regions.as_value(), literal).map(Expr::in_regions)
 }
 
 fn entries(filter: &Value) -> Result<Vec<(&str, &Value)>> {
@@ -119,24 +125,17 @@ fn entries(filter: &Value) -> Result<Vec<(&str, &Value)>> {
     }
 }
 
-/// A single value stands for a list of one.
-fn items(value: &Value) -> &[Value] {
-    if let Value::List(items) = value { items } else { std::slice::from_ref(value) }
+/// Converts the items of a list. A single value stands for a list of one.
+fn each(value: &Value, convert: impl Fn(&Value) -> Result<Expr>) -> Result<Vec<Expr>> {
+    let items = if let Value::List(items) = value { items } else { std::slice::from_ref(value) };
+    items.iter().map(convert).collect()
 }
 
-fn joined(terms: impl Iterator<Item = Result<String>>, between: &str, empty: &str) -> Result<String> {
-    let terms = terms.collect::<Result<Vec<_>>>()?;
-    Ok(if terms.is_empty() { empty.to_owned() } else { format!("({})", terms.join(between)) })
-}
-
-fn literals(list: &Value) -> Result<String> {
-    joined(items(list).iter().map(literal), ", ", "()")
-}
-
-fn literal(value: &Value) -> Result<String> {
+fn literal(value: &Value) -> Result<Expr> {
     match value {
-        Value::String(text) => Ok(Quoted(text, '\'').to_string()),
-        Value::Number(_) | Value::Boolean(_) => Ok(value.to_string()),
+        Value::String(text) => Ok(Expr::string(text)),
+        Value::Number(number) => Ok(Expr::number(number)),
+        Value::Boolean(value) => Ok(LiteralKind::Boolean(*value).into()),
         _ => Err(Error::new("a comparison needs a number, a string or a Boolean; `isNull` tests for null")),
     }
 }

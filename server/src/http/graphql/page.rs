@@ -15,7 +15,13 @@ use genomdb_engine::{
     Answer, Context, Node, QueryError, Session, Statement,
     output::{self, Format},
 };
-use genomdb_grammar::Quoted;
+use genomdb_grammar::{
+    At, Span,
+    ast::{
+        Argument, ArgumentValue, CastStyle, DataType as SqlType, DataTypeKind, Expr, ExprKind, FunctionCall,
+        Ident, Moment, Name, OrderBy, OrderItem, Query, SelectItem,
+    },
+};
 use parking_lot::Mutex;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -61,22 +67,25 @@ pub(super) async fn read(table: &Table, context: &ResolverContext<'_>) -> Result
     conditions.extend(
         argument("where").map(|value| filter::condition(&table.columns, value.as_value())).transpose()?,
     );
-    let condition =
-        if conditions.is_empty() { String::new() } else { format!(" WHERE {}", conditions.join(" AND ")) };
+    let condition = (!conditions.is_empty()).then(|| Expr::all(conditions));
 
     let mut columns = Vec::new();
     let fields: usize =
         selected("rows").into_iter().map(|rows| project(&table.columns, rows, &mut columns)).sum();
+    let copies = fields - columns.len() + 1;
     // Only a table has an order of its own that is the same for every page.
-    let order = Vec::from_iter((1..=columns.len()).filter(|_| table.is_view).map(|index| index.to_string()));
-    let order = if order.is_empty() { String::new() } else { format!(" ORDER BY {}", order.join(", ")) };
-    let list = if columns.is_empty() { "1".to_owned() } else { columns.join(", ") };
-    let digest = xxh3_64(format!("{} {list} {condition}", table.field).as_bytes());
+    let keys =
+        (1..=columns.len()).map(|index| OrderItem { expr: Expr::number(index), options: Default::default() });
+    let order_by = (table.is_view && !columns.is_empty()).then(|| OrderBy::Items(keys.collect()));
+    columns.extend(columns.is_empty().then(|| SelectItem::Expr(Expr::number(1), None)));
+    let digest = xxh3_64(
+        Query::select(columns.clone(), table.name.to_table(), condition.clone()).to_string().as_bytes(),
+    );
     let (version, offset) = argument("after")
         .map_or(Ok((table.revision.unwrap_or(run.version), 0)), |after| cursor(after.string()?, digest))?;
     let from = match table.revision {
-        None => format!("{} AS OF VERSION {version}{condition}", table.name.written()),
-        Some(revision) if version == revision => table.name.written() + &condition,
+        None => table.name.clone().as_of(&Moment::Version(version)).to_table(),
+        Some(revision) if version == revision => table.name.to_table(),
         Some(_) => {
             return Err("the view may have changed since its previous page; start again".into());
         }
@@ -85,8 +94,9 @@ pub(super) async fn read(table: &Table, context: &ResolverContext<'_>) -> Result
     let mut page = Page::default();
     if fields > 0 || !selected("next").is_empty() {
         run.spend(VALUES, limit.saturating_mul(fields.max(1)))?;
-        let text = format!("SELECT {list} FROM {from}{order} LIMIT {} OFFSET {offset}", limit + 1);
-        page.rows = run.rows(&text, fields - columns.len() + 1).await?;
+        let mut query = Query { order_by, ..Query::select(columns, from.clone(), condition.clone()) };
+        (query.limit.limit, query.limit.offset) = (Some(Expr::number(limit + 1)), Some(Expr::number(offset)));
+        page.rows = run.rows(query, copies).await?;
         page.next = (page.rows.len() > limit)
             .then(|| format!("{version}.{}.{digest}", offset.saturating_add(limit as u64)));
         page.rows.truncate(limit);
@@ -98,28 +108,38 @@ pub(super) async fn read(table: &Table, context: &ResolverContext<'_>) -> Result
         run.warn(format!("`{}` has more than these {limit} rows; select `next`", table.field));
     }
     if !selected("count").is_empty() {
-        let rows = run.rows(&format!("SELECT count(*) FROM {from}"), 1).await?;
+        let arguments = vec![Argument { name: None, value: ArgumentValue::Star, at: At::default() }];
+        let count = FunctionCall { arguments, ..FunctionCall::new(Name::exact(["count"]), []) };
+        let count = SelectItem::Expr(ExprKind::Function(Box::new(count)).into(), None);
+        let rows = run.rows(Query::select(vec![count], from, condition), 1).await?;
         page.count = rows.into_iter().flat_map(Row::into_values).next();
     }
     Ok(page)
 }
 
 /// Adds the items of a select list, each once; returns the number of selected fields.
-fn project(columns: &[Column], parent: SelectionField<'_>, items: &mut Vec<String>) -> usize {
+fn project(columns: &[Column], parent: SelectionField<'_>, items: &mut Vec<SelectItem>) -> usize {
     let add = |field: SelectionField<'_>| {
-        let Some(Column { gql, kind, .. }) = columns.iter().find(|column| column.field == field.name())
+        let Some(Column { expr, kind, .. }) = columns.iter().find(|column| column.field == field.name())
         else {
             return 1;
         };
-        let item = match kind {
+        let value = match kind {
             Kind::Struct(inner) => return project(inner, field, items),
-            Kind::Decimal => format!("{gql}::VARCHAR AS {}", Quoted(gql, '"')),
-            _ => format!("{gql} AS {}", Quoted(gql, '"')),
+            Kind::Decimal => as_string(expr.clone()),
+            _ => expr.clone(),
         };
+        let item = SelectItem::Expr(value, Some(Ident::quoted(expr.to_string(), Span::default())));
         items.extend((!items.contains(&item)).then_some(item));
         1
     };
     parent.selection_set().map(add).sum()
+}
+
+fn as_string(value: Expr) -> Expr {
+    let kind = DataTypeKind::Named { name: "VARCHAR".to_owned(), arguments: Vec::new(), time_zone: None };
+    let data_type = SqlType { kind, at: At::default() };
+    ExprKind::Cast { operand: Box::new(value), data_type, style: CastStyle::DoubleColon, format: None }.into()
 }
 
 /// Returns the catalog version and the offset of a page.
@@ -172,11 +192,12 @@ impl Run {
     }
 
     /// Runs a query; by aliases, the response has a value up to `copies` times.
-    async fn rows(&self, text: &str, copies: usize) -> Result<Vec<Row>> {
+    async fn rows(&self, query: Query, copies: usize) -> Result<Vec<Row>> {
         self.spend(QUERIES, 1)?;
         let _turn = self.turn.lock().await;
-        let statement = Statement::parse(text).map_err(failed)?;
-        let registration = self.node.queries().begin(text.into(), self.session.principal());
+        let statement = Statement::from(query);
+        let registration =
+            self.node.queries().begin(Arc::clone(statement.script()), self.session.principal());
         let (query, mut rows) = (Arc::clone(registration.query()), Vec::new());
         let answer = Context::new(&self.node, &self.session, &statement, registration).answer().await;
         let Answer::Rows(mut batches) = answer.map_err(failed)? else { return Ok(rows) };

@@ -107,7 +107,8 @@ fn page_type(stem: &str) -> Object {
 /// Adds the type of rows and that of their filter. No field has `__` in its name, so the names of types are distinct.
 fn with_rows(mut schema: SchemaBuilder, stem: &str, columns: &[Column]) -> SchemaBuilder {
     let mut object = Object::new(format!("{stem}_row"));
-    for Column { field, gql, kind } in columns {
+    for Column { field, expr, kind } in columns {
+        let gql = expr.to_string();
         let (key, is_struct) = (gql.clone(), matches!(kind, Kind::Struct(_)));
         let kind = match kind {
             Kind::Scalar(scalar) => TypeRef::named(*scalar),

@@ -4,7 +4,7 @@ use std::{collections::HashSet, hash::Hash as _};
 
 use arrow::datatypes::{DataType, FieldRef, Fields};
 use genomdb_engine::{Node, Session, Statement};
-use genomdb_grammar::Quoted;
+use genomdb_grammar::ast::{Expr, Query};
 use genomdb_layout::catalog::Catalog;
 use genomdb_planner::TableName;
 use xxhash_rust::xxh3::Xxh3;
@@ -25,8 +25,7 @@ pub(super) struct Table {
 
 pub(super) struct Column {
     pub(super) field: String,
-    /// The expression in GQL.
-    pub(super) gql: String,
+    pub(super) expr: Expr,
     pub(super) kind: Kind,
 }
 
@@ -51,10 +50,10 @@ pub(super) async fn all(node: &Node, session: &Session, catalog: &Catalog) -> Ve
         let columns = table.call_columns().filter(|_| !catalog.has_name(&calls.dataset, &calls.name));
         found.extend(columns.map(|columns| (calls, columns, false)));
     }
-    for view in &catalog.views {
+    for view in catalog.named_queries() {
         let name = TableName::new(Some(&view.dataset), &view.name);
-        if let Ok(statement) = Statement::parse(&format!("SELECT * FROM {}", name.written()))
-            && let Ok(plan) = node.prepare(session, &statement).await
+        if let Ok(plan) =
+            node.prepare(session, &Statement::from(Query::select_all(name.to_table(), None))).await
         {
             found.push((name, plan.schema().clone(), true));
         }
@@ -83,22 +82,22 @@ fn revision(whole: &Catalog, view: &TableName) -> u64 {
     hash.digest()
 }
 
-fn columns(fields: &Fields, parent: Option<&str>) -> Vec<Column> {
+fn columns(fields: &Fields, parent: Option<&Expr>) -> Vec<Column> {
     let column = |(own, field): (&FieldRef, String)| {
-        let gql = match parent {
-            Some(parent) => format!("{parent}[{}]", Quoted(own.name(), '\'')),
-            None => Quoted(own.name(), '"').to_string(),
+        let expr = match parent {
+            Some(parent) => parent.clone().element(Expr::string(own.name())),
+            None => Expr::column(own.name()),
         };
         let kind = match own.data_type() {
             DataType::Struct(inner) if parent.is_none() && !inner.is_empty() => {
-                Kind::Struct(columns(inner, Some(&gql)))
+                Kind::Struct(columns(inner, Some(&expr)))
             }
             DataType::List(item) => scalar(item.data_type()).map_or(Kind::Json, Kind::List),
             DataType::Map(entry, _) if has_only_strings(entry.data_type()) => Kind::Strings,
             other if other.is_decimal() => Kind::Decimal,
             other => scalar(other).map_or(Kind::Json, Kind::Scalar),
         };
-        Column { field, gql, kind }
+        Column { field, expr, kind }
     };
     fields
         .iter()
