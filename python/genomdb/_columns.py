@@ -66,6 +66,21 @@ def for_polars(column: Any) -> Any:
     return _converted(column, convert)
 
 
+def for_queries(column: Any) -> Any:
+    """Gives a map the strings and lists of loaded tables, where polars has large ones and views."""
+
+    def plain(kind: Any) -> Any:
+        if pa.types.is_map(kind):
+            return pa.map_(plain(kind.key_type), plain(kind.item_type))
+        if pa.types.is_struct(kind):
+            return pa.struct([field.with_type(plain(field.type)) for field in kind])
+        if pa.types.is_list(kind) or pa.types.is_large_list(kind):
+            return pa.list_(plain(kind.value_type))
+        return pa.string() if kind in (pa.large_string(), pa.string_view()) else kind
+
+    return column.cast(plain(column.type)) if pa.types.is_map(column.type) else column
+
+
 def _durations(intervals: Any) -> Any:
     microseconds = [
         None

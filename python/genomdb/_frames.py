@@ -65,6 +65,8 @@ def table_of(frame: object) -> pa.Table:
         if pa.types.is_dictionary(field.type) and field.type.index_type.bit_width < 32:
             wide = column.cast(pa.dictionary(pa.int64(), field.type.value_type, field.type.ordered))
             table = table.set_column(index, field.with_type(wide.type), wide)
+        elif (plain := _columns.for_queries(column)) is not column:
+            table = table.set_column(index, field.with_type(plain.type), plain)
     return table
 
 

@@ -92,3 +92,11 @@ def test_a_local_variable_hides_a_global_frame(local):
 
 def test_a_memoryview_is_bytes(local):
     assert local.sql("SELECT ?", [memoryview(b"\0a")]).fetchone() == (b"\0a",)
+
+
+@pytest.mark.parametrize("method", ["df", "pl"])
+def test_the_genotypes_of_a_frame(local, method):
+    query = "SELECT genotypes['NA12878'].GT, allele_count(genotypes) FROM {} ORDER BY chrom, pos"
+    local.register("frame", getattr(local.sql(f"FROM '{DATA}/calls.vcf'"), method)())
+    expected = local.sql(query.format(f"'{DATA}/calls.vcf'")).fetchall()
+    assert local.sql(query.format("frame")).fetchall() == expected
