@@ -4,7 +4,7 @@ use genomdb_test_support::Wait;
 
 use crate::cluster::{
     database::{Database, text},
-    process::{Cluster, Node, genomdb, succeed, succeed_in_time},
+    process::{Cluster, Node, command, genomdb, parts, succeed, succeed_in_time},
 };
 
 #[test]
@@ -44,6 +44,29 @@ fn one_of_three_nodes_becomes_a_new_cluster_that_refuses_the_old_ones() {
     assert_eq!(returned.stop(), 0);
     assert_eq!(new.rows("FROM later"), "1");
     assert!(new.contents() == contents);
+}
+
+#[test]
+fn a_directory_that_a_recovery_emptied_founds_no_other_cluster() {
+    let mut cluster = Cluster::start(tempfile::tempdir().unwrap(), 2);
+    let directories = Vec::from_iter(cluster.nodes.drain(..).map(|node| text(&node.folder).to_owned()));
+    let [first, second] = directories.as_slice() else { panic!("two nodes") };
+    let notes = cluster.folder.path().join("notes");
+    let run = |arguments: &[&str]| parts(command(arguments).env("XDG_STATE_HOME", &notes).output().unwrap());
+    assert_eq!(run(&["cluster", "recover", first, second]).0, 0);
+    // The address is taken, so that a node which is not refused ends, too.
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let (code, _, err) =
+        run(&["serve", "--data", second, "--listen", &taken.local_addr().unwrap().to_string()]);
+    assert!(code == 3 && err.contains("a recovered cluster") && err.contains("--join"), "{err}");
+}
+
+#[test]
+fn a_wait_does_not_trust_the_last_report_of_a_stopped_node() {
+    let mut cluster = Cluster::start(tempfile::tempdir().unwrap(), 3);
+    cluster.nodes.pop();
+    let (code, out, _) = genomdb(&["cluster", "status", "--wait", "8", "--connect", &cluster.addresses()]);
+    assert_ne!(code, 0, "{out}");
 }
 
 #[test]

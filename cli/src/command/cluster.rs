@@ -6,6 +6,7 @@ mod resize;
 mod show;
 
 use std::{
+    cell::OnceCell,
     path::{Path, PathBuf},
     process::ExitCode,
     time::{Duration, Instant},
@@ -159,7 +160,7 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
         Action::Settings(options) => settings(admin, options, say),
         Action::Status(options) => {
             let status = match options.wait {
-                Some(seconds) => wait(admin, seconds, "every range has all its replicas", settling)?,
+                Some(seconds) => wait_until_settled(admin, seconds)?,
                 None => admin.status()?,
             };
             let report = report::Cluster::with_versions(&status, admin);
@@ -273,6 +274,17 @@ fn settling(status: &Status) -> Progress {
         (true, false) => Progress::Likely,
         (true, true) => Progress::Reached,
     }
+}
+
+/// Waits until every range has its replicas, by reports from after the call: a node that has just stopped still counts
+/// as live for some seconds.
+fn wait_until_settled(admin: &Admin, seconds: u64) -> Result<Status, ClusterError> {
+    let (began, first_status) = (Instant::now(), OnceCell::new());
+    wait(admin, seconds, "every range has all its replicas", |status| {
+        let since = first_status.get_or_init(Instant::now).elapsed();
+        let is_stale = status.nodes.iter().any(|node| node.live && node.silent >= since);
+        if is_stale && began.elapsed().as_secs() < seconds { Progress::Pending } else { settling(status) }
+    })
 }
 
 /// Asks for the status until a state is reached, or has been likely for a while, or is likely when the `seconds` are over.

@@ -74,10 +74,13 @@ fn recover_and_check(directories: &[PathBuf]) -> Result<Recovered, Box<dyn Error
     let mut config = Config::default();
     add_keys(&mut config.storage)?;
     let ranges = recover(directories, &config.storage)?;
-    directories.iter().try_for_each(|directory| remembered::forget(directory))?;
+    let (first, emptied) = directories.split_first().ok_or("no directory is given")?;
+    remembered::forget(first)?;
+    // A supervisor may start these as before, without `--join`.
+    emptied.iter().for_each(|directory| remembered::record(directory, "a node of a recovered cluster"));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let _entered = runtime.enter();
-    let node = Node::open(directories.first().ok_or("no directory is given")?, &config)?;
+    let node = Node::open(first, &config)?;
     node.finish_recovery()?;
     let sources = node
         .check_sources()

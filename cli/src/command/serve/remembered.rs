@@ -63,11 +63,16 @@ pub(crate) fn forget(folder: &Path) -> io::Result<()> {
 
 /// Waits until another node has joined, and writes the note.
 pub(crate) async fn remember(node: &ClusterNode, folder: &Path) {
-    let Some(note) = note(folder) else { return };
     while !node.has_others() {
         tokio::time::sleep(LOOK_EVERY).await;
     }
-    if let Err(error) = write(&note, &format!("node {} of cluster {:016x}\n", node.id(), node.cluster())) {
+    record(folder, &format!("node {} of cluster {:016x}", node.id(), node.cluster()));
+}
+
+/// Writes the note of what a folder was.
+pub(crate) fn record(folder: &Path, was: &str) {
+    let Some(note) = note(folder) else { return };
+    if let Err(error) = write(&note, &format!("{was}\n")) {
         tracing::warn!(%error, note = %note.display(), "cannot record that this directory is a node");
     }
 }
