@@ -9,6 +9,7 @@ from pathlib import Path
 from dataset import FORMS, table_as
 from dialect import table_names, to_gql, to_oracle
 from expressions import predicate
+from frames import Frames
 from oracle import Oracle
 from results import QueryError, Rows, difference
 from scope import Choices, Query
@@ -32,6 +33,7 @@ class Trial:
     server: Server
     oracle: Oracle
     directory: Path
+    frames: Frames | None
     check: str = "base"
     rows: Rows = field(default_factory=list)
     statements: list[str] = field(default_factory=list)
@@ -115,6 +117,12 @@ def _granted(trial: Trial) -> None:
         raise
 
 
+def _frame(method: str, trial: Trial) -> None:
+    if trial.frames is None:
+        raise NotApplicable
+    _expect(trial.frames.round_trip(to_gql(trial.query.sql), method), trial.rows, trial.query.ordered)
+
+
 def _settings(settings: Settings, trial: Trial) -> None:
     _expect(trial.execute(trial.query.sql, settings), trial.rows, trial.query.ordered)
 
@@ -178,6 +186,8 @@ CHECKS: dict[str, tuple[int, Callable[[Trial], None]]] = {
     "duckdb": (12, _duckdb),
     **{form: (2, partial(_form, form)) for form in FORMS},
     "granted": (3, _granted),
+    "pandas": (2, partial(_frame, "df")),
+    "polars": (2, partial(_frame, "pl")),
     "rules": (4, partial(_settings, {"genomdb.pushdown": False})),
     "partitions": (3, _partitions),
     "options": (3, _options),

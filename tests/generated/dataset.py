@@ -3,6 +3,7 @@
 from pathlib import Path
 from random import Random
 
+import macros
 from dialect import to_gql
 from file_formats import BAM, BED, GFF3, VCF, FileFormat
 from oracle import Oracle
@@ -31,6 +32,8 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
     server.execute("CREATE USER reader")
     server.execute("GRANT SELECT ON DATASET main TO reader")
     server.execute("CREATE MACRO rows_of(t) AS TABLE SELECT * FROM t")
+    for definition in macros.DEFINITIONS:
+        server.execute(f"CREATE MACRO {definition}")
     for index in INDEXES:
         server.execute(f"CREATE INDEX ON {index}")
     names = [*TABLES, "variants_calls"]

@@ -3,6 +3,8 @@
 from dialect import either
 
 ORACLE_SETTINGS = [
+    # A session is in UTC; in DuckDB it is in the zone of the machine.
+    "SET TimeZone = 'UTC'",
     # `/` on integers truncates, as in PostgreSQL; DuckDB returns a DOUBLE.
     "SET integer_division = true",
     # NULL sorts as the largest value, as in PostgreSQL; DuckDB sorts it last in both directions.

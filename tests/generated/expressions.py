@@ -8,6 +8,7 @@ Expressions cannot fail, and their floats are exact: neither depends on the orde
 import re
 from dataclasses import dataclass, field
 
+import macros
 from differences import (
     float_division,
     float_literal,
@@ -92,6 +93,7 @@ _PRODUCTIONS = {
         "length({texts_term})",
         "({ints_term})[{index}]",
         "if({bool}, {int}, {int})",
+        *macros.CALLS["int"],
         *_conditionals("int"),
     ],
     "float": [
@@ -116,6 +118,7 @@ _PRODUCTIONS = {
         "replace({text}, 'chr', '')",
         "CAST({int} AS TEXT)",
         "({texts_term})[{index}]",
+        *macros.CALLS["text"],
         *_conditionals("text"),
     ],
     "bool": [
@@ -136,6 +139,7 @@ _PRODUCTIONS = {
         "({int_term1} <> 0 AND {int} / " + _DIVISOR + " {compare} {int_literal})",
         "({int_term1} = 0 OR {int} % " + _DIVISOR + " {compare} {int_literal})",
         "(" + float_division("{float_term1}", "{int_term1}") + " {compare} {float_literal})",
+        *macros.CALLS["bool"],
         *_conditionals("bool"),
     ],
 }

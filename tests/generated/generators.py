@@ -7,6 +7,7 @@ import joins
 import selects
 import subqueries
 import table_functions
+import times
 import typed_values
 import variants
 from dialect import either
@@ -60,6 +61,11 @@ def _pivot(rng: Choices) -> Query:
     return selects.select(rng, Relation(sql, terms).scope(rng))
 
 
+def _table_macro(rng: Choices) -> Relation:
+    step = rng.choice(["", ", step := 3", ", step := twice(1)"])
+    return Relation(f"numbered({rng.randrange(20)}{step})", {"int": ["$.v"], "text": ["$.label"]})
+
+
 def _ordered_subquery(rng: Choices) -> Query:
     """Filters and limits a sorted query. Only the oracle is told its order again."""
     inner = selects.top(rng, selects.filtered(rng, table(rng).scope(rng)))
@@ -102,6 +108,9 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "ordered_subquery": (3, _ordered_subquery),
     "typed_comparison": (4, typed_values.comparison),
     "interval_order": (1, typed_values.interval_order),
+    "time": (5, times.query),
+    "decimal": (2, typed_values.decimal_arithmetic),
+    "table_macro": (1, _from_relation(_table_macro)),
     "nested": (6, _nested),
     "key_join": (4, _from_scope(joins.key_join)),
     "using_join": (2, _from_scope(joins.using_join)),

@@ -5,12 +5,15 @@ import random
 import shlex
 import sys
 import tempfile
+import warnings
+from contextlib import ExitStack, closing
 from itertools import groupby
 from pathlib import Path
 
 import checks
 from dataset import populate
 from dialect import to_oracle
+from frames import Frames, find_package
 from generators import GENERATORS, WEIGHTED_NAMES, generate
 from oracle import Oracle
 from report import Report
@@ -26,14 +29,18 @@ def main() -> int:
     print(f"seed {options.seed}", flush=True)
     report = Report()
     indexes = range(options.queries) if options.replay is None else [options.replay]
-    try:
+    # The package would print the warnings of queries.
+    warnings.simplefilter("ignore", UserWarning)
+    with ExitStack() as stack:
+        stack.callback(report.print, options.examples)
+        options.has_package = find_package(
+            options.genomdb, Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        )
         for dataset, batch in groupby(indexes, lambda index: index // QUERIES_PER_DATASET):
             with tempfile.TemporaryDirectory(prefix="genomdb-generated-") as temporary:
                 directory = Path(options.keep or temporary).resolve() / f"{options.seed}-{dataset}"
                 directory.mkdir(parents=True)
                 _run_dataset(options, list(batch), directory, report)
-    finally:
-        report.print(options.examples)
     if report.failures and options.replay is None:
         command = [sys.executable, sys.argv[0], f"--genomdb={options.genomdb}", f"--seed={options.seed}"]
         command += [f"--nodes={options.nodes}"]
@@ -46,14 +53,18 @@ def main() -> int:
 
 def _run_dataset(options: argparse.Namespace, indexes: list[int], directory: Path, report: Report) -> None:
     oracle = Oracle()
-    with serve(options.genomdb, directory, options.nodes, ("admin", "reader")) as server:
+    with (
+        serve(options.genomdb, directory, options.nodes, ("admin", "reader")) as server,
+        ExitStack() as stack,
+    ):
         rows_rng = random.Random(f"{options.seed} dataset {indexes[0] // QUERIES_PER_DATASET}")
         populate(rows_rng, directory, server, oracle)
+        frames = stack.enter_context(closing(Frames(server))) if options.has_package else None
         before = server.distributed_queries()
         for index in indexes:
             rng = Choices(f"{options.seed} query {index}")
             generator = rng.choice(options.only or WEIGHTED_NAMES)
-            trial = checks.Trial(rng, generate(rng, generator), server, oracle, directory)
+            trial = checks.Trial(rng, generate(rng, generator), server, oracle, directory, frames)
             try:
                 report.count(trial, compared=checks.run(trial, options.without))
             except (checks.Mismatch, QueryError, ServerLost) as error:

@@ -4,6 +4,7 @@ import json
 
 import duckdb
 
+import macros
 from dialect import to_oracle
 from differences import ORACLE_SETTINGS
 from records import Row
@@ -35,6 +36,8 @@ class Oracle:
             self._connection.execute(setting)
         for signature, body in _MACROS.items():
             self._connection.execute(f"CREATE MACRO {signature} AS {body}")
+        for definition in macros.DEFINITIONS:
+            self._connection.execute(f"CREATE MACRO {definition}")
 
     def create(self, table: Table, rows: list[Row]) -> None:
         self._connection.execute(f"CREATE TABLE {table.name} ({to_oracle(table.schema)})")

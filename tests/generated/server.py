@@ -70,6 +70,9 @@ class Server:
         count = re.search(rb"^genomdb_queries_distributed_total (\d+)", self._response(), re.MULTILINE)
         return int(count[1]) if count else 0
 
+    def token(self, user: str) -> str:
+        return self._tokens[user]
+
     def query_count(self) -> int:
         return self._queries
 

@@ -5,6 +5,7 @@ from dialect import either
 from expressions import expand
 from relations import table
 from scope import Choices, Item, Query, Scope
+from times import one_of
 
 _INTERVALS = ["1 day", "24 hours", "48 hours", "30 days", "1 month", "45 days", "1000 hours", "90 minutes"]
 _TIMES = ["2024-02-29", "2024-02-29 09:00:00", "2024-02-29T08:00:00", "2024-03-01T00:00:00.5", "2024-04-14"]
@@ -39,10 +40,18 @@ def interval_order(rng: Choices) -> Query:
     return Query([rng.choice(items)], scope)
 
 
-def _one_of(rng: Choices, scope: Scope, values: list[str]) -> str:
-    """Returns an expression that has one of the values in each row, or NULL."""
-    branches = " ".join(f"WHEN {index} THEN {value}" for index, value in enumerate(rng.sample(values, 3)))
-    return f"(CASE {expand(rng, scope, '{int}')} % 4 {branches} END)"
+def decimal_arithmetic(rng: Choices) -> Query:
+    """Computes with decimals of two scales, whose sums and products are exact."""
+    scope = selects.filtered(rng, table(rng).scope(rng))
+    first, second = (f"CAST({one_of(rng, scope, _FRACTIONS)} AS DECIMAL(9, {scale}))" for scale in (2, 4))
+    values = [f"({first} {operator} {second})" for operator in "+-*"]
+    values += [f"({first} * {expand(rng, scope, '({int} % 100)')})", f"round({first}, 1)", f"abs({second})"]
+    value = rng.choice(values)
+    function = rng.choice(["sum({})", "max({})", "sum(DISTINCT {})", "avg({})"])
+    if rng.percent(50):
+        return Query([Item(value, "inexact"), Item(f"({first} < {value})", "bool")], scope, row_wise=True)
+    total = Item(function.format(value), "inexact")
+    return Query([Item(first, "inexact"), total], scope, suffix=" GROUP BY 1")
 
 
 def _literals(type_: str, texts: list[str]) -> list[str]:
@@ -51,25 +60,25 @@ def _literals(type_: str, texts: list[str]) -> list[str]:
 
 def _interval(rng: Choices, scope: Scope) -> tuple[str, list[str]]:
     constants = _literals("INTERVAL", _INTERVALS)
-    return _one_of(rng, scope, constants), constants
+    return one_of(rng, scope, constants), constants
 
 
 def _elapsed(rng: Choices, scope: Scope) -> tuple[str, list[str]]:
-    value = _one_of(rng, scope, _literals("TIMESTAMP", _TIMES))
+    value = one_of(rng, scope, _literals("TIMESTAMP", _TIMES))
     return f"({value} - DATE '2024-02-28')", _literals("INTERVAL", _INTERVALS)
 
 
 def _text_time(rng: Choices, scope: Scope) -> tuple[str, list[str]]:
     """DuckDB loads such a column as TIMESTAMP."""
-    value = _one_of(rng, scope, _literals("", _TIMES)) + either("", "::TIMESTAMP")
+    value = one_of(rng, scope, _literals("", _TIMES)) + either("", "::TIMESTAMP")
     dates = _literals("DATE", [time[:10] for time in _TIMES])
     return value, rng.choice([_literals("", _TIMES), _literals("TIMESTAMP", _TIMES), dates])
 
 
 def _zoned_time(rng: Choices, scope: Scope) -> tuple[str, list[str]]:
-    value = _one_of(rng, scope, _literals("", _ZONED_TIMES)) + either("", "::TIMESTAMPTZ")
+    value = one_of(rng, scope, _literals("", _ZONED_TIMES)) + either("", "::TIMESTAMPTZ")
     return value, _literals(rng.choice(["", "TIMESTAMPTZ"]), _ZONED_TIMES)
 
 
 def _fraction(rng: Choices, scope: Scope) -> tuple[str, list[str]]:
-    return f"CAST({_one_of(rng, scope, _FRACTIONS)} AS {rng.choice(['FLOAT', 'DECIMAL(9, 3)'])})", _FRACTIONS
+    return f"CAST({one_of(rng, scope, _FRACTIONS)} AS {rng.choice(['FLOAT', 'DECIMAL(9, 3)'])})", _FRACTIONS
