@@ -17,7 +17,7 @@ use tokio::{
 };
 use tokio_rustls::{TlsConnector, rustls::pki_types::ServerName};
 
-use crate::{Config, Error, address::Address, early_response::Patient, trust};
+use crate::{Config, Error, address::Address, early_response::StallWhenClosed, trust};
 
 /// Message for a port that answers, but not in HTTP/1.1.
 const NO_HTTP: &str = "\
@@ -170,7 +170,7 @@ where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let (reader, writer) = tokio::io::split(stream);
-    let stream = tokio::io::join(reader, Patient(writer));
+    let stream = tokio::io::join(reader, StallWhenClosed(writer));
     let (requests, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(Error::NoAnswer)?;
     let mut work = JoinSet::new();
     // An error of the connection also reaches the request or the body.

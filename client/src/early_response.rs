@@ -10,7 +10,7 @@ use tokio::io::AsyncWrite;
 
 /// A writer that stalls where its peer has closed the connection. The reading side then gets the reason for a refused
 /// upload, or the end of the connection; an error of the writer would hide that reason.
-pub(crate) struct Patient<W>(pub(crate) W);
+pub(crate) struct StallWhenClosed<W>(pub(crate) W);
 
 fn unless_closed<T>(written: Poll<Result<T>>) -> Poll<Result<T>> {
     match written {
@@ -23,7 +23,7 @@ fn unless_closed<T>(written: Poll<Result<T>>) -> Poll<Result<T>> {
     }
 }
 
-impl<W: AsyncWrite + Unpin> AsyncWrite for Patient<W> {
+impl<W: AsyncWrite + Unpin> AsyncWrite for StallWhenClosed<W> {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<Result<usize>> {
         unless_closed(Pin::new(&mut self.0).poll_write(context, bytes))
     }

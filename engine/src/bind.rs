@@ -26,7 +26,7 @@ pub(crate) enum Need {
     Unrestricted(Option<TableName>),
 }
 
-/// What a statement does with its query.
+/// The use of a statement's query.
 #[derive(Clone, Copy)]
 pub(crate) enum Action<'s> {
     /// Only the catalog, the session or the columns of the query matter.
@@ -46,7 +46,7 @@ pub(crate) enum Action<'s> {
     Change(&'s Name),
 }
 
-/// What a statement does, as its client sees it.
+/// The effect of a statement, as its client sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Effect {

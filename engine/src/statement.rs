@@ -162,7 +162,7 @@ impl Statement {
         BoundStatement::new(self).effect == Effect::Write
     }
 
-    /// Returns what the statement does, as far as a protocol needs to know.
+    /// Returns the effect of the statement.
     pub fn effect(&self) -> Effect {
         BoundStatement::new(self).effect
     }

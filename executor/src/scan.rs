@@ -177,7 +177,7 @@ impl TableScanExec {
     fn merges(&self) -> bool {
         // Files that are read where they lie come one after the other.
         let is_stored = self.dataset.files.is_none();
-        self.ordered && is_stored && self.dataset.has_places() && !self.dataset.is_in_order()
+        self.ordered && is_stored && self.dataset.has_coordinates() && !self.dataset.is_in_order()
     }
 
     /// Estimates the bytes of values of a block from some blocks.
@@ -314,8 +314,8 @@ impl TableScanExec {
     }
 
     /// Whether the rows have places on contigs.
-    pub(crate) fn has_places(&self) -> bool {
-        self.dataset.has_places()
+    pub(crate) fn has_coordinates(&self) -> bool {
+        self.dataset.has_coordinates()
     }
 }
 

@@ -86,9 +86,9 @@ impl Selection {
             return Ok(self);
         }
         self.bounds = bounds::Test::of(filters, &self.dataset.columns)
-            .filter(|_| self.dataset.has_places())
+            .filter(|_| self.dataset.has_coordinates())
             .map(Arc::new);
-        if !self.dataset.has_places() {
+        if !self.dataset.has_coordinates() {
             self.zones = zone_predicate(&self.dataset.columns.schema, filters)?.map(Arc::new);
         } else if let Some(passing) =
             sources::passing(&self.dataset, filters.get(..safe).unwrap_or_default())?

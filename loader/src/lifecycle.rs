@@ -1,4 +1,4 @@
-//! What happens to stored sources: drops, history, archives, backups, and the removal of leftovers.
+//! The life cycle of stored sources: drops, history, archives, backups, and the removal of leftovers.
 
 pub(crate) mod archive;
 pub(crate) mod backup;

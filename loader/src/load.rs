@@ -300,7 +300,7 @@ impl<'a, K: Kind> Job<'a, K> {
         let catalog = crate::catalog::read_catalog(&self.target.storage)?;
         content.slips.extend(conflicts::contig_lengths(&catalog, &self.wish.dataset, &self.header.contigs));
         if K::TABLE == TableKind::Variants {
-            content.slips.extend(fields::slips(&self.header, &written.fields_seen));
+            content.slips.extend(fields::warnings(&self.header, &written.fields_seen));
             if let Some(table) = catalog.table(&self.wish.dataset, &self.wish.table)
                 && !table.sources.is_empty()
             {
@@ -420,7 +420,7 @@ impl<'a, K: Kind> Job<'a, K> {
         let config = &self.wish.config;
         let mut intake = Intake::new(reader, &self.contigs.ids, config);
         let sort_config = SortConfig {
-            order: Order::Place,
+            order: Order::Position,
             folder: config.spill_folder.clone(),
             memory_bytes: config.memory_bytes,
             threads: config.threads,

@@ -93,7 +93,7 @@ impl Share {
             Self::Pieces(pieces) => pieces.has_any(block.contig, block.start, block.end),
             Self::Blocks(spans, task) => {
                 let number = u64::from(block.page.summary(block.index).map_or(0, |entry| entry.number));
-                let position = match dataset.source(block.source).filter(|_| !dataset.has_places()) {
+                let position = match dataset.source(block.source).filter(|_| !dataset.has_coordinates()) {
                     Some(source) => (source.id.0, number),
                     None => (contig_number(block.contig), start_number(block.start)),
                 };

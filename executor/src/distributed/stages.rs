@@ -227,7 +227,7 @@ impl Stages {
 
     /// Returns the pieces of the genome for a scan.
     pub(crate) fn pieces(&self, scan: &TableScanExec) -> Option<Pieces> {
-        let spans = self.team.spans.get(&scan.table().id).filter(|_| scan.has_places())?;
+        let spans = self.team.spans.get(&scan.table().id).filter(|_| scan.has_coordinates())?;
         Some(Pieces::new(Arc::clone(scan.table()), Arc::clone(spans), scan.block_bases(), self.team.own))
     }
 }

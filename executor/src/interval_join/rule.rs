@@ -139,10 +139,10 @@ fn rows(plan: &Arc<dyn ExecutionPlan>) -> Option<usize> {
 }
 
 fn has_scan(plan: &Arc<dyn ExecutionPlan>) -> bool {
-    let has_places = |node: &Arc<dyn ExecutionPlan>| {
-        node.downcast_ref::<TableScanExec>().is_some_and(TableScanExec::has_places)
+    let has_coordinates = |node: &Arc<dyn ExecutionPlan>| {
+        node.downcast_ref::<TableScanExec>().is_some_and(TableScanExec::has_coordinates)
     };
-    plan.exists(|node| Ok(has_places(node))).unwrap_or(false)
+    plan.exists(|node| Ok(has_coordinates(node))).unwrap_or(false)
 }
 
 /// A column of a join's input.

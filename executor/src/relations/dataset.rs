@@ -93,7 +93,7 @@ impl Dataset {
     }
 
     /// Whether the rows have places, by which the index finds them and which order them.
-    pub(crate) fn has_places(&self) -> bool {
+    pub(crate) fn has_coordinates(&self) -> bool {
         self.entry.kind != TableKind::Rows
     }
 
@@ -185,7 +185,7 @@ impl Dataset {
 
     /// Reads from the filters of a scan which blocks need not be read.
     pub(crate) fn pruning(&self, filters: &[Expr]) -> Result<Pruning> {
-        if !self.has_places() {
+        if !self.has_coordinates() {
             return Ok(Pruning::default());
         }
         pruning(filters, FilteredTable { name: &self.entry.name, contigs: &self.entry.contigs })

@@ -55,11 +55,11 @@ impl References for SnapshotReferences {
                 let region = Region::read(text, |name| file.named(name));
                 region.or_else(|error| plan_err!("invalid region `{text}` for '{reference}': {error}"))
             };
-            let Some((contig, stretch)) = stretch(place, region)? else { return Ok(String::new()) };
+            let Some((contig, stretch)) = interval(place, region)? else { return Ok(String::new()) };
             return off_the_reactor(|| file.letters(&contig, stretch));
         }
         let dataset = self.dataset(reference)?;
-        match stretch(place, |text| dataset.contigs.region(text))? {
+        match interval(place, |text| dataset.contigs.region(text))? {
             Some((contig, stretch)) => self.read(&dataset, dataset.contigs.id(&contig)?, stretch),
             None => Ok(String::new()),
         }
@@ -67,7 +67,7 @@ impl References for SnapshotReferences {
 }
 
 /// Returns the sequence and the stretch of a place; `None` if it is empty.
-fn stretch(
+fn interval(
     place: Place<'_>,
     region: impl FnOnce(&str) -> Result<Region>,
 ) -> Result<Option<(String, Interval)>> {
@@ -151,7 +151,7 @@ impl SnapshotReferences {
                 blocks.extend(more);
             }
             for block in blocks {
-                let letters = letters(dataset, &block)?;
+                let letters = bases(dataset, &block)?;
                 // A block of a reference begins with its first letter.
                 let start = u64::try_from(block.start).unwrap_or_default();
                 let piece = Piece { dataset: Arc::clone(dataset), contig, start, letters };
@@ -178,7 +178,7 @@ impl Piece {
 }
 
 /// Reads the letters of a block.
-fn letters(dataset: &Dataset, block: &BlockGet) -> Result<Arc<str>, ExecutorError> {
+fn bases(dataset: &Dataset, block: &BlockGet) -> Result<Arc<str>, ExecutorError> {
     let found = block.entry().zip(dataset.source(block.source));
     let Some((entry, source)) = found else { return Ok("".into()) };
     let mut reader = BlockReader::new(entry.clone());

@@ -86,7 +86,7 @@ impl Bounds {
                 None if is_join(&node) => Vec::new(),
                 None => return Ok(Transformed::no(node)),
             };
-            // It repeats a row of one side for a whole batch of the other.
+            // Such a join repeats a row of one side for a whole batch of the other.
             let is_cross = node.is::<CrossJoinExec>() || node.is::<NestedLoopJoinExec>();
             node.map_children(|input| match repeated_columns(&input, &lists) {
                 columns if columns.is_empty() && !is_cross => Ok(Transformed::no(input)),

@@ -27,7 +27,7 @@ impl DisplayAs for TableScanExec {
         if sources < sources_known {
             write!(f, ", sources={sources} of {sources_known}")?;
         }
-        if is_stored && self.has_places() {
+        if is_stored && self.has_coordinates() {
             write!(f, ", index_pages={index_pages} of {index_pages_known}")?;
         }
         if is_stored {
@@ -68,6 +68,6 @@ impl DisplayAs for TableScanExec {
         if self.dynamic.is_some() {
             write!(f, ", regions_from_join=true")?;
         }
-        if self.ordered && is_stored && self.has_places() { write!(f, ", order=genome") } else { Ok(()) }
+        if self.ordered && is_stored && self.has_coordinates() { write!(f, ", order=genome") } else { Ok(()) }
     }
 }

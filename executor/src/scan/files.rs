@@ -46,7 +46,7 @@ pub(super) fn execute(
 ) -> Result<SendableRecordBatchStream> {
     let mut plan = scan.read_plan()?;
     // Records of an unsorted file are filtered in the order of their places.
-    plan.keys = (scan.ordered && scan.has_places()).then_some(Field::Ordinal);
+    plan.keys = (scan.ordered && scan.has_coordinates()).then_some(Field::Ordinal);
     let plan = Arc::new(plan);
     let metrics = ReadMetrics::new(&scan.metrics, 0, Usage::of(context));
     let baseline = BaselineMetrics::new(&scan.metrics, 0);
@@ -89,7 +89,8 @@ async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>, warnings: Warning
         Some(regions) => scan.selection.pruning.narrowed(regions.clone()).regions,
         None => scan.selection.pruning.regions.clone(),
     };
-    let filters = scan.filters.get(..scan.safe_filters).filter(|_| !scan.has_places()).unwrap_or_default();
+    let filters =
+        scan.filters.get(..scan.safe_filters).filter(|_| !scan.has_coordinates()).unwrap_or_default();
     let keep = keep_blocks(&scan.dataset.columns.schema, filters)?;
     let parts = SpawnedTask::spawn_blocking(move || {
         files.read_with_warnings(&fields, (wanted.as_ref(), keep), warnings)

@@ -172,7 +172,7 @@ impl BlockCursor {
             .filter_map(|source| dataset.source(source.place).map(|summary| (source, summary)))
             .collect();
         let index = dataset.index(self.is_caching);
-        let roots = match dataset.has_places() {
+        let roots = match dataset.has_coordinates() {
             true => index.roots(sources.iter().map(|(_, summary)| *summary))?.into_iter().map(Some).collect(),
             false => vec![None; sources.len()],
         };
@@ -270,7 +270,7 @@ impl Source {
             retain_zones(&selection.dataset.columns.schema, zones, page, &mut blocks)?;
         }
         // With many sources, the entries of a few blocks must not keep their whole page in memory.
-        if selection.dataset.has_places() && selection.sources.len() > SOURCES_MAX && page.len() > 1 {
+        if selection.dataset.has_coordinates() && selection.sources.len() > SOURCES_MAX && page.len() > 1 {
             if let Some(first_left) = blocks.get(quota) {
                 self.next = Some(first_left.number());
                 blocks.truncate(quota);

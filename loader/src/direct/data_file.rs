@@ -25,7 +25,7 @@ use super::{
     Stopped,
     first_bytes::remembered,
     index::{Index, Parts},
-    location::{Beside, Place},
+    location::{Place, SidecarIndex},
     parts,
 };
 use crate::{
@@ -51,7 +51,7 @@ pub(super) struct DataFile {
     pub(super) ids: Vec<ContigId>,
     /// The differences between the fields that the header defines and those of the records.
     pub(super) field_warnings: Vec<Slip>,
-    beside: Beside,
+    beside: SidecarIndex,
     /// The index, once a query needed it.
     index: OnceLock<Option<Index>>,
     /// Regions that were read, and their bytes as [`DataFile::source`] gives them, for the query that needs them next.
@@ -70,7 +70,7 @@ impl fmt::Debug for DataFile {
 }
 
 /// A kind of records whose files are read where they lie.
-pub(super) trait InPlace: Kind {
+pub(super) trait DirectKind: Kind {
     /// Reads the header of a file, with the contigs of all records: those that it does not list are in the index, or
     /// are looked for.
     fn header(file: &DataFile) -> Result<Header, LoadError>;
@@ -84,7 +84,7 @@ pub(super) trait InPlace: Kind {
     }
 }
 
-impl InPlace for AlignmentCodec {
+impl DirectKind for AlignmentCodec {
     fn header(file: &DataFile) -> Result<Header, LoadError> {
         Ok(Self::reader(file, file.head()?)?.header().clone())
     }
@@ -103,7 +103,7 @@ impl InPlace for AlignmentCodec {
     }
 }
 
-impl InPlace for VariantCodec {
+impl DirectKind for VariantCodec {
     fn header(file: &DataFile) -> Result<Header, LoadError> {
         let options = &file.wish.options;
         let reader = VariantReader::open(file.head()?, options, file.wish.tolerance, None)?;
@@ -132,7 +132,7 @@ impl InPlace for VariantCodec {
     }
 }
 
-impl InPlace for FeatureCodec {
+impl DirectKind for FeatureCodec {
     fn header(file: &DataFile) -> Result<Header, LoadError> {
         Ok(match file.index()? {
             Some(index) => {
@@ -208,7 +208,7 @@ impl DataFile {
                 file.header = VariantCodec::header(&file)?;
                 if file.header.fields.is_empty() || file.bytes() < SURVEYED_BYTES_MAX {
                     let seen = parts::fields(&file, stopped)?;
-                    file.field_warnings = fields::slips(&file.header, &seen);
+                    file.field_warnings = fields::warnings(&file.header, &seen);
                     file.header.fields = fields::fields(&file.header, &seen);
                 }
             }
@@ -225,8 +225,8 @@ impl DataFile {
     }
 
     pub(super) fn has_new_index(&self) -> bool {
-        !matches!(self.beside, Beside::Index(_))
-            && matches!(self.place.index(self.format), Ok(Beside::Index(_)))
+        !matches!(self.beside, SidecarIndex::Index(_))
+            && matches!(self.place.index(self.format), Ok(SidecarIndex::Index(_)))
     }
 
     fn bytes(&self) -> u64 {
@@ -339,18 +339,18 @@ impl DataFile {
     pub(super) fn access(&self, regions: Option<&RegionSet>) -> String {
         match &self.beside {
             _ if regions.is_none() => "whole file".to_owned(),
-            Beside::Nothing => "whole file, as it has no index".to_owned(),
-            Beside::Outdated(index) => format!("whole file, as it is newer than {index}"),
-            Beside::Index(index) if matches!(self.parts(regions), Ok(Some(_))) => {
+            SidecarIndex::Nothing => "whole file, as it has no index".to_owned(),
+            SidecarIndex::Outdated(index) => format!("whole file, as it is newer than {index}"),
+            SidecarIndex::Index(index) if matches!(self.parts(regions), Ok(Some(_))) => {
                 format!("index {}", index.name())
             }
-            Beside::Index(index) => format!("whole file, as {} does not help", index.name()),
+            SidecarIndex::Index(index) => format!("whole file, as {} does not help", index.name()),
         }
     }
 
     /// Returns the index of the file; `None` if there is none that fits.
     fn index(&self) -> Result<Option<&Index>, LoadError> {
-        if let (None, Beside::Index(place)) = (self.index.get(), &self.beside) {
+        if let (None, SidecarIndex::Index(place)) = (self.index.get(), &self.beside) {
             let index = Index::read(place, (&self.place, self.format))?;
             return Ok(self.index.get_or_init(|| index).as_ref());
         }

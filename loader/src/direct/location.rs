@@ -12,7 +12,7 @@ use std::{
 use bytes::Bytes;
 use genomdb_formats::{Format, Source};
 
-use super::remote::DistantReader;
+use super::remote::RemoteReader;
 
 /// The time by which a remote index may be older than its file: the order of uploads decides their times.
 const UPLOAD_TIME_MAX: Duration = Duration::from_hours(24);
@@ -58,7 +58,7 @@ impl<T: Read + Seek + Send> Bytewise for T {}
 
 /// The index of a file.
 #[derive(Debug)]
-pub(super) enum Beside {
+pub(super) enum SidecarIndex {
     /// None.
     Nothing,
     /// One that was written before the last change of the file.
@@ -111,7 +111,7 @@ impl Place {
         match self {
             Self::Here(path) => Source::Path(path.clone()),
             Self::There(file) => {
-                let reader = Box::new(DistantReader::new(Arc::clone(file)));
+                let reader = Box::new(RemoteReader::new(Arc::clone(file)));
                 Source::Reader { name: self.address(), reader }
             }
         }
@@ -121,7 +121,7 @@ impl Place {
     pub(super) fn open(&self) -> io::Result<Box<dyn Bytewise>> {
         Ok(match self {
             Self::Here(path) => Box::new(fs::File::open(path)?),
-            Self::There(file) => Box::new(DistantReader::new(Arc::clone(file))),
+            Self::There(file) => Box::new(RemoteReader::new(Arc::clone(file))),
         })
     }
 
@@ -142,19 +142,19 @@ impl Place {
     }
 
     /// Looks for the index of a file of that format: `x.bam.bai`, or `x.bai`.
-    pub(super) fn index(&self, format: Format) -> io::Result<Beside> {
+    pub(super) fn index(&self, format: Format) -> io::Result<SidecarIndex> {
         let extensions = format.index_extensions();
         let age_max = if matches!(self, Self::Here(_)) { Duration::ZERO } else { UPLOAD_TIME_MAX };
-        let (name, mut found) = (self.name(), Beside::Nothing);
+        let (name, mut found) = (self.name(), SidecarIndex::Nothing);
         let stems = [Some(name.as_str()), name.rsplit_once('.').map(|(stem, _)| stem)].into_iter().flatten();
         for name in
             stems.flat_map(|stem| extensions.iter().map(move |extension| format!("{stem}.{extension}")))
         {
             match self.beside(&name)? {
                 Some(index) if index.age_beside(self).is_some_and(|age| age > age_max) => {
-                    found = Beside::Outdated(name);
+                    found = SidecarIndex::Outdated(name);
                 }
-                Some(index) => return Ok(Beside::Index(index)),
+                Some(index) => return Ok(SidecarIndex::Index(index)),
                 None => {}
             }
         }

@@ -17,12 +17,12 @@ use parking_lot::Mutex;
 
 use super::{
     OnWarning, Stopped,
-    data_file::{DataFile, InPlace},
+    data_file::{DataFile, DirectKind},
 };
 use crate::{
     LoadError,
     load::{
-        batch::{Batch, Ordinals, Place, Pool},
+        batch::{Batch, Ordinals, Pool, SortKey},
         cut::Cutter,
         encode::encode,
         fields::{self, FieldsSeen},
@@ -112,7 +112,7 @@ fn of_records<K>(
     warn: Warner,
 ) -> Result<Parts, LoadError>
 where
-    K: InPlace + Send + 'static,
+    K: DirectKind + Send + 'static,
     K::Encoder: Send,
 {
     let mut reader = K::reader(file, file.source(regions)?)?;
@@ -160,7 +160,7 @@ struct Maker<K: Kind> {
     encoders: Mutex<Vec<K::Encoder>>,
 }
 
-impl<K: InPlace> Maker<K> {
+impl<K: DirectKind> Maker<K> {
     fn blocks(&self, mut batch: Batch<K::Head>) -> Result<Vec<EncodedBlock>, LoadError> {
         let (file, ids) = (self.file.name(), &self.file.ids);
         if !(0..).zip(ids).all(|(number, &ContigId(id))| number == id) {
@@ -194,7 +194,7 @@ fn encoded<E: Encoder>(
 
 /// Sorts records by their places, if they are not in this order.
 fn in_order<H: genomdb_genome::Head>(batch: Batch<H>) -> Batch<H> {
-    let place = |index: &usize| Place::of(&batch.records, *index);
+    let place = |index: &usize| SortKey::of(&batch.records, *index);
     if (0..batch.records.len()).is_sorted_by_key(|index| place(&index)) {
         return batch;
     }
@@ -256,7 +256,7 @@ pub(super) fn wrong_field(
 ) -> Option<String> {
     let mut seen = FieldsSeen::new();
     blocks.iter().for_each(|block| fields::add(&mut seen, block.fields_seen.clone()));
-    if let Some(slip) = fields::slips(header, &seen).into_iter().next() {
+    if let Some(slip) = fields::warnings(header, &seen).into_iter().next() {
         return Some(slip.reason);
     }
     let defined = |section| header.fields.iter().filter(move |field| field.section == section);

@@ -21,7 +21,7 @@ const REQUEST_BYTES_MAX: u64 = 16 << 20;
 const AHEAD_MAX: usize = 3;
 
 /// Reads a file of another machine.
-pub(super) struct DistantReader {
+pub(super) struct RemoteReader {
     file: Arc<dyn DistantFile>,
     position: u64,
     /// The bytes that came last, and where they begin.
@@ -32,7 +32,7 @@ pub(super) struct DistantReader {
     ahead: VecDeque<(u64, u64, Fetch)>,
 }
 
-impl DistantReader {
+impl RemoteReader {
     pub(super) fn new(file: Arc<dyn DistantFile>) -> Self {
         Self {
             file,
@@ -62,14 +62,14 @@ impl DistantReader {
             self.ahead.clear();
         }
         if self.ahead.is_empty() {
-            self.ask(self.position);
+            self.request(self.position);
         }
         let Some((_, end, fetch)) = self.ahead.pop_front() else { return Ok(()) };
         // A reader that goes on in order needs the next bytes, too; one that jumps about does not.
         let most = if self.request_bytes < REQUEST_BYTES_MAX { 1 } else { AHEAD_MAX };
         let mut next = self.ahead.back().map_or(end, |(_, end, _)| *end);
         while goes_on && self.ahead.len() < most && next < self.file.size() {
-            next = self.ask(next);
+            next = self.request(next);
         }
         let bytes = fetch()?;
         if bytes.is_empty() {
@@ -80,14 +80,14 @@ impl DistantReader {
     }
 
     /// Begins to read bytes; returns where they end.
-    fn ask(&mut self, start: u64) -> u64 {
+    fn request(&mut self, start: u64) -> u64 {
         let end = (start + self.request_bytes).min(self.file.size());
         self.ahead.push_back((start, end, self.file.fetch(start..end)));
         end
     }
 }
 
-impl Read for DistantReader {
+impl Read for RemoteReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if buffer.is_empty() || self.position >= self.file.size() {
             return Ok(0);
@@ -101,7 +101,7 @@ impl Read for DistantReader {
     }
 }
 
-impl Seek for DistantReader {
+impl Seek for RemoteReader {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         let position = match to {
             SeekFrom::Start(position) => Some(position),
@@ -153,7 +153,7 @@ mod tests {
     fn few_requests_bring_a_whole_file() {
         let bytes: Vec<u8> = (0..5_000_000_u32).flat_map(u32::to_le_bytes).collect();
         let file = Arc::new(Noted(bytes, Mutex::default()));
-        let mut reader = DistantReader::new(Arc::clone(&file) as _);
+        let mut reader = RemoteReader::new(Arc::clone(&file) as _);
         let mut read = Vec::new();
         reader.read_to_end(&mut read).unwrap();
         assert!(read == file.0);

@@ -81,15 +81,15 @@ impl<H: Head> Pool<H> {
     }
 }
 
-/// The place of a record. Places sort as the blocks of a source do: contigs in the order of the table's
+/// The position of a record. Keys sort as the blocks of a source do: contigs in the order of the table's
 /// dictionary, unplaced records last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct SortKey {
     contig: u32,
     start: i64,
 }
 
-impl Place {
+impl SortKey {
     /// The place below every other.
     pub(crate) const FIRST: Self = Self { contig: 0, start: i64::MIN };
 
@@ -123,7 +123,7 @@ mod tests {
             b in any::<(Option<u32>, i64, u32)>(),
         ) {
             let place = |(contig, start, _): (Option<u32>, i64, u32)| {
-                Place::new(contig.filter(|&id| id != u32::MAX).map(ContigId), start)
+                SortKey::new(contig.filter(|&id| id != u32::MAX).map(ContigId), start)
             };
             let plain = (place(a), a.2).cmp(&(place(b), b.2));
             prop_assert_eq!(plain, place(a).pack(a.2).cmp(&place(b).pack(b.2)));

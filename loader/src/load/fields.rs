@@ -36,7 +36,7 @@ pub(crate) fn fields(header: &Header, seen: &FieldsSeen) -> Vec<VariantField> {
 }
 
 /// Returns what the header says wrongly of its fields, or does not say.
-pub(crate) fn slips(header: &Header, seen: &FieldsSeen) -> Vec<Slip> {
+pub(crate) fn warnings(header: &Header, seen: &FieldsSeen) -> Vec<Slip> {
     let slips = fields(header, seen).into_iter().filter_map(|VariantField { section, id, shape }| {
         let known = header.fields.iter().find(|field| (field.section, &field.id) == (section, &id));
         let section = match section {
@@ -95,7 +95,7 @@ mod tests {
                 field("X", ValueKind::Flag, false)
             ]
         );
-        let reasons: Vec<_> = slips(&header, &seen).into_iter().map(|slip| slip.reason).collect();
+        let reasons: Vec<_> = warnings(&header, &seen).into_iter().map(|slip| slip.reason).collect();
         let expected = [
             "INFO/DP is defined as an integer, and has numbers",
             "INFO/X is not defined, and read as a flag",

@@ -6,7 +6,7 @@ use genomdb_genome::ContigId;
 use crate::{
     Config, LoadError,
     load::{
-        batch::{Batch, Ordinals, Place, Pool},
+        batch::{Batch, Ordinals, Pool, SortKey},
         checksum::ContentChecksum,
         kind::Kind,
         progress::{Phase, Progress, Reporter},
@@ -21,7 +21,7 @@ pub(crate) struct Intake<'a, K> {
     numbers: Option<&'a [ContigId]>,
     checksum: ContentChecksum,
     records: u64,
-    last: Place,
+    last: SortKey,
     batch_bytes: usize,
     set_aside: rejected::Log,
 }
@@ -34,7 +34,7 @@ impl<'a, K: Kind> Intake<'a, K> {
             reader,
             numbers: (!same).then_some(numbers),
             records: 0,
-            last: Place::FIRST,
+            last: SortKey::FIRST,
             batch_bytes: config.batch_bytes,
             set_aside: rejected::Log::new(&config.spill_folder),
         }
@@ -61,7 +61,7 @@ impl<'a, K: Kind> Intake<'a, K> {
     /// Tells whether the records of `batch`, which follows the last one looked at, are in order.
     pub(crate) fn is_in_order(&mut self, batch: &Batch<K::Head>) -> bool {
         (0..batch.records.len()).all(|index| {
-            let place = Place::of(&batch.records, index);
+            let place = SortKey::of(&batch.records, index);
             std::mem::replace(&mut self.last, place) <= place
         })
     }

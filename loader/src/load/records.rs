@@ -12,7 +12,7 @@ pub(crate) trait Sortable: Head {
     /// fields.
     fn add_to_checksum(record: &Self::Record<'_>, variable: &[u8], sum: u128) -> u128;
     /// Returns contig and start of a borrowed record.
-    fn place_of(record: &Self::Record<'_>) -> (Option<ContigId>, i64);
+    fn position_of(record: &Self::Record<'_>) -> (Option<ContigId>, i64);
     /// Appends a record in a form that [`Sortable::take`] reads.
     fn put(record: &Self::Record<'_>, out: &mut Vec<u8>);
     /// Reads the record at the front of bytes, and returns its length.
@@ -65,7 +65,7 @@ impl Sortable for RecordHead {
         xxh3_128(&bytes)
     }
 
-    fn place_of(record: &Record<'_>) -> (Option<ContigId>, i64) {
+    fn position_of(record: &Record<'_>) -> (Option<ContigId>, i64) {
         (record.contig, record.start)
     }
 
@@ -135,7 +135,7 @@ impl Sortable for LineHead {
         xxh3_128(&sums.concat())
     }
 
-    fn place_of(line: &Line<'_>) -> (Option<ContigId>, i64) {
+    fn position_of(line: &Line<'_>) -> (Option<ContigId>, i64) {
         (line.contig, line.start)
     }
 

@@ -27,7 +27,7 @@ use self::{merge::Merge, run::Run, spill::Spill};
 use crate::{
     CancelToken, LoadError,
     load::{
-        batch::{Batch, Place, Pool},
+        batch::{Batch, Pool, SortKey},
         records::Sortable,
     },
 };
@@ -36,17 +36,17 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Order {
     /// Contig and start, as blocks have them.
-    Place,
+    Position,
     /// The ordinal alone, as the file has them.
     Ordinal,
 }
 
 impl Order {
-    fn key(self, contig: Option<ContigId>, start: i64, ordinal: u64) -> Place {
+    fn key(self, contig: Option<ContigId>, start: i64, ordinal: u64) -> SortKey {
         match self {
-            Self::Place => Place::new(contig, start),
+            Self::Position => SortKey::new(contig, start),
             // No file has 2^63 records.
-            Self::Ordinal => Place::new(None, ordinal.cast_signed()),
+            Self::Ordinal => SortKey::new(None, ordinal.cast_signed()),
         }
     }
 }

@@ -17,7 +17,7 @@ use crate::lower::ColumnName;
 pub(crate) fn rename(plan: LogicalPlan, names: &[ColumnName], unique: bool) -> Result<LogicalPlan> {
     let old: Vec<&str> = plan.schema().fields().iter().map(|field| field.name().as_str()).collect();
     let plain: Vec<String> = old.iter().map(|name| crate::bind::without_marks(name)).collect();
-    let renamed = in_place(&plain, names);
+    let renamed = by_position(&plain, names);
     let Some(mut new) = renamed.or_else(|| (plain != old).then_some(plain)) else { return Ok(plan) };
     let is_old: Vec<bool> = old.iter().zip(&new).map(|(old, new)| old == new).collect();
     let are_old = |places: [usize; 2]| places.iter().all(|place| is_old.get(*place) == Some(&true));
@@ -35,7 +35,7 @@ pub(crate) fn rename(plan: LogicalPlan, names: &[ColumnName], unique: bool) -> R
 
 /// Returns the new name of each column; `None` if the names cannot be matched with the columns. Columns of
 /// stars keep their names.
-fn in_place(old: &[String], names: &[ColumnName]) -> Option<Vec<String>> {
+fn by_position(old: &[String], names: &[ColumnName]) -> Option<Vec<String>> {
     let mut new = old.to_vec();
     let is_star = |name: &ColumnName| *name == ColumnName::OfTables;
     if names.is_empty() || names.len() > old.len() && !names.iter().any(is_star) {
@@ -98,10 +98,13 @@ mod tests {
         let named = |name: &str| ColumnName::Named(name.to_owned());
         let star = || ColumnName::OfTables;
         let old = ["a", "b", "c", "d"].map(String::from);
-        assert_eq!(in_place(&old, &[named("x"), star(), named("y")]).unwrap(), ["x", "b", "c", "y"]);
-        assert_eq!(in_place(&old, &[star(), named("?"), star(), named("y")]).unwrap(), ["a", "b", "c", "y"]);
-        assert_eq!(in_place(&old, &[named("x")]), None);
-        assert_eq!(in_place(&old, &[]), None);
+        assert_eq!(by_position(&old, &[named("x"), star(), named("y")]).unwrap(), ["x", "b", "c", "y"]);
+        assert_eq!(
+            by_position(&old, &[star(), named("?"), star(), named("y")]).unwrap(),
+            ["a", "b", "c", "y"]
+        );
+        assert_eq!(by_position(&old, &[named("x")]), None);
+        assert_eq!(by_position(&old, &[]), None);
     }
 
     #[test]

@@ -168,8 +168,8 @@ impl ContigNames {
         self.table.contigs.iter()
     }
 
-    /// Returns the place of a contig in the order of the header, from 0.
-    pub(crate) fn place(&self, name: &str) -> Option<i64> {
+    /// Returns the index of a contig in the order of the header, from 0.
+    pub(crate) fn index_in_header(&self, name: &str) -> Option<i64> {
         let contigs = &self.table.contigs;
         contigs.id(name).or_else(|| contigs.id(&contigs.alias(name)?.name)).map(|id| i64::from(id.0))
     }

@@ -67,7 +67,7 @@ pub(super) static PLACE: Function = Function {
 fn contig_order(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let Some(contigs) = arguments.contigs else { return exec_err!("{NO_ORDER}") };
     let places = |names: &StringArray| -> Int64Array {
-        names.iter().map(|name| name.and_then(|name| contigs.place(name))).collect()
+        names.iter().map(|name| name.and_then(|name| contigs.index_in_header(name))).collect()
     };
     let chroms = arguments.array(0)?;
     Ok(match chroms.as_dictionary_opt::<Int32Type>() {

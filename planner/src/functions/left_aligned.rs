@@ -91,7 +91,7 @@ impl ScalarUDFImpl for LeftAligned {
         let (names, chroms, references) = (text(reference)?, text(chroms)?, text(references)?);
         let (starts, ends) = (starts.as_primitive::<Int64Type>(), ends.as_primitive::<Int64Type>());
         let Some(lists) = alleles.as_list_opt::<i32>() else { return exec_err!("alleles must be a list") };
-        let mut letters = Letters { references: self.references.as_ref(), window: None };
+        let mut letters = Bases { references: self.references.as_ref(), window: None };
         let mut made = Records::default();
         for row in 0..starts.len() {
             let texts = lists.is_valid(row).then(|| lists.value(row));
@@ -133,7 +133,7 @@ fn aligned(
     place: &Locus<'_>,
     reference: &str,
     alleles: &[Option<&str>],
-    letters: &mut Letters<'_>,
+    letters: &mut Bases<'_>,
 ) -> Result<Option<(i64, Vec<Vec<u8>>)>> {
     letters.check(place, reference)?;
     let has_bases =
@@ -148,13 +148,13 @@ fn aligned(
 }
 
 /// The letters of references, of which the last ones read are kept.
-struct Letters<'a> {
+struct Bases<'a> {
     references: &'a dyn References,
-    /// Letters, and the position of the first.
+    /// Bases, and the position of the first.
     window: Option<(i64, String)>,
 }
 
-impl Letters<'_> {
+impl Bases<'_> {
     fn read(&self, place: &Locus<'_>, start: i64, end: i64) -> Result<String> {
         let letters = Place::Bases { chrom: place.chrom, start, end };
         Ok(self.references.letters(place.reference, letters)?.to_ascii_uppercase())

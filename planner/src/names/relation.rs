@@ -7,7 +7,7 @@ use genomdb_layout::catalog::{Catalog, TableEntry, ViewEntry};
 
 use crate::{DEFAULT_DATASET, FILES, FileCall, TableName, lower::names_in, macros, with_large_stack};
 
-/// What a name in a statement means. An earlier version has its moment in its name.
+/// The object that a name in a statement means. An earlier version has its moment in its name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Relation {

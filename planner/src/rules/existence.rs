@@ -33,7 +33,7 @@ impl AnalyzerRule for ExistenceRule {
 
 fn answer(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     let may_ask = matches!(plan, LogicalPlan::Aggregate(_) | LogicalPlan::Window(_) | LogicalPlan::Sort(_));
-    if !may_ask || !plan.expressions().iter().any(asks) {
+    if !may_ask || !plan.expressions().iter().any(has_test) {
         return Ok(Transformed::no(plan));
     }
     let [input] = plan.inputs()[..] else { return Ok(Transformed::no(plan)) };
@@ -60,7 +60,7 @@ fn answer(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     Ok(Transformed::yes(answered))
 }
 
-fn asks(expr: &Expr) -> bool {
+fn has_test(expr: &Expr) -> bool {
     expr.exists(|expr| Ok(is_question(expr))).unwrap_or(false)
 }
 

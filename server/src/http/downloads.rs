@@ -29,7 +29,7 @@ use super::{
     problem::Problem,
     query::Request,
     request_body,
-    statement::{self, Asked},
+    statement::{self, Submitted},
 };
 
 /// The beginning of the addresses under which answers wait.
@@ -123,7 +123,7 @@ pub(super) async fn begin_download(
     let mut answer = match (query, result) {
         (Some(query), None) => {
             let request = Request { format, ..Request::new(query) };
-            Asked::new(&app, &principal, &request, &no_headers, true)?.now(&app).await?
+            Submitted::new(&app, &principal, &request, &no_headers, true)?.now(&app).await?
         }
         (None, Some(id)) => {
             let (id, result) = app.results.named(&id, &principal)?;

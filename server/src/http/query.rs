@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use super::{App, openapi::Answered, problem::Problem, request_body::decoded, statement::Asked};
+use super::{App, openapi::Answered, problem::Problem, request_body::decoded, statement::Submitted};
 
 /// The header with the id of a query, by which it can be stopped.
 pub(super) const QUERY_ID: HeaderName = HeaderName::from_static(QueryId::HEADER);
@@ -143,8 +143,8 @@ async fn answer(
     only_reads: bool,
 ) -> Result<Response, Problem> {
     let prefer = Prefer::of(headers);
-    let asked = Asked::new(app, principal, &request, headers, only_reads)?;
-    if prefer.later { asked.later(app, principal, prefer.wait).await } else { asked.now(app).await }
+    let submitted = Submitted::new(app, principal, &request, headers, only_reads)?;
+    if prefer.later { submitted.later(app, principal, prefer.wait).await } else { submitted.now(app).await }
 }
 
 /// The preferences in `Prefer` (RFC 7240); unknown ones are ignored, as the RFC demands.

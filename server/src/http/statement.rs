@@ -45,7 +45,7 @@ const RESULT_ROWS: &str = "x-genomdb-result-rows";
 const RESULT_ROWS_SO_FAR: &str = "x-genomdb-result-rows-so-far";
 
 /// A statement that was received, and has not begun.
-pub(super) struct Asked {
+pub(super) struct Submitted {
     id: QueryId,
     query: Arc<RunningQuery>,
     statement: Statement,
@@ -60,7 +60,7 @@ enum Begun {
     Rows(Option<RecordBatch>, SendableRecordBatchStream),
 }
 
-impl Asked {
+impl Submitted {
     pub(super) fn new(
         app: &App,
         principal: &Principal,

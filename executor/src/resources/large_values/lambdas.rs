@@ -168,7 +168,7 @@ impl fmt::Display for InPieces {
     }
 }
 
-/// It exists for one call, and is part of no plan.
+/// The expression exists for one call, and is part of no plan.
 impl PartialEq for InPieces {
     fn eq(&self, other: &Self) -> bool {
         std::ptr::eq(self, other)

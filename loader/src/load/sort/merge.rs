@@ -12,7 +12,7 @@ use super::{
 use crate::{
     LoadError,
     load::{
-        batch::{Batch, Ordinals, Place, Pool},
+        batch::{Batch, Ordinals, Pool, SortKey},
         records::Sortable,
     },
 };
@@ -23,7 +23,7 @@ pub(crate) struct Merge<H> {
     order: Order,
     runs: Vec<Reader<H>>,
     /// The first record of each run that has one: its key, its ordinal, the run.
-    heads: BinaryHeap<Reverse<(Place, u64, usize)>>,
+    heads: BinaryHeap<Reverse<(SortKey, u64, usize)>>,
 }
 
 impl<H: Sortable> Merge<H> {
@@ -67,11 +67,11 @@ impl<H: Sortable> Merge<H> {
     }
 }
 
-fn head<H: Sortable>(run: &mut Reader<H>, order: Order) -> Result<Option<(Place, u64)>, LoadError> {
+fn head<H: Sortable>(run: &mut Reader<H>, order: Order) -> Result<Option<(SortKey, u64)>, LoadError> {
     if !run.advance()? {
         return Ok(None);
     }
     let (record, ordinal, _) = run.peek()?;
-    let (contig, start) = H::place_of(&record);
+    let (contig, start) = H::position_of(&record);
     Ok(Some((order.key(contig, start, ordinal), ordinal)))
 }

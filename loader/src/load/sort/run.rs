@@ -129,13 +129,13 @@ pub(crate) struct Sorted<H> {
 impl<H: Sortable> Sorted<H> {
     /// Returns the batch of a record, and its place there.
     #[expect(clippy::indexing_slicing, reason = "`order` holds the numbers that `sort` gave out")]
-    fn place(&self, index: usize) -> (&Batch<H>, usize) {
+    fn locate(&self, index: usize) -> (&Batch<H>, usize) {
         let number = self.order[index] as u32 as usize;
         (&self.batches[number >> self.row_bits], number & ((1 << self.row_bits) - 1))
     }
 
     fn get(&self, index: usize) -> (H::Record<'_>, u64) {
-        let (batch, row) = self.place(index);
+        let (batch, row) = self.locate(index);
         (batch.records.get(row), batch.ordinals.get(row))
     }
 
@@ -143,7 +143,7 @@ impl<H: Sortable> Sorted<H> {
     /// time; copied one by one, each would be waited for.
     fn fetch(&self, records: Range<usize>) {
         let byte = |index| {
-            let (batch, row) = self.place(index);
+            let (batch, row) = self.locate(index);
             batch.records.variable_bytes(row).first().copied().map_or(0, usize::from)
         };
         black_box(records.map(byte).sum::<usize>());

@@ -7,7 +7,7 @@ use genomdb_genome::{
 use proptest::prelude::*;
 
 use super::*;
-use crate::load::batch::{Ordinals, Place};
+use crate::load::batch::{Ordinals, SortKey};
 
 /// A record of the given place whose other fields tell it from the others.
 fn push(records: &mut Records, contig: Option<u32>, start: i64, seed: u64) {
@@ -51,7 +51,7 @@ fn batches_of(places: &[(Option<u32>, i64)], records_per_batch: usize) -> Vec<Ba
 fn check(places: &[(Option<u32>, i64)], records_per_batch: usize, memory_bytes: usize, threads: usize) {
     let folder = tempfile::tempdir().unwrap();
     let config = SortConfig {
-        order: Order::Place,
+        order: Order::Position,
         folder: folder.path().join("spill"),
         memory_bytes,
         threads,
@@ -66,7 +66,7 @@ fn check(places: &[(Option<u32>, i64)], records_per_batch: usize, memory_bytes: 
         .next()
         .map_or_else(Records::default, |batch| batch.records);
     let mut expected: Vec<usize> = (0..whole.len()).collect();
-    expected.sort_by_key(|&index| Place::of(&whole, index));
+    expected.sort_by_key(|&index| SortKey::of(&whole, index));
     let mut expected = expected.into_iter();
     while let Some(batch) = sorted.next_batch(config.batch_bytes, &Pool::default()).unwrap() {
         for index in 0..batch.records.len() {
@@ -131,7 +131,7 @@ fn merges_in_several_rounds_when_runs_are_many() {
 fn stops_when_cancelled_and_when_the_input_fails() {
     let folder = tempfile::tempdir().unwrap();
     let config = SortConfig {
-        order: Order::Place,
+        order: Order::Position,
         folder: folder.path().to_owned(),
         memory_bytes: 1,
         threads: 2,
@@ -153,7 +153,7 @@ fn stops_when_cancelled_and_when_the_input_fails() {
 #[test]
 fn a_spill_that_cannot_be_written_names_the_folder() {
     let config = SortConfig {
-        order: Order::Place,
+        order: Order::Position,
         folder: "/proc/genomdb-cannot-be".into(),
         memory_bytes: 1,
         threads: 2,
@@ -169,7 +169,7 @@ fn a_spill_that_cannot_be_written_names_the_folder() {
 fn many_runs_take_few_open_files() {
     let folder = tempfile::tempdir().unwrap();
     let config = SortConfig {
-        order: Order::Place,
+        order: Order::Position,
         folder: folder.path().to_owned(),
         memory_bytes: 1 << 20,
         threads: 2,

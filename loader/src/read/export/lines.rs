@@ -114,14 +114,14 @@ fn put(
 
 /// Reads the names that the variants of a source use.
 pub(super) fn used_names(stored: &Stored, summary: &SourceSummary) -> Result<UsedNames, LoadError> {
-    /// The places of FILTER, of the keys of INFO, and of FORMAT among the texts of a variant.
-    const PLACES: [u16; 3] = [4, 5, 6];
+    /// The indexes of FILTER, of the keys of INFO, and of FORMAT among the texts of a variant.
+    const INDEXES: [u16; 3] = [4, 5, 6];
     let mut used = UsedNames::default();
     for line in stored.root(summary)?.lines {
         for entry in stored.page(&line)?.entries() {
-            let block = stored.fields(entry, PLACES.map(Field::Value))?;
+            let block = stored.fields(entry, INDEXES.map(Field::Value))?;
             let names = [(&mut used.filters, ';'), (&mut used.info, ';'), (&mut used.format, ':')];
-            for (place, (names, separator)) in PLACES.into_iter().zip(names) {
+            for (place, (names, separator)) in INDEXES.into_iter().zip(names) {
                 let texts = block.text(place, &RowRanges::all(block.rows()))?;
                 let distinct: BTreeSet<&str> = texts.iter().flatten().collect();
                 let found = distinct.into_iter().flat_map(|text| text.split(separator));
