@@ -45,10 +45,11 @@ class Trial:
         return self.server.query(sql, settings, user)
 
 
-def run(trial: Trial, without: list[str]) -> bool:
+def run(trial: Trial, without: list[str], preferred: str | None) -> bool:
     """Runs the query and one random check; returns whether any applied. Raises `Mismatch` or `QueryError`."""
     # A weighted shuffle of all checks: leaving one out does not change the choice among the others.
     order = sorted(CHECKS, key=lambda name: trial.rng.expovariate(CHECKS[name][0]))
+    order.sort(key=lambda name: name != preferred)
     if trial.query.may_fail:
         return "duckdb" not in without and _fails_alike(trial)
     trial.rows = trial.execute(trial.query.sql)

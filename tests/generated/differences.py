@@ -17,9 +17,19 @@ def integer_type(name: str) -> str:
     return either(name, "BIGINT")
 
 
-def rank(call: str) -> str:
-    """Ranks are unsigned, so `/` by a signed integer is a decimal division; in DuckDB they are BIGINT."""
+def signed(call: str) -> str:
+    """Ranks and `cardinality` are unsigned, so `/` by a signed integer is a decimal division; in DuckDB they are BIGINT."""
     return f"CAST({call} AS BIGINT)"
+
+
+def is_decimal_mean(value: str) -> str:
+    """The mean of decimals is cut after four more digits; in DuckDB it is a DOUBLE."""
+    return f"(abs(avg({value})::DOUBLE - sum({value})::DOUBLE / count({value})) < 0.00001)"
+
+
+def in_session_zone(value: str) -> str:
+    """The result of AT TIME ZONE keeps that zone for its fields; in DuckDB they are those of the session's zone."""
+    return f"CAST({value} AS TIMESTAMPTZ)"
 
 
 def float_literal(value: float) -> str:

@@ -43,7 +43,7 @@ def main() -> int:
                 _run_dataset(options, list(batch), directory, report)
     if report.failures and options.replay is None:
         command = [sys.executable, sys.argv[0], f"--genomdb={options.genomdb}", f"--seed={options.seed}"]
-        command += [f"--nodes={options.nodes}"]
+        command += [f"--nodes={options.nodes}"] + [f"--prefer={options.prefer}"] * bool(options.prefer)
         command += [f"--only={name}" for name in options.only] + [
             f"--without={name}" for name in options.without
         ]
@@ -66,7 +66,7 @@ def _run_dataset(options: argparse.Namespace, indexes: list[int], directory: Pat
             generator = rng.choice(options.only or WEIGHTED_NAMES)
             trial = checks.Trial(rng, generate(rng, generator), server, oracle, directory, frames)
             try:
-                report.count(trial, compared=checks.run(trial, options.without))
+                report.count(trial, compared=checks.run(trial, options.without, options.prefer))
             except (checks.Mismatch, QueryError, ServerLost) as error:
                 report.count(trial, compared=isinstance(error, checks.Mismatch))
                 report.fail(index, generator, trial, error)
@@ -89,6 +89,7 @@ def _options() -> argparse.Namespace:
     add("--queries", type=int, default=1000, help="default: 1000")
     add("--only", action="append", default=[], choices=GENERATORS, metavar="GENERATOR", help="%(choices)s")
     add("--without", action="append", default=[], choices=checks.CHECKS, metavar="CHECK", help="%(choices)s")
+    add("--prefer", choices=checks.CHECKS, metavar="CHECK", help="use this check wherever it applies")
     add("--nodes", type=int, default=1, help="a cluster of so many nodes, which divides every query it can")
     add("--examples", type=int, default=1, help="examples for each kind of failure; default: 1")
     add("--replay", type=int, metavar="QUERY", help="run only this query, and print its statements")

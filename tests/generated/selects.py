@@ -108,8 +108,8 @@ def window(rng: Choices, scope: Scope) -> Query:
     function = aggregate(rng, scope, _WINDOW_AGGREGATES)
     values = [
         Item(f"{function.sql} OVER ({over}{rng.choice(_PEER_FRAMES)})", function.type),
-        Item(differences.rank(rng.choice(_ROW_WINDOWS).format(window=over, key=key)), "int"),
-        Item(differences.rank(f"{rng.choice(['rank', 'dense_rank'])}() OVER ({over})"), "int"),
+        Item(differences.signed(rng.choice(_ROW_WINDOWS).format(window=over, key=key)), "int"),
+        Item(differences.signed(f"{rng.choice(['rank', 'dense_rank'])}() OVER ({over})"), "int"),
     ]
     query = Query([*partition, Item(key, "int"), *rng.choices(values, [3, 2, 1])], scope)
     return replace(query, suffix=f" QUALIFY rank() OVER ({over}) <= 3") if rng.percent(20) else query

@@ -51,7 +51,7 @@ def depth(rng: Choices) -> Relation:
 
 def slop(rng: Choices) -> Relation:
     source, bases = table(rng, FEATURE_TABLES), rng.choice([0, 7, 500])
-    definition = f"""(SELECT chrom, greatest(start - {bases}, 0) AS start, "end" FROM {source.sql})"""
+    definition = f"""(SELECT chrom, start - least(start, {bases}) AS start, "end" FROM {source.sql})"""
     return Relation(either(f"slop({source.sql}, left => {bases})", definition), INTERVAL, source.contigs)
 
 

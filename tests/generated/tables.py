@@ -6,7 +6,7 @@ from random import Random
 
 import records
 from dialect import either, gql_only
-from differences import integer_type, numeric_attribute
+from differences import integer_type, numeric_attribute, signed
 from file_formats import BAM, BED, CSV, GFF3, VCF, FileFormat
 
 # Columns and calls on columns by type: `int`, `float`, `text`, `bool`, `ints`, `floats` or `texts`.
@@ -102,10 +102,12 @@ COHORT = {
         either("genotype_counts($.genotypes).het", _CALLS_WITH.format("is_het(s.GT)")),
         either("array_max(dosages($.genotypes, 1))::BIGINT", f"list_max({_DOSAGES})"),
         either(
-            "cardinality(array_positions(dosages($.genotypes, 1), 1))",
+            signed("cardinality(array_positions(dosages($.genotypes, 1), 1))"),
             f"len([1 FOR d IN {_DOSAGES} IF d = 1])",
         ),
-        either("cardinality(carriers($.genotypes))", _CALLS_WITH.format("regexp_matches(s.GT, '[1-9]')")),
+        either(
+            signed("cardinality(carriers($.genotypes))"), _CALLS_WITH.format("regexp_matches(s.GT, '[1-9]')")
+        ),
     ],
     "float": [gql_only("hwe($.genotypes)")],
 }

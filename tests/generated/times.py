@@ -1,6 +1,7 @@
 """Dates, timestamps with and without a zone, and their arithmetic, computed from the integers of any table."""
 
 import selects
+from differences import in_session_zone
 from expressions import expand
 from relations import table
 from scope import Choices, Query, Relation, Scope
@@ -33,7 +34,10 @@ _PRODUCTIONS = {
         "date_trunc({unit}, {timestamp})",
         "coalesce({timestamp}, {timestamp})",
     ],
-    "zoned": ["least({zoned}, {zoned})", "(date_trunc('day', {timestamp}) AT TIME ZONE {zone})"],
+    "zoned": [
+        "least({zoned}, {zoned})",
+        in_session_zone("date_trunc('day', {timestamp}) AT TIME ZONE {zone}"),
+    ],
     "int": [
         "CAST({day_part}({date}) AS BIGINT)",
         "CAST({day_part}({timestamp}) AS BIGINT)",

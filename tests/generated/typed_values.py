@@ -2,6 +2,7 @@
 
 import selects
 from dialect import either
+from differences import is_decimal_mean
 from expressions import expand
 from relations import table
 from scope import Choices, Item, Query, Scope
@@ -47,7 +48,7 @@ def decimal_arithmetic(rng: Choices) -> Query:
     values = [f"({first} {operator} {second})" for operator in "+-*"]
     values += [f"({first} * {expand(rng, scope, '({int} % 100)')})", f"round({first}, 1)", f"abs({second})"]
     value = rng.choice(values)
-    function = rng.choice(["sum({})", "max({})", "sum(DISTINCT {})", "avg({})"])
+    function = rng.choice(["sum({})", "max({})", "sum(DISTINCT {})", is_decimal_mean("{0}")])
     if rng.percent(50):
         return Query([Item(value, "inexact"), Item(f"({first} < {value})", "bool")], scope, row_wise=True)
     total = Item(function.format(value), "inexact")
