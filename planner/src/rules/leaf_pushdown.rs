@@ -34,7 +34,7 @@ impl OptimizerRule for LeafPushdownRule {
 
     fn rewrite(&self, plan: LogicalPlan, config: &dyn OptimizerConfig) -> Result<Transformed<LogicalPlan>> {
         let search = plan.apply_with_subqueries(|node| match node {
-            LogicalPlan::Projection(projection) if projection.expr.iter().any(changes_only_qualifier) => {
+            LogicalPlan::Projection(projection) if projection.expr.iter().any(loses_qualifier) => {
                 Ok(TreeNodeRecursion::Stop)
             }
             // The mark takes its qualifier from the columns that the join reads, and an extracted field has none.
@@ -62,11 +62,13 @@ fn stop_at_field(expr: &Expr) -> Result<TreeNodeRecursion> {
     Ok(if is_field { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
 }
 
-/// Whether an expression is like `a.x AS b.x`, which the rules take for `a.x`.
-fn changes_only_qualifier(expr: &Expr) -> bool {
+/// Whether the rules would drop the qualifier of an alias. They take `a.x AS b.x` for `a.x`, and the NULL that replaces
+/// an extracted field of an empty side of a join for an extraction of their own.
+fn loses_qualifier(expr: &Expr) -> bool {
     let Expr::Alias(alias) = expr else { return false };
-    let Expr::Column(column) = alias.expr.as_ref() else { return false };
-    alias.relation.is_some() && alias.name == column.name && alias.relation != column.relation
+    let is_same_name = |column: &Column| alias.name == column.name && alias.relation != column.relation;
+    alias.relation.is_some()
+        && (alias.name.starts_with(EXTRACTED) || alias.expr.try_as_col().is_some_and(is_same_name))
 }
 
 /// Restores the order of the columns, which the rules may change although the nodes above count on it.
