@@ -226,7 +226,7 @@ impl Machine {
                     self.trace.event(format_args!("node {} does not join: {reason}", self.node));
                     Runtime::sleep(Duration::from_millis(500)).await;
                 }
-                Err(damage) if damage.is_damage() && self.is_outdated() => {
+                Err(damage) if damage.is_damage() && self.may_be_damaged() => {
                     self.trace.event(format_args!("node {} does not start: {damage}", self.node));
                     Runtime::sleep(Duration::from_millis(500)).await;
                 }
@@ -278,9 +278,9 @@ impl Machine {
             address: address.clone(),
             seeds: config.join.clone(),
         };
-        let expect_outdated =
-            |damage| assert!(self.is_outdated(), "node {} does not open: {damage}", self.node);
-        let node = cluster::start_node(&config, folder, (who, founds), &neighbours, &expect_outdated).await?;
+        let expect_damage =
+            |damage| assert!(self.may_be_damaged(), "node {} does not open: {damage}", self.node);
+        let node = cluster::start_node(&config, folder, (who, founds), &neighbours, &expect_damage).await?;
         self.set_id(Some(who.node));
         transport.learn(&[Peer { node: who.node, address }]);
         self.network.serve(self.node, life, identity, Arc::new(NodeHandler(Arc::downgrade(&node))));
@@ -299,6 +299,11 @@ impl Machine {
     pub(super) fn is_well(&self) -> bool {
         let state = self.state.lock();
         state.running.is_some() && !state.dying && !state.damaged
+    }
+
+    /// Returns whether a start may find damage: the disk is an old one, or replaying the log reads a damaged page.
+    fn may_be_damaged(&self) -> bool {
+        self.is_outdated() || self.state.lock().damaged
     }
 
     pub(super) fn set_damaged(&self, damaged: bool) {
