@@ -25,7 +25,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
-use crate::{Config, LoadError, PathCheck, load::Wish};
+use crate::{Config, LoadError, PathCheck, load::LoadSettings};
 use data_file::DataFile;
 pub use location::{DistantFile, Fetch, Place};
 pub use parts::{FilePart, FileParts};
@@ -69,12 +69,12 @@ impl FileTable {
     /// If a file cannot be read or is damaged, or they are of several kinds or do not fit together.
     pub fn open(
         name: &str,
-        places: Vec<Place>,
+        locations: Vec<Place>,
         storage: &Storage,
         config: &Config,
         stopped: &Stopped,
     ) -> Result<Self, LoadError> {
-        Self::open_with(name, places, storage, config, stopped, &FileOptions::default())
+        Self::open_with(name, locations, storage, config, stopped, &FileOptions::default())
     }
 
     /// Opens files as [`FileTable::open`] does, with options.
@@ -84,19 +84,20 @@ impl FileTable {
     /// As [`FileTable::open`].
     pub fn open_with(
         name: &str,
-        places: Vec<Place>,
+        locations: Vec<Place>,
         storage: &Storage,
         config: &Config,
         stopped: &Stopped,
         options: &FileOptions,
     ) -> Result<Self, LoadError> {
-        let (mut table, mut files) = (None::<TableEntry>, Vec::with_capacity(places.len()));
-        for place in places {
+        let (mut table, mut files) = (None::<TableEntry>, Vec::with_capacity(locations.len()));
+        for location in locations {
             let schema = table.as_ref().filter(|table| table.kind == TableKind::Rows);
-            let check = matches!(place, Place::Here(_))
+            let check = matches!(location, Place::Here(_))
                 .then(|| options.check.clone().unwrap_or_else(|| Arc::new(|_| true)));
-            let wish = Wish::to_read(storage, config, options.read.clone(), check);
-            let mut file = DataFile::open(place, wish, stopped, schema.map(|table| table.schema.clone()))?;
+            let settings = LoadSettings::to_read(storage, config, options.read.clone(), check);
+            let mut file =
+                DataFile::open(location, settings, stopped, schema.map(|table| table.schema.clone()))?;
             let entry = table.get_or_insert_with(|| TableEntry::new(TableId(0), "", name, file.kind()));
             if entry.kind != file.kind() {
                 let first = files.first().map(DataFile::name).unwrap_or_default();

@@ -113,7 +113,7 @@ pub fn load_with(
     let input = Input::new(source, &config.spill_folder).until(cancel);
     let options = OpenOptions { reference, threads: config.threads };
     let (finds_contigs, replaced) = (false, replace.then(|| Arc::new(Replaced::new(name.is_some()))));
-    let wish = Wish {
+    let settings = LoadSettings {
         dataset,
         table,
         name: name.or_else(|| replace.then(|| input.name())),
@@ -128,7 +128,7 @@ pub fn load_with(
         tolerance,
         config,
     };
-    let report = load_any(storage, (input, wish), Reporter::new(on_progress), cancel, started);
+    let report = load_any(storage, (input, settings), Reporter::new(on_progress), cancel, started);
     let is_cut_off = |error: &LoadError| cancel.is_cancelled() && matches!(error, LoadError::Format(_));
     let report = report.map_err(|error| if is_cut_off(&error) { LoadError::Cancelled } else { error })?;
     Ok((report, replaced.and_then(|replaced| replaced.garbage(storage))))
@@ -136,25 +136,27 @@ pub fn load_with(
 
 fn load_any(
     storage: &Storage,
-    (input, wish): (Input, Wish),
+    (input, settings): (Input, LoadSettings),
     reporter: Reporter<'_>,
     cancel: &CancelToken,
     started: Instant,
 ) -> Result<LoadReport, LoadError> {
-    if wish.assembly.is_some() {
-        return load_kind::<AssemblyCodec>(storage, (input, wish), reporter, cancel, started);
+    if settings.assembly.is_some() {
+        return load_kind::<AssemblyCodec>(storage, (input, settings), reporter, cancel, started);
     }
-    let format = format_with(input.source(false), &wish.read)?;
+    let format = format_with(input.source(false), &settings.read)?;
     match format {
-        Format::Features(_) if tabular::is_for_rows(storage, &input, &wish)? => {
-            tabular::load(storage, (input, wish), format, reporter, cancel, started)
+        Format::Features(_) if tabular::is_for_rows(storage, &input, &settings)? => {
+            tabular::load(storage, (input, settings), format, reporter, cancel, started)
         }
-        Format::Features(_) => load_kind::<FeatureCodec>(storage, (input, wish), reporter, cancel, started),
+        Format::Features(_) => {
+            load_kind::<FeatureCodec>(storage, (input, settings), reporter, cancel, started)
+        }
         Format::Sam | Format::Bam | Format::Cram => {
-            load_kind::<AlignmentCodec>(storage, (input, wish), reporter, cancel, started)
+            load_kind::<AlignmentCodec>(storage, (input, settings), reporter, cancel, started)
         }
         Format::Vcf | Format::Bcf => {
-            load_kind::<VariantCodec>(storage, (input, wish), reporter, cancel, started)
+            load_kind::<VariantCodec>(storage, (input, settings), reporter, cancel, started)
         }
         Format::Csv
         | Format::Tsv
@@ -163,34 +165,34 @@ fn load_any(
         | Format::Json
         | Format::Arrow
         | Format::Fasta
-        | Format::Fastq => tabular::load(storage, (input, wish), format, reporter, cancel, started),
+        | Format::Fastq => tabular::load(storage, (input, settings), format, reporter, cancel, started),
     }
 }
 
 /// Loads a file of one kind of records.
 fn load_kind<K: Kind>(
     storage: &Storage,
-    (input, wish): (Input, Wish),
+    (input, settings): (Input, LoadSettings),
     reporter: Reporter<'_>,
     cancel: &CancelToken,
     started: Instant,
 ) -> Result<LoadReport, LoadError> {
-    let (mut job, reader) = Job::<K>::prepare(storage, (input, wish), None, reporter, cancel)?;
+    let (mut job, reader) = Job::<K>::prepare(storage, (input, settings), None, reporter, cancel)?;
     let error = match job.run(reader, started) {
         Ok(report) => return Ok(report),
         Err(error) => error,
     };
     leftovers::undo(storage, job.target.table, job.target.source, &error);
-    let Job { input, mut wish, reporter, .. } = job;
+    let Job { input, mut settings, reporter, .. } = job;
     let is_unlisted = matches!(error, LoadError::Format(FormatError::UnlistedContig { .. }));
-    if !is_unlisted || std::mem::replace(&mut wish.finds_contigs, true) {
+    if !is_unlisted || std::mem::replace(&mut settings.finds_contigs, true) {
         return Err(error);
     }
-    load_kind::<K>(storage, (input, wish), reporter, cancel, started)
+    load_kind::<K>(storage, (input, settings), reporter, cancel, started)
 }
 
 /// A request for a load, without its file.
-pub(crate) struct Wish {
+pub(crate) struct LoadSettings {
     pub(crate) dataset: String,
     /// The table; empty for the one in which records of the file's kind usually are.
     pub(crate) table: String,
@@ -211,7 +213,7 @@ pub(crate) struct Wish {
     pub(crate) config: Config,
 }
 
-impl Wish {
+impl LoadSettings {
     /// Returns the options for reading a file that is not loaded.
     pub(crate) fn to_read(
         storage: &Storage,
@@ -241,7 +243,7 @@ impl Wish {
 /// A load whose file fits its table.
 struct Job<'a, K> {
     input: Input,
-    wish: Wish,
+    settings: LoadSettings,
     header: Header,
     /// The contigs of the header, as the table calls them.
     named: Contigs,
@@ -257,27 +259,28 @@ impl<'a, K: Kind> Job<'a, K> {
     /// Opens the file and takes the numbers of table and source.
     fn prepare(
         storage: &Storage,
-        (input, mut wish): (Input, Wish),
+        (input, mut settings): (Input, LoadSettings),
         planned: Option<&TableEntry>,
         reporter: Reporter<'a>,
         cancel: &'a CancelToken,
     ) -> Result<(Self, Reader<K>), LoadError> {
-        if wish.table.is_empty() {
-            wish.table = K::TABLE.usual_table().to_owned();
+        if settings.table.is_empty() {
+            settings.table = K::TABLE.usual_table().to_owned();
         }
         let file = input.path();
-        if wish.tolerance.on_bad_record == OnBadRecord::Skip {
-            let origin = Origin { dataset: &wish.dataset, table: &wish.table, file: &file };
+        if settings.tolerance.on_bad_record == OnBadRecord::Skip {
+            let origin = Origin { dataset: &settings.dataset, table: &settings.table, file: &file };
             origin.check(&*read_catalog(storage)?)?;
         }
-        let reader = K::open(&input, &wish, false)?;
+        let reader = K::open(&input, &settings, false)?;
         let (header, format) = (reader.header().clone(), reader.format());
         let samples = header.samples.len();
-        if samples > 1 && wish.sample.is_some() {
+        if samples > 1 && settings.sample.is_some() {
             return Err(LoadError::SeveralSamples { file, count: samples });
         }
-        let to = Destination { dataset: &wish.dataset, table: &wish.table, file: &file, kind: K::TABLE };
-        let named = as_named(storage, (&wish.dataset, &wish.table), &header.contigs)?;
+        let to =
+            Destination { dataset: &settings.dataset, table: &settings.table, file: &file, kind: K::TABLE };
+        let named = as_named(storage, (&settings.dataset, &settings.table), &header.contigs)?;
         let (reservation, contigs) = reserve(storage, to, &named, planned)?;
         let names = own_names(&header.contigs, &named, &contigs.ids);
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
@@ -289,7 +292,7 @@ impl<'a, K: Kind> Job<'a, K> {
             Target { file, format, samples, storage, table, source, entry, is_held_back, quota, line_ends };
         let kind = PhantomData;
         Ok((
-            Self { input, wish, header, named, target, reservation, contigs, cancel, reporter, kind },
+            Self { input, settings, header, named, target, reservation, contigs, cancel, reporter, kind },
             reader,
         ))
     }
@@ -298,10 +301,14 @@ impl<'a, K: Kind> Job<'a, K> {
     fn run(&mut self, reader: Reader<K>, started: Instant) -> Result<LoadReport, LoadError> {
         let (written, mut content, sorted_here) = self.write(reader)?;
         let catalog = crate::catalog::read_catalog(&self.target.storage)?;
-        content.slips.extend(conflicts::contig_lengths(&catalog, &self.wish.dataset, &self.header.contigs));
+        content.slips.extend(conflicts::contig_lengths(
+            &catalog,
+            &self.settings.dataset,
+            &self.header.contigs,
+        ));
         if K::TABLE == TableKind::Variants {
             content.slips.extend(fields::warnings(&self.header, &written.fields_seen));
-            if let Some(table) = catalog.table(&self.wish.dataset, &self.wish.table)
+            if let Some(table) = catalog.table(&self.settings.dataset, &self.settings.table)
                 && !table.sources.is_empty()
             {
                 let found = fields::fields(&self.header, &written.fields_seen);
@@ -310,12 +317,12 @@ impl<'a, K: Kind> Job<'a, K> {
         }
         self.reporter.report(content.progress(Phase::Publishing, content.records));
         self.cancel.check()?;
-        self.wish.find_replaced(&self.target.storage)?;
+        self.settings.find_replaced(&self.target.storage)?;
         let (name, set_aside) = self.publish(&written, &mut content)?;
-        content.slips.extend(self.wish.warning_of_name(&self.input, &name));
+        content.slips.extend(self.settings.warning_of_name(&self.input, &name));
         Ok(LoadReport {
             table: self.target.table,
-            table_name: self.wish.table.clone(),
+            table_name: self.settings.table.clone(),
             source: self.target.source,
             name,
             format: self.target.format,
@@ -342,21 +349,26 @@ impl<'a, K: Kind> Job<'a, K> {
         }
         let load = Incomplete {
             storage,
-            config: &self.wish.config,
-            origin: Origin { dataset: &self.wish.dataset, table: &self.wish.table, file: &self.target.file },
-            is_named: self.wish.name.is_some(),
+            config: &self.settings.config,
+            origin: Origin {
+                dataset: &self.settings.dataset,
+                table: &self.settings.table,
+                file: &self.target.file,
+            },
+            is_named: self.settings.name.is_some(),
             cancel: self.cancel,
         };
         let named = |name: &str, rows: &Unpublished<'_>| {
             publish(storage, &Finished { name: Some(name), ..finished.clone() }, Some(rows))
         };
-        let name_in = |catalog: &_| self.wish.replaced_name().map_or_else(|| finished.name_in(catalog), Ok);
+        let name_in =
+            |catalog: &_| self.settings.replaced_name().map_or_else(|| finished.name_in(catalog), Ok);
         let (name, rows) = load.publish(&mut content.set_aside, name_in, named)?;
         Ok((name, Some(rows)))
     }
 
     fn destination(&self) -> Destination<'_> {
-        let Wish { dataset, table, .. } = &self.wish;
+        let LoadSettings { dataset, table, .. } = &self.settings;
         Destination { dataset, table, file: &self.target.file, kind: K::TABLE }
     }
 
@@ -369,12 +381,12 @@ impl<'a, K: Kind> Job<'a, K> {
             named: &self.named,
             format: self.target.format,
             written,
-            replaced: self.wish.replaced.as_deref(),
+            replaced: self.settings.replaced.as_deref(),
             checksum: content.checksum,
-            force: self.wish.force,
-            name: self.wish.name.as_deref(),
+            force: self.settings.force,
+            name: self.settings.name.as_deref(),
             default_name: self.input.name(),
-            sample: self.wish.sample.as_deref(),
+            sample: self.settings.sample.as_deref(),
         }
     }
 
@@ -386,7 +398,7 @@ impl<'a, K: Kind> Job<'a, K> {
             Err(Stop::OutOfOrder) => {}
         }
         leftovers::erase(&self.target.storage, [(self.target.table, self.target.source)])?;
-        let reader = K::open(&self.input, &self.wish, true)?;
+        let reader = K::open(&self.input, &self.settings, true)?;
         if *reader.header() != self.header {
             return Err(LoadError::FileChanged { file: self.target.file.clone() });
         }
@@ -397,7 +409,7 @@ impl<'a, K: Kind> Job<'a, K> {
     /// Writes a file that is sorted, whatever its header says; stops at the first record out of order.
     fn write_as_it_comes(&mut self, reader: Reader<K>) -> Result<(Written, Content), Stop> {
         let pool = Pool::default();
-        let config = &self.wish.config;
+        let config = &self.settings.config;
         let mut intake = Intake::new(reader, &self.contigs.ids, config);
         let mut next = || {
             let batch = intake.next_batch(&pool)?;
@@ -417,7 +429,7 @@ impl<'a, K: Kind> Job<'a, K> {
 
     fn write_sorted(&mut self, reader: Reader<K>) -> Result<(Written, Content), LoadError> {
         let pool = Pool::default();
-        let config = &self.wish.config;
+        let config = &self.settings.config;
         let mut intake = Intake::new(reader, &self.contigs.ids, config);
         let sort_config = SortConfig {
             order: Order::Position,

@@ -30,7 +30,9 @@ use super::{
 };
 use crate::{
     LoadError,
-    load::{Wish, contigs::reconcile, fields, input::Input, kind::Kind, publish::samples, tabular::Rows},
+    load::{
+        LoadSettings, contigs::reconcile, fields, input::Input, kind::Kind, publish::samples, tabular::Rows,
+    },
 };
 
 /// The most bytes of regions that stay in memory from the search for their tags to the query itself.
@@ -41,7 +43,7 @@ const SURVEYED_BYTES_MAX: u64 = 8 << 20;
 
 /// A file that is read where it lies.
 pub(super) struct DataFile {
-    place: Place,
+    location: Place,
     /// Ends reading while the file is opened, which may take long.
     stopped: Option<Stopped>,
     pub(super) format: Format,
@@ -56,8 +58,8 @@ pub(super) struct DataFile {
     index: OnceLock<Option<Index>>,
     /// Regions that were read, and their bytes as [`DataFile::source`] gives them, for the query that needs them next.
     kept: Mutex<Option<(RegionSet, Vec<u8>)>>,
-    pub(super) wish: Wish,
-    /// The columns of a file without places.
+    pub(super) settings: LoadSettings,
+    /// The columns of a file without coordinates.
     schema: Option<SchemaRef>,
     /// The reader that found these, for the first query.
     opened: Mutex<Option<Rows>>,
@@ -65,7 +67,7 @@ pub(super) struct DataFile {
 
 impl fmt::Debug for DataFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("DataFile").field("place", &self.place).finish_non_exhaustive()
+        f.debug_struct("DataFile").field("location", &self.location).finish_non_exhaustive()
     }
 }
 
@@ -90,8 +92,8 @@ impl DirectKind for AlignmentCodec {
     }
 
     fn reader(file: &DataFile, source: Source) -> Result<Reader<Self>, FormatError> {
-        let known = Some(Arc::clone(&file.wish.references));
-        genomdb_formats::open_knowing(source, &file.wish.options, file.wish.tolerance, known)
+        let known = Some(Arc::clone(&file.settings.references));
+        genomdb_formats::open_knowing(source, &file.settings.options, file.settings.tolerance, known)
     }
 
     fn narrow(reader: &mut Reader<Self>, fields: &BTreeSet<Field>) {
@@ -105,8 +107,8 @@ impl DirectKind for AlignmentCodec {
 
 impl DirectKind for VariantCodec {
     fn header(file: &DataFile) -> Result<Header, LoadError> {
-        let options = &file.wish.options;
-        let reader = VariantReader::open(file.head()?, options, file.wish.tolerance, None)?;
+        let options = &file.settings.options;
+        let reader = VariantReader::open(file.head()?, options, file.settings.tolerance, None)?;
         let mut header = reader.header().clone();
         match file.index()? {
             Some(index) => header.contigs = with_names(&header.contigs, index.names()),
@@ -120,7 +122,7 @@ impl DirectKind for VariantCodec {
 
     fn reader(file: &DataFile, source: Source) -> Result<Reader<Self>, FormatError> {
         let contigs = Some(file.header.contigs.clone());
-        VariantReader::open(source, &file.wish.options, file.wish.tolerance, contigs)
+        VariantReader::open(source, &file.settings.options, file.settings.tolerance, contigs)
     }
 
     fn fault(
@@ -139,19 +141,19 @@ impl DirectKind for FeatureCodec {
                 let contigs = with_names(&Contigs::default(), index.names());
                 Header { contigs, text: feature_header(file.whole())?, ..Header::default() }
             }
-            None => Survey::with_options(file.whole(), &file.wish.options, &file.wish.read)?.header,
+            None => Survey::with_options(file.whole(), &file.settings.options, &file.settings.read)?.header,
         })
     }
 
     fn reader(file: &DataFile, source: Source) -> Result<Reader<Self>, FormatError> {
         let format = file.format.features().unwrap_or(FeatureFormat::Bed);
         let survey = Survey { format, header: file.header.clone() };
-        FeatureReader::open(source, &file.wish.options, file.wish.tolerance, survey)
+        FeatureReader::open(source, &file.settings.options, file.settings.tolerance, survey)
     }
 }
 
-pub(super) fn unreadable(place: &Place, source: io::Error) -> FormatError {
-    FormatError::Io { file: place.address().into(), source }
+pub(super) fn unreadable(location: &Place, source: io::Error) -> FormatError {
+    FormatError::Io { file: location.address().into(), source }
 }
 
 /// Reads bytes until a query is stopped.
@@ -178,19 +180,19 @@ fn with_names(contigs: &Contigs, names: &[String]) -> Contigs {
 }
 
 impl DataFile {
-    /// Opens a file; rows without places get the columns of `table` if there is one.
+    /// Opens a file; rows without coordinates get the columns of `table` if there is one.
     pub(super) fn open(
-        place: Place,
-        wish: Wish,
+        location: Place,
+        settings: LoadSettings,
         stopped: &Stopped,
         table: Option<SchemaRef>,
     ) -> Result<Self, LoadError> {
-        let place = remembered(place);
-        let format = format_with(place.source(), &wish.read)?;
-        let beside = place.index(format).map_err(|source| unreadable(&place, source))?;
+        let location = remembered(location);
+        let format = format_with(location.source(), &settings.read)?;
+        let beside = location.index(format).map_err(|source| unreadable(&location, source))?;
         let mut file = Self {
             beside,
-            place,
+            location,
             stopped: Some(Arc::clone(stopped)),
             format,
             header: Header::default(),
@@ -198,7 +200,7 @@ impl DataFile {
             field_warnings: Vec::new(),
             index: OnceLock::new(),
             kept: Mutex::default(),
-            wish,
+            settings,
             schema: None,
             opened: Mutex::new(None),
         };
@@ -214,7 +216,7 @@ impl DataFile {
             }
             TableKind::Features => file.header = FeatureCodec::header(&file)?,
             TableKind::Sequences | TableKind::Rows => {
-                let rows = Rows::open(&file.input(), format, &file.wish, table)?;
+                let rows = Rows::open(&file.input(), format, &file.settings, table)?;
                 check_schema(rows.schema())?;
                 file.schema = Some(rows.widened_schema().clone());
                 file.opened = Mutex::new(Some(rows));
@@ -226,15 +228,15 @@ impl DataFile {
 
     pub(super) fn has_new_index(&self) -> bool {
         !matches!(self.beside, SidecarIndex::Index(_))
-            && matches!(self.place.index(self.format), Ok(SidecarIndex::Index(_)))
+            && matches!(self.location.index(self.format), Ok(SidecarIndex::Index(_)))
     }
 
     fn bytes(&self) -> u64 {
-        self.place.size()
+        self.location.size()
     }
 
     pub(super) fn name(&self) -> String {
-        self.place.address()
+        self.location.address()
     }
 
     /// Returns the kind of the table that the file would become.
@@ -263,7 +265,7 @@ impl DataFile {
         table.sources.push(SourceSummary {
             // No query reads more files than a u32 can number.
             id: SourceId(table.sources.len() as u32),
-            name: self.place.name(),
+            name: self.location.name(),
             format: self.format.to_string(),
             records: 0,
             bytes: self.bytes(),
@@ -282,21 +284,21 @@ impl DataFile {
         self.schema = self.schema.as_ref().map(|_| schema.clone());
     }
 
-    /// Returns a reader of rows without places, from the first on.
+    /// Returns a reader of rows without coordinates, from the first on.
     pub(super) fn rows(&self) -> Result<Rows, LoadError> {
         match self.opened.lock().take().filter(|rows| Some(rows.schema()) == self.schema.as_ref()) {
             Some(rows) => Ok(rows),
-            None => Rows::open(&self.input(), self.format, &self.wish, self.schema.clone()),
+            None => Rows::open(&self.input(), self.format, &self.settings, self.schema.clone()),
         }
     }
 
     fn whole(&self) -> Source {
-        match (&self.stopped, self.place.open()) {
+        match (&self.stopped, self.location.open()) {
             (Some(stopped), Ok(reader)) => {
                 let reader = Box::new(Stoppable { reader, stopped: Arc::clone(stopped) });
                 Source::Reader { name: self.name(), reader }
             }
-            _ => self.place.source(),
+            _ => self.location.source(),
         }
     }
 
@@ -306,7 +308,7 @@ impl DataFile {
     }
 
     fn input(&self) -> Input {
-        Input::new(self.place.source(), &self.wish.config.spill_folder)
+        Input::new(self.location.source(), &self.settings.config.spill_folder)
     }
 
     /// Returns the bytes of the records that may lie in `regions`, behind the header; all if there is no index.
@@ -316,7 +318,7 @@ impl DataFile {
             return Ok(Source::Reader { name, reader: Box::new(Cursor::new(bytes)) });
         }
         let Some(parts) = self.parts(regions)? else { return Ok(self.whole()) };
-        let file = self.place.open().map_err(|source| unreadable(&self.place, source))?;
+        let file = self.location.open().map_err(|source| unreadable(&self.location, source))?;
         Ok(Source::Reader { name, reader: parts.reader(file) })
     }
 
@@ -328,7 +330,7 @@ impl DataFile {
         };
         let mut first = Vec::new();
         let read = reader.by_ref().take(KEPT_BYTES_MAX).read_to_end(&mut first);
-        let length = read.map_err(|source| unreadable(&self.place, source))?;
+        let length = read.map_err(|source| unreadable(&self.location, source))?;
         if (length as u64) < KEPT_BYTES_MAX {
             *self.kept.lock() = regions.cloned().map(|regions| (regions, first.clone()));
         }
@@ -350,8 +352,8 @@ impl DataFile {
 
     /// Returns the index of the file; `None` if there is none that fits.
     fn index(&self) -> Result<Option<&Index>, LoadError> {
-        if let (None, SidecarIndex::Index(place)) = (self.index.get(), &self.beside) {
-            let index = Index::read(place, (&self.place, self.format))?;
+        if let (None, SidecarIndex::Index(location)) = (self.index.get(), &self.beside) {
+            let index = Index::read(location, (&self.location, self.format))?;
             return Ok(self.index.get_or_init(|| index).as_ref());
         }
         Ok(self.index.get().and_then(Option::as_ref))

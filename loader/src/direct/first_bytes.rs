@@ -21,10 +21,10 @@ struct Remembered {
     first: Arc<OnceLock<Bytes>>,
 }
 
-/// Returns the place of a file that will be read several times from its beginning.
-pub(super) fn remembered(place: Place) -> Place {
-    match place {
-        Place::Here(_) => place,
+/// Returns the location of a file that will be read several times from its beginning.
+pub(super) fn remembered(location: Place) -> Place {
+    match location {
+        Place::Here(_) => location,
         Place::There(file) => Place::There(Arc::new(Remembered { file, first: Arc::default() })),
     }
 }

@@ -33,14 +33,17 @@ pub(super) enum Parts {
 
 impl Index {
     /// Reads the index of a file; `None` if it is not one for its format.
-    pub(super) fn read(place: &Place, (file, format): (&Place, Format)) -> Result<Option<Self>, LoadError> {
+    pub(super) fn read(
+        location: &Place,
+        (file, format): (&Place, Format),
+    ) -> Result<Option<Self>, LoadError> {
         let format = format.indexed();
-        let bytes = |place: &Place, length: u64| {
+        let bytes = |location: &Place, length: u64| {
             let mut bytes = Vec::new();
-            let read = place.open().and_then(|file| file.take(length).read_to_end(&mut bytes));
-            read.map(|_| bytes).map_err(|source| unreadable(place, source))
+            let read = location.open().and_then(|file| file.take(length).read_to_end(&mut bytes));
+            read.map(|_| bytes).map_err(|source| unreadable(location, source))
         };
-        let (name, content) = (place.address(), bytes(place, u64::MAX)?);
+        let (name, content) = (location.address(), bytes(location, u64::MAX)?);
         let index = match format {
             Some(format) => RegionIndex::of(&name, content, format)?.map(Self::Blocks),
             // The mark that ends a file of an older version is another one.
@@ -51,13 +54,13 @@ impl Index {
         else {
             return Ok(None);
         };
-        if place.age_beside(file).is_some() {
+        if location.age_beside(file).is_some() {
             // The index may be that of an earlier file.
             let fits = index.ends_where(file, last).map_err(|source| unreadable(file, source))?;
             return Ok(fits.then_some(index));
         }
         if last > file.size() {
-            let message = format!("it is truncated: its index {} points after its end", place.name());
+            let message = format!("it is truncated: its index {} points after its end", location.name());
             return Err(unreadable(file, io::Error::new(io::ErrorKind::UnexpectedEof, message)).into());
         }
         Ok(Some(index))
@@ -92,7 +95,7 @@ impl Index {
         }
     }
 
-    /// Returns the parts with the header and the records in some regions; `None` if the index has no records with places.
+    /// Returns the parts with the header and the records in some regions; `None` if the index has no records with coordinates.
     pub(super) fn parts(&self, regions: &[(usize, Range<u64>)], has_unplaced: bool) -> Option<Parts> {
         Some(match self {
             Self::Blocks(index) => {

@@ -34,7 +34,7 @@ use crate::{
 /// A function that makes the rows of a part of a file, on any thread.
 pub type FilePart = Box<dyn FnOnce() -> Result<PartRows, LoadError> + Send>;
 
-/// The parts of files in their order, each with the place of its file; nothing follows an error.
+/// The parts of files in their order, each with the position of its file; nothing follows an error.
 pub type FileParts = Box<dyn Iterator<Item = Result<(usize, FilePart), LoadError>> + Send>;
 
 /// The parts of one file.
@@ -130,7 +130,7 @@ where
     let (mut reader, mut read) = (Some(reader), 0);
     Ok(Box::new(std::iter::from_fn(move || {
         let mut records = maker.pool.take();
-        let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.wish.config.batch_bytes);
+        let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.settings.config.batch_bytes);
         warn.report(reader.as_ref()?.slips());
         match is_more {
             Ok(true) => {}
@@ -180,7 +180,7 @@ impl<K: DirectKind> Maker<K> {
     }
 }
 
-/// Makes blocks of records in the order of their places.
+/// Makes blocks of records in the order of their positions.
 fn encoded<E: Encoder>(
     encoder: &mut E,
     batch: &Arc<Batch<E::Head>>,
@@ -192,14 +192,14 @@ fn encoded<E: Encoder>(
     cuts.iter().map(|cut| encode(encoder, cut, file)).collect()
 }
 
-/// Sorts records by their places, if they are not in this order.
+/// Sorts records by their positions, if they are not in this order.
 fn in_order<H: genomdb_genome::Head>(batch: Batch<H>) -> Batch<H> {
-    let place = |index: &usize| SortKey::of(&batch.records, *index);
-    if (0..batch.records.len()).is_sorted_by_key(|index| place(&index)) {
+    let position = |index: &usize| SortKey::of(&batch.records, *index);
+    if (0..batch.records.len()).is_sorted_by_key(|index| position(&index)) {
         return batch;
     }
     let mut order: Vec<usize> = (0..batch.records.len()).collect();
-    order.sort_by_key(place);
+    order.sort_by_key(position);
     let mut records = Arena::default();
     order.iter().for_each(|index| records.push(&batch.records.get(*index)));
     let ordinals = Ordinals::Listed(order.iter().map(|index| batch.ordinals.get(*index)).collect());
@@ -218,7 +218,7 @@ pub(super) fn tags(
 ) -> Result<Vec<(TagKey, TagType)>, LoadError> {
     let mut reader = AlignmentCodec::reader(file, file.source_to_read_twice(regions)?)?;
     let (mut records, mut seen) = (Arena::default(), Vec::new());
-    while reader.read_batch(&mut records, file.wish.config.batch_bytes)? {
+    while reader.read_batch(&mut records, file.settings.config.batch_bytes)? {
         for tag in records.iter().flat_map(|record| tags_of(record.tags)).flatten() {
             if !seen.contains(&(tag.key, tag.kind)) {
                 seen.push((tag.key, tag.kind));
@@ -236,7 +236,7 @@ pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<FieldsSeen, L
     let form = form(file, Selection::default());
     let (mut encoder, mut seen) = (VariantBlockBuilder::new(variant::TEXTS, form.samples), FieldsSeen::new());
     let mut records = Arena::default();
-    while reader.read_batch(&mut records, file.wish.config.batch_bytes)? {
+    while reader.read_batch(&mut records, file.settings.config.batch_bytes)? {
         check(stopped)?;
         let records = std::mem::take(&mut records);
         let batch = Arc::new(in_order(Batch { records, ordinals: Ordinals::default() }));
@@ -256,8 +256,8 @@ pub(super) fn wrong_field(
 ) -> Option<String> {
     let mut seen = FieldsSeen::new();
     blocks.iter().for_each(|block| fields::add(&mut seen, block.fields_seen.clone()));
-    if let Some(slip) = fields::warnings(header, &seen).into_iter().next() {
-        return Some(slip.reason);
+    if let Some(warning) = fields::warnings(header, &seen).into_iter().next() {
+        return Some(warning.reason);
     }
     let defined = |section| header.fields.iter().filter(move |field| field.section == section);
     let is_asked = |field: &VariantField| {
@@ -275,5 +275,5 @@ pub(super) fn wrong_field(
 /// Returns the form of the blocks of a file.
 fn form(file: &DataFile, selection: Selection) -> BlockForm {
     let (format, samples) = (file.format, file.header.samples.len());
-    BlockForm { format, samples, config: file.wish.config.block, selection, is_held_back: false }
+    BlockForm { format, samples, config: file.settings.config.block, selection, is_held_back: false }
 }

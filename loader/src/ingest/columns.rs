@@ -16,10 +16,10 @@ pub enum ColumnMismatch {
         /// The type in the table.
         known: String,
     },
-    /// At one place there are columns of different names.
+    /// At one position there are columns of different names.
     #[error("column {position} is named `{found}`, in the table `{known}`")]
     Name {
-        /// The place, from 1.
+        /// The position, from 1.
         position: usize,
         /// The name in the rows.
         found: String,

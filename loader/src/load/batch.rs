@@ -1,4 +1,4 @@
-//! Records on their way through a load, with their ordinals, and the places that order them.
+//! Records on their way through a load, with their ordinals, and the positions that order them.
 
 use std::sync::Arc;
 
@@ -90,10 +90,10 @@ pub(crate) struct SortKey {
 }
 
 impl SortKey {
-    /// The place below every other.
+    /// The position below every other.
     pub(crate) const FIRST: Self = Self { contig: 0, start: i64::MIN };
 
-    /// Returns the place of the record at `index`.
+    /// Returns the position of the record at `index`.
     pub(crate) fn of(records: &Arena<impl Head>, index: usize) -> Self {
         let (contig, start) = records.place(index);
         Self::new(contig, start)
@@ -104,7 +104,7 @@ impl SortKey {
         Self { contig: contig.map_or(u32::MAX, |ContigId(id)| id), start }
     }
 
-    /// Packs the place above 32 bits of the caller's, in the same order.
+    /// Packs the position above 32 bits of the caller's, in the same order.
     pub(crate) fn pack(self, low: u32) -> u128 {
         let start = self.start.cast_unsigned() ^ (1 << 63);
         u128::from(self.contig) << 96 | u128::from(start) << 32 | u128::from(low)
@@ -122,11 +122,11 @@ mod tests {
             a in any::<(Option<u32>, i64, u32)>(),
             b in any::<(Option<u32>, i64, u32)>(),
         ) {
-            let place = |(contig, start, _): (Option<u32>, i64, u32)| {
+            let position = |(contig, start, _): (Option<u32>, i64, u32)| {
                 SortKey::new(contig.filter(|&id| id != u32::MAX).map(ContigId), start)
             };
-            let plain = (place(a), a.2).cmp(&(place(b), b.2));
-            prop_assert_eq!(plain, place(a).pack(a.2).cmp(&place(b).pack(b.2)));
+            let plain = (position(a), a.2).cmp(&(position(b), b.2));
+            prop_assert_eq!(plain, position(a).pack(a.2).cmp(&position(b).pack(b.2)));
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::{LoadError, catalog::read_catalog, read::stored::Stored};
 /// A file's contigs contradict its table's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ContigMismatch {
-    /// A contig has another length, sequence or place in the file than in the table.
+    /// A contig has another length, sequence or position in the file than in the table.
     #[error(transparent)]
     Conflict(#[from] ContigConflict),
     /// The same contig under two names, as `chr1` and `1`.

@@ -95,7 +95,7 @@ mod tests {
                 field("X", ValueKind::Flag, false)
             ]
         );
-        let reasons: Vec<_> = warnings(&header, &seen).into_iter().map(|slip| slip.reason).collect();
+        let reasons: Vec<_> = warnings(&header, &seen).into_iter().map(|warning| warning.reason).collect();
         let expected = [
             "INFO/DP is defined as an integer, and has numbers",
             "INFO/X is not defined, and read as a flag",

@@ -61,8 +61,8 @@ impl<'a, K: Kind> Intake<'a, K> {
     /// Tells whether the records of `batch`, which follows the last one looked at, are in order.
     pub(crate) fn is_in_order(&mut self, batch: &Batch<K::Head>) -> bool {
         (0..batch.records.len()).all(|index| {
-            let place = SortKey::of(&batch.records, index);
-            std::mem::replace(&mut self.last, place) <= place
+            let position = SortKey::of(&batch.records, index);
+            std::mem::replace(&mut self.last, position) <= position
         })
     }
 

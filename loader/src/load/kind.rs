@@ -20,7 +20,7 @@ use genomdb_layout::{
     catalog::TableKind,
 };
 
-use crate::load::{Wish, input::Input, records::Sortable};
+use crate::load::{LoadSettings, input::Input, records::Sortable};
 
 /// A kind of records, by the codec that reads them.
 pub(crate) trait Kind: Codec<Head: Sortable> + Sized {
@@ -29,7 +29,7 @@ pub(crate) trait Kind: Codec<Head: Sortable> + Sized {
     const TABLE: TableKind;
 
     /// Opens a file; after the `last` time, a pipe's bytes are not kept any more.
-    fn open(input: &Input, wish: &Wish, last: bool) -> Result<Reader<Self>, FormatError>;
+    fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError>;
 }
 
 /// The form of the blocks that are made of a file.
@@ -59,9 +59,9 @@ impl Kind for AlignmentCodec {
     type Encoder = AlignmentBlockBuilder;
     const TABLE: TableKind = TableKind::Alignments;
 
-    fn open(input: &Input, wish: &Wish, last: bool) -> Result<Reader<Self>, FormatError> {
-        let known = Some(Arc::clone(&wish.references));
-        genomdb_formats::open_knowing(input.source(last), &wish.options, wish.tolerance, known)
+    fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError> {
+        let known = Some(Arc::clone(&settings.references));
+        genomdb_formats::open_knowing(input.source(last), &settings.options, settings.tolerance, known)
     }
 }
 
@@ -86,9 +86,9 @@ impl Kind for FeatureCodec {
     type Encoder = FeatureEncoder;
     const TABLE: TableKind = TableKind::Features;
 
-    fn open(input: &Input, wish: &Wish, last: bool) -> Result<Reader<Self>, FormatError> {
-        let survey = Survey::with_options(input.source(false), &wish.options, &wish.read)?;
-        FeatureReader::open(input.source(last), &wish.options, wish.tolerance, survey)
+    fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError> {
+        let survey = Survey::with_options(input.source(false), &settings.options, &settings.read)?;
+        FeatureReader::open(input.source(last), &settings.options, settings.tolerance, survey)
     }
 }
 
@@ -108,8 +108,8 @@ impl Encoder for FeatureEncoder {
     }
 
     fn push(&mut self, line: &Line<'_>, ordinal: u64) -> Result<(), LayoutError> {
-        let place = (line.contig, line.start, line.end);
-        self.builder.push(place, ordinal, &feature_texts(self.format, line).all())
+        let locus = (line.contig, line.start, line.end);
+        self.builder.push(locus, ordinal, &feature_texts(self.format, line).all())
     }
 
     fn finish(&mut self, number: u32) -> EncodedBlock {
@@ -121,12 +121,12 @@ impl Kind for VariantCodec {
     type Encoder = VariantBlockBuilder;
     const TABLE: TableKind = TableKind::Variants;
 
-    fn open(input: &Input, wish: &Wish, last: bool) -> Result<Reader<Self>, FormatError> {
-        let contigs = match wish.finds_contigs {
-            true => Some(variant_contigs(input.source(false), &wish.options)?),
+    fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError> {
+        let contigs = match settings.finds_contigs {
+            true => Some(variant_contigs(input.source(false), &settings.options)?),
             false => None,
         };
-        VariantReader::open(input.source(last), &wish.options, wish.tolerance, contigs)
+        VariantReader::open(input.source(last), &settings.options, settings.tolerance, contigs)
     }
 }
 
@@ -158,10 +158,10 @@ impl Kind for AssemblyCodec {
     type Encoder = PieceEncoder;
     const TABLE: TableKind = TableKind::Sequences;
 
-    fn open(input: &Input, wish: &Wish, last: bool) -> Result<Reader<Self>, FormatError> {
-        let aliases = wish.assembly.clone().unwrap_or_default();
+    fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError> {
+        let aliases = settings.assembly.clone().unwrap_or_default();
         let source = |is_second: bool| input.source(last && is_second);
-        AssemblyReader::open(source, &wish.options, wish.tolerance, &aliases)
+        AssemblyReader::open(source, &settings.options, settings.tolerance, &aliases)
     }
 }
 

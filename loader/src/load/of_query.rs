@@ -9,7 +9,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, TempFile};
 
-use super::{Job, Wish};
+use super::{Job, LoadSettings};
 use crate::{
     CancelToken, Config, Garbage, IngestMode, LoadError,
     catalog::{change_together, settled, source_numbered},
@@ -82,12 +82,12 @@ fn load<K: Kind>(
         let mut read = ReadOptions::default();
         read.format = Some(format);
         let (dataset, table) = (planned.dataset.clone(), planned.name.clone());
-        let wish = Wish::to_read(storage, &records.config, read, None);
-        let wish = Wish { dataset, table, name, sample, ..wish };
-        let name = wish.name.clone().unwrap_or_else(|| "the result".to_owned());
+        let settings = LoadSettings::to_read(storage, &records.config, read, None);
+        let settings = LoadSettings { dataset, table, name, sample, ..settings };
+        let name = settings.name.clone().unwrap_or_else(|| "the result".to_owned());
         let input = Input::Temporary { name, file };
         let (mut job, reader) =
-            Job::<K>::prepare(storage, (input, wish), Some(&planned), Reporter::new(&|_| ()), cancel)?;
+            Job::<K>::prepare(storage, (input, settings), Some(&planned), Reporter::new(&|_| ()), cancel)?;
         reserved.push((job.target.table, job.target.source));
         let (written, content, was_unsorted) = job.write(reader)?;
         if was_unsorted && records.mode != IngestMode::Append {

@@ -54,7 +54,7 @@ impl<E: Into<LoadError>> From<E> for Stop {
     }
 }
 
-/// Batches in order of place, until `None`.
+/// Batches in order of position, until `None`.
 pub(crate) type NextBatch<'a, H> = dyn FnMut() -> Result<Option<Batch<H>>, Stop> + 'a;
 
 /// Writes the blocks of all batches, and then their index; every write is durable on return.

@@ -103,7 +103,7 @@ pub(crate) fn samples(
         .filter(|group| !group.id.is_empty() && ids.insert(group.id.as_str()))
         .map(|group| ReadGroupEntry { id: group.id.clone(), sample: named(group.sample.as_deref()) })
         .collect();
-    // Calls are found by the place of their sample, of which no other may stand here.
+    // Calls are found by the index of their sample, of which no other may stand here.
     if kind == TableKind::Variants && (sample.is_none() || header.samples.is_empty()) {
         return (header.samples.clone(), read_groups);
     }

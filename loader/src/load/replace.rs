@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use crate::{
     Garbage, LoadError,
     catalog::read_catalog,
-    load::{Wish, input::Input},
+    load::{LoadSettings, input::Input},
 };
 
 /// The kind of the warning for a file whose name another source has.
@@ -45,7 +45,7 @@ impl Replaced {
     }
 }
 
-impl Wish {
+impl LoadSettings {
     /// Finds the source that the load replaces, if the table has one of its name.
     pub(crate) fn find_replaced(&self, storage: &Storage) -> Result<(), LoadError> {
         let Some((replaced, name)) = self.replaced.as_ref().zip(self.name.as_ref()) else { return Ok(()) };

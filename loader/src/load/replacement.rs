@@ -7,7 +7,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, TempFile};
 
-use super::{Job, Wish};
+use super::{Job, LoadSettings};
 use crate::{
     CancelToken, Config, Garbage, LoadError,
     catalog::{change_together, settled, source_numbered},
@@ -40,12 +40,21 @@ fn replace(
     let mut loads = Vec::new();
     for (old, file) in changes {
         let load = file.map(|file| {
-            let wish = Wish::to_read(storage, config, ReadOptions::default(), None);
-            let wish =
-                Wish { dataset: table.dataset.clone(), table: table.name.clone(), force: true, ..wish };
+            let settings = LoadSettings::to_read(storage, config, ReadOptions::default(), None);
+            let settings = LoadSettings {
+                dataset: table.dataset.clone(),
+                table: table.name.clone(),
+                force: true,
+                ..settings
+            };
             let input = Input::Temporary { name: old.name.clone(), file };
-            let (mut job, reader) =
-                Job::<VariantCodec>::prepare(storage, (input, wish), None, Reporter::new(&|_| ()), cancel)?;
+            let (mut job, reader) = Job::<VariantCodec>::prepare(
+                storage,
+                (input, settings),
+                None,
+                Reporter::new(&|_| ()),
+                cancel,
+            )?;
             reserved.push((job.target.table, job.target.source));
             job.write(reader).map(|(written, content, _)| (job, written, content))
         });

@@ -25,7 +25,7 @@ pub struct LoadRequest {
     pub sample: Option<String>,
     /// FASTA with the reference sequences of a CRAM.
     pub reference: Option<PathBuf>,
-    /// For a FASTA that becomes a reference, whose pieces have places: other names of its sequences.
+    /// For a FASTA that becomes a reference, whose pieces have coordinates: other names of its sequences.
     pub assembly: Option<Aliases>,
     /// Whether the first row of a sheet has the names of its columns; by default, its rows tell.
     pub header: Option<bool>,
@@ -109,9 +109,9 @@ pub struct LoadReport {
 impl LoadReport {
     /// Returns the warnings for the user who loads the file, in one line each.
     pub fn warnings(&self) -> Vec<String> {
-        let line = |slip: &Slip| match slip.kind {
-            NAME_TAKEN => format!("{}: {}", self.name, slip.reason),
-            _ => format!("{}: {slip}", self.name),
+        let line = |warning: &Slip| match warning.kind {
+            NAME_TAKEN => format!("{}: {}", self.name, warning.reason),
+            _ => format!("{}: {warning}", self.name),
         };
         let mut lines: Vec<_> = self.slips.iter().map(line).collect();
         if let Some(SetAsideRows { records, table }) = &self.set_aside {
@@ -125,7 +125,7 @@ impl LoadReport {
 /// The records that a load has set aside.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SetAsideRows {
-    /// The number of records; the place at which a file breaks off counts as one.
+    /// The number of records; the truncated end of a file counts as one.
     pub records: u64,
     /// The table that has these records, in the same dataset as the table of the load.
     pub table: String,

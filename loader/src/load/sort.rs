@@ -1,4 +1,4 @@
-//! External merge sort of records by place, ties in file order; memory stays within a limit.
+//! External merge sort of records by position, ties in file order; memory stays within a limit.
 //!
 //! Records gather into runs. As long as all of them fit into one run, nothing touches the disk. Otherwise
 //! each full run is sorted and spilled by a worker while the next one is being read, and the spilled runs
@@ -102,7 +102,7 @@ impl<H: Sortable> Sorted<H> {
 
 /// Reads `next` to its end and returns its records in order.
 ///
-/// The memory of the batches that it takes goes back to `pool`. To sort by place, ordinals must rise from batch to
+/// The memory of the batches that it takes goes back to `pool`. To sort by position, ordinals must rise from batch to
 /// batch: ties within a run stay as they come.
 pub(crate) fn sort<H: Sortable>(
     next: &mut dyn FnMut() -> Result<Option<Batch<H>>, LoadError>,

@@ -17,7 +17,7 @@ use crate::{
     catalog::read_catalog,
     ingest::{self, Unpublished},
     load::{
-        Wish,
+        LoadSettings,
         input::Input,
         progress::{Phase, Progress, Reporter},
         publish::free_name,
@@ -27,11 +27,18 @@ use crate::{
 
 /// Whether a file that looks like features is loaded as a tabular file: into an existing plain table, or with an option
 /// that only tabular files have.
-pub(crate) fn is_for_rows(storage: &Storage, input: &Input, wish: &Wish) -> Result<bool, LoadError> {
+pub(crate) fn is_for_rows(
+    storage: &Storage,
+    input: &Input,
+    settings: &LoadSettings,
+) -> Result<bool, LoadError> {
     let catalog = read_catalog(storage)?;
-    let is_requested =
-        || wish.read.header.is_some() && wish.read.format.is_none() && !is_named_as_features(&input.name());
-    Ok(catalog.table(&wish.dataset, &wish.table).map_or_else(is_requested, is_of_rows))
+    let is_requested = || {
+        settings.read.header.is_some()
+            && settings.read.format.is_none()
+            && !is_named_as_features(&input.name())
+    };
+    Ok(catalog.table(&settings.dataset, &settings.table).map_or_else(is_requested, is_of_rows))
 }
 
 fn is_of_rows(table: &TableEntry) -> bool {
@@ -50,26 +57,26 @@ impl Rows {
     pub(crate) fn open(
         input: &Input,
         format: Format,
-        wish: &Wish,
+        settings: &LoadSettings,
         table: Option<SchemaRef>,
     ) -> Result<Self, LoadError> {
         if matches!(format, Format::Parquet | Format::Arrow) {
-            let folder = &wish.config.spill_folder;
+            let folder = &settings.config.spill_folder;
             let file = input.file(folder);
             let file = file.map_err(|source| LoadError::Spill { folder: folder.clone(), source })?;
             return Ok(Self::Batches(Box::new(BatchReader::open(file, &input.path(), format, table)?)));
         }
         if format == Format::Json {
-            let reader = BatchReader::of_json(|last| input.source(last), &wish.options, table)?;
+            let reader = BatchReader::of_json(|last| input.source(last), &settings.options, table)?;
             return Ok(Self::Batches(Box::new(reader)));
         }
         if matches!(format, Format::Fasta | Format::Fastq) {
-            let reader = SequenceReader::open(input.source(true), &wish.options, wish.tolerance)?;
+            let reader = SequenceReader::open(input.source(true), &settings.options, settings.tolerance)?;
             return Ok(Self::Sequences(Box::new(reader)));
         }
-        let options = (&wish.options, wish.read.clone());
-        let sheet = Sheet::with_options(input.source(false), options, wish.tolerance, table.as_ref())?;
-        Ok(Self::Sheet(Box::new(SheetReader::open(input.source(true), &wish.options, sheet)?)))
+        let options = (&settings.options, settings.read.clone());
+        let sheet = Sheet::with_options(input.source(false), options, settings.tolerance, table.as_ref())?;
+        Ok(Self::Sheet(Box::new(SheetReader::open(input.source(true), &settings.options, sheet)?)))
     }
 
     pub(crate) fn schema(&self) -> &SchemaRef {
@@ -128,23 +135,23 @@ impl Rows {
 /// Loads a file of rows into a table, which is made if there is none.
 pub(crate) fn load(
     storage: &Storage,
-    (input, mut wish): (Input, Wish),
+    (input, mut settings): (Input, LoadSettings),
     format: Format,
     mut reporter: Reporter<'_>,
     cancel: &CancelToken,
     started: Instant,
 ) -> Result<LoadReport, LoadError> {
-    if wish.table.is_empty() {
-        wish.table = table_of(&input.name());
+    if settings.table.is_empty() {
+        settings.table = table_of(&input.name());
     }
     let path = input.path();
     let catalog = read_catalog(storage)?;
-    let origin = Origin { dataset: &wish.dataset, table: &wish.table, file: &path };
-    if wish.tolerance.on_bad_record == OnBadRecord::Skip {
+    let origin = Origin { dataset: &settings.dataset, table: &settings.table, file: &path };
+    if settings.tolerance.on_bad_record == OnBadRecord::Skip {
         origin.check(&catalog)?;
     }
-    let known = catalog.table(&wish.dataset, &wish.table).filter(|table| is_of_rows(table));
-    let rows = Rows::open(&input, format, &wish, known.map(|table| table.schema.clone()));
+    let known = catalog.table(&settings.dataset, &settings.table).filter(|table| is_of_rows(table));
+    let rows = Rows::open(&input, format, &settings, known.map(|table| table.schema.clone()));
     let mut rows = rows.map_err(|error| match error {
         LoadError::Format(error) => LoadError::Rows(error),
         other => other,
@@ -153,17 +160,17 @@ pub(crate) fn load(
         path: path.clone(),
         name: input.name(),
         format: format.to_string(),
-        sample: wish.sample.clone(),
-        force: wish.force,
+        sample: settings.sample.clone(),
+        force: settings.force,
     };
     let request = IngestRequest {
-        dataset: wish.dataset.clone(),
-        table: wish.table.clone(),
+        dataset: settings.dataset.clone(),
+        table: settings.table.clone(),
         mode: IngestMode::CreateOrAppend,
         schema: rows.schema().clone(),
-        name: wish.name.clone(),
+        name: settings.name.clone(),
         file: Some(file),
-        config: wish.config.clone(),
+        config: settings.config.clone(),
     };
     let (mut records, mut bytes_read) = (0, 0);
     let mut set_aside = Log::new(&request.config.spill_folder);
@@ -180,10 +187,11 @@ pub(crate) fn load(
     let written = ingest::write(storage, &request, &mut next, cancel)?;
     let load =
         Incomplete { storage, config: &request.config, origin, is_named: request.name.is_some(), cancel };
-    let published = cancel.check().and_then(|()| publish(&written, (&request, &wish), load, &mut set_aside));
+    let published =
+        cancel.check().and_then(|()| publish(&written, (&request, &settings), load, &mut set_aside));
     let (report, set_aside) = published.inspect_err(|error| written.undo(error))?;
     let name = report.source.unwrap_or_else(|| input.name());
-    let slips = rows.slips().iter().cloned().chain(wish.warning_of_name(&input, &name)).collect();
+    let slips = rows.slips().iter().cloned().chain(settings.warning_of_name(&input, &name)).collect();
     Ok(LoadReport {
         table: report.table,
         table_name: request.table.clone(),
@@ -204,12 +212,12 @@ pub(crate) fn load(
 /// Makes the rows visible, with those that were set aside.
 fn publish(
     written: &Unpublished<'_>,
-    (request, wish): (&IngestRequest, &Wish),
+    (request, settings): (&IngestRequest, &LoadSettings),
     load: Incomplete<'_>,
     set_aside: &mut Log,
 ) -> Result<(IngestReport, Option<SetAsideRows>), LoadError> {
-    wish.find_replaced(load.storage)?;
-    let replaced = wish.replaced.as_deref();
+    settings.find_replaced(load.storage)?;
+    let replaced = settings.replaced.as_deref();
     if set_aside.records() == 0 {
         return Ok((written.publish(request.name.as_deref(), None, replaced)?, None));
     }

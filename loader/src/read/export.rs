@@ -45,7 +45,7 @@ pub struct Export {
     pub form: SourceForm,
     /// Whether an index is made.
     pub has_index: bool,
-    /// The places of the samples of variants, if not all.
+    /// The indexes of the samples of variants, if not all.
     pub samples: Option<Vec<usize>>,
     /// The tags that alignments keep, if not all.
     pub tags: Option<Vec<TagKey>>,

@@ -32,8 +32,8 @@ impl ValueStore for TieredStore {
                 values.push(value);
             }
         }
-        for (source, (keys, places)) in missing {
-            places.into_iter().zip(self.of_source(source, &keys)?).for_each(|(place, value)| *place = value);
+        for (source, (keys, slots)) in missing {
+            slots.into_iter().zip(self.of_source(source, &keys)?).for_each(|(slot, value)| *slot = value);
         }
         Ok(values)
     }

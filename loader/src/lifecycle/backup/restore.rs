@@ -136,11 +136,11 @@ fn standing_of(target: &Target, name: &str, restored: &Backup) -> Option<Standin
 fn cautions(name: &str, backup: &Backup, part: &Catalog) -> Vec<String> {
     let mut warnings = Vec::new();
     if backup.standing == Standing::Shared {
-        let place =
+        let location =
             backup.location.as_ref().map(|location| format!("{} on {}", location.path, location.host));
-        let place = place.unwrap_or_else(|| "a cluster".to_owned());
+        let location = location.unwrap_or_else(|| "a cluster".to_owned());
         warnings.push(format!(
-            "two copies of the database have written to the target; backup `{name}` is of {place}"
+            "two copies of the database have written to the target; backup `{name}` is of {location}"
         ));
     }
     if backup.name.is_none() && part.tables.iter().any(|table| table.kind == TableKind::Rows) {

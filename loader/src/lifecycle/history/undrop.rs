@@ -85,7 +85,7 @@ pub fn undrop_source(storage: &Storage, dataset: &str, table: &str, name: &str) 
                 before.version
             )));
         }
-        let restored = place_in(old).and_then(|place| with_source(current, old, place)).ok_or_else(|| {
+        let restored = place_in(old).and_then(|position| with_source(current, old, position)).ok_or_else(|| {
             LoadError::refused(format!(
                 "the columns or contigs of `{table}` have changed since; its rows are in `{table} AS OF VERSION {}`",
                 before.version
@@ -99,9 +99,9 @@ pub fn undrop_source(storage: &Storage, dataset: &str, table: &str, name: &str) 
     summarize_indexes(storage)
 }
 
-/// Returns the table with a source of its older form, at its old place; `None` if it does not fit any more.
-fn with_source(current: &TableEntry, old: &TableEntry, place: usize) -> Option<TableEntry> {
-    let source = old.sources.get(place)?;
+/// Returns the table with a source of its older form, at its old position; `None` if it does not fit any more.
+fn with_source(current: &TableEntry, old: &TableEntry, position: usize) -> Option<TableEntry> {
+    let source = old.sources.get(position)?;
     let mut after_drop = old.clone();
     after_drop.remove_source(source.id);
     if after_drop == *current {
@@ -119,11 +119,11 @@ fn with_source(current: &TableEntry, old: &TableEntry, place: usize) -> Option<T
         && old.contigs.iter().zip(current.contigs.iter()).all(|(old, new)| old.name == new.name);
     let has_columns = current.kind == old.kind && current.schema == old.schema;
     (has_contigs && has_columns && (current.kind != TableKind::Alignments || has_tags())).then(|| {
-        let earlier: HashSet<_> = old.sources.iter().take(place).map(|source| source.id).collect();
+        let earlier: HashSet<_> = old.sources.iter().take(position).map(|source| source.id).collect();
         let mut table = current.clone();
-        let place =
+        let position =
             table.sources.iter().rposition(|source| earlier.contains(&source.id)).map_or(0, |last| last + 1);
-        table.sources.insert(place, source.clone());
+        table.sources.insert(position, source.clone());
         table
     })
 }

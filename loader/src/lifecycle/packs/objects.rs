@@ -24,7 +24,7 @@ use crate::address::redacted;
 const HEADERS_MAX: usize = 4096;
 
 /// Named, immutable files. Names have `/` between their parts. All methods block.
-#[allow(clippy::missing_errors_doc, reason = "each fails as its place does")]
+#[allow(clippy::missing_errors_doc, reason = "each fails as its location does")]
 pub trait Objects: fmt::Debug + Send + Sync {
     /// Stores a file durably, whole or not at all.
     fn put(&self, name: &str, bytes: Bytes) -> io::Result<()>;
@@ -58,7 +58,7 @@ pub struct ObjectInfo {
     pub name: String,
     /// Its size.
     pub bytes: u64,
-    /// The time at which it was stored, by the clock of its place.
+    /// The time at which it was stored, by the clock of its location.
     pub modified: SystemTime,
 }
 

@@ -65,11 +65,11 @@ pub(crate) struct PackReader {
 impl ValueStore for PackReader {
     fn values(&self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>, StorageError> {
         let mut by_pack: BTreeMap<u128, (&PackSummary, Vec<_>)> = BTreeMap::new();
-        for (place, key) in
-            keys.iter().enumerate().filter_map(|(place, key)| Some((place, Key::from_bytes(key).ok()?)))
+        for (position, key) in
+            keys.iter().enumerate().filter_map(|(position, key)| Some((position, Key::from_bytes(key).ok()?)))
         {
             if let Some(pack) = self.manifest.pack_of(key) {
-                by_pack.entry(pack.checksum).or_insert_with(|| (pack, Vec::new())).1.push((place, key));
+                by_pack.entry(pack.checksum).or_insert_with(|| (pack, Vec::new())).1.push((position, key));
             }
         }
         let mut found = HashMap::new();
@@ -83,7 +83,7 @@ impl ValueStore for PackReader {
                 error => Err(error),
             })?);
         }
-        Ok((0..keys.len()).map(|place| found.remove(&place)).collect())
+        Ok((0..keys.len()).map(|position| found.remove(&position)).collect())
     }
 }
 
@@ -110,11 +110,13 @@ impl PackReader {
             }
         };
         let values: Vec<_> =
-            keys.iter().filter_map(|(place, key)| Some((*place, footer.find(*key)?))).collect();
+            keys.iter().filter_map(|(position, key)| Some((*position, footer.find(*key)?))).collect();
         let segments = self.segments(pack, values.iter().map(|(_, value)| &value.range), is_cached)?;
         values
             .iter()
-            .map(|(place, value)| Ok((*place, value.check(cut(&segments, &value.range)).map_err(damaged)?)))
+            .map(|(position, value)| {
+                Ok((*position, value.check(cut(&segments, &value.range)).map_err(damaged)?))
+            })
             .collect()
     }
 

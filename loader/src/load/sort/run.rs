@@ -1,4 +1,4 @@
-//! A run: records in memory, sorted by an index of packed places; the records themselves stay where they are.
+//! A run: records in memory, sorted by an index of packed positions; the records themselves stay where they are.
 
 use std::{hint::black_box, ops::Range, panic::resume_unwind, sync::mpsc::sync_channel, thread};
 
@@ -112,7 +112,7 @@ impl<H: Sortable> Run<H> {
 
 /// Returns the bytes that a batch takes in a run.
 fn bytes_of<H: Sortable>(batch: &Batch<H>) -> usize {
-    // 16: the packed place that `sort` makes of each record.
+    // 16: the packed position that `sort` makes of each record.
     batch.records.byte_count() + 16 * batch.records.len()
 }
 
@@ -120,14 +120,14 @@ fn bytes_of<H: Sortable>(batch: &Batch<H>) -> usize {
 #[derive(Debug)]
 pub(crate) struct Sorted<H> {
     batches: Vec<Batch<H>>,
-    /// The number of a record has its place in its batch in the last so many bits, and before them its batch.
+    /// The number of a record has its position in its batch in the last so many bits, and before them its batch.
     row_bits: u32,
     order: Vec<u128>,
     next: usize,
 }
 
 impl<H: Sortable> Sorted<H> {
-    /// Returns the batch of a record, and its place there.
+    /// Returns the batch of a record, and its position there.
     #[expect(clippy::indexing_slicing, reason = "`order` holds the numbers that `sort` gave out")]
     fn locate(&self, index: usize) -> (&Batch<H>, usize) {
         let number = self.order[index] as u32 as usize;

@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::load::batch::{Ordinals, SortKey};
 
-/// A record of the given place whose other fields tell it from the others.
+/// A record of the given position whose other fields tell it from the others.
 fn push(records: &mut Records, contig: Option<u32>, start: i64, seed: u64) {
     let name = format!("read{seed}");
     let bases = vec![0x12; (seed % 7) as usize];
@@ -33,9 +33,9 @@ fn push(records: &mut Records, contig: Option<u32>, start: i64, seed: u64) {
     });
 }
 
-fn batches_of(places: &[(Option<u32>, i64)], records_per_batch: usize) -> Vec<Batch<RecordHead>> {
+fn batches_of(positions: &[(Option<u32>, i64)], records_per_batch: usize) -> Vec<Batch<RecordHead>> {
     let mut ordinal = 0;
-    let chunks = places.chunks(records_per_batch).map(|chunk| {
+    let chunks = positions.chunks(records_per_batch).map(|chunk| {
         let mut records = Records::default();
         let ordinals = Ordinals::From(ordinal);
         for &(contig, start) in chunk {
@@ -48,7 +48,7 @@ fn batches_of(places: &[(Option<u32>, i64)], records_per_batch: usize) -> Vec<Ba
 }
 
 /// Sorts externally and compares with a stable sort in memory, record by record.
-fn check(places: &[(Option<u32>, i64)], records_per_batch: usize, memory_bytes: usize, threads: usize) {
+fn check(positions: &[(Option<u32>, i64)], records_per_batch: usize, memory_bytes: usize, threads: usize) {
     let folder = tempfile::tempdir().unwrap();
     let config = SortConfig {
         order: Order::Position,
@@ -57,11 +57,11 @@ fn check(places: &[(Option<u32>, i64)], records_per_batch: usize, memory_bytes: 
         threads,
         batch_bytes: 1 << 12,
     };
-    let mut input = batches_of(places, records_per_batch).into_iter();
+    let mut input = batches_of(positions, records_per_batch).into_iter();
     let mut sorted =
         sort(&mut || Ok(input.next()), (&config, &Pool::default()), &CancelToken::new()).unwrap();
 
-    let whole = batches_of(places, usize::MAX)
+    let whole = batches_of(positions, usize::MAX)
         .into_iter()
         .next()
         .map_or_else(Records::default, |batch| batch.records);
@@ -84,12 +84,12 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
     fn sorts_like_a_stable_sort_in_memory(
-        places in prop::collection::vec((prop::option::weighted(0.9, 0..3_u32), -1..30_i64), 0..600),
+        positions in prop::collection::vec((prop::option::weighted(0.9, 0..3_u32), -1..30_i64), 0..600),
         records_per_batch in 1..50_usize,
         memory_bytes in prop_oneof![1..4_096_usize, Just(1 << 20)],
         threads in 1..4_usize,
     ) {
-        check(&places, records_per_batch, memory_bytes, threads);
+        check(&positions, records_per_batch, memory_bytes, threads);
     }
 }
 
@@ -104,15 +104,15 @@ fn sorts_by_ordinal() {
             threads: 2,
             batch_bytes: 1 << 12,
         };
-        let places: Vec<_> = (0..200).map(|i: i64| (Some(0), (i * 79) % 101)).collect();
-        let mut input = batches_of(&places, 7).into_iter().rev();
+        let positions: Vec<_> = (0..200).map(|i: i64| (Some(0), (i * 79) % 101)).collect();
+        let mut input = batches_of(&positions, 7).into_iter().rev();
         let mut sorted =
             sort(&mut || Ok(input.next()), (&config, &Pool::default()), &CancelToken::new()).unwrap();
         let mut next = 0;
         while let Some(batch) = sorted.next_batch(64, &Pool::default()).unwrap() {
             for index in 0..batch.records.len() {
                 assert_eq!(batch.ordinals.get(index), next);
-                assert_eq!(batch.records.place(index), (Some(ContigId(0)), places[next as usize].1));
+                assert_eq!(batch.records.place(index), (Some(ContigId(0)), positions[next as usize].1));
                 next += 1;
             }
         }
@@ -122,9 +122,9 @@ fn sorts_by_ordinal() {
 
 #[test]
 fn merges_in_several_rounds_when_runs_are_many() {
-    let places: Vec<_> = (0..2_000).map(|i: i64| (Some(0), (i * 7919) % 1_009)).collect();
+    let positions: Vec<_> = (0..2_000).map(|i: i64| (Some(0), (i * 7919) % 1_009)).collect();
     // The smallest memory: one batch a run and two runs a merge.
-    check(&places, 10, 1, 2);
+    check(&positions, 10, 1, 2);
 }
 
 #[test]
@@ -139,12 +139,12 @@ fn stops_when_cancelled_and_when_the_input_fails() {
     };
     let cancel = CancelToken::new();
     cancel.cancel();
-    let places = [(Some(0), 1); 100];
-    let mut input = batches_of(&places, 10).into_iter();
+    let positions = [(Some(0), 1); 100];
+    let mut input = batches_of(&positions, 10).into_iter();
     let error = sort(&mut || Ok(input.next()), (&config, &Pool::default()), &cancel).unwrap_err();
     assert!(matches!(error, LoadError::Cancelled), "{error}");
 
-    let mut input = batches_of(&places, 10).into_iter();
+    let mut input = batches_of(&positions, 10).into_iter();
     let mut failing = || input.next().map_or(Err(LoadError::Cancelled), |batch| Ok(Some(batch)));
     let error = sort(&mut failing, (&config, &Pool::default()), &CancelToken::new()).unwrap_err();
     assert!(matches!(error, LoadError::Cancelled), "{error}");
@@ -175,8 +175,8 @@ fn many_runs_take_few_open_files() {
         threads: 2,
         batch_bytes: 1 << 12,
     };
-    let places: Vec<_> = (0..20_000).map(|i: i64| (Some(0), (i * 79) % 10_007)).collect();
-    let mut input = batches_of(&places, 1000).into_iter();
+    let positions: Vec<_> = (0..20_000).map(|i: i64| (Some(0), (i * 79) % 10_007)).collect();
+    let mut input = batches_of(&positions, 1000).into_iter();
     let mut runs = Run::default();
     input.by_ref().take(1).for_each(|batch| runs.push(batch, &Pool::default()));
     // With this memory, each batch is a run.

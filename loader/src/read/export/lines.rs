@@ -121,8 +121,8 @@ pub(super) fn used_names(stored: &Stored, summary: &SourceSummary) -> Result<Use
         for entry in stored.page(&line)?.entries() {
             let block = stored.fields(entry, INDEXES.map(Field::Value))?;
             let names = [(&mut used.filters, ';'), (&mut used.info, ';'), (&mut used.format, ':')];
-            for (place, (names, separator)) in INDEXES.into_iter().zip(names) {
-                let texts = block.text(place, &RowRanges::all(block.rows()))?;
+            for (position, (names, separator)) in INDEXES.into_iter().zip(names) {
+                let texts = block.text(position, &RowRanges::all(block.rows()))?;
                 let distinct: BTreeSet<&str> = texts.iter().flatten().collect();
                 let found = distinct.into_iter().flat_map(|text| text.split(separator));
                 let found = found.map(|name| name.trim_end_matches('='));
@@ -144,7 +144,7 @@ fn features(
     contigs: &Contigs,
     lines: &mut Lines,
 ) -> Result<(), LoadError> {
-    let texts = |place| block.text(place, rows);
+    let texts = |position| block.text(position, rows);
     let texts = [texts(0)?, texts(1)?, texts(2)?, texts(3)?, texts(4)?, texts(5)?, texts(6)?, texts(7)?];
     let (starts, ends) = (block.start(rows)?, block.end(rows)?);
     let contig = block.entry().contig;
@@ -170,7 +170,7 @@ fn variants(
     samples: usize,
     lines: &mut Lines,
 ) -> Result<(), LoadError> {
-    let texts = |place| block.text(place, rows);
+    let texts = |position| block.text(position, rows);
     let fixed = [texts(0)?, texts(1)?, texts(2)?, texts(3)?, texts(4)?, texts(5)?, texts(6)?, texts(7)?];
     let (starts, ends) = (block.start(rows)?, block.end(rows)?);
     let contig = block.entry().contig;
@@ -180,7 +180,7 @@ fn variants(
     // A diploid call takes four bytes, and the other columns seldom more than this.
     lines.reserve(rows.len() * (4 * samples + 128));
     for (row, index) in rows.iter().enumerate() {
-        // A place before the first base is NULL.
+        // A position before the first base is NULL.
         let (start, end) = if starts.is_valid(row) { (starts.value(row), ends.value(row)) } else { (-1, 0) };
         text.clear();
         let texts = fixed.each_ref().map(|texts| text_of(texts, row));
@@ -211,7 +211,7 @@ struct Fields {
 }
 
 impl Fields {
-    /// The places of the texts that list the keys of INFO and those of FORMAT.
+    /// The positions of the texts that list the keys of INFO and those of FORMAT.
     const KEYS: [usize; 2] = [5, 6];
 
     fn read(
@@ -221,7 +221,7 @@ impl Fields {
     ) -> Result<Self, LoadError> {
         let parts = SampleParts::new(samples);
         let mut fields = Self { info: HashMap::new(), format: Vec::new(), parts };
-        let [info, format] = Self::KEYS.map(|place| fixed.get(place));
+        let [info, format] = Self::KEYS.map(|position| fixed.get(position));
         let column = |section, id: &[u8]| NamedColumn::of(section, &String::from_utf8_lossy(id));
         for row in 0..rows.len() {
             let keys = info.map_or(&b""[..], |texts| text_of(texts, row));
@@ -256,8 +256,8 @@ impl Fields {
     }
 
     fn call(&self, id: &[u8], sample: usize, row: usize) -> &[u8] {
-        let (part, place) = self.parts.of(sample);
+        let (part, position) = self.parts.of(sample);
         let texts = self.format.iter().find(|(known, _)| known == id).and_then(|(_, parts)| parts.get(part));
-        texts.map_or(b"", |texts| text_of(texts, row * self.parts.samples(part).len() + place))
+        texts.map_or(b"", |texts| text_of(texts, row * self.parts.samples(part).len() + position))
     }
 }

@@ -53,7 +53,7 @@ pub(super) fn write_rows(
         cancel.check()?;
         let block = stored.block(entry)?;
         let rows = RowRanges::all(block.rows());
-        let columns = (0..).zip(table.schema.fields()).map(|(place, field)| block.value(place, field, &rows));
+        let columns = (0..).zip(table.schema.fields()).map(|(index, field)| block.value(index, field, &rows));
         let columns = columns.collect::<Result<_, _>>().map_err(LoadError::Layout)?;
         let mut text = Vec::new();
         // The columns are those of the schema, as the block was read by it.
