@@ -14,7 +14,7 @@ const PREFIX: &str = "read_";
 const ANY_FORMAT: &str = "file";
 
 /// One or several files, and the options for reading them.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct FileCall {
     /// The path, pattern or URL.

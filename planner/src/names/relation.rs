@@ -19,8 +19,8 @@ pub enum Relation {
     View(TableName),
     /// A macro, by the name of its entry.
     Macro(TableName),
-    /// Files, by their path, pattern or URL.
-    File(TableName),
+    /// Files, by their path, pattern or URL, with the options for reading them.
+    File(TableName, FileCall),
     /// A name that the catalog lacks, such as that of a system table.
     Other(TableName),
 }
@@ -32,7 +32,10 @@ impl Relation {
         if dataset == FILES {
             // `depth('reads')`, as other programs write a table.
             return match Self::resolve(catalog, TableName::new(None, name)) {
-                Self::Other(_) => Self::File(TableName::new(Some(FILES), &FileCall::of_table(name).address)),
+                Self::Other(_) => {
+                    let call = FileCall::of_table(name);
+                    Self::File(TableName::new(Some(FILES), &call.address), call)
+                }
                 stored => stored,
             };
         }
@@ -63,9 +66,21 @@ impl Relation {
         | Self::Calls(name)
         | Self::View(name)
         | Self::Macro(name)
-        | Self::File(name)
+        | Self::File(name, _)
         | Self::Other(name)) = self;
         name
+    }
+
+    /// Returns the name under which a plan scans the relation; `None` for a view or a macro.
+    pub fn scanned_name(&self) -> Option<TableName> {
+        match self {
+            Self::Table(name) | Self::Other(name) => Some(name.clone()),
+            Self::Calls(table) => {
+                Some(TableName::new(Some(&table.dataset), &format!("{}_calls", table.name)))
+            }
+            Self::File(_, call) => Some(TableName::new(Some(FILES), &call.to_string())),
+            Self::View(_) | Self::Macro(_) => None,
+        }
     }
 
     /// Returns what a query names, also within its macros; `text` is what it was parsed from.
@@ -96,9 +111,7 @@ impl Relation {
             called.borrow_mut().push(name);
             Some(text)
         };
-        let (tables, references) = with_large_stack(|| {
-            names_in(macros::expanded(query, text, &stored).as_deref().unwrap_or(query), text)
-        });
+        let (tables, references) = names_with_macros(query, text, &stored);
         let references = references.iter().filter_map(|name| Self::reference(catalog, name));
         let references = references.map(|table| TableName::new(Some(&table.dataset), &table.name));
         let names = tables.into_iter().map(versioned).chain(references).chain(called.take());
@@ -137,4 +150,13 @@ impl Relation {
         }
         found
     }
+}
+
+/// Returns the tables and the references that a query names, with the macros that `stored` finds.
+pub(super) fn names_with_macros(
+    query: &Query,
+    text: &str,
+    stored: &dyn Fn(TableName) -> Option<String>,
+) -> (Vec<TableName>, Vec<String>) {
+    with_large_stack(|| names_in(macros::expanded(query, text, stored).as_deref().unwrap_or(query), text))
 }

@@ -10,7 +10,7 @@ use genomdb_grammar::{
     ast::{Ident, Moment, Name, Query, TableFactor, TableKind, Text},
 };
 
-use crate::{lower::names_in, macros, with_large_stack};
+use super::relation::{Relation, names_with_macros};
 
 /// The dataset that a name without one belongs to.
 pub const DEFAULT_DATASET: &str = "main";
@@ -117,7 +117,7 @@ impl TableName {
     /// The tables and views that a query reads, without those that it defines itself; `text` is what it was parsed
     /// from.
     pub fn all_of(query: &Query, text: &str) -> Vec<Self> {
-        with_large_stack(|| names_in(query, text).0)
+        names_with_macros(query, text, &|_| None).0
     }
 
     /// Returns the tables that a query reads, also through views.
@@ -128,32 +128,13 @@ impl TableName {
     /// Returns the tables and views that a query names, also within its macros.
     pub fn named_by(catalog: &Catalog, query: &Query, text: &str) -> Vec<Self> {
         let stored = |name: Self| Some(catalog.view(&name.dataset, &name.name)?.text.clone());
-        Self::all_of(macros::expanded(query, text, &stored).as_deref().unwrap_or(query), text)
+        names_with_macros(query, text, &stored).0
     }
 
     /// Replaces the names of views by those of the tables that they read.
-    pub fn through_views(catalog: &Catalog, mut waiting: Vec<Self>) -> BTreeSet<Self> {
-        let (mut tables, mut views) = (BTreeSet::new(), BTreeSet::new());
-        while let Some(name) = waiting.pop() {
-            match catalog.view(&name.dataset, &name.name) {
-                Some(view) if views.insert(name.clone()) => {
-                    if let Ok(genomdb_grammar::ast::Statement::Query(query)) =
-                        genomdb_grammar::parse(&view.text)
-                    {
-                        let read = Self::named_by(catalog, &query, &view.text).into_iter();
-                        match name.moment() {
-                            Some((_, moment)) => waiting.extend(read.map(|read| read.as_of(&moment))),
-                            None => waiting.extend(read),
-                        }
-                    }
-                }
-                Some(_) => {}
-                None => {
-                    tables.insert(name);
-                }
-            }
-        }
-        tables
+    pub fn through_views(catalog: &Catalog, names: Vec<Self>) -> BTreeSet<Self> {
+        let named = names.into_iter().map(|name| Relation::resolve(catalog, name));
+        Relation::closure(catalog, named).iter().filter_map(Relation::scanned_name).collect()
     }
 }
 

@@ -7,7 +7,7 @@ use genomdb_engine::{
     completion::{self, Offer},
 };
 use genomdb_grammar::ast;
-use genomdb_planner::{FILES, TableName};
+use genomdb_planner::Relation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -163,10 +163,12 @@ async fn plan(app: &App, principal: &Principal, statements: &[Statement]) -> Res
     // A change may create the tables of the queries behind it.
     let before =
         statements.iter().take_while(|statement| StatementKind::of(statement) != StatementKind::Change);
+    let catalog = app.node.catalog_for(principal).await.map_err(|error| Problem::of_statement(&error, ""))?;
     for statement in before.take(STATEMENTS_MAX) {
         let ast::Statement::Query(query) = statement.ast() else { continue };
         // Planning reads files for their columns, which takes too long for each keystroke.
-        if TableName::all_of(query, statement.script()).iter().all(|table| table.dataset != FILES) {
+        let read = Relation::closure(&catalog, Relation::named_by(&catalog, query, statement.script()));
+        if !read.iter().any(|relation| matches!(relation, Relation::File(..))) {
             on_behalf::plan(app, principal, statement.clone()).await?;
         }
     }

@@ -281,7 +281,7 @@ async fn ticket(
         _ => None,
     });
     let (entry, statement) = (stored.find(|entry| entry.kind == records.kind), Statement::from(all));
-    if entry.is_none() && !read.iter().any(|relation| matches!(relation, Relation::File(_))) {
+    if entry.is_none() && !read.iter().any(|relation| matches!(relation, Relation::File(..))) {
         // Only its columns tell the kind of a shared view.
         let plan = on_behalf::plan(app, principal, statement).await;
         if catalog.unrestricted.is_none()

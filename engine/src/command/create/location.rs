@@ -4,12 +4,9 @@ use std::{io, path::Path};
 
 use genomdb_grammar::ast::{Query, QueryBody, TableKind};
 use genomdb_layout::catalog::Catalog;
-use genomdb_planner::TableName;
+use genomdb_planner::Relation;
 
-use crate::{
-    QueryError,
-    files::{file_of, is_url},
-};
+use crate::{QueryError, files::is_url};
 
 /// Returns the query of a view, with an absolute path if it is that of an external table.
 pub(super) fn with_absolute_location(query: &Query) -> Result<Query, QueryError> {
@@ -29,7 +26,10 @@ pub(super) fn with_absolute_location(query: &Query) -> Result<Query, QueryError>
 
 /// Returns a warning for each file that a view names by a relative path.
 pub(super) fn warnings(catalog: &Catalog, query: &Query, text: &str) -> Vec<String> {
-    let paths = TableName::all_of(query, text).into_iter().filter_map(|name| file_of(catalog, &name));
+    let paths = Relation::named_by(catalog, query, text).into_iter().filter_map(|relation| match relation {
+        Relation::File(_, call) => Some(call.address),
+        _ => None,
+    });
     paths
         .filter(|path| is_relative(path))
         .map(|path| {

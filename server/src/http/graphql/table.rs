@@ -6,7 +6,7 @@ use arrow::datatypes::{DataType, FieldRef, Fields};
 use genomdb_engine::{Node, Session, Statement};
 use genomdb_grammar::ast::{Expr, Query};
 use genomdb_layout::catalog::Catalog;
-use genomdb_planner::TableName;
+use genomdb_planner::{Relation, TableName};
 use xxhash_rust::xxh3::Xxh3;
 
 /// The scalar of 64-bit integers; `Int` has 32 bits.
@@ -70,8 +70,8 @@ pub(super) async fn all(node: &Node, session: &Session, catalog: &Catalog) -> Ve
 fn revision(whole: &Catalog, view: &TableName) -> u64 {
     let mut hash = Xxh3::new();
     whole.views.iter().for_each(|view| (&view.name, &view.text).hash(&mut hash));
-    for TableName { dataset, name } in TableName::through_views(whole, vec![view.clone()]) {
-        if let Some(table) = whole.table(&dataset, &name).or_else(|| whole.table_of_calls(&dataset, &name)) {
+    for relation in Relation::closure(whole, [Relation::View(view.clone())]) {
+        if let Some(table) = whole.table(&relation.name().dataset, &relation.name().name) {
             table.schema.hash(&mut hash);
             table
                 .sources
