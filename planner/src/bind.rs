@@ -54,6 +54,7 @@ pub(crate) use annotation::{FORMAT, MERGED, SAMPLE, is_annotated, plain_schema, 
 pub use meanings::Meanings;
 pub(crate) use numbers::may_have_fraction;
 pub(crate) use planned::samples_in;
+pub(crate) use times::may_be_finer;
 pub(crate) use twins::{name_of_conversion, without_marks};
 
 /// The name of markers: `__bind(site, expression, …)`.

@@ -24,11 +24,11 @@ const fn built_in(names: &'static [&'static str], parameters: &'static str, body
     BuiltIn { names, parameters, body }
 }
 
-/// The macros that every database has. Parentheses keep a number after ORDER BY from being the index of a column.
+/// The macros that every database has.
 #[rustfmt::skip]
 pub const BUILT_IN: &[BuiltIn] = &[
-    built_in(&["arg_max", "argmax", "max_by"], "value, key", "first_value(value ORDER BY (key) DESC NULLS LAST) FILTER (WHERE value IS NOT NULL AND key IS NOT NULL)"),
-    built_in(&["arg_min", "argmin", "min_by"], "value, key", "first_value(value ORDER BY (key)) FILTER (WHERE value IS NOT NULL AND key IS NOT NULL)"),
+    built_in(&["arg_max", "argmax", "max_by"], "value, key", "first_value(value ORDER BY key DESC NULLS LAST) FILTER (WHERE value IS NOT NULL AND key IS NOT NULL)"),
+    built_in(&["arg_min", "argmin", "min_by"], "value, key", "first_value(value ORDER BY key) FILTER (WHERE value IS NOT NULL AND key IS NOT NULL)"),
     built_in(&["count_if", "countif"], "condition", "count(CASE WHEN condition THEN 1 END)"),
     built_in(&["day", "dayofmonth"], "time", "date_part('day', time)"),
     built_in(&["dayofweek"], "time", "date_part('dow', time)"),

@@ -28,6 +28,8 @@ _PRODUCTIONS = {
     "date": ["({date} {sign} {days})", "CAST({timestamp} AS DATE)", "greatest({date}, {date})"],
     "timestamp": [
         "({timestamp} {sign} {step})",
+        "({date} {sign} INTERVAL ({days}) HOUR)",
+        "({timestamp} {sign} {days} * INTERVAL '36 hours')",
         "CAST({date} AS TIMESTAMP)",
         "CAST({date} {sign} {step} AS TIMESTAMP)",
         "({zoned} AT TIME ZONE {zone})",

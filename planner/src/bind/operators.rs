@@ -1,5 +1,5 @@
 //! Operators whose meaning depends on the types of their operands, where the engine lacks them: `//`, `DIV`, `XOR`,
-//! `^@`, `&&`, subscripts of any whole number, and subscripts of strings.
+//! `^@`, `&&`, multiples of intervals, subscripts of any whole number, and subscripts of strings.
 
 use datafusion::{
     arrow::datatypes::{DataType, TimeUnit},
@@ -37,6 +37,9 @@ impl ExprPlanner for Operators {
             }
             BinaryOperator::Xor if types(|is| matches!(is, DataType::Boolean | DataType::Null))? => {
                 left.not_eq(right)
+            }
+            BinaryOperator::Multiply if let Some(product) = super::times::product(&left, &right, schema) => {
+                product
             }
             BinaryOperator::PGStartsWith => starts_with(left, right),
             BinaryOperator::PGOverlap if types(DataType::is_list)? => array_has_any(left, right),

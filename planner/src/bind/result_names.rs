@@ -20,8 +20,8 @@ pub(crate) fn rename(plan: LogicalPlan, names: &[ColumnName], unique: bool) -> R
     let renamed = by_position(&plain, names);
     let Some(mut new) = renamed.or_else(|| (plain != old).then_some(plain)) else { return Ok(plan) };
     let is_old: Vec<bool> = old.iter().zip(&new).map(|(old, new)| old == new).collect();
-    let are_old = |places: [usize; 2]| places.iter().all(|place| is_old.get(*place) == Some(&true));
-    number(&mut new, |places| !unique && are_old(places));
+    let are_old = |indexes: [usize; 2]| indexes.iter().all(|index| is_old.get(*index) == Some(&true));
+    number(&mut new, |indexes| !unique && are_old(indexes));
     if new == old {
         return Ok(plan);
     }
@@ -66,14 +66,14 @@ pub fn distinguish(names: &mut [String]) {
     number(names, |_| false);
 }
 
-/// Gives every repeated name a number, except for pairs of places that may be alike.
+/// Gives every repeated name a number, except for pairs of indexes that may be alike.
 fn number(names: &mut [String], may_be_alike: impl Fn([usize; 2]) -> bool) {
     let mut taken: HashSet<String> = names.iter().cloned().collect();
-    // The first place of each name, and the number that it got last.
+    // The first index of each name, and the number that it got last.
     let mut seen: HashMap<String, (usize, u32)> = HashMap::with_capacity(names.len());
-    for (place, name) in names.iter_mut().enumerate() {
+    for (index, name) in names.iter_mut().enumerate() {
         match seen.get_mut(name) {
-            Some((first, last)) if !may_be_alike([*first, place]) => loop {
+            Some((first, last)) if !may_be_alike([*first, index]) => loop {
                 *last += 1;
                 let numbered = format!("{name}_{last}");
                 if taken.insert(numbered.clone()) {
@@ -83,7 +83,7 @@ fn number(names: &mut [String], may_be_alike: impl Fn([usize; 2]) -> bool) {
             },
             Some(_) => {}
             None => {
-                seen.insert(name.clone(), (place, 0));
+                seen.insert(name.clone(), (index, 0));
             }
         }
     }
@@ -113,7 +113,7 @@ mod tests {
         distinguish(&mut names);
         assert_eq!(names, ["a", "b", "a_2", "a_1", "a_3"]);
         let mut names = ["a", "a", "a"].map(str::to_owned);
-        number(&mut names, |places| places == [0, 1]);
+        number(&mut names, |indexes| indexes == [0, 1]);
         assert_eq!(names, ["a", "a", "a_1"]);
     }
 }

@@ -1,15 +1,18 @@
 //! Arithmetic of times as PostgreSQL and DuckDB have it, where DataFusion would drop or repeat a part.
 
+use std::sync::{Arc, LazyLock};
+
 use arrow::{
-    datatypes::{DataType, TimeUnit},
+    compute::kernels::numeric::mul,
+    datatypes::{DataType, IntervalUnit, TimeUnit},
     temporal_conversions::NANOSECONDS_IN_DAY,
 };
 use datafusion::{
-    common::{DFSchema, ScalarValue},
-    logical_expr::{Expr, cast},
+    common::{DFSchema, ScalarValue, utils::take_function_args},
+    logical_expr::{ColumnarValue, Expr, Operator, ScalarUDF, Volatility, cast, create_udf},
 };
 
-use super::comparison::conversion::Conversion;
+use super::comparison::conversion::{Conversion, parse_time};
 use crate::expressions::value_type;
 
 /// Parses a string that is subtracted from a timestamp, or the reverse.
@@ -56,5 +59,55 @@ pub(super) fn bind_field(expr: &mut Expr, schema: &DFSchema) {
         && matches!(value_type(value, schema), DataType::Duration(_))
     {
         Conversion::DaysAndTime.wrap(value);
+    }
+}
+
+/// Returns the product of an interval and a number; `None` for other operands.
+pub(super) fn product(left: &Expr, right: &Expr, schema: &DFSchema) -> Option<Expr> {
+    const INTERVAL: DataType = DataType::Interval(IntervalUnit::MonthDayNano);
+    static MULTIPLY: LazyLock<ScalarUDF> = LazyLock::new(|| {
+        let multiply = Arc::new(|values: &[ColumnarValue]| {
+            let [intervals, factors] = take_function_args("*", ColumnarValue::values_to_arrays(values)?)?;
+            Ok(ColumnarValue::Array(mul(&intervals, &factors)?))
+        });
+        create_udf(
+            "multiply_interval",
+            vec![INTERVAL, DataType::Float64],
+            INTERVAL,
+            Volatility::Immutable,
+            multiply,
+        )
+    });
+    // A product that is left to DataFusion is no interval, and may be a long chain whose type is costly to find.
+    let is_interval = |expr: &Expr| {
+        !matches!(expr, Expr::BinaryExpr(own) if own.op == Operator::Multiply)
+            && matches!(value_type(expr, schema), DataType::Interval(_) | DataType::Duration(_))
+    };
+    let (interval, factor) = [(left, right), (right, left)].into_iter().find(|(own, _)| is_interval(own))?;
+    Some(MULTIPLY.call(vec![cast(interval.clone(), INTERVAL), cast(factor.clone(), DataType::Float64)]))
+}
+
+/// Whether a time may have a part that a date, or a timestamp of whole seconds or milliseconds, cannot hold.
+pub(crate) fn may_be_finer(value: &Expr, schema: &DFSchema, column: &DataType) -> bool {
+    let nanoseconds = |known: &DataType| match known {
+        DataType::Date32 => Some(i128::from(NANOSECONDS_IN_DAY)),
+        DataType::Timestamp(TimeUnit::Second, _) => Some(1_000_000_000),
+        DataType::Timestamp(TimeUnit::Millisecond, _) => Some(1_000_000),
+        // `now()` has nanoseconds, which nobody misses.
+        DataType::Timestamp(..) => Some(1),
+        _ => None,
+    };
+    let Some(unit) = nanoseconds(column) else { return false };
+    let has_finer_type = nanoseconds(&value_type(value, schema)).is_some_and(|own| own < unit);
+    match value {
+        Expr::Literal(text, _) if let Some(text) = text.try_as_str() => {
+            text.and_then(parse_time).is_some_and(|(seconds, rest)| {
+                (i128::from(seconds) * 1_000_000_000 + i128::from(rest)) % unit != 0
+            })
+        }
+        Expr::Cast(cast) if has_finer_type && matches!(*cast.expr, Expr::Literal(..) | Expr::Cast(_)) => {
+            may_be_finer(&cast.expr, schema, column)
+        }
+        _ => has_finer_type,
     }
 }

@@ -1,7 +1,7 @@
 //! The argument types that a function of the engine takes, found by trying them.
 //!
 //! The engine describes what a function takes in several ways, some of them code. So each kind of type is tried at each
-//! place; that takes milliseconds, and is done for an error or a page of the manual.
+//! position; that takes milliseconds, and is done for an error or a page of the manual.
 
 use std::sync::Arc;
 
@@ -121,10 +121,10 @@ fn typed_usage(
     let (most, fields) = possible.last()?;
     let names =
         documentation.and_then(|documentation| documentation.arguments.as_deref()).unwrap_or_default();
-    let parameter = |place: usize| {
+    let parameter = |position: usize| {
         let taken = kinds.iter().filter(|(_, field)| {
             let mut tried = fields.clone();
-            tried.get_mut(place).into_iter().for_each(|place| *place = Arc::clone(field));
+            tried.get_mut(position).into_iter().for_each(|position| *position = Arc::clone(field));
             accepts(&tried)
         });
         let taken: Vec<_> = taken.map(|(kind, _)| *kind).collect();
@@ -136,7 +136,7 @@ fn typed_usage(
             _ => taken.join(" or "),
         };
         // A list of names that ends in `…` is of a function that takes any number.
-        match names.get(place).filter(|(name, _)| name.chars().all(|c| c.is_alphanumeric() || c == '_')) {
+        match names.get(position).filter(|(name, _)| name.chars().all(|c| c.is_alphanumeric() || c == '_')) {
             Some((name, _)) => format!("{name} {types}"),
             None => types,
         }
@@ -144,12 +144,12 @@ fn typed_usage(
     let any_number = *most == ARGUMENTS_MAX;
     let shown = if any_number { (*least).max(1) } else { *most };
     let mut text = format!("{name}(");
-    for place in 0..shown {
-        let separator = if place == 0 { "" } else { ", " };
-        let optional = place >= *least;
+    for position in 0..shown {
+        let separator = if position == 0 { "" } else { ", " };
+        let optional = position >= *least;
         text.push_str(if optional { "[" } else { "" });
         text.push_str(separator);
-        text.push_str(&parameter(place));
+        text.push_str(&parameter(position));
     }
     text.push_str(if any_number { ", …" } else { "" });
     text.push_str(&"]".repeat(shown.saturating_sub(*least)));

@@ -98,13 +98,13 @@ impl ScalarUDFImpl for LeftAligned {
             let texts = texts.as_ref().and_then(|texts| texts.as_string_opt::<i32>());
             let alleles: Vec<Option<&str>> = texts.map(|texts| texts.iter().collect()).unwrap_or_default();
             let is_known = [&references, &chroms, &names].iter().all(|texts| texts.is_valid(row));
-            let place = (starts.is_valid(row) && is_known).then(|| Locus {
+            let locus = (starts.is_valid(row) && is_known).then(|| Locus {
                 reference: names.value(row),
                 chrom: chroms.value(row),
                 start: starts.value(row),
             });
-            let record = match place {
-                Some(place) => aligned(&place, references.value(row), &alleles, &mut letters)?,
+            let record = match locus {
+                Some(locus) => aligned(&locus, references.value(row), &alleles, &mut letters)?,
                 None => None,
             };
             match record {
@@ -121,7 +121,7 @@ impl ScalarUDFImpl for LeftAligned {
     }
 }
 
-/// The place of a record in a reference.
+/// The locus of a record in a reference.
 struct Locus<'a> {
     reference: &'a str,
     chrom: &'a str,
@@ -130,12 +130,12 @@ struct Locus<'a> {
 
 /// Returns a record's new start and alleles; `None` if it stays, as one without bases does.
 fn aligned(
-    place: &Locus<'_>,
+    locus: &Locus<'_>,
     reference: &str,
     alleles: &[Option<&str>],
     letters: &mut Bases<'_>,
 ) -> Result<Option<(i64, Vec<Vec<u8>>)>> {
-    letters.check(place, reference)?;
+    letters.check(locus, reference)?;
     let has_bases =
         |allele: &Option<&str>| allele.is_some_and(|allele| AlleleKind::of(reference, allele).has_bases());
     if alleles.is_empty() || !alleles.iter().all(has_bases) {
@@ -143,7 +143,7 @@ fn aligned(
     }
     let all = std::iter::once(reference).chain(alleles.iter().flatten().copied());
     let mut all: Vec<Vec<u8>> = all.map(|allele| allele.to_ascii_uppercase().into_bytes()).collect();
-    let start = left_align(place.start, &mut all, |position| letters.before(place, position))?;
+    let start = left_align(locus.start, &mut all, |position| letters.before(locus, position))?;
     Ok(Some((start, all)))
 }
 
@@ -155,29 +155,29 @@ struct Bases<'a> {
 }
 
 impl Bases<'_> {
-    fn read(&self, place: &Locus<'_>, start: i64, end: i64) -> Result<String> {
-        let letters = Place::Bases { chrom: place.chrom, start, end };
-        Ok(self.references.letters(place.reference, letters)?.to_ascii_uppercase())
+    fn read(&self, locus: &Locus<'_>, start: i64, end: i64) -> Result<String> {
+        let letters = Place::Bases { chrom: locus.chrom, start, end };
+        Ok(self.references.letters(locus.reference, letters)?.to_ascii_uppercase())
     }
 
     /// Fails if a record names other bases than its reference has.
-    fn check(&mut self, place: &Locus<'_>, bases: &str) -> Result<()> {
+    fn check(&mut self, locus: &Locus<'_>, bases: &str) -> Result<()> {
         // The next letters to the left are those of another record.
         self.window = None;
-        let found = self.read(place, place.start, place.start.saturating_add(bases.len() as i64))?;
+        let found = self.read(locus, locus.start, locus.start.saturating_add(bases.len() as i64))?;
         if found.eq_ignore_ascii_case(bases) {
             return Ok(());
         }
         exec_err!(
             "{}:{}: REF is {bases}, but `{}` has {found} there",
-            place.chrom,
-            place.start.saturating_add(1),
-            place.reference
+            locus.chrom,
+            locus.start.saturating_add(1),
+            locus.reference
         )
     }
 
     /// Returns the letter before a position.
-    fn before(&mut self, place: &Locus<'_>, position: i64) -> Result<Option<u8>> {
+    fn before(&mut self, locus: &Locus<'_>, position: i64) -> Result<Option<u8>> {
         let wanted = position - 1;
         if wanted < 0 {
             return Ok(None);
@@ -189,7 +189,7 @@ impl Bases<'_> {
             return Ok(known);
         }
         let start = (position - WINDOW).max(0);
-        let letters = self.read(place, start, position)?;
+        let letters = self.read(locus, start, position)?;
         let last = letters.as_bytes().last().copied();
         self.window = Some((start, letters));
         Ok(last)

@@ -81,16 +81,17 @@ impl ScalarUDFImpl for Spread {
         let names = cast(keys.values(), &DataType::Utf8)?;
         let cells = concat(&[values.values(), &cast(&empty, &values.value_type())?])?;
         let of_empty = Vec::from_iter(values.values().len() as u32..cells.len() as u32);
-        let mut places = vec![of_empty; self.numbers.len()];
+        let mut positions = vec![of_empty; self.numbers.len()];
         for (row, (own, first)) in keys.offsets().windows(2).zip(values.offsets().iter()).enumerate() {
             let &[start, end] = own else { continue };
             let own = names.as_string::<i32>().slice(start as usize, (end - start) as usize);
-            for (name, place) in own.iter().zip(*first as u32..) {
-                let column = name.and_then(|name| places.get_mut(*self.numbers.get(name)?));
-                column.and_then(|column| column.get_mut(row)).into_iter().for_each(|cell| *cell = place);
+            for (name, position) in own.iter().zip(*first as u32..) {
+                let column = name.and_then(|name| positions.get_mut(*self.numbers.get(name)?));
+                column.and_then(|column| column.get_mut(row)).into_iter().for_each(|cell| *cell = position);
             }
         }
-        let columns = places.into_iter().map(|places| take(&cells, &UInt32Array::from(places), None));
+        let columns =
+            positions.into_iter().map(|positions| take(&cells, &UInt32Array::from(positions), None));
         let row = StructArray::try_new(
             self.fields(&values.value_type()),
             columns.collect::<Result<_, _>>()?,

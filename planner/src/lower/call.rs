@@ -193,10 +193,17 @@ impl Lower<'_> {
         })
     }
 
-    /// An ORDER BY where ALL has no meaning.
+    /// The ORDER BY of a call or a window, where ALL has no meaning, and a number is not the index of a column.
     pub(super) fn order_items(&self, order_by: &OrderBy, span: Span) -> Result<Vec<sql::OrderByExpr>> {
+        let item = |item| {
+            let mut item = self.order_item(item)?;
+            if self.scope.is_some() && matches!(item.expr, sql::Expr::Value(_)) {
+                item.expr = sql::Expr::Nested(Box::new(item.expr));
+            }
+            Ok(item)
+        };
         match order_by {
-            OrderBy::Items(items) => items.iter().map(|item| self.order_item(item)).collect(),
+            OrderBy::Items(items) => items.iter().map(item).collect(),
             OrderBy::All(_) => Err(LowerError::unsupported("ORDER BY ALL here", span)),
         }
     }
@@ -204,13 +211,9 @@ impl Lower<'_> {
     /// SUBSTRING, TRIM, EXTRACT, INTERVAL and the like.
     pub(super) fn special(&self, expr: &Expr) -> Result<sql::Expr> {
         match &expr.kind {
-            ExprKind::Interval { value, unit, last_unit } => Ok(sql::Expr::Interval(sql::Interval {
-                value: self.boxed(value)?,
-                leading_field: unit.as_deref().map(|unit| date_field(unit, None)),
-                leading_precision: None,
-                last_field: last_unit.as_deref().map(|unit| date_field(unit, None)),
-                fractional_seconds_precision: None,
-            })),
+            ExprKind::Interval { value, unit, last_unit } => {
+                self.interval(value, unit.as_deref(), last_unit.as_deref())
+            }
             ExprKind::Extract { field, operand } => Ok(sql::Expr::Extract {
                 field: date_field(&field.value.to_uppercase(), Some(self.ident(field))),
                 syntax: sql::ExtractSyntax::From,
@@ -247,6 +250,31 @@ impl Lower<'_> {
             }
             _ => Err(LowerError::unsupported("this call", expr.at.0)),
         }
+    }
+
+    /// The planner takes only constants after INTERVAL; any other count is multiplied by its unit.
+    fn interval(&self, value: &Expr, unit: Option<&str>, last_unit: Option<&str>) -> Result<sql::Expr> {
+        let constant = |value| {
+            sql::Expr::Interval(sql::Interval {
+                value: Box::new(value),
+                leading_field: unit.map(|unit| date_field(unit, None)),
+                leading_precision: None,
+                last_field: last_unit.map(|unit| date_field(unit, None)),
+                fractional_seconds_precision: None,
+            })
+        };
+        let count = self.expr(value)?;
+        let is_constant =
+            matches!(value.kind, ExprKind::Literal(_) | ExprKind::Unary(..) | ExprKind::Chain { .. });
+        Ok(match unit {
+            _ if is_constant || self.scope.is_none() => constant(count),
+            None => cast(count, sql::DataType::Interval { fields: None, precision: None }),
+            Some(_) => sql::Expr::BinaryOp {
+                left: Box::new(count),
+                op: sql::BinaryOperator::Multiply,
+                right: Box::new(constant(sql::Expr::Value(self.text_value("1", value.at.0)))),
+            },
+        })
     }
 
     fn rounding(

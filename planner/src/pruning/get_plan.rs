@@ -13,11 +13,11 @@ use crate::{Pruning, ZoneMap, pruning::regions::Reach};
 /// A block that is read.
 #[derive(Clone, Debug)]
 pub struct BlockGet {
-    /// Its source, as a place in the table's list.
+    /// Its source, as a position in the table's list.
     pub source: usize,
     /// The index page that names the block.
     pub page: Arc<IndexPage>,
-    /// The block's place in that page.
+    /// The block's position in that page.
     pub index: usize,
     /// The part of its samples whose calls are read as rows; `None` where the records are the rows.
     pub part: Option<u16>,
@@ -132,12 +132,12 @@ impl BlockGet {
 
     /// Tells whether every record lies inside one of the regions.
     pub fn is_inside(&self, regions: &RegionSet) -> bool {
-        let places = u64::try_from(self.start).ok().zip(u64::try_from(self.end).ok());
-        let interval = places.and_then(|(start, end)| Interval::new(start, end).ok());
+        let positions = u64::try_from(self.start).ok().zip(u64::try_from(self.end).ok());
+        let interval = positions.and_then(|(start, end)| Interval::new(start, end).ok());
         self.contig.zip(interval).is_some_and(|(contig, interval)| regions.contains(contig, interval))
     }
 
-    /// Returns the key that sorts blocks by place: contig, start, then source; records without a contig come
+    /// Returns the key that sorts blocks by position: contig, start, then source; records without a contig come
     /// last. Blocks of one source stand in order already, which a stable sort keeps.
     pub fn order(&self) -> (bool, Option<ContigId>, i64, usize) {
         (self.contig.is_none(), self.contig, self.start, self.source)

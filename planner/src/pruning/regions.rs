@@ -11,7 +11,7 @@ const PAIRS_MAX: usize = 4096;
 /// Beyond this many stretches on all contigs together, one around all of them stands for those of a contig.
 const SPREAD_MAX: usize = 1 << 18;
 
-/// The places where the rows on which a filter is true may lie.
+/// The positions where the rows on which a filter is true may lie.
 ///
 /// A whole contig is [`Interval::ALL`]; it holds the contig's records without a position, too.
 #[derive(Clone, Debug, PartialEq, Eq)]

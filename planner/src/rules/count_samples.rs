@@ -333,9 +333,9 @@ impl CountSamples {
                     return plan_err!("a condition on samples must refer to FORMAT fields, such as GT");
                 }
                 (Expr::Column(_) | Expr::OuterReferenceColumn(..), _) => {
-                    let place = outer.iter().position(|known| *known == expr).unwrap_or(outer.len());
-                    outer.extend((place == outer.len()).then(|| expr.clone()));
-                    Expr::Column(Column::new(Some(VARIANT), place.to_string()))
+                    let position = outer.iter().position(|known| *known == expr).unwrap_or(outer.len());
+                    outer.extend((position == outer.len()).then(|| expr.clone()));
+                    Expr::Column(Column::new(Some(VARIANT), position.to_string()))
                 }
                 _ if subquery_of(&expr).is_some() => {
                     return plan_err!(
@@ -356,8 +356,10 @@ impl CountSamples {
         let fields = known.iter().filter(|field| read.contains(&Column::new(Some(CALL), field.name())));
         let mut all: Vec<_> = fields.map(|field| (table(CALL), Arc::clone(field))).collect();
         let (fields, reads_names) = (all.len(), read.contains(&Column::new_unqualified(SAMPLE)));
-        let values =
-            outer.iter().enumerate().map(|(place, known)| Field::new(place.to_string(), known.clone(), true));
+        let values = outer
+            .iter()
+            .enumerate()
+            .map(|(position, known)| Field::new(position.to_string(), known.clone(), true));
         all.extend(values.map(|field| (table(VARIANT), Arc::new(field))));
         all.extend(reads_names.then(|| (None, Arc::new(Field::new(SAMPLE, DataType::Utf8, false)))));
         let schema = DFSchema::new_with_metadata(all, HashMap::new())?;

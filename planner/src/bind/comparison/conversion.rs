@@ -133,7 +133,7 @@ fn printed_float(number: f64) -> f64 {
 }
 
 /// Reads an ISO 8601 date or timestamp as seconds since 1970, and nanoseconds.
-pub(super) fn parse_time(text: &str) -> Option<(i64, u32)> {
+pub(in crate::bind) fn parse_time(text: &str) -> Option<(i64, u32)> {
     static UTC: LazyLock<Option<Tz>> = LazyLock::new(|| "+00:00".parse().ok());
     // Most strings are no times, and Arrow would format an error for each.
     text.as_bytes().get(4).filter(|byte| **byte == b'-')?;
