@@ -197,7 +197,7 @@ fn omissions(catalog: &Catalog) -> Vec<String> {
         for relation in Relation::named_by_view(catalog, &view) {
             let name = relation.name();
             let omitted = match (&relation, name.moment()) {
-                (Relation::File(_), _) => format!("the file '{}'", redacted(&name.name)),
+                (Relation::File(..), _) => format!("the file '{}'", redacted(&name.name)),
                 (_, Some((_, Moment::Version(_) | Moment::Timestamp(_)))) => name.written(),
                 _ => continue,
             };

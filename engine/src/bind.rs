@@ -64,11 +64,26 @@ pub enum Effect {
     Write,
 }
 
+impl Effect {
+    pub(crate) fn of(statement: &ast::Statement) -> Self {
+        use ast::Statement as S;
+        match statement {
+            S::Query(_) => Self::Query,
+            S::Explain(_) | S::Describe(_) | S::Show(_) => Self::Report,
+            S::Copy(copy) if copy.target == CopyTarget::ToClient => Self::Download,
+            S::Set(_) | S::Reset(_) => Self::Setting,
+            S::Kill(_) => Self::Kill,
+            S::Insert(_) | S::Change(_) | S::Copy(_) | S::Create(_) | S::Drop(_) | S::Maintain(_) => {
+                Self::Write
+            }
+        }
+    }
+}
+
 /// A statement with what it reads and changes.
 pub(crate) struct BoundStatement<'s> {
     pub(crate) statement: &'s Statement,
     pub(crate) action: Action<'s>,
-    pub(crate) effect: Effect,
     /// The query of what it reads; of a relation that it names, that of all rows.
     pub(crate) query: Option<Cow<'s, Query>>,
     /// The lowest role that may run it.
@@ -84,24 +99,8 @@ impl<'s> BoundStatement<'s> {
     /// Binds a statement, or the one that it explains. No match has a wildcard, so that no right is forgotten.
     pub(crate) fn of_part(statement: &'s Statement, part: &'s ast::Statement) -> Self {
         use ast::Statement as S;
-        let effect = match part {
-            S::Query(_) => Effect::Query,
-            S::Explain(_) | S::Describe(_) | S::Show(_) => Effect::Report,
-            S::Copy(copy) if copy.target == CopyTarget::ToClient => Effect::Download,
-            S::Set(_) | S::Reset(_) => Effect::Setting,
-            S::Kill(_) => Effect::Kill,
-            S::Insert(_) | S::Change(_) | S::Copy(_) | S::Create(_) | S::Drop(_) | S::Maintain(_) => {
-                Effect::Write
-            }
-        };
-        let bound = Self {
-            statement,
-            action: Action::Command,
-            effect,
-            query: None,
-            role: Role::Reader,
-            needs: Vec::new(),
-        };
+        let bound =
+            Self { statement, action: Action::Command, query: None, role: Role::Reader, needs: Vec::new() };
         match part {
             S::Query(query) => bound.reading(Action::Return, query),
             S::Explain(explain) => Self {

@@ -27,11 +27,11 @@ use genomdb_formats::{FastaFile, FormatError, Source};
 use genomdb_genome::{Interval, RegionSet};
 use genomdb_layout::{
     block::{BlockReader, Field, RowRanges},
-    catalog::{Catalog, SourceSummary, TableEntry},
+    catalog::{SourceSummary, TableEntry},
     rows::KeepBlocks,
 };
 use genomdb_loader::{FileOptions, LoadError, PathCheck, Place, Stopped};
-use genomdb_planner::{DEFAULT_DATASET, FILES, FileCall, TableName, Warning, WarningCode, Warnings};
+use genomdb_planner::{FileCall, Warning, WarningCode, Warnings};
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
@@ -172,12 +172,6 @@ impl DataFiles {
 /// Returns the path under which a local file may be read. Every path that a statement or a header names passes here.
 fn readable(allowed: &AllowList, path: &Path) -> Option<PathBuf> {
     allowed.as_ref().map_or_else(|| Some(path.to_owned()), |directories| file_within(directories, path))
-}
-
-/// Returns the path or URL that a name of a query stands for. A table function takes a table's name in quotes, too.
-pub(crate) fn file_of(catalog: &Catalog, name: &TableName) -> Option<String> {
-    let address = (name.dataset == FILES).then(|| FileCall::of_table(&name.name).address);
-    address.filter(|address| !catalog.has_name(DEFAULT_DATASET, address))
 }
 
 fn denied(address: &str) -> QueryError {

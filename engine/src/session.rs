@@ -196,7 +196,7 @@ impl Session {
 
     /// Returns the options of the session's queries, by its settings.
     pub fn query_options(&self) -> QueryOptions {
-        self.executor().query_options()
+        self.executor.read().query_options()
     }
 
     /// Returns every setting: its name, its value and its description.

@@ -7,12 +7,7 @@ use std::{
 
 use genomdb_grammar::{self as grammar, Span, ast};
 
-use crate::{
-    ExportRequest, QueryError, QueryErrorKind,
-    bind::{BoundStatement, Effect},
-    export::option,
-    output,
-};
+use crate::{ExportRequest, QueryError, QueryErrorKind, bind::Effect, export::option, output};
 
 /// One statement of GQL.
 ///
@@ -159,12 +154,12 @@ impl Statement {
 
     /// Returns whether the statement may change stored data: then its outcome matters even if it is stopped.
     pub fn writes(&self) -> bool {
-        BoundStatement::new(self).effect == Effect::Write
+        self.effect() == Effect::Write
     }
 
     /// Returns the effect of the statement.
     pub fn effect(&self) -> Effect {
-        BoundStatement::new(self).effect
+        Effect::of(&self.ast)
     }
 
     /// Returns whether the statement loads a file, whose progress an [`Observer`](crate::Observer) receives.

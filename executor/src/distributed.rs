@@ -20,7 +20,7 @@ pub(crate) use spans::Share;
 pub use spans::{Span, Spans};
 #[cfg(feature = "distributed")]
 pub use {
-    staged::{Explanation, Staged, Team},
+    staged::{Explanation, Restart, Staged, Team},
     task::with_stage_number,
 };
 #[cfg(feature = "distributed")]

@@ -144,7 +144,8 @@ pub(crate) fn task_context(
     runtime: Arc<RuntimeEnv>,
     usage: Arc<Usage>,
 ) -> Arc<TaskContext> {
-    let context = TaskContext::from(state).with_runtime(runtime);
-    let config = context.session_config().clone().with_extension(usage);
-    Arc::new(context.with_session_config(config))
+    // Operators hold their functions, so the session's several hundred are not copied.
+    let (scalar, higher_order, aggregate, window) = Default::default();
+    let (id, config) = (state.session_id().to_owned(), state.config().clone().with_extension(usage));
+    Arc::new(TaskContext::new(None, id, config, scalar, higher_order, aggregate, window, runtime))
 }

@@ -8,6 +8,7 @@ from pathlib import Path
 from xml.etree.ElementTree import iterparse
 
 import pytest
+from node import GENOMDB, run
 
 LIMIT = "256MiB"
 PEAK_MIB = 768
@@ -53,10 +54,18 @@ CONSTRUCTS = {
 
 
 @pytest.fixture(scope="module")
-def node(start, tmp_path_factory):
+def config(tmp_path_factory):
     config = tmp_path_factory.mktemp("config") / "config.yaml"
     config.write_text(f"settings: {{query.max_memory: {LIMIT}}}")
-    node = start("--config", config)
+    return config
+
+
+@pytest.fixture(scope="module")
+def node(start, config):
+    return filled(start("--config", config))
+
+
+def filled(node):
     node.sql(f"CREATE TABLE t AS {ROW}; CREATE TABLE long AS SELECT 1 AS k, repeat('ACGTT', 34000) AS seq")
     node.sql("CREATE TABLE many AS SELECT 1 AS k, value AS i FROM range(1, 8001)")
     node.sql(
@@ -163,3 +172,19 @@ def test_nested_views(node):
     node.token("guest", "reader")
     assert node.sql("SELECT count(*) FROM v16") == node.sql("SELECT count(*) FROM v16", "guest") == [(1,)]
     assert "nested more than 16 deep" in node.error("FROM v17")
+
+
+def test_large_values_on_several_nodes(start, config):
+    first = start("--config", config)
+    nodes = [first, *(start("--config", config, join=first) for _ in range(2))]
+    run(GENOMDB, "cluster", "status", "--connect", first.address, "--wait", "170")
+    filled(first).sql("INSERT INTO many FROM many; INSERT INTO sparse FROM sparse")
+    settings = {"query.distributed": "always", "datafusion.execution.target_partitions": 2}
+    for rows in [
+        "long JOIN many USING (k)",
+        "(SELECT i, first_value(seq) OVER (PARTITION BY i // 9000 ORDER BY i) AS seq FROM sparse)",
+    ]:
+        query = f"SELECT count(*), min(octet_length(seq) + i) FROM {rows}"
+        assert "on nodes" in str(first.sql(f"EXPLAIN {query}", settings=settings))
+        assert first.sql(query, settings=settings) == [(16_000, 170_001)]
+        assert max(peak_mib(node) for node in nodes) <= PEAK_MIB

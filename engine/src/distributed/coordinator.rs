@@ -138,7 +138,7 @@ impl Job {
                 );
             }
             self.peers.coordinated.fetch_add(1, Ordering::Relaxed);
-            let mut rows = run.guard(self.here(staged.into_head())?);
+            let mut rows = run.guard(staged.restart(), self.here(staged.into_head())?);
             let first = rows.next().await;
             let error = first.as_ref().and_then(|first| first.as_ref().err());
             match error.and_then(RemoteError::within) {

@@ -12,7 +12,7 @@ use tonic::{Status, client::Grpc, transport::Channel};
 
 use super::QuerySummary;
 
-/// Takes an [`Open`], and reports [`Progress`] until the request ends.
+/// Takes an [`Open`], and reports [`Progress`] until the request ends. A second message announces the first row.
 pub(super) const OPEN: &str = "/genomdb.Queries/Open";
 /// Takes a [`Request`], and returns the running queries as a [`Listing`].
 pub(super) const LIST: &str = "/genomdb.Queries/List";
@@ -146,6 +146,9 @@ pub(super) struct Progress {
     used: Vec<u64>,
     #[prost(message, repeated, tag = "4")]
     warnings: Vec<Finding>,
+    /// In the answer to the announcement of the first row: whether no task has failed at a large value.
+    #[prost(bool, optional, tag = "5")]
+    pub(super) goes_on: Option<bool>,
 }
 
 #[derive(Clone, Message)]

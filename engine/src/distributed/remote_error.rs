@@ -32,6 +32,11 @@ impl RemoteError {
         Self { class: ErrorClass::Unavailable, message, hint: None, span: None, lost: Some(node) }
     }
 
+    pub(super) fn large_value() -> Self {
+        let message = "a large value needs smaller batches".to_owned();
+        Self { class: ErrorClass::Resources, message, hint: None, span: None, lost: None }
+    }
+
     pub(super) fn of(error: &QueryError) -> Self {
         Self {
             class: error.class(),

@@ -9,11 +9,12 @@ use datafusion::{
 };
 use futures::{
     StreamExt as _, TryStreamExt as _,
+    channel::mpsc,
     future::join_all,
     stream::{self, FuturesUnordered},
 };
-use genomdb_executor::{Usage, Used};
-use tokio::{runtime::Handle, sync::oneshot, time::timeout};
+use genomdb_executor::{Usage, Used, distributed::Restart};
+use tokio::{runtime::Handle, time::timeout};
 use tonic::{Code, Status, Streaming, codegen::http::uri::PathAndQuery};
 use tonic_prost::ProstCodec;
 
@@ -26,7 +27,9 @@ use crate::OwnedTask;
 /// Workers that have planned a query; dropping this ends their tasks.
 pub(super) struct Run {
     /// Dropping one asks a worker for its last report.
-    requests: Vec<oneshot::Sender<()>>,
+    requests: Vec<mpsc::UnboundedSender<Open>>,
+    /// One message of each worker that agrees to the first row.
+    agreements: mpsc::UnboundedReceiver<()>,
     watchers: FuturesUnordered<OwnedTask<Result<()>>>,
 }
 
@@ -43,8 +46,9 @@ impl Run {
     pub(super) async fn open(peers: &Peers, open: &Open, usage: &Arc<Usage>) -> Result<Self, Vec<Refusal>> {
         let ask = |(own, member)| ask(peers, member, Open { own, ..open.clone() });
         let answers = join_all((0..).zip(&open.team).map(ask)).await;
+        let (agree, agreements) = mpsc::unbounded();
         let (mut run, mut refusals) =
-            (Self { requests: Vec::new(), watchers: FuturesUnordered::new() }, Vec::new());
+            (Self { requests: Vec::new(), agreements, watchers: FuturesUnordered::new() }, Vec::new());
         for (&Member { node, .. }, answer) in open.team.iter().zip(answers) {
             match answer {
                 Ok((request, reports)) => {
@@ -54,7 +58,10 @@ impl Run {
                         has_plan: run.requests.is_empty(),
                     };
                     run.requests.push(request);
-                    run.watchers.push(OwnedTask::spawn(&Handle::current(), watch(node, reports, counted)));
+                    run.watchers.push(OwnedTask::spawn(
+                        &Handle::current(),
+                        watch(node, reports, counted, agree.clone()),
+                    ));
                 }
                 Err(status) => refusals.push(Refusal {
                     node,
@@ -72,19 +79,22 @@ impl Run {
     }
 
     /// Returns the rows of the query. They end without an error only after every worker has sent its last report.
-    pub(super) fn guard(self, rows: SendableRecordBatchStream) -> SendableRecordBatchStream {
+    pub(super) fn guard(
+        self,
+        restart: Option<Restart>,
+        rows: SendableRecordBatchStream,
+    ) -> SendableRecordBatchStream {
         let schema = rows.schema();
-        let rows = stream::try_unfold((self, rows), async |(mut run, mut rows)| {
-            let joined = |error| DataFusionError::ExecutionJoin(Box::new(error));
-            let batch = loop {
-                tokio::select! {
-                    biased;
-                    Some(watched) = run.watchers.next() => watched.map_err(joined)??,
-                    batch = rows.try_next() => break batch?,
+        let rows = stream::try_unfold((self, restart, rows), async |(mut run, restart, mut rows)| {
+            let batch = watching(&mut run.watchers, rows.try_next()).await?;
+            if restart.as_ref().is_some_and(|restart| !restart.rule_out()) {
+                return Err(RemoteError::large_value().portable());
+            }
+            if let Some(batch) = batch? {
+                if restart.is_some() {
+                    run.announce_first_row().await?;
                 }
-            };
-            if let Some(batch) = batch {
-                return Ok(Some((batch, (run, rows))));
+                return Ok(Some((batch, (run, None, rows))));
             }
             run.requests.clear();
             while let Some(watched) = run.watchers.next().await {
@@ -94,6 +104,36 @@ impl Run {
         });
         Box::pin(RecordBatchStreamAdapter::new(schema, rows))
     }
+
+    /// Waits until no task can make the query start again.
+    async fn announce_first_row(&mut self) -> Result<()> {
+        for request in &self.requests {
+            let _lost_node_is_watched = request.unbounded_send(Open::default());
+        }
+        for _ in &self.requests {
+            let agreement = self.agreements.by_ref().chain(stream::pending()).into_future();
+            let _agreed = watching(&mut self.watchers, agreement).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Waits for some work, unless a worker fails.
+async fn watching<T>(
+    watchers: &mut FuturesUnordered<OwnedTask<Result<()>>>,
+    mut work: impl Future<Output = T> + Unpin,
+) -> Result<T> {
+    loop {
+        tokio::select! {
+            biased;
+            Some(watched) = watchers.next() => watched.map_err(joined)??,
+            done = &mut work => return Ok(done),
+        }
+    }
+}
+
+fn joined(error: tokio::task::JoinError) -> DataFusionError {
+    DataFusionError::ExecutionJoin(Box::new(error))
 }
 
 async fn within<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
@@ -109,9 +149,9 @@ async fn ask(
     peers: &Peers,
     member: &Member,
     open: Open,
-) -> Result<(oneshot::Sender<()>, Streaming<Progress>), Status> {
-    let (request, ended) = oneshot::channel::<()>();
-    let messages = stream::iter([open]).chain(stream::once(ended).filter_map(|_| std::future::ready(None)));
+) -> Result<(mpsc::UnboundedSender<Open>, Streaming<Progress>), Status> {
+    let (request, later) = mpsc::unbounded();
+    let messages = stream::iter([open]).chain(later);
     let call = async {
         let mut client = protocol::client(peers.channel(&member.address)).await?;
         client
@@ -146,12 +186,22 @@ impl Drop for Counted {
     }
 }
 
-async fn watch(node: u64, mut reports: Streaming<Progress>, mut counted: Counted) -> Result<()> {
+async fn watch(
+    node: u64,
+    mut reports: Streaming<Progress>,
+    mut counted: Counted,
+    agree: mpsc::UnboundedSender<()>,
+) -> Result<()> {
     let lost = |cause: &dyn Display| RemoteError::lost(node, cause).portable();
     loop {
         let progress = next(&mut reports).await.map_err(|status| lost(&status.message()))?;
         counted.update(progress.used())?;
         progress.warnings().try_for_each(|warning| counted.usage.warnings().report(warning))?;
+        match progress.goes_on {
+            Some(true) => _ = agree.unbounded_send(()),
+            Some(false) => return Err(RemoteError::large_value().portable()),
+            None => {}
+        }
         if progress.is_last {
             return Ok(());
         }

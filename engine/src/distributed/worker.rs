@@ -5,13 +5,15 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
-use datafusion_distributed::Worker;
 use futures::{
     FutureExt as _, StreamExt as _, TryFutureExt as _,
     future::{BoxFuture, MapOk},
     stream::BoxStream,
 };
-use genomdb_executor::{Origin, Usage};
+use genomdb_executor::{
+    Origin, Usage,
+    distributed::{Restart, Staged},
+};
 use genomdb_storage::ClusterNode;
 use tokio::sync::mpsc;
 use tonic::{
@@ -168,21 +170,26 @@ async fn work(
         Registered { peers, run: open.run, usage: Arc::default(), trace: Trace::of_worker(&open.trace) };
     let planning = plan(Arc::clone(&node), Arc::clone(&run.peers), open, Arc::clone(&run.usage));
     let (mut planning, mut pin) = (OwnedTask::spawn(&threads, with_stack(true, planning)), None);
+    let (mut restart, mut goes_on) = (None, None);
     loop {
         let is_last = tokio::select! {
             planned = &mut planning, if pin.is_none() => {
                 let planned = planned.map_err(|error| Status::internal(error.to_string()))?;
-                let (worker, pinned) = planned.map_err(|error| Status::failed_precondition(error.to_string()))?;
-                run.peers.runs.lock().insert(run.run, worker);
+                let (staged, pinned) = planned.map_err(|error| Status::failed_precondition(error.to_string()))?;
+                restart = staged.restart();
+                run.peers.runs.lock().insert(run.run, staged.into_worker());
                 pin = Some(pinned);
                 run.trace.enter(QueryState::Running);
                 false
             }
-            _ended = request.message() => true,
+            message = request.message() => {
+                goes_on = message.ok().flatten().map(|_| restart.as_ref().is_none_or(Restart::rule_out));
+                goes_on.is_none()
+            }
             () = tokio::time::sleep(REPORT_EVERY) => false,
         };
         let mut progress = Progress::new(run.usage.now(), run.usage.warnings().to_vec());
-        (progress.is_ready, progress.is_last) = (pin.is_some(), is_last);
+        (progress.is_ready, progress.is_last, progress.goes_on) = (pin.is_some(), is_last, goes_on.take());
         if reports.send(Ok(progress)).await.is_err() || is_last {
             return Ok(());
         }
@@ -195,7 +202,7 @@ async fn plan(
     peers: Arc<Peers>,
     open: Open,
     usage: Arc<Usage>,
-) -> Result<(Worker, Pin), QueryError> {
+) -> Result<(Staged, Pin), QueryError> {
     let differs = || QueryError::invalid("it has another plan for the statement");
     let mut statements = Statement::parse_script(&open.script)?.into_iter();
     let statement =
@@ -230,8 +237,5 @@ async fn plan(
     };
     let planned = executor.physical(&prepared, values, usage).await?;
     let staged = planned.staged(&exchange::team(&open, &peers, &statement)).await?;
-    Ok((
-        staged.filter(|staged| staged.fingerprint() == open.fingerprint).ok_or_else(differs)?.into_worker(),
-        pin,
-    ))
+    Ok((staged.filter(|staged| staged.fingerprint() == open.fingerprint).ok_or_else(differs)?, pin))
 }

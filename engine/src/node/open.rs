@@ -92,8 +92,8 @@ impl Node {
 
     /// Answers statements in a process that is a node of a cluster.
     ///
-    /// What scans read comes from the replicas of this process where it has them; it is as fresh as if it
-    /// came from their leaders. Nothing is asked of the cluster yet: it may have no leader.
+    /// Scans read local replicas where there are any, with the freshness of their leaders. No request is sent yet,
+    /// as the cluster may have no leader.
     ///
     /// # Errors
     ///

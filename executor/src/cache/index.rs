@@ -113,13 +113,13 @@ impl IndexReader<'_> {
             let kept = self.cache.kept.lock();
             wanted.iter().map(|wanted| known(&kept, wanted)).collect()
         };
-        let (missing, places): (Vec<&W>, Vec<_>) =
+        let (missing, slots): (Vec<&W>, Vec<_>) =
             wanted.iter().zip(&mut found).filter(|(_, found)| found.is_none()).unzip();
         let values = read(self.storage, &missing, (|wanted| keys(wanted), named_by), |wanted, bytes| {
             decode(wanted, bytes)
         })?;
-        for ((wanted, place), value) in missing.into_iter().zip(places).zip(values) {
-            let value = place.insert(Arc::new(value));
+        for ((wanted, slot), value) in missing.into_iter().zip(slots).zip(values) {
+            let value = slot.insert(Arc::new(value));
             if self.is_caching {
                 let mut kept = self.cache.kept.lock();
                 let (name, bytes) = keep(&mut kept, wanted, value);

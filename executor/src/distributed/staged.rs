@@ -7,7 +7,7 @@ use datafusion::{
     catalog::Session,
     common::{
         DataFusionError, Result, internal_datafusion_err,
-        tree_node::{TreeNode as _, TreeNodeRecursion},
+        tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
     datasource::source_as_provider,
     execution::{SessionState, SessionStateBuilder, TaskContext, context::QueryPlanner},
@@ -25,8 +25,10 @@ use url::Url;
 
 use super::{Dividing, Spans, stages, task};
 use crate::{
-    Planned, SystemTable, TableScanExec, relations::table::StoredTable,
-    resources::reactor::awaited_off_the_reactor, rules::genome_order::with_input,
+    Planned, SystemTable, TableScanExec,
+    relations::table::StoredTable,
+    resources::{large_values::Bounds, reactor::awaited_off_the_reactor},
+    rules::genome_order::with_input,
 };
 
 /// The nodes that run the tasks of a query; task `i` of each stage runs on the node at index `i`.
@@ -78,6 +80,18 @@ pub struct Staged {
     /// The root of each stage, by its number.
     stages: BTreeMap<u32, Arc<dyn ExecutionPlan>>,
     description: String,
+    restart: Option<Restart>,
+}
+
+/// The right of a node's tasks to fail at a row that needs smaller batches, so that their query starts again.
+#[derive(Clone, Debug)]
+pub struct Restart(Arc<Bounds>);
+
+impl Restart {
+    /// Ends the right, before the query returns its first row; false if a task has used it.
+    pub fn rule_out(&self) -> bool {
+        self.0.settle().is_none()
+    }
 }
 
 impl Planned {
@@ -152,7 +166,9 @@ impl Planned {
         state.config_mut().set_extension(Arc::new(Dividing));
         let plan =
             awaited_off_the_reactor(state.query_planner().create_physical_plan(self.query(), &state)).await?;
-        let (plan, stages) = stages::divide(&plan, team)?;
+        let bounds = Bounds::of(&self.context);
+        let Transformed { data: plan, transformed, .. } = bounds.apply(stages::divide(&plan, team)?)?;
+        let stages = stages::roots(&plan)?;
         if stages.is_empty() {
             return Ok(None);
         }
@@ -171,6 +187,7 @@ impl Planned {
             head: Self { plan, context: Arc::new(context), ..self.clone() },
             stages,
             description,
+            restart: transformed.then_some(Restart(bounds)),
         }))
     }
 }
@@ -247,6 +264,11 @@ impl Staged {
     /// Returns the stages as EXPLAIN shows them.
     pub fn description(&self) -> &str {
         &self.description
+    }
+
+    /// Returns the right to start again; `None` if no operator repeats values.
+    pub fn restart(&self) -> Option<Restart> {
+        self.restart.clone()
     }
 
     /// Returns a hash of the stages. Nodes work together only if theirs are equal.

@@ -40,7 +40,7 @@ use super::{Pieces, Share, Team, task::TaskExec};
 use crate::{
     IntervalJoinExec, TableScanExec,
     interval_operator::IntervalExec,
-    rules::{join_names::NamesExec, yielding::PacedExec},
+    rules::{adapter::AdapterExec, join_names::NamesExec},
 };
 
 pub(crate) type Plan = Arc<dyn ExecutionPlan>;
@@ -64,16 +64,20 @@ struct Divided {
     is_narrowed: bool,
 }
 
-/// Returns a plan of one partition with its boundaries, and the root of each stage by its number.
-pub(super) fn divide(plan: &Plan, team: &Team) -> Result<(Plan, BTreeMap<u32, Plan>)> {
+/// Returns a plan of one partition with its boundaries.
+pub(super) fn divide(plan: &Plan, team: &Team) -> Result<Plan> {
     let stages = Stages { team: Arc::new(team.clone()), next: Cell::new(0) };
-    let plan = stages.ways(&coalesced(Arc::clone(plan)))?.whole;
+    Ok(stages.ways(&coalesced(Arc::clone(plan)))?.whole)
+}
+
+/// Returns the root of each stage of a divided plan, by its number.
+pub(super) fn roots(plan: &Plan) -> Result<BTreeMap<u32, Plan>> {
     let mut roots = BTreeMap::new();
     plan.apply(|node| {
         roots.extend(node.downcast_ref::<TaskExec>().map(|task| (task.number, Arc::clone(node))));
         Ok(TreeNodeRecursion::Continue)
     })?;
-    Ok((plan, roots))
+    Ok(roots)
 }
 
 /// Makes the boundaries of one query.
@@ -241,7 +245,7 @@ fn by_partition(plan: &Plan) -> Option<bool> {
         |join: &HashJoinExec| *join.partition_mode() == PartitionMode::Partitioned && !join.null_aware;
     let passes = plan.is::<ProjectionExec>()
         || plan.is::<CooperativeExec>()
-        || plan.is::<PacedExec>()
+        || plan.is::<AdapterExec>()
         || plan.is::<LocalLimitExec>()
         || plan.is::<UnionExec>()
         || plan.is::<InterleaveExec>()

@@ -92,7 +92,7 @@ impl Dataset {
         }
     }
 
-    /// Whether the rows have places, by which the index finds them and which order them.
+    /// Whether the rows have coordinates, by which the index finds them and which order them.
     pub(crate) fn has_coordinates(&self) -> bool {
         self.entry.kind != TableKind::Rows
     }
@@ -102,7 +102,7 @@ impl Dataset {
         self.view == View::Calls
     }
 
-    /// Whether the blocks, one after the other, have their rows in order of their places.
+    /// Whether the blocks, one after the other, have their rows in order of their coordinates.
     pub(crate) fn is_in_order(&self) -> bool {
         let has_parts = || self.entry.sources.iter().any(|source| parts(source).count() > 1);
         self.entry.sources.len() <= 1 && !(self.has_calls() && has_parts())

@@ -64,7 +64,7 @@ pub trait Sequences: fmt::Debug + Send + Sync {
 /// A function that makes the rows of a part of a file, on any thread.
 pub type FilePart = Box<dyn FnOnce() -> Result<PartRows> + Send>;
 
-/// The parts of files in their order, each with the place of its file.
+/// The parts of files in their order, each with the index of its file.
 pub type FileParts = Box<dyn Iterator<Item = Result<(usize, FilePart)>> + Send>;
 
 /// Files as a table. All methods may block.
@@ -86,7 +86,7 @@ pub trait FileTable: fmt::Debug + Send + Sync {
     /// Says how the files are read for rows in `regions`.
     fn access(&self, regions: Option<&RegionSet>) -> String;
 
-    /// Reads the rows that may lie in `regions`, or all. Those with places have the `fields` only.
+    /// Reads the rows that may lie in `regions`, or all. Those with coordinates have the `fields` only.
     fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts;
 
     /// Reads as [`FileTable::read`] does, and reports where the files depart from their specification. Row groups

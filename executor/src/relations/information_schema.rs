@@ -77,7 +77,7 @@ fn columns(catalog: &Catalog, system: &[SystemTable]) -> Rows {
     let fields = |(dataset, name, schema): &'_ (&'_ str, &'_ str, Arc<Schema>)| {
         let (dataset, name) = ((*dataset).to_owned(), (*name).to_owned());
         let fields = schema.fields().iter().cloned().zip(1_i32..).collect::<Vec<_>>();
-        fields.into_iter().map(move |(field, place)| (dataset.clone(), name.clone(), field, place))
+        fields.into_iter().map(move |(field, position)| (dataset.clone(), name.clone(), field, position))
     };
     let all: Vec<_> = tables.iter().flat_map(fields).collect();
     let nullable = |is_nullable| if is_nullable { "YES" } else { "NO" };

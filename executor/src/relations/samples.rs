@@ -16,7 +16,7 @@ pub(crate) struct Samples {
     sources: Vec<SourceSamples>,
 }
 
-/// The samples of one source, by their places in [`Samples::names`].
+/// The samples of one source, by their indexes in [`Samples::names`].
 #[derive(Debug)]
 struct SourceSamples {
     /// The source's only sample, to which reads without a read group belong as well.
@@ -27,27 +27,27 @@ struct SourceSamples {
 impl Samples {
     pub(crate) fn of(table: &TableEntry) -> Self {
         let mut names: Vec<&str> = Vec::new();
-        let mut places: HashMap<&str, i32> = HashMap::new();
+        let mut indexes: HashMap<&str, i32> = HashMap::new();
         for name in table.sources.iter().flat_map(|source| &source.samples) {
-            places.entry(name).or_insert_with(|| {
+            indexes.entry(name).or_insert_with(|| {
                 names.push(name);
                 i32::try_from(names.len() - 1).unwrap_or(i32::MAX)
             });
         }
-        let place = |name: &String| places.get(name.as_str()).copied();
+        let index = |name: &String| indexes.get(name.as_str()).copied();
         let of_source = |source: &SourceSummary| SourceSamples {
-            only: if let [only] = source.samples.as_slice() { place(only) } else { None },
+            only: if let [only] = source.samples.as_slice() { index(only) } else { None },
             of_group: source
                 .read_groups
                 .iter()
-                .filter_map(|group| Some((group.id.clone(), place(group.sample.as_ref()?)?)))
+                .filter_map(|group| Some((group.id.clone(), index(group.sample.as_ref()?)?)))
                 .collect(),
         };
         let sources = table.sources.iter().map(of_source).collect();
         Self { names: Arc::new(StringArray::from_iter_values(names)), sources }
     }
 
-    /// The samples of the rows of a source, by their places in the names that come with them.
+    /// The samples of the rows of a source, by their indexes in the names that come with them.
     pub(crate) fn of_groups(
         &self,
         source: usize,

@@ -18,7 +18,7 @@ use arrow::{
 };
 use datafusion::{
     common::{
-        Result, exec_err,
+        Result, resources_err,
         tree_node::{Transformed, TreeNode as _},
     },
     execution::{SendableRecordBatchStream, TaskContext},
@@ -120,9 +120,14 @@ impl Bounds {
             return Ok(());
         }
         match self.restart.get_or_init(|| Some((self.batch_bytes / largest).max(1))) {
-            Some(_) => exec_err!("a row of {largest} bytes needs smaller batches"),
+            Some(_) => resources_err!("a row of {largest} bytes needs smaller batches"),
             None => Ok(()),
         }
+    }
+
+    /// Returns the rows of a batch in the next run; if there is none yet, this run is the last.
+    pub(crate) fn settle(&self) -> Option<usize> {
+        *self.restart.get_or_init(|| None)
     }
 
     /// Returns the rows of a run, or those of the run that `again` starts with so many rows in a batch.
@@ -134,7 +139,7 @@ impl Bounds {
         let schema = rows.schema();
         let chosen = async move {
             let first = rows.next().await;
-            match (*self.restart.get_or_init(|| None), first) {
+            match (self.settle(), first) {
                 (Some(batch_rows), _) => {
                     drop(rows);
                     again(batch_rows).await.map(|rows| rows.boxed())

@@ -55,12 +55,12 @@ impl SpillFile for Spill {
 
     fn read_stream(&self) -> Result<Pin<Box<dyn Stream<Item = Result<Bytes>> + Send>>> {
         let file = self.file.clone();
-        Ok(Box::pin(futures::stream::try_unfold(0, move |place| {
+        Ok(Box::pin(futures::stream::try_unfold(0, move |offset| {
             let file = file.clone();
             async move {
-                let piece = SpawnedTask::spawn_blocking(move || read(&file, place)).await;
+                let piece = SpawnedTask::spawn_blocking(move || read(&file, offset)).await;
                 let piece = piece.map_err(|error| exec_datafusion_err!("{error}"))??;
-                let next = place + piece.len() as u64;
+                let next = offset + piece.len() as u64;
                 Ok((!piece.is_empty()).then_some((piece, next)))
             }
         })))
@@ -71,10 +71,10 @@ impl SpillFile for Spill {
     }
 }
 
-fn read(file: &TempFile, place: u64) -> io::Result<Bytes> {
+fn read(file: &TempFile, offset: u64) -> io::Result<Bytes> {
     let mut piece = vec![0; PIECE_BYTES];
     loop {
-        match file.read_at(&mut piece, place) {
+        match file.read_at(&mut piece, offset) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             read => {
                 piece.truncate(read?);

@@ -4,11 +4,12 @@ use std::{fmt, sync::Arc};
 
 use arrow::array::RecordBatch;
 use datafusion::{
-    common::{Result, internal_err, tree_node::TreeNodeRecursion},
+    common::{Result, Statistics, internal_err, tree_node::TreeNodeRecursion},
     execution::{SendableRecordBatchStream, TaskContext},
     physical_expr::PhysicalExpr,
     physical_plan::{
-        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties, stream::RecordBatchStreamAdapter,
+        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties, statistics::StatisticsArgs,
+        stream::RecordBatchStreamAdapter,
     },
 };
 use futures::stream::BoxStream;
@@ -17,7 +18,7 @@ type Batches = BoxStream<'static, Result<RecordBatch>>;
 type Adapt = dyn Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync;
 
 #[derive(Clone)]
-struct AdapterExec {
+pub(crate) struct AdapterExec {
     name: &'static str,
     input: Arc<dyn ExecutionPlan>,
     adapt: Arc<Adapt>,
@@ -55,6 +56,18 @@ impl ExecutionPlan for AdapterExec {
 
     fn children(&self) -> Vec<&Arc<dyn ExecutionPlan>> {
         vec![&self.input]
+    }
+
+    fn maintains_input_order(&self) -> Vec<bool> {
+        vec![true]
+    }
+
+    fn statistics_from_inputs(
+        &self,
+        inputs: &[Arc<Statistics>],
+        _: &StatisticsArgs,
+    ) -> Result<Arc<Statistics>> {
+        Ok(inputs.first().cloned().unwrap_or_else(|| Arc::new(Statistics::new_unknown(&self.schema()))))
     }
 
     fn apply_expressions(

@@ -1,5 +1,5 @@
 //! A query that neither sorts nor groups shows its rows in order of (contig, start), or as they came if they have no
-//! places.
+//! coordinates.
 //!
 //! A scan is planned as several streams, because aggregates and joins use them in parallel. Where nothing
 //! but filters, projections and limits stand above it, their interleaving would lose the order: there the

@@ -138,7 +138,7 @@ fn inputs(join: &HashJoinExec) -> Result<Option<Vec<Arc<dyn ExecutionPlan>>>> {
     Ok(None)
 }
 
-/// Returns the place of a column, also below a cast to a type of strings.
+/// Returns the index of a column, also below a cast to a type of strings.
 fn text_column(expr: &Arc<dyn PhysicalExpr>) -> Option<usize> {
     let is_text = |cast: &&CastExpr| match cast.cast_type() {
         DataType::Dictionary(_, values) => values.is_string(),

@@ -4,7 +4,6 @@
 //! Without further yields, other tasks of the thread wait for the join, even the one that cancels the query.
 
 use std::{
-    fmt,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -12,24 +11,22 @@ use std::{
 use arrow::array::RecordBatch;
 use datafusion::{
     common::{
-        Result, Statistics,
+        Result,
         config::ConfigOptions,
-        internal_err,
-        tree_node::{Transformed, TransformedResult, TreeNode, TreeNodeRecursion},
+        tree_node::{Transformed, TransformedResult, TreeNode},
     },
-    execution::{SendableRecordBatchStream, TaskContext},
-    physical_expr::PhysicalExpr,
+    execution::SendableRecordBatchStream,
     physical_optimizer::PhysicalOptimizerRule,
     physical_plan::{
-        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties,
+        ExecutionPlan,
         coop::CooperativeExec,
         execution_plan::{ChildrenPropertiesMode, ReplaceChildrenOptions},
         joins::{CrossJoinExec, HashJoinExec, NestedLoopJoinExec},
-        statistics::StatisticsArgs,
-        stream::RecordBatchStreamAdapter,
     },
 };
 use futures::{TryStreamExt as _, stream};
+
+use super::adapter::adapted;
 
 /// The time that a hash join should take for the rows that it gets at once.
 const SLICE_TIME: Duration = Duration::from_millis(50);
@@ -50,7 +47,7 @@ impl PhysicalOptimizerRule for YieldingRule {
             else {
                 return Ok(Transformed::no(plan));
             };
-            let inputs = vec![Arc::clone(join.left()), Arc::new(PacedExec(Arc::clone(join.right()))) as _];
+            let inputs = vec![Arc::clone(join.left()), paced(Arc::clone(join.right()))];
             let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
             plan.replace_children(inputs, options).map(Transformed::yes)
         })
@@ -67,10 +64,15 @@ impl PhysicalOptimizerRule for YieldingRule {
 }
 
 /// Passes rows on in slices that its reader finishes quickly, and yields between them.
-#[derive(Debug)]
-pub(crate) struct PacedExec(Arc<dyn ExecutionPlan>);
+fn paced(input: Arc<dyn ExecutionPlan>) -> Arc<dyn ExecutionPlan> {
+    adapted("PacedExec", input, |input, _| {
+        let rest = RecordBatch::new_empty(input.schema());
+        let slices = Slices { input, rest, rows_max: SLICE_ROWS_MIN, given_at: Instant::now() };
+        Box::pin(stream::try_unfold(slices, Slices::next))
+    })
+}
 
-/// One partition of a [`PacedExec`].
+/// The slices of one partition.
 struct Slices {
     input: SendableRecordBatchStream,
     rest: RecordBatch,
@@ -98,62 +100,5 @@ impl Slices {
         self.rest = self.rest.slice(rows, self.rest.num_rows() - rows);
         self.given_at = Instant::now();
         Ok(Some((slice, self)))
-    }
-}
-
-impl DisplayAs for PacedExec {
-    fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("PacedExec")
-    }
-}
-
-impl ExecutionPlan for PacedExec {
-    fn name(&self) -> &str {
-        "PacedExec"
-    }
-
-    fn properties(&self) -> &Arc<PlanProperties> {
-        self.0.properties()
-    }
-
-    fn children(&self) -> Vec<&Arc<dyn ExecutionPlan>> {
-        vec![&self.0]
-    }
-
-    fn maintains_input_order(&self) -> Vec<bool> {
-        vec![true]
-    }
-
-    fn apply_expressions(
-        &self,
-        _: &mut dyn FnMut(&Arc<dyn PhysicalExpr>) -> Result<TreeNodeRecursion>,
-    ) -> Result<TreeNodeRecursion> {
-        Ok(TreeNodeRecursion::Continue)
-    }
-
-    fn with_new_children(
-        self: Arc<Self>,
-        mut children: Vec<Arc<dyn ExecutionPlan>>,
-    ) -> Result<Arc<dyn ExecutionPlan>> {
-        let Some(input) = children.pop() else { return internal_err!("slices are cut from one input") };
-        Ok(Arc::new(Self(input)))
-    }
-
-    fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
-        let slices = Slices {
-            input: self.0.execute(partition, context)?,
-            rest: RecordBatch::new_empty(self.schema()),
-            rows_max: SLICE_ROWS_MIN,
-            given_at: Instant::now(),
-        };
-        Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), stream::try_unfold(slices, Slices::next))))
-    }
-
-    fn statistics_from_inputs(
-        &self,
-        inputs: &[Arc<Statistics>],
-        _: &StatisticsArgs,
-    ) -> Result<Arc<Statistics>> {
-        Ok(inputs.first().cloned().unwrap_or_else(|| Arc::new(Statistics::new_unknown(&self.schema()))))
     }
 }

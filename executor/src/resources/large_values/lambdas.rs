@@ -49,13 +49,17 @@ impl HigherOrderUDFImpl for BoundedCopies {
     fn invoke_with_args(&self, mut args: HigherOrderFunctionArgs) -> Result<ColumnarValue> {
         if let [ValueOrLambda::Value(list), ValueOrLambda::Lambda(lambda)] = args.args.as_mut_slice()
             && let DataType::List(item) | DataType::LargeList(item) = list.data_type()
-            && largest_row(&captures(lambda), 0..args.number_rows, SMALL_BYTES).is_some()
+            && let captured = captures(lambda)
+            && largest_row(&captured, 0..args.number_rows, SMALL_BYTES).is_some()
         {
             let rows: ArrayRef = Arc::new(UInt64Array::from_iter_values(0..args.number_rows as u64));
             let rows = RecordBatch::try_from_iter([("row", rows)])?;
             let element = Arc::new(Field::new("element", item.data_type().clone(), true));
-            let body =
-                InPieces { lambda: lambda.clone(), usage: RunOptions::usage(&args.config_options).cloned() };
+            let body = InPieces {
+                lambda: lambda.clone(),
+                captured,
+                usage: RunOptions::usage(&args.config_options).cloned(),
+            };
             *lambda = LambdaArgument::new(vec![element], Arc::new(body), Some(rows), &[0]);
         }
         self.0.invoke_with_args(args)
@@ -116,18 +120,19 @@ fn captures(lambda: &LambdaArgument) -> Vec<ArrayRef> {
 #[derive(Debug)]
 struct InPieces {
     lambda: LambdaArgument,
+    captured: Vec<ArrayRef>,
     usage: Option<Arc<Usage>>,
 }
 
 impl InPieces {
     fn values(&self, rows: &UInt64Array, elements: &ArrayRef) -> Result<ArrayRef> {
-        let (captured, mut pieces, mut start) = (captures(&self.lambda), Vec::new(), 0);
+        let (mut pieces, mut start) = (Vec::new(), 0);
         while start < rows.len() || pieces.is_empty() {
             self.usage.as_deref().map_or(Ok(()), Usage::go_on)?;
             let mut bytes = 0;
             let has_room = |row: &&u64| {
                 let before = bytes;
-                bytes += row_bytes(&captured, &(**row as usize..**row as usize + 1));
+                bytes += row_bytes(&self.captured, &(**row as usize..**row as usize + 1));
                 before < COPIES_BYTES
             };
             let count = rows.values().iter().skip(start).take_while(has_room).count();
