@@ -1,5 +1,6 @@
 //! Reads the catalog, and changes it by compare-and-set.
 
+pub(crate) mod draft;
 pub(crate) mod policy;
 mod round;
 mod transaction;
@@ -15,8 +16,8 @@ use genomdb_layout::{
 use genomdb_storage::{Condition, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
-use self::round::Writers;
 pub use self::transaction::CatalogTransaction;
+use self::{draft::Draft, round::Writers};
 use crate::{LoadError, lifecycle::history};
 
 /// A change is tried again so often when somebody else was faster.
@@ -37,6 +38,10 @@ pub fn check_changes_with(storage: &Storage, check: CheckChange) {
     storage.companion::<OnceLock<CheckChange>>().get_or_init(|| check);
 }
 
+fn check_change(storage: &Storage, before: &Catalog, after: &Catalog) -> Result<(), LoadError> {
+    storage.companion::<OnceLock<CheckChange>>().get().map_or(Ok(()), |check| check(storage, before, after))
+}
+
 /// Reads the catalog; that of an empty folder is [`Catalog::default`]. Blocks.
 ///
 /// # Errors
@@ -48,7 +53,7 @@ pub fn read_catalog(storage: &Storage) -> Result<Arc<Catalog>, LoadError> {
 
 /// Returns the catalog that this process read or wrote last, from which a reader can begin.
 pub fn latest_catalog(storage: &Storage) -> StoredCatalog {
-    storage.companion::<Latest>().0.lock().clone()
+    Draft::of(storage).map_or_else(|| storage.companion::<Latest>().0.lock().clone(), Draft::read)
 }
 
 /// Notes a catalog that was read or written.
@@ -87,7 +92,8 @@ pub(crate) fn try_change_together<T, E: From<LoadError>>(
     storage: &Storage,
     change: &mut Change<'_, T, E>,
 ) -> Result<(Arc<Catalog>, T), E> {
-    change_among(&storage.companion::<Writers>(), storage, change)
+    let writers = if Draft::of(storage).is_some() { Arc::default() } else { storage.companion::<Writers>() };
+    change_among(&writers, storage, change)
 }
 
 fn change_among<T, E: From<LoadError>>(
@@ -199,6 +205,9 @@ fn swap(
 }
 
 pub(crate) fn read(storage: &Storage) -> Result<StoredCatalog, LoadError> {
+    if let Some(draft) = Draft::of(storage) {
+        return Ok(draft.read());
+    }
     let stored = latest_catalog(storage).reader().read(|keys| {
         let keys: Vec<Bytes> = keys.into_iter().map(|key| key.to_bytes().into()).collect();
         Ok::<_, LoadError>(storage.batch_get_blocking(&keys)?)

@@ -39,6 +39,7 @@ use crate::{
 use cut::RowCutter;
 use keys::Keys;
 
+pub(crate) use compact::is_unnamed;
 pub use compact::{compact, small_sources};
 pub use conversion::Conversion;
 pub use edit::EditedRows;
@@ -130,6 +131,34 @@ pub fn ingest(
     storage: &Storage,
     request: &IngestRequest,
     next: &mut dyn FnMut() -> Result<Option<RecordBatch>, LoadError>,
+    cancel: &CancelToken,
+) -> Result<IngestReport, LoadError> {
+    let (mut has_rows, mut batches) = (false, std::iter::from_fn(|| next().transpose()).fuse());
+    let mut watched = || {
+        batches.next().transpose().inspect(|batch| has_rows |= batch.iter().any(|batch| batch.num_rows() > 0))
+    };
+    match ingest_typed(storage, request, &mut watched, cancel) {
+        // The columns of an empty data frame have arbitrary types.
+        Err(LoadError::Columns { source, .. })
+            if matches!(*source, crate::ColumnMismatch::Type { .. })
+                && !has_rows
+                && batches.all(|batch| batch.is_ok_and(|batch| batch.num_rows() == 0)) =>
+        {
+            let request = IngestRequest {
+                schema: columns::untyped(&request.schema),
+                mode: IngestMode::Append,
+                ..request.clone()
+            };
+            ingest_typed(storage, &request, &mut || Ok(None), cancel)
+        }
+        ended => ended,
+    }
+}
+
+fn ingest_typed(
+    storage: &Storage,
+    request: &IngestRequest,
+    next: &mut NextRows<'_>,
     cancel: &CancelToken,
 ) -> Result<IngestReport, LoadError> {
     leftovers::tidy(storage);

@@ -30,6 +30,7 @@ mod warned;
 
 pub use address::{is_url, redacted};
 pub use cancel::CancelToken;
+pub use catalog::draft::{CommitError, Draft, DraftReader};
 pub use catalog::upgrade::is_held_back;
 pub use catalog::{
     CatalogTransaction, CheckChange, change_catalog, check_changes_with, latest_catalog, note_catalog,

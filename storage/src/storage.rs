@@ -82,6 +82,7 @@ impl From<Freshness> for ReadMode {
 pub struct Storage {
     inner: Arc<Inner>,
     freshness: Freshness,
+    attachment: Option<Arc<dyn Any + Send + Sync>>,
 }
 
 #[derive(Debug)]
@@ -191,13 +192,13 @@ impl Storage {
         let in_flight = config.write_bytes_in_flight_max / PERMIT_BYTES;
         let writes_in_flight = Arc::new(Semaphore::new(in_flight as usize));
         let inner = Inner { config, store, writes_in_flight, companions: Companions::default() };
-        Self { inner: Arc::new(inner), freshness: Freshness::default() }
+        Self { inner: Arc::new(inner), freshness: Freshness::default(), attachment: None }
     }
 
     /// Returns the same store, whose reads are as fresh as this.
     #[must_use]
     pub fn with_freshness(&self, freshness: Freshness) -> Self {
-        Self { inner: Arc::clone(&self.inner), freshness }
+        Self { freshness, ..self.clone() }
     }
 
     /// Returns the time of day by which values expire: that of most nodes of a cluster, or of this machine.
@@ -217,6 +218,17 @@ impl Storage {
     /// Returns the value of this type that belongs to the open store: one for all its handles.
     pub fn companion<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
         self.inner.companions.get()
+    }
+
+    /// Returns the same store with a value that only this handle and its clones have, or without one.
+    #[must_use]
+    pub fn with_attachment(&self, attachment: Option<Arc<dyn Any + Send + Sync>>) -> Self {
+        Self { attachment, ..self.clone() }
+    }
+
+    /// Returns the value of this handle, if it has one of this type.
+    pub fn attachment<T: Any>(&self) -> Option<&T> {
+        self.attachment.as_deref()?.downcast_ref()
     }
 
     /// Whether other processes may write to the store at the same time; a folder that was not opened to be

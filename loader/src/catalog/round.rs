@@ -27,7 +27,7 @@ pub(super) struct Writers {
     /// The round that still takes members.
     open: Mutex<Option<Arc<Round>>>,
     /// Held by the leader of a round; counts the rounds in a row that another writer came before.
-    turn: Mutex<u32>,
+    pub(super) turn: Mutex<u32>,
 }
 
 #[derive(Default)]
@@ -65,10 +65,8 @@ impl Writers {
     ) -> Result<Option<(Arc<Catalog>, T)>, E> {
         let (round, leads) = self.join();
         let mut turn = leads.then(|| self.turn.lock());
-        if let Some(refusals @ 1..) = turn.as_deref() {
-            // Writers that try again at the same moment would meet again. The members wait together.
-            thread::sleep(Duration::from_micros(random() % (1000 << (refusals / 4).min(7))));
-        }
+        // The members wait together.
+        back_off(turn.as_deref().copied().unwrap_or_default());
         if leads {
             self.begin(storage, &round)?;
         }
@@ -166,4 +164,11 @@ fn add<T, E: From<LoadError>>(
     let answer = change(&mut next, &mut own)?;
     let conditions = draft.add(next, own)?;
     Ok((Arc::clone(draft.catalog()), answer, conditions))
+}
+
+/// Pauses after so many refusals in a row: writers that try again at the same moment would meet again.
+pub(super) fn back_off(refusals: u32) {
+    if refusals > 0 {
+        thread::sleep(Duration::from_micros(random() % (1000 << (refusals / 4).min(7))));
+    }
 }

@@ -1,14 +1,11 @@
 //! The one way in which the catalog changes: a transaction on the version that was read.
 
-use std::{
-    ops::Range,
-    sync::{Arc, OnceLock},
-};
+use std::{ops::Range, sync::Arc};
 
 use genomdb_layout::catalog::{Catalog, StoredCatalog};
 use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 
-use super::{CheckChange, note_catalog, record, swap};
+use super::{Draft, check_change, note_catalog, policy, record, swap};
 use crate::{LoadError, is_held_back};
 
 /// Changes of the catalog that take effect together, unless another transaction came first. All methods block.
@@ -40,12 +37,23 @@ impl CatalogTransaction {
     /// # Errors
     ///
     /// If the change breaks a rule, or a node of the previous release could not read it. Nothing is added then.
-    pub fn add(&mut self, mut next: Catalog, mut own: Transaction) -> Result<Range<usize>, LoadError> {
-        if let Some(check) = self.storage.companion::<OnceLock<CheckChange>>().get() {
-            check(&self.storage, &self.catalog, &next)?;
+    pub fn add(&mut self, next: Catalog, own: Transaction) -> Result<Range<usize>, LoadError> {
+        check_change(&self.storage, &self.catalog, &next)?;
+        self.add_checked(next, own)
+    }
+
+    /// As [`CatalogTransaction::add`], for a change that is known to keep the meaning of all views.
+    pub(super) fn add_checked(
+        &mut self,
+        mut next: Catalog,
+        mut own: Transaction,
+    ) -> Result<Range<usize>, LoadError> {
+        if Draft::of(&self.storage).is_some() {
+            policy::apply(&self.catalog, &mut next)?;
+        } else {
+            next.version += 1;
+            record(&mut own, &self.catalog, &mut next, self.is_held_back)?;
         }
-        next.version += 1;
-        record(&mut own, &self.catalog, &mut next, self.is_held_back)?;
         let first = self.writes.conditions.len();
         self.writes.conditions.append(&mut own.conditions);
         self.writes.batch.append(own.batch);
@@ -62,6 +70,9 @@ impl CatalogTransaction {
         let Self { storage, read, catalog, mut writes, is_held_back } = self;
         if Arc::ptr_eq(&catalog, &read.catalog) {
             return Ok(Outcome::Committed);
+        }
+        if let Some(draft) = Draft::of(&storage) {
+            return draft.replace(&read.catalog, catalog, writes);
         }
         let next = swap(&mut writes, &read, Arc::unwrap_or_clone(catalog), is_held_back);
         let outcome = storage.transact_blocking(writes)?;

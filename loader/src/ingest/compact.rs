@@ -29,7 +29,7 @@ const BLOCKS_PER_READ: usize = 64;
 const SMALL_BYTES: u64 = 256 << 10;
 
 /// Whether nobody chose the name of a source.
-pub(super) fn is_unnamed(source: &SourceSummary) -> bool {
+pub(crate) fn is_unnamed(source: &SourceSummary) -> bool {
     let are_numbers = |numbers: &str| numbers.split("..").all(|number| number.parse::<u32>().is_ok());
     source.format == "Arrow" && source.name.strip_prefix("ingest-").is_some_and(are_numbers)
 }

@@ -13,7 +13,7 @@ use genomdb_storage::{Storage, StorageError, WriteBatch};
 
 use super::{IngestMode, IngestReport, IngestRequest, Job, NextRows, Unpublished, Written};
 use crate::{
-    CancelToken, LoadError,
+    CancelToken, Draft, LoadError,
     catalog::{change_together, latest_catalog},
     journal::{JournaledWriter, live::Live},
     load::{pipeline::Failure, reserve::Reservation},
@@ -38,7 +38,7 @@ impl Head {
         next: &mut NextRows<'_>,
     ) -> Result<Self, LoadError> {
         let (mut head, mut bytes) = (Self::default(), 0);
-        if destination(request, &latest_catalog(storage).catalog).is_none() {
+        if Draft::of(storage).is_some() || destination(request, &latest_catalog(storage).catalog).is_none() {
             return Ok(head);
         }
         while bytes <= ROWS_BYTES_MAX && !head.is_all {

@@ -11,7 +11,7 @@ use genomdb_storage::Storage;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use crate::{
-    LoadError,
+    Draft, LoadError,
     journal::lease::{self, Lease},
 };
 
@@ -163,9 +163,9 @@ fn give_back(storage: &Storage, leases: &[Lease]) {
 }
 
 impl Running {
-    /// Returns the list of a store.
+    /// Returns the list of a store, or that of its draft.
     pub(crate) fn of(storage: &Storage) -> Arc<Self> {
-        storage.companion()
+        Draft::of(storage).map_or_else(|| storage.companion(), |draft| Arc::clone(&draft.running))
     }
 
     fn add(
@@ -218,7 +218,7 @@ impl Running {
         dataset: &str,
         table: &str,
     ) -> Result<Option<TableId>, LoadError> {
-        if storage.is_shared() {
+        if storage.is_shared() && Draft::of(storage).is_none() {
             return lease::table_in_the_making(storage, dataset, table);
         }
         let is_it = |entry: &&Entry| {

@@ -7,7 +7,7 @@ use genomdb_layout::{
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 
 use crate::{
-    LoadError,
+    Draft, LoadError,
     catalog::{change_catalog, read_catalog, settled, source_numbered},
     ingest::drop_merged_insert,
     lifecycle::history::{expire_history, expire_up_to},
@@ -36,7 +36,7 @@ impl Garbage {
     ///
     /// If the storage fails; the next load then deletes the rest.
     pub fn collect(self) -> Result<(), LoadError> {
-        expire_up_to(&self.storage, self.catalog_version).map(drop)
+        expire_up_to(Draft::outside(&self.storage), self.catalog_version).map(drop)
     }
 
     /// Leaves the data to the retention time, unless the disk is full. Blocks.
@@ -45,6 +45,10 @@ impl Garbage {
     ///
     /// As [`Garbage::collect`].
     pub fn retain(self) -> Result<(), LoadError> {
+        if let Some(draft) = Draft::of(&self.storage) {
+            draft.erase_unused();
+            return Ok(());
+        }
         // Only a write tells whether the nodes have space; this one leaves nothing.
         let mut probe = WriteBatch::new();
         probe.put(reader_key(0), "").delete(reader_key(0));

@@ -13,7 +13,7 @@ use genomdb_layout::{
 use genomdb_storage::{KeyRange, ScanLimit, Storage, StorageError, WriteBatch};
 
 use crate::{
-    LoadError,
+    Draft, LoadError,
     catalog::{change_catalog, source_numbered},
     journal::{lease, live::Running},
     lifecycle::{archive, history::expire_history},
@@ -37,6 +37,7 @@ pub fn collect_leftovers(storage: &Storage) -> Result<usize, LoadError> {
 
 /// Removes leftovers and expired history before a load. Neither hinders it: even a full disk may have room for it.
 pub(crate) fn tidy(storage: &Storage) {
+    let storage = Draft::outside(storage);
     if Running::of(storage).is_tidying_due()
         && let Err(error) = collect_leftovers(storage).and_then(|_| expire_history(storage))
     {

@@ -8,7 +8,7 @@ use genomdb_layout::{
 use genomdb_storage::{Storage, Transaction};
 
 use crate::{
-    LoadError,
+    Draft, LoadError,
     catalog::{change_together, latest_catalog},
     error::OtherKind,
     journal::{
@@ -62,7 +62,9 @@ pub(crate) fn take_numbers<T>(
     (dataset, table): (&str, &str),
     check: impl Fn(&Catalog) -> Result<(Option<TableId>, T), LoadError>,
 ) -> Result<(Reservation, T), LoadError> {
-    let running = Running::of(storage);
+    let (running, draft) = (Running::of(storage), Draft::of(storage));
+    // Loads outside of a draft do not join a table that it creates.
+    let public = |makes: &Option<(String, String)>| makes.clone().filter(|_| draft.is_none());
     let take = |catalog: &mut Catalog, transaction: &mut Transaction, may_make: bool| {
         let (known, checked) = check(catalog)?;
         if known.is_none() && !may_make {
@@ -79,7 +81,7 @@ pub(crate) fn take_numbers<T>(
         let source = catalog.take_source_id();
         let makes = known.is_none().then(|| (dataset.to_owned(), table.to_owned()));
         // The lease is written with the numbers, so that others never take the source for a leftover.
-        let lease = storage.is_shared().then(|| Lease::new(id, source, makes.clone()));
+        let lease = storage.is_shared().then(|| Lease::new(id, source, public(&makes)));
         if let Some(lease) = &lease {
             lease.put_first(storage, &mut transaction.batch);
         }
@@ -95,12 +97,19 @@ pub(crate) fn take_numbers<T>(
         }
     };
     let ((table, source, makes, lease), table_exists, checked) = reserved;
-    let live = Live::load(storage, table, source, makes, lease);
+    let mut live = Live::load(Draft::outside(storage), table, source, public(&makes), lease);
     // A wrong clock is found here, not when hours of work are to be published.
     if let Some(lease) = live.lease()
         && !lease.renew(storage)?
     {
         return Err(LoadError::LeaseLost);
+    }
+    if let Some(draft) = draft {
+        draft.hold(
+            table,
+            source,
+            std::mem::replace(&mut live, Live::load(storage, table, source, makes, None)),
+        )?;
     }
     Ok((Reservation { table, source, table_exists, live }, checked))
 }

@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 
 use super::{pins::oldest_read, records, snapshots};
 use crate::{
-    LoadError,
+    Draft, LoadError,
     catalog::{change_catalog, read_catalog},
     journal::live::Live,
     lifecycle::{archive, leftovers, mark::mark},
@@ -106,7 +106,7 @@ pub(crate) fn write_reclaiming(storage: &Storage, batch: WriteBatch) -> Result<(
         return written;
     }
     let has_dropped = records::scan(storage, Record::Retired, 0..=u64::MAX).next().is_some();
-    if has_dropped && let Ok(Expired { erased: erased @ 1.., .. }) = purge_history(storage) {
+    if has_dropped && let Ok(Expired { erased: erased @ 1.., .. }) = purge_history(Draft::outside(storage)) {
         tracing::warn!(
             erased,
             "the disk is full: dropped sources were erased before the end of their retention"

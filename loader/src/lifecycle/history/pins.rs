@@ -15,7 +15,7 @@ use genomdb_storage::{KeyRange, ScanLimit, Storage, StorageError, Timestamp, Wri
 use parking_lot::Mutex;
 
 use crate::{
-    LoadError,
+    Draft, LoadError,
     catalog::{latest_catalog, read_catalog},
     journal::lease::{LIFETIME, RENEW_EVERY, random},
 };
@@ -99,7 +99,8 @@ impl VersionPin {
                 thread::Builder::new().name("readers".to_owned()).spawn(move || kept.keep()).is_ok();
         }
         list.next += 1;
-        let (number, due) = (list.next, delay.map(|delay| (Instant::now() + delay, storage.clone())));
+        let (number, due) =
+            (list.next, delay.map(|delay| (Instant::now() + delay, Draft::outside(storage).clone())));
         list.entries.insert(number, Entry { version, due });
         drop(list);
         Self { pins, number, is_blocking: false }
