@@ -89,7 +89,9 @@ impl<R: BufRead> Lines<R> {
                 .open_quote
                 .map_or(Ok(false), |(line, _)| Err(self.error(line, "a quote is not closed")));
         }
-        if self.open_quote.is_none() && self.is_left_out() {
+        // A single empty cell is then one in quotes, which is a row.
+        let is_blank = self.dialect.columns == 1 && self.line.trim_ascii().is_empty();
+        if self.open_quote.is_none() && (is_blank || self.is_left_out()) {
             out.extend([delimiter, line_end]);
             return Ok(true);
         }

@@ -137,6 +137,7 @@ impl Rows {
 
     fn read(&mut self, row: &mut Row) -> Result<bool, FormatError> {
         let (columns, findings) = (self.columns, &mut self.findings);
+        let mut has_skipped = false;
         loop {
             let is_more = match &mut self.source {
                 RowSource::Text(text) => text.next(row, findings)?,
@@ -148,9 +149,16 @@ impl Rows {
             findings.at(row.line);
             row.cells.iter_mut().try_for_each(|cell| trim(cell, findings))?;
             let filled = row.cells.iter().filter(|cell| !cell.is_empty()).count();
+            let is_whole = self.has_begun && self.delimiter.is_some() && row.cells.len() == columns;
+            has_skipped |= filled == 0 && is_whole && columns > 1;
             // `sep=;` is for spreadsheets; other rows without a value are what they add.
-            if filled == 0 || (row.line == 1 && row.cells.concat() == "sep=") {
+            if filled == 0 && !(is_whole && columns == 1) || (row.line == 1 && row.cells.concat() == "sep=") {
                 continue;
+            }
+            if has_skipped {
+                findings
+                    .slips
+                    .note("empty row", || "a row without any value before this line is skipped".to_owned());
             }
             let length = row.cells.len();
             row.length = length;
