@@ -61,6 +61,8 @@ pub struct Executor {
     pub(crate) origin: Option<Origin>,
     /// The values of the statement's parameters, if they are known before it is planned.
     pub(crate) parameters: Parameters,
+    /// Whether these values become literals.
+    pub(crate) has_literals: bool,
     pub(crate) purpose: Purpose,
     /// The admission and the usage for subqueries that run while a statement is planned.
     pub(crate) admit: Option<crate::Admit>,
@@ -113,6 +115,7 @@ impl Executor {
             warnings: None,
             origin: None,
             parameters: Parameters::default(),
+            has_literals: false,
             purpose: Purpose::Rows,
             admit: None,
             usage: None,
@@ -201,6 +204,7 @@ impl Executor {
         Self {
             state: Arc::clone(&self.defaults),
             is_of_shared_view: true,
+            has_literals: false,
             warnings: None,
             purpose: Purpose::Rows,
             ..self.clone()

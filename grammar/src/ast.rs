@@ -16,6 +16,7 @@ mod maintain;
 mod query;
 mod reshape;
 mod statement;
+mod transaction;
 
 pub use access::{AccessControl, Grant, Grantee, Privilege, Property, Securable, Subject};
 pub use call::{
@@ -40,6 +41,7 @@ pub use statement::{
     DropKind, Explain, Insert, Key, Kill, Macro, MacroBody, OptionEntry, OptionValue, OptionValueKind, Reset,
     SetVariable, Setting, Show, ShowObject, ShowWhat, Statement, TableDefinition, Text,
 };
+pub use transaction::TransactionControl;
 
 use crate::span::{At, Span};
 

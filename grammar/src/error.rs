@@ -178,19 +178,7 @@ fn found_at(text: &str, offset: usize, end: usize) -> (Option<String>, Span) {
 /// Statements of other databases, and what to write instead.
 const FOREIGN: &[(&str, &str)] = &[
     ("MERGE", "write UPDATE, and then INSERT INTO table"),
-    (
-        "BEGIN",
-        "every statement is a transaction of its own; UNDROP and AS OF bring back what one has changed",
-    ),
-    (
-        "START",
-        "every statement is a transaction of its own; UNDROP and AS OF bring back what one has changed",
-    ),
-    ("COMMIT", "every statement is a transaction of its own"),
-    (
-        "ROLLBACK",
-        "every statement is a transaction of its own; UNDROP and AS OF bring back what one has changed",
-    ),
+    ("SAVEPOINT", "ROLLBACK undoes a whole transaction"),
     ("ATTACH", "query a file by its name, as in FROM 'file.parquet'"),
     ("PRAGMA", "write SET, SHOW ALL or DESCRIBE"),
     ("INSTALL", "there are no extensions; SHOW FUNCTIONS lists what is built in"),
@@ -234,6 +222,9 @@ const STATEMENTS: &[&str] = &[
     "RESET",
     "KILL",
     "VACUUM",
+    "BEGIN",
+    "COMMIT",
+    "ROLLBACK",
     "UNDROP",
     "ARCHIVE",
     "UNARCHIVE",

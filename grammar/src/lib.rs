@@ -76,3 +76,11 @@ pub fn expand(
 ) -> Result<Option<Query>, ParseError> {
     macros::expand(query, text, find)
 }
+
+/// Returns a query with literals in place of its parameters; `literal` gets `$1` or `$name`, and may leave it.
+pub fn with_literals(
+    query: &Query,
+    literal: &dyn Fn(&str) -> Option<ast::LiteralKind>,
+) -> Result<Query, ParseError> {
+    macros::with_literals(query, literal)
+}

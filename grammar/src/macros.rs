@@ -1,12 +1,14 @@
-//! Macros: in a syntax tree, each call becomes the body of its macro with the arguments in place.
+//! Macros: in a syntax tree, each call becomes the body of its macro with the arguments in place. The same walk
+//! puts values in place of the parameters of a statement.
 //!
 //! Arguments keep their spans; all parts of a body have the span of the call.
 
 mod walk;
 
 use crate::ast::{
-    Access, Argument, ArgumentValue, BinaryOperator, Expr, ExprKind, FunctionCall, Ident, MacroBody, Name,
-    Query, SelectItem, TableAlias, TableFactor, TableKind,
+    Access, Argument, ArgumentValue, BinaryOperator, Expr, ExprKind, FunctionCall, Ident, Literal,
+    LiteralKind, MacroBody, Name, Query, QueryBody, SelectItem, TableAlias, TableFactor, TableKind, Text,
+    UnaryOperator,
 };
 use crate::build::{self, Definition};
 use crate::error::{ParseError, ParseErrorKind};
@@ -18,6 +20,9 @@ type Result<T> = std::result::Result<T, ParseError>;
 /// Returns the statement `CREATE MACRO …` of a name.
 type Find<'f> = &'f dyn Fn(&Name) -> Option<String>;
 
+/// Returns the literal of `$1` or `$name`.
+type Literals<'f> = &'f dyn Fn(&str) -> Option<LiteralKind>;
+
 /// The most levels of macros that call macros.
 const LEVELS_MAX: usize = 16;
 
@@ -26,25 +31,24 @@ const WITH_FIELDS: [&str; 5] = ["tags", "info", "format", "genotypes", "attribut
 
 /// Returns a query without calls of macros; `None` if it has none.
 pub(crate) fn expand(query: &Query, text: &str, find: Find<'_>) -> Result<Option<Query>> {
-    let mut expander = Expander {
-        text,
-        find,
-        limits: Limits::default(),
-        frames: Vec::new(),
-        bytes: 0,
-        depth: 0,
-        deepest: 0,
-        columns: Vec::new(),
-        calls: Calls::default(),
-    };
-    let mut query = query.clone();
+    let (mut expander, mut query) =
+        (Expander { text, find: Some(find), ..Expander::default() }, query.clone());
     expander.query(&mut query)?;
     Ok((expander.bytes > 0).then_some(query))
 }
 
+/// Returns a query with literals in place of those parameters that have one.
+pub(crate) fn with_literals(query: &Query, literal: Literals<'_>) -> Result<Query> {
+    let mut query = query.clone();
+    Expander { literal: Some(literal), ..Expander::default() }.query(&mut query)?;
+    Ok(query)
+}
+
+#[derive(Default)]
 struct Expander<'e> {
     text: &'e str,
-    find: Find<'e>,
+    find: Option<Find<'e>>,
+    literal: Option<Literals<'e>>,
     limits: Limits,
     /// The calls whose bodies are being expanded, the innermost last.
     frames: Vec<Frame>,
@@ -129,7 +133,12 @@ impl Expander<'_> {
         let span = expr.at.0;
         let replacement = match &mut expr.kind {
             ExprKind::Column(parts) => self.column(parts, span)?,
-            ExprKind::Function(call) if let Some(definition) = (self.find)(&call.name) => {
+            ExprKind::Placeholder(name) => {
+                self.literal.and_then(|literal| literal(name)).map(|kind| constant(kind, span))
+            }
+            ExprKind::Function(call)
+                if let Some(definition) = self.find.and_then(|find| find(&call.name)) =>
+            {
                 Some(self.call(call, span, &definition)?)
             }
             // The parameters of a lambda hide those of the macro.
@@ -258,7 +267,9 @@ impl Expander<'_> {
                 let name = (!matches!(kind, TableKind::Table(..))).then(|| only.clone());
                 (kind, name)
             }
-            TableKind::Function(name, arguments, false) if let Some(definition) = (self.find)(name) => {
+            TableKind::Function(name, arguments, false)
+                if let Some(definition) = self.find.and_then(|find| find(name)) =>
+            {
                 let span = table.at.0;
                 let values = self.values(std::mem::take(arguments))?;
                 match self.body(&definition, name, span, values, table.lateral)? {
@@ -269,8 +280,13 @@ impl Expander<'_> {
                 }
             }
             TableKind::OfSamples(inner, samples) => {
+                let names = self.literal.and_then(|literal| bound_names(samples, literal));
                 self.query(samples)?;
-                return self.table_kind(inner);
+                let name = self.table_kind(inner)?;
+                if let Some(samples) = names {
+                    (table.lateral, table.kind, table.samples) = (inner.lateral, inner.kind.clone(), samples);
+                }
+                return Ok(name);
             }
             kind => return self.table_parts(kind).map(|()| None),
         };
@@ -399,4 +415,34 @@ impl Expander<'_> {
     fn invalid<T>(&self, span: Span, message: String) -> Result<T> {
         Err(ParseError::new(ParseErrorKind::Invalid(message), self.text, span))
     }
+}
+
+/// Returns the names of `SAMPLES ($1, 'b')`, which the parser has made a query of VALUES.
+fn bound_names(query: &Query, literal: Literals<'_>) -> Option<Vec<Text>> {
+    let QueryBody::Values(values) = &query.body else { return None };
+    let cells = values.rows.iter().flatten();
+    let is_list = *query == Query::of(query.body.clone(), query.at)
+        && cells.clone().any(|cell| matches!(cell.kind, ExprKind::Placeholder(_)));
+    let name = |cell: &Expr| {
+        let kind = match &cell.kind {
+            ExprKind::Placeholder(name) => literal(name)?,
+            ExprKind::Literal(own) => own.kind.clone(),
+            _ => return None,
+        };
+        let (LiteralKind::String(value) | LiteralKind::Number(value)) = kind else { return None };
+        Some(Text { value, at: cell.at })
+    };
+    is_list.then(|| cells.map(name).collect())?
+}
+
+/// Returns a literal as the parser would build it, in which a minus sign is an operator.
+fn constant(kind: LiteralKind, span: Span) -> Expr {
+    let kind = match kind {
+        LiteralKind::Number(ref number) if let Some(digits) = number.strip_prefix('-') => ExprKind::Unary(
+            UnaryOperator::Minus,
+            Box::new(constant(LiteralKind::Number(digits.to_owned()), span)),
+        ),
+        kind => ExprKind::Literal(Literal { kind, at: span.into() }),
+    };
+    Expr::new(kind, span)
 }

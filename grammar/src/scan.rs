@@ -43,7 +43,8 @@ impl<'t> Scanner<'t> {
             b'`' => self.quoted(b'`', "`", false),
             b'$' => self.dollar(),
             b'-' if self.at(start + 1) == Some(b'-') => {
-                self.offset = self.find(b'\n', start).unwrap_or(self.bytes.len());
+                self.offset =
+                    start + self.bytes.iter().skip(start).take_while(|byte| !b"\r\n".contains(byte)).count();
                 Piece::Blank
             }
             b'/' if self.at(start + 1) == Some(b'*') => self.comment(),
@@ -60,10 +61,6 @@ impl<'t> Scanner<'t> {
     fn one(&mut self, piece: Piece) -> Piece {
         self.offset += 1;
         piece
-    }
-
-    fn find(&self, byte: u8, from: usize) -> Option<usize> {
-        self.bytes.get(from..)?.iter().position(|&b| b == byte).map(|at| from + at)
     }
 
     /// Reads a quoted text; the quote doubled stands for itself.

@@ -308,13 +308,13 @@ fn what_is_missing_is_named() {
 #[test]
 fn statements_of_other_databases_get_advice() {
     check(
-        "BEGIN",
+        "SAVEPOINT",
         expect![[r#"
-            error: BEGIN is not a statement of GQL
+            error: SAVEPOINT is not a statement of GQL
              --> line 1, column 1
               |
-            1 | BEGIN
-              | ^^^^^ every statement is a transaction of its own; UNDROP and AS OF bring back what one has changed
+            1 | SAVEPOINT
+              | ^^^^^^^^^ ROLLBACK undoes a whole transaction
         "#]],
     );
     check(

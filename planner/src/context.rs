@@ -36,8 +36,11 @@ use crate::{
     },
     explain_call,
     functions::{self, left_aligned, pattern, split_fields},
-    lower::{KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan, names_in},
+    lower::{
+        ColumnName, KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan, names_in,
+    },
     macros,
+    parameters::literals::Uses,
     plan_size::{OPERATORS_MAX, too_large},
     table_functions::BoundTableFunctions,
     table_sample::Sampling,
@@ -77,6 +80,31 @@ pub struct Bound {
 ///
 /// As [`plan`].
 pub fn bind(query: &Query, text: &str, state: &SessionState, tables: &dyn Tables) -> Result<Bound> {
+    let with_parameters = bind_named(query, text, state, tables, &[]);
+    let Some(values) = tables.literals() else { return with_parameters };
+    // That plan, if there is one, shows where strings are needed, and has names that do not depend on the values.
+    let (mut uses, mut names) = (Uses::default(), Vec::new());
+    if let Ok(Bound { plan, .. }) = &with_parameters {
+        // Regions mean the same as values, and a prepared query keeps its plan for them.
+        if !crate::needs_parameter_types(plan)? {
+            return with_parameters;
+        }
+        uses = Uses::of(plan, tables.purpose())?;
+        names.extend(plan.schema().fields().iter().map(|field| ColumnName::Named(field.name().clone())));
+    }
+    let query =
+        genomdb_grammar::with_literals(query, &|name| uses.literal(values, name)).map_err(external)?;
+    bind_named(&query, text, state, tables, &names)
+}
+
+/// Plans a query whose columns get these names, if there are any.
+fn bind_named(
+    query: &Query,
+    text: &str,
+    state: &SessionState,
+    tables: &dyn Tables,
+    names: &[ColumnName],
+) -> Result<Bound> {
     let (mut first, mut findings) = (None, Findings::default());
     // A query that fails with the plain names of columns may use the engine's names.
     for naming in Naming::ALL {
@@ -94,6 +122,7 @@ pub fn bind(query: &Query, text: &str, state: &SessionState, tables: &dyn Tables
         };
         match planned {
             Ok(plan) => {
+                let plan = if names.is_empty() { plan } else { result_names::rename(plan, names, false)? };
                 let metadata = binder.metadata_of_result(plan.schema());
                 let meanings = match tables.purpose() {
                     Purpose::Meanings => binder.meanings_with(&plan)?,

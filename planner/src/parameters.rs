@@ -1,6 +1,7 @@
 //! The values of `$1`, `$2`, …: a column for each, a row for each run.
 
 mod bind;
+pub(crate) mod literals;
 
 use std::sync::Arc;
 
@@ -68,9 +69,24 @@ impl Parameters {
 
     /// Returns the type of the values of `$1` or `$name`; `None` if they have none.
     pub fn type_of(&self, name: &str) -> Option<DataType> {
+        Some(self.0.first()?.column(self.index_of(name)?).data_type().clone())
+            .filter(|data_type| !data_type.is_null())
+    }
+
+    fn index_of(&self, name: &str) -> Option<usize> {
         let schema = self.0.first()?.schema_ref();
-        let index = place(name).or_else(|| schema.index_of(name.trim_start_matches('$')).ok())?;
-        Some(schema.fields().get(index)?.data_type().clone()).filter(|data_type| !data_type.is_null())
+        let index = place(name).or_else(|| schema.index_of(name.trim_start_matches('$')).ok());
+        index.filter(|index| *index < schema.fields().len())
+    }
+
+    /// Whether the values are those of exactly one run.
+    pub fn is_single_run(&self) -> bool {
+        self.0.iter().map(RecordBatch::num_rows).sum::<usize>() == 1
+    }
+
+    /// Returns the parameters of each run.
+    pub fn each_run(&self) -> impl Iterator<Item = Self> {
+        self.0.iter().flat_map(|batch| (0..batch.num_rows()).map(|row| Self(vec![batch.slice(row, 1)])))
     }
 
     /// Returns parameters without values, of which only those that can hold a fraction have their types.
@@ -94,7 +110,7 @@ impl Parameters {
     ///
     /// If a value is missing.
     pub fn bind_single_run(&self, plan: LogicalPlan) -> Result<LogicalPlan, DataFusionError> {
-        if self.0.iter().map(RecordBatch::num_rows).sum::<usize>() != 1 {
+        if !self.is_single_run() {
             return Ok(plan);
         }
         let names = plan.get_parameter_names()?;

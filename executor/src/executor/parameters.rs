@@ -1,4 +1,4 @@
-//! Planning with the values of parameters, so that each has the type of its value, as a literal does.
+//! Planning with the values of parameters, so that each means what its literal does.
 
 use std::sync::Arc;
 
@@ -12,20 +12,25 @@ impl Executor {
     /// The same executor for a statement with these values. Those of a single run become part of its plans.
     #[must_use]
     pub fn with_parameters(mut self, parameters: Parameters) -> Self {
-        self.parameters = parameters;
+        (self.has_literals, self.parameters) =
+            (parameters.are_bound() && parameters.is_single_run(), parameters);
         self
     }
 
-    /// Plans with the values of the parameters. If their types do not fit, as that of 11 for a region, plans with
-    /// the types of the fractions alone, and at last with none: the others are converted as their context needs.
+    /// Plans with literals for the parameters, or else with their values. If their types do not fit, as that of 11 for a
+    /// region, plans with the types of the fractions alone, and at last with none: the others are converted as their
+    /// context needs.
     pub(crate) fn with_or_without_values<T>(&self, plan: impl Fn(&Self) -> Result<T>) -> Result<T> {
-        let with = |parameters| plan(&self.clone().with_parameters(parameters));
-        match plan(self) {
-            Err(_) if self.parameters.are_bound() => {
-                with(self.parameters.types_of_fractions()).or_else(|_| with(Parameters::default()))
-            }
-            planned => planned,
-        }
+        let error = match plan(self) {
+            Err(error) if self.parameters.are_bound() => error,
+            planned => return planned,
+        };
+        let values = self.has_literals.then(|| self.parameters.clone());
+        let mut others =
+            values.into_iter().chain([self.parameters.types_of_fractions(), Parameters::default()]);
+        others
+            .find_map(|parameters| plan(&Self { parameters, has_literals: false, ..self.clone() }).ok())
+            .ok_or(error)
     }
 }
 

@@ -111,6 +111,10 @@ impl Tables for SnapshotTables<'_> {
         self.executor.parameters.type_of(name)
     }
 
+    fn literals(&self) -> Option<&genomdb_planner::Parameters> {
+        self.executor.has_literals.then_some(&self.executor.parameters)
+    }
+
     fn table(&self, name: &TableName) -> Option<Arc<dyn TableSource>> {
         if name.dataset == SYSTEM_DATASET {
             let table = self.system.iter().find(|table| table.name() == name.name)?;

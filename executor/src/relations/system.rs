@@ -8,7 +8,7 @@ use datafusion::{
     catalog::{Session, TableProvider, memory::MemorySourceConfig},
     common::Result,
     config::ConfigOptions,
-    logical_expr::{Expr, TableType},
+    logical_expr::{Expr, TableProviderFilterPushDown, TableType},
     physical_plan::{
         ExecutionPlan,
         streaming::{PartitionStream, StreamingTableExec},
@@ -21,10 +21,13 @@ pub const SYSTEM_DATASET: &str = "system";
 /// A function that makes the rows of a table, from the settings of the session that asks.
 type MakeBatch = dyn Fn(&ConfigOptions) -> Result<RecordBatch> + Send + Sync;
 
+/// A function that makes the rows of a table; it may leave out those for which a filter is false.
+type MakeStream = dyn Fn(&[Expr]) -> Arc<dyn PartitionStream> + Send + Sync;
+
 #[derive(Clone)]
 enum Rows {
     Batch(Arc<MakeBatch>),
-    Stream(Arc<dyn PartitionStream>),
+    Stream(Arc<MakeStream>),
 }
 
 /// A table whose rows are made anew for each scan.
@@ -47,7 +50,16 @@ impl SystemTable {
 
     /// A table in [`SYSTEM_DATASET`] whose rows may not fit in memory.
     pub fn streamed(name: &'static str, rows: Arc<dyn PartitionStream>) -> Self {
-        Self { name, schema: Arc::clone(rows.schema()), rows: Rows::Stream(rows) }
+        Self::filtered(name, Arc::clone(rows.schema()), move |_| Arc::clone(&rows))
+    }
+
+    /// As [`SystemTable::streamed`]; `rows` gets the filters of a scan, and may leave out rows that fail them.
+    pub fn filtered(
+        name: &'static str,
+        schema: SchemaRef,
+        rows: impl Fn(&[Expr]) -> Arc<dyn PartitionStream> + Send + Sync + 'static,
+    ) -> Self {
+        Self { name, schema, rows: Rows::Stream(Arc::new(rows)) }
     }
 
     /// Returns the table's name.
@@ -77,11 +89,15 @@ impl TableProvider for SystemTable {
         TableType::Base
     }
 
+    fn supports_filters_pushdown(&self, filters: &[&Expr]) -> Result<Vec<TableProviderFilterPushDown>> {
+        Ok(vec![TableProviderFilterPushDown::Inexact; filters.len()])
+    }
+
     async fn scan(
         &self,
         state: &dyn Session,
         projection: Option<&[usize]>,
-        _: &[Expr],
+        filters: &[Expr],
         _: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let schema = Arc::clone(&self.schema);
@@ -92,7 +108,7 @@ impl TableProvider for SystemTable {
             }
             Rows::Stream(rows) => Arc::new(StreamingTableExec::try_new(
                 schema,
-                vec![Arc::clone(rows)],
+                vec![rows(filters)],
                 projection,
                 [],
                 false,

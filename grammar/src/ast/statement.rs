@@ -22,7 +22,7 @@ pub enum Statement {
     Describe(Describe),
     /// `EXPLAIN …`
     Explain(Explain),
-    /// `SET …`
+    /// `SET …`; also see [`Statement::transaction_control`].
     Set(SetVariable),
     /// `RESET …`
     Reset(Reset),

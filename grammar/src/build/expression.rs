@@ -55,7 +55,7 @@ impl Build<'_> {
     }
 
     /// Returns `$1` or `$name`; a `?` gets its number among those of the text.
-    fn placeholder(&self, node: &Node<'_>) -> String {
+    pub(super) fn placeholder(&self, node: &Node<'_>) -> String {
         match self.questions.binary_search(&node.as_span().start()) {
             Ok(before) => format!("${}", before + 1),
             Err(_) => node.as_str().to_owned(),

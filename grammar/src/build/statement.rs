@@ -5,7 +5,7 @@ use crate::ast::{
     ColumnDefinition, Copy, CopySource, CopyTarget, Create, CreateKind, Describe, DescribeTarget, Drop,
     DropKind, Explain, Ident, Insert, Key, Kill, Name, OptionEntry, OptionValue, OptionValueKind, QueryBody,
     Reset, Select, SelectItem, SetVariable, Setting, Show, ShowObject, ShowWhat, Statement, TableDefinition,
-    TableFactor, TableKind, TableWithJoins, Text,
+    TableFactor, TableKind, TableWithJoins, Text, TransactionControl,
 };
 use crate::parser::{Node, Rule};
 
@@ -26,6 +26,14 @@ impl Build<'_> {
             }
             Rule::set_variable | Rule::reset_variable => self.variable(node),
             Rule::set => Ok(Statement::Set(self.set(node)?)),
+            Rule::transaction => {
+                let control = match node.clone().into_inner().next().map(|first| first.as_rule()) {
+                    Some(Rule::kw_begin | Rule::kw_start) => TransactionControl::Begin,
+                    Some(Rule::kw_commit | Rule::kw_end) => TransactionControl::Commit,
+                    _ => TransactionControl::Rollback,
+                };
+                Ok(control.statement(self.at(&node)))
+            }
             Rule::reset => {
                 let at = self.at(&node);
                 let setting = node.into_inner().find(|kid| kid.as_rule() == Rule::setting_name);

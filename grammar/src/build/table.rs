@@ -2,8 +2,8 @@
 
 use super::{Build, Result, has};
 use crate::ast::{
-    Join, JoinConstraint, JoinKind, Query, QueryBody, Sample, TableAlias, TableFactor, TableKind,
-    TableWithJoins,
+    Expr, ExprKind, Join, JoinConstraint, JoinKind, Query, QueryBody, Sample, TableAlias, TableFactor,
+    TableKind, TableWithJoins, Values,
 };
 use crate::parser::{Node, Rule};
 use crate::span::{At, Span};
@@ -92,11 +92,8 @@ impl Build<'_> {
                     kind =
                         kid.into_inner().next().map(|text| self.text(&text)).transpose()?.map(TableKind::File)
                 }
-                Rule::sample_list
-                    if let Some(query) =
-                        kid.clone().into_inner().find(|kid| kid.as_rule() == Rule::query) =>
-                {
-                    let (lateral, query) = (std::mem::take(&mut lateral), Box::new(self.query(query)?));
+                Rule::sample_list if let Some(query) = self.query_of_samples(&kid)? => {
+                    let (lateral, query) = (std::mem::take(&mut lateral), Box::new(query));
                     let table = kind.map(|kind| TableFactor {
                         lateral,
                         kind,
@@ -118,6 +115,30 @@ impl Build<'_> {
         }
         let kind = kind.ok_or_else(|| self.missing(at.0, "a table"))?;
         Ok(TableFactor { lateral, kind, samples, alias, sample, at })
+    }
+
+    /// Builds the query of `SAMPLES (…)`, if it has one. A list with parameters is that of its VALUES.
+    fn query_of_samples(&self, list: &Node<'_>) -> Result<Option<Query>> {
+        let kids = list.clone().into_inner();
+        if !has(&kids, Rule::placeholder) {
+            return kids
+                .into_iter()
+                .find(|kid| kid.as_rule() == Rule::query)
+                .map(|query| self.query(query))
+                .transpose();
+        }
+        let rows = kids.filter(|kid| !kid.as_rule().is_keyword()).map(|kid| {
+            let name = match kid.as_rule() {
+                Rule::placeholder => ExprKind::Placeholder(self.placeholder(&kid)),
+                _ => Expr::string(self.text(&kid)?.value).kind,
+            };
+            Ok(vec![Expr::new(name, self.span(&kid))])
+        });
+        let at = self.at(list);
+        Ok(Some(Query::of(
+            QueryBody::Values(Values { row_word: false, rows: rows.collect::<Result<_>>()?, at }),
+            at,
+        )))
     }
 
     /// Builds a relation outside of FROM: its name, or else the query of its rows.

@@ -275,6 +275,9 @@ impl Display for Explain {
 
 impl Display for SetVariable {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        if let Some(control) = crate::ast::TransactionControl::of(self) {
+            return f.write_str(control.keyword());
+        }
         write!(f, "SET {} = ", self.setting)?;
         list(f, &self.values, ", ")
     }

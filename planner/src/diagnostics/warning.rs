@@ -174,6 +174,21 @@ pub struct WarningLevels {
     exceptions: BTreeMap<WarningCode, Level>,
 }
 
+impl WarningLevels {
+    /// Returns a warning, unless it is turned off.
+    ///
+    /// # Errors
+    ///
+    /// If its level is `error`.
+    pub fn apply(&self, warning: Warning) -> Result<Option<Warning>> {
+        match self.exceptions.get(&warning.code).unwrap_or(&self.all) {
+            Level::Error => Err(DataFusionError::External(Box::new(warning))),
+            Level::On => Ok(Some(warning)),
+            Level::Off => Ok(None),
+        }
+    }
+}
+
 impl FromStr for WarningLevels {
     type Err = DataFusionError;
 
@@ -251,11 +266,7 @@ impl Warnings {
         };
         let is_new = !same_code().any(is_same) && same_code().count() < PER_CODE_MAX;
         warning.span = warning.span.or_else(|| *watches.get(&(warning.code, String::new()))?);
-        match levels.exceptions.get(&warning.code).unwrap_or(&levels.all) {
-            Level::Error => return Err(DataFusionError::External(Box::new(warning))),
-            Level::On if is_new => reported.push(warning),
-            Level::On | Level::Off => {}
-        }
+        reported.extend(levels.apply(warning)?.filter(|_| is_new));
         Ok(())
     }
 

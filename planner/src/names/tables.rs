@@ -12,7 +12,7 @@ use datafusion::{
 };
 
 use crate::{
-    ColumnMetadata, HeaderTable, References, TableMetadata, TableName,
+    ColumnMetadata, HeaderTable, Parameters, References, TableMetadata, TableName,
     column_metadata::{Definitions, field_numbers::FieldNumbers},
 };
 
@@ -79,6 +79,11 @@ pub trait Tables {
 
     /// Returns the type of the value of `$1` or `$name`, if it is known before the query is planned.
     fn parameter_type(&self, _: &str) -> Option<DataType> {
+        None
+    }
+
+    /// Returns the values that take the place of the parameters, as literals.
+    fn literals(&self) -> Option<&Parameters> {
         None
     }
 

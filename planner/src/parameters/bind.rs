@@ -27,6 +27,9 @@ const RUNS_MAX: usize = 256;
 
 /// Returns a plan that yields the rows of all runs.
 pub(super) fn bind(plan: LogicalPlan, parameters: &Parameters) -> Result<LogicalPlan, DataFusionError> {
+    if parameters.is_single_run() && plan.get_parameter_names()?.is_empty() {
+        return Ok(plan);
+    }
     check_casts(&plan, parameters)?;
     if let LogicalPlan::Values(values) = &plan {
         return match of_one_run(values, parameters) {
@@ -78,8 +81,7 @@ fn check_casts(plan: &LogicalPlan, parameters: &Parameters) -> Result<(), DataFu
 /// Puts the values of the only run into the cells of `VALUES`, if that gives each column one type: a union of many rows
 /// takes long to plan, and loses their order.
 fn of_one_run(values: &Values, parameters: &Parameters) -> Option<LogicalPlan> {
-    let is_one_run = parameters.batches().iter().map(RecordBatch::num_rows).sum::<usize>() == 1;
-    if !is_one_run || values.values.len() < 2 {
+    if !parameters.is_single_run() || values.values.len() < 2 {
         return None;
     }
     let Some(ParamValues::List(given)) = parameters.runs(std::iter::empty()).ok()?.pop()? else {
