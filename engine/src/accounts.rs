@@ -6,6 +6,7 @@ mod authorize;
 pub(crate) mod policy;
 pub(crate) mod quota;
 pub(crate) mod rights;
+pub(crate) mod snapshot;
 
 use std::{
     sync::Arc,

@@ -2,17 +2,20 @@
 //!
 //! Authorization, the audit log, quotas, version pins, EXPLAIN and the workers of a distributed query use only the result.
 
-use std::{borrow::Cow, collections::BTreeSet};
+use std::{borrow::Cow, collections::BTreeSet, sync::Arc};
 
 use datafusion::common::ParamValues;
 use genomdb_grammar::ast::{
     self, CopySource, CopyTarget, CreateKind, DescribeTarget, DropKind, MaintainKind, Name, Query, ShowWhat,
     TableDefinition, TableFactor, TableKind,
 };
-use genomdb_layout::catalog::Catalog;
+use genomdb_layout::catalog::{Catalog, ViewEntry};
 use genomdb_planner::{Parameters, Purpose, Relation, TableName};
 
-use crate::{QueryError, Role, Statement};
+use crate::{
+    QueryError, Role, Statement,
+    temporary::{Temporary, with_temporary},
+};
 
 /// A right that a statement needs beyond its role.
 pub(crate) enum Need {
@@ -62,6 +65,8 @@ pub enum Effect {
     Kill,
     /// May change stored data.
     Write,
+    /// Begins or ends a transaction.
+    Transaction,
 }
 
 impl Effect {
@@ -71,6 +76,7 @@ impl Effect {
             S::Query(_) => Self::Query,
             S::Explain(_) | S::Describe(_) | S::Show(_) => Self::Report,
             S::Copy(copy) if copy.target == CopyTarget::ToClient => Self::Download,
+            S::Set(_) if statement.transaction_control().is_some() => Self::Transaction,
             S::Set(_) | S::Reset(_) => Self::Setting,
             S::Kill(_) => Self::Kill,
             S::Insert(_) | S::Change(_) | S::Copy(_) | S::Create(_) | S::Drop(_) | S::Maintain(_) => {
@@ -143,7 +149,7 @@ impl<'s> BoundStatement<'s> {
     fn copy(self, copy: &'s ast::Copy) -> Self {
         let bound = match (&copy.source, &copy.target) {
             (CopySource::Table(name), CopyTarget::From(_)) => {
-                return self.unrestricted(Role::Admin, Some(name));
+                return self.unrestricted(Role::Writer, Some(name));
             }
             (CopySource::Table(name), _) => self.naming(Action::Export, name),
             (CopySource::Query(query), _) => self.reading(Action::Export, query),
@@ -217,6 +223,54 @@ impl<'s> BoundStatement<'s> {
             .unwrap_or_default()
     }
 
+    /// As [`BoundStatement::reads`], with what temporary views and macros read in place of all temporary objects.
+    pub(crate) fn stored_reads(
+        &self,
+        stored: &Arc<Catalog>,
+        temporary: Option<&Catalog>,
+    ) -> BTreeSet<Relation> {
+        let Some(own) = temporary else { return self.reads(stored) };
+        let catalog = with_temporary(Arc::clone(stored), temporary);
+        let is_own = |relation: &Relation| own.has_name(&relation.name().dataset, &relation.name().name);
+        let mut named = self.reads(&catalog);
+        for view in Relation::closure(&catalog, named.clone()).into_iter().filter(is_own) {
+            named.extend(Relation::named_by_view(&catalog, view.name()));
+        }
+        named.retain(|relation| !is_own(relation));
+        named
+    }
+
+    /// Whether the statement changes a temporary object, and nothing else.
+    pub(crate) fn changes_only(&self, temporary: &Temporary) -> bool {
+        use ast::Statement as S;
+        let [Need::Write(target) | Need::Define(target)] = self.needs.as_slice() else { return false };
+        match &self.statement.ast {
+            S::Create(create) => create.temporary,
+            S::Drop(ast::Drop { kind: DropKind::Table(name, _), if_exists: true, .. })
+                if is_variable(name) =>
+            {
+                true
+            }
+            S::Drop(ast::Drop { kind: DropKind::Macro(_), .. }) => {
+                temporary.has(&TableName { name: ViewEntry::name_of_macro(&target.name), ..target.clone() })
+            }
+            S::Insert(_)
+            | S::Change(_)
+            | S::Drop(ast::Drop { kind: DropKind::Table(..) | DropKind::View(..), .. })
+            | S::Maintain(ast::Maintain { kind: MaintainKind::Rename(..), .. }) => temporary.has(target),
+            _ => false,
+        }
+    }
+
+    /// Whether a rollback undoes all that the statement does to stored data.
+    pub(crate) const fn is_transactional(&self) -> bool {
+        let ast::Statement::Maintain(ast::Maintain { kind, .. }) = &self.statement.ast else { return true };
+        matches!(
+            kind,
+            MaintainKind::Rename(..) | MaintainKind::DropSamples { .. } | MaintainKind::RenameSamples(..)
+        )
+    }
+
     /// Returns the table whose rows the query adds to or replaces.
     pub(crate) const fn target(&self) -> Option<&'s Name> {
         match self.action {
@@ -234,10 +288,11 @@ impl<'s> BoundStatement<'s> {
     pub(crate) const fn reads_rows(&self) -> bool {
         !matches!(self.action, Action::Command | Action::StoreView)
     }
+}
 
-    pub(crate) const fn takes_parameters(&self) -> bool {
-        matches!(self.action, Action::Return | Action::Export | Action::Insert(_) | Action::Change(_))
-    }
+/// Whether a name is that of the temporary table of a variable.
+pub(crate) fn is_variable(name: &Name) -> bool {
+    matches!(name.parts.as_slice(), [only] if only.value.starts_with(ast::Create::VARIABLE))
 }
 
 /// Returns the query of all rows of a relation.
@@ -255,8 +310,9 @@ pub(crate) fn values(
     }
     let names = prepared.parameters()?;
     let runs = parameters.runs(names.iter().map(|(name, _)| name.as_str()))?;
-    let [run] = <[_; 1]>::try_from(runs)
-        .map_err(|runs| QueryError::invalid(format!("a query runs once, not {} times", runs.len())))?;
+    let [run] = <[_; 1]>::try_from(runs).map_err(|runs| {
+        QueryError::invalid(format!("this statement takes one row of parameters, not {}", runs.len()))
+    })?;
     Ok(run.filter(|_| !names.is_empty()))
 }
 

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
 use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, StoredCatalog, TableEntry, ViewEntry};
-use genomdb_loader::{CatalogTransaction, Garbage, VersionPin, catalog_at_version};
+use genomdb_loader::{CatalogTransaction, Draft, DraftReader, Garbage, VersionPin, catalog_at_version};
 use genomdb_storage::{Outcome, Storage, Transaction};
 
 use crate::{
@@ -16,6 +16,7 @@ use crate::{
     accounts::{policy, rights::Rights},
     bind::BoundStatement,
     blocking::off_reactor,
+    temporary,
 };
 
 pub(crate) use self::views::check_views;
@@ -35,6 +36,7 @@ pub(crate) struct Pin {
     moments: BTreeMap<Moment, u64>,
     /// Whether the catalog has objects that only this statement or its session knows.
     is_private: bool,
+    _draft: Option<DraftReader>,
 }
 
 impl Pin {
@@ -47,11 +49,13 @@ impl Pin {
     }
 
     fn of(storage: &Storage, catalog: Arc<Catalog>) -> Self {
+        let stored = Draft::of(storage).map_or(&catalog, Draft::base);
         Self {
-            versions: vec![Arc::new(VersionPin::of(storage, &catalog))],
-            catalog,
+            versions: vec![Arc::new(VersionPin::of(Draft::outside(storage), stored))],
             moments: BTreeMap::new(),
-            is_private: false,
+            is_private: !Arc::ptr_eq(stored, &catalog),
+            catalog,
+            _draft: Draft::reader(storage),
         }
     }
 
@@ -65,16 +69,7 @@ impl Pin {
 
     /// Adds tables and views, which hide stored ones of their names.
     pub(crate) fn with(mut self, tables: Vec<Arc<TableEntry>>, views: Vec<ViewEntry>) -> Self {
-        let catalog = Arc::make_mut(&mut self.catalog);
-        let names = tables
-            .iter()
-            .map(|own| (&own.dataset, &own.name))
-            .chain(views.iter().map(|own| (&own.dataset, &own.name)));
-        let names: Vec<_> = names.collect();
-        catalog.tables.retain(|stored| !names.contains(&(&stored.dataset, &stored.name)));
-        catalog.views.retain(|stored| !names.contains(&(&stored.dataset, &stored.name)));
-        catalog.tables.extend(tables);
-        catalog.views.extend(views);
+        temporary::overlay(Arc::make_mut(&mut self.catalog), tables, views);
         Self { is_private: true, ..self }
     }
 }
@@ -102,16 +97,16 @@ impl CatalogStore {
     pub(crate) async fn pin(
         &self,
         bound: &BoundStatement<'_>,
-        temporary: Option<Catalog>,
+        temporary: Option<&Catalog>,
     ) -> Result<Pin, QueryError> {
         // Between reading and pinning, a drop must not find the version unused.
-        let _known = VersionPin::before_reading(&self.storage);
-        let stored = self.read().await?.catalog;
-        let mut pin = Pin::of(&self.storage, Arc::clone(&stored));
-        if let Some(Catalog { tables, views, .. }) = temporary {
-            pin = pin.with(tables, views);
-        }
-        pin.with_earlier_versions((&self.storage, stored), bound).await
+        let _known =
+            (VersionPin::before_reading(Draft::outside(&self.storage)), Draft::reader(&self.storage));
+        let catalog = self.read().await?.catalog;
+        let stored = Arc::clone(Draft::of(&self.storage).map_or(&catalog, Draft::base));
+        Pin::of(&self.storage, catalog)
+            .with_earlier_versions((Draft::outside(&self.storage), stored), bound, temporary)
+            .await
     }
 
     /// As [`CatalogStore::pin`], for the version that another node has read.
@@ -129,7 +124,7 @@ impl CatalogStore {
                 Arc::new(earlier.ok_or_else(|| QueryError::invalid("the catalog has changed meanwhile"))?);
         }
         Pin::of(&self.storage, Arc::clone(&catalog))
-            .with_earlier_versions((&self.storage, catalog), bound)
+            .with_earlier_versions((&self.storage, catalog), bound, None)
             .await
     }
 

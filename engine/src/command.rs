@@ -20,6 +20,7 @@ mod rename;
 mod samples;
 pub(crate) mod set;
 pub(crate) mod show;
+pub(crate) mod transaction;
 
 pub use copy_to::is_of_records;
 use genomdb_grammar::ast::{self, Name};

@@ -18,6 +18,7 @@ use crate::{
     accounts::quota,
     admission::Lane,
     bind::{self, BoundStatement},
+    blocking::off_reactor,
     catalog::{Pin, retain},
     heavy::HeavyThreads,
     queries::Started,
@@ -59,7 +60,7 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Sets the values of `$1`, `$2`, …: a row for each run of an `INSERT`, one row for a query.
+    /// Sets the values of `$1`, `$2`, …: a row for each run of an `INSERT`, `UPDATE` or `DELETE`, one row for a query.
     #[must_use]
     pub fn with_parameters(self, parameters: Parameters) -> Self {
         Self { parameters, ..self }
@@ -76,7 +77,12 @@ impl<'a> Context<'a> {
         if let Some(pin) = self.pinned.lock().take() {
             return Ok(pin);
         }
-        let pin = self.node.pin_catalog(self.session, &self.bound).await?;
+        self.pin_on(self.node).await
+    }
+
+    /// As [`Context::pin`], on the node of a transaction that the statement has begun itself.
+    pub(crate) async fn pin_on(&self, node: &Node) -> Result<Pin, QueryError> {
+        let pin = node.pin_catalog(self.session, &self.bound).await?;
         if self.bound.reads_rows() {
             self.count_against_quotas(&pin).await?;
         }
@@ -189,7 +195,7 @@ impl<'a> Context<'a> {
         rows: SendableRecordBatchStream,
     ) -> Result<u64, QueryError> {
         let cancel = CancelToken::new();
-        let written = self.node.ingest(self.session, request, rows, &cancel);
+        let written = self.node.write_rows(self.session, request, rows, &cancel);
         let written = self.registration.write(&cancel, written).await?;
         self.registration.query().count_written(written);
         Ok(written)
@@ -216,11 +222,12 @@ impl<'a> Context<'a> {
     ) -> Result<(Vec<RecordBatch>, u64), QueryError> {
         let (bytes, bytes_max) =
             (self.session.temporary().bytes_beside(table), self.session.query_options().max_memory);
-        let (mut gathered, mut count) = (Gathered { batches: Vec::new(), bytes, bytes_max }, 0);
-        first.into_iter().try_for_each(|batch| gathered.push(batch))?;
+        let (mut gathered, mut count) =
+            (Gathered { batches: Vec::new(), bytes, bytes_max, reservations: Vec::new() }, 0);
+        first.into_iter().try_for_each(|batch| gathered.push(batch, None))?;
         while let Some(batch) = self.registration.unless_stopped(rows.try_next()).await? {
             count += batch.num_rows() as u64;
-            gathered.push(batch)?;
+            gathered.push(batch, self.session.budget())?;
         }
         Ok((gathered.batches, count))
     }
@@ -250,11 +257,15 @@ impl<'a> Context<'a> {
     pub(crate) async fn load(
         &self,
         request: &LoadRequest,
-        options: LoadOptions,
+        mut options: LoadOptions,
     ) -> Result<LoadReport, QueryError> {
-        let cancel = CancelToken::new();
+        let (cancel, files, path) =
+            (CancelToken::new(), self.session.files().clone(), request.path.clone().unwrap_or_default());
+        options.check = Some(files.path_check());
+        let source =
+            self.registration.unless_stopped(off_reactor(move || files.allowed_source(path))).await?;
         self.registration
-            .write(&cancel, self.node.load_with((request, options), None, &self.observer, &cancel))
+            .write(&cancel, self.node.load_with((request, options), Some(source), &self.observer, &cancel))
             .await
     }
 }

@@ -13,6 +13,8 @@ use genomdb_storage::StorageError;
 
 use class::Classified;
 pub use class::ErrorClass;
+pub(crate) use class::of_engine as engine_class;
+pub(crate) use engine::message as engine_message;
 
 /// An error of opening or closing a data folder.
 #[derive(Debug, thiserror::Error)]
@@ -37,6 +39,7 @@ struct Details {
     /// The text of the script, in which the place is shown.
     text: Option<Arc<str>>,
     missing_table: Option<String>,
+    is_conflict: bool,
 }
 
 /// The reason why a name is refused.
@@ -109,6 +112,23 @@ impl QueryError {
     pub fn invalid(message: impl Into<String>) -> Self {
         let message = message.into();
         Self::new(QueryErrorKind::Invalid { message, span: None, hint: None, existence: None })
+    }
+
+    /// Makes the error of a transaction that another change has overtaken.
+    pub(crate) fn conflict(message: String) -> Self {
+        let mut error = Self::invalid(message).with_hint("run the whole transaction again");
+        error.details.is_conflict = true;
+        error
+    }
+
+    /// Returns whether a transaction failed only because another change came first, and may succeed if it runs again.
+    pub fn is_conflict(&self) -> bool {
+        self.details.is_conflict
+    }
+
+    /// Returns the word by which programs know the error: `transaction_conflict`, or the code of its class.
+    pub fn code(&self) -> &'static str {
+        if self.is_conflict() { "transaction_conflict" } else { self.class().code() }
     }
 
     /// Makes an error of a class that no other kind has.

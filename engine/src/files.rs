@@ -120,15 +120,12 @@ impl DataFiles {
     fn find(&self, address: &str) -> Result<Vec<Place>> {
         let unreadable = |source| external(FormatError::Io { file: redacted(address).into(), source });
         if is_url(address) {
-            let url = RemoteUrl::parse(address);
-            if self
-                .allowed
-                .as_ref()
-                .is_some_and(|allowed| !url.as_ref().is_ok_and(|url| url.is_below(allowed)))
-            {
+            if !self.allows_url(address) {
                 return Err(external(denied(address)));
             }
-            return url.and_then(|url| objects::find(url, &self.allowed)).map_err(unreadable);
+            return RemoteUrl::parse(address)
+                .and_then(|url| objects::find(url, &self.allowed))
+                .map_err(unreadable);
         }
         let path = Path::new(address);
         let mut paths = vec![path.to_owned()];
@@ -153,6 +150,22 @@ impl DataFiles {
     pub(crate) fn path_check(&self) -> PathCheck {
         let allowed = self.allowed.clone();
         Arc::new(move |path| readable(&allowed, path).is_some())
+    }
+
+    /// As [`DataFiles::source`], if the file may be read.
+    pub(crate) fn allowed_source(&self, path: PathBuf) -> std::result::Result<Source, QueryError> {
+        let address = path.to_string_lossy().into_owned();
+        if is_url(&address) && !self.allows_url(&address) {
+            return Err(denied(&address));
+        }
+        let path = if is_url(&address) { path } else { self.check(&address)? };
+        Ok(self.source(path).map_err(LoadError::from)?)
+    }
+
+    fn allows_url(&self, address: &str) -> bool {
+        self.allowed
+            .as_ref()
+            .is_none_or(|allowed| RemoteUrl::parse(address).is_ok_and(|url| url.is_below(allowed)))
     }
 
     /// Returns the bytes of a file that is loaded, wherever it lies. Blocks.

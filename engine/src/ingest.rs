@@ -14,6 +14,7 @@ use self::copied::CopiedTable;
 use crate::{
     Node, QueryError, Role, Session,
     blocking::{CancelOnDrop, ended},
+    session::Access,
 };
 
 pub use genomdb_loader::IngestMode;
@@ -49,6 +50,20 @@ impl Node {
     /// columns; if the stream yields an error; if the rows cannot be stored; if cancelled. The table is then
     /// as it was.
     pub async fn ingest(
+        &self,
+        session: &Session,
+        request: IngestRequest,
+        batches: SendableRecordBatchStream,
+        cancel: &CancelToken,
+    ) -> Result<u64, QueryError> {
+        let scope = session.enter(self, Access::Write, None).await?;
+        session.expect_stored(&request.dataset, &request.table)?;
+        let written = scope.node().write_rows(session, request, batches, cancel).await;
+        scope.end(written, None)
+    }
+
+    /// As [`Node::ingest`], for a statement that has joined its transaction.
+    pub(crate) async fn write_rows(
         &self,
         session: &Session,
         request: IngestRequest,

@@ -1,6 +1,13 @@
 //! Values of parameters as JSON has them.
 
+use std::sync::Arc;
+
+use arrow::{
+    array::RecordBatch,
+    datatypes::{Field, Schema},
+};
 use datafusion::scalar::ScalarValue;
+use genomdb_planner::Parameters;
 use serde_json::Value;
 
 /// Returns the value that a parameter in JSON stands for.
@@ -13,6 +20,7 @@ pub fn sql_value(value: &Value) -> Result<ScalarValue, &'static str> {
         Value::Null => ScalarValue::Null,
         Value::Bool(value) => ScalarValue::Boolean(Some(*value)),
         Value::String(text) => ScalarValue::Utf8(Some(text.clone())),
+        Value::Number(number) if number.is_u64() && !number.is_i64() => ScalarValue::UInt64(number.as_u64()),
         Value::Number(number) => match (number.as_i64(), number.as_f64()) {
             (Some(number), _) => ScalarValue::Int64(Some(number)),
             (None, Some(number)) => ScalarValue::Float64(Some(number)),
@@ -22,4 +30,30 @@ pub fn sql_value(value: &Value) -> Result<ScalarValue, &'static str> {
             return Err("a parameter must be a number, a string, true, false or null");
         }
     })
+}
+
+/// Returns the parameters of one run from the JSON text of each. Numbers keep all their characters.
+///
+/// # Errors
+///
+/// As [`sql_value`].
+pub fn json_parameters<'t>(texts: impl IntoIterator<Item = &'t str>) -> Result<Parameters, &'static str> {
+    const INVALID: &str = "a parameter is out of range, or is not JSON";
+    let (mut fields, mut columns) = (Vec::new(), Vec::new());
+    for (text, number) in texts.into_iter().zip(1_usize..) {
+        let value = sql_value(&serde_json::from_str(text).map_err(|_| INVALID)?)?;
+        let field = Field::new(number.to_string(), value.data_type(), true);
+        fields.push(if field.data_type().is_numeric() {
+            Parameters::spelled(field, text.trim())
+        } else {
+            field
+        });
+        columns.push(value.to_array().map_err(|_| INVALID)?);
+    }
+    if fields.is_empty() {
+        return Ok(Parameters::default());
+    }
+    Ok(Parameters::new(vec![
+        RecordBatch::try_new(Arc::new(Schema::new(fields)), columns).map_err(|_| INVALID)?,
+    ]))
 }

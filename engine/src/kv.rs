@@ -4,6 +4,7 @@
 mod guard;
 mod once;
 pub mod position;
+pub(crate) mod table;
 pub mod watch;
 
 use genomdb_layout::{LayoutError, key};

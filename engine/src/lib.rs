@@ -46,6 +46,7 @@ mod statement;
 mod system;
 mod temporary;
 mod token;
+mod transaction;
 mod upkeep;
 mod value_indexes;
 
@@ -68,10 +69,10 @@ pub use genomdb_executor::{ByteCount, Config as ExecutorConfig, HostFunction};
 /// Words, spans and carets, for programs that show a text to its writer.
 pub use genomdb_grammar as grammar;
 pub use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Phase as LoadPhase, Progress};
-pub use genomdb_planner::{Parameters, Warning, WarningCode};
+pub use genomdb_planner::{Parameters, Warning, WarningCode, WarningLevels};
 pub use genomdb_storage::{KeyError, Keyring, encrypt};
 pub use ingest::{IngestMode, IngestRequest};
-pub use json_value::sql_value;
+pub use json_value::{json_parameters, sql_value};
 pub use load::{LoadRequest, Observer, Silent};
 pub use metrics::{Metrics, Ongoing, durations};
 pub use node::Node;

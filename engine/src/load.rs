@@ -11,7 +11,7 @@ use genomdb_formats::{Aliases, OnBadRecord, Source, Tolerance};
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Progress};
 use genomdb_planner::DEFAULT_DATASET;
 
-use crate::{Node, blocking::ended, files::redacted, value_indexes};
+use crate::{Node, QueryError, Session, blocking::ended, files::redacted, session::Access, value_indexes};
 
 /// The file to load, and its destination.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -216,5 +216,24 @@ impl Node {
         cancel: &CancelToken,
     ) -> Result<LoadReport, LoadError> {
         run_with(self, request, source, observer, cancel).await
+    }
+
+    /// As [`Node::load_with`], in the transaction of a session if it has one.
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::load`]; the transaction is then aborted.
+    pub async fn load_in(
+        &self,
+        session: &Session,
+        request: (&LoadRequest, LoadOptions),
+        source: Option<Source>,
+        observer: &Arc<dyn Observer>,
+        cancel: &CancelToken,
+    ) -> Result<LoadReport, QueryError> {
+        let scope = session.enter(self, Access::Write, None).await?;
+        session.expect_stored(&request.0.dataset, &request.0.table)?;
+        let loaded = run_with(scope.node(), request, source, observer, cancel).await;
+        scope.end(loaded.map_err(QueryError::from), None)
     }
 }

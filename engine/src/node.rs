@@ -24,6 +24,7 @@ use crate::{
     files::DataFiles,
     heavy::HeavyThreads,
     queries::Queries,
+    temporary::Budget,
 };
 
 /// How many loads may run at once; more wait.
@@ -58,7 +59,8 @@ const INGESTS_MAX: u32 = 64;
 pub struct Node {
     storage: Storage,
     catalogs: CatalogStore,
-    pub(crate) upkeep: Upkeep,
+    /// Shared with the node of each open transaction.
+    pub(crate) upkeep: Arc<Upkeep>,
     /// With the settings that sessions begin with.
     executor: Executor,
     loader: genomdb_loader::Config,
@@ -67,14 +69,15 @@ pub struct Node {
     load_folders: Vec<PathBuf>,
     files: DataFiles,
     queries: Queries,
-    accounts: Accounts,
+    accounts: Arc<Accounts>,
+    pub(crate) temporary_budget: Budget,
     admission: Admission,
     /// The executors of users with settings of their own.
     users: BTreeMap<String, Executor>,
     /// Only where several people ask at once.
     heavy: Option<Arc<HeavyThreads>>,
     /// Started by the first query that needs large stacks.
-    deep: std::sync::OnceLock<HeavyThreads>,
+    deep: Arc<std::sync::OnceLock<HeavyThreads>>,
     /// Only in a cluster.
     peers: Option<Arc<Peers>>,
 }
@@ -103,6 +106,29 @@ async fn turn_among(turns: &Arc<Semaphore>, cancel: &CancelToken) -> Result<Owne
 }
 
 impl Node {
+    /// Returns the same node with another handle of its store.
+    pub(crate) fn with_storage(&self, storage: Storage) -> Self {
+        Self {
+            catalogs: CatalogStore::new(storage.clone()),
+            storage,
+            upkeep: Arc::clone(&self.upkeep),
+            loads: Arc::clone(&self.loads),
+            ingests: Arc::clone(&self.ingests),
+            accounts: Arc::clone(&self.accounts),
+            deep: Arc::clone(&self.deep),
+            executor: self.executor.clone(),
+            loader: self.loader.clone(),
+            load_folders: self.load_folders.clone(),
+            files: self.files.clone(),
+            queries: self.queries.clone(),
+            temporary_budget: self.temporary_budget.clone(),
+            admission: self.admission.clone(),
+            users: self.users.clone(),
+            heavy: self.heavy.clone(),
+            peers: self.peers.clone(),
+        }
+    }
+
     /// Returns the check by which a file that is loaded for a client names only files in the
     /// [allowed directories](Node::load_folders).
     pub fn client_path_check(&self) -> genomdb_loader::PathCheck {

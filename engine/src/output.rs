@@ -8,6 +8,7 @@ mod dialect;
 mod feather;
 mod file_name;
 mod json;
+mod loss;
 mod markdown;
 mod nested;
 mod portable;
@@ -45,6 +46,7 @@ pub(crate) use file_name::ending;
 pub use file_name::{FileFormat, FileNameError};
 use json::Integers;
 use portable::Limits;
+pub use portable::with_distinct_dictionaries;
 pub use result_file::{ResultFile, ResultFileError};
 use sequences::SequenceWriter;
 pub use terminal::{Screen, ScreenWriter};
@@ -389,7 +391,7 @@ struct ArrowStream<W: Write>(StreamWriter<W>);
 
 impl<W: Write + Send> ResultWriter for ArrowStream<W> {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
-        Ok(self.0.write(batch)?)
+        Ok(self.0.write(&with_distinct_dictionaries(batch)?)?)
     }
 
     fn finish(mut self: Box<Self>) -> Result<(), OutputError> {

@@ -1,4 +1,6 @@
-//! The state that the statements of one client share: the user, and the settings that were changed.
+//! The state that the statements of one client share: the user, settings, temporary objects and a transaction.
+
+mod scope;
 
 use std::sync::Arc;
 
@@ -8,12 +10,14 @@ use genomdb_layout::catalog::Catalog;
 use genomdb_planner::TableName;
 use parking_lot::{Mutex, RwLock};
 
+pub(crate) use self::scope::Access;
+use self::scope::Block;
 use crate::{
     Interruption, MemoryTable, Node, Principal, QueryError, Registration, Role,
     bind::{Action, BoundStatement},
     files::DataFiles,
     kv, system,
-    temporary::Temporary,
+    temporary::{Budget, Temporary},
 };
 
 /// The state that the statements of one client share.
@@ -32,11 +36,22 @@ pub struct Session {
     source_name: Option<String>,
     /// That request, if it has a name.
     request: Option<kv::Request>,
-    temporary: Arc<Mutex<Arc<Temporary>>>,
+    shared: Arc<Shared>,
     /// The tables of the embedding program, if it gave any.
     memory: Option<Arc<Temporary>>,
-    /// Whether the user is a client of a server, which keeps no objects for it.
+    /// Whether the user is a client of a server.
     is_of_client: bool,
+}
+
+/// The part of a session that its copies for single statements share.
+#[derive(Debug, Default)]
+struct Shared {
+    temporary: Mutex<Arc<Temporary>>,
+    block: Mutex<Option<Arc<Block>>>,
+    /// Held by a change of the transaction, or of temporary objects.
+    turn: tokio::sync::Mutex<()>,
+    /// Only in a session that a server keeps.
+    budget: Option<Budget>,
 }
 
 impl Node {
@@ -54,9 +69,17 @@ impl Node {
         }
     }
 
+    /// Begins a session that a server keeps for one client, so that it can have temporary objects and transactions. It has
+    /// the user and the settings of another.
+    pub fn kept_session(&self, like: &Session) -> Session {
+        let shared = Shared { budget: Some(self.temporary_budget.clone()), ..Shared::default() };
+        Session { shared: Arc::new(shared), ..like.for_one_statement() }
+    }
+
     fn session_with(&self, principal: Principal, files: DataFiles) -> Session {
         let defaults = self.executor_of(&principal.name).with_files(Arc::new(files.clone()));
         let mut tables = system::tables(self.queries(), &principal);
+        tables.push(kv::table::table(self.key_values(&principal)));
         tables.extend((principal.role == Role::Admin).then(|| crate::accounts::audit::table(self)));
         let admission = self.admission().clone();
         let defaults =
@@ -75,7 +98,7 @@ impl Node {
             files,
             source_name: None,
             request: None,
-            temporary: Arc::default(),
+            shared: Arc::default(),
             memory: None,
             is_of_client: false,
         }
@@ -107,7 +130,7 @@ impl Session {
 
     /// Returns the temporary objects as they are now.
     pub(crate) fn temporary(&self) -> Arc<Temporary> {
-        Arc::clone(&self.temporary.lock())
+        Arc::clone(&self.shared.temporary.lock())
     }
 
     /// Returns the temporary objects with the tables of the embedding program.
@@ -151,8 +174,51 @@ impl Session {
         })
     }
 
-    pub(crate) fn change_temporary<T>(&self, change: impl FnOnce(&mut Temporary) -> T) -> T {
-        change(Arc::make_mut(&mut self.temporary.lock()))
+    /// Changes the temporary objects; nothing changes after an error.
+    pub(crate) fn change_temporary(
+        &self,
+        change: impl FnOnce(&mut Temporary) -> Result<(), QueryError>,
+    ) -> Result<(), QueryError> {
+        let mut current = self.shared.temporary.lock();
+        let mut next = Temporary::clone(&current);
+        change(&mut next)?;
+        self.budget().into_iter().try_for_each(|budget| next.charge(budget))?;
+        *current = Arc::new(next);
+        Ok(())
+    }
+
+    pub(crate) fn restore_temporary(&self, earlier: &Temporary) {
+        self.shared.temporary.lock().restore(earlier);
+    }
+
+    pub(crate) fn budget(&self) -> Option<&Budget> {
+        self.shared.budget.as_ref()
+    }
+
+    pub(crate) fn is_kept_by_server(&self) -> bool {
+        self.budget().is_some()
+    }
+
+    /// Refuses state that would be lost with the request; `what` is the subject of the message.
+    pub(crate) fn expect_kept(&self, what: &str) -> Result<(), QueryError> {
+        if self.is_of_client && !self.is_kept_by_server() {
+            let hint = "over HTTP, POST /v1/sessions begins one; a Flight client must keep cookies";
+            return Err(QueryError::invalid(format!("{what} needs a session, and the request names none"))
+                .with_hint(hint));
+        }
+        Ok(())
+    }
+
+    /// Refuses a client's rows for a stored table that a temporary one hides.
+    pub(crate) fn expect_stored(&self, dataset: &str, table: &str) -> Result<(), QueryError> {
+        if self.is_of_client
+            && self.temporary().has(&TableName::new(Some(dataset).filter(|name| !name.is_empty()), table))
+        {
+            return Err(QueryError::invalid(format!(
+                "`{table}` is temporary, and takes rows only from INSERT"
+            )));
+        }
+        Ok(())
     }
 
     pub(crate) const fn is_of_client(&self) -> bool {
@@ -238,8 +304,9 @@ impl Session {
         Ok(session)
     }
 
-    /// Returns a session with a copy of the settings, and the same temporary objects.
-    fn for_one_statement(&self) -> Self {
+    /// Returns a session with a copy of the settings, and the same temporary objects and transaction.
+    #[must_use]
+    pub fn for_one_statement(&self) -> Self {
         Self {
             principal: self.principal.clone(),
             executor: RwLock::new(self.executor.read().clone()),
@@ -247,7 +314,7 @@ impl Session {
             files: self.files.clone(),
             source_name: self.source_name.clone(),
             request: self.request.clone(),
-            temporary: Arc::clone(&self.temporary),
+            shared: Arc::clone(&self.shared),
             memory: self.memory.clone(),
             is_of_client: self.is_of_client,
         }

@@ -46,6 +46,15 @@ impl From<ast::Query> for Statement {
     }
 }
 
+impl From<ast::TransactionControl> for Statement {
+    fn from(control: ast::TransactionControl) -> Self {
+        Self {
+            text: control.keyword().into(),
+            ast: control.statement(Span::new(0, control.keyword().len()).into()),
+        }
+    }
+}
+
 impl From<ast::ShowWhat> for Statement {
     fn from(what: ast::ShowWhat) -> Self {
         let show = ast::Show { what, at: Default::default() };
@@ -154,7 +163,13 @@ impl Statement {
 
     /// Returns whether the statement may change stored data: then its outcome matters even if it is stopped.
     pub fn writes(&self) -> bool {
-        self.effect() == Effect::Write
+        matches!(self.effect(), Effect::Write | Effect::Transaction)
+    }
+
+    /// Returns whether the statement begins a transaction or makes a temporary object, which only a session can keep.
+    pub fn needs_session(&self) -> bool {
+        matches!(&self.ast, ast::Statement::Create(create) if create.temporary)
+            || self.ast.transaction_control() == Some(ast::TransactionControl::Begin)
     }
 
     /// Returns the effect of the statement.
@@ -170,7 +185,7 @@ impl Statement {
     /// Returns the change of a `SET` or `RESET`, for programs that keep the settings of a session themselves.
     pub fn setting_change(&self) -> Option<SettingChange> {
         match &self.ast {
-            ast::Statement::Set(set) => match set.values.as_slice() {
+            ast::Statement::Set(set) if self.effect() == Effect::Setting => match set.values.as_slice() {
                 [value] => Some(SettingChange::Set(set.setting.name.clone(), value.as_text()?)),
                 _ => None,
             },

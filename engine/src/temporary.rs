@@ -1,14 +1,18 @@
 //! The temporary tables, views, macros, variables and functions of a session. They are in memory, in a catalog of their own.
 
+mod budget;
+
 use std::sync::Arc;
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::error::DataFusionError;
 use genomdb_executor::{ByteCount, HostFunction, TemporaryTable, TemporaryTables};
 use genomdb_grammar::ast::{Create, Name};
-use genomdb_layout::catalog::{Catalog, TableKind};
+use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry};
 use genomdb_planner::TableName;
 
+pub(crate) use self::budget::Budget;
+use self::budget::Reservation;
 use crate::{ErrorClass, Existence, QueryError, output::renamed};
 
 /// The lowest number of a [`MemoryTable`], above those of the temporary tables.
@@ -31,12 +35,13 @@ pub(crate) struct Temporary {
     catalog: Catalog,
     tables: Arc<TemporaryTables>,
     pub(crate) functions: Vec<HostFunction>,
+    reservation: Option<Arc<Reservation>>,
 }
 
 impl Default for Temporary {
     fn default() -> Self {
         let catalog = Catalog { next_table: TemporaryTable::FIRST_ID.0, ..Catalog::default() };
-        Self { catalog, tables: Arc::default(), functions: Vec::new() }
+        Self { catalog, tables: Arc::default(), functions: Vec::new(), reservation: None }
     }
 }
 
@@ -134,10 +139,56 @@ impl Temporary {
         both
     }
 
+    /// Goes back to earlier objects. The functions of the embedding program stay.
+    pub(crate) fn restore(self: &mut Arc<Self>, earlier: &Self) {
+        let Catalog { version, next_table, .. } = self.catalog;
+        let catalog = Catalog { version, next_table, ..earlier.catalog.clone() };
+        *self = Arc::new(Self { catalog, functions: self.functions.clone(), ..earlier.clone() });
+    }
+
+    /// Counts the objects against a budget.
+    pub(crate) fn charge(&mut self, budget: &Budget) -> Result<(), QueryError> {
+        /// The memory of an object without rows, roughly.
+        const OBJECT_BYTES: u64 = 4 << 10;
+        let views = self.catalog.views.iter().map(|view| view.text.len() as u64);
+        let all = self
+            .tables
+            .values()
+            .map(|table| bytes(table.batches()))
+            .chain(views)
+            .map(|bytes| bytes + OBJECT_BYTES);
+        self.reservation = Some(Arc::new(budget.reserve(all.sum(), self.reservation.as_deref())?));
+        Ok(())
+    }
+
     /// Returns the bytes of all tables but one.
     pub(crate) fn bytes_beside(&self, name: &TableName) -> u64 {
         self.listed().iter().filter(|(own, ..)| *own != name.name).map(|(.., bytes)| bytes).sum()
     }
+}
+
+/// Adds tables and views to a catalog, where they hide others of their names. The views have only their reader's rights.
+pub(crate) fn overlay(catalog: &mut Catalog, tables: Vec<Arc<TableEntry>>, mut views: Vec<ViewEntry>) {
+    let names = tables
+        .iter()
+        .map(|own| (&own.dataset, &own.name))
+        .chain(views.iter().map(|own| (&own.dataset, &own.name)));
+    let names: Vec<_> = names.collect();
+    catalog.tables.retain(|stored| !names.contains(&(&stored.dataset, &stored.name)));
+    catalog.views.retain(|stored| !names.contains(&(&stored.dataset, &stored.name)));
+    if catalog.unrestricted.is_some() {
+        views.iter_mut().filter(|view| view.is_shared()).for_each(|view| view.text += ViewEntry::UNTRUSTED);
+    }
+    catalog.tables.extend(tables);
+    catalog.views.extend(views);
+}
+
+/// Returns a catalog with the temporary objects, if there are any.
+pub(crate) fn with_temporary(mut catalog: Arc<Catalog>, temporary: Option<&Catalog>) -> Arc<Catalog> {
+    if let Some(Catalog { tables, views, .. }) = temporary.cloned() {
+        overlay(Arc::make_mut(&mut catalog), tables, views);
+    }
+    catalog
 }
 
 fn bytes(batches: &[RecordBatch]) -> u64 {
@@ -154,11 +205,13 @@ pub(crate) struct Gathered {
     pub(crate) batches: Vec<RecordBatch>,
     pub(crate) bytes: u64,
     pub(crate) bytes_max: ByteCount,
+    pub(crate) reservations: Vec<Reservation>,
 }
 
 impl Gathered {
-    pub(crate) fn push(&mut self, batch: RecordBatch) -> Result<(), QueryError> {
-        self.bytes += bytes(std::slice::from_ref(&batch));
+    pub(crate) fn push(&mut self, batch: RecordBatch, budget: Option<&Budget>) -> Result<(), QueryError> {
+        let more = bytes(std::slice::from_ref(&batch));
+        self.bytes += more;
         if self.bytes_max.0 > 0 && self.bytes > self.bytes_max.0 {
             let message = format!(
                 "temporary tables would take more than query.max_memory, {}; a table without TEMP is stored on disk",
@@ -166,6 +219,7 @@ impl Gathered {
             );
             return Err(QueryError::of_class(ErrorClass::Resources, message));
         }
+        self.reservations.extend(budget.map(|budget| budget.reserve(more, None)).transpose()?);
         self.batches.push(batch);
         Ok(())
     }

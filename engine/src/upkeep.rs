@@ -5,10 +5,13 @@ use std::{sync::Arc, time::Duration};
 use genomdb_loader as loader;
 use genomdb_loader::{CancelToken, Config, LoadError};
 use genomdb_storage::Storage;
+use tokio::sync::OwnedSemaphorePermit;
 
 use crate::Node;
 
 const PERIOD: Duration = Duration::from_secs(60);
+/// The sources of a table at which they are merged even though an open transaction may conflict with that.
+const POSTPONED_SOURCES_MAX: usize = 1024;
 
 /// Merges small sources, and completes the catalog's summaries of indexes. Blocks.
 pub(crate) fn tidy(storage: &Storage, config: &Config, cancel: &CancelToken) -> Result<(), LoadError> {
@@ -20,9 +23,12 @@ impl Node {
     /// Expires history, merges small sources and archives by age once a minute, until the node is closed.
     pub async fn keep_up(&self) {
         while tokio::time::timeout(PERIOD, self.upkeep.cancel.cancelled()).await.is_err() {
-            let config = self.loader_config();
+            let (config, turn) = (self.loader_config(), self.turn_to_compact());
             let work = self.run_writer(&self.upkeep.cancel, move |storage, cancel| {
-                let (expired, tidied) = (loader::expire_history(storage), tidy(storage, &config, cancel));
+                let (tidied, expired) = (
+                    turn.map_or(Ok(()), |_turn| tidy(storage, &config, cancel)),
+                    loader::expire_history(storage),
+                );
                 loader::apply_archive_rules(storage, cancel).and(expired).and(tidied)
             });
             match work.await {
@@ -33,14 +39,24 @@ impl Node {
         }
     }
 
+    fn turn_to_compact(&self) -> Option<OwnedSemaphorePermit> {
+        let turn = Arc::clone(&self.upkeep.compacting).try_acquire_owned().ok()?;
+        let catalog = loader::latest_catalog(self.storage()).catalog;
+        let is_urgent = catalog.tables.iter().any(|table| {
+            table.sources.len() > POSTPONED_SOURCES_MAX && loader::small_sources(table).is_some()
+        });
+        (is_urgent || Arc::strong_count(&self.upkeep) == 1).then_some(turn)
+    }
+
     /// Begins to merge small sources in the background, if a table has enough of them. Closing the node waits for it.
     pub(crate) fn compact_if_due(&self) {
         let catalog = loader::latest_catalog(self.storage()).catalog;
-        if catalog.tables.iter().all(|table| loader::small_sources(table).is_none()) {
+        if loader::Draft::of(self.storage()).is_some()
+            || catalog.tables.iter().all(|table| loader::small_sources(table).is_none())
+        {
             return;
         }
-        let alone = Arc::clone(&self.upkeep.compacting).try_acquire_owned().ok();
-        let Some(turns) = alone.zip(self.try_begin_load()) else { return };
+        let Some(turns) = self.turn_to_compact().zip(self.try_begin_load()) else { return };
         let (storage, config) = (self.storage().clone(), self.loader_config());
         drop(tokio::task::spawn_blocking(move || {
             let _turns = turns;

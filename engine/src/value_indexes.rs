@@ -7,7 +7,7 @@ use genomdb_layout::{
     catalog::TableEntry,
     value_index::{Puts, ValueIndex},
 };
-use genomdb_loader::{CancelToken, VersionPin, latest_catalog, read_catalog};
+use genomdb_loader::{CancelToken, Draft, VersionPin, latest_catalog, read_catalog};
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 
 use crate::QueryError;
@@ -69,7 +69,9 @@ pub(crate) fn update(
     tables: &dyn Fn(&TableEntry) -> bool,
     cancel: &CancelToken,
 ) {
-    if latest_catalog(node.1).catalog.value_indexes().any(|(table, _)| tables(table))
+    // The sources of a transaction are indexed after its commit.
+    if Draft::of(node.1).is_none()
+        && latest_catalog(node.1).catalog.value_indexes().any(|(table, _)| tables(table))
         && let Err(error) = build(node, &|table, _| tables(table), cancel)
     {
         tracing::warn!(%error, "new rows were not indexed; CREATE INDEX IF NOT EXISTS completes an index");

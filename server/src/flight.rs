@@ -7,7 +7,7 @@
 //! | `GetSchema` | plans a statement and does no more |
 //! | `DoGet` | returns the rows of a statement or of a catalog call |
 //! | `DoPut` | carries a statement out, binds parameters, takes rows in |
-//! | `DoAction` | prepared statements, cancelling, options of the session |
+//! | `DoAction` | prepared statements, cancelling, transactions, options of the session |
 //! | `ListFlights` | the tables |
 //!
 //! The announced schema and the schema of the rows are one value ([`wire_schema`]). A ticket holds all that
@@ -16,6 +16,7 @@
 mod action;
 mod append;
 mod begun;
+mod bindings;
 mod body;
 mod caller;
 mod handle;
@@ -28,11 +29,12 @@ mod parameters;
 mod put;
 mod rows;
 mod service;
+mod session;
 mod session_options;
-mod sessions;
 mod sql_info;
 mod statement;
 mod status;
+mod transaction;
 mod type_info;
 mod wire_schema;
 
@@ -41,12 +43,13 @@ use std::{sync::Arc, time::Duration};
 use arrow_flight::flight_service_server::FlightServiceServer;
 use axum::{Router, middleware};
 use futures::stream::BoxStream;
-use genomdb_engine::{Effect, Node, OwnedTask, Session, Statement};
+use genomdb_engine::{Node, OwnedTask};
 use genomdb_planner::CATALOG;
 use tokio::runtime::Handle;
 use tonic::Status;
 
-use self::{begun::Begun, caller::Caller, sessions::Sessions};
+use self::{begun::Begun, bindings::Bindings, caller::Caller};
+use crate::sessions::Sessions;
 
 /// The longest message that is accepted: a batch of rows for a table.
 const MESSAGE_BYTES_MAX: usize = 256 << 20;
@@ -57,11 +60,18 @@ type Stream<T> = BoxStream<'static, Result<T, Status>>;
 /// Returns the paths of the service.
 pub(crate) fn routes<S: Clone + Send + Sync + 'static>(
     node: Arc<Node>,
+    sessions: Arc<Sessions>,
     queries: Handle,
     write_timeout: Duration,
 ) -> Router<S> {
-    let sessions = Arc::new(Sessions::new(Arc::clone(&node)));
-    let flight = Flight { sessions, node, queries, begun: Begun::default(), write_timeout };
+    let flight = Flight {
+        sessions,
+        node,
+        queries,
+        begun: Begun::default(),
+        bindings: Bindings::default(),
+        write_timeout,
+    };
     let service = FlightServiceServer::new(service::Service(Box::new(move || flight.clone())))
         .max_decoding_message_size(MESSAGE_BYTES_MAX);
     Router::new()
@@ -77,6 +87,7 @@ struct Flight {
     queries: Handle,
     sessions: Arc<Sessions>,
     begun: Begun,
+    bindings: Bindings,
     /// The longest time that rows wait for a reader that takes none.
     write_timeout: Duration,
 }
@@ -88,14 +99,6 @@ impl Flight {
         work: impl Future<Output = Result<T, Status>> + Send + 'static,
     ) -> Result<T, Status> {
         done(OwnedTask::spawn(&self.queries, work)).await
-    }
-
-    /// Returns the session of a statement, and keeps it for later calls if the statement changes it.
-    fn session(&self, caller: &Caller, statement: &Statement) -> Result<Arc<Session>, Status> {
-        match (statement.effect(), caller.session) {
-            (Effect::Setting, Some(key)) => self.sessions.keep(key, caller),
-            _ => Ok(self.sessions.find(caller)),
-        }
     }
 }
 

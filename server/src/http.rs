@@ -9,6 +9,7 @@
 //! | `GET /v1/queries/{id}` | the progress or the outcome of a query |
 //! | `GET /v1/queries/{id}/result` | the rows of a query that was sent with `Prefer: respond-async` |
 //! | `DELETE /v1/queries/{id}` | stops a query, and deletes its result |
+//! | `POST /v1/sessions`, `DELETE /v1/sessions/{id}` | state that several requests share |
 //! | `/v1/downloads…` | answers that a browser saves as files |
 //! | `POST /v1/complete`, `/v1/check` | names at a cursor, and errors of a script, for editors |
 //! | `GET /v1/user` | the name, role and limits of the sender |
@@ -57,6 +58,7 @@ mod query;
 mod refget;
 mod request_body;
 mod results;
+mod session;
 mod statement;
 mod tls;
 mod tokens;
@@ -87,7 +89,7 @@ pub use self::browser::{NoOrigin, Origin};
 pub use self::limits::{Limits, OutOfBounds};
 pub use self::tls::{Tls, TlsError};
 use self::{auth::Gate, downloads::Downloads, metrics::Traffic, problem::Problem, results::Results};
-use crate::flight;
+use crate::{flight, sessions::Sessions};
 
 /// The longest body with a statement: the longest text, with room for JSON around it.
 const BODY_BYTES_MAX: usize = 4 << 20;
@@ -114,6 +116,7 @@ pub struct Options {
 #[derive(Debug)]
 pub struct Server {
     node: Arc<Node>,
+    sessions: Arc<Sessions>,
     runtime: Runtime,
     queries: Runtime,
     address: SocketAddr,
@@ -159,7 +162,10 @@ impl Server {
         if options.authentication {
             drop(runtime.spawn(node.start_audit()));
         }
+        let sessions = Arc::new(Sessions::default());
+        drop(runtime.spawn(Arc::clone(&sessions).expire()));
         let app = App {
+            sessions: Arc::clone(&sessions),
             node: Arc::clone(&node),
             schemas: graphql::Schemas::default(),
             queries: queries_on,
@@ -177,7 +183,7 @@ impl Server {
         };
         let (stop, stopping) = watch::channel(false);
         let serving = runtime.spawn(listen::serve(listener, router(app, gate), (options, traffic), stopping));
-        Ok(Self { node, runtime, queries, address, stop, serving })
+        Ok(Self { node, sessions, runtime, queries, address, stop, serving })
     }
 
     /// Returns the address at which the server listens.
@@ -191,6 +197,9 @@ impl Server {
         // Requests that take longer are cut off with the threads.
         let serving = self.serving;
         let _late = self.runtime.block_on(async { tokio::time::timeout(STOP_TIMEOUT, serving).await });
+        let _late = self
+            .runtime
+            .block_on(async { tokio::time::timeout(STOP_TIMEOUT, self.sessions.close_all()).await });
         // The queries that are cut off leave their audit entries.
         self.queries.shutdown_timeout(Duration::from_millis(100));
         let audit = self
@@ -209,6 +218,7 @@ struct App {
     node: Arc<Node>,
     /// The threads on which queries run.
     queries: Handle,
+    sessions: Arc<Sessions>,
     results: Results,
     downloads: Downloads,
     schemas: graphql::Schemas,
@@ -235,7 +245,12 @@ fn may_be_packed(_: StatusCode, _: Version, headers: &HeaderMap, extensions: &Ex
 fn router(app: App, gate: Gate) -> Router {
     let origins = Arc::clone(&gate.origins);
     let router = openapi::with_document(routes())
-        .merge(flight::routes(Arc::clone(&app.node), app.queries.clone(), app.write_timeout))
+        .merge(flight::routes(
+            Arc::clone(&app.node),
+            Arc::clone(&app.sessions),
+            app.queries.clone(),
+            app.write_timeout,
+        ))
         .merge(kv::grpc::router(app.clone()))
         .merge(page::router())
         .fallback(async || Problem::not_found("there is nothing at this path"))
@@ -261,6 +276,8 @@ fn routes() -> OpenApiRouter<App> {
         .routes(routes!(queries::list))
         .routes(routes!(queries::get, queries::cancel))
         .routes(routes!(queries::result))
+        .routes(routes!(session::begin_session))
+        .routes(routes!(session::end_session))
         .routes(routes!(downloads::begin_download))
         .routes(routes!(downloads::download))
         .routes(routes!(editor::complete))

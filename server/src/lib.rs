@@ -9,6 +9,8 @@ mod flight;
 pub mod http;
 mod pieces;
 mod reader;
+mod server_files;
+mod sessions;
 mod slices;
 mod warnings;
 

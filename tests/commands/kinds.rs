@@ -167,7 +167,7 @@ fn a_reference_gives_any_part_of_a_genome() {
         ("SELECT sequence('grch38', 'MT'), length(sequence('grch38', 'chr1'))", "acgt,100000\n"),
         (
             "SELECT sequence('grch38', c, s, e) FROM (VALUES ('chrM', 1, 3), ('1', 99998, 100007), ('1', 5, 5)) t (c, s, e)",
-            "cg\nNN\n\n",
+            "cg\nNN\n\"\"\n",
         ),
         (
             "SELECT chrom, count(*), sum(length(seq)), max(\"end\") FROM grch38 GROUP BY 1 ORDER BY 1",

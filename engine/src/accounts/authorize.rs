@@ -9,12 +9,14 @@ use genomdb_formats::OnBadRecord;
 use genomdb_layout::{access::AuditEntry, catalog::Catalog};
 use genomdb_planner::{DEFAULT_DATASET, Relation, TableName, written};
 
-use super::{policy, rights::Rights};
+use super::{policy, rights::Rights, snapshot};
 use crate::{
-    LoadRequest, Node, Principal, QueryError, Role, RunningQuery, Session,
+    LoadRequest, Node, Principal, QueryError, Role, RunningQuery, Session, Statement,
     bind::{BoundStatement, Need},
     catalog::Pin,
     files::redacted,
+    session::Access,
+    temporary::with_temporary,
 };
 
 impl Node {
@@ -36,8 +38,44 @@ impl Node {
         session: &Session,
         bound: &BoundStatement<'_>,
     ) -> Result<Pin, QueryError> {
-        let temporary = session.readable().catalog().cloned();
-        Ok(self.catalogs().pin(bound, temporary).await?.restricted_to(session.principal()))
+        let (temporary, principal) = (session.readable(), session.principal());
+        // The tables of a granted view are never hidden by temporary ones.
+        let mut pin = self.catalogs().pin(bound, temporary.catalog()).await?.restricted_to(principal);
+        if let Some(Catalog { tables, views, .. }) = temporary.catalog().cloned() {
+            pin = pin.with(tables, views);
+        }
+        if pin.catalog().unrestricted.is_some() {
+            let read = || Relation::closure(pin.catalog(), bound.reads(pin.catalog()));
+            snapshot::check_views(self.storage(), principal, read).await?;
+        }
+        Ok(pin)
+    }
+
+    /// As [`Node::pin_catalog`], for a statement that is only planned, in the transaction of its session.
+    pub(crate) async fn pin_to_plan(
+        &self,
+        session: &Session,
+        statement: &Statement,
+    ) -> Result<Pin, QueryError> {
+        session
+            .enter(self, Access::Read, None)
+            .await?
+            .node()
+            .pin_catalog(session, &BoundStatement::new(statement))
+            .await
+    }
+
+    /// As [`Node::catalog_for`], with the temporary objects and the uncommitted changes of a session.
+    ///
+    /// # Errors
+    ///
+    /// If it cannot be read, or the transaction is aborted.
+    pub async fn catalog_in(&self, session: &Session) -> Result<Arc<Catalog>, QueryError> {
+        let scope = session.enter(self, Access::Read, None).await?;
+        Ok(with_temporary(
+            scope.node().catalog_for(session.principal()).await?,
+            session.temporary().catalog(),
+        ))
     }
 
     /// Whether a user has only the rights of its grants.
@@ -53,11 +91,12 @@ impl Node {
     /// Refuses a statement that the grants do not allow, and notes its objects for the audit log.
     pub(crate) async fn authorize(
         &self,
+        session: &Session,
         query: &RunningQuery,
         bound: &BoundStatement<'_>,
     ) -> Result<(), QueryError> {
         if self.queries().audit().is_on() {
-            let entry = self.entry_of_reads(&query.principal, bound).await?;
+            let entry = self.entry_of_reads(session, bound).await?;
             *query.audited.lock() = entry;
         }
         self.require(query, &bound.needs).await
@@ -66,15 +105,15 @@ impl Node {
     /// Records a statement that could not be planned because it names a table that its user may not read.
     pub(crate) async fn audit_unplanned(
         &self,
-        principal: &Principal,
+        session: &Session,
         bound: &BoundStatement<'_>,
         error: &QueryError,
     ) {
         if self.queries().audit().is_on()
-            && let Ok(entry) = self.entry_of_reads(principal, bound).await
+            && let Ok(entry) = self.entry_of_reads(session, bound).await
             && !entry.outcome.is_empty()
         {
-            let (user, request) = (principal.name.to_string(), bound.statement.text.to_string());
+            let (user, request) = (session.principal().name.to_string(), bound.statement.text.to_string());
             self.audit(AuditEntry { user, request, error: error.to_string(), ..entry });
         }
     }
@@ -82,12 +121,14 @@ impl Node {
     /// Returns what a statement reads, also through views. To its user, a hidden table is unknown; here it is a refusal.
     async fn entry_of_reads(
         &self,
-        principal: &Principal,
+        session: &Session,
         bound: &BoundStatement<'_>,
     ) -> Result<AuditEntry, QueryError> {
-        let catalog = self.catalog().await?;
-        let named =
-            bound.reads(&catalog).into_iter().filter(|relation| !matches!(relation, Relation::Macro(_)));
+        let (catalog, principal) = (self.catalog().await?, session.principal());
+        let named = bound
+            .stored_reads(&catalog, session.temporary().catalog())
+            .into_iter()
+            .filter(|relation| !matches!(relation, Relation::Macro(_)));
         let named: Vec<_> = named.map(|relation| present(&catalog, relation)).collect();
         let is_refused = Rights::of(&catalog.lifecycle.policy, principal).is_some_and(|rights| {
             named.iter().map(Relation::name).any(|TableName { dataset, name }| {

@@ -6,7 +6,7 @@ use genomdb_layout::{
     access::Policy,
     catalog::{Catalog, StoredCatalog},
 };
-use genomdb_loader::{latest_catalog, note_catalog};
+use genomdb_loader::{Draft, latest_catalog, note_catalog};
 use genomdb_storage::{Freshness, Storage};
 use parking_lot::Mutex;
 
@@ -28,7 +28,7 @@ struct Latest {
 pub(crate) fn note(storage: &Storage, catalog: &Catalog, began: Instant) {
     let cache = storage.companion::<Cache>();
     let latest = &mut *cache.0.lock();
-    if catalog.version >= latest.version {
+    if catalog.version >= latest.version && Draft::of(storage).is_none() {
         (latest.policy, latest.version) = (Arc::clone(&catalog.lifecycle.policy), catalog.version);
         latest.read = latest.read.max(Some(began));
     }
@@ -50,7 +50,7 @@ where
             return Ok(Arc::clone(&latest.policy));
         }
     }
-    let stored = read_stored::<E>(&storage.with_freshness(Freshness::Linearizable)).await?;
+    let stored = read_stored::<E>(&Draft::outside(storage).with_freshness(Freshness::Linearizable)).await?;
     Ok(Arc::clone(&stored.catalog.lifecycle.policy))
 }
 
@@ -60,6 +60,9 @@ pub(crate) async fn read_stored<E>(storage: &Storage) -> Result<StoredCatalog, E
 where
     E: From<genomdb_storage::StorageError> + From<genomdb_layout::LayoutError>,
 {
+    if Draft::of(storage).is_some() {
+        return Ok(latest_catalog(storage));
+    }
     let (mut reader, began) = (latest_catalog(storage).reader(), Instant::now());
     loop {
         let keys = reader.keys().into_iter().map(|key| key.to_bytes().into()).collect();

@@ -21,13 +21,19 @@ impl Pin {
         mut self,
         (storage, current): (&Storage, Arc<Catalog>),
         bound: &BoundStatement<'_>,
+        temporary: Option<&Catalog>,
     ) -> Result<Self, QueryError> {
         if !may_name_moment(&bound.statement.text)
-            && !self.catalog.views.iter().any(|view| may_name_moment(&view.text))
+            && !temporary
+                .into_iter()
+                .chain([&*self.catalog])
+                .flat_map(|catalog| &catalog.views)
+                .any(|view| may_name_moment(&view.text))
         {
             return Ok(self);
         }
-        let (named, span, storage) = (bound.reads(&self.catalog), bound.statement.span(), storage.clone());
+        let (named, span, storage) =
+            (bound.stored_reads(&self.catalog, temporary), bound.statement.span(), storage.clone());
         off_reactor(move || {
             let mut catalog = Catalog::clone(&self.catalog);
             let earlier = add_earlier_versions(&storage, &current, &mut catalog, named, span)?;

@@ -9,14 +9,18 @@ use std::time::Instant;
 use arrow::{array::AsArray as _, datatypes::UInt64Type};
 use datafusion::{common::internal_datafusion_err, execution::SendableRecordBatchStream};
 use futures::TryStreamExt as _;
-use genomdb_grammar::ast::{Change, ChangeKind};
-use genomdb_layout::catalog::TableKind;
-use genomdb_loader::{CancelToken, EditedRows, LoadError, Rewrite};
+use genomdb_grammar::ast::{CastStyle, Change, ChangeKind, DataType, DataTypeKind, ExprKind, Query};
+use genomdb_layout::catalog::{TableEntry, TableKind};
+use genomdb_loader::{CancelToken, Draft, EditedRows, LoadError, Rewrite};
+use genomdb_planner::{Parameters, column_index};
 use tokio::sync::mpsc;
 
 use self::edit::Edit;
 use super::names::{full_name, table};
-use crate::{Answer, Context, QueryError, QueryErrorKind, catalog::retain, queries::Started, random};
+use crate::{
+    Answer, Context, Node, QueryError, QueryErrorKind, catalog::retain, queries::Started, random,
+    transaction::Transaction,
+};
 
 pub(super) use self::edit::without_samples;
 
@@ -37,11 +41,13 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
     let (storage, name) = (context.node.storage(), full_name(&change.table)?);
     let waiting = async { Ok::<_, QueryError>(turn::take(storage, &name).await) };
     let _turn = context.registration.unless_stopped(waiting).await?;
-    let mut conflicts = 0;
+    let (mut conflicts, parameters) = (0, context.parameters.clone());
     let count = loop {
         let began = Instant::now();
-        match attempt(context, change).await {
-            Err(error) if is_conflict(&error) => conflicts = PAUSE_ATTEMPTS_MAX.min(conflicts + 1),
+        match attempt_runs(context, change, &parameters).await {
+            Err(error) if is_conflict(&error) && Draft::of(storage).is_none() => {
+                conflicts = PAUSE_ATTEMPTS_MAX.min(conflicts + 1)
+            }
             ended => break ended?,
         }
         // Processes that began again at the same moment would meet again.
@@ -65,16 +71,67 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
 
 /// Whether another client came first, and nothing was changed.
 fn is_conflict(error: &QueryError) -> bool {
-    matches!(
-        error.kind(),
-        QueryErrorKind::Load(LoadError::TableChanged { .. } | LoadError::CatalogBusy { .. })
-    )
+    error.is_conflict()
+        || matches!(
+            error.kind(),
+            QueryErrorKind::Load(LoadError::TableChanged { .. } | LoadError::CatalogBusy { .. })
+        )
+}
+
+/// Runs the statement once for each row of parameters, in one transaction; returns the number of chosen rows.
+async fn attempt_runs(
+    context: &mut Context<'_>,
+    change: &Change,
+    parameters: &Parameters,
+) -> Result<u64, QueryError> {
+    let (node, session) = (context.node, context.session);
+    if !parameters.are_bound() || parameters.is_single_run() {
+        return attempt(context, node, change).await;
+    }
+    let before = Some(session.temporary()).filter(|own| context.bound.changes_only(own));
+    let mut own = None;
+    if before.is_none() && Draft::of(node.storage()).is_none() {
+        own = Some(Transaction::begin(node).await?);
+    }
+    let mut count = 0;
+    for run in parameters.each_run() {
+        context.parameters = run;
+        let chosen = attempt(context, own.as_ref().map_or(node, |own| &own.node), change).await;
+        count +=
+            chosen.inspect_err(|_| before.iter().for_each(|before| session.restore_temporary(before)))?;
+    }
+    if let Some(own) = own {
+        own.commit().await?;
+    }
+    Ok(count)
+}
+
+/// Returns the query of a change. A parameter that becomes a cell of text is text, so that `1.10` keeps its zero.
+fn query(change: &Change, table: &TableEntry) -> Query {
+    let mut change = change.clone();
+    if let ChangeKind::Update(assignments) = &mut change.kind {
+        for (column, value) in assignments {
+            if matches!(value.kind, ExprKind::Placeholder(_))
+                && column_index(table, column)
+                    .is_ok_and(|index| table.schema.field(index).data_type().is_string())
+            {
+                let kind = DataTypeKind::Named {
+                    name: "VARCHAR".to_owned(),
+                    arguments: Vec::new(),
+                    time_zone: None,
+                };
+                let (operand, data_type) = (Box::new(value.clone()), DataType { kind, at: value.at });
+                value.kind = ExprKind::Cast { operand, data_type, style: CastStyle::Cast, format: None };
+            }
+        }
+    }
+    change.query()
 }
 
 /// Returns the number of chosen rows.
-async fn attempt(context: &mut Context<'_>, change: &Change) -> Result<u64, QueryError> {
+async fn attempt(context: &mut Context<'_>, node: &Node, change: &Change) -> Result<u64, QueryError> {
     // Workers on other nodes plan only queries and inserts.
-    let pin = context.pin().await?.with(Vec::new(), Vec::new());
+    let pin = context.pin_on(node).await?.with(Vec::new(), Vec::new());
     let entry = table(pin.catalog(), &change.table)?.clone();
     if entry.kind != TableKind::Rows {
         let message = format!(
@@ -86,8 +143,11 @@ async fn attempt(context: &mut Context<'_>, change: &Change) -> Result<u64, Quer
         return Err(QueryError::at(change.table.at.0, message).with_hint(hint));
     }
     let Some(mut edit) = Edit::of(change, &entry)? else { return Ok(0) };
-    let prepared =
-        context.executor().prepare_in_row_order(pin.catalog(), &change.query(), &context.statement.text)?;
+    let prepared = context.executor().prepare_in_row_order(
+        pin.catalog(),
+        &query(change, &entry),
+        &context.statement.text,
+    )?;
     edit.take_types(prepared.schema());
     let (name, schema) = (full_name(&change.table)?, edit.schema());
     if context.session.temporary().has(&name) {
@@ -98,7 +158,7 @@ async fn attempt(context: &mut Context<'_>, change: &Change) -> Result<u64, Quer
         context.session.change_temporary(|own| own.put(&name, schema, rows))?;
         return Ok(edited.iter().map(EditedRows::chosen).sum());
     }
-    let (node, cancel) = (context.node, CancelToken::new());
+    let cancel = CancelToken::new();
     let transaction =
         context.session.request().map(|request| request.once(node.storage())).unwrap_or_default();
     let rewrite = Rewrite { table: entry, schema, transaction, config: node.loader_config() };

@@ -47,6 +47,11 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Answer
     for option in &copy.options {
         set_option((&mut template, &mut options), option)?;
     }
+    let reference = template.reference.map(|path| context.session.files().check(&path.to_string_lossy()));
+    template.reference = reference.transpose()?;
+    if context.session.is_of_client() {
+        template.threads = template.threads.min(Some(context.node.loader_config().threads));
+    }
     if let (Some(_), [_, second, ..]) = (&template.name, files.as_slice()) {
         return Err(QueryError::at(
             second.at.0,

@@ -28,8 +28,8 @@ use super::{
     names::{full_name, qualified, table},
 };
 use crate::{
-    Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError, catalog::Pin,
-    ingest::plain::nullable,
+    Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError,
+    bind::is_variable, catalog::Pin, ingest::plain::nullable,
 };
 
 /// Creates the table, view or dataset of the statement.
@@ -113,11 +113,6 @@ fn refuse_unread(create: &Create) -> Result<(), QueryError> {
     Err(QueryError::at(create.at.0, refused))
 }
 
-/// Whether a name is that of the temporary table of a variable.
-pub(super) fn is_variable(name: &Name) -> bool {
-    matches!(name.parts.as_slice(), [only] if only.value.starts_with(Create::VARIABLE))
-}
-
 /// Refuses a temporary object that nothing would keep, and a name for both a temporary and a stored object.
 async fn check_lifetime(context: &Context<'_>, create: &Create) -> Result<(), QueryError> {
     let name = match create.kind {
@@ -128,17 +123,14 @@ async fn check_lifetime(context: &Context<'_>, create: &Create) -> Result<(), Qu
     if !create.temporary {
         return context.session.temporary().expect_free(&name, &create.name);
     }
-    if context.session.is_of_client() {
-        return Err(QueryError::at(
-            create.at.0,
-            "a server keeps no temporary objects or variables for its clients",
-        )
-        .with_hint("use WITH, a parameter such as $1, or CREATE without TEMP"));
-    }
+    context
+        .session
+        .expect_kept("a temporary object or a variable")
+        .map_err(|error| error.place(create.at.0))?;
     if name.dataset != DEFAULT_DATASET {
         return Err(QueryError::at(create.name.at.0, "a temporary object has a name without a dataset"));
     }
-    let stored = context.node.catalog().await?;
+    let stored = context.node.catalog_for(context.session.principal()).await?;
     match stored.has_name(&name.dataset, &name.name) {
         true => {
             Err(exists(create, &name.name)
@@ -251,7 +243,7 @@ async fn create_from(
         }
     }
     // The query keeps its place until its rows are written.
-    let started = context.start(&prepared, None, pin).await?;
+    let started = context.start_once(&prepared, pin).await?;
     let count = fill(context, create, request, nullable(started.rows, prepared.stored_metadata()?)).await?;
     drop(started.permit);
     if create.temporary && is_variable(&create.name) {

@@ -8,12 +8,12 @@ use genomdb_loader::{LoadError, drop_source};
 use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
 
 use super::{
-    create::is_variable,
     macros,
     names::{full_name, qualified, table, unknown_table},
 };
 use crate::{
     Answer, Context, Existence, Node, QueryError, QueryErrorKind, Session, accounts::rights::Rights,
+    bind::is_variable,
 };
 
 /// Drops the object that the statement names.
@@ -23,7 +23,8 @@ pub(crate) async fn run(context: &Context<'_>, drop: &Drop) -> Result<Answer, Qu
         DropKind::Table(name, _)
             if drop.if_exists
                 && is_variable(name)
-                && node.catalog().await?.table(DEFAULT_DATASET, &full_name(name)?.name).is_none() =>
+                && (context.session.is_kept_by_server()
+                    || node.catalog().await?.table(DEFAULT_DATASET, &full_name(name)?.name).is_none()) =>
         {
             context.update(true, |catalog| remove_temporary(catalog, name)).await?;
             return Ok(Answer::done("RESET"));

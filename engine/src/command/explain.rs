@@ -41,7 +41,7 @@ pub(crate) async fn run(context: &mut Context<'_>, explain: &ast::Explain) -> Re
     };
     let text = &context.statement.text;
     let prepared = context.executor().with_purpose(purpose).explain(pin.catalog(), query, text, &request)?;
-    context.start(&prepared, None, pin).await
+    context.start_once(&prepared, pin).await
 }
 
 /// The engine's name of a format; psql's names mean the same.

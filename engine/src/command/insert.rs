@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     Answer, Context, ErrorClass, IngestMode, IngestRequest, Node, QueryError, Session, Statement,
-    bind::{BoundStatement, ParameterTypes},
+    bind::ParameterTypes,
     catalog::Pin,
     ingest::copied::{CopiedTable, is_copy},
 };
@@ -100,7 +100,7 @@ pub(crate) async fn parameters(
     statement: &Statement,
     insert: &Insert,
 ) -> Result<ParameterTypes, QueryError> {
-    let catalog = Arc::clone(node.pin_catalog(session, &BoundStatement::new(statement)).await?.catalog());
+    let catalog = Arc::clone(node.pin_to_plan(session, statement).await?.catalog());
     let entry = table(&catalog, &insert.table)?;
     check_insert(entry, insert)?;
     let executor = session.executor().with_purpose(Purpose::of_insert(entry, insert));

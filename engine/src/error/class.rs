@@ -143,7 +143,7 @@ fn of_load(error: &LoadError) -> ErrorClass {
     }
 }
 
-fn of_engine(error: &DataFusionError) -> ErrorClass {
+pub(crate) fn of_engine(error: &DataFusionError) -> ErrorClass {
     match error.find_root() {
         DataFusionError::ResourcesExhausted(_) => ErrorClass::Resources,
         DataFusionError::Internal(_) => ErrorClass::Internal,

@@ -12,7 +12,7 @@ use super::{ErrorClass, Existence, QueryErrorKind};
 use crate::distributed::RemoteError;
 
 /// Returns the message of an error, without the names of the stages that it passed.
-pub(super) fn message(error: &DataFusionError) -> String {
+pub(crate) fn message(error: &DataFusionError) -> String {
     let root = root(error);
     let text = match root {
         DataFusionError::Plan(text)

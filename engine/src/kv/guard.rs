@@ -1,6 +1,6 @@
 //! Checks each access to keys against the rights of its user, and records it in the audit log.
 
-use genomdb_layout::access::AuditEntry;
+use genomdb_layout::access::{AuditEntry, Securable};
 use genomdb_storage::{Key, KeyRange, Operation, StorageError, Transaction};
 
 use super::{KeyValues, KvError, name};
@@ -121,6 +121,25 @@ impl KeyValues {
             principal.name,
             lacked.description()
         )))
+    }
+
+    /// Returns the prefixes of the keys with a prefix that the user may read, in order; none includes another.
+    pub(super) async fn readable_prefixes(&self, prefix: Vec<u8>) -> Result<Vec<Vec<u8>>, KvError> {
+        let policy = policy::recent::<KvError>(&self.storage).await?;
+        let Some(rights) = self.user.as_ref().and_then(|user| Rights::of(&policy, &user.principal)) else {
+            return Ok(vec![prefix]);
+        };
+        let common = rights.0.iter().filter_map(|grant| match &grant.on {
+            Securable::Keys(granted) if prefix.starts_with(granted.as_bytes()) => Some(prefix.clone()),
+            Securable::Keys(granted) if granted.as_bytes().starts_with(&prefix) => {
+                Some(granted.as_bytes().to_vec())
+            }
+            _ => None,
+        });
+        let mut common: Vec<_> = common.collect();
+        common.sort();
+        common.dedup_by(|later, earlier| later.starts_with(earlier));
+        Ok(common)
     }
 
     /// `result` tells whether the conditions of the request held.

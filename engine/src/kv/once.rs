@@ -76,6 +76,21 @@ impl Request {
         self.remember(storage, RequestState::Done).await.map(drop)
     }
 
+    /// Remembers for so long that the request was answered, or forgets it.
+    ///
+    /// # Errors
+    ///
+    /// If the store refuses.
+    pub async fn keep_for(&self, storage: &Storage, time: Option<Duration>) -> Result<(), KvError> {
+        let (mut batch, entry) =
+            (WriteBatch::new(), RequestEntry { fingerprint: self.fingerprint, state: RequestState::Done });
+        match time.map(|time| Timestamp(storage.now().0.saturating_add(crate::milliseconds::of(time)))) {
+            Some(until) => batch.put_until(self.key.clone(), entry.to_bytes(), until),
+            None => batch.delete(self.key.clone()),
+        };
+        Ok(storage.transact(Transaction { conditions: Vec::new(), batch }).await.map(drop)?)
+    }
+
     /// Returns the condition and the write that let the transaction of a statement take effect only once.
     pub(crate) fn once(&self, storage: &Storage) -> Transaction {
         let mut batch = WriteBatch::new();

@@ -7,7 +7,7 @@ use genomdb_loader::TieredStore;
 use genomdb_storage::{ClusterNode, ClusterTls, Freshness, Storage};
 use tokio::sync::Semaphore;
 
-use super::{INGESTS_MAX, LOADS_MAX, Node, Upkeep};
+use super::{INGESTS_MAX, LOADS_MAX, Node};
 use crate::{
     Accounts, Config, OpenError,
     admission::Admission,
@@ -17,6 +17,7 @@ use crate::{
     files::{DataFiles, lines_of, open_bucket},
     heavy::HeavyThreads,
     queries::Queries,
+    temporary::Budget,
 };
 
 fn with_settings(executor: Executor, settings: &BTreeMap<String, String>) -> Result<Executor, OpenError> {
@@ -136,14 +137,15 @@ impl Node {
         let users = users.collect::<Result<_, _>>()?;
         Ok(Self {
             catalogs: CatalogStore::new(storage.clone()),
-            upkeep: Upkeep::default(),
+            upkeep: Arc::default(),
             executor,
             loads: Arc::new(Semaphore::new(LOADS_MAX as usize)),
             ingests: Arc::new(Semaphore::new(INGESTS_MAX as usize)),
             load_folders: config.load_folders.clone(),
             files: DataFiles::new(storage.clone(), loader.clone()),
             queries: Queries::default(),
-            accounts: Accounts::new(storage.clone()),
+            accounts: Arc::new(Accounts::new(storage.clone())),
+            temporary_budget: Budget::new(&config.executor),
             admission: Admission::new(config.admission.clone()),
             users,
             heavy: None,

@@ -46,6 +46,8 @@ struct Form {
     cells: Cells,
     separator: u8,
     null: Arc<str>,
+    /// Whether an empty cell gets quotes: as the only one, it would be an empty line, which readers skip.
+    quotes_empty: bool,
 }
 
 /// Creates the writer of a format with options; `None` unless it is CSV or TSV.
@@ -72,7 +74,13 @@ impl<W: Write> DelimitedWriter<W> {
 
     fn of(schema: &Schema, output: W, cells: Cells, dialect: &Dialect) -> Result<Self, OutputError> {
         let separator = dialect.delimiter.unwrap_or(if cells == Cells::Tabbed { b'\t' } else { b',' });
-        let form = Form { cells, separator, null: dialect.null.as_deref().unwrap_or_default().into() };
+        let quotes_empty = schema.fields().len() == 1 && cells != Cells::Tabbed;
+        let null = dialect.null.as_deref().filter(|null| !null.is_empty()).unwrap_or(if quotes_empty {
+            "\"\""
+        } else {
+            ""
+        });
+        let form = Form { cells, separator, null: null.into(), quotes_empty };
         let (schema, mut line) = (flat_schema(schema), Vec::new());
         for (index, field) in schema.fields().iter().enumerate() {
             line.extend((index > 0).then_some(separator));
@@ -248,7 +256,7 @@ impl<'a> Values<'a> {
     }
 }
 
-fn is_text(data_type: &DataType) -> bool {
+pub(super) fn is_text(data_type: &DataType) -> bool {
     match data_type {
         DataType::Dictionary(_, value) => value.is_string(),
         other => other.is_string(),
@@ -262,7 +270,8 @@ impl Form {
         match self.cells {
             Cells::Tabbed => !has_byte(texts, |byte| byte <= b'\r'),
             Cells::Plain => {
-                self.null.is_empty()
+                (self.null.is_empty() || self.null.contains('"'))
+                    && !(self.quotes_empty && texts.offsets().lengths().any(|length| length == 0))
                     && !has_byte(texts, |byte| (byte <= b'\r') | (byte == separator) | (byte == b'"'))
             }
             Cells::Quoted | Cells::Guarded => false,
@@ -277,7 +286,7 @@ impl Form {
             if self.cells == Cells::Guarded && is_text && cell.starts_with(FORMULA) { "'" } else { "" };
         let is_quoted = self.cells != Cells::Tabbed
             && (cell.contains([char::from(self.separator), '"', '\n', '\r'])
-                || !cell.is_empty() && *cell == *self.null);
+                || if cell.is_empty() { self.quotes_empty } else { *cell == *self.null });
         let mut put = |parts: &[&str]| parts.iter().for_each(|part| out.extend_from_slice(part.as_bytes()));
         if self.cells == Cells::Tabbed && cell.contains(['\t', '\n', '\r']) {
             put(&[&cell.replace('\t', "\\t").replace('\n', "\\n").replace('\r', "\\r")]);

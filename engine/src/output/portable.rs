@@ -15,6 +15,8 @@ use arrow::{
 /// The values that a format cannot hold.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Limits {
+    /// An Arrow stream: dictionaries with NULL or repeated values, which pandas refuses.
+    Dictionaries,
     /// JSON in a cell: keys that are not strings.
     KeyTypes,
     /// JSON: also repeated keys, whose values are joined by commas.
@@ -43,12 +45,15 @@ impl Limits {
     fn column(self, field: &FieldRef, column: &ArrayRef) -> Result<(FieldRef, ArrayRef), ArrowError> {
         let mut is_nullable = field.is_nullable();
         let column: ArrayRef = match column.data_type() {
-            DataType::Struct(fields) if fields.is_empty() && !self.is_json() => {
+            DataType::Struct(fields)
+                if fields.is_empty() && matches!(self, Self::KeysAndStructs | Self::All) =>
+            {
                 is_nullable = true;
                 Arc::new(StringArray::new_null(column.len()))
             }
             DataType::Struct(fields) if !fields.is_empty() => Arc::new(self.fields(column.as_struct())?),
             DataType::Dictionary(_, values) if self == Self::All => arrow::compute::cast(column, values)?,
+            DataType::Dictionary(..) if self == Self::Dictionaries => distinct_values(column)?,
             DataType::List(item) => {
                 let lists = column.as_list::<i32>();
                 let (item, values) = self.column(item, lists.values())?;
@@ -56,7 +61,8 @@ impl Limits {
             }
             DataType::Map(entry, is_sorted) => {
                 let maps = column.as_map();
-                let joined = if self == Self::KeyTypes { None } else { joined(maps)? };
+                let joined =
+                    if matches!(self, Self::KeyTypes | Self::Dictionaries) { None } else { joined(maps)? };
                 let (offsets, entries) =
                     joined.unwrap_or_else(|| (maps.offsets().clone(), maps.entries().clone()));
                 let entries =
@@ -76,6 +82,26 @@ impl Limits {
             structs.fields().iter().zip(structs.columns()).map(|(field, column)| self.column(field, column));
         let (fields, columns): (Vec<_>, Vec<_>) = columns.collect::<Result<_, _>>()?;
         StructArray::try_new(fields.into(), columns, structs.nulls().cloned())
+    }
+}
+
+/// Returns the same rows and types, with each value once in its dictionary, and NULL in none.
+///
+/// # Errors
+///
+/// If a key has no value.
+pub fn with_distinct_dictionaries(batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
+    Limits::Dictionaries.apply(batch)
+}
+
+fn distinct_values(column: &ArrayRef) -> Result<ArrayRef, ArrowError> {
+    let old = column.as_any_dictionary();
+    match arrow::compute::cast(old.values(), column.data_type()) {
+        Ok(new) if new.as_any_dictionary().values().len() < old.values().len() => {
+            arrow::compute::take(&new, old.keys(), None)
+        }
+        // Arrow encodes no nested values.
+        _ => Ok(Arc::clone(column)),
     }
 }
 

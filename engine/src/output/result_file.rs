@@ -152,7 +152,7 @@ impl ResultFile {
     /// If the file cannot be written.
     pub fn keep(&mut self) -> io::Result<()> {
         self.flush()?;
-        if self.can_be_cut() {
+        if self.is_regular() {
             self.whole_bytes = self.file().written_bytes()?;
         }
         Ok(())
@@ -160,13 +160,14 @@ impl ResultFile {
 
     /// Cuts off a result that broke off. If that fails, the file is never finished.
     pub fn take_back(&mut self) {
-        if self.can_be_cut() {
+        if self.is_regular() {
             // A later cut reaches back to the last whole result, which stands behind what could not be cut.
             self.is_broken |= self.cut().is_err();
         }
     }
 
-    const fn can_be_cut(&self) -> bool {
+    /// Whether this is a regular file, and no pipe or device such as `/dev/stdout`.
+    pub const fn is_regular(&self) -> bool {
         !matches!(self.naming, Naming::InPlace)
     }
 

@@ -124,6 +124,7 @@ fn write_cell(
     text: &str,
 ) -> Result<(), XlsxError> {
     let _infallible = match (data_type, number(data_type, text)) {
+        (DataType::Dictionary(_, values), _) => return write_cell(xml, (column, row), values, text),
         (DataType::Boolean, _) => {
             write!(xml, r#"<c r="{column}{row}" t="b"><v>{}</v></c>"#, u8::from(text == "true"))
         }

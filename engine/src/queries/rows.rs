@@ -16,7 +16,10 @@ use genomdb_executor::QueryOptions;
 use genomdb_layout::rows::rows_bytes;
 
 use super::{Interruption, Outcome, Registration, RunningQuery};
-use crate::admission::Permit;
+use crate::{
+    admission::Permit,
+    error::{engine_class, engine_message},
+};
 
 /// Rows that end with an error when the query is stopped or returns more than it may.
 pub(super) struct Rows {
@@ -67,12 +70,10 @@ impl Rows {
         (self.rows, self.permit, self.registration) = (None, None, None);
     }
 
-    fn interrupt(
-        &mut self,
-        interruption: Interruption,
-    ) -> Poll<Option<Result<RecordBatch, DataFusionError>>> {
-        self.end(Outcome::of(Some(&interruption), &interruption));
-        Poll::Ready(Some(Err(interruption.into())))
+    fn fail(&mut self, error: DataFusionError) -> Poll<Option<Result<RecordBatch, DataFusionError>>> {
+        self.query.class.get_or_init(|| engine_class(&error));
+        self.end(Outcome::of(Interruption::of(&error), &engine_message(&error)));
+        Poll::Ready(Some(Err(error)))
     }
 }
 
@@ -83,19 +84,16 @@ impl Stream for Rows {
         if self.rows.is_some()
             && let Poll::Ready(interruption) = self.stopped.as_mut().poll(context)
         {
-            return self.interrupt(interruption);
+            return self.fail(interruption.into());
         }
         let Some(rows) = self.rows.as_mut() else { return Poll::Ready(None) };
         let next = std::task::ready!(rows.as_mut().poll_next(context));
         match next {
             Some(Ok(batch)) => match self.bounded(&batch) {
                 Ok(()) => Poll::Ready(Some(Ok(batch))),
-                Err(interruption) => self.interrupt(interruption),
+                Err(interruption) => self.fail(interruption.into()),
             },
-            Some(Err(error)) => {
-                self.end(Outcome::of(Interruption::of(&error), &error));
-                Poll::Ready(Some(Err(error)))
-            }
+            Some(Err(error)) => self.fail(error),
             None => {
                 self.end(Outcome::Done);
                 Poll::Ready(None)

@@ -197,6 +197,7 @@ pub struct RunningQuery {
     priority: AtomicU8,
     queued_ms: AtomicU64,
     outcome: OnceLock<(Outcome, Duration)>,
+    pub(super) class: OnceLock<ErrorClass>,
     pub(super) cancelled: watch::Sender<bool>,
     /// The objects of the query for the audit log, and the outcome `refused` if it lacks a right.
     pub(crate) audited: Mutex<AuditEntry>,
@@ -222,6 +223,7 @@ impl RunningQuery {
             priority: AtomicU8::new(Priority::Normal as u8),
             queued_ms: AtomicU64::new(0),
             outcome: OnceLock::new(),
+            class: OnceLock::new(),
             cancelled,
             audited: Mutex::default(),
             exported: Mutex::default(),
@@ -262,6 +264,15 @@ impl RunningQuery {
     /// Returns the warnings so far; some are found only while the rows are read.
     pub fn warnings(&self) -> Vec<Warning> {
         self.usage.warnings().to_vec()
+    }
+
+    /// Adds a warning, unless the settings of the query turn it off.
+    ///
+    /// # Errors
+    ///
+    /// If they make it an error.
+    pub fn warn(&self, warning: Warning) -> Result<(), QueryError> {
+        Ok(self.usage.warnings().report(warning)?)
     }
 
     /// Returns the priority of the query.
@@ -320,9 +331,14 @@ impl RunningQuery {
         let _first = self.outcome.set((outcome, self.since.elapsed()));
     }
 
+    /// Returns the class of the error with which the query has ended.
+    pub fn error_class(&self) -> Option<ErrorClass> {
+        self.class.get().copied()
+    }
+
     /// Sets the outcome of a query that failed.
     pub fn fail(&self, error: &QueryError) {
-        if error.class() == ErrorClass::Forbidden {
+        if *self.class.get_or_init(|| error.class()) == ErrorClass::Forbidden {
             "refused".clone_into(&mut self.audited.lock().outcome);
         }
         self.end(Outcome::of(Interruption::of_query(error), error));

@@ -5,13 +5,15 @@ use std::{sync::Arc, time::Duration};
 use datafusion::scalar::ScalarValue;
 use futures::future::BoxFuture;
 use genomdb_grammar::ast::{self, CopyTarget};
+use genomdb_loader::Draft;
 use genomdb_planner::Parameters;
 
 use crate::{
-    Answer, Context, Node, Observer, Outcome, QueryError, Registration, Session, Statement,
+    Answer, Context, Effect, Node, Observer, Outcome, QueryError, Registration, Role, Session, Statement,
     bind::Action,
     command, missing_directory,
     queries::Started,
+    session::Access,
     stack::{may_be_deep, with_stack},
 };
 
@@ -23,12 +25,12 @@ impl Context<'_> {
     /// If the statement is wrong or fails before its first row; later failures come out of the stream, and
     /// [`Statement::error`] makes them point into the text.
     pub async fn answer(self) -> Result<Answer, QueryError> {
-        let (storage, statement) = (self.node.storage(), self.statement);
+        let storage = self.node.storage();
         if let Err(error) = missing_directory::check(storage, &self.statement.ast) {
             self.registration.query().fail(&error);
             return Err(error);
         }
-        run(self).await.map_err(|error| missing_directory::explain(storage, statement.error(error)))
+        run(self).await.map_err(|error| missing_directory::explain(storage, error))
     }
 }
 
@@ -70,11 +72,40 @@ impl Node {
 }
 
 /// Runs a bound statement. As an `async fn`, all commands would be compiled again in each crate that awaits it.
-fn run(mut context: Context<'_>) -> BoxFuture<'_, Result<Answer, QueryError>> {
+fn run(context: Context<'_>) -> BoxFuture<'_, Result<Answer, QueryError>> {
     Box::pin(async move {
+        let (Context { node, session, statement, .. }, access) = (&context, access(&context));
+        let (statement, entering) = (*statement, session.enter(node, access, Some(statement)));
+        let scope = match context.registration.unless_stopped(entering).await {
+            Ok(scope) => scope,
+            Err(error) => {
+                if access != Access::Read {
+                    session.abort_transaction();
+                }
+                return finish(Err(statement.error(error)), context.registration);
+            }
+        };
+        let mut context = Context { node: scope.node(), ..context };
+        // Only with the turn is it certain that the name stays that of a temporary object.
+        if access == Access::WriteTemporary
+            && context.session.is_kept_by_server()
+            && context.bound.changes_only(&context.session.temporary())
+        {
+            (context.bound.role, context.bound.needs) = (Role::Reader, Vec::new());
+        }
         let begun = begin(&mut context).await;
-        finish(begun, context.registration)
+        let answer = finish(begun, { context }.registration);
+        scope.end(answer.map_err(|error| statement.error(error)), Some(statement))
     })
+}
+
+fn access(Context { bound, session, statement, .. }: &Context<'_>) -> Access {
+    match statement.effect() {
+        Effect::Setting | Effect::Kill | Effect::Transaction => Access::None,
+        Effect::Write if bound.changes_only(&session.temporary()) => Access::WriteTemporary,
+        Effect::Write if !matches!(bound.action, Action::Export) => Access::Write,
+        _ => Access::Read,
+    }
 }
 
 /// A statement that was begun.
@@ -106,12 +137,15 @@ pub(super) fn finish(
 /// Authorizes a statement, and starts its time. Quotas apply with its pin, and it queues when its plan is known.
 pub(super) async fn admit(context: &mut Context<'_>) -> Result<(), QueryError> {
     let bound = &context.bound;
-    let granted = context.node.authorize(context.registration.query(), bound).await;
+    let granted = context.node.authorize(context.session, context.registration.query(), bound).await;
     context.session.allow(bound).and(granted)?;
-    if context.parameters.are_bound() && !bound.takes_parameters() {
+    if !bound.is_transactional() && Draft::of(context.node.storage()).is_some() {
+        return Err(QueryError::at(context.statement.span(), "this statement cannot run in a transaction"));
+    }
+    if context.parameters.are_bound() && !bound.reads_rows() {
         return Err(QueryError::at(
             context.statement.span(),
-            "only a query, INSERT, UPDATE and DELETE take parameters",
+            "only statements that read or write rows take parameters",
         ));
     }
     // The export of a whole file runs no query.
@@ -153,6 +187,9 @@ async fn execute(context: &mut Context<'_>) -> Result<Begun, QueryError> {
         ast::Statement::Drop(drop) => command::drop::run(context, drop).await,
         ast::Statement::Change(change) => command::change::run(context, change).await,
         ast::Statement::Copy(copy) => command::copy::run(context, copy).await,
+        control if let Some(control) = control.transaction_control() => {
+            command::transaction::run(context, control).await
+        }
         ast::Statement::Set(set) => command::set::set(context.session, set),
         ast::Statement::Reset(reset) => command::set::reset(context.session, reset),
         ast::Statement::Kill(kill) => command::kill::run(context, kill).await,

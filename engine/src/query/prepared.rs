@@ -5,14 +5,16 @@ use std::sync::Arc;
 use arrow::datatypes::SchemaRef;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream, scalar::ScalarValue};
 use genomdb_grammar::ast;
-use genomdb_planner::{Warning, Warnings};
+use genomdb_planner::{Parameters, Warning, Warnings};
 
 use super::path::{Begun, admit, finish};
 use crate::{
     Answer, Context, Node, QueryError, Registration, Session, Statement,
     bind::{BoundStatement, ParameterTypes},
+    catalog::Pin,
     command, missing_directory,
     queries::Started,
+    session::Access,
     stack::{Deep, may_be_deep, on_stack, with_stack},
 };
 
@@ -23,6 +25,10 @@ pub struct Prepared {
     plan: Arc<Deep<genomdb_executor::Prepared>>,
     /// The user with whose rights it was planned.
     principal: crate::Principal,
+    /// Whether its catalog differs from the stored one of that version.
+    is_private: bool,
+    /// The values that are part of the plan.
+    parameters: Parameters,
 }
 
 /// Returns the parameters of an `INSERT`, without changing anything.
@@ -51,7 +57,7 @@ pub async fn parameters_of_change(
     statement: &Statement,
     change: &ast::Change,
 ) -> Result<ParameterTypes, QueryError> {
-    let pin = node.pin_catalog(session, &BoundStatement::new(statement)).await?;
+    let pin = node.pin_to_plan(session, statement).await?;
     on_stack(true, || {
         session.executor().prepare(pin.catalog(), &change.query(), &statement.text)?.parameters()
     })
@@ -64,20 +70,33 @@ pub async fn parameters_of_change(
 ///
 /// If the statement is wrong or no query.
 pub async fn prepare(node: &Node, session: &Session, statement: &Statement) -> Result<Prepared, QueryError> {
+    plan(node, session, (statement, Parameters::default()), &node.pin_to_plan(session, statement).await?)
+        .await
+}
+
+async fn plan(
+    node: &Node,
+    session: &Session,
+    (statement, parameters): (&Statement, Parameters),
+    pin: &Pin,
+) -> Result<Prepared, QueryError> {
     let ast::Statement::Query(query) = &statement.ast else {
         return Err(QueryError::at(statement.ast.at().0, "only a query can be prepared"));
     };
-    let pin = node.pin_catalog(session, &BoundStatement::new(statement)).await?;
     let is_deep = may_be_deep(statement, pin.catalog());
-    let plan = on_stack(is_deep, || session.executor().prepare(pin.catalog(), query, &statement.text))
-        .map_err(QueryError::from);
+    let plan = on_stack(is_deep, || {
+        session.executor().with_parameters(parameters.clone()).prepare(pin.catalog(), query, &statement.text)
+    })
+    .map_err(QueryError::from);
     if let Err(error) = &plan {
-        node.audit_unplanned(session.principal(), &BoundStatement::new(statement), error).await;
+        node.audit_unplanned(session, &BoundStatement::new(statement), error).await;
     }
     Ok(Prepared {
         statement: statement.clone(),
         plan: plan.map(|plan| Arc::new(Deep::new(is_deep, plan)))?,
         principal: session.principal().clone(),
+        is_private: pin.is_private(),
+        parameters,
     })
 }
 
@@ -148,7 +167,12 @@ impl Prepared {
         parameters: Option<ParamValues>,
         registration: Registration,
     ) -> Result<SendableRecordBatchStream, QueryError> {
-        let mut context = Context::new(node, session, &self.statement, registration);
+        let scope = session
+            .enter(node, Access::Read, None)
+            .await
+            .inspect_err(|error| registration.query().fail(error))?;
+        let mut context = Context::new(scope.node(), session, &self.statement, registration)
+            .with_parameters(self.parameters.clone());
         let begun = self.begin(&mut context, parameters).await;
         match finish(begun.map(Begun::Rows), context.registration) {
             Ok(Answer::Rows(rows)) => Ok(rows),
@@ -164,12 +188,14 @@ impl Prepared {
     ) -> Result<Started, QueryError> {
         admit(context).await?;
         let pin = context.pin().await?;
-        let is_current = !pin.is_private() && pin.catalog().version == self.plan.catalog().version;
+        let is_current =
+            !pin.is_private() && !self.is_private && pin.catalog().version == self.plan.catalog().version;
         let renewed;
         let prepared = if is_current && self.principal == *context.session.principal() {
             self
         } else {
-            renewed = prepare(context.node, context.session, &self.statement).await?;
+            renewed =
+                plan(context.node, context.session, (&self.statement, self.parameters.clone()), &pin).await?;
             &renewed
         };
         with_stack(prepared.plan.is_deep, context.start(&prepared.plan, parameters, pin)).await
@@ -183,7 +209,24 @@ impl Node {
     ///
     /// If the statement is wrong or no query.
     pub async fn prepare(&self, session: &Session, statement: &Statement) -> Result<Prepared, QueryError> {
-        let prepared = prepare(self, session, statement).await;
+        self.prepare_with(session, statement, Parameters::default()).await
+    }
+
+    /// Plans a query for one run with these values. [`Prepared::parameters`] lists those that it still needs.
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::prepare`].
+    pub async fn prepare_with(
+        &self,
+        session: &Session,
+        statement: &Statement,
+        values: Parameters,
+    ) -> Result<Prepared, QueryError> {
+        let prepared = async {
+            plan(self, session, (statement, values), &self.pin_to_plan(session, statement).await?).await
+        }
+        .await;
         prepared.map_err(|error| missing_directory::explain(self.storage(), statement.error(error)))
     }
 }

@@ -188,12 +188,7 @@ async fn a_temporary_table_belongs_to_its_session_and_has_its_memory() {
         "unknown table `t`"
     );
     let client = test.node.session_of_client(Principal::local());
-    assert!(
-        error_in(&test, &client, "SET VARIABLE a = 1")
-            .await
-            .unwrap()
-            .starts_with("a server keeps no temporary")
-    );
+    assert!(error_in(&test, &client, "SET VARIABLE a = 1").await.unwrap().contains("needs a session"));
     test.ask("SET query.max_memory = '16MiB'").await.unwrap();
     assert!(test.error("INSERT INTO t FROM generate_series(1, 3000000)").await.contains("query.max_memory"));
     assert_eq!(test.rows("FROM t").await, ["1", "2"]);

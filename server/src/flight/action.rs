@@ -10,15 +10,16 @@ use arrow_flight::{
 };
 use bytes::Bytes;
 use futures::stream;
-use genomdb_engine::QueryId;
+use genomdb_engine::{QueryId, random};
 use prost::Message;
 use tonic::{Response, Status};
 
 use super::{
     Caller, Flight, Stream,
+    caller::TRANSACTIONS,
     handle::Handle,
-    info::{self, Asked, no_substrait, no_transaction},
-    session_options, statement, wire_schema,
+    info::{self, Asked, no_substrait},
+    session_options, statement, transaction, wire_schema,
 };
 
 /// The actions and their descriptions, for `ListActions`.
@@ -30,7 +31,7 @@ const ACTIONS: [(&str, &str); 8] = [
     ("RenewFlightEndpoint", "Returns the endpoint as it is: tickets do not expire."),
     ("SetSessionOptions", "Changes settings of the session: schema, genomdb.…, datafusion.…"),
     ("GetSessionOptions", "Returns the settings of the session."),
-    ("CloseSession", "Discards the settings of the session."),
+    ("CloseSession", "Ends the session, and rolls back its transaction."),
 ];
 
 /// Returns all actions.
@@ -75,13 +76,15 @@ pub(super) async fn act(
         }
         "SetSessionOptions" => Some(session_options::set(flight, &caller, decode(body)?).await?),
         "GetSessionOptions" => Some(session_options::get(flight, &caller)),
-        "CloseSession" => Some(session_options::close(flight, &mut caller)),
+        "CloseSession" => Some(session_options::close(flight, &mut caller).await),
         "CreatePreparedSubstraitPlan" => return Err(no_substrait()),
-        "BeginTransaction" | "EndTransaction" | "BeginSavepoint" | "EndSavepoint" => {
-            return Err(Status::unimplemented(
-                "there are no transactions: each statement commits on its own",
-            ));
+        "BeginTransaction" | "EndTransaction" if !caller.wants_transactions => {
+            return Err(Status::unimplemented(format!(
+                "the transaction calls need the header `{TRANSACTIONS}: on`"
+            )));
         }
+        "BeginTransaction" => Some(transaction::begin(flight, &caller).await?),
+        "EndTransaction" => transaction::end(flight, &caller, unpack(body)?).await.map(|()| None)?,
         other => return Err(Status::unimplemented(format!("there is no action `{other}`"))),
     };
     let results = result.into_iter().map(|body| Ok(arrow_flight::Result { body }));
@@ -93,10 +96,14 @@ async fn prepare(
     caller: &Caller,
     request: ActionCreatePreparedStatementRequest,
 ) -> Result<Bytes, Status> {
-    no_transaction(request.transaction_id.as_ref())?;
-    let handle = Handle::of(request.query);
+    let handle = Handle {
+        statement: random::number(),
+        ..Handle::of(request.query).in_transaction(request.transaction_id)
+    };
     let statement = statement::parse(&handle.text, caller)?;
-    let described = info::describe(flight, caller, (&statement, &handle)).await?;
+    let described = info::describe(flight, caller, (&statement, &handle))
+        .await
+        .or_else(|error| statement::without_plan(&statement, error))?;
     let result = ActionCreatePreparedStatementResult {
         prepared_statement_handle: handle.to_bytes()?,
         // A schema without fields tells JDBC that the statement returns no rows.

@@ -9,19 +9,19 @@ use arrow_flight::{
 };
 use datafusion::{error::DataFusionError, physical_plan::stream::RecordBatchStreamAdapter};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use genomdb_engine::{IngestMode, IngestRequest, OwnedTask};
+use genomdb_engine::{IngestMode, IngestRequest, OwnedTask, Session};
 use genomdb_planner::DEFAULT_DATASET;
 use tokio::sync::watch;
 use tonic::Status;
 
-use super::{Caller, Flight, Stream, done, ingest, wire_schema};
+use super::{Flight, Stream, done, ingest, wire_schema};
 
 const NAME_BYTES_MAX: usize = 255;
 
 /// Returns the acknowledgements: each has the number of the stream's rows that are durable, as decimal text.
 pub(super) fn append(
     flight: &Flight,
-    caller: &Caller,
+    session: &Session,
     path: &[String],
     messages: impl futures::Stream<Item = Result<FlightData, Status>> + Send + 'static,
 ) -> Result<Stream<PutResult>, Status> {
@@ -31,7 +31,12 @@ pub(super) fn append(
         _ => return Err(Status::invalid_argument("the path is a table, or a dataset and a table")),
     };
     let request = IngestRequest { dataset, table, mode: IngestMode::CreateOrAppend };
-    let (node, principal) = (Arc::clone(&flight.node), caller.principal.clone());
+    if session.in_transaction() {
+        return Err(Status::failed_precondition(
+            "a stream commits batch by batch; in a transaction, use bulk ingest",
+        ));
+    }
+    let (node, principal) = (Arc::clone(&flight.node), session.principal().clone());
     // A client that reads no acknowledgements does not hold up its stream.
     let (total, totals) = watch::channel(0);
     let work = OwnedTask::spawn(&flight.queries, async move {

@@ -10,7 +10,8 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tonic::Status;
 
-use super::{Caller, done, sessions::Key, statement::Run};
+use super::{Caller, done, statement::Run};
+use crate::sessions::Key;
 
 /// The most queries that wait for their readers; further ones begin when their readers come.
 const BEGUN_MAX: usize = 128;
@@ -26,7 +27,7 @@ pub(super) struct Begun(Arc<Mutex<HashMap<u64, Entry>>>);
 struct Entry {
     /// The user of the query; another one sees other system tables, and has other settings.
     principal: Principal,
-    session: Option<Key>,
+    sessions: [Option<Key>; 2],
     task: Task,
     _end: OwnedTask<()>,
 }
@@ -51,7 +52,7 @@ impl Begun {
         };
         let entry = Entry {
             principal: caller.principal.clone(),
-            session: caller.session,
+            sessions: caller.sessions(),
             task: OwnedTask::spawn(queries, with_first_rows(run, queries.clone())),
             _end: OwnedTask::spawn(queries, end),
         };
@@ -62,7 +63,7 @@ impl Begun {
     pub(super) fn take(&self, query: u64, caller: &Caller) -> Option<Task> {
         let mut begun = self.0.lock();
         let entry = begun.get(&query)?;
-        let is_theirs = entry.principal == caller.principal && entry.session == caller.session;
+        let is_theirs = entry.principal == caller.principal && entry.sessions == caller.sessions();
         is_theirs.then(|| begun.remove(&query).map(|entry| entry.task)).flatten()
     }
 }

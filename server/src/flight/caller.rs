@@ -1,24 +1,37 @@
 //! The user who makes a call, and the session of the call.
 //!
-//! A session is found by the cookie `arrow_flight_session_id`, or else by the bearer token. A client with
-//! neither gets a cookie with its first answer; if it sends that back, it has a session from then on.
+//! The cookie `arrow_flight_session_id`, or a name from the handshake, identifies one connection. A client with neither is
+//! offered a cookie. A token may serve many connections, which therefore share only settings.
 
-use genomdb_engine::{Principal, random};
+use genomdb_engine::{Principal, kv};
 use tonic::{Request, Response, Status, metadata::MetadataMap};
+use xxhash_rust::xxh3::xxh3_128;
 
-use super::sessions::{Key, Sessions};
+use crate::sessions::{Key, Sessions, random_name};
 
 /// The cookie that names a session.
 const COOKIE: &str = "arrow_flight_session_id";
+/// The header by which a client asks for the transaction calls.
+pub(super) const TRANSACTIONS: &str = "x-genomdb-transactions";
 
-/// The user and the session of a call.
+/// The user of a call, and the sessions that it names; they need not exist.
 #[derive(Clone)]
 pub(super) struct Caller {
     pub(super) principal: Principal,
-    /// The session that the call names; it need not exist.
-    pub(super) session: Option<Key>,
-    /// The cookie that the answer sets.
+    pub(super) own: Option<OwnSession>,
+    token: Option<Key>,
+    /// The session of the cookie that the response sets.
+    pub(super) offered: Option<Key>,
     cookie: Option<String>,
+    pub(super) wants_transactions: bool,
+}
+
+/// The session of one connection.
+#[derive(Clone)]
+pub(super) struct OwnSession {
+    pub(super) key: Key,
+    /// Stored while it has a transaction.
+    pub(super) mark: kv::Request,
 }
 
 impl Caller {
@@ -27,23 +40,30 @@ impl Caller {
         let principal = request.extensions().get::<Principal>().cloned();
         let principal =
             principal.ok_or_else(|| Status::unauthenticated("the call has no caller identity"))?;
-        let metadata = request.metadata();
-        let session = match (cookie(metadata), bearer(metadata)) {
-            (Some(id), _) => Some(sessions.key(&principal, COOKIE, id)),
-            (None, Some(token)) => Some(sessions.key(&principal, "bearer", token)),
-            (None, None) => None,
-        };
-        let cookie = session.is_none().then(|| format!("{COOKIE}={}", random_name()));
-        Ok(Self { principal, session, cookie })
+        let (metadata, key) = (request.metadata(), |way, name: &str| sessions.key(&principal, way, name));
+        let is_from_handshake =
+            |name: &&str| name.len() == 32 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let own = cookie(metadata).or_else(|| bearer(metadata).filter(is_from_handshake)).and_then(|name| {
+            let mark = format!("flight transaction {:x}", xxh3_128(name.as_bytes()));
+            Some(OwnSession {
+                key: key(COOKIE, name),
+                mark: kv::Request::new(&principal.name, mark.as_bytes(), 0).ok()?,
+            })
+        });
+        let offer = own.is_none().then(random_name);
+        Ok(Self {
+            own,
+            token: bearer(metadata).filter(|name| !is_from_handshake(name)).map(|token| key("bearer", token)),
+            offered: offer.as_ref().map(|name| key(COOKIE, name)),
+            cookie: offer.map(|name| format!("{COOKIE}={name}")),
+            wants_transactions: metadata.get(TRANSACTIONS).is_some_and(|value| value == "on"),
+            principal,
+        })
     }
 
-    /// Returns the session that the call names, or the one that its answer will name.
-    pub(super) fn session_to_keep(&self, sessions: &Sessions) -> Option<Key> {
-        let offered = || {
-            let (_, id) = self.cookie.as_ref()?.split_once('=')?;
-            Some(sessions.key(&self.principal, COOKIE, id))
-        };
-        self.session.or_else(offered)
+    /// Returns the session of the connection, and that of the token.
+    pub(super) fn sessions(&self) -> [Option<Key>; 2] {
+        [self.own.as_ref().map(|own| own.key), self.token]
     }
 
     /// Tells the client in the answer that the session is over.
@@ -59,11 +79,6 @@ impl Caller {
         }
         response
     }
-}
-
-/// Returns a random name: 32 hexadecimal digits.
-pub(super) fn random_name() -> String {
-    format!("{:016x}{:016x}", random::number(), random::number())
 }
 
 /// Returns the token behind `Bearer` in the authorization.

@@ -25,12 +25,22 @@ pub(super) struct Handle {
     /// Whether the statement returns no rows, and was carried out when the ticket was made.
     #[prost(bool, tag = "4")]
     pub(super) is_done: bool,
+    /// Whether the client named a transaction, so that the statement must not commit on its own.
+    #[prost(bool, tag = "5")]
+    pub(super) needs_transaction: bool,
+    /// The random number of a prepared statement.
+    #[prost(fixed64, tag = "6")]
+    pub(super) statement: u64,
 }
 
 impl Handle {
     /// A statement without parameters.
     pub(super) fn of(text: impl Into<String>) -> Self {
         Self { text: text.into(), ..Self::default() }
+    }
+
+    pub(super) fn in_transaction(self, id: Option<Bytes>) -> Self {
+        Self { needs_transaction: id.is_some_and(|id| !id.is_empty()), ..self }
     }
 
     pub(super) fn from_bytes(bytes: &[u8]) -> Result<Self, Status> {

@@ -56,8 +56,7 @@ impl Asked {
         let command = Command::try_from(any);
         match command.map_err(|error| Status::invalid_argument(error.to_string()))? {
             Command::CommandStatementQuery(query) => {
-                no_transaction(query.transaction_id.as_ref())?;
-                Ok(Self::Statement(Handle::of(query.query)))
+                Ok(Self::Statement(Handle::of(query.query).in_transaction(query.transaction_id)))
             }
             Command::CommandPreparedStatementQuery(query) => {
                 Handle::from_bytes(&query.prepared_statement_handle).map(Self::Statement)
@@ -68,14 +67,6 @@ impl Asked {
             Command::CommandStatementSubstraitPlan(_) => Err(no_substrait()),
             other => Ok(Self::Metadata(other)),
         }
-    }
-}
-
-/// Refuses a request that names a transaction: there are none.
-pub(super) fn no_transaction(id: Option<&Bytes>) -> Result<(), Status> {
-    match id {
-        Some(id) if !id.is_empty() => Err(Status::invalid_argument("there is no such transaction")),
-        _ => Ok(()),
     }
 }
 
@@ -93,14 +84,17 @@ pub(super) async fn execute(
     let (schema, ticket) = match Asked::of(&descriptor)? {
         Asked::Statement(mut handle) => {
             statement::reserve(&mut handle);
+            if let Some(values) =
+                flight.bindings.take(caller, &handle).filter(|_| handle.parameters.is_empty())
+            {
+                handle.parameters = values;
+            }
             let statement = statement::parse(&handle.text, caller)?;
             let schema = match statement::returns_rows(&statement) {
                 true => {
                     let described = self::describe(flight, caller, (&statement, &handle)).await?;
-                    let planned = described
-                        .prepared
-                        .as_ref()
-                        .map(|planned| planned.warnings(&flight.sessions.find(caller)));
+                    let planned =
+                        described.prepared.as_ref().map(|planned| planned.warnings(&flight.session(caller)));
                     found = warnings::to_json(&planned.unwrap_or_default(), &handle.text);
                     if let Some(planned) = described.prepared.filter(|_| flight.begun.has_room()) {
                         let run = statement::begin(flight, caller, (statement, &handle), Some(planned))?;
@@ -121,7 +115,7 @@ pub(super) async fn execute(
         }
         Asked::Metadata(command) => {
             let any = command.clone().into_any();
-            (metadata_schema(flight, caller, command).await?, any)
+            (metadata::run(flight, caller, command).await?.schema(), any)
         }
     };
     let endpoint = FlightEndpoint::new().with_ticket(Ticket::new(ticket.encode_to_vec()));
@@ -145,7 +139,7 @@ pub(super) async fn schema(
             let statement = statement::parse(&handle.text, caller)?;
             Ok(self::describe(flight, caller, (&statement, &handle)).await?.schema)
         }
-        Asked::Metadata(command) => metadata_schema(flight, caller, command).await,
+        Asked::Metadata(command) => Ok(metadata::run(flight, caller, command).await?.schema()),
     }
 }
 
@@ -155,14 +149,8 @@ pub(super) async fn describe(
     caller: &Caller,
     (statement, handle): (&Statement, &Handle),
 ) -> Result<Described, Status> {
-    let (node, session) = (Arc::clone(&flight.node), flight.sessions.find(caller));
+    let (node, session) = (Arc::clone(&flight.node), flight.session(caller));
     let (statement, handle) = (statement.clone(), handle.clone());
     let work = async move { statement::describe(&node, &session, &statement, &handle).await };
     flight.run(work).await
-}
-
-async fn metadata_schema(flight: &Flight, caller: &Caller, command: Command) -> Result<SchemaRef, Status> {
-    let (node, session) = (Arc::clone(&flight.node), flight.sessions.find(caller));
-    let batch = flight.run(async move { metadata::rows(&node, &session, command).await }).await?;
-    Ok(batch.schema())
 }

@@ -21,7 +21,7 @@ use genomdb_loader::ColumnMismatch;
 use genomdb_planner::DEFAULT_DATASET;
 use tonic::Status;
 
-use super::{CATALOG, Caller, Flight, info::no_transaction, status, wire_schema};
+use super::{CATALOG, Caller, Flight, status, wire_schema};
 
 /// Puts the rows of the messages into a table; returns their number.
 pub(super) async fn ingest(
@@ -31,7 +31,10 @@ pub(super) async fn ingest(
     messages: impl Stream<Item = Result<FlightData, Status>> + Send + 'static,
 ) -> Result<i64, Status> {
     let request = request(&command)?;
-    let (node, session) = (Arc::clone(&flight.node), flight.sessions.find(caller));
+    let (node, session) = (
+        Arc::clone(&flight.node),
+        flight.session_to_run(caller, None, !command.transaction_id().is_empty()).await?,
+    );
     let work = async move {
         let (schema, rows) = rows(messages).await?;
         let count =
@@ -72,9 +75,10 @@ fn refused(error: QueryError) -> Status {
 }
 
 fn request(command: &CommandStatementIngest) -> Result<IngestRequest, Status> {
-    no_transaction(command.transaction_id.as_ref())?;
     if command.temporary {
-        return Err(Status::unimplemented("there are no temporary tables"));
+        return Err(Status::unimplemented(
+            "bulk ingest fills no temporary tables; use CREATE TEMP TABLE and INSERT",
+        ));
     }
     if let Some(catalog) = command.catalog.as_deref().filter(|name| !name.is_empty() && *name != CATALOG) {
         return Err(Status::invalid_argument(format!("there is no catalog `{catalog}`, only `{CATALOG}`")));

@@ -19,13 +19,24 @@ use genomdb_layout::catalog::Catalog;
 use prost::Message as _;
 use tonic::Status;
 
-use super::{CATALOG, handle::Handle, sql_info, statement, status, type_info, wire_schema};
+use super::{CATALOG, Caller, Flight, handle::Handle, sql_info, statement, status, type_info, wire_schema};
 
 const TABLE: &str = "TABLE";
 const VIEW: &str = "VIEW";
 
 /// Returns the rows of a catalog call.
-pub(super) async fn rows(node: &Node, session: &Session, command: Command) -> Result<RecordBatch, Status> {
+pub(super) async fn run(flight: &Flight, caller: &Caller, command: Command) -> Result<RecordBatch, Status> {
+    let (node, session, wants_transactions) =
+        (Arc::clone(&flight.node), flight.session(caller), caller.wants_transactions);
+    flight.run(async move { rows(&node, &session, command, wants_transactions).await }).await
+}
+
+async fn rows(
+    node: &Node,
+    session: &Session,
+    command: Command,
+    wants_transactions: bool,
+) -> Result<RecordBatch, Status> {
     match command {
         Command::CommandGetCatalogs(command) => {
             let mut builder = command.into_builder();
@@ -34,7 +45,7 @@ pub(super) async fn rows(node: &Node, session: &Session, command: Command) -> Re
         }
         Command::CommandGetDbSchemas(command) => {
             let mut builder = command.into_builder();
-            for dataset in &node.catalog_for(session.principal()).await.map_err(status::of)?.datasets {
+            for dataset in &node.catalog_in(session).await.map_err(status::of)?.datasets {
                 builder.append(CATALOG, dataset);
             }
             builder.build().map_err(failed)
@@ -46,7 +57,7 @@ pub(super) async fn rows(node: &Node, session: &Session, command: Command) -> Re
             RecordBatch::try_new(Arc::new(schema), vec![types]).map_err(|error| failed(error.into()))
         }
         Command::CommandGetSqlInfo(command) => {
-            let infos = sql_info::all().map_err(failed)?;
+            let infos = sql_info::all(wants_transactions).map_err(failed)?;
             command.into_builder(&infos).build().map_err(failed)
         }
         Command::CommandGetXdbcTypeInfo(command) => {
@@ -63,7 +74,7 @@ pub(super) async fn rows(node: &Node, session: &Session, command: Command) -> Re
 
 /// Returns every table and view, with a ticket for its rows.
 pub(super) async fn flights(node: &Node, session: &Session) -> Result<Vec<FlightInfo>, Status> {
-    let catalog = node.catalog_for(session.principal()).await.map_err(status::of)?;
+    let catalog = node.catalog_in(session).await.map_err(status::of)?;
     let mut flights = Vec::new();
     for (dataset, name, _) in named(&catalog) {
         let Some(schema) = columns(node, session, dataset, name).await else { continue };
@@ -94,7 +105,7 @@ fn named(catalog: &Catalog) -> impl Iterator<Item = (&str, &str, &'static str)> 
 }
 
 async fn tables(node: &Node, session: &Session, command: CommandGetTables) -> Result<RecordBatch, Status> {
-    let catalog = node.catalog_for(session.principal()).await.map_err(status::of)?;
+    let catalog = node.catalog_in(session).await.map_err(status::of)?;
     let none = Schema::empty();
     // The tables are filtered first, as the columns of each cost a plan.
     let mut builder = CommandGetTables { include_schema: false, ..command.clone() }.into_builder();

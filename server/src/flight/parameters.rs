@@ -1,6 +1,10 @@
 //! The values of parameters: from a client, and in the handle of a statement.
 
-use arrow::ipc::{reader::StreamReader, writer::StreamWriter};
+use arrow::{
+    array::{AsArray as _, RecordBatch},
+    error::ArrowError,
+    ipc::{reader::StreamReader, writer::StreamWriter},
+};
 use arrow_flight::{FlightData, decode::FlightRecordBatchStream, error::FlightError};
 use bytes::Bytes;
 use futures::{Stream, TryStreamExt as _};
@@ -26,9 +30,21 @@ pub(super) async fn receive(
                 format!("the parameters are longer than {bytes_max} bytes; bulk ingest takes any number");
             return Err(Status::invalid_argument(message));
         }
-        batches.push(batch);
+        batches.push(without_unions(batch).map_err(|error| refused(error.into()))?);
     }
     Ok(Parameters::new(batches))
+}
+
+/// Some clients send each value of a run as a union of all their types.
+fn without_unions(batch: RecordBatch) -> Result<RecordBatch, ArrowError> {
+    if batch.num_rows() != 1 || batch.columns().iter().all(|column| column.as_union_opt().is_none()) {
+        return Ok(batch);
+    }
+    let values = batch
+        .columns()
+        .iter()
+        .map(|column| column.as_union_opt().map_or_else(|| column.clone(), |union| union.value(0)));
+    RecordBatch::try_from_iter(batch.schema_ref().fields().iter().map(|field| field.name()).zip(values))
 }
 
 /// Reads the parameters in a handle, which is from [`to_bytes`] or made up by a client.

@@ -15,7 +15,7 @@ use tonic::{Status, Streaming};
 use super::{
     Caller, Flight,
     handle::{self, Handle},
-    info::{no_substrait, no_transaction},
+    info::no_substrait,
     ingest, parameters, statement,
 };
 
@@ -32,18 +32,33 @@ pub(super) async fn put(
     let descriptor = match Pin::new(&mut messages).peek().await {
         Some(Ok(first)) => first.flight_descriptor.clone(),
         Some(Err(status)) => return Err(status.clone()),
-        None => None,
+        // Success would be wrong for an ingest that creates or replaces its table.
+        None => {
+            return Err(Status::invalid_argument(
+                "the call has no message, so its table and mode are unknown; ADBC sends none for a table without batches: give it an empty RecordBatch",
+            ));
+        }
     };
     let descriptor =
         descriptor.ok_or_else(|| Status::invalid_argument("the first message lacks a descriptor"))?;
     if !descriptor.path.is_empty() {
-        return super::append::append(flight, caller, &descriptor.path, messages);
+        return super::append::append(
+            flight,
+            &*flight.session_to_run(caller, None, false).await?,
+            &descriptor.path,
+            messages,
+        );
     }
     let command = Any::decode(descriptor.cmd.as_ref()).ok().and_then(|any| Command::try_from(any).ok());
     let app_metadata = match command {
         Some(Command::CommandStatementUpdate(update)) => {
-            no_transaction(update.transaction_id.as_ref())?;
-            self::update(flight, caller, &Handle::of(update.query), Parameters::default()).await?
+            self::update(
+                flight,
+                caller,
+                &Handle::of(update.query).in_transaction(update.transaction_id),
+                Parameters::default(),
+            )
+            .await?
         }
         Some(Command::CommandPreparedStatementUpdate(update)) => {
             let handle = Handle::from_bytes(&update.prepared_statement_handle)?;
@@ -55,7 +70,9 @@ pub(super) async fn put(
             let handle = Handle::from_bytes(&query.prepared_statement_handle)?;
             let bound = parameters::receive(messages, handle::BYTES_MAX).await?;
             let parameters = parameters::to_bytes(&bound)?;
-            let handle = Handle { parameters, ..handle }.to_bytes()?;
+            let handle = Handle { parameters, ..handle };
+            flight.bindings.put(caller, &handle);
+            let handle = handle.to_bytes()?;
             // The values are part of the handle, so the client gets a new one.
             DoPutPreparedStatementResult { prepared_statement_handle: Some(handle) }.encode_to_vec().into()
         }
@@ -77,7 +94,10 @@ async fn update(
     parameters: Parameters,
 ) -> Result<Bytes, Status> {
     let statement = statement::parse(&handle.text, caller)?;
-    let (node, session) = (Arc::clone(&flight.node), flight.session(caller, &statement)?);
+    let (node, session) = (
+        Arc::clone(&flight.node),
+        flight.session_to_run(caller, Some(&statement), handle.needs_transaction).await?,
+    );
     let registration = node.queries().begin(Arc::clone(statement.script()), &caller.principal);
     let work = async move {
         let run = statement::run(&node, &session, &statement, &parameters, None, registration).await?;

@@ -31,8 +31,7 @@ pub(super) async fn get(
     let handle = match Asked::of_bytes(&ticket.ticket)? {
         Asked::Statement(handle) => handle,
         Asked::Metadata(command) => {
-            let (node, session) = (Arc::clone(&flight.node), flight.sessions.find(caller));
-            let batch = flight.run(async move { metadata::rows(&node, &session, command).await }).await?;
+            let batch = metadata::run(flight, caller, command).await?;
             let (schema, rows) = (batch.schema(), stream::iter([Ok(batch)]).boxed());
             return Ok(answer(caller, send(flight, schema, rows, None)));
         }

@@ -95,9 +95,7 @@ enum CloseStatus {
 
 /// Changes options; the result names those that could not be changed.
 pub(super) async fn set(flight: &Flight, caller: &Caller, request: SetRequest) -> Result<Bytes, Status> {
-    let key = caller.session_to_keep(&flight.sessions);
-    let key = key.ok_or_else(|| Status::failed_precondition("the connection has no session"))?;
-    let session = flight.sessions.keep(key, caller)?;
+    let session = flight.session_for_settings(caller)?;
     let mut errors = HashMap::new();
     for (name, value) in request.options {
         if let Err(value) = set_one(&session, &name, value.value) {
@@ -134,7 +132,7 @@ fn set_one(session: &Session, name: &str, value: Option<Value>) -> Result<(), Er
 
 /// Returns every option and its value.
 pub(super) fn get(flight: &Flight, caller: &Caller) -> Bytes {
-    let session = flight.sessions.find(caller);
+    let session = flight.session(caller);
     let text = |text: String| OptionValue { value: Some(Value::Text(text)) };
     let settings = session.settings().into_iter().filter_map(|(name, value, _)| Some((name, text(value?))));
     let mut options: HashMap<_, _> = settings.collect();
@@ -144,9 +142,14 @@ pub(super) fn get(flight: &Flight, caller: &Caller) -> Bytes {
 }
 
 /// Closes the session of the caller.
-pub(super) fn close(flight: &Flight, caller: &mut Caller) -> Bytes {
-    if let Some(key) = caller.session {
-        flight.sessions.close(key);
+pub(super) async fn close(flight: &Flight, caller: &mut Caller) -> Bytes {
+    if let Some(own) = caller.own.as_ref().filter(|_| flight.session(caller).in_transaction()) {
+        let _expires = own.mark.keep_for(flight.node.storage(), None).await;
+    }
+    for key in caller.sessions().into_iter().flatten() {
+        if flight.sessions.close(key).await {
+            break;
+        }
     }
     caller.forget_session();
     CloseResult { status: CloseStatus::Closed as i32 }.encode_to_vec().into()

@@ -76,13 +76,13 @@ const DATETIME: &[&str] = &[
 const SYSTEM: &[&str] = &["arrow_typeof", "coalesce", "greatest", "least", "nullif", "nvl", "version"];
 
 /// Returns all values.
-pub(super) fn all() -> Result<SqlInfoData, FlightError> {
+pub(super) fn all(has_transactions: bool) -> Result<SqlInfoData, FlightError> {
     let mut infos = SqlInfoDataBuilder::new();
     server(&mut infos);
     names(&mut infos);
     language(&mut infos);
     limits(&mut infos);
-    transactions(&mut infos);
+    transactions(&mut infos, has_transactions);
     results(&mut infos);
     infos.build()
 }
@@ -97,13 +97,10 @@ fn server(infos: &mut SqlInfoDataBuilder) {
     // The protocol cannot tell a null here; an empty text stands for no version.
     infos.append(SqlInfo::FlightSqlServerSubstraitMinVersion, "");
     infos.append(SqlInfo::FlightSqlServerSubstraitMaxVersion, "");
-    infos.append(SqlInfo::FlightSqlServerTransaction, SqlSupportedTransaction::None as i32);
     infos.append(SqlInfo::FlightSqlServerCancel, true);
     infos.append(SqlInfo::FlightSqlServerBulkIngestion, true);
-    infos.append(SqlInfo::FlightSqlServerIngestTransactionsSupported, false);
     // Handles do not expire.
     infos.append(SqlInfo::FlightSqlServerStatementTimeout, 0_i32);
-    infos.append(SqlInfo::FlightSqlServerTransactionTimeout, 0_i32);
 }
 
 fn names(infos: &mut SqlInfoDataBuilder) {
@@ -220,12 +217,23 @@ fn limits(infos: &mut SqlInfoDataBuilder) {
     infos.append(SqlInfo::SqlMaxStatementLength, bytes);
 }
 
-fn transactions(infos: &mut SqlInfoDataBuilder) {
-    let none = SqlTransactionIsolationLevel::SqlTransactionNone as i32;
+/// ADBC turns autocommit off if they are announced, and a program that never commits would lose its writes.
+fn transactions(infos: &mut SqlInfoDataBuilder, are_offered: bool) {
+    let (calls, level, timeout_ms) = match are_offered {
+        true => (
+            SqlSupportedTransaction::Transaction,
+            SqlTransactionIsolationLevel::SqlTransactionRepeatableRead as i32,
+            crate::sessions::TRANSACTION_IDLE_MAX.as_millis() as i32,
+        ),
+        false => (SqlSupportedTransaction::None, SqlTransactionIsolationLevel::SqlTransactionNone as i32, 0),
+    };
+    infos.append(SqlInfo::FlightSqlServerTransaction, calls as i32);
+    infos.append(SqlInfo::FlightSqlServerIngestTransactionsSupported, are_offered);
+    infos.append(SqlInfo::FlightSqlServerTransactionTimeout, timeout_ms);
     // JDBC reads the level in 64 bits, and the masks of levels in 32.
-    infos.append(SqlInfo::SqlDefaultTransactionIsolation, i64::from(none));
-    infos.append(SqlInfo::SqlTransactionsSupported, false);
-    infos.append(SqlInfo::SqlSupportedTransactionsIsolationLevels, mask(&[none]));
+    infos.append(SqlInfo::SqlDefaultTransactionIsolation, i64::from(level));
+    infos.append(SqlInfo::SqlTransactionsSupported, are_offered);
+    infos.append(SqlInfo::SqlSupportedTransactionsIsolationLevels, mask(&[level]));
     infos.append(SqlInfo::SqlDataDefinitionCausesTransactionCommit, false);
     infos.append(SqlInfo::SqlDataDefinitionsInTransactionsIgnored, false);
     infos.append(SqlInfo::SqlBatchUpdatesSupported, false);
@@ -283,7 +291,7 @@ mod tests {
 
     #[test]
     fn no_code_lacks_a_value() {
-        let infos = all().unwrap();
+        let infos = all(false).unwrap();
         // The codes of the protocol: 0 to 11, 100 and 101, 500 to 576.
         for code in (0..=11).chain([100, 101]).chain(500..=576) {
             let rows = infos.record_batch([code]).unwrap().num_rows();

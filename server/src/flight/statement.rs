@@ -1,6 +1,6 @@
 //! Statements: their description, and their execution.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::{
     array::RecordBatch,
@@ -9,14 +9,15 @@ use arrow::{
 use datafusion::common::ParamValues;
 use futures::{StreamExt as _, TryStreamExt as _, stream, stream::BoxStream};
 use genomdb_engine::{
-    Answer, Context, Effect, Node, Observer, Outcome, Parameters, Prepared, QueryId, Registration,
-    RunningQuery, Session, Silent, Statement,
+    Answer, Context, Effect, Node, Outcome, Parameters, Prepared, QueryId, Registration, RunningQuery,
+    Session, Statement,
     query::{ParameterTypes, parameters_of_insert},
 };
-use genomdb_grammar::ast;
-use tonic::Status;
+use genomdb_grammar::{TokenKind, ast, tokens};
+use tonic::{Code, Status};
 
 use super::{Caller, Flight, handle::Handle, parameters, status, wire_schema};
+use crate::server_files;
 
 /// The rows of a statement, in the announced schema.
 pub(super) type Rows = BoxStream<'static, Result<RecordBatch, Status>>;
@@ -24,21 +25,15 @@ pub(super) type Rows = BoxStream<'static, Result<RecordBatch, Status>>;
 /// Parses a statement, and refuses it if the caller may not run it.
 pub(super) fn parse(text: &str, caller: &Caller) -> Result<Statement, Status> {
     let statement = Statement::parse(text).map_err(|error| status::of_text(&error, text))?;
-    match statement.ast() {
-        ast::Statement::Copy(_) => Err(Status::permission_denied(
-            "COPY reads and writes files of the server, which clients may not do; use bulk ingest to add \
-             rows",
-        )),
-        _ if statement.loads() => Err(Status::permission_denied(
-            "CREATE REFERENCE and ARCHIVE access files of the server, which clients may not do",
-        )),
-        _ if statement.effect() == Effect::Setting && caller.session.is_none() => {
+    match server_files::refusal(&statement) {
+        Some(reason) => Err(Status::permission_denied(reason)),
+        None if statement.effect() == Effect::Setting && caller.sessions() == [None; 2] => {
             Err(Status::failed_precondition(
                 "the connection has no session that could keep a setting; connect with a user name, or let \
                  the client keep cookies",
             ))
         }
-        _ => Ok(statement),
+        None => Ok(statement),
     }
 }
 
@@ -65,10 +60,12 @@ pub(super) async fn describe(
     handle: &Handle,
 ) -> Result<Described, Status> {
     let failed = |error| status::of_statement(&error, statement);
+    let parameters = parameters::from_bytes(&handle.parameters)?;
     if let ast::Statement::Query(_) = statement.ast() {
-        let prepared = node.prepare(session, statement).await.map_err(failed)?;
+        let prepared =
+            node.prepare_with(session, statement, single_run(&parameters)).await.map_err(failed)?;
         let names = prepared.parameters().map_err(failed)?;
-        let values = runs(&parameters::from_bytes(&handle.parameters)?, &names)?;
+        let values = runs(&parameters, &names)?;
         let schema = wire_schema(&prepared, values.into_iter().next().flatten(), statement)?;
         return Ok(Described { schema, parameters: schema_of(names), prepared: Some(prepared) });
     }
@@ -89,15 +86,48 @@ pub(super) async fn describe(
     }
     let schema = match returns_rows(statement) {
         true => {
-            let observer: Arc<dyn Observer> = Arc::new(Silent);
-            match node.query(session, statement, &observer).await.map_err(failed)? {
+            let registration = node.queries().begin(Arc::clone(statement.script()), session.principal());
+            match Context::new(node, session, statement, registration)
+                .with_parameters(parameters)
+                .answer()
+                .await
+                .map_err(failed)?
+            {
                 Answer::Rows(rows) => wire_schema::of_any_run(&rows.schema()),
                 Answer::Done(_) => Arc::new(Schema::empty()),
             }
         }
         false => Arc::new(Schema::empty()),
     };
-    Ok(Described { schema, parameters: Schema::empty(), prepared: None })
+    Ok(Described { schema, parameters: untyped_parameters(statement), prepared: None })
+}
+
+/// Describes a statement that may have a plan only with the values of its parameters, or else returns its error.
+pub(super) fn without_plan(statement: &Statement, error: Status) -> Result<Described, Status> {
+    let parameters = untyped_parameters(statement);
+    if parameters.fields().is_empty()
+        || !matches!(error.code(), Code::InvalidArgument | Code::Unimplemented | Code::Internal)
+    {
+        return Err(error);
+    }
+    let unknown = returns_rows(statement).then(|| Field::new("unknown", DataType::Null, true));
+    Ok(Described { schema: Arc::new(Schema::new(Vec::from_iter(unknown))), parameters, prepared: None })
+}
+
+fn untyped_parameters(statement: &Statement) -> Schema {
+    let text = statement.script();
+    let written = tokens(text).into_iter().filter(|token| token.kind == TokenKind::Parameter);
+    let names = written.zip(1_usize..).map(|(token, number)| match token.span.text(text) {
+        "?" => number.to_string(),
+        name => name.trim_start_matches('$').to_owned(),
+    });
+    let sorted = BTreeSet::from_iter(names.map(|name| (name.parse::<usize>().ok(), name)));
+    schema_of(sorted.into_iter().map(|(_, name)| (name, None)).collect())
+}
+
+/// Returns the values that become part of a plan.
+fn single_run(parameters: &Parameters) -> Parameters {
+    if parameters.is_single_run() { parameters.clone() } else { Parameters::default() }
 }
 
 /// A statement that was begun.
@@ -122,10 +152,13 @@ pub(super) fn begin(
     (statement, handle): (Statement, &Handle),
     planned: Option<Prepared>,
 ) -> Result<impl Future<Output = Result<Run, Status>> + Send + 'static, Status> {
-    let (node, session) = (Arc::clone(&flight.node), flight.session(caller, &statement)?);
+    let (flight, caller, needs_transaction) = (flight.clone(), caller.clone(), handle.needs_transaction);
     let parameters = parameters::from_bytes(&handle.parameters)?;
-    let registration = register(&node, handle, caller);
-    Ok(async move { run(&node, &session, &statement, &parameters, planned, registration).await })
+    let registration = register(&flight.node, handle, &caller);
+    Ok(async move {
+        let session = flight.session_to_run(&caller, Some(&statement), needs_transaction).await?;
+        run(&flight.node, &session, &statement, &parameters, planned, registration).await
+    })
 }
 
 /// Carries out a statement, as often as there are rows of parameters.
@@ -142,7 +175,7 @@ pub(super) async fn run(
     if let ast::Statement::Query(_) = statement.ast() {
         let prepared = match planned {
             Some(prepared) => prepared,
-            None => node.prepare(session, statement).await.map_err(|error| {
+            None => node.prepare_with(session, statement, single_run(parameters)).await.map_err(|error| {
                 registration.query().fail(&error);
                 failed(error)
             })?,
@@ -235,6 +268,9 @@ fn wire_schema(
 
 /// Returns the values of each run; parameters are named, `$name`, or numbered, `$1`.
 fn runs(parameters: &Parameters, names: &ParameterTypes) -> Result<Vec<Option<ParamValues>>, Status> {
+    if names.is_empty() && parameters.is_single_run() {
+        return Ok(vec![None]);
+    }
     let runs = parameters.runs(names.iter().map(|(name, _)| name.as_str()));
     runs.map_err(|error| Status::invalid_argument(error.to_string()))
 }

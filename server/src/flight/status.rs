@@ -28,7 +28,8 @@ pub(super) fn of_text(error: &QueryError, text: &str) -> Status {
         message.truncate(message.floor_char_boundary(MESSAGE_BYTES_MAX));
         message.push('…');
     }
-    let mut status = Status::new(code(error.class()), message);
+    let mut status =
+        Status::new(if error.is_conflict() { Code::Aborted } else { code(error.class()) }, message);
     if let Some(Interruption::Busy(busy)) = Interruption::of_query(error) {
         let milliseconds = busy.retry_after.as_millis().to_string();
         if let Ok(value) = milliseconds.parse() {

@@ -35,8 +35,14 @@ struct State {
     since: Instant,
     /// The time since which the client has taken nothing of the bytes to be written.
     blocked: Option<Instant>,
-    /// Whether an answer broke off whose end is the end of the connection.
-    is_cut: bool,
+    /// Whether a response has begun whose end is the end of the connection, and whether all of it was produced.
+    unframed: Option<Progress>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Progress {
+    Partial,
+    Complete,
 }
 
 /// The reason why a connection is to end.
@@ -55,7 +61,7 @@ impl Activity {
             asked: false,
             since: now,
             blocked: None,
-            is_cut: false,
+            unframed: None,
         })))
     }
 
@@ -120,16 +126,6 @@ pub(super) struct Answer {
     pub(super) answering: Answering,
     /// Whether the end of the body is the end of the connection, as in HTTP/1.0.
     pub(super) ends_connection: bool,
-    /// Whether some of the body was sent, and more is to come.
-    pub(super) is_partial: bool,
-}
-
-impl Drop for Answer {
-    fn drop(&mut self) {
-        if self.ends_connection && self.is_partial && !self.body.is_end_stream() {
-            self.answering.0.0.lock().is_cut = true;
-        }
-    }
 }
 
 impl HttpBody for Answer {
@@ -141,9 +137,13 @@ impl HttpBody for Answer {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let frame = std::task::ready!(Pin::new(&mut self.body).poll_frame(context));
-        // Trailers end a body.
-        self.is_partial =
-            frame.as_ref().is_some_and(|frame| !matches!(frame, Ok(frame) if frame.is_trailers()));
+        if self.ends_connection {
+            let is_last = frame.as_ref().is_none_or(|frame| {
+                frame.as_ref().is_ok_and(|frame| frame.is_trailers() || self.body.is_end_stream())
+            });
+            self.answering.0.0.lock().unframed =
+                Some(if is_last { Progress::Complete } else { Progress::Partial });
+        }
         Poll::Ready(frame)
     }
 
@@ -161,13 +161,19 @@ impl HttpBody for Answer {
 pub(super) struct Watched {
     pub(super) stream: TcpStream,
     pub(super) activity: Activity,
+    /// Whether closing the socket resets the connection.
+    pub(super) resets: bool,
 }
 
-impl Drop for Watched {
-    fn drop(&mut self) {
-        // After an orderly close, a part of an answer would look like the whole.
-        if self.activity.0.lock().is_cut {
-            let _reset = self.stream.set_zero_linger();
+impl Watched {
+    /// After an orderly close, a part of a response would look like the whole. So the socket is set to reset its connection,
+    /// even if the process is killed, from before the first byte until the system has the last.
+    fn guard(&mut self, is_flushed: bool) {
+        let Some(progress) = self.activity.0.lock().unframed else { return };
+        let resets = progress == Progress::Partial || !is_flushed;
+        if std::mem::replace(&mut self.resets, resets) != resets {
+            #[expect(deprecated, reason = "only a time above zero would block")]
+            let _closed = self.stream.set_linger(resets.then_some(Duration::ZERO));
         }
     }
 }
@@ -188,6 +194,7 @@ impl AsyncWrite for Watched {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
+        self.guard(false);
         let written = Pin::new(&mut self.stream).poll_write(context, bytes);
         self.activity.wrote(&written);
         written
@@ -198,6 +205,7 @@ impl AsyncWrite for Watched {
         context: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        self.guard(false);
         let written = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
         self.activity.wrote(&written);
         written
@@ -208,10 +216,15 @@ impl AsyncWrite for Watched {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.guard(true);
         Pin::new(&mut self.stream).poll_flush(context)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.guard(true);
+        if self.resets {
+            return Poll::Ready(Ok(()));
+        }
         Pin::new(&mut self.stream).poll_shutdown(context)
     }
 }

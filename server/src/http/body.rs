@@ -14,7 +14,7 @@ use axum::{
 use datafusion::{common::runtime::SpawnedTask, execution::SendableRecordBatchStream};
 use futures::{Stream, StreamExt as _, stream};
 use genomdb_engine::{
-    QueryError, QueryId, RunningQuery, Statement, milliseconds,
+    QueryError, QueryId, RunningQuery, Statement, Warning, milliseconds,
     output::{self, Format, OutputError, ResultWriter},
 };
 use http_body::Frame;
@@ -69,9 +69,21 @@ pub(super) struct Rows {
     pub(super) first: Option<RecordBatch>,
     pub(super) rest: SendableRecordBatchStream,
     pub(super) began: Instant,
+    /// The first warning about a value that the format cannot hold.
+    pub(super) loss: Option<Warning>,
 }
 
 impl Rows {
+    pub(super) fn note_loss(&mut self, batch: &RecordBatch) -> Result<(), QueryError> {
+        if self.loss.is_none()
+            && let Some(loss) = self.format.loss(batch)
+        {
+            self.query.iter().try_for_each(|query| query.warn(loss.clone()))?;
+            self.loss = Some(loss);
+        }
+        Ok(())
+    }
+
     /// Sends the rows; the query runs as fast as they are read. It ends at the deadline, or when the reader
     /// leaves or takes nothing for as long as `patience`.
     pub(super) fn into_body(
@@ -101,6 +113,7 @@ impl Rows {
         loop {
             if let Some(batch) = next.take() {
                 rows += batch.num_rows() as u64;
+                self.note_loss(&batch)?;
                 for slice in document.slices(batch) {
                     document.write(&sink, &slice)?;
                     if sink.0.lock().len() >= CHUNK_BYTES && !sink.send(reader).await {
@@ -119,12 +132,17 @@ impl Rows {
             }
         }
         let elapsed = milliseconds::of(self.began.elapsed());
-        document.end(&sink, rows, elapsed)?;
+        let found =
+            self.query.as_ref().map_or_else(|| Vec::from_iter(self.loss.clone()), |query| query.warnings());
+        let found = warnings::to_json(&found, self.statement.script());
+        document.end(&sink, rows, elapsed, found.as_deref().filter(|_| self.loss.is_some()))?;
         if sink.send(reader).await {
             let mut trailers = HeaderMap::new();
             trailers.insert(ROWS, HeaderValue::from(rows));
             trailers.insert(ELAPSED, HeaderValue::from(elapsed));
-            self.query.iter().for_each(|query| warnings::add(&mut trailers, query));
+            if let Some(Ok(found)) = found.map(HeaderValue::try_from) {
+                trailers.insert(warnings::HEADER, found);
+            }
             let _gone = reader.give(Ok(Chunk::Totals(trailers))).await;
         }
         Ok(())
@@ -236,20 +254,22 @@ impl Document {
 
     fn write(&mut self, sink: &Sink, batch: &RecordBatch) -> Result<(), OutputError> {
         match self {
-            Self::Arrow(encoder) => sink.push(encoder.encode(batch)?),
+            Self::Arrow(encoder) => sink.push(encoder.encode(&output::with_distinct_dictionaries(batch)?)?),
             Self::Json(writer) | Self::Other(writer) => writer.write(batch)?,
         }
         Ok(())
     }
 
-    fn end(self, sink: &Sink, rows: u64, elapsed_ms: u64) -> Result<(), OutputError> {
+    fn end(self, sink: &Sink, rows: u64, elapsed_ms: u64, warnings: Option<&str>) -> Result<(), OutputError> {
         match self {
             Self::Arrow(encoder) => sink.push(encoder.finish()?),
             Self::Other(writer) => writer.finish()?,
             Self::Json(writer) => {
                 writer.finish()?;
                 let stats = json!({ "rows": rows, "elapsed_ms": elapsed_ms });
-                sink.0.lock().copy(format!(",\"stats\":{stats}}}\n").as_bytes());
+                // Few clients read trailers.
+                let warnings = warnings.map(|json| format!(",\"warnings\":{json}")).unwrap_or_default();
+                sink.0.lock().copy(format!("{warnings},\"stats\":{stats}}}\n").as_bytes());
             }
         }
         Ok(())

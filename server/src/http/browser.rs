@@ -65,7 +65,12 @@ pub(super) fn is_of_another_page(request: &Request, known: &[Origin]) -> bool {
 fn is_own(origin: &HeaderValue, request: &Request) -> bool {
     let own = asked(request);
     let origin = origin.to_str().ok().and_then(|origin| origin.split_once("://"));
-    origin.is_some_and(|(_, authority)| Some(authority) == own.as_ref().map(Authority::as_str))
+    // Another page cannot send the header of a proxy: its preflight request is refused.
+    let own = [
+        own.as_ref().map(Authority::as_str),
+        super::own_address::forwarded(request.headers(), "x-forwarded-host"),
+    ];
+    origin.is_some_and(|(_, authority)| own.contains(&Some(authority)))
 }
 
 /// Returns whether the user followed a link: the browser shows the answer to the user, and keeps it from the

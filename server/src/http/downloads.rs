@@ -29,6 +29,7 @@ use super::{
     problem::Problem,
     query::Request,
     request_body,
+    session::RequestSession,
     statement::{self, Submitted},
 };
 
@@ -123,7 +124,15 @@ pub(super) async fn begin_download(
     let mut answer = match (query, result) {
         (Some(query), None) => {
             let request = Request { format, ..Request::new(query) };
-            Submitted::new(&app, &principal, &request, &no_headers, true)?.now(&app).await?
+            Submitted::new(
+                &app,
+                RequestSession::of(&app, &principal, &headers)?,
+                &request,
+                &no_headers,
+                true,
+            )?
+            .now(&app)
+            .await?
         }
         (None, Some(id)) => {
             let (id, result) = app.results.named(&id, &principal)?;

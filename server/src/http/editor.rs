@@ -1,9 +1,11 @@
 //! Help for editors of GQL: names at the cursor, and errors before a statement runs.
 
+use std::sync::Arc;
+
 use axum::{Extension, Json, body::Bytes, extract::State, http::HeaderMap};
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Effect, Principal, Statement,
+    Effect, Principal, Session, Statement,
     completion::{self, Offer},
 };
 use genomdb_grammar::ast;
@@ -16,6 +18,7 @@ use super::{
     openapi::Operating,
     problem::{Details, Problem},
     request_body,
+    session::RequestSession,
 };
 
 /// The most statements that one request plans, or runs to list one kind of names.
@@ -65,6 +68,7 @@ pub(super) async fn complete(
     if !query.is_char_boundary(offset) {
         return Err(Problem::bad_request("`offset` is inside a character, or past the end of the text"));
     }
+    let session = RequestSession::of(&app, &principal, &headers)?.session;
     let context = completion::context(&query, offset);
     let mut offers = Vec::new();
     for wanted in &context.wanted {
@@ -72,7 +76,7 @@ pub(super) async fn complete(
         for text in wanted.statements().iter().take(STATEMENTS_MAX) {
             // A table whose name is misspelt has no names to offer.
             if let Ok(statement) = Statement::parse(text)
-                && let Ok(rows) = on_behalf::rows(&app, &principal, statement).await
+                && let Ok(rows) = on_behalf::rows(&app, Arc::clone(&session), statement).await
             {
                 batches.extend(rows.try_collect::<Vec<_>>().await.unwrap_or_default());
             }
@@ -108,6 +112,9 @@ pub(super) struct CheckedStatement {
     /// End of the statement; exclusive.
     end: u32,
     kind: StatementKind,
+    /// Present if the statement runs only in a session.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    needs_session: Option<bool>,
 }
 
 /// A `query`, another statement that only reads (`report`), or one that may make a `change`.
@@ -146,7 +153,8 @@ pub(super) async fn check_script(
     let Script { query } = request_body::json(&headers, &body)?;
     let (statements, problem) = match Statement::parse_script(&query) {
         Ok(statements) => {
-            let problem = plan(&app, &principal, &statements).await.err();
+            let problem =
+                plan(&app, RequestSession::of(&app, &principal, &headers)?.session, &statements).await.err();
             (statements, problem)
         }
         Err(error) => (Vec::new(), Some(Problem::of_statement(&error, &query))),
@@ -155,21 +163,23 @@ pub(super) async fn check_script(
         offset: statement.span().start,
         end: statement.span().end,
         kind: StatementKind::of(statement),
+        needs_session: (statement.needs_session() || statement.effect() == Effect::Setting).then_some(true),
     });
     Ok(Json(CheckedScript { statements: statements.collect(), problem: problem.map(Problem::into_details) }))
 }
 
-async fn plan(app: &App, principal: &Principal, statements: &[Statement]) -> Result<(), Problem> {
+async fn plan(app: &App, session: Arc<Session>, statements: &[Statement]) -> Result<(), Problem> {
     // A change may create the tables of the queries behind it.
     let before =
         statements.iter().take_while(|statement| StatementKind::of(statement) != StatementKind::Change);
-    let catalog = app.node.catalog_for(principal).await.map_err(|error| Problem::of_statement(&error, ""))?;
     for statement in before.take(STATEMENTS_MAX) {
         let ast::Statement::Query(query) = statement.ast() else { continue };
+        let catalog =
+            app.node.catalog_in(&session).await.map_err(|error| Problem::of_statement(&error, ""))?;
         // Planning reads files for their columns, which takes too long for each keystroke.
         let read = Relation::closure(&catalog, Relation::named_by(&catalog, query, statement.script()));
         if !read.iter().any(|relation| matches!(relation, Relation::File(..))) {
-            on_behalf::plan(app, principal, statement.clone()).await?;
+            on_behalf::plan(app, Arc::clone(&session), statement.clone()).await?;
         }
     }
     Ok(())

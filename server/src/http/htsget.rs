@@ -283,14 +283,14 @@ async fn ticket(
     let (entry, statement) = (stored.find(|entry| entry.kind == records.kind), Statement::from(all));
     if entry.is_none() && !read.iter().any(|relation| matches!(relation, Relation::File(..))) {
         // Only its columns tell the kind of a shared view.
-        let plan = on_behalf::plan(app, principal, statement).await;
+        let plan = on_behalf::plan(app, super::session::unnamed(app, principal), statement).await;
         if catalog.unrestricted.is_none()
             || !plan.is_ok_and(|plan| plan.schema().index_of(records.column).is_ok())
         {
             return Err(Refused::absent(format!("there is no table `{id}` of {name}")));
         }
     } else if id.starts_with('(') {
-        on_behalf::plan(app, principal, statement).await?;
+        on_behalf::plan(app, super::session::unnamed(app, principal), statement).await?;
     }
     if let Some((table, source)) = entry.zip(wish.source.as_deref())
         && table.sources.iter().all(|known| known.name != source)

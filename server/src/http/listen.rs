@@ -213,7 +213,7 @@ impl Shared {
         // With this option small answers go at once; without it they are only late.
         let _late = stream.set_nodelay(true);
         let activity = Activity::new(Instant::now());
-        let stream = Watched { stream, activity: activity.clone() };
+        let stream = Watched { stream, activity: activity.clone(), resets: false };
         let peer = Peer { address };
         let Some(tls) = self.tls.clone() else { return self.speak(stream, peer, activity).await };
         let mut stop = self.stop.clone();
@@ -299,7 +299,10 @@ impl Shared {
             true => too_slow(),
             false => response,
         };
-        Ok(response.map(|body| Body::new(Answer { body, answering, ends_connection, is_partial: false })))
+        let has_length = response.headers().contains_key(header::CONTENT_LENGTH);
+        Ok(response.map(|body| {
+            Body::new(Answer { body, answering, ends_connection: ends_connection && !has_length })
+        }))
     }
 }
 

@@ -18,7 +18,8 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use genomdb_engine::{
-    LoadError, LoadRequest, Observer, Outcome, Principal, QueryErrorKind, QueryId, Role, milliseconds,
+    LoadError, LoadRequest, Observer, Outcome, Principal, QueryErrorKind, QueryId, Role, Session,
+    milliseconds,
 };
 use genomdb_formats::{Aliases, OnBadRecord, Place, Slip, Source};
 use genomdb_layout::catalog::SourceSummary;
@@ -31,7 +32,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use self::progress::{Latest, Told};
 use super::{
     App, format, idempotency, openapi::Loading, parameters::Parameters, problem::Problem, query::QUERY_ID,
-    request_body,
+    request_body, session::RequestSession,
 };
 
 /// The longest body that names a file of the server.
@@ -154,7 +155,7 @@ pub(super) async fn load(
     body: Body,
 ) -> Result<Response, Problem> {
     Problem::unless_allowed(&principal, Role::Writer)?;
-    let as_lines = as_lines(&headers)?;
+    let (as_lines, session) = (as_lines(&headers)?, RequestSession::of(&app, &principal, &headers)?.session);
     let mut parameters = Parameters::of(&uri)?;
     let table = parameters.text("table")?;
     let mut request = LoadRequest {
@@ -173,9 +174,9 @@ pub(super) async fn load(
     parameters.finish()?;
     check_names(&request, table.as_deref())?;
     if request.assembly.is_some() {
-        check_new_reference(&app, &principal, &request).await?;
+        check_new_reference(&app, &session, &request).await?;
     }
-    let may_come_again = idempotency::is_named(&headers);
+    let may_come_again = idempotency::is_named(&headers) && !session.in_transaction();
     if may_come_again && request.force {
         let detail = "`force` reloads existing content, and `Idempotency-Key` does not: use one of them";
         return Err(Problem::bad_request(detail));
@@ -192,10 +193,10 @@ pub(super) async fn load(
                 request.reference = Some(local_file::find(&app, reference).await?);
             }
             options.check = Some(app.node.client_path_check());
-            Running::begin(&app, &principal, (request, options), None, may_come_again)
+            Running::begin(&app, session, (request, options), None, may_come_again)
         }
         // The media type that a client gives is no more than a guess: the content tells the format.
-        _ => Running::begin(&app, &principal, (request, options), Some(body), may_come_again),
+        _ => Running::begin(&app, session, (request, options), Some(body), may_come_again),
     };
     let id = running.id;
     let mut response = match as_lines {
@@ -267,11 +268,11 @@ fn check_names(request: &LoadRequest, table: Option<&str>) -> Result<(), Problem
 }
 
 /// Refuses a reference without a name, or with that of a table: a reference is one file.
-async fn check_new_reference(app: &App, principal: &Principal, request: &LoadRequest) -> Result<(), Problem> {
+async fn check_new_reference(app: &App, session: &Session, request: &LoadRequest) -> Result<(), Problem> {
     if request.table.is_empty() {
         return Err(Problem::bad_request("a reference needs a name: `table`"));
     }
-    let catalog = app.node.catalog_for(principal).await.map_err(|error| Problem::of_statement(&error, ""))?;
+    let catalog = app.node.catalog_in(session).await.map_err(|error| Problem::of_statement(&error, ""))?;
     match catalog.table(dataset_of(request), &request.table) {
         Some(table) => Err(Problem::conflict(format!("there is a table `{}` already", table.name))),
         None => Ok(()),
@@ -308,7 +309,7 @@ impl Running {
     /// Begins to load the file of the request, or the body.
     fn begin(
         app: &App,
-        principal: &Principal,
+        session: Arc<Session>,
         (request, options): (LoadRequest, LoadOptions),
         body: Option<Body>,
         may_come_again: bool,
@@ -317,7 +318,7 @@ impl Running {
             request.path.as_ref().map_or_else(|| "an upload".to_owned(), |path| path.display().to_string());
         let space = if request.table.is_empty() { "" } else { " " };
         let text = format!("LOAD{space}{} FROM {what}", request.table);
-        let registration = app.node.queries().begin(text.into(), principal);
+        let registration = app.node.queries().begin(text.into(), session.principal());
         let latest = Arc::new(Latest::default());
         let (id, node, told) = (registration.id(), Arc::clone(&app.node), Arc::clone(&latest));
         let dataset = dataset_of(&request).to_owned();
@@ -325,7 +326,9 @@ impl Running {
             let cancel = CancelToken::new();
             let observer: Arc<dyn Observer> = told;
             let done = async {
-                node.authorize_load(registration.query(), &request).await?;
+                node.authorize_load(registration.query(), &request)
+                    .await
+                    .inspect_err(|_| session.abort_transaction())?;
                 let loaded = match body {
                     Some(body) => {
                         let (reader, feed) = upload::pipe(body);
@@ -339,14 +342,14 @@ impl Running {
                             }
                         };
                         tokio::join!(
-                            node.load_with((&request, options), Some(source), &observer, &cancel),
+                            node.load_in(&session, (&request, options), Some(source), &observer, &cancel),
                             feed
                         )
                         .0
                     }
                     None => {
                         let source = Source::Path(request.path.clone().unwrap_or_default());
-                        node.load_with((&request, options), Some(source), &observer, &cancel).await
+                        node.load_in(&session, (&request, options), Some(source), &observer, &cancel).await
                     }
                 };
                 let report = loaded?;

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use datafusion::execution::SendableRecordBatchStream;
-use genomdb_engine::{Answer, Observer, OwnedTask, Prepared, Principal, QueryError, Silent, Statement};
+use genomdb_engine::{Answer, Observer, OwnedTask, Prepared, QueryError, Session, Silent, Statement};
 
 use super::{App, problem::Problem};
 
 /// Begins a statement that has rows.
 pub(super) async fn rows(
     app: &App,
-    principal: &Principal,
+    session: Arc<Session>,
     statement: Statement,
 ) -> Result<SendableRecordBatchStream, Problem> {
     let text = &Arc::clone(statement.script());
-    let (node, session) = (Arc::clone(&app.node), app.node.session_of_client(principal.clone()));
+    let node = Arc::clone(&app.node);
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     match among_queries(app, text, async move { node.query(&session, &statement, &observer).await }).await? {
         Answer::Rows(rows) => Ok(rows),
@@ -25,10 +25,10 @@ pub(super) async fn rows(
 /// Plans a query.
 pub(super) async fn plan(
     app: &App,
-    principal: &Principal,
+    session: Arc<Session>,
     statement: Statement,
 ) -> Result<Prepared, Problem> {
-    let (node, session) = (Arc::clone(&app.node), app.node.session_of_client(principal.clone()));
+    let node = Arc::clone(&app.node);
     let text = Arc::clone(statement.script());
     among_queries(app, &text, async move { node.prepare(&session, &statement).await }).await
 }

@@ -7,7 +7,9 @@ use genomdb_engine::output::Format;
 use utoipa::{
     IntoResponses, OpenApi,
     openapi::{
-        ContentBuilder, HeaderBuilder, OpenApi as OpenApiDocument, Ref, RefOr, Response, ResponseBuilder,
+        ContentBuilder, HeaderBuilder, OpenApi as OpenApiDocument, Ref, RefOr, Required, Response,
+        ResponseBuilder,
+        path::{ParameterBuilder, ParameterIn},
         schema::{ObjectBuilder, Type},
         security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme},
     },
@@ -18,6 +20,8 @@ use super::{App, auth::needs_token, format, problem};
 
 /// The path of the description.
 pub(super) const PATH: &str = "/openapi.json";
+/// The paths whose requests may name a session.
+const WITH_SESSION: [&str; 5] = ["/v1/query", "/v1/load", "/v1/downloads", "/v1/check", "/v1/complete"];
 
 #[derive(OpenApi)]
 #[openapi(
@@ -86,6 +90,16 @@ fn add_what_connections_answer(document: &mut OpenApiDocument) {
                 for (status, response) in problems(&[401, 403, 429]) {
                     operation.responses.responses.entry(status).or_insert(response);
                 }
+            }
+            if WITH_SESSION.contains(&path.as_str()) {
+                let header = ParameterBuilder::new()
+                    .name("X-GenomDB-Session")
+                    .parameter_in(ParameterIn::Header)
+                    .required(Required::False)
+                    .description(Some("The id of a session from `/v1/sessions`."))
+                    .schema(Some(ObjectBuilder::new().schema_type(Type::String)));
+                operation.parameters.get_or_insert_default().push(header.build().into());
+                operation.responses.responses.extend(problems(&[410]));
             }
             if operation.request_body.is_some() {
                 operation.responses.responses.extend(problems(&[408]));
@@ -209,6 +223,7 @@ fn meaning(status: u16) -> &'static str {
         406 => "The response cannot have the requested format.",
         408 => "The body of the request came too slowly.",
         409 => "The request conflicts with the present state.",
+        410 => "The session has ended.",
         412 => "A condition does not hold; nothing was changed.",
         413 => "The request is too large.",
         415 => "The media type of the request is not supported.",

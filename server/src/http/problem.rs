@@ -245,8 +245,8 @@ impl Problem {
     /// Returns the problem for an error of the statement `text`.
     pub(super) fn of_statement(error: &QueryError, text: &str) -> Self {
         let class = error.class();
-        let status = status(class);
-        let mut problem = Self::new(status, class.code(), error.to_string());
+        let status = if error.is_conflict() { StatusCode::CONFLICT } else { status(class) };
+        let mut problem = Self::new(status, error.code(), error.to_string());
         if let Some(span) = error.span() {
             let LineColumn { line, column } = line_column(text, span.range().start);
             let details = problem.0.as_mut();

@@ -30,6 +30,9 @@ pub(super) struct Listed {
     outcome: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
+    /// Kind of the error, as in a problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    code: Option<&'static str>,
     /// Priority of the query: `low`, `normal` or `high`.
     priority: String,
     /// Start of the query, in milliseconds since 1970.
@@ -59,6 +62,7 @@ impl From<QuerySummary> for Listed {
             state: query.state,
             outcome: None,
             error: None,
+            code: None,
             priority: query.priority,
             began_ms: query.began_ms,
             elapsed_ms: query.elapsed_ms,
@@ -79,6 +83,7 @@ impl From<&RunningQuery> for Listed {
         Self {
             outcome: query.outcome().map(genomdb_engine::Outcome::name),
             error: query.outcome().and_then(genomdb_engine::Outcome::error).map(str::to_owned),
+            code: query.error_class().map(genomdb_engine::ErrorClass::code),
             warnings: warnings::describe(&query.warnings(), &query.text),
             ..QuerySummary::from(query).into()
         }

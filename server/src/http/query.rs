@@ -12,10 +12,13 @@ use axum::{
 use genomdb_engine::{Principal, QueryId, script_text};
 use genomdb_formats::text;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, value::RawValue};
 use utoipa::ToSchema;
 
-use super::{App, openapi::Answered, problem::Problem, request_body::decoded, statement::Submitted};
+use super::{
+    App, openapi::Answered, own_address, problem::Problem, request_body::decoded, session::RequestSession,
+    statement::Submitted,
+};
 
 /// The header with the id of a query, by which it can be stopped.
 pub(super) const QUERY_ID: HeaderName = HeaderName::from_static(QueryId::HEADER);
@@ -41,7 +44,8 @@ pub(super) struct Request {
     pub(super) query: String,
     /// Values of `$1`, `$2`, …: numbers, strings, true, false, null.
     #[serde(default)]
-    pub(super) params: Vec<Value>,
+    #[schema(value_type = Vec<Value>)]
+    pub(super) params: Vec<Box<RawValue>>,
     /// Format of the response: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept.
     pub(super) format: Option<String>,
     /// Time limit of the query, in milliseconds.
@@ -143,8 +147,13 @@ async fn answer(
     only_reads: bool,
 ) -> Result<Response, Problem> {
     let prefer = Prefer::of(headers);
-    let submitted = Submitted::new(app, principal, &request, headers, only_reads)?;
-    if prefer.later { submitted.later(app, principal, prefer.wait).await } else { submitted.now(app).await }
+    let submitted =
+        Submitted::new(app, RequestSession::of(app, principal, headers)?, &request, headers, only_reads)?;
+    if prefer.later {
+        submitted.later(app, principal, prefer.wait, own_address::prefix(headers)).await
+    } else {
+        submitted.now(app).await
+    }
 }
 
 /// The preferences in `Prefer` (RFC 7240); unknown ones are ignored, as the RFC demands.

@@ -26,7 +26,7 @@ use genomdb_layout::catalog::{TableEntry, TableKind};
 use genomdb_planner::TableName;
 use serde_json::{Value, json};
 
-use super::{App, format, on_behalf::rows, openapi::OfSequences, own_address, problem::Problem};
+use super::{App, format, on_behalf::rows, openapi::OfSequences, own_address, problem::Problem, session};
 
 const JSON: &str = "application/vnd.ga4gh.refget.v2.0.0+json";
 const PLAIN: &str = "text/vnd.ga4gh.refget.v2.0.0+plain; charset=us-ascii";
@@ -80,7 +80,7 @@ pub(super) async fn get(
     let columns = ["start", "seq"].map(|name| SelectItem::Expr(Expr::column(name), None));
     let query =
         ast::Query::select(columns.into(), sequence.table.to_table(), Some(Expr::in_regions(vec![region])));
-    let rows = rows(&app, &principal, query.into()).await?;
+    let rows = rows(&app, session::unnamed(&app, &principal), query.into()).await?;
     let (sender, letters) = mpsc::channel(PIECES_AHEAD);
     // Dropping the answer ends the work.
     let work = OwnedTask::spawn(&app.queries, send(rows, start..end, sender));
@@ -231,9 +231,12 @@ async fn find(app: &App, principal: &Principal, id: &str) -> Result<Sequence, Pr
 /// Returns the sequences of a reference, as its header lists them.
 async fn sequences(app: &App, principal: &Principal, table: &TableEntry) -> Result<Vec<Sequence>, Problem> {
     let from = Some(Name::exact([table.dataset.as_str(), &table.name]));
-    let mut rows =
-        rows(app, principal, ShowWhat::Objects { object: ShowObject::Header, from, like: None }.into())
-            .await?;
+    let mut rows = rows(
+        app,
+        session::unnamed(app, principal),
+        ShowWhat::Objects { object: ShowObject::Header, from, like: None }.into(),
+    )
+    .await?;
     let mut sequences = Vec::new();
     while let Some(batch) = rows.next().await {
         let batch = batch.map_err(|error| Problem::unavailable(error.to_string()))?;

@@ -11,17 +11,16 @@ use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
-use datafusion::{execution::SendableRecordBatchStream, scalar::ScalarValue};
+use datafusion::execution::SendableRecordBatchStream;
 use futures::{StreamExt as _, future::BoxFuture};
 use genomdb_engine::{
     Answer, Context, Effect, NoQueryId, Node, Outcome, OwnedTask, Parameters, Principal, QueryError, QueryId,
-    Registration, RunningQuery, Session, Statement,
+    Registration, RunningQuery, Session, Statement, json_parameters,
     kv::{self, KvError},
     output::{self, Format},
-    sql_value, told,
+    told,
 };
-use genomdb_grammar::ast;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::task::JoinError;
 
 use super::{
@@ -32,8 +31,9 @@ use super::{
     queries::Listed,
     query::{QUERY_ID, Request},
     results::{Later, Results},
+    session::RequestSession,
 };
-use crate::warnings;
+use crate::{server_files, warnings};
 
 /// The time that a query has after its timeout to end by itself. Then the client gets its answer, such as
 /// while a long text is still planned. Statements that write are always waited for: they may be done by then.
@@ -63,7 +63,7 @@ enum Begun {
 impl Submitted {
     pub(super) fn new(
         app: &App,
-        principal: &Principal,
+        RequestSession { session, is_kept }: RequestSession,
         request: &Request,
         headers: &HeaderMap,
         only_reads: bool,
@@ -83,24 +83,29 @@ impl Submitted {
                 format => format,
             }
         };
-        allow(&statement, only_reads)?;
-        let parameters = request.params.iter().map(parameter).collect::<Result<Vec<_>, _>>()?;
-        let node = Arc::clone(&app.node);
+        allow(&statement, only_reads, is_kept)?;
+        let parameters =
+            json_parameters(request.params.iter().map(|value| value.get())).map_err(Problem::bad_request)?;
+        let (node, principal) = (Arc::clone(&app.node), &session.principal().clone());
         let named = match statement.writes() {
             true => named(principal, request, headers)?,
             false => None,
         };
-        let mut session = node.session_of_client(principal.clone());
-        if let Some(named) = &named {
-            session = session.of_named_request(named.clone());
+        if named.is_some()
+            && (statement.effect() == Effect::Transaction || statement.loads() || session.in_transaction())
+        {
+            session.abort_transaction();
+            return Err(Problem::bad_request(
+                "COPY and the statements of a transaction take no Idempotency-Key",
+            ));
         }
-        for (name, value) in &request.settings {
-            let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-            session.set(name, &value).map_err(|error| Problem::of_statement(&error, &request.query))?;
-        }
-        if let Some((name, value)) = format.setting() {
-            session.set(name, value).map_err(|error| Problem::of_statement(&error, &request.query))?;
-        }
+        let session = match statement.effect() {
+            Effect::Setting => session,
+            _ => Arc::new(
+                own_session(session, request, format, named.clone())
+                    .map_err(|error| Problem::of_statement(&error, &request.query))?,
+            ),
+        };
         let mut registration = begin(&node, &statement, principal, headers)?;
         let own = session.query_options().timeout.limit();
         let timeout = [own, request.timeout_ms.map(Duration::from_millis)].into_iter().flatten().min();
@@ -131,8 +136,16 @@ impl Submitted {
         let mut response = match begun.map_err(lost)?? {
             Begun::Done(message) => done(id, &message),
             Begun::Rows(first, rest) => {
-                let rows =
-                    Rows { id, query: Some(Arc::clone(&query)), statement, format, first, rest, began };
+                let rows = Rows {
+                    id,
+                    query: Some(Arc::clone(&query)),
+                    statement,
+                    format,
+                    first,
+                    rest,
+                    began,
+                    loss: None,
+                };
                 respond(app, rows, timeout.and_then(|timeout| began.checked_add(timeout)))?
             }
         };
@@ -146,6 +159,7 @@ impl Submitted {
         app: &App,
         principal: &Principal,
         wait: Duration,
+        prefix: &str,
     ) -> Result<Response, Problem> {
         let Self { id, query, statement, format, work, .. } = self;
         let writes = statement.writes();
@@ -166,11 +180,26 @@ impl Submitted {
         let headers = response.headers_mut();
         headers.insert(QUERY_ID, id_value(id));
         headers.insert("preference-applied", applied);
-        if let Ok(location) = HeaderValue::from_str(&format!("/v1/queries/{id}")) {
+        if let Ok(location) = HeaderValue::from_str(&format!("{prefix}/v1/queries/{id}")) {
             headers.insert(header::LOCATION, location);
         }
         Ok(response)
     }
+}
+
+/// Returns the session with the settings of one request.
+fn own_session(
+    session: Arc<Session>,
+    request: &Request,
+    format: Format,
+    named: Option<kv::Request>,
+) -> Result<Session, QueryError> {
+    let session = Arc::try_unwrap(session).unwrap_or_else(|kept| kept.for_one_statement());
+    for (name, value) in &request.settings {
+        session.set(name, &value.as_str().map_or_else(|| value.to_string(), str::to_owned))?;
+    }
+    format.setting().into_iter().try_for_each(|(name, value)| session.set(name, value))?;
+    Ok(named.into_iter().fold(session, Session::of_named_request))
 }
 
 /// Returns the `Idempotency-Key` of a request, with a digest of the request.
@@ -188,10 +217,10 @@ fn named(
 /// Runs a statement, unless the same request was answered before: then it is only answered again.
 async fn once(
     node: Arc<Node>,
-    session: Session,
+    session: Arc<Session>,
     named: Option<kv::Request>,
     statement: Statement,
-    parameters: Vec<ScalarValue>,
+    parameters: Parameters,
     registration: Registration,
 ) -> Result<Begun, Problem> {
     let Some(named) = named else { return work(node, session, statement, parameters, registration).await };
@@ -215,14 +244,13 @@ async fn once(
 /// Runs a statement up to its first rows.
 async fn work(
     node: Arc<Node>,
-    session: Session,
+    session: Arc<Session>,
     statement: Statement,
-    parameters: Vec<ScalarValue>,
+    parameters: Parameters,
     registration: Registration,
 ) -> Result<Begun, Problem> {
     let id = registration.id();
     let problem = |error: QueryError| Problem::of_statement(&error, statement.script()).of_query(id);
-    let parameters = Parameters::of_one_run(&parameters).map_err(|error| problem(statement.error(error)))?;
     let context = Context::new(&node, &session, &statement, registration).with_parameters(parameters);
     match context.answer().await.map_err(problem)? {
         Answer::Done(message) => Ok(Begun::Done(message)),
@@ -270,18 +298,29 @@ pub(super) fn fetch(
         Later::Done(message) => return Ok(done(id, &message)),
     };
     let (began, rest) = (Instant::now(), stored.rows(window));
-    let rows =
-        Rows { id, query: None, statement: stored.statement.clone(), format, first: None, rest, began };
+    let rows = Rows {
+        id,
+        query: None,
+        statement: stored.statement.clone(),
+        format,
+        first: None,
+        rest,
+        began,
+        loss: None,
+    };
     let mut response = respond(app, rows, None)?;
     response.headers_mut().insert(count_header, stored.count().into());
     Ok(response)
 }
 
 /// Begins to send rows.
-fn respond(app: &App, rows: Rows, deadline: Option<Instant>) -> Result<Response, Problem> {
+fn respond(app: &App, mut rows: Rows, deadline: Option<Instant>) -> Result<Response, Problem> {
     let (id, format, sent) = (rows.id, rows.format, rows.statement.sent_format());
     let fits = output::check(format, &rows.rest.schema());
     fits.map_err(|error| Problem::not_acceptable(error.to_string()).of_query(id))?;
+    if let Some(first) = rows.first.clone() {
+        rows.note_loss(&first).map_err(|error| Problem::of_statement(&error, "").of_query(id))?;
+    }
     let mut response = rows.into_body(&app.queries, (deadline, app.write_timeout)).into_response();
     let headers = response.headers_mut();
     headers.insert(QUERY_ID, id_value(id));
@@ -326,27 +365,18 @@ fn id_value(id: QueryId) -> HeaderValue {
 }
 
 /// Refuses statements that have no use over HTTP, and changes in a GET.
-fn allow(statement: &Statement, only_reads: bool) -> Result<(), Problem> {
+fn allow(statement: &Statement, only_reads: bool, has_session: bool) -> Result<(), Problem> {
     match statement.effect() {
         Effect::Query | Effect::Report | Effect::Download => Ok(()),
-        Effect::Setting => Err(Problem::forbidden(
-            "requests share no session, so a setting would be lost or affect other requests",
-        )),
-        _ if matches!(statement.ast(), ast::Statement::Copy(_)) => {
-            Err(Problem::forbidden("COPY reads and writes files of the server, which requests may not do"))
+        Effect::Setting if !has_session => {
+            Err(Problem::forbidden("the request names no session, so a setting would be lost")
+                .with_hint("POST /v1/sessions begins one"))
         }
-        _ if statement.loads() => Err(Problem::forbidden(
-            "CREATE REFERENCE and ARCHIVE access files of the server, which requests may not do",
-        )),
+        _ if let Some(reason) = server_files::refusal(statement) => Err(Problem::forbidden(reason)),
         _ if only_reads => {
             Err(Problem::forbidden("a GET request must be read-only")
                 .with_hint("send the statement with POST"))
         }
         _ => Ok(()),
     }
-}
-
-/// Returns the value of a parameter `$1`, …
-fn parameter(value: &Value) -> Result<ScalarValue, Problem> {
-    sql_value(value).map_err(Problem::bad_request)
 }

@@ -186,7 +186,7 @@ async fn an_insert_takes_parameters_in_every_kind_of_query() {
     }
     for (text, words) in [
         ("INSERT INTO t VALUES ($1, $2, $4)", "parameter $4 has no value"),
-        ("CREATE TABLE u AS SELECT $1 AS n", "only a query, INSERT, UPDATE and DELETE take parameters"),
+        ("CREATE TABLE u AS SELECT $1 AS n", "takes one row of parameters, not 2"),
     ] {
         let mut prepared = client.prepare(text.to_owned(), None).await.unwrap();
         prepared.set_parameters(two()).unwrap();
@@ -231,7 +231,7 @@ async fn errors_have_a_code_and_a_place() {
     for (text, code, words) in [
         ("SELECT 1,\n  nothing\nFROM reads", Code::InvalidArgument, "(line 2, column 3); the columns are"),
         ("SELEC 1", Code::InvalidArgument, "(line 1, column 1); did you mean SELECT?"),
-        ("COPY reads FROM '/etc/passwd'", Code::PermissionDenied, "COPY"),
+        ("COPY reads FROM '/etc/passwd'", Code::PermissionDenied, "not a file in a directory"),
         ("SET genomdb.pushdown = false", Code::FailedPrecondition, "no session"),
         ("CREATE DATASET main", Code::AlreadyExists, "exists already"),
         ("CREATE TABLE reads AS SELECT 1 AS n", Code::AlreadyExists, "exists already"),

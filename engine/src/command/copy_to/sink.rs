@@ -80,6 +80,11 @@ impl Sink {
         (runtime, cancel): (&Handle, &CancelToken),
     ) -> Result<u64, QueryError> {
         let mut seen = Seen::new(self.options.partition.as_deref() == Some("source"));
+        if let Content::Rows(format) = self.content
+            && (self.options.dialect.null.is_none() || schema.fields().len() > 1)
+        {
+            rows = with_losses(rows, format, self.warnings.clone());
+        }
         if let Content::Records(records) = &mut self.content {
             if !records.plan.tables.is_empty() && !records.plan.changes("chrom") {
                 let warnings = self.target.sources.is_none().then(|| self.warnings.clone());
@@ -141,6 +146,14 @@ impl Sink {
         }
         Ok(files.written)
     }
+}
+
+/// Reports the values that the format cannot hold.
+fn with_losses(rows: Batches<'_>, format: Format, warnings: Warnings) -> Batches<'_> {
+    Box::new(rows.map(move |batch| {
+        batch.iter().filter_map(|batch| format.loss(batch)).try_for_each(|loss| warnings.report(loss))?;
+        batch
+    }))
 }
 
 /// Leaves out the rows for which an outer join has found no record; without `warnings`, they are an error.

@@ -1,0 +1,28 @@
+//! `BEGIN`, `COMMIT` and `ROLLBACK`.
+
+use genomdb_grammar::ast::TransactionControl;
+
+use crate::{Answer, Context, QueryError, session::Access};
+
+const NO_TRANSACTION: &str = "there is no transaction in progress";
+
+pub(crate) async fn run(
+    Context { node, session, .. }: &Context<'_>,
+    control: TransactionControl,
+) -> Result<Answer, QueryError> {
+    let (done, commits) = (Answer::done(control.keyword()), control == TransactionControl::Commit);
+    if control == TransactionControl::Begin {
+        session.begin_deferred()?;
+        // Without its snapshot, the transaction is aborted: the next statements must not commit on their own.
+        return session.enter(node, Access::Write, None).await?.end(Ok(done), None);
+    }
+    if session.end_transaction(commits).await? {
+        node.compact_if_due();
+        return Ok(done);
+    }
+    if commits {
+        Err(QueryError::invalid(NO_TRANSACTION).with_hint("BEGIN starts one"))
+    } else {
+        Ok(done.with_warnings([NO_TRANSACTION.to_owned()]))
+    }
+}

@@ -1,0 +1,76 @@
+//! Values that a format writes so that its readers take them for others.
+
+use arrow::{
+    array::{Array, AsArray as _, RecordBatch},
+    compute::cast,
+    datatypes::{DataType, Float32Type, Float64Type},
+};
+use genomdb_planner::{Warning, WarningCode};
+
+use super::{Format, delimited::is_text};
+
+impl Format {
+    /// Returns a warning if readers of the format would get other values than those of a batch.
+    pub fn loss(self, batch: &RecordBatch) -> Option<Warning> {
+        let warning =
+            |message: &str, hint| Some(Warning::new(WarningCode::NotWritten, message).with_hint(hint));
+        match (self, batch.columns()) {
+            (Self::Json | Self::JsonQuoted | Self::Ndjson | Self::NdjsonQuoted, columns) => {
+                let name = batch
+                    .schema_ref()
+                    .field(columns.iter().position(|column| has_non_finite(column))?)
+                    .name();
+                warning(
+                    &format!("JSON has no infinity or NaN, so `{name}` has null in their place"),
+                    "cast the column to VARCHAR, or use Arrow or Parquet",
+                )
+            }
+            (Self::Tsv, [only]) if only.logical_null_count() > 0 || has_empty_text(only) => warning(
+                "an empty cell of the only column is an empty line, which many programs skip",
+                "use CSV",
+            ),
+            (Self::CsvQuoted, [only]) if is_text(only.data_type()) && only.logical_null_count() > 0 => {
+                warning(
+                    "NULL in the only column is written as an empty string, so that its line is not empty",
+                    "select a second column, or use JSON",
+                )
+            }
+            (Self::Csv | Self::CsvQuoted | Self::Spreadsheet | Self::Tsv, columns) => {
+                let nested = columns
+                    .iter()
+                    .position(|column| column.data_type().is_nested() && has_non_finite(column))?;
+                Self::Json.loss(&batch.project(&[nested]).ok()?)
+            }
+            _ => None,
+        }
+    }
+}
+
+fn has_empty_text(column: &dyn Array) -> bool {
+    is_text(column.data_type())
+        && cast(column, &DataType::Utf8)
+            .is_ok_and(|texts| texts.as_string::<i32>().offsets().lengths().any(|length| length == 0))
+}
+
+fn has_non_finite(column: &dyn Array) -> bool {
+    let within = |values: &dyn Array, offsets: &[i32]| {
+        let [start, end] =
+            [offsets.first(), offsets.last()].map(|offset| offset.map_or(0, |offset| *offset as usize));
+        has_non_finite(&values.slice(start, end - start))
+    };
+    match column.data_type() {
+        DataType::Float64 => {
+            column.as_primitive::<Float64Type>().iter().flatten().any(|value| !value.is_finite())
+        }
+        DataType::Float32 => {
+            column.as_primitive::<Float32Type>().iter().flatten().any(|value| !value.is_finite())
+        }
+        DataType::Struct(_) => column.as_struct().columns().iter().any(|field| has_non_finite(field)),
+        DataType::List(_) => within(column.as_list::<i32>().values(), column.as_list::<i32>().offsets()),
+        DataType::Map(..) => within(column.as_map().values(), column.as_map().offsets()),
+        DataType::LargeList(_) => has_non_finite(column.as_list::<i64>().values()),
+        DataType::FixedSizeList(..) => has_non_finite(column.as_fixed_size_list().values()),
+        DataType::Dictionary(..) => has_non_finite(column.as_any_dictionary().values()),
+        _ => false,
+    }
+}

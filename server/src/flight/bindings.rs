@@ -1,0 +1,46 @@
+//! Bound values for clients that ignore the new handle of a prepared statement, as `flightsql-dbapi` does.
+
+use std::{collections::VecDeque, sync::Arc};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+
+use super::{Caller, handle::Handle};
+
+/// The most values that wait for their run, and the longest of them; a run without its values is an error.
+const BINDINGS_MAX: usize = 1024;
+const BYTES_MAX: usize = 64 << 10;
+
+#[derive(Clone, Default)]
+pub(super) struct Bindings(Arc<Mutex<VecDeque<Binding>>>);
+
+struct Binding {
+    statement: u64,
+    user: Arc<str>,
+    values: Bytes,
+}
+
+impl Bindings {
+    /// Keeps the values of a handle in place of its earlier ones.
+    pub(super) fn put(&self, caller: &Caller, handle: &Handle) {
+        self.take(caller, handle);
+        if handle.statement != 0 && handle.parameters.len() <= BYTES_MAX {
+            let mut all = self.0.lock();
+            all.truncate(BINDINGS_MAX - 1);
+            all.push_front(Binding {
+                statement: handle.statement,
+                user: Arc::clone(&caller.principal.name),
+                values: handle.parameters.clone(),
+            });
+        }
+    }
+
+    /// Returns the values of a prepared statement, once.
+    pub(super) fn take(&self, caller: &Caller, handle: &Handle) -> Option<Bytes> {
+        let mut all = self.0.lock();
+        let index = all
+            .iter()
+            .position(|own| own.statement == handle.statement && own.user == caller.principal.name)?;
+        all.remove(index).map(|own| own.values)
+    }
+}
