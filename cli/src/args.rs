@@ -160,9 +160,9 @@ pub struct Query {
 #[command(name = "gql", version = genomdb_engine::VERSION, after_help = GQL_EXAMPLES)]
 pub struct Gql {
     /// Run these statements and commands, then exit; may be given several times.
-    #[arg(long, short, value_name = "GQL")]
+    #[arg(long, short, value_name = "GQL", allow_hyphen_values = true)]
     pub command: Vec<String>,
-    /// Run the statements and commands of a file, then exit; may be given several times.
+    /// Run the statements and commands of a file (`-` is standard input), then exit; all of `-c` and `-f` run in their order.
     #[arg(long, short, value_name = "FILE")]
     pub file: Vec<PathBuf>,
     /// Format of the results.
@@ -202,11 +202,11 @@ pub struct Gql {
 impl Gql {
     /// Reads the arguments of the process, which may be written as for DuckDB: `gql DIR -csv`.
     pub fn of_process() -> Self {
-        Self::of(std::env::args_os())
+        encryption::from_matches(&Self::matches(std::env::args_os()))
     }
 
-    pub(crate) fn of(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> Self {
-        encryption::parse(duckdb::translated(arguments))
+    pub(crate) fn matches(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> clap::ArgMatches {
+        encryption::matches(<Self as clap::CommandFactory>::command(), duckdb::translated(arguments))
     }
 }
 
@@ -222,4 +222,4 @@ Examples:
   echo 'SELECT count(*) FROM reads' | gql
 
 Exit codes: 0 done, 1 a statement failed, 2 wrong usage, 3 the data directory cannot be opened or the server does
-not respond, 130 interrupted.";
+not respond, 130 interrupted, 141 the output was closed before the last statement.";

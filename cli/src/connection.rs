@@ -31,7 +31,7 @@ use crate::{args::encryption::add_keys, exit};
 pub struct Question {
     /// The statement.
     pub statement: Statement,
-    /// The values of `$1`, `$2`, …
+    /// The values of `$1`, `$2`, …, as in [`Parameter`](crate::args::Parameter).
     pub parameters: Vec<Value>,
     /// The longest time that the statement may take.
     pub timeout: Option<Duration>,
@@ -121,15 +121,38 @@ impl Connection {
         }
     }
 
-    /// Ends the work of this process on a data folder, and releases it.
+    /// Whether a transaction has begun, and has not ended.
+    pub fn in_transaction(&self) -> bool {
+        match self {
+            Self::Embedded(embedded) => embedded.session().in_transaction(),
+            Self::Remote(remote) => remote.in_transaction(),
+        }
+    }
+
+    /// Fails if the statements have ended within a transaction, which [`Connection::close`] will discard.
+    pub(crate) fn expect_no_transaction(&self) -> Result<(), Failure> {
+        if self.in_transaction() {
+            Err(Failure::new("the transaction has no COMMIT, and is rolled back"))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Rolls back an open transaction, ends the work of this process on a data folder, and releases it.
     ///
     /// # Errors
     ///
     /// If the store cannot write its last checkpoint.
     pub async fn close(&self) -> Result<(), OpenError> {
         match self {
-            Self::Embedded(embedded) => embedded.node().close().await,
-            Self::Remote(_) => Ok(()),
+            Self::Embedded(embedded) => {
+                embedded.session().close().await;
+                embedded.node().close().await
+            }
+            Self::Remote(remote) => {
+                remote.close().await;
+                Ok(())
+            }
         }
     }
 }

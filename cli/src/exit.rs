@@ -12,6 +12,8 @@ pub const USAGE: u8 = 2;
 pub const UNREACHABLE: u8 = 3;
 /// Ctrl-C: 128 plus the number of SIGINT, as shells expect.
 pub const INTERRUPTED: u8 = 130;
+/// A closed pipe ended a script before its last statement: 128 plus the number of SIGPIPE.
+pub(crate) const OUTPUT_CLOSED: u8 = 141;
 
 /// Prints an error with its causes on standard error, and returns the exit code.
 pub fn fail(code: u8, error: &dyn std::error::Error) -> ExitCode {

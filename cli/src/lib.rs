@@ -2,7 +2,9 @@
 
 // The proof that a statement can move between threads goes through all types that Raft is made of.
 #![recursion_limit = "256"]
-#![allow(clippy::print_stdout, reason = "a command's result belongs on standard output")]
+
+#[macro_use]
+mod print;
 
 pub mod args;
 pub mod command;

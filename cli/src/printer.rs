@@ -4,6 +4,7 @@ mod copying;
 mod error;
 mod harmless;
 mod lines;
+mod messages;
 mod receive;
 mod screen;
 mod style;
@@ -61,6 +62,8 @@ pub struct Printer {
     target: Target,
     /// The number of results in the target.
     results: usize,
+    /// Whether a statement has failed since the target was chosen.
+    has_failure: bool,
     /// The last result, if results are kept.
     last: Option<LastResult>,
     keeps_last: bool,
@@ -72,6 +75,7 @@ pub struct Printer {
 pub struct Before {
     target: Target,
     results: usize,
+    has_failure: bool,
 }
 
 impl Printer {
@@ -82,8 +86,15 @@ impl Printer {
     ///
     /// If the file cannot be created, or no result can be written in the format of its name.
     pub fn new(style: Style, path: Option<&Path>) -> Result<Self, RunError> {
-        let mut printer =
-            Self { style, target: Target::Standard, results: 0, last: None, keeps_last: false, rows: 0 };
+        let mut printer = Self {
+            style,
+            target: Target::Standard,
+            results: 0,
+            has_failure: false,
+            last: None,
+            keeps_last: false,
+            rows: 0,
+        };
         printer.write_to(path)?;
         Ok(printer)
     }
@@ -131,6 +142,7 @@ impl Printer {
         Ok(Before {
             target: std::mem::replace(&mut self.target, file),
             results: std::mem::take(&mut self.results),
+            has_failure: std::mem::take(&mut self.has_failure),
         })
     }
 
@@ -139,6 +151,7 @@ impl Printer {
         Before {
             target: std::mem::replace(&mut self.target, Target::Nowhere),
             results: std::mem::replace(&mut self.results, 0),
+            has_failure: self.has_failure,
         }
     }
 
@@ -149,7 +162,7 @@ impl Printer {
     /// If the file cannot be finished.
     pub fn restore(&mut self, before: Before) -> Result<(), RunError> {
         let finished = self.finish();
-        (self.target, self.results) = (before.target, before.results);
+        (self.target, self.results, self.has_failure) = (before.target, before.results, before.has_failure);
         finished
     }
 
@@ -180,11 +193,16 @@ impl Printer {
     /// If the output refuses the bytes.
     pub fn finish(&mut self) -> Result<(), RunError> {
         self.flush()?;
-        self.results = 0;
+        let lacks_result = std::mem::take(&mut self.has_failure) & (std::mem::take(&mut self.results) == 0);
         match std::mem::replace(&mut self.target, Target::Standard) {
-            Target::File(file) => file.finish().map_err(RunError::from),
-            Target::Standard | Target::Records(..) | Target::Nowhere => Ok(()),
+            Target::File(file) if !lacks_result => file.finish().map_err(RunError::from),
+            _ => Ok(()),
         }
+    }
+
+    /// Notes an error after which the work goes on: a file that gets no result is then not written.
+    pub(crate) const fn note_failure(&mut self) {
+        self.has_failure = true;
     }
 
     /// Drops the unfinished file, if there is one; an older file of its name stays as it was.
@@ -304,36 +322,6 @@ impl Printer {
         }
     }
 
-    /// Writes a line for people into the results.
-    ///
-    /// # Errors
-    ///
-    /// If the output refuses the bytes.
-    pub fn tell(&mut self, text: &str) -> Result<(), RunError> {
-        match &mut self.target {
-            Target::Standard => writeln!(io::stdout(), "{text}")?,
-            Target::File(file) => writeln!(file, "{text}")?,
-            Target::Records(..) | Target::Nowhere => {}
-        }
-        self.flush()
-    }
-
-    /// Reports what a statement without rows did: between tables, or on standard error with other formats.
-    ///
-    /// # Errors
-    ///
-    /// If the output refuses the bytes.
-    pub fn say(&mut self, message: &str) -> Result<(), RunError> {
-        match self.format() {
-            _ if self.style.quiet => Ok(()),
-            Format::Table | Format::Vertical => self.tell(message),
-            _ => {
-                eprintln!("{message}");
-                Ok(())
-            }
-        }
-    }
-
     async fn print_rows(
         &mut self,
         schema: &SchemaRef,
@@ -345,7 +333,11 @@ impl Printer {
         output::check(format, schema)?;
         self.begin_result(format)?;
         let mut last = self.keeps_last.then(|| LastResult::new(schema.clone()));
-        let mut copying = Copying { running, last: last.as_mut(), rows: 0, line, interrupts };
+        // An empty line of TSV is a row to the tools of a pipe.
+        let checked = Some(format).filter(|format| {
+            *format != Format::Tsv || schema.fields().len() > 1 || matches!(self.target, Target::File(_))
+        });
+        let mut copying = Copying { checked, running, last: last.as_mut(), rows: 0, line, interrupts };
         let done = if self.is_on_terminal() {
             self.print_on_screen(format, schema, &mut copying).await
         } else {
@@ -450,8 +442,7 @@ impl Printer {
             let message = format!("{} is for files: \\o FILE, or --output FILE", format.name());
             return Err(RunError::Usage(message));
         }
-        let one_only = is_binary || matches!(format, Format::Json | Format::JsonQuoted);
-        if self.results > 0 && one_only && !self.is_on_terminal() {
+        if self.results > 0 && messages::holds_one_result(format) && !self.is_on_terminal() {
             return Err(RunError::Usage(
                 "a file of this format holds one result; run one query at a time, or choose csv, tsv, \
                  ndjson or table"

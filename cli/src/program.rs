@@ -6,7 +6,7 @@ use clap::{Args as _, CommandFactory as _};
 
 use crate::{
     args::{
-        Command, Genomdb, Gql, backup, cluster,
+        Command, Genomdb, backup, cluster,
         encryption::{self, from_matches},
         serve::ServeOptions,
     },
@@ -16,7 +16,7 @@ use crate::{
 /// Runs `genomdb` with a command line. Called as `gql`, as by the link in packages, it is the shell.
 pub fn run(arguments: Vec<OsString>) -> ExitCode {
     if arguments.first().and_then(|called| Path::new(called).file_stem()).is_some_and(|name| name == "gql") {
-        return shell::run(&Gql::of(arguments));
+        return shell::run_command_line(arguments);
     }
     let genomdb = backup::extend(Genomdb::command()).mut_subcommands(|command| match command.get_name() {
         "serve" => ServeOptions::augment_args(command),

@@ -71,8 +71,14 @@ pub async fn run(
     text: &str,
     context: &Context,
 ) -> Result<(), RunError> {
-    for question in questions(text, context)? {
-        printer.answer(connection, question).await?;
+    let mut questions = questions(text, context)?.into_iter().peekable();
+    while let Some(question) = questions.next() {
+        match printer.answer(connection, question).await {
+            Err(error) if error.is_broken_pipe() && questions.peek().is_some() => {
+                return Err(Failure::of_closed_output().into());
+            }
+            printed => printed?,
+        }
     }
     Ok(())
 }

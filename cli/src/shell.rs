@@ -5,6 +5,7 @@ mod complete;
 mod execute;
 mod external_editor;
 mod highlight;
+mod inputs;
 mod meta;
 mod names;
 mod options;
@@ -17,7 +18,7 @@ mod statement_help;
 mod type_ahead;
 mod variables;
 
-use std::{io::IsTerminal as _, process::ExitCode, sync::Arc, time::Duration};
+use std::{ffi::OsString, process::ExitCode, sync::Arc, time::Duration};
 
 use tokio::runtime::Runtime;
 
@@ -27,24 +28,30 @@ use self::{
     settings_file::SettingsFile,
 };
 use crate::{
-    args::Gql,
+    args::{Gql, encryption::from_matches},
     connection::{self, Connection},
     exit,
-    printer::{Printer, Style},
-    script::{self, Context},
+    printer::{Printer, RunError, Style},
+    script::Context,
 };
 
 /// The time that a server has to answer before the prompt appears.
 const READY_WITHIN: Duration = Duration::from_millis(50);
 
-/// Runs `gql`.
+/// Runs `gql`, with all of `-c` before all of `-f`.
 pub fn run(arguments: &Gql) -> ExitCode {
-    match prepared(arguments) {
-        Ok(code) | Err(code) => code,
-    }
+    prepared(arguments, &[]).unwrap_or_else(|code| code)
 }
 
-fn prepared(arguments: &Gql) -> Result<ExitCode, ExitCode> {
+/// Runs `gql` with a command line, in whose order `-c` and `-f` run.
+pub fn run_command_line(arguments: Vec<OsString>) -> ExitCode {
+    let matches = Gql::matches(arguments);
+    let positions =
+        Vec::from_iter(["command", "file"].into_iter().filter_map(|flag| matches.indices_of(flag)).flatten());
+    prepared(&from_matches(&matches), &positions).unwrap_or_else(|code| code)
+}
+
+fn prepared(arguments: &Gql, positions: &[usize]) -> Result<ExitCode, ExitCode> {
     let usage = |reason: String| {
         eprintln!("error: {reason}");
         ExitCode::from(exit::USAGE)
@@ -53,7 +60,7 @@ fn prepared(arguments: &Gql) -> Result<ExitCode, ExitCode> {
     let style = file.style().map_err(usage)?;
     let timeout = file.timeout().map_err(usage)?;
     let place = arguments.reach.place(&file.place()).map_err(exit::failing(exit::USAGE))?;
-    let texts = texts(arguments)?;
+    let texts = inputs::read(arguments, positions).map_err(usage)?;
     let mode = if texts.is_some() { Mode::Script { bail: arguments.bail } } else { Mode::Prompt };
     let style = Style {
         format: arguments.format,
@@ -78,7 +85,10 @@ fn prepared(arguments: &Gql) -> Result<ExitCode, ExitCode> {
         None => {
             let has_color = !arguments.no_color && wants_color() && file.color.unwrap_or(true);
             answers(&runtime, &connection)?;
-            prompt::run(&mut shell, Looks { has_color, edit_mode: file.edit_mode })
+            let code = prompt::run(&mut shell, Looks { has_color, edit_mode: file.edit_mode });
+            connection
+                .expect_no_transaction()
+                .map_or_else(|failure| RunError::from(failure).report(), |()| code)
         }
     };
     let finished = shell.printer.finish();
@@ -90,39 +100,16 @@ fn prepared(arguments: &Gql) -> Result<ExitCode, ExitCode> {
     }
 }
 
-/// Collects the statements that were given without a prompt; `None` means that the user wants one.
-fn texts(arguments: &Gql) -> Result<Option<Vec<String>>, ExitCode> {
-    let mut texts = arguments.command.clone();
-    for path in &arguments.file {
-        let text = script::read(path).map_err(|error| {
-            eprintln!("error: cannot read {}: {error}", path.display());
-            ExitCode::from(exit::USAGE)
-        })?;
-        texts.push(text);
-    }
-    if texts.is_empty() && !std::io::stdin().is_terminal() {
-        let text = script::read_stdin().map_err(|error| {
-            eprintln!("error: cannot read standard input: {error}");
-            ExitCode::from(exit::USAGE)
-        })?;
-        texts.push(text);
-    }
-    Ok(if texts.is_empty() { None } else { Some(texts) })
-}
-
 fn run_texts(shell: &mut Shell<'_>, texts: &[String]) -> ExitCode {
-    for text in texts {
-        match shell.run(text) {
-            Ok(()) => {}
-            Err(Stop::Quit) => break,
-            Err(Stop::Failed(error)) => {
-                // Without the last result, the file would pass for a complete one.
-                shell.printer.give_up();
-                return error.report();
-            }
-        }
-    }
-    ExitCode::from(shell.code())
+    let whole = inputs::expect_whole_statements(texts).map_err(Stop::from);
+    let ended = match whole.and_then(|()| texts.iter().try_for_each(|text| shell.run(text))) {
+        Ok(()) | Err(Stop::Quit) => shell.connection.expect_no_transaction().map_err(RunError::from),
+        Err(Stop::Failed(error)) => Err(error),
+    };
+    let Err(error) = ended else { return ExitCode::from(shell.code()) };
+    // Without the last result, the file would pass for a complete one.
+    shell.printer.give_up();
+    error.report()
 }
 
 /// Returns whether colours are wanted: `NO_COLOR` turns them off, see <https://no-color.org>.

@@ -1,4 +1,4 @@
-//! Parses `http://host:port`.
+//! Parses `http://host:port/prefix`.
 
 use crate::Error;
 
@@ -12,6 +12,8 @@ pub(crate) struct Address {
     /// A name, or an IP address without brackets.
     pub(crate) host: String,
     pub(crate) port: u16,
+    /// The path below which a reverse proxy serves the server, without a `/` at its end.
+    pub(crate) prefix: String,
 }
 
 impl Address {
@@ -24,9 +26,10 @@ impl Address {
             _ => return Err(fail("it must begin with http:// or https://")),
         };
         let rest = rest.strip_suffix('/').unwrap_or(rest);
-        if rest.contains(['/', '?', '#', '@']) || rest.contains(char::is_whitespace) {
-            return Err(fail("it must be a host and a port, nothing else"));
+        if rest.contains(['?', '#', '@']) || rest.contains(char::is_whitespace) {
+            return Err(fail("it must be a host, a port and a path, nothing else"));
         }
+        let (rest, prefix) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
         // An IPv6 address stands in brackets: its colons do not begin the port.
         let (host, port) = match rest.strip_prefix('[').map(|rest| rest.split_once(']')) {
             Some(Some((host, port))) => (host, port.strip_prefix(':').or(port.is_empty().then_some(""))),
@@ -40,7 +43,9 @@ impl Address {
             },
         };
         let port = match port {
-            Some("") => Some(PORT),
+            Some("") if prefix.is_empty() => Some(PORT),
+            // Only a proxy has a path.
+            Some("") => Some(if is_encrypted { 443 } else { 80 }),
             Some(port) => port.parse().ok().filter(|&port| port > 0),
             None => None,
         };
@@ -48,7 +53,7 @@ impl Address {
         if host.is_empty() {
             return Err(fail("it has no host"));
         }
-        Ok(Self { is_encrypted, host: host.to_owned(), port })
+        Ok(Self { is_encrypted, host: host.to_owned(), port, prefix: prefix.to_owned() })
     }
 
     /// Returns the value of the `Host` header.
@@ -63,7 +68,7 @@ impl Address {
 impl std::fmt::Display for Address {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let scheme = if self.is_encrypted { "https" } else { "http" };
-        write!(formatter, "{scheme}://{}", self.authority())
+        write!(formatter, "{scheme}://{}{}", self.authority(), self.prefix)
     }
 }
 
@@ -86,6 +91,7 @@ mod tests {
         check("node1:80", Some("http://node1:80"));
         check("HTTPS://node1/", Some("https://node1:7480"));
         check("https://[::1]:443", Some("https://[::1]:443"));
+        check("https://lab/a/b/", Some("https://lab:443/a/b"));
         check("[::1]", Some("http://[::1]:7480"));
         for wrong in [
             "",
@@ -94,7 +100,7 @@ mod tests {
             "a:0",
             "a:x",
             "a:99999",
-            "http://a/v1",
+            "http://a/b?c",
             "u@a",
             "::1",
             "[::1",

@@ -12,9 +12,11 @@ use hyper::{
 use serde::Deserialize;
 
 use crate::{
-    Config, Error, Load, LoadReport, Loaded, Problem, Progress, QueryId, Request, Rows, Warning,
+    Config, Error, Load, LoadReport, Loaded, Problem, Progress, QueryId, QueryStatus, Request, Rows, Warning,
     connection::{Body, Connections, Lease},
-    load, warning,
+    load,
+    session::Session,
+    warning,
 };
 
 /// The media type of results.
@@ -25,11 +27,12 @@ pub(crate) const TEXT_BYTES_MAX: usize = 4 << 20;
 /// The characters that are quoted of an unexpected answer.
 const QUOTE_CHARACTERS: usize = 200;
 
-/// The client of a server. Clones share their connections.
+/// The client of a server. Clones share their connections and their session.
 #[derive(Clone)]
 pub struct Client {
     pub(crate) connections: Connections,
     authorization: Option<HeaderValue>,
+    pub(crate) session: Session,
 }
 
 /// The answer to a statement.
@@ -60,7 +63,11 @@ impl Client {
             value.set_sensitive(true);
             Ok(value)
         });
-        Ok(Self { connections: Connections::new(config)?, authorization: authorization.transpose()? })
+        Ok(Self {
+            connections: Connections::new(config)?,
+            authorization: authorization.transpose()?,
+            session: Session::default(),
+        })
     }
 
     /// Returns the address of the server.
@@ -148,6 +155,21 @@ impl Client {
     ///
     /// If the server cannot be reached or refuses.
     pub async fn progress(&self, id: QueryId) -> Result<Option<Progress>, Error> {
+        self.listed(id).await
+    }
+
+    /// Returns the error and the warnings of a recent query; `None` if the server does not know it.
+    ///
+    /// A response that breaks off cannot name its cause, and proxies drop the warnings that follow the rows.
+    ///
+    /// # Errors
+    ///
+    /// As [`Client::progress`].
+    pub async fn status(&self, id: QueryId) -> Result<Option<QueryStatus>, Error> {
+        self.listed(id).await
+    }
+
+    async fn listed<T: for<'de> Deserialize<'de>>(&self, id: QueryId) -> Result<Option<T>, Error> {
         let request = self.request(Method::GET, &format!("/v1/queries/{id}"), Vec::new())?;
         let (response, lease) = self.connections.send(request).await?;
         match response.status() {
@@ -199,7 +221,7 @@ impl Client {
         let body = Full::new(Bytes::from(body)).map_err(|never| match never {}).boxed_unsync();
         let mut request = hyper::Request::builder()
             .method(method)
-            .uri(path)
+            .uri(format!("{}{path}", self.connections.address().prefix))
             .header(header::HOST, self.connections.address().authority())
             .header(header::USER_AGENT, concat!("genomdb-client/", env!("CARGO_PKG_VERSION")))
             .body(body)
@@ -207,6 +229,7 @@ impl Client {
         if let Some(authorization) = &self.authorization {
             request.headers_mut().insert(header::AUTHORIZATION, authorization.clone());
         }
+        self.session.name_in(request.headers_mut());
         Ok(request)
     }
 }

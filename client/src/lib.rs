@@ -35,6 +35,7 @@ mod progress;
 mod query_id;
 mod request;
 mod rows;
+mod session;
 mod trust;
 mod warning;
 
@@ -43,7 +44,7 @@ pub use config::{Config, Token};
 pub use error::{Error, Problem};
 pub use kv::{KeyValues, Page, Side};
 pub use load::{Load, LoadReport, Loaded};
-pub use progress::Progress;
+pub use progress::{Progress, QueryStatus};
 pub use query_id::QueryId;
 pub use request::Request;
 pub use rows::{Rows, Totals};

@@ -2,6 +2,8 @@
 
 use serde::Deserialize;
 
+use crate::Warning;
+
 /// The progress of a query, as its server reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
@@ -18,4 +20,17 @@ pub struct Progress {
     pub blocks_read: u64,
     /// Blocks that it need not read.
     pub blocks_pruned: u64,
+}
+
+/// The error and the warnings of a query so far.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct QueryStatus {
+    /// The message of its error.
+    pub error: Option<String>,
+    /// The kind of its error, as [`Problem::code`](crate::Problem::code).
+    pub code: Option<String>,
+    /// Its warnings.
+    pub warnings: Vec<Warning>,
 }

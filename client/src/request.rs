@@ -3,16 +3,19 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{
+    Value,
+    value::{RawValue, to_raw_value},
+};
 
-use crate::QueryId;
+use crate::{Error, QueryId};
 
 /// A statement with its parameters, settings and options.
 #[derive(Clone, Debug, Serialize)]
 pub struct Request {
     query: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    params: Vec<Value>,
+    params: Vec<Box<RawValue>>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     settings: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,8 +34,20 @@ impl Request {
     /// Adds the value of the next of `$1`, `$2`, …: a number, a string, true, false or null. It is bound, and
     /// never becomes a part of the text.
     pub fn with_parameter(mut self, value: impl Into<Value>) -> Self {
-        self.params.push(value.into());
+        // Every value is JSON.
+        self.params.extend(to_raw_value(&value.into()));
         self
+    }
+
+    /// As [`Request::with_parameter`], for a value in JSON: a number keeps all its digits.
+    ///
+    /// # Errors
+    ///
+    /// If the text is not JSON.
+    pub fn with_json_parameter(mut self, json: String) -> Result<Self, Error> {
+        self.params
+            .push(RawValue::from_string(json).map_err(|_| Error::Request("a parameter that is not JSON"))?);
+        Ok(self)
     }
 
     /// Runs the statement with a setting, as after `SET name = value`.

@@ -27,6 +27,7 @@ from .cursor import (
     TimestampFromTicks,
 )
 from .errors import (
+    ConflictError,
     DatabaseError,
     DataError,
     Error,
@@ -52,6 +53,7 @@ __all__ = [
     "ROWID",
     "STRING",
     "Binary",
+    "ConflictError",
     "Connection",
     "Cursor",
     "DataError",

@@ -237,11 +237,16 @@ class Connection:
         return self.cursor().executemany(operation, seq_of_parameters)
 
     def commit(self) -> None:
-        """Has no effect: each statement is committed when it ends."""
-        self._session()
+        """Commits the transaction that `BEGIN` has started. Without one, each statement is committed when it ends."""
+        if self._session().in_transaction:
+            self.sql("COMMIT")
+
+    def rollback(self) -> None:
+        """Discards the transaction that `BEGIN` has started."""
+        self.sql("ROLLBACK")
 
     def close(self) -> None:
-        """Ends the queries, and releases the data directory."""
+        """Ends the queries, rolls back an open transaction, and releases the data directory."""
         with self._reopening:
             self._is_closed, self._own = True, None
         self._release()

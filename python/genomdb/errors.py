@@ -63,6 +63,10 @@ class OperationalError(DatabaseError):
     """The data cannot be reached, a limit was met, or a right is missing."""
 
 
+class ConflictError(OperationalError):
+    """Another change came before this transaction, which may succeed if it runs again."""
+
+
 class InternalError(DatabaseError):
     """Stored bytes are damaged, or GenomDB has a bug."""
 
@@ -78,6 +82,7 @@ _CODES: dict[type[Error], str] = {
     NotFoundError: "not_found",
     DataError: "failed",
     LoadError: "load damaged_file unreadable contigs duplicate conflict",
+    ConflictError: "transaction_conflict",
     InternalError: "internal corrupt",
     NotSupportedError: "not_implemented",
 }

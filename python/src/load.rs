@@ -4,9 +4,7 @@ use std::{path::PathBuf, sync::Arc};
 
 use genomdb_cli::connection::Connection;
 use genomdb_client::{Client, Load};
-use genomdb_engine::{
-    CancelToken, ErrorClass, LoadOptions, LoadRequest, Node, Observer, Progress, QueryError,
-};
+use genomdb_engine::{CancelToken, ErrorClass, LoadOptions, LoadRequest, Node, Observer, Progress, Session};
 use genomdb_formats::{Aliases, OnBadRecord};
 use parking_lot::Mutex;
 use pyo3::prelude::*;
@@ -43,7 +41,7 @@ pub(crate) fn run(
     let (connection, observer, watched) = (Arc::clone(&open.connection), Arc::clone(&latest), cancel.clone());
     let mut work = open.threads.spawn(async move {
         match &*connection {
-            Connection::Embedded(own) => here(own.node(), file, options, observer, &watched).await,
+            Connection::Embedded(own) => here((own.node(), own.session()), file, options, observer, &watched).await,
             Connection::Remote(remote) => tokio::select! {
                 () = watched.cancelled() => Err(Error::new(ErrorClass::Cancelled.code(), "the load was cancelled")),
                 report = upload(remote.client(), file, options) => report,
@@ -70,7 +68,7 @@ pub(crate) fn run(
 }
 
 async fn here(
-    node: &Node,
+    (node, session): (&Node, &Session),
     file: PathBuf,
     given: Options,
     observer: Arc<dyn Observer>,
@@ -100,8 +98,7 @@ async fn here(
             _ => options.read.set(&name, &value).map_err(invalid)?,
         }
     }
-    let report =
-        node.load_with((&request, options), None, &observer, cancel).await.map_err(QueryError::from)?;
+    let report = node.load_in(session, (&request, options), None, &observer, cancel).await?;
     let warnings = report.warnings();
     Ok((report.table_name, report.name, report.records, warnings))
 }

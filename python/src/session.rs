@@ -190,6 +190,12 @@ impl Session {
         Ok(py.detach(|| own.session().add_function(function))?)
     }
 
+    /// Whether a transaction has begun, and has not ended.
+    #[getter]
+    fn in_transaction(&self) -> Result<bool, Error> {
+        Ok(self.open.get()?.connection.in_transaction())
+    }
+
     /// Returns the key-value store.
     fn keys(&self) -> Result<Keys, Error> {
         Ok(Keys(OfProcess::new(self.open.get()?.clone())))

@@ -2,7 +2,7 @@
 
 use std::{env, ffi::OsString, path::PathBuf, sync::OnceLock};
 
-use clap::{ArgMatches, Args, Command, FromArgMatches, Parser};
+use clap::{ArgMatches, Args, Command, FromArgMatches};
 use genomdb_engine::{KeyError, Keyring};
 use genomdb_server::cluster::StorageConfig;
 
@@ -29,17 +29,12 @@ pub struct Encrypt {
     pub data: PathBuf,
 }
 
-/// Parses a command line that may also have the key flags, and keeps these for [`keys`]. Exits if it is wrong.
-pub(crate) fn parse<P: Parser>(arguments: Vec<OsString>) -> P {
-    from_matches(&matches(P::command(), arguments))
-}
-
 /// Returns the arguments that a command line has matched. Exits if they are wrong.
 pub(crate) fn from_matches<A: FromArgMatches>(matches: &ArgMatches) -> A {
     A::from_arg_matches(matches).unwrap_or_else(|error| error.exit())
 }
 
-/// As [`parse`], for a command that has more arguments than a type.
+/// Parses a command line that may also have the key flags, and keeps these for [`keys`]. Exits if it is wrong.
 pub(crate) fn matches(command: Command, arguments: Vec<OsString>) -> ArgMatches {
     let matches = KeySource::augment_args(command).get_matches_from(arguments);
     let source: KeySource = from_matches(&matches);

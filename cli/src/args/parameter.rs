@@ -2,14 +2,16 @@
 
 use std::{str::FromStr, time::Duration};
 
-use serde_json::Value;
+use serde_json::{Value, json};
+
+const NUMBER: &str = "number";
 
 /// `NAME=VALUE`: the value of `$NAME`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Parameter {
     /// The name behind the `$`.
     pub name: String,
-    /// The value.
+    /// The value. A number that would lose characters, as `1.10` would, is `{"number": "1.10"}`.
     pub value: Value,
 }
 
@@ -23,15 +25,22 @@ impl FromStr for Parameter {
             return Err("a name has letters, digits and `_`".to_owned());
         }
         // Numbers, true, false and null are read as JSON; anything else is a text, arrays and objects too.
-        let parsed = serde_json::from_str(value).ok();
-        let value = parsed.filter(|value: &Value| !value.is_array() && !value.is_object());
-        let value = value.unwrap_or_else(|| Value::String(text_of(text)));
+        let value = match serde_json::from_str(value) {
+            Ok(Value::Number(number)) if number.to_string() != value.trim() => {
+                json!({ NUMBER: value.trim() })
+            }
+            Ok(Value::Array(_) | Value::Object(_)) | Err(_) => Value::from(value),
+            Ok(parsed) => parsed,
+        };
         Ok(Self { name: name.to_owned(), value })
     }
 }
 
-fn text_of(text: &str) -> String {
-    text.split_once('=').map_or_else(String::new, |(_, value)| value.to_owned())
+impl Parameter {
+    /// Returns a value as the text of JSON.
+    pub(crate) fn json(value: &Value) -> String {
+        value.get(NUMBER).and_then(Value::as_str).map_or_else(|| value.to_string(), str::to_owned)
+    }
 }
 
 /// Parses a time: seconds, or a number with `ms`, `s`, `m` or `h`.
@@ -60,8 +69,6 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

@@ -2,11 +2,9 @@
 
 use std::process::ExitCode;
 
-use genomdb_cli::{args::Gql, shell};
-
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    shell::run(&Gql::of_process())
+    genomdb_cli::shell::run_command_line(std::env::args_os().collect())
 }

@@ -8,7 +8,7 @@ use crate::{
     args::Query,
     connection::{self, Connection, Failure, Reach, Settings},
     exit,
-    printer::{Printer, Style},
+    printer::{Printer, RunError, Style},
     script::{self, Context},
 };
 
@@ -60,7 +60,11 @@ fn run_with(
         Err(code) => return code,
     };
     let result = runtime.block_on(async {
-        script::run(&connection, &mut printer, &make(&connection).await?, context).await?;
+        let done = script::run(&connection, &mut printer, &make(&connection).await?, context).await;
+        if done.as_ref().err().is_none_or(RunError::is_broken_pipe) {
+            connection.expect_no_transaction()?;
+        }
+        done?;
         printer.finish()
     });
     let closed = runtime.block_on(connection.close());

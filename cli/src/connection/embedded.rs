@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use futures::StreamExt as _;
-use genomdb_engine::{Answer, Context, Node, Observer, Parameters, Session, sql_value};
+use genomdb_engine::{Answer, Context, Node, Observer, Session, json_parameters};
 
 use super::{
     Event, Failure, Question,
     running::{Events, Running, Whose},
 };
-use crate::progress::LoadBar;
+use crate::{args::Parameter, progress::LoadBar};
 
 /// A data folder or cluster, and the session of this process.
 #[derive(Debug)]
@@ -61,7 +61,9 @@ async fn answer(node: &Node, session: &Session, question: &Question, events: &Ev
     let Question { statement, parameters, quiet, timeout, setting } = question;
     let fail = |error| Failure::of_statement(&error);
     let bar: Arc<dyn Observer> = Arc::new(LoadBar::new(*quiet));
-    let values = parameters.iter().map(sql_value).collect::<Result<Vec<_>, _>>().map_err(Failure::new)?;
+    let values = Vec::from_iter(parameters.iter().map(Parameter::json));
+    let values = json_parameters(values.iter().map(String::as_str)).map_err(Failure::new)?;
+    events.warnings.set_levels(session.query_options().warnings);
     // SET and RESET change the settings of the session itself.
     let setting = setting.filter(|_| statement.setting_change().is_none());
     let own = setting.map(|(name, value)| session.with_setting(name, value)).transpose().map_err(fail)?;
@@ -72,7 +74,6 @@ async fn answer(node: &Node, session: &Session, question: &Question, events: &Ev
     }
     let query = Arc::clone(registration.query());
     let note_warnings = || events.warnings.set_local(&query.warnings(), statement);
-    let values = Parameters::of_one_run(&values).map_err(|error| fail(statement.error(error)))?;
     // The context owns the bar, which is thus erased before the result is printed.
     let context =
         Context::new(node, session, statement, registration).with_parameters(values).with_observer(bar);

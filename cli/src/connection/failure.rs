@@ -15,7 +15,7 @@ use crate::exit;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     text: String,
-    is_unreachable: bool,
+    exit_code: u8,
     code: String,
     missing_table: Option<String>,
 }
@@ -33,9 +33,20 @@ impl Failure {
     pub fn new(message: impl std::fmt::Display) -> Self {
         Self {
             text: format!("error: {message}"),
-            is_unreachable: false,
+            exit_code: exit::FAILED,
             code: ErrorClass::Failed.code().to_owned(),
             missing_table: None,
+        }
+    }
+
+    pub(super) fn with_hint(self, hint: &str) -> Self {
+        Self { text: format!("{} ({hint})", self.text), ..self }
+    }
+
+    pub(crate) fn of_closed_output() -> Self {
+        Self {
+            exit_code: exit::OUTPUT_CLOSED,
+            ..Self::new("the output was closed, so the rest of the script did not run")
         }
     }
 
@@ -53,8 +64,8 @@ impl Failure {
         };
         Self {
             text: error.render(),
-            is_unreachable: of_store.is_some_and(StorageError::is_out_of_reach),
-            code: error.class().code().to_owned(),
+            exit_code: exit_code(of_store.is_some_and(StorageError::is_out_of_reach)),
+            code: error.code().to_owned(),
             missing_table: error.missing_table().map(str::to_owned),
         }
     }
@@ -88,7 +99,7 @@ impl Failure {
             Error::File { .. } => (ErrorClass::NotFound.code(), None),
             _ => (ErrorClass::Unavailable.code(), None),
         };
-        Self { text, is_unreachable: error.is_unreachable(), code: code.to_owned(), missing_table }
+        Self { text, exit_code: exit_code(error.is_unreachable()), code: code.to_owned(), missing_table }
     }
 
     /// Returns the kind of the failure in a word, as the `code` of an HTTP error.
@@ -103,8 +114,12 @@ impl Failure {
 
     /// Returns the exit code of the failure.
     pub const fn code(&self) -> u8 {
-        if self.is_unreachable { exit::UNREACHABLE } else { exit::FAILED }
+        self.exit_code
     }
+}
+
+const fn exit_code(is_unreachable: bool) -> u8 {
+    if is_unreachable { exit::UNREACHABLE } else { exit::FAILED }
 }
 
 #[cfg(test)]

@@ -1,19 +1,27 @@
-//! Statements answered by a server over HTTP. The server keeps no session, so the settings are kept here and
-//! sent with each statement.
+//! Statements answered by a server over HTTP. The settings are kept here and sent with each statement, so that they
+//! outlast the server. A session begins with the first temporary object or transaction.
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
 };
 
 use futures::TryStreamExt as _;
-use genomdb_client::{Answer, Client, QueryId, Request};
-use genomdb_engine::SettingChange;
+use genomdb_client::{Answer, Client, Error, Problem, QueryId, QueryStatus, Request};
+use genomdb_engine::{SettingChange, grammar::ast::TransactionControl};
 
 use super::{
     Event, Failure, Question,
     running::{Events, Running, Whose},
 };
+use crate::args::Parameter;
+
+/// The time that a server has to tell the status of a query, or to end a session.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 type Settings = BTreeMap<String, String>;
 
@@ -22,11 +30,12 @@ type Settings = BTreeMap<String, String>;
 pub struct Remote {
     client: Client,
     settings: Arc<Mutex<Settings>>,
+    in_transaction: Arc<AtomicBool>,
 }
 
 impl Remote {
     pub(super) fn new(client: Client) -> Self {
-        Self { client, settings: Arc::default() }
+        Self { client, settings: Arc::default(), in_transaction: Arc::default() }
     }
 
     /// Returns the client of the server.
@@ -34,59 +43,142 @@ impl Remote {
         &self.client
     }
 
+    pub(super) fn in_transaction(&self) -> bool {
+        self.in_transaction.load(Ordering::Relaxed)
+    }
+
+    pub(super) async fn close(&self) {
+        let _expires = tokio::time::timeout(RESPONSE_TIMEOUT, self.client.end_session()).await;
+    }
+
     pub(super) fn ask(&self, question: Question) -> Running {
         let (client, kept) = (self.client.clone(), Arc::clone(&self.settings));
-        let id = QueryId::random();
+        let (id, in_transaction) = (QueryId::random(), Arc::clone(&self.in_transaction));
         let writes = question.statement.writes();
         Running::start(Whose::Server(client.clone(), id), writes, move |events| async move {
             let settings = kept.lock().unwrap_or_else(PoisonError::into_inner).clone();
             match question.statement.setting_change() {
-                None => answer(&client, &question, &settings, id, &events).await,
+                None => {
+                    let work = answer(&client, &question, &settings, id, &events);
+                    in_session(&client, &in_transaction, &question, &events, work).await
+                }
                 Some(change) => {
-                    let changed = change_setting(&client, &question, settings, change).await?;
-                    *kept.lock().unwrap_or_else(PoisonError::into_inner) = changed.0;
-                    events.send(Event::Done(changed.1.to_owned())).await;
-                    Ok(())
+                    let work = async {
+                        let changed = change_setting(&client, &question, settings, change).await?;
+                        *kept.lock().unwrap_or_else(PoisonError::into_inner) = changed.0;
+                        Ok(Some(changed.1.to_owned()))
+                    };
+                    in_session(&client, &in_transaction, &question, &events, work).await
                 }
             }
         })
     }
 }
 
+/// Runs a statement, and follows its session. A lost one is left only when its transaction ends, so that no statement of
+/// that commits on its own (TXN-3).
+async fn in_session(
+    client: &Client,
+    in_transaction: &AtomicBool,
+    question: &Question,
+    events: &Events,
+    work: impl Future<Output = Result<Option<String>, Failure>>,
+) -> Result<(), Failure> {
+    let control = question.statement.ast().transaction_control();
+    if question.statement.needs_session() {
+        client.begin_session().await.map_err(|error| Failure::of_server(&error, "", 0))?;
+    }
+    in_transaction.fetch_or(control == Some(TransactionControl::Begin), Ordering::Relaxed);
+    let mut report = work.await;
+    let code = report.as_ref().err().map(Failure::kind);
+    // After any other error, the statement may not have reached the transaction.
+    if control.is_some_and(|control| control != TransactionControl::Begin)
+        && matches!(code, None | Some("transaction_conflict" | "invalid" | "session_lost"))
+    {
+        in_transaction.store(false, Ordering::Relaxed);
+    }
+    if code == Some("session_lost") {
+        if in_transaction.load(Ordering::Relaxed) {
+            return report.map(drop).map_err(|failure| failure.with_hint("ROLLBACK ends the transaction"));
+        }
+        let _lost = client.end_session().await;
+        if control == Some(TransactionControl::Rollback) {
+            report = Ok(Some(
+                "ROLLBACK\nwarning: the session has ended, and its temporary objects are gone".to_owned(),
+            ));
+        }
+    }
+    if let Some(message) = report? {
+        events.send(Event::Done(message)).await;
+    }
+    Ok(())
+}
+
+/// Sends the rows of a statement as events, or returns its report.
 async fn answer(
     client: &Client,
     question: &Question,
     settings: &Settings,
     id: QueryId,
     events: &Events,
-) -> Result<(), Failure> {
-    let (script, span) = (question.statement.script(), question.statement.span());
-    let fail = |error| Failure::of_server(&error, script, span.start);
-    let mut request = with_settings(Request::new(span.text(script)), settings).with_id(id);
+) -> Result<Option<String>, Failure> {
+    let mut error = match receive(client, question, settings, id, events).await {
+        Ok(report) => return Ok(report),
+        Err(error) => error,
+    };
+    if matches!(error, Error::Broken(_) | Error::Truncated(_) | Error::NoAnswer(_) | Error::Unexpected { .. })
+        && let Some(QueryStatus { error: cause, code: Some(code), .. }) = status(client, id).await
+    {
+        let detail = cause.unwrap_or_else(|| "the query was cancelled".to_owned());
+        error = Error::Refused(Box::new(Problem { detail, code, ..Problem::default() }));
+    }
+    Err(Failure::of_server(&error, question.statement.script(), question.statement.span().start))
+}
+
+async fn status(client: &Client, id: QueryId) -> Option<QueryStatus> {
+    tokio::time::timeout(RESPONSE_TIMEOUT, client.status(id)).await.ok()?.ok()?
+}
+
+async fn receive(
+    client: &Client,
+    question: &Question,
+    settings: &Settings,
+    id: QueryId,
+    events: &Events,
+) -> Result<Option<String>, Error> {
+    let statement = &question.statement;
+    let mut request =
+        with_settings(Request::new(statement.span().text(statement.script())), settings).with_id(id);
     if let Some((name, value)) = question.setting {
         request = request.with_setting(name, value);
     }
-    for parameter in &question.parameters {
-        request = request.with_parameter(parameter.clone());
-    }
+    request =
+        question.parameters.iter().map(Parameter::json).try_fold(request, Request::with_json_parameter)?;
     if let Some(timeout) = question.timeout {
         request = request.with_timeout(timeout);
     }
-    let (answer, warnings) = client.query_with_warnings(&request).await.map_err(fail)?;
-    events.warnings.set_remote(&warnings, &question.statement);
-    match answer {
-        Answer::Done(message) => {
-            events.send(Event::Done(message)).await;
-        }
-        Answer::Rows(mut rows) => {
-            let mut wanted = events.send(Event::Columns(rows.schema().clone())).await;
-            while wanted && let Some(batch) = rows.try_next().await.map_err(fail)? {
-                wanted = events.send(Event::Batch(batch)).await;
-            }
-            events.warnings.set_remote(rows.warnings(), &question.statement);
-        }
+    let (answer, warnings) = client.query_with_warnings(&request).await?;
+    events.warnings.set_levels(
+        settings.get("query.warnings").and_then(|levels| levels.parse().ok()).unwrap_or_default(),
+    );
+    events.warnings.set_remote(&warnings, statement);
+    let mut rows = match answer {
+        Answer::Done(message) => return Ok(Some(message)),
+        Answer::Rows(rows) => rows,
+    };
+    let mut wanted = events.send(Event::Columns(rows.schema().clone())).await;
+    while wanted && let Some(batch) = rows.try_next().await? {
+        wanted = events.send(Event::Batch(batch)).await;
     }
-    Ok(())
+    events.warnings.set_remote(rows.warnings(), statement);
+    // A proxy has dropped the trailers.
+    if wanted
+        && rows.totals().rows.is_none()
+        && let Some(status) = status(client, id).await
+    {
+        events.warnings.set_remote(&status.warnings, statement);
+    }
+    Ok(None)
 }
 
 /// Checks a change of settings with the server; returns the new settings, and the message for the user.
@@ -111,11 +203,11 @@ async fn change_setting(
     let request = with_settings(Request::new(format!("SHOW {name}")), &settings);
     match client.query(&request).await {
         Ok(_) => Ok((settings, said)),
-        Err(genomdb_client::Error::Refused(mut problem)) => {
+        Err(Error::Refused(mut problem)) => {
             // The error's place is in this `SHOW`; the user's whole statement is marked instead.
             let span = question.statement.span();
             (problem.offset, problem.end) = (Some(0), Some(span.end - span.start));
-            let error = genomdb_client::Error::Refused(problem);
+            let error = Error::Refused(problem);
             Err(Failure::of_server(&error, question.statement.script(), span.start))
         }
         Err(error) => Err(Failure::of_server(&error, "", 0)),

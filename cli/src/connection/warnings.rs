@@ -1,24 +1,32 @@
 //! The warnings of a statement, in the words that the user sees.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use genomdb_engine::{
-    Statement,
+    QueryError, Statement, Warning, WarningLevels,
     grammar::{Span, render_labelled},
 };
 
+use super::Failure;
+
 /// The warnings of a running statement so far; clones share them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Warnings(Arc<Mutex<Vec<String>>>);
+pub(crate) struct Warnings(Arc<Mutex<Found>>);
+
+#[derive(Debug, Default)]
+struct Found {
+    texts: Vec<String>,
+    levels: WarningLevels,
+    /// The first warning about a value that the format of the result cannot hold.
+    loss: Option<String>,
+}
 
 impl Warnings {
     /// Sets the warnings of a statement that runs in this process.
-    pub(super) fn set_local(&self, warnings: &[genomdb_engine::Warning], statement: &Statement) {
-        self.set(
-            warnings.iter().map(|warning| {
-                render(&warning.to_string(), warning.hint.as_deref(), warning.span, statement)
-            }),
-        );
+    pub(super) fn set_local(&self, warnings: &[Warning], statement: &Statement) {
+        self.set(warnings.iter().map(|warning| {
+            render(&warning.to_string(), warning.hint.as_deref(), warning.span, statement.script())
+        }));
     }
 
     /// Sets the warnings of a server, which saw the statement without the rest of its script.
@@ -29,17 +37,37 @@ impl Warnings {
                 let span = offset
                     .zip(*end)
                     .map(|(start, end)| Span { start: in_script(start), end: in_script(end) });
-                render(&format!("{message} [{code}]"), hint.as_deref(), span, statement)
+                render(&format!("{message} [{code}]"), hint.as_deref(), span, statement.script())
             },
         ));
     }
 
+    fn found(&self) -> MutexGuard<'_, Found> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn set(&self, warnings: impl Iterator<Item = String>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = warnings.collect();
+        self.found().texts = warnings.collect();
+    }
+
+    pub(super) fn set_levels(&self, levels: WarningLevels) {
+        self.found().levels = levels;
+    }
+
+    /// Adds a warning about the format of the result, or fails with it.
+    pub(crate) fn add_loss(&self, loss: Warning) -> Result<(), Failure> {
+        let mut found = self.found();
+        if let Some(loss) =
+            found.levels.apply(loss).map_err(|error| Failure::of_statement(&QueryError::from(error)))?
+        {
+            found.loss.get_or_insert_with(|| render(&loss.to_string(), loss.hint.as_deref(), None, ""));
+        }
+        Ok(())
     }
 
     pub(super) fn texts(&self) -> Vec<String> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        let found = self.found();
+        found.texts.iter().chain(&found.loss).cloned().collect()
     }
 
     /// Prints the warnings on standard error.
@@ -48,9 +76,9 @@ impl Warnings {
     }
 }
 
-fn render(message: &str, hint: Option<&str>, span: Option<Span>, statement: &Statement) -> String {
+fn render(message: &str, hint: Option<&str>, span: Option<Span>, script: &str) -> String {
     let text = match (span, hint) {
-        (Some(span), hint) => render_labelled("warning", statement.script(), span, message, hint),
+        (Some(span), hint) => render_labelled("warning", script, span, message, hint),
         (None, Some(hint)) => format!("warning: {message} ({hint})"),
         (None, None) => format!("warning: {message}"),
     };

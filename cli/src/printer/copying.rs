@@ -22,6 +22,8 @@ pub(super) enum Whole {
 /// A running statement, and the state of copying its rows.
 pub(super) struct Copying<'a> {
     pub(super) running: &'a mut Running,
+    /// The format whose losses are reported.
+    pub(super) checked: Option<Format>,
     /// The copy of the rows that is kept for later, if one is.
     pub(super) last: Option<&'a mut LastResult>,
     /// The rows copied so far.
@@ -39,6 +41,9 @@ impl Copying<'_> {
                     self.rows += batch.num_rows() as u64;
                     if let Some(last) = self.last.as_mut() {
                         last.push(&batch);
+                    }
+                    if let Some(loss) = self.checked.and_then(|format| format.loss(&batch)) {
+                        self.running.warnings().add_loss(loss)?;
                     }
                     writer.write(&batch)?;
                 }

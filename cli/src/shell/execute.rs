@@ -2,15 +2,13 @@
 
 mod commands;
 mod copy;
+mod keys;
 mod listing;
 mod watch;
 
 use std::{sync::Arc, time::Instant};
 
-use genomdb_engine::{
-    Statement,
-    grammar::{TokenKind, tokens},
-};
+use genomdb_engine::Statement;
 use tokio::runtime::Runtime;
 
 use super::{
@@ -74,6 +72,8 @@ pub(super) struct Shell<'r> {
     depth: usize,
     /// The exit code of the first error of a script that goes on.
     failed: Option<u8>,
+    /// Whether the reader of a script's output has left; that is an error only if more is to run.
+    is_output_closed: bool,
 }
 
 impl<'r> Shell<'r> {
@@ -100,6 +100,7 @@ impl<'r> Shell<'r> {
             last: None,
             depth: 0,
             failed: None,
+            is_output_closed: false,
         }
     }
 
@@ -126,8 +127,17 @@ impl<'r> Shell<'r> {
 
     /// Reports an error if the script goes on after it. The code of the first one becomes that of the script.
     fn pass(&mut self, done: Result<(), Stop>) -> Result<(), Stop> {
+        if matches!(done, Err(Stop::Failed(_))) {
+            self.printer.note_failure();
+        }
         match (done, self.mode) {
-            (Err(Stop::Failed(error)), Mode::Script { bail: false }) if goes_on(&error) => {
+            (Err(Stop::Failed(error)), Mode::Script { .. }) if error.is_broken_pipe() => {
+                self.is_output_closed = true;
+                Ok(())
+            }
+            (Err(Stop::Failed(error)), Mode::Script { bail: false })
+                if !self.is_output_closed && !matches!(error, RunError::Interrupted) =>
+            {
                 let _code = error.report();
                 self.failed.get_or_insert(error.code());
                 Ok(())
@@ -158,10 +168,14 @@ impl<'r> Shell<'r> {
         questions.into_iter().try_for_each(|question| self.run_written(question, &text))
     }
 
+    fn expect_output(&self) -> Result<(), Failure> {
+        if self.is_output_closed { Err(Failure::of_closed_output()) } else { Ok(()) }
+    }
+
     fn run_written(&mut self, question: Question, text: &str) -> Result<(), Stop> {
-        let own = question.statement.span().text(text).to_owned();
-        let changes = changes_names(&own);
-        self.last = Some(own);
+        self.expect_output()?;
+        let changes = question.statement.writes();
+        self.last = Some(question.statement.span().text(text).to_owned());
         self.run_question(question)?;
         if changes {
             self.names.forget();
@@ -189,31 +203,5 @@ impl<'r> Shell<'r> {
     fn statement_for(&self, statement: Option<String>) -> Result<String, Failure> {
         let last = || self.last.clone();
         statement.or_else(last).ok_or_else(|| Failure::new("there is no statement yet"))
-    }
-}
-
-/// Returns whether a script can go on after an error: not after Ctrl-C, nor if its output is closed.
-fn goes_on(error: &RunError) -> bool {
-    !error.is_broken_pipe() && !matches!(error, RunError::Interrupted)
-}
-
-/// Returns whether a statement may change the names of tables or columns.
-fn changes_names(statement: &str) -> bool {
-    let tokens = tokens(statement);
-    let first = tokens.iter().find(|token| token.kind != TokenKind::Comment);
-    let word = first.map(|token| token.span.text(statement).to_ascii_uppercase()).unwrap_or_default();
-    ["CREATE", "DROP", "COPY"].contains(&word.as_str())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_changes_names() {
-        assert!(changes_names("-- a\n create view v as select 1"));
-        assert!(changes_names("COPY reads FROM 'x'"));
-        assert!(!changes_names("SELECT 'create'"));
-        assert!(!changes_names(""));
     }
 }

@@ -63,6 +63,17 @@ pub(super) enum Meta {
     Plot(PlotRequest),
     /// Write a line.
     Echo(String),
+    /// Read or change the key-value store.
+    Key(KeyCommand),
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum KeyCommand {
+    Get(String),
+    /// Store a value, or delete it.
+    Change(String, Option<String>),
+    /// List the keys with a prefix.
+    Scan(String),
 }
 
 /// A command, as the help describes it.
@@ -111,6 +122,10 @@ pub(super) const COMMANDS: &[Command] = &[
     command("timing", "[on|off]", "show how long each statement took"),
     command("set", "[NAME [VALUE]]", "set a variable; use it as :NAME, :'NAME' (string), :\"NAME\" (name)"),
     command("unset", "NAME", "remove a variable"),
+    command("put", "KEY VALUE", "store a value; in single quotes if it has spaces"),
+    command("get", "KEY", "show the value of a key"),
+    command("delete", "KEY", "remove a key"),
+    command("scan", "[PREFIX]", "list keys and values; in SQL, they are system.keys"),
     command("echo", "TEXT", "write a line"),
 ];
 
@@ -171,6 +186,10 @@ pub(super) fn parse(text: &str) -> Result<Meta, String> {
             let name = next();
             Meta::Set(name, arguments.by_ref().collect::<Vec<_>>().join(" "))
         }
+        "put" => Meta::Key(KeyCommand::Change(need(next(), "a key")?, Some(need(next(), "a value")?))),
+        "delete" => Meta::Key(KeyCommand::Change(need(next(), "a key")?, None)),
+        "get" => Meta::Key(KeyCommand::Get(need(next(), "a key")?)),
+        "scan" => Meta::Key(KeyCommand::Scan(next().unwrap_or_default())),
         "unset" => Meta::Unset(need(next(), "a name")?),
         "plot" => return plot::parse(arguments.collect()).map(Meta::Plot),
         "" => return Err("a command has a name; \\? lists them".to_owned()),

@@ -18,11 +18,11 @@ const DOT_COMMANDS: [(&str, &str); 9] = [
 /// Returns a text with `\` commands in place of the dot commands between its statements.
 pub(super) fn without_dot_commands(text: &str) -> String {
     let (mut own, mut finished) = (String::new(), 0);
-    for line in text.split_inclusive('\n') {
+    for line in text.split_inclusive(['\n', '\r']) {
         let is_between = || is_finished(own.get(finished..).unwrap_or_default());
         match line.starts_with('.').then(|| command(line)).flatten().filter(|_| is_between()) {
             Some(command) => {
-                own.extend([&command, "\n"]);
+                own.extend([command.as_str(), if line.ends_with('\r') { "\r" } else { "\n" }]);
                 finished = own.len();
             }
             None => own.push_str(line),

@@ -58,7 +58,9 @@ pub(super) fn run(shell: &mut Shell<'_>, looks: Looks) -> ExitCode {
         if let Some(text) = shell.prefill.take() {
             reader.editor.run_edit_commands(&[EditCommand::InsertString(text)]);
         }
-        let text = match reader.read(&GqlPrompt, is_complete) {
+        let text = match reader
+            .read(&GqlPrompt { in_transaction: shell.connection.in_transaction() }, is_complete)
+        {
             Ok(Signal::Success(text)) => text,
             Ok(Signal::CtrlD) => return ExitCode::from(exit::DONE),
             Ok(_) => continue,
@@ -161,11 +163,13 @@ impl Validator for UntilSemicolon {
     }
 }
 
-struct GqlPrompt;
+struct GqlPrompt {
+    in_transaction: bool,
+}
 
 impl Prompt for GqlPrompt {
     fn render_prompt_left(&self) -> Cow<'_, str> {
-        Cow::Borrowed("gql")
+        Cow::Borrowed(if self.in_transaction { "gql*" } else { "gql" })
     }
 
     fn render_prompt_right(&self) -> Cow<'_, str> {

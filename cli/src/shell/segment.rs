@@ -30,14 +30,17 @@ pub(super) fn segments(text: &str) -> Vec<Segment> {
     // The text that has not been run, without its commands; it begins in this line.
     let (mut pending, mut line) = (String::new(), 0);
     while let Some(begin) = command_at(text, rest) {
-        let end = text.get(begin..).and_then(|line| line.find('\n')).map_or(text.len(), |line| begin + line);
+        let end = text
+            .get(begin..)
+            .and_then(|line| line.find(['\n', '\r']))
+            .map_or(text.len(), |line| begin + line);
         let command = text.get(begin..end).unwrap_or_default().trim_end();
         pending.push_str(text.get(rest..begin).unwrap_or_default());
-        let finished: String = pending.drain(..finished_length(&pending)).collect();
+        let finished: String = pending.drain(..ends(&pending).last().unwrap_or(0)).collect();
         push_statements(&mut segments, line, &finished);
         line += finished.matches('\n').count();
         let mut statement = None;
-        if TAKE_STATEMENT.contains(&name(command)) && !pending.trim().is_empty() {
+        if TAKE_STATEMENT.contains(&name(command)) && statements(&pending).next().is_some() {
             line += pending.matches('\n').count();
             statement = Some(std::mem::take(&mut pending).trim().to_owned());
         }
@@ -53,7 +56,7 @@ pub(super) fn segments(text: &str) -> Vec<Segment> {
 pub(super) fn is_finished(text: &str) -> bool {
     let mut rest = 0;
     while let Some(begin) = command_at(text, rest) {
-        match text.get(begin..).and_then(|line| line.find('\n')) {
+        match text.get(begin..).and_then(|line| line.find(['\n', '\r'])) {
             Some(line) => rest = begin + line,
             None => return true,
         }
@@ -67,6 +70,9 @@ pub(super) fn command_at(text: &str, from: usize) -> Option<usize> {
     // Most texts have no `\`, and need no tokens.
     if !rest.contains('\\') {
         return None;
+    }
+    if rest.trim_start().starts_with('\\') {
+        return Some(text.len() - rest.trim_start().len());
     }
     let operators = tokens(rest).into_iter().filter(|token| token.kind == TokenKind::Operator);
     let mut places = operators.filter_map(|token| {
@@ -82,11 +88,23 @@ pub(super) fn name(command: &str) -> &str {
     name.split(|character: char| character.is_whitespace() || character == ';').next().unwrap_or_default()
 }
 
-/// Returns the end of the last finished statement of a text.
-fn finished_length(text: &str) -> usize {
-    let is_end = |kind, word: &str| kind == TokenKind::Punctuation && word == ";";
-    let mut ends = tokens(text).into_iter().filter(|token| is_end(token.kind, token.span.text(text)));
-    ends.next_back().map_or(0, |token| token.span.range().end)
+/// Returns the offset after each `;`.
+fn ends(text: &str) -> impl Iterator<Item = usize> {
+    let ends = tokens(text)
+        .into_iter()
+        .filter(|token| token.kind == TokenKind::Punctuation && token.span.text(text) == ";");
+    ends.map(|token| token.span.range().end)
+}
+
+/// Returns the statements of a text without commands, each with its `;` if it has one.
+pub(super) fn statements(text: &str) -> impl Iterator<Item = &str> {
+    let all =
+        ends(text).chain([text.len()]).scan(0, |start, end| text.get(std::mem::replace(start, end)..end));
+    all.filter(|own| {
+        tokens(own)
+            .iter()
+            .any(|token| !token.is_closed || token.kind != TokenKind::Comment && token.span.text(own) != ";")
+    })
 }
 
 fn push_statements(segments: &mut Vec<Segment>, line: usize, statements: &str) {

@@ -64,7 +64,8 @@ impl SettingsFile {
         };
         let bytes = match std::fs::read(&path) {
             Ok(bytes) => bytes,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound && !must_be => {
+            // A file that exists may name the server, and is not passed over.
+            Err(_) if !must_be && !path.is_file() => {
                 return Ok(Self::default());
             }
             Err(error) => return Err(format!("cannot read {}: {error}", path.display())),

@@ -56,6 +56,12 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     ("EXPLAIN", "EXPLAIN [ANALYZE] [VERBOSE] query"),
     ("SET", "SET setting = value\nSET VARIABLE name = value"),
     ("RESET", "RESET {setting | ALL}"),
+    (
+        "BEGIN",
+        "BEGIN [TRANSACTION]\n\nThe following statements see one snapshot, and take effect together at COMMIT.",
+    ),
+    ("COMMIT", "COMMIT"),
+    ("ROLLBACK", "ROLLBACK"),
     ("KILL QUERY", "KILL QUERY 'id'"),
     ("AS OF", "SELECT … FROM table AS OF {VERSION n | TIMESTAMP 'time' | SNAPSHOT name}"),
     ("UNDROP", "UNDROP {TABLE | VIEW} name\nUNDROP SOURCE 'source' FROM table"),

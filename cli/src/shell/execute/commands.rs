@@ -23,6 +23,8 @@ impl Shell<'_> {
         let text = self.variables.fill(text);
         match meta::parse(&text).map_err(Failure::new)? {
             Meta::Quit => return Err(Stop::Quit),
+            _ if self.is_output_closed => self.expect_output()?,
+            Meta::Key(command) => self.run_key_command(command)?,
             Meta::Help => self.tell(&meta::help())?,
             Meta::StatementHelp(topic) => {
                 let help = statement_help::help(&topic).map_err(Failure::new)?;
@@ -37,7 +39,7 @@ impl Shell<'_> {
             Meta::Datasets => self.run_own("SHOW DATASETS")?,
             Meta::Timing(is_on) => {
                 self.timing = is_on.unwrap_or(!self.timing);
-                self.tell(&format!("Timing is {}.", if self.timing { "on" } else { "off" }))?;
+                self.confirm(if self.timing { "Timing is on." } else { "Timing is off." })?;
             }
             Meta::Expanded(expanded) => {
                 let value = expanded.map(|expanded| match expanded {
@@ -77,7 +79,9 @@ impl Shell<'_> {
                 }
                 let width = self.printer.width().unwrap_or(PLOT_WIDTH);
                 let drawn = plot::plot(self.printer.last(), &request, width).map_err(Failure::new)?;
-                self.tell(&drawn)?;
+                if !drawn.is_empty() {
+                    self.printer.draw(&drawn)?;
+                }
             }
             Meta::Echo(text) => self.printer.tell(&text)?,
         }
@@ -102,9 +106,13 @@ impl Shell<'_> {
 
     fn change_option(&mut self, name: &str, value: Option<&str>) -> Result<(), Stop> {
         let changed = options::change(&mut self.printer.style, &mut self.timing, name, value);
-        let said = changed.map_err(Failure::new)?;
+        self.confirm(&changed.map_err(Failure::new)?)
+    }
+
+    /// Confirms a change of an option; the output of a script has only results.
+    fn confirm(&mut self, text: &str) -> Result<(), Stop> {
         match self.mode {
-            Mode::Prompt => self.tell(&said),
+            Mode::Prompt => self.tell(text),
             Mode::Script { .. } => Ok(()),
         }
     }

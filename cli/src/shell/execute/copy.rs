@@ -8,7 +8,7 @@ use genomdb_engine::{ExportRequest, is_of_records, output::Format};
 use super::{Shell, Stop};
 use crate::{
     connection::Failure,
-    printer::{Printer, RunError, Style},
+    printer::{Printer, Style},
     script,
     shell::meta::{Copy, table_name},
 };
@@ -46,16 +46,15 @@ impl Shell<'_> {
             table_name(table).ok_or_else(|| Failure::new(format_args!("invalid table name: `{table}`")))?;
         let name = Path::new(file).file_name().map(|name| name.to_string_lossy().into_owned());
         let load = Load { dataset, name, ..Load::into_table(table) };
-        let loaded = self.runtime.block_on(async {
-            tokio::select! {
-                biased;
-                // Ctrl-C drops the request, and the server takes back the rows of the load.
-                _ = tokio::signal::ctrl_c() => Err(RunError::Interrupted),
-                loaded = client.load(&load, Path::new(file)) => {
-                    loaded.map_err(|error| RunError::from(Failure::of_server(&error, "", 0)))
-                }
-            }
+        // After Ctrl-C, the server takes back the rows of the load.
+        let report = self.wait_for(async {
+            client
+                .load_with(&load, &[], Path::new(file))
+                .await
+                .map_err(|error| Failure::of_server(&error, "", 0))
         })?;
-        Ok(self.printer.say(&format!("COPY {}", loaded.records))?)
+        let warnings: String =
+            report.warnings().iter().flat_map(|warning| ["\nwarning: ", warning]).collect();
+        Ok(self.printer.say(&format!("COPY {}{warnings}", report.loaded.records))?)
     }
 }
