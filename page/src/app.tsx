@@ -3,6 +3,7 @@
 import type { ComponentType, VNode } from "preact";
 import { useEffect, useLayoutEffect } from "preact/hooks";
 import { Ask } from "./ask/ask";
+import { endSession } from "./ask/session";
 import { listTables } from "./catalog";
 import { learnKeywords } from "./gql";
 import { useLoaded, useStored } from "./hooks";
@@ -78,6 +79,7 @@ function Views({ user, view }: { user: User; view: View }): VNode {
 function Header({ user, view }: { user: User | undefined; view: View }): VNode {
   const views = (Object.keys(VIEWS) as View[]).filter((name) => name !== "load" || user?.role !== "reader");
   const logOut = (): void => {
+    endSession();
     setToken(undefined);
     location.replace(location.pathname);
   };

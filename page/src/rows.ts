@@ -41,8 +41,12 @@ export function named(names: Cell[], cells: Cell[]): Row {
 }
 
 /** Runs a statement of the page's own, and returns all its rows. */
-export async function ask(query: string, signal?: AbortSignal): Promise<Row[]> {
-  const response = await request("v1/query", { body: { query, format: "csv-quoted" }, signal });
+export async function ask(
+  query: string,
+  signal?: AbortSignal,
+  headers?: Record<string, string>,
+): Promise<Row[]> {
+  const response = await request("v1/query", { body: { query, format: "csv-quoted" }, signal, headers });
   const [names = [], ...lines] = parseLines(await response.text());
   return lines.map((cells) => named(names, cells));
 }

@@ -667,6 +667,40 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/sessions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Begins a session, which keeps settings, temporary objects, variables and a transaction between requests. */
+        post: operations["begin_session"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/sessions/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /** Ends a session, and rolls back its transaction. */
+        delete: operations["end_session"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/tokens": {
         parameters: {
             query?: never;
@@ -754,6 +788,8 @@ export interface components {
              */
             end: number;
             kind: components["schemas"]["StatementKind"];
+            /** @description Present if the statement runs only in a session. */
+            needs_session?: boolean | null;
             /**
              * Format: int32
              * @description Start of the statement, as a byte offset.
@@ -1030,6 +1066,8 @@ export interface components {
             blocks_read: number;
             /** Format: int64 */
             bytes_read: number;
+            /** @description Kind of the error, as in a problem. */
+            code?: string | null;
             /** Format: int64 */
             elapsed_ms: number;
             error?: string | null;
@@ -1060,6 +1098,16 @@ export interface components {
             user: string;
             /** @description The warnings so far. */
             warnings?: components["schemas"]["QueryWarning"][];
+        };
+        /** @description A new session. */
+        NewSession: {
+            /** @description The value of the header `X-GenomDB-Session`; it serves only the same user, on this node. */
+            id: string;
+            /**
+             * Format: int64
+             * @description Seconds without a request after which the session ends; within a transaction, at most 600.
+             */
+            idle_timeout_s: number;
         };
         /** @description The state of a node. */
         Node: {
@@ -2298,7 +2346,10 @@ export interface operations {
     check_script: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description The id of a session from `/v1/sessions`. */
+                "X-GenomDB-Session"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -2364,6 +2415,15 @@ export interface operations {
             };
             /** @description The request conflicts with the present state. */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The session has ended. */
+            410: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -3445,7 +3505,10 @@ export interface operations {
     complete: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description The id of a session from `/v1/sessions`. */
+                "X-GenomDB-Session"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -3518,6 +3581,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description The session has ended. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description The request is too large. */
             413: {
                 headers: {
@@ -3572,7 +3644,10 @@ export interface operations {
     begin_download: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description The id of a session from `/v1/sessions`. */
+                "X-GenomDB-Session"?: string;
+            };
             path?: never;
             cookie?: never;
         };
@@ -3647,6 +3722,15 @@ export interface operations {
             };
             /** @description The request conflicts with the present state. */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The session has ended. */
+            410: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -5462,6 +5546,8 @@ export interface operations {
                 Accept?: string | null;
                 /** @description Idempotency key, which makes retries safe: content that is loaded already is not an error. */
                 "Idempotency-Key"?: string | null;
+                /** @description The id of a session from `/v1/sessions`. */
+                "X-GenomDB-Session"?: string;
             };
             path?: never;
             cookie?: never;
@@ -5541,6 +5627,15 @@ export interface operations {
             };
             /** @description The request conflicts with the present state. */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The session has ended. */
+            410: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -6001,6 +6096,8 @@ export interface operations {
                 "X-GenomDB-Query-Id"?: string | null;
                 /** @description `respond-async`: the result is fetched later; with `wait=N`, a result that is complete within N seconds is the response. */
                 Prefer?: string | null;
+                /** @description The id of a session from `/v1/sessions`. */
+                "X-GenomDB-Session"?: string;
             };
             path?: never;
             cookie?: never;
@@ -6071,6 +6168,15 @@ export interface operations {
             };
             /** @description The request conflicts with the present state. */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The session has ended. */
+            410: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -6173,6 +6279,8 @@ export interface operations {
                 Prefer?: string | null;
                 /** @description Idempotency key, retained for 30 minutes: a repeated statement that writes takes effect once. */
                 "Idempotency-Key"?: string | null;
+                /** @description The id of a session from `/v1/sessions`. */
+                "X-GenomDB-Session"?: string;
             };
             path?: never;
             cookie?: never;
@@ -6265,6 +6373,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description The session has ended. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description The request is too large. */
             413: {
                 headers: {
@@ -6335,6 +6452,238 @@ export interface operations {
             /** @description The disk is full. */
             507: {
                 headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    begin_session: {
+        parameters: {
+            query?: {
+                /** @description Seconds without a request after which the session ends. */
+                idle_timeout_s?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The session. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NewSession"];
+                };
+            };
+            /** @description The request is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request has no valid token. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not allowed. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The named object does not exist. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request conflicts with the present state. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is too large. */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The media type of the request is not supported. */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A quota is used up, too many queries are queued, or the running ones hold all memory; try again. */
+            429: {
+                headers: {
+                    /** @description Seconds to wait. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The cluster does not respond, or has no capacity left; try again. */
+            503: {
+                headers: {
+                    /** @description Seconds to wait. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    end_session: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The id of the session. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The session has ended. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description The request is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request has no valid token. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not allowed. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The named object does not exist. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request conflicts with the present state. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is too large. */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The media type of the request is not supported. */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A quota is used up, too many queries are queued, or the running ones hold all memory; try again. */
+            429: {
+                headers: {
+                    /** @description Seconds to wait. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The cluster does not respond, or has no capacity left; try again. */
+            503: {
+                headers: {
+                    /** @description Seconds to wait. */
+                    "Retry-After"?: number;
                     [name: string]: unknown;
                 };
                 content: {

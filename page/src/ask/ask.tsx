@@ -13,6 +13,7 @@ import { Examples } from "./examples";
 import { Library, useQuestions } from "./library";
 import { Result } from "./result";
 import { type Answer, check, Run } from "./run";
+import { endSession, inTransaction, noteProblem } from "./session";
 
 interface Outcome {
   isRunning?: boolean;
@@ -45,6 +46,7 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
       await work(run, show);
     } catch (error) {
       const problem = detailsOf(error);
+      noteProblem(problem);
       show({ answer: undefined, ...(problem.code === "cancelled" ? { note: "Stopped." } : { problem }) });
       onProblem?.(problem);
     } finally {
@@ -96,7 +98,10 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
     return () => removeEventListener("click", clicked);
   }, [editor, linked]);
   useEffect(() => {
-    const leave = (): void => current.current?.run.discard();
+    const leave = (): void => {
+      current.current?.run.discard();
+      endSession();
+    };
     addEventListener("pagehide", leave);
     return () => removeEventListener("pagehide", leave);
   }, []);
@@ -122,6 +127,11 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
           </div>
         </section>
         <Notice problem={problem ?? unloaded} />
+        {inTransaction() && (
+          <p class="notice warn">
+            A transaction is open. COMMIT keeps its changes; ROLLBACK, or leaving the page, discards them.
+          </p>
+        )}
         {note && (
           <p class="notice warn" role="alert">
             {note}

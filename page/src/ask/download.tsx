@@ -10,6 +10,7 @@ import { request } from "../server";
 import { Dialog } from "../ui/dialog";
 import { Notice } from "../ui/notice";
 import type { Answer } from "./run";
+import { sessionHeaders } from "./session";
 
 const TABLES: [label: string, format: string, ending: string][] = [
   ["CSV", "csv", "csv"],
@@ -43,7 +44,7 @@ export function Download({ answer, columns }: { answer: Answer; columns: Column[
       const lines = linesOf(
         await request("v1/downloads", {
           body: { name: `result.${ending}`, ...wanted },
-          headers: { Accept: "application/x-ndjson" },
+          headers: { Accept: "application/x-ndjson", ...sessionHeaders() },
         }),
       );
       for await (const line of lines) {

@@ -15,6 +15,7 @@ import { api, type Details, data } from "../server";
 import { visible } from "../visible";
 import { colours } from "./colours";
 import { check } from "./run";
+import { sessionHeaders } from "./session";
 
 export class Editor {
   private readonly view: EditorView;
@@ -102,7 +103,9 @@ async function complete(context: CompletionContext): Promise<CompletionResult | 
   if (!context.explicit && !context.matchBefore(/[A-Za-z_][\w.]*|[\s(=]'\w*/)) return null;
   const query = context.state.doc.toString();
   const body = { query, offset: byteLength(query.slice(0, context.pos)) };
-  const found = await data(api.POST("/v1/complete", { body })).catch(() => undefined);
+  const found = await data(api.POST("/v1/complete", { body, headers: sessionHeaders() })).catch(
+    () => undefined,
+  );
   if (!found) return null;
   const from = indexAt(query, found.offset);
   const typed = query.slice(from, context.pos);

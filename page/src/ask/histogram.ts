@@ -4,6 +4,7 @@ import { numbered } from "../gql";
 import { ask } from "../rows";
 import type { Answer } from "./run";
 import type { Series } from "./series";
+import { sessionHeaders } from "./session";
 
 const BINS_MAX = 60;
 
@@ -14,6 +15,7 @@ export async function histogram(answer: Answer, column: number, signal: AbortSig
   const [range] = await ask(
     `SELECT min(x) AS low, max(x) AS high, bool_and(x = floor(x)) AS whole FROM ${values}`,
     signal,
+    sessionHeaders(),
   );
   const spread = Number(range?.high) / BINS_MAX - Number(range?.low) / BINS_MAX;
   const narrowest = Math.max(spread, range?.whole === "true" ? 1 : 0) || 1;
@@ -23,6 +25,7 @@ export async function histogram(answer: Answer, column: number, signal: AbortSig
   const rows = await ask(
     `SELECT floor(round(x / ${width.toExponential()}, 12)) AS bin, count(*) AS n FROM ${values} GROUP BY 1`,
     signal,
+    sessionHeaders(),
   );
   const counts = new Map<number, number>();
   for (const { bin, n } of rows) if (bin) counts.set(Number(bin), (counts.get(Number(bin)) ?? 0) + Number(n));

@@ -3,6 +3,7 @@
 import { indexAt, subquery } from "../gql";
 import { type Cell, type Column, parseLines } from "../rows";
 import { api, type Details, data, detailsOf, Problem, request, type Schemas } from "../server";
+import { beginSession, noteReport, sessionHeaders } from "./session";
 
 const POLL_MS_MAX = 400;
 
@@ -33,7 +34,7 @@ export interface Answer {
 }
 
 export function check(query: string): Promise<Checked> {
-  return data(api.POST("/v1/check", { body: { query } })) as Promise<Checked>;
+  return data(api.POST("/v1/check", { body: { query }, headers: sessionHeaders() })) as Promise<Checked>;
 }
 
 /** The run of a script: one statement after the other, up to the first that fails. */
@@ -46,8 +47,9 @@ export class Run {
   /** Runs the statements; the place of an error counts from the beginning of the script. */
   async all(script: string, { statements, problem }: Checked): Promise<void> {
     if (problem) throw new Problem(problem);
-    for (const { offset, end, kind } of statements) {
+    for (const { offset, end, kind, needs_session } of statements) {
       try {
+        if (needs_session) await beginSession();
         await this.one(script.slice(indexAt(script, offset), indexAt(script, end)), kind === "query");
       } catch (error) {
         const details = detailsOf(error);
@@ -87,7 +89,10 @@ export class Run {
     if (this.isStopped) throw new Problem({ detail: "the script was stopped", code: "cancelled" });
     this.free();
     const progress = (await data(
-      api.POST("/v1/query", { body: { query: statement }, headers: { Prefer: "respond-async" } }),
+      api.POST("/v1/query", {
+        body: { query: statement },
+        headers: { Prefer: "respond-async", ...sessionHeaders() },
+      }),
     )) as Progress;
     const earlier = this.answer?.warnings ?? [];
     this.answer = { progress, statement, isQuery, sort, isComplete: false, rows: 0, warnings: earlier };
@@ -104,6 +109,7 @@ export class Run {
         cause: statement.slice(indexAt(statement, warning.offset ?? 0), indexAt(statement, warning.end ?? 0)),
       }));
       this.answer = { ...this.answer, ...state, progress: latest, warnings: [...earlier, ...own] };
+      noteReport(state.message);
       this.onAnswer(this.answer);
     }
   }
@@ -132,9 +138,15 @@ export async function rowsOf(
   limit: number,
   signal?: AbortSignal,
 ): Promise<Cell[][]> {
-  const path = `v1/queries/${answer.progress.id}/result?format=csv-quoted&offset=${offset}&limit=${limit}`;
-  const response = await request(path, { signal }).catch((error) => {
+  const path = `v1/queries/${answer.progress.id}/result?offset=${offset}&limit=${limit}`;
+  const response = await request(`${path}&format=csv-quoted`, { signal }).catch((error) => {
     throw detailsOf(error).status === 404 ? new Error("the result has expired; run the query again") : error;
   });
-  return parseLines(await response.text()).slice(1);
+  const lines = parseLines(await response.text()).slice(1);
+  if (!lines.some((cells) => cells.length === 1 && cells[0] === "")) return lines;
+  // In a single column, CSV writes NULL as an empty string.
+  const { rows }: { rows: object[] } = await (await request(`${path}&format=json`, { signal })).json();
+  return lines.map((cells, index) =>
+    cells[0] === "" && Object.values(rows[index] ?? {})[0] === null ? [null] : cells,
+  );
 }
