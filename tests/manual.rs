@@ -65,6 +65,7 @@ pages! {
     cohorts: "docs/cohorts.md",
     encryption: "docs/encryption.md",
     history: "docs/history.md",
+    transactions: "docs/transactions.md",
     query_language: "docs/query-language.md",
     recipes: "docs/recipes.md",
     tenants: "docs/tenants.md",

@@ -14,6 +14,7 @@ mod database;
 mod state;
 mod step;
 mod target;
+mod transactions;
 mod world;
 
 use std::{

@@ -6,12 +6,17 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
+from polars.exceptions import PolarsError
+
 from dataset import FORMS, table_as
 from dialect import table_names, to_gql, to_oracle
 from expressions import predicate
 from frames import Frames
+from interfaces import Interfaces
 from oracle import Oracle
-from results import QueryError, Rows, difference
+from parameters import with_parameters
+from result_readers import comparable
+from results import QueryError, Rows, difference, normalized
 from scope import Choices, Query
 from server import Server, Settings
 
@@ -34,6 +39,7 @@ class Trial:
     oracle: Oracle
     directory: Path
     frames: Frames | None
+    interfaces: Interfaces
     check: str = "base"
     rows: Rows = field(default_factory=list)
     statements: list[str] = field(default_factory=list)
@@ -124,6 +130,35 @@ def _frame(method: str, trial: Trial) -> None:
     _expect(trial.frames.round_trip(to_gql(trial.query.sql), method), trial.rows, trial.query.ordered)
 
 
+def _interfaces(trial: Trial) -> None:
+    """With parameters, through any interface, format and reader, a query has its embedded result with literals."""
+    expected = trial.interfaces.embedded(to_gql(trial.query.sql))
+    sql, values = with_parameters(trial.rng, to_gql(trial.query.sql))
+    interface, format_, reader = trial.interfaces.choose(trial.rng)
+    trial.check = interface
+    trial.statements.append(f"{sql} -- {values} as {format_} in {reader}")
+    try:
+        frame = trial.interfaces.read(sql, values, interface, format_, reader)
+        rows = comparable(frame, expected.schema, format_, reader)
+    except (ValueError, TypeError, NotImplementedError, PolarsError) as error:
+        raise QueryError(f"{reader} cannot read {format_}: {error}") from error
+    _expect(rows, comparable(expected, expected.schema, format_, reader), trial.query.ordered)
+
+
+def _transaction(trial: Trial) -> None:
+    """Uncommitted copies of the tables give the same result."""
+    names = table_names(trial.query.sql)
+    if trial.frames is None:
+        raise NotApplicable
+    script = ["BEGIN", *(f"CREATE TABLE {name}_new AS FROM {name}" for name in names)]
+    trial.statements.append("; ".join([*script, to_gql(trial.query.sql, "{}_new".format)]))
+    try:
+        rows = trial.frames.result(trial.statements[-1], None, "fetchall", is_remote=True)
+    finally:
+        trial.frames.result("ROLLBACK", None, "fetchall", is_remote=True)
+    _expect(normalized(rows), trial.rows, trial.query.ordered)
+
+
 def _settings(settings: Settings, trial: Trial) -> None:
     _expect(trial.execute(trial.query.sql, settings), trial.rows, trial.query.ordered)
 
@@ -189,6 +224,8 @@ CHECKS: dict[str, tuple[int, Callable[[Trial], None]]] = {
     "granted": (3, _granted),
     "pandas": (2, partial(_frame, "df")),
     "polars": (2, partial(_frame, "pl")),
+    "interfaces": (8, _interfaces),
+    "transaction": (1, _transaction),
     "rules": (4, partial(_settings, {"genomdb.pushdown": False})),
     "partitions": (3, _partitions),
     "options": (3, _options),

@@ -29,6 +29,15 @@ class Frames:
         self._package: Any = importlib.import_module("genomdb")
         self._remote = self._package.connect(server.url, token=server.token("admin"))
         self._local = self._package.connect(":memory:")
+        flag, location = server.location
+        self._embedded = self._package.connect(location if flag == "--data" else [location])
+
+    def result(self, sql: str, values: list[Any] | None, method: str, is_remote: bool) -> Any:
+        """Returns a result of the server, or of an engine in this process on the same data."""
+        try:
+            return getattr((self._remote if is_remote else self._embedded).sql(sql, values), method)()
+        except self._package.Error as error:
+            raise QueryError(str(error)) from error
 
     def round_trip(self, sql: str, method: str) -> Rows:
         """Converts a result with `df` or `pl`, and returns the rows of a query of that frame."""
@@ -41,3 +50,4 @@ class Frames:
     def close(self) -> None:
         self._remote.close()
         self._local.close()
+        self._embedded.close()

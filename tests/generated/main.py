@@ -15,6 +15,7 @@ from dataset import populate
 from dialect import to_oracle
 from frames import Frames, find_package
 from generators import GENERATORS, WEIGHTED_NAMES, generate
+from interfaces import Interfaces
 from oracle import Oracle
 from report import Report
 from results import QueryError
@@ -60,11 +61,12 @@ def _run_dataset(options: argparse.Namespace, indexes: list[int], directory: Pat
         rows_rng = random.Random(f"{options.seed} dataset {indexes[0] // QUERIES_PER_DATASET}")
         populate(rows_rng, directory, server, oracle)
         frames = stack.enter_context(closing(Frames(server))) if options.has_package else None
+        interfaces = stack.enter_context(closing(Interfaces(server, frames)))
         before = server.distributed_queries()
         for index in indexes:
             rng = Choices(f"{options.seed} query {index}")
             generator = rng.choice(options.only or WEIGHTED_NAMES)
-            trial = checks.Trial(rng, generate(rng, generator), server, oracle, directory, frames)
+            trial = checks.Trial(rng, generate(rng, generator), server, oracle, directory, frames, interfaces)
             try:
                 report.count(trial, compared=checks.run(trial, options.without, options.prefer))
             except (checks.Mismatch, QueryError, ServerLost) as error:

@@ -30,11 +30,11 @@ class ServerLost(Exception):
 
 class Server:
     def __init__(
-        self, connection: HTTPConnection, query_command: list[str | Path], tokens: dict[str, str]
+        self, connection: HTTPConnection, program: Path, location: list[str], tokens: dict[str, str]
     ) -> None:
         self._tokens = tokens
         self._connection = connection
-        self._query_command = query_command
+        self.program, self.location = program, location
         self._queries = 0
         self.url = f"http://{connection.host}:{connection.port}"
 
@@ -54,12 +54,20 @@ class Server:
 
     def execute_locally(self, sql: str) -> None:
         """Runs statements that HTTP refuses, on the server's data directory."""
-        done = subprocess.run([*self._query_command, sql], check=False, capture_output=True, text=True)
+        command: list[str | Path] = [self.program, "query", *self.location, sql]
+        done = subprocess.run(command, check=False, capture_output=True, text=True)
         if done.returncode:
             raise QueryError(done.stderr)
 
     def download(self, sql: str, format_: str | None = None) -> bytes:
         return self._post("/v1/query", {"query": sql} | ({"format": format_} if format_ else {}))
+
+    def fetch(self, request: object, is_kept: bool) -> bytes:
+        """Returns a result as it is streamed, or after the server has kept all of it."""
+        self._request(
+            "POST", "/v1/query", json.dumps(request).encode(), prefer="respond-async, wait=60" * is_kept
+        )
+        return self._response()
 
     def load(self, path: Path, **options: str) -> None:
         self._post(f"/v1/load?{urlencode(options)}", {"path": str(path)})
@@ -76,11 +84,15 @@ class Server:
     def query_count(self) -> int:
         return self._queries
 
-    def _request(self, method: str, route: str, body: bytes | None = None, user: str = "admin") -> None:
+    def _request(
+        self, method: str, route: str, body: bytes | None = None, user: str = "admin", prefer: str = ""
+    ) -> None:
         """Sends a request on a new connection, since the server may have closed an idle one."""
         authorization = {"Authorization": f"Bearer {self._tokens[user]}"} if self._tokens else {}
         self._connection.close()
-        self._connection.request(method, route, body, {"Content-Type": "application/json"} | authorization)
+        self._connection.request(
+            method, route, body, {"Content-Type": "application/json", "Prefer": prefer} | authorization
+        )
 
     def _post(self, route: str, request: object, user: str = "admin") -> bytes:
         try:
@@ -123,13 +135,13 @@ def serve(genomdb: Path, directory: Path, nodes: int = 1, roles: tuple[str, ...]
         for node in range(2, nodes + 1):
             joining = [*command, "--node-id", str(node), "--join", address]
             stack.enter_context(_node(joining, directory / f"data{node}"))
-        place: list[str | Path] = ["--data", directory / "data"]
+        place = ["--data", str(directory / "data")]
         if nodes > 1:
             place = ["--connect", address]
             for action in (["settings", "--moves-per-minute", "600"], ["status", "--wait", "300"]):
                 subprocess.run([genomdb, "cluster", *action, *place], check=True, capture_output=True)
         connection = stack.enter_context(closing(HTTPConnection("127.0.0.1", port, timeout=2 * TIMEOUT_S)))
-        yield Server(connection, [genomdb, "query", *place], tokens)
+        yield Server(connection, genomdb, place, tokens)
 
 
 @contextmanager

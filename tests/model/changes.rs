@@ -129,8 +129,12 @@ impl World {
         let changes = history_since(storage, &*read_catalog(storage)?, version)?
             .into_iter()
             .flat_map(|entry| entry.changes);
-        let sources = changes.filter(|change| change.action == Change::AddSource).zip(inserted);
-        self.table(&name).sources.extend(sources.map(|(change, rows)| Source { name: change.source, rows }));
+        // The history has no uncommitted sources.
+        let mut names =
+            changes.filter(|change| change.action == Change::AddSource).map(|change| change.source);
+        self.table(&name)
+            .sources
+            .extend(inserted.into_iter().map(|rows| Source { name: names.next().flatten(), rows }));
         Ok(())
     }
 
@@ -233,7 +237,7 @@ impl World {
             pick(self.table(&name).sources.iter().filter_map(|source| source.name.clone()), step.value)
                 .unwrap();
         self.run(format!("DROP SOURCE '{source}' FROM {name}"))?;
-        if step.form.is_multiple_of(3) && source.starts_with("file") {
+        if step.form.is_multiple_of(3) && source.starts_with("file") && self.database.session.is_none() {
             return self.run(format!("UNDROP SOURCE '{source}' FROM {name}"));
         }
         self.table(&name).sources.retain(|known| known.name.as_ref() != Some(&source));

@@ -10,7 +10,8 @@ use std::{
 use arrow::util::display::array_value_to_string;
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, CancelToken, Config, Keyring, Node, Observer, Principal, Silent, Statement, backup::Watch,
+    Answer, CancelToken, Config, Keyring, Node, Observer, Principal, Session, Silent, Statement,
+    backup::Watch,
 };
 use genomdb_layout::key::client_key;
 use genomdb_storage::{ClusterNode, NodeConfig, NodeId};
@@ -34,6 +35,8 @@ pub(crate) struct Database {
     members: Vec<ClusterNode>,
     /// The number of requests so far, which go to each node in turn.
     requests: Cell<usize>,
+    /// The session that gets all statements, and its node.
+    pub(crate) session: Option<(Arc<Node>, Session)>,
 }
 
 /// Returns a configuration with which even small sources have several blocks, and the log several segments.
@@ -51,7 +54,7 @@ impl Database {
     pub(crate) fn open(directory: &Path, keys: Option<Keyring>) -> Outcome<Self> {
         let _entered = RUNTIME.enter();
         let node = Arc::new(Node::open(directory, &config(keys))?);
-        Ok(Self { nodes: vec![node], members: Vec::new(), requests: Cell::default() })
+        Ok(Self { nodes: vec![node], members: Vec::new(), requests: Cell::default(), session: None })
     }
 
     pub(crate) fn three_nodes(directory: &Path) -> Outcome<Self> {
@@ -78,16 +81,25 @@ impl Database {
         Ok(())
     }
 
-    pub(crate) fn node(&self) -> &Node {
+    pub(crate) fn node(&self) -> &Arc<Node> {
+        if let Some((node, _)) = &self.session {
+            return node;
+        }
         let number = self.requests.replace(self.requests.get() + 1);
         self.nodes.get(number % self.nodes.len()).unwrap()
+    }
+
+    fn session(&self, node: &Node) -> Session {
+        self.session
+            .as_ref()
+            .map_or_else(|| node.session(Principal::local()), |(_, session)| session.for_one_statement())
     }
 
     /// Runs a statement; returns its rows, with commas between their values.
     pub(crate) fn run(&self, text: &str) -> Outcome<Vec<String>> {
         let (node, observer) = (self.node(), Arc::new(Silent) as Arc<dyn Observer>);
         let answer = async {
-            let session = node.session(Principal::local());
+            let session = self.session(node);
             let Answer::Rows(rows) = node.query(&session, &Statement::parse(text)?, &observer).await? else {
                 return Outcome::Ok(Vec::new());
             };
@@ -123,7 +135,8 @@ impl Database {
 
     /// Compares all that the database has with the model.
     pub(crate) fn check(&self, state: &State) -> Outcome {
-        let catalog = RUNTIME.block_on(self.node().catalog())?;
+        let node = self.node();
+        let catalog = RUNTIME.block_on(node.catalog_in(&self.session(node)))?;
         let mut names = Vec::from_iter(catalog.tables.iter().map(|table| &table.name));
         names.extend(catalog.lifecycle.snapshots.iter().map(|snapshot| &snapshot.name));
         names.sort();

@@ -36,9 +36,10 @@ pub(crate) enum Action {
     CopyDirectory,
     MoveDirectory,
     Reopen,
+    Transaction,
 }
 
-const WEIGHTS: [(Action, u32); 32] = [
+const WEIGHTS: [(Action, u32); 33] = [
     (Action::Create, 6),
     (Action::CreateAs, 2),
     (Action::Load, 6),
@@ -71,6 +72,7 @@ const WEIGHTS: [(Action, u32); 32] = [
     (Action::CopyDirectory, 2),
     (Action::MoveDirectory, 1),
     (Action::Reopen, 2),
+    (Action::Transaction, 12),
 ];
 
 #[derive(Clone, Copy, Debug)]

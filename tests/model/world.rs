@@ -139,6 +139,7 @@ impl World {
     pub(crate) fn apply(&mut self, step: Step) -> Outcome {
         let is_directory = self.setting != Setting::ThreeNodes;
         match step.action {
+            Action::Transaction => self.transaction(step),
             Action::Create => self.create(step),
             Action::CreateAs => self.create_as(step),
             Action::Load => self.load(step),

@@ -1,5 +1,6 @@
 """A server with tokens, and the tools that the tests use on it."""
 
+import copy
 import json
 import os
 import re
@@ -7,10 +8,12 @@ import shutil
 import subprocess
 import threading
 import time
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 import requests
+from adbc_driver_flightsql import dbapi
 from pyarrow import flight
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -27,6 +30,13 @@ def run(*command, check=True, **options):
     return done.stdout if check else done.stdout + done.stderr
 
 
+def gql(*arguments, **options):
+    """Runs the shell; returns its exit code and both outputs."""
+    options = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "input": b""} | options
+    done = subprocess.run(["gql", *arguments], executable=GENOMDB, timeout=PATIENCE_S, check=False, **options)
+    return done.returncode, (done.stdout or b"").decode(errors="replace"), (done.stderr or b"").decode()
+
+
 def until(condition):
     """Polls until a condition holds, and returns its value."""
     deadline = time.monotonic() + PATIENCE_S
@@ -39,12 +49,14 @@ def until(condition):
 class Node:
     def __init__(self, directory, join):
         self.directory, self.data, self.process = directory, directory / "data", None
+        self.address = self.host = "127.0.0.1:0"
+        self.headers = {}
         self.joining = ["--join", join.address] if join else []
         create = [GENOMDB, "token", "create", "admin", "--role", "admin", "--data", self.data]
         self.tokens = join.tokens if join else {"admin": run(*create).strip()}
 
     def start(self, *options, **environment):
-        command = [GENOMDB, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--auth", "on"]
+        command = [GENOMDB, "serve", "--listen", self.address, "--http", self.host, "--auth", "on"]
         command += ["--data", self.data, "--allow-load-from", self.directory, *self.joining, *options]
         environment = os.environ | {"XDG_STATE_HOME": os.devnull} | environment
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment)
@@ -66,7 +78,7 @@ class Node:
 
     def call(self, route, user="admin", headers=None, **options):
         method, path = route.split(" ", 1)
-        headers = self.authorization(user) | (headers or {})
+        headers = self.authorization(user) | self.headers | (headers or {})
         return requests.request(method, self.url + path, headers=headers, timeout=PATIENCE_S, **options)
 
     def post(self, query, user="admin", format="json", headers=None, **more):
@@ -101,3 +113,30 @@ class Node:
     def flight(self, user="admin"):
         headers = [(name.encode(), value.encode()) for name, value in self.authorization(user).items()]
         return flight.connect(f"grpc://{self.host}"), flight.FlightCallOptions(PATIENCE_S, headers=headers)
+
+    def flags(self, user="admin"):
+        return ["--host", self.url, "--token", self.tokens[user]]
+
+    def session(self, user="admin", **parameters):
+        """Returns the same node, whose requests are all of this user, in a new session."""
+        own = copy.copy(self)
+        response = self.call("POST /v1/sessions", user, params=parameters)
+        response.raise_for_status()
+        own.id = response.json()["id"]
+        own.headers = self.authorization(user) | {"x-genomdb-session": own.id}
+        return own
+
+    def adbc(self, cookies=True, transactions=False):
+        options = {"username": "admin", "password": self.tokens["admin"]}
+        options["adbc.flight.sql.rpc.with_cookie_middleware"] = str(cookies).lower()
+        if transactions:
+            options["adbc.flight.sql.rpc.call_header.x-genomdb-transactions"] = "on"
+        return dbapi.connect(f"grpc://{self.host}", db_kwargs=options)
+
+
+def fetch(connection, script, values=None):
+    """Returns the rows of the last statement through a connection of DB-API."""
+    with closing(connection.cursor()) as cursor:
+        for statement in script.split(";"):
+            cursor.execute(statement, values)
+        return [tuple(row) for row in cursor.fetchall()]

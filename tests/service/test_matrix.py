@@ -24,6 +24,7 @@ SHOWN = re.findall(r"kw_(\w+)", re.search(r"show_what = .*", (ROOT / "grammar/sr
 READS = [
     *(f"SHOW {what}" for what in SHOWN),
     *(f"FROM information_schema.{table}" for table in ("tables", "columns", "schemata")),
+    "FROM system.keys",
     *("FROM system.audit_log", "SELECT user FROM system.query_log", "SHOW SAMPLES FROM secret_reads"),
     *(
         "FROM secret_reads",
@@ -145,6 +146,8 @@ def http_requests(node):
         "POST /graphql": bodies(
             {"query": "{ __schema { types { name } } }"}, {"query": "{ sekret_reads { count } }"}
         ),
+        "POST /v1/sessions": plain,
+        "DELETE /v1/sessions/{id}": [({"id": "0"}, {})],
         "POST /v1/tokens": bodies({"name": "other", "role": "admin"}),
         "DELETE /v1/tokens/{name}": [({"name": "admin"}, {})],
     }

@@ -1,0 +1,35 @@
+"""Replaces random literals of a query by parameters."""
+
+import random
+import re
+
+Value = int | float | str | bool
+
+_TOKEN = re.compile(r"""'(?:[^']|'')*'|"[^"]*"|\d+(?:\.\d*)?(?:e[-+]?\d+)?|\w+""")
+# The text before a literal that is syntax, and no value: a position, a file, a part of a type or of a typed literal.
+_SYNTAX = re.compile(
+    r"(\bBY( \d+[A-Z ]*,)*|\b(DATE|TIME|TIMESTAMP|TIMESTAMPTZ|INTERVAL|FROM|JOIN|ESCAPE|IS|IS NOT)|DECIMAL\((\d+,)?) ?$"
+)
+
+
+def with_parameters(rng: random.Random, sql: str) -> tuple[str, list[Value]]:
+    """Returns the query with `$1`, `$2`, …, and their values."""
+    values: list[Value] = []
+    share = rng.choice([0.2, 0.5, 1])
+
+    def replace(token: re.Match[str]) -> str:
+        value = _value(token[0])
+        if value is None or rng.random() > share or _SYNTAX.search(sql[: token.start()][-200:]):
+            return token[0]
+        values.append(value)
+        return f"${len(values)}"
+
+    return _TOKEN.sub(replace, sql), values
+
+
+def _value(token: str) -> Value | None:
+    if token.startswith("'"):
+        return token[1:-1].replace("''", "'")
+    if token[0].isdigit():
+        return int(token) if token.isdigit() else float(token)
+    return {"TRUE": True, "FALSE": False}.get(token.upper())
