@@ -59,6 +59,7 @@ mod call;
 mod column_name;
 mod columns;
 mod data_type;
+mod digits;
 mod earlier_alias;
 mod error;
 mod expression;
@@ -136,7 +137,7 @@ pub(crate) fn lower_to_plan(
     let scope = Scope::new(tables, naming, column_name::first_select(query));
     let lower = Lower::new(text, Names::of(query).with_columns(plain), Some(scope));
     let mut lowered = lower.query(query)?;
-    lower.mark_cells(&mut lowered, query.at.0);
+    lower.mark_cells(&mut lowered, query);
     let statement = sql::Statement::Query(Box::new(lowered));
     Ok((statement, lower.result_names(query)))
 }

@@ -128,6 +128,13 @@ impl Binder {
     pub(super) fn check_division(&self, expr: &Expr, schema: &DFSchema, span: Option<Span>) -> Result<()> {
         let Expr::BinaryExpr(BinaryExpr { left, right, .. }) = expr else { return Ok(()) };
         if ![right, left].iter().all(|operand| value_type(operand, schema).is_integer()) {
+            if let DataType::Decimal128(_, scale) = value_type(expr, schema) {
+                let warning = Warning::new(
+                    WarningCode::IntegerDivision,
+                    format!("a division of decimals drops all but {scale} digits of the fraction"),
+                );
+                return self.warnings.report(warning.with_hint("write a::DOUBLE / b").at(span));
+            }
             return Ok(());
         }
         // Unsigned by signed 64-bit integers divide as decimals.

@@ -114,6 +114,7 @@ impl Lower<'_> {
                         let value = sql::Value::Number(number, false);
                         sql::ValueWithSpan { value, span: self.span(span) }
                     }
+                    None if let Some(decimal) = super::digits::long_integer(text) => return Ok(decimal),
                     None => self.literal(literal),
                 }
             }
@@ -230,10 +231,14 @@ impl Lower<'_> {
             CastStyle::SafeCast => sql::CastKind::SafeCast,
             CastStyle::DoubleColon => sql::CastKind::DoubleColon,
         };
+        let data_type = self.data_type(data_type)?;
+        let is_decimal = self.scope.is_some()
+            && matches!(data_type, sql::DataType::Decimal(_) | sql::DataType::Numeric(_));
+        let exact = super::digits::for_decimal(operand).filter(|_| is_decimal);
         Ok(sql::Expr::Cast {
             kind,
-            expr: self.boxed(operand)?,
-            data_type: self.data_type(data_type)?,
+            expr: exact.map_or_else(|| self.boxed(operand), |exact| Ok(Box::new(exact)))?,
+            data_type,
             format: format.map(|text| sql::CastFormat::Value(self.text_value(text, span))),
         })
     }

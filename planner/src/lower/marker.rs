@@ -3,7 +3,7 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{
     Span,
-    ast::{Expr, ExprKind, FunctionCall, Ident},
+    ast::{Expr, ExprKind, FunctionCall, Ident, Query, QueryBody},
 };
 
 use super::{Lower, Scope};
@@ -59,18 +59,21 @@ impl Lower<'_> {
     }
 
     /// Marks the cells of the rows that an `INSERT` lists. A single row needs no common type.
-    pub(super) fn mark_cells(&self, query: &mut sql::Query, span: Span) {
+    pub(super) fn mark_cells(&self, query: &mut sql::Query, written: &Query) {
         if let Some(Purpose::Insert(columns)) = self.scope.as_ref().and_then(Scope::purpose)
-            && let sql::SetExpr::Values(values) = &mut *query.body
-            && values.rows.len() > 1
+            && let (sql::SetExpr::Values(values), QueryBody::Values(listed)) =
+                (&mut *query.body, &written.body)
         {
-            for (cell, column) in values.rows.iter_mut().flat_map(|row| row.iter_mut().zip(columns)) {
+            let rows = values.rows.iter_mut().zip(&listed.rows);
+            for ((cell, value), column) in
+                rows.flat_map(|(row, listed)| row.iter_mut().zip(listed).zip(columns))
+            {
                 let Some(column) = column.clone() else { continue };
-                *cell = self.mark(
-                    Site::Cell(column),
-                    std::mem::replace(cell, sql::Expr::value(sql::Value::Null)),
-                    span,
-                );
+                let exact = super::digits::for_decimal(value).filter(|_| column.data_type().is_decimal());
+                if exact.is_some() || listed.rows.len() > 1 {
+                    let lowered = std::mem::replace(cell, sql::Expr::value(sql::Value::Null));
+                    *cell = self.mark(Site::Cell(column), exact.unwrap_or(lowered), written.at.0);
+                }
             }
         }
     }
