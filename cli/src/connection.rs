@@ -6,6 +6,7 @@ mod embedded;
 mod failure;
 mod place;
 mod remote;
+mod remote_session;
 mod running;
 mod warnings;
 
@@ -125,7 +126,15 @@ impl Connection {
     pub fn in_transaction(&self) -> bool {
         match self {
             Self::Embedded(embedded) => embedded.session().in_transaction(),
-            Self::Remote(remote) => remote.in_transaction(),
+            Self::Remote(remote) => remote.session.in_transaction(),
+        }
+    }
+
+    /// Keeps the transaction, if there is one, from being committed: a change that was meant for it has failed.
+    pub fn abort_transaction(&self) {
+        match self {
+            Self::Embedded(embedded) => embedded.session().abort_transaction(),
+            Self::Remote(remote) => remote.session.abort(),
         }
     }
 

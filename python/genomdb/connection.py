@@ -7,7 +7,8 @@ import shutil
 import tempfile
 import threading
 import weakref
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _caller, _fork, _frames, _native, _text, arrays, errors
@@ -165,6 +166,20 @@ class Connection:
 
         The options are those of `genomdb load`, such as `sample`, `replace`, `strict` and `on_bad_record`.
         """
+        with self._change():
+            return self._load_source(source, table, options)
+
+    @contextmanager
+    def _change(self) -> Iterator[None]:
+        """Aborts an open transaction if a change fails, even before the database gets it."""
+        try:
+            yield
+        except BaseException:
+            if self._own:
+                self._own.abort_transaction()
+            raise
+
+    def _load_source(self, source: object, table: str | None, options: dict[str, Any]) -> LoadReport:
         if isinstance(source, str | os.PathLike):
             file = os.path.expanduser(source)
             if "://" not in file and not os.path.exists(file):

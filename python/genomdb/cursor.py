@@ -53,7 +53,8 @@ class Cursor(Readable):
 
     def executemany(self, operation: str, seq_of_parameters: Iterable[Parameters]) -> Self:
         """Runs a statement for each row of parameters."""
-        return self._execute(bind_many(operation, seq_of_parameters))
+        with self.connection._change():
+            return self._execute(bind_many(operation, seq_of_parameters))
 
     def _execute(self, statements: Iterable[str]) -> Self:
         if self._is_closed:

@@ -196,6 +196,11 @@ impl Session {
         Ok(self.open.get()?.connection.in_transaction())
     }
 
+    /// Keeps an open transaction from being committed.
+    fn abort_transaction(&self) {
+        self.open.get().into_iter().for_each(|open| open.connection.abort_transaction());
+    }
+
     /// Returns the key-value store.
     fn keys(&self) -> Result<Keys, Error> {
         Ok(Keys(OfProcess::new(self.open.get()?.clone())))

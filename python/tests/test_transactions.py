@@ -28,3 +28,12 @@ def test_a_conflict_can_be_retried(tmp_path):
         one.sql(script)
         one.commit()
         assert other.sql("FROM t ORDER BY n").fetchall() == [(5,), (11,)]
+
+
+def test_a_change_that_fails_in_the_client_aborts(db):
+    for change in lambda: db.load("absent.vcf"), lambda: db.executemany("UPDATE half SET n = ?", [(2,), ()]):
+        db.sql("BEGIN; CREATE TABLE half AS SELECT 1 AS n")
+        with pytest.raises(genomdb.ProgrammingError):
+            change()
+        with pytest.raises(genomdb.Error, match="rolled back"):
+            db.commit()

@@ -182,7 +182,7 @@ def test_large_values_on_several_nodes(start, config):
     settings = {"query.distributed": "always", "datafusion.execution.target_partitions": 2}
     for rows in [
         "long JOIN many USING (k)",
-        "(SELECT i, first_value(seq) OVER (PARTITION BY i // 9000 ORDER BY i) AS seq FROM sparse)",
+        "(SELECT i, first_value(seq) OVER (PARTITION BY i // 9000 ORDER BY i) AS seq FROM sparse WHERE i % 7 < 9)",
     ]:
         query = f"SELECT count(*), min(octet_length(seq) + i) FROM {rows}"
         assert "on nodes" in str(first.sql(f"EXPLAIN {query}", settings=settings))

@@ -14,6 +14,7 @@ import pyarrow as pa
 import pytest
 import requests
 from adbc_driver_flightsql import dbapi
+from institute import VCF
 from node import BAM, GENOMDB, PATIENCE_S, fetch, gql, run, until
 
 SEED = int(os.environ.get("GENOMDB_SEED") or random.randrange(1 << 32))
@@ -140,6 +141,8 @@ def test_a_failed_change_aborts_and_a_failed_query_does_not(node, tmp_path):
             "INSERT INTO keyed VALUES (1)",
             "INSERT INTO absent VALUES (1)",
             "VACUUM",
+            "\\copy keyed from absent.csv\n",
+            "\\timing off\nUPDAT keyed;\\timing off\n",
             "FROM absent",
         ):
             script = f"BEGIN; INSERT INTO keyed VALUES (1); {failing}; COMMIT; FROM keyed"
@@ -178,6 +181,17 @@ def test_the_first_to_commit_wins(node, ours, theirs, rows):
     before = send(node, "FROM t ORDER BY n")
     assert session.post("COMMIT").status_code == (200 if rows else 409)
     assert send(session, "FROM t ORDER BY n") == (rows or before)
+
+
+def test_a_dropped_sample_conflicts_with_a_load(node):
+    node.load(VCF, table="calls", name="a.vcf")
+    session = node.session()
+    session.sql("BEGIN; DROP SAMPLE 'secret_sample' FROM calls")
+    node.load(VCF.replace("\t8\t", "\t9\t"), table="calls", name="b.vcf")
+    assert session.post("COMMIT").status_code == 409
+    session.sql("BEGIN; DROP TABLE calls")
+    assert session.call("POST /v1/load?on_bad_record=skp", data=VCF).status_code == 400
+    assert "rolled back" in session.error("COMMIT")
 
 
 def test_flight_has_transaction_calls_only_on_request(node):

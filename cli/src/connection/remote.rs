@@ -3,19 +3,17 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{
-        Arc, Mutex, PoisonError,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
 use futures::TryStreamExt as _;
 use genomdb_client::{Answer, Client, Error, Problem, QueryId, QueryStatus, Request};
-use genomdb_engine::{SettingChange, grammar::ast::TransactionControl};
+use genomdb_engine::SettingChange;
 
 use super::{
     Event, Failure, Question,
+    remote_session::RemoteSession,
     running::{Events, Running, Whose},
 };
 use crate::args::Parameter;
@@ -30,21 +28,17 @@ type Settings = BTreeMap<String, String>;
 pub struct Remote {
     client: Client,
     settings: Arc<Mutex<Settings>>,
-    in_transaction: Arc<AtomicBool>,
+    pub(super) session: Arc<RemoteSession>,
 }
 
 impl Remote {
     pub(super) fn new(client: Client) -> Self {
-        Self { client, settings: Arc::default(), in_transaction: Arc::default() }
+        Self { client, settings: Arc::default(), session: Arc::default() }
     }
 
     /// Returns the client of the server.
     pub const fn client(&self) -> &Client {
         &self.client
-    }
-
-    pub(super) fn in_transaction(&self) -> bool {
-        self.in_transaction.load(Ordering::Relaxed)
     }
 
     pub(super) async fn close(&self) {
@@ -53,65 +47,24 @@ impl Remote {
 
     pub(super) fn ask(&self, question: Question) -> Running {
         let (client, kept) = (self.client.clone(), Arc::clone(&self.settings));
-        let (id, in_transaction) = (QueryId::random(), Arc::clone(&self.in_transaction));
-        let writes = question.statement.writes();
+        let (id, session, writes) =
+            (QueryId::random(), Arc::clone(&self.session), question.statement.writes());
         Running::start(Whose::Server(client.clone(), id), writes, move |events| async move {
             let settings = kept.lock().unwrap_or_else(PoisonError::into_inner).clone();
-            match question.statement.setting_change() {
-                None => {
-                    let work = answer(&client, &question, &settings, id, &events);
-                    in_session(&client, &in_transaction, &question, &events, work).await
-                }
-                Some(change) => {
-                    let work = async {
-                        let changed = change_setting(&client, &question, settings, change).await?;
-                        *kept.lock().unwrap_or_else(PoisonError::into_inner) = changed.0;
-                        Ok(Some(changed.1.to_owned()))
-                    };
-                    in_session(&client, &in_transaction, &question, &events, work).await
-                }
+            let work = async {
+                let Some(change) = question.statement.setting_change() else {
+                    return answer(&client, &question, &settings, id, &events).await;
+                };
+                let changed = change_setting(&client, &question, settings, change).await?;
+                *kept.lock().unwrap_or_else(PoisonError::into_inner) = changed.0;
+                Ok(Some(changed.1.to_owned()))
+            };
+            if let Some(message) = session.run(&client, &question.statement, Box::pin(work)).await? {
+                events.send(Event::Done(message)).await;
             }
+            Ok(())
         })
     }
-}
-
-/// Runs a statement, and follows its session. A lost one is left only when its transaction ends, so that no statement of
-/// that commits on its own (TXN-3).
-async fn in_session(
-    client: &Client,
-    in_transaction: &AtomicBool,
-    question: &Question,
-    events: &Events,
-    work: impl Future<Output = Result<Option<String>, Failure>>,
-) -> Result<(), Failure> {
-    let control = question.statement.ast().transaction_control();
-    if question.statement.needs_session() {
-        client.begin_session().await.map_err(|error| Failure::of_server(&error, "", 0))?;
-    }
-    in_transaction.fetch_or(control == Some(TransactionControl::Begin), Ordering::Relaxed);
-    let mut report = work.await;
-    let code = report.as_ref().err().map(Failure::kind);
-    // After any other error, the statement may not have reached the transaction.
-    if control.is_some_and(|control| control != TransactionControl::Begin)
-        && matches!(code, None | Some("transaction_conflict" | "invalid" | "session_lost"))
-    {
-        in_transaction.store(false, Ordering::Relaxed);
-    }
-    if code == Some("session_lost") {
-        if in_transaction.load(Ordering::Relaxed) {
-            return report.map(drop).map_err(|failure| failure.with_hint("ROLLBACK ends the transaction"));
-        }
-        let _lost = client.end_session().await;
-        if control == Some(TransactionControl::Rollback) {
-            report = Ok(Some(
-                "ROLLBACK\nwarning: the session has ended, and its temporary objects are gone".to_owned(),
-            ));
-        }
-    }
-    if let Some(message) = report? {
-        events.send(Event::Done(message)).await;
-    }
-    Ok(())
 }
 
 /// Sends the rows of a statement as events, or returns its report.

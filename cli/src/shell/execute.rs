@@ -120,6 +120,10 @@ impl<'r> Shell<'r> {
                 Segment::Statements(text) => self.run_script(&text),
                 Segment::Command { text, statement } => self.run_command(&text, statement),
             };
+            // The part of the script that did not run may have had changes.
+            if self.mode != Mode::Prompt && matches!(done, Err(Stop::Failed(_))) {
+                self.connection.abort_transaction();
+            }
             self.pass(done)?;
         }
         Ok(())

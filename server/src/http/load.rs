@@ -154,8 +154,19 @@ pub(super) async fn load(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Problem> {
-    Problem::unless_allowed(&principal, Role::Writer)?;
-    let (as_lines, session) = (as_lines(&headers)?, RequestSession::of(&app, &principal, &headers)?.session);
+    let session = RequestSession::of(&app, &principal, &headers)?.session;
+    load_in(app, Arc::clone(&session), uri, headers, body).await.inspect_err(|_| session.abort_transaction())
+}
+
+async fn load_in(
+    app: App,
+    session: Arc<Session>,
+    uri: Uri,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, Problem> {
+    Problem::unless_allowed(session.principal(), Role::Writer)?;
+    let as_lines = as_lines(&headers)?;
     let mut parameters = Parameters::of(&uri)?;
     let table = parameters.text("table")?;
     let mut request = LoadRequest {
@@ -183,7 +194,7 @@ pub(super) async fn load(
     }
     let running = match request_body::media_type(&headers)?.as_deref() {
         Some("application/json") => {
-            Problem::unless_allowed(&principal, Role::Admin)?;
+            Problem::unless_allowed(session.principal(), Role::Admin)?;
             let body = axum::body::to_bytes(body, JSON_BYTES_MAX).await;
             let body =
                 body.map_err(|_| Problem::too_large("the body is too long for a request that names a file"))?;

@@ -17,7 +17,9 @@ impl Shell<'_> {
     pub(super) fn copy(&mut self, copy: Copy) -> Result<(), Stop> {
         match copy {
             Copy::To { subject, file, format } => self.copy_to(&subject, Path::new(&file), format),
-            Copy::From { table, file } => self.copy_from(&table, &file),
+            Copy::From { table, file } => {
+                self.copy_from(&table, &file).inspect_err(|_| self.connection.abort_transaction())
+            }
         }
     }
 

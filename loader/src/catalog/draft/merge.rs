@@ -1,6 +1,6 @@
 //! Applies the changes of a draft to a catalog that others have changed since the draft began (TXN-2).
 //!
-//! The first to commit a change of an object wins, except that added sources go with most other changes of their table.
+//! The first to commit a change of an object wins, except that added sources go with each other, and with changes of plain rows.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -92,8 +92,12 @@ fn table(sides: [&Arc<TableEntry>; 3]) -> Option<Arc<TableEntry>> {
         return None;
     }
     let mut heads = sides.map(|side| side.without_sources());
-    // Loads of records also add contigs, fields and tags.
-    if base.kind != TableKind::Rows && added.iter().all(Option::is_some) {
+    if base.kind != TableKind::Rows {
+        // New records may have a sample that the other side has dropped or renamed.
+        if added.contains(&None) {
+            return None;
+        }
+        // Loads also add contigs, fields and tags.
         let mut grown = theirs.without_sources();
         grown.merge_tags(ours.tags.iter().flat_map(|(key, types)| types.iter().map(|own| (*key, *own))));
         let (contigs, schema) =
