@@ -5,6 +5,7 @@ import json
 import socket
 import subprocess
 from io import BytesIO, StringIO
+from urllib.parse import quote
 
 import flightsql
 import pandas as pd
@@ -201,4 +202,19 @@ def test_a_server_that_dies_behind_a_proxy(node, proxy, tmp_path):
         until(rows.exists)
         node.kill()
         assert client.wait(PATIENCE_S) != 0
+    node.start()
+
+
+def test_a_server_that_dies_before_the_first_bytes_of_rows(node):
+    query = quote("SELECT i FROM range(1000000000000) t(i) WHERE i % 999999999999 < 100000")
+    request = f"GET /v1/query?format=parquet&q={query} HTTP/1.0\r\nAuthorization: Bearer {node.tokens['admin']}\r\n\r\n"
+    with (
+        socket.create_connection(node.host.split(":"), PATIENCE_S) as client,
+        client.makefile("rb") as response,
+    ):
+        client.sendall(request.encode())
+        assert response.readline() == b"HTTP/1.0 200 OK\r\n"
+        node.kill()
+        with pytest.raises(ConnectionResetError):
+            response.read()
     node.start()

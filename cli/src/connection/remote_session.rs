@@ -41,7 +41,8 @@ impl RemoteSession {
         let report = self.send(client, statement, work).await;
         let code = report.as_ref().err().map(Failure::kind);
         // After any other error, the statement may not have reached the transaction.
-        if ends && matches!(code, None | Some("transaction_conflict" | "invalid" | "session_lost")) {
+        let has_arrived = matches!(code, None | Some("transaction_conflict" | "invalid" | "session_lost"));
+        if ends && (has_arrived || client.query(&Request::new("ROLLBACK")).await.is_ok()) {
             self.is_in_transaction.store(false, Relaxed);
             self.is_aborted.store(false, Relaxed);
         } else if code.is_some() && statement.writes() && !is_nested {

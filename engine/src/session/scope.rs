@@ -38,11 +38,11 @@ pub(crate) struct Scope<'s> {
 /// The kind of work that enters a [`Scope`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// It needs no tables, as `SET`.
+    /// Work that needs no tables, as `SET`.
     None,
     Read,
     Write,
-    /// It changes temporary objects, which one statement does at a time.
+    /// A change of temporary objects; one runs at a time.
     WriteTemporary,
 }
 

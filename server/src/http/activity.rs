@@ -136,15 +136,17 @@ impl HttpBody for Answer {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        let frame = std::task::ready!(Pin::new(&mut self.body).poll_frame(context));
+        let frame = Pin::new(&mut self.body).poll_frame(context);
         if self.ends_connection {
-            let is_last = frame.as_ref().is_none_or(|frame| {
-                frame.as_ref().is_ok_and(|frame| frame.is_trailers() || self.body.is_end_stream())
+            self.answering.0.0.lock().unframed = Some(match &frame {
+                Poll::Ready(None) => Progress::Complete,
+                Poll::Ready(Some(Ok(frame))) if frame.is_trailers() || self.body.is_end_stream() => {
+                    Progress::Complete
+                }
+                _ => Progress::Partial,
             });
-            self.answering.0.0.lock().unframed =
-                Some(if is_last { Progress::Complete } else { Progress::Partial });
         }
-        Poll::Ready(frame)
+        frame
     }
 
     fn is_end_stream(&self) -> bool {
