@@ -183,7 +183,7 @@ fn generate(script: &str, options: &[&str]) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// Grants (ACCESS-1, ACCESS-2), quotas, the audit log, traces, gRPC, GraphQL, Node, R and streams.
+/// Sessions (TXN-3), grants (ACCESS-1, ACCESS-2), quotas, the audit log, traces, gRPC, GraphQL, Node, R and streams.
 #[test]
 fn shared_service() {
     let Some(python) = python() else { return };
