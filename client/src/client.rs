@@ -160,7 +160,7 @@ impl Client {
 
     /// Returns the error and the warnings of a recent query; `None` if the server does not know it.
     ///
-    /// A response that breaks off cannot name its cause, and proxies drop the warnings that follow the rows.
+    /// A truncated response cannot name its cause, and proxies drop the warnings that follow the rows.
     ///
     /// # Errors
     ///

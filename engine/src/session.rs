@@ -195,7 +195,8 @@ impl Session {
         self.shared.budget.as_ref()
     }
 
-    pub(crate) fn is_kept_by_server(&self) -> bool {
+    /// Whether this is a [kept session](Node::kept_session).
+    pub fn is_kept_by_server(&self) -> bool {
         self.budget().is_some()
     }
 

@@ -28,8 +28,7 @@ use super::{
     openapi::{Asking, Operating},
     problem::Problem,
     query::Request,
-    request_body,
-    session::RequestSession,
+    request_body, session,
     statement::{self, Submitted},
 };
 
@@ -126,7 +125,7 @@ pub(super) async fn begin_download(
             let request = Request { format, ..Request::new(query) };
             Submitted::new(
                 &app,
-                RequestSession::of(&app, &principal, &headers)?,
+                session::of_request(&app, &principal, &headers)?,
                 &request,
                 &no_headers,
                 true,

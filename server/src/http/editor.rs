@@ -17,8 +17,7 @@ use super::{
     App, on_behalf,
     openapi::Operating,
     problem::{Details, Problem},
-    request_body,
-    session::RequestSession,
+    request_body, session,
 };
 
 /// The most statements that one request plans, or runs to list one kind of names.
@@ -68,7 +67,7 @@ pub(super) async fn complete(
     if !query.is_char_boundary(offset) {
         return Err(Problem::bad_request("`offset` is inside a character, or past the end of the text"));
     }
-    let session = RequestSession::of(&app, &principal, &headers)?.session;
+    let session = session::of_request(&app, &principal, &headers)?;
     let context = completion::context(&query, offset);
     let mut offers = Vec::new();
     for wanted in &context.wanted {
@@ -154,7 +153,7 @@ pub(super) async fn check_script(
     let (statements, problem) = match Statement::parse_script(&query) {
         Ok(statements) => {
             let problem =
-                plan(&app, RequestSession::of(&app, &principal, &headers)?.session, &statements).await.err();
+                plan(&app, session::of_request(&app, &principal, &headers)?, &statements).await.err();
             (statements, problem)
         }
         Err(error) => (Vec::new(), Some(Problem::of_statement(&error, &query))),
@@ -172,10 +171,16 @@ async fn plan(app: &App, session: Arc<Session>, statements: &[Statement]) -> Res
     // A change may create the tables of the queries behind it.
     let before =
         statements.iter().take_while(|statement| StatementKind::of(statement) != StatementKind::Change);
-    for statement in before.take(STATEMENTS_MAX) {
-        let ast::Statement::Query(query) = statement.ast() else { continue };
-        let catalog =
-            app.node.catalog_in(&session).await.map_err(|error| Problem::of_statement(&error, ""))?;
+    let queries = Vec::from_iter(before.take(STATEMENTS_MAX).filter_map(|statement| match statement.ast() {
+        ast::Statement::Query(query) => Some((statement, query)),
+        _ => None,
+    }));
+    // An aborted transaction has no catalog, and its ROLLBACK must pass.
+    if queries.is_empty() {
+        return Ok(());
+    }
+    let catalog = app.node.catalog_in(&session).await.map_err(|error| Problem::of_statement(&error, ""))?;
+    for (statement, query) in queries {
         // Planning reads files for their columns, which takes too long for each keystroke.
         let read = Relation::closure(&catalog, Relation::named_by(&catalog, query, statement.script()));
         if !read.iter().any(|relation| matches!(relation, Relation::File(..))) {

@@ -32,7 +32,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use self::progress::{Latest, Told};
 use super::{
     App, format, idempotency, openapi::Loading, parameters::Parameters, problem::Problem, query::QUERY_ID,
-    request_body, session::RequestSession,
+    request_body, session,
 };
 
 /// The longest body that names a file of the server.
@@ -154,7 +154,7 @@ pub(super) async fn load(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Problem> {
-    let session = RequestSession::of(&app, &principal, &headers)?.session;
+    let session = session::of_request(&app, &principal, &headers)?;
     load_in(app, Arc::clone(&session), uri, headers, body).await.inspect_err(|_| session.abort_transaction())
 }
 

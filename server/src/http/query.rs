@@ -16,7 +16,7 @@ use serde_json::{Value, value::RawValue};
 use utoipa::ToSchema;
 
 use super::{
-    App, openapi::Answered, own_address, problem::Problem, request_body::decoded, session::RequestSession,
+    App, openapi::Answered, own_address, problem::Problem, request_body::decoded, session,
     statement::Submitted,
 };
 
@@ -148,7 +148,7 @@ async fn answer(
 ) -> Result<Response, Problem> {
     let prefer = Prefer::of(headers);
     let submitted =
-        Submitted::new(app, RequestSession::of(app, principal, headers)?, &request, headers, only_reads)?;
+        Submitted::new(app, session::of_request(app, principal, headers)?, &request, headers, only_reads)?;
     if prefer.later {
         submitted.later(app, principal, prefer.wait, own_address::prefix(headers)).await
     } else {

@@ -17,26 +17,17 @@ use crate::sessions::{IDLE_MAX, random_name};
 const SESSION: HeaderName = HeaderName::from_static("x-genomdb-session");
 const WAY: &str = "http";
 
-/// The session of a request.
-#[derive(Clone)]
-pub(super) struct RequestSession {
-    pub(super) session: Arc<Session>,
-    /// Whether it outlives the request.
-    pub(super) is_kept: bool,
-}
-
-impl RequestSession {
-    /// Returns the session that a request names, or else a new one.
-    pub(super) fn of(app: &App, principal: &Principal, headers: &HeaderMap) -> Result<Self, Problem> {
-        let Some(id) = only(headers, &SESSION)? else {
-            return Ok(Self { session: unnamed(app, principal), is_kept: false });
-        };
-        let found = app.sessions.find(app.sessions.key(principal, WAY, &String::from_utf8_lossy(id)));
-        found.map(|session| Self { session, is_kept: true }).ok_or_else(|| {
-            let detail = "the session has ended, or is that of another node; its temporary objects and uncommitted changes are gone";
-            Problem::new(StatusCode::GONE, "session_lost", detail)
-        })
-    }
+/// Returns the session that a request names, or else a new one.
+pub(super) fn of_request(
+    app: &App,
+    principal: &Principal,
+    headers: &HeaderMap,
+) -> Result<Arc<Session>, Problem> {
+    let Some(id) = only(headers, &SESSION)? else { return Ok(unnamed(app, principal)) };
+    app.sessions.find(app.sessions.key(principal, WAY, &String::from_utf8_lossy(id))).ok_or_else(|| {
+        let detail = "the session has ended, or is that of another node; its temporary objects and uncommitted changes are gone";
+        Problem::new(StatusCode::GONE, "session_lost", detail)
+    })
 }
 
 /// Returns a session for one request.

@@ -31,7 +31,6 @@ use super::{
     queries::Listed,
     query::{QUERY_ID, Request},
     results::{Later, Results},
-    session::RequestSession,
 };
 use crate::{server_files, warnings};
 
@@ -63,7 +62,7 @@ enum Begun {
 impl Submitted {
     pub(super) fn new(
         app: &App,
-        RequestSession { session, is_kept }: RequestSession,
+        session: Arc<Session>,
         request: &Request,
         headers: &HeaderMap,
         only_reads: bool,
@@ -83,7 +82,7 @@ impl Submitted {
                 format => format,
             }
         };
-        allow(&statement, only_reads, is_kept)?;
+        allow(&statement, only_reads, session.is_kept_by_server())?;
         let parameters =
             json_parameters(request.params.iter().map(|value| value.get())).map_err(Problem::bad_request)?;
         let (node, principal) = (Arc::clone(&app.node), &session.principal().clone());
