@@ -10,13 +10,13 @@ mod linkage;
 mod rosters;
 mod sample_counts;
 mod sample_qc;
-mod score;
+pub(crate) mod score;
 mod trios;
 
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array as _, ArrayRef, AsArray as _, ListArray, RecordBatch, UInt32Array},
+    array::{ArrayRef, RecordBatch, UInt32Array},
     compute::take,
     datatypes::SchemaRef,
 };
@@ -25,17 +25,17 @@ use datafusion::{
     common::{Result, internal_datafusion_err, internal_err},
     execution::memory_pool::MemoryReservation,
 };
-use genomdb_genome::variant::Genotype;
-use genomdb_planner::table_functions::Analysis;
+use genomdb_genome::{Karyotype, variant::Genotype};
+use genomdb_planner::{Warnings, alleles::strings as alternatives, table_functions::Analysis};
 
 use crate::interval_operator::Begun;
 
-/// Begins an analysis other than a cohort.
+/// Begins an analysis other than a cohort or a score.
 pub(crate) fn begin(
-    analysis: &Analysis,
+    (analysis, karyotype): (&Analysis, &Arc<Karyotype>),
     classes: Option<Arc<SampleClasses>>,
     schema: SchemaRef,
-    memory: MemoryReservation,
+    (memory, warnings): (MemoryReservation, Warnings),
 ) -> Result<Begun> {
     Ok(match analysis {
         Analysis::CountBySample { condition, is_by_genotype } => Begun::Sweep(Box::new(
@@ -45,17 +45,28 @@ pub(crate) fn begin(
             Begun::Sweep(Box::new(by_variant::ByVariant::new(schema, classes)))
         }
         Analysis::SampleQc => Begun::Sweep(Box::new(sample_qc::SampleQc::new(schema, memory))),
-        Analysis::Score => Begun::Sweep(Box::new(score::Score::new(schema))),
-        Analysis::Trios(test, trios) => {
-            Begun::Sweep(Box::new(trios::Trios::new(schema, *test, Arc::clone(trios))))
+
+        Analysis::Trios(test, trios) => Begun::Sweep(Box::new(trios::Trios::new(
+            schema,
+            (*test, Arc::clone(trios)),
+            Arc::clone(karyotype),
+            warnings,
+        ))),
+        Analysis::Kinship { samples, min } => Begun::Staged(Box::new(kinship::Kinship::new(
+            schema,
+            samples,
+            min.map(f64::from_bits),
+            (memory, warnings),
+        ))),
+        Analysis::Linkage { window, min } => Begun::Staged(Box::new(linkage::Linkage::new(
+            schema,
+            *window,
+            f64::from_bits(*min),
+            (memory, warnings),
+        ))),
+        Analysis::Cohort(_) | Analysis::Score => {
+            return internal_err!("{} has an operator of its own", analysis.name());
         }
-        Analysis::Kinship { samples, min } => {
-            Begun::Staged(Box::new(kinship::Kinship::new(schema, samples, min.map(f64::from_bits), memory)))
-        }
-        Analysis::Linkage { window, min } => {
-            Begun::Staged(Box::new(linkage::Linkage::new(schema, *window, f64::from_bits(*min), memory)))
-        }
-        Analysis::Cohort(_) => return internal_err!("a cohort reads its rows itself"),
     })
 }
 
@@ -78,17 +89,8 @@ fn beside(
     Ok(RecordBatch::try_new(Arc::clone(schema), shown.into_iter().chain(computed).collect())?)
 }
 
-/// Returns the alleles of ALT in a row; one that is missing is `.`.
-fn alternatives(lists: &ListArray, row: usize) -> impl ExactSizeIterator<Item = &str> + Clone {
-    let (texts, start) = (
-        lists.values().as_string::<i32>(),
-        lists.value_offsets().get(row).map_or(0, |start| *start as usize),
-    );
-    let length = if lists.is_valid(row) { lists.value_length(row) as usize } else { 0 };
-    (start..start + length).map(|index| if texts.is_valid(index) { texts.value(index) } else { "." })
-}
-
-/// A genotype by its alleles other than the reference's; a haploid one counts as homozygous.
+/// A genotype by its alleles other than the reference's; a haploid one counts as homozygous, and a polyploid
+/// one as missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Dosage {
     None,
@@ -100,7 +102,7 @@ enum Dosage {
 impl Dosage {
     fn of(text: &[u8]) -> Self {
         match Genotype::of(text) {
-            Genotype { missing: 1.., .. } => Self::Missing,
+            Genotype { missing: 1.., .. } | Genotype { ploidy: 3.., .. } => Self::Missing,
             Genotype { alternative: 0, .. } => Self::None,
             Genotype { alternative, ploidy, .. } if alternative == ploidy => Self::All,
             Genotype { .. } => Self::Some,

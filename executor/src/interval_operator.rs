@@ -56,8 +56,13 @@ use futures::{StreamExt, TryStreamExt};
 use genomdb_planner::table_functions::{Analysis, Descriptor, Division, Kernel, Operation, PLACE_COLUMNS};
 
 use crate::{
-    analysis::{self, SampleClasses, cohort::Cohort},
+    analysis::{
+        self, SampleClasses,
+        cohort::Cohort,
+        score::{self, Score},
+    },
     distributed::Pieces,
+    resources::usage::Usage,
     scan::DynamicRegions,
 };
 pub(crate) use order::in_genome_order;
@@ -125,9 +130,14 @@ async fn begin(
     descriptor: &Descriptor,
     schema: SchemaRef,
     (other, classes): (&[RecordBatch], Option<Arc<SampleClasses>>),
-    memory: MemoryReservation,
+    (memory, context): (MemoryReservation, &TaskContext),
 ) -> Result<Begun> {
+    let warnings = Usage::of(context).warnings().clone();
     match &descriptor.kernel {
+        Kernel::Score(options) => {
+            let threads = context.session_config().target_partitions();
+            Ok(Begun::Staged(Box::new(Score::new(schema, (*options, other), threads, (memory, warnings))?)))
+        }
         _ if descriptor.is_by_key => {
             Ok(Begun::Sweep(Box::new(by_key::ByKey::new(descriptor, schema, other, memory)?)))
         }
@@ -135,7 +145,7 @@ async fn begin(
             Ok(Begun::Each(Arc::new(nearest::Nearest::new(schema, options.clone(), other, memory).await?)))
         }
         Kernel::Operation(Operation::Genotypes(analysis)) => {
-            analysis::begin(analysis, classes, schema, memory)
+            analysis::begin((analysis, &descriptor.karyotype), classes, schema, (memory, warnings))
         }
         kernel => start(kernel, schema, other, memory),
     }
@@ -254,13 +264,16 @@ impl ExecutionPlan for IntervalExec {
         let metrics = BaselineMetrics::new(&self.metrics, partition);
         if let Kernel::Operation(Operation::Genotypes(Analysis::Cohort(options))) = descriptor.kernel {
             let (input, pieces) = (Arc::clone(first), self.pieces.clone());
+            let (karyotype, positions) = (descriptor.karyotype, self.inputs.get(1).cloned());
             let sites =
-                Cohort { options, input, is_scanned: !self.needs_sort, pieces, schema }.batches(context);
+                Cohort { options, karyotype, positions, input, is_scanned: !self.needs_sort, pieces, schema }
+                    .batches(context);
             let sites = sites.map_ok(move |batch| batch.record_output(&metrics));
             return Ok(make_cooperative(Box::pin(RecordBatchStreamAdapter::new(self.schema(), sites))));
         }
         let (second, regions) = (self.inputs.get(1).map(Arc::clone), self.regions.clone());
-        let rows = first.execute(partition, Arc::clone(&context))?;
+        let (narrowed, of_weights) = score::narrowed(&descriptor.kernel, first)?.unzip();
+        let rows = narrowed.as_ref().unwrap_or(first).execute(partition, Arc::clone(&context))?;
         let config = context.session_config();
         let limits = (config.batch_size(), config.target_partitions());
         let started = async move {
@@ -277,8 +290,11 @@ impl ExecutionPlan for IntervalExec {
             if let Some((regions, gap)) = regions {
                 regions.set(divided::stretches(&other, gap)?);
             }
+            if let Some(regions) = of_weights {
+                regions.set(score::positions(&other)?);
+            }
             // An operation keeps less of the second table than its rows.
-            let begun = begin(&descriptor, schema, (&other, classes), memory.new_empty()).await?;
+            let begun = begin(&descriptor, schema, (&other, classes), (memory.new_empty(), &context)).await?;
             drop((other, memory));
             Ok::<_, DataFusionError>(sweep::batches(begun, rows, limits, metrics))
         };

@@ -9,11 +9,13 @@
 
 pub mod alignment;
 mod arena;
+pub mod bases;
 mod contigs;
 mod decimal;
 pub mod feature;
 mod header_line;
 mod interval;
+mod karyotype;
 mod line;
 pub mod masked;
 mod other_names;
@@ -28,6 +30,7 @@ pub use contigs::{Contig, ContigId, Contigs, ContigsError, alias_key};
 pub use decimal::{decimal_word, put_decimal, put_integer};
 pub use header_line::header_lines;
 pub use interval::{Interval, InvertedInterval};
+pub use karyotype::{Karyotype, ParseKaryotypeError};
 pub use line::{Line, LineHead, Lines};
 pub use other_names::other_names;
 pub use position::{OutOfRange, Position};

@@ -1,7 +1,11 @@
 //! Variants: the fields in the INFO and FORMAT columns of VCF, and what their values are.
 
+mod allele;
+mod annotation;
 mod calls;
 mod change;
+mod field_merger;
+mod field_rule;
 mod genotype;
 mod number;
 mod record_kind;
@@ -11,10 +15,14 @@ use std::sync::Arc;
 
 use arrow_schema::{DataType, Field};
 
+pub use allele::{Allele, DESCRIBING_FIELDS, Site, is_breakend, spans_bases};
+pub use annotation::{ANNOTATION_FIELDS, Annotation, annotation_parts};
 pub use calls::{
     Calls, CallsBuilder, CallsForm, GenotypeDictionary, LEFT_OUT, Roster, each_bit, has_bit, set_bit,
 };
 pub use change::{AlleleKind, Change, left_align};
+pub use field_merger::{FieldMerger, MergedValue};
+pub use field_rule::FieldRule;
 pub use genotype::{Genotype, GenotypeClass};
 pub use number::{Number, declared_numbers, numbers};
 pub use record_kind::{Inheritance, RecordKind, is_placeholder};

@@ -46,7 +46,8 @@ use genomdb_grammar::Span;
 use parking_lot::Mutex;
 
 use crate::{
-    ColumnMetadata, Warnings,
+    ColumnMetadata, WarningCode, Warnings,
+    alleles::describe::described,
     contigs::matching::{ContigColumn, match_contigs},
 };
 
@@ -91,6 +92,8 @@ pub(crate) enum Site {
     Parameter(DataType),
     /// The `cigar` of a table, followed by its `start`, `end` and `attributes`, which stand in for that of features.
     Cigar,
+    /// The `alt` of a table, followed by its `info`, which describes symbolic alleles.
+    Alleles,
     /// The column `info` of a call of `consequences`, followed by its other arguments.
     Consequences,
     /// An expression of aggregates, for its value without any row.
@@ -249,20 +252,16 @@ impl Binder {
             Site::OtherMeaning { is_alias } => {
                 expr = column_case::or_other(expr, arguments.next(), is_alias, schema)?
             }
-            Site::Constant { rows } => {
-                if let Some(rows) =
-                    self.rows(rows).filter(|rows| rows.num_rows() > 0 && rows.num_columns() > 0)
-                {
-                    expr = Expr::Literal(ScalarValue::try_from_array(rows.column(0), 0)?, None);
-                }
-            }
+            Site::Constant { rows } => expr = self.first_value(rows)?.unwrap_or(expr),
             Site::Parameter(data_type) => {
                 if let Expr::Placeholder(placeholder) = &mut expr {
                     placeholder.field = Some(Arc::new(Field::new("", data_type, true)));
                 }
             }
             Site::Cigar => expr = calls::cigar_of(expr, arguments.collect(), schema)?,
+            Site::Alleles => expr = described(expr, arguments.next(), schema),
             Site::Consequences => {
+                self.warnings.watch(WarningCode::OtherAllele, "", span);
                 let metadata = self.metadata(&expr, schema);
                 expr =
                     crate::functions::consequences::call(expr, &Vec::from_iter(arguments), metadata, schema)?;

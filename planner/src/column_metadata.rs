@@ -165,7 +165,7 @@ impl ColumnMetadata {
     /// If a header cannot be read.
     pub fn numbers(&self) -> Result<impl Fn(&str) -> Option<Number> + use<>> {
         let numbers = self.definitions.as_ref().map(Definitions::numbers).transpose()?.unwrap_or_default();
-        Ok(move |field: &str| numbers.get(field)?.in_source(None))
+        Ok(move |field: &str| numbers.get(field)?.in_source(Some("")).number())
     }
 
     /// Returns the names of the samples, each once.

@@ -35,7 +35,7 @@ use crate::{
         result_names, tag_views,
     },
     explain_call,
-    functions::{self, left_aligned, pattern, split_fields},
+    functions::{self, pattern},
     lower::{
         ColumnName, KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan, names_in,
     },
@@ -184,7 +184,7 @@ impl<'a> Context<'a> {
         let operators = own.into_iter().chain(state.expr_planners().iter().cloned()).collect();
         let own: [Arc<dyn RelationPlanner>; 2] = [
             Arc::new(Sampling(tables.sample_seed().into())),
-            Arc::new(BoundTableFunctions::new(Arc::clone(&binder))),
+            Arc::new(BoundTableFunctions::new(Arc::clone(&binder), tables.references())),
         ];
         let relations = own.into_iter().chain(state.relation_planners().iter().cloned()).collect();
         Self { state, tables, depth: 0, moment: None, naming, binder, operators, relations }
@@ -245,8 +245,7 @@ impl Context<'_> {
         bind::function(name)
             .or_else(|| pattern::function(name))
             .or_else(|| self.binder.function_named(name))
-            .or_else(|| split_fields::function(name))
-            .or_else(|| left_aligned::function(name, || self.tables.references()))
+            .or_else(|| crate::alleles::normalize::function(name, || self.tables.references()))
     }
 
     /// Returns a table whose fields lead to their metadata.

@@ -17,8 +17,8 @@ mod genotype;
 mod genotype_class;
 mod genotype_counts;
 mod identity;
+pub(crate) mod internal;
 mod interval;
-pub(crate) mod left_aligned;
 mod list;
 pub(crate) mod pattern;
 pub(crate) mod pick_samples;
@@ -32,7 +32,6 @@ mod regexp;
 mod samples;
 mod sequence;
 mod soft_clips;
-pub(crate) mod split_fields;
 mod tags;
 mod variant;
 

@@ -1,5 +1,6 @@
 //! Turns GQL's syntax tree and a catalog into a logical plan, and its regions into a list of gets; no I/O.
 
+pub mod alleles;
 mod bind;
 mod column_metadata;
 mod context;

@@ -18,6 +18,7 @@ mod places;
 mod reads;
 mod relation;
 mod resize;
+mod score;
 mod statistics;
 mod trios;
 mod variants;
@@ -37,6 +38,7 @@ pub use operation::{
 };
 pub(crate) use relation::BoundTableFunctions;
 pub use relation::TableFunctionPlanner;
+pub use score::{ScoreOptions, WeightModel};
 
 /// One table function: its name, parameters and purpose, with an example.
 #[derive(Debug)]

@@ -162,6 +162,8 @@ struct Finding {
     /// Start and end, or nothing.
     #[prost(uint64, repeated, tag = "4")]
     span: Vec<u64>,
+    #[prost(uint64, optional, tag = "5")]
+    count: Option<u64>,
 }
 
 impl Progress {
@@ -171,6 +173,7 @@ impl Progress {
             span: warning.span.iter().flat_map(|span| [span.start as u64, span.end as u64]).collect(),
             message: warning.message,
             hint: warning.hint,
+            count: warning.count,
         };
         let Used { blocks_read, blocks_planned, blocks_known, bytes_read, rows_read, memory, .. } = used;
         let used = vec![blocks_read, blocks_planned, blocks_known, bytes_read, rows_read, memory];
@@ -188,6 +191,7 @@ impl Progress {
             let (code, _) = WarningCode::ALL.iter().find(|(_, name)| *name == finding.code)?;
             let mut warning = Warning::new(*code, &finding.message);
             warning.hint.clone_from(&finding.hint);
+            warning.count = finding.count;
             if let [start, end] = finding.span[..] {
                 warning.span = Some(TextSpan::new(start as usize, end as usize));
             }

@@ -193,10 +193,18 @@ async fn watch(
     agree: mpsc::UnboundedSender<()>,
 ) -> Result<()> {
     let lost = |cause: &dyn Display| RemoteError::lost(node, cause).portable();
+    let mut counts = std::collections::HashMap::new();
     loop {
         let progress = next(&mut reports).await.map_err(|status| lost(&status.message()))?;
         counted.update(progress.used())?;
-        progress.warnings().try_for_each(|warning| counted.usage.warnings().report(warning))?;
+        for mut warning in progress.warnings() {
+            // Each report has the node's counts so far.
+            if let Some(count) = warning.count {
+                let before = counts.insert(warning.finding().to_owned(), count).unwrap_or(0);
+                warning = warning.with_count(count.saturating_sub(before));
+            }
+            counted.usage.warnings().report(warning)?;
+        }
         match progress.goes_on {
             Some(true) => _ = agree.unbounded_send(()),
             Some(false) => return Err(RemoteError::large_value().portable()),

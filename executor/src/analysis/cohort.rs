@@ -4,12 +4,14 @@
 //! The rows of all sources need not be merged one by one for that. The blocks of a scan come in the order of their first
 //! starts, so every position before the last block's start is complete.
 
-mod fields;
+mod grouping;
 mod info;
 mod input;
 mod parts;
+mod ploidy;
 mod rows;
 mod sites;
+mod spans;
 
 use std::{
     cmp::Reverse,
@@ -24,18 +26,23 @@ use datafusion::{
     physical_plan::ExecutionPlan,
 };
 use futures::{Stream, TryStreamExt as _};
+use genomdb_genome::Karyotype;
 use genomdb_planner::table_functions::CohortOptions;
 
 use crate::{
     distributed::Pieces,
     resources::{reactor::off_the_reactor, usage::Usage},
 };
+use input::Input;
 use parts::{Cursor, Divider, Step};
 use sites::Sites;
 
 /// The rows of one cohort, or of a task's pieces of it.
 pub(crate) struct Cohort {
     pub(crate) options: Arc<CohortOptions>,
+    pub(crate) karyotype: Arc<Karyotype>,
+    /// Positions that get a row even without a record. Rows that overlap none need not be returned.
+    pub(crate) positions: Option<Arc<dyn ExecutionPlan>>,
     /// The rows in genome order, with their coordinates first.
     pub(crate) input: Arc<dyn ExecutionPlan>,
     /// Whether these places are those of a scan.
@@ -48,12 +55,16 @@ impl Cohort {
     /// Returns the sites.
     pub(crate) fn batches(self, context: Arc<TaskContext>) -> impl Stream<Item = Result<RecordBatch>> + Send {
         let begun = async move {
-            let (rows, wanted) = input::rows(&self, &context).await?;
+            let positions = match &self.positions {
+                Some(rows) => Some(super::score::positions(
+                    &rows.execute(0, Arc::clone(&context))?.try_collect::<Vec<_>>().await?,
+                )?),
+                None => None,
+            };
+            let (rows, wanted) = Input::open(&self, positions.as_ref(), &context).await?;
             let memory = MemoryConsumer::new("cohort").register(context.memory_pool());
             let warnings = Usage::of(&context).warnings().clone();
-            let sites = off_the_reactor(|| {
-                Sites::new(Arc::clone(&self.options), Arc::clone(&self.schema), warnings)
-            })?;
+            let sites = off_the_reactor(|| Sites::new(&self, positions, warnings))?;
             let divider = Divider::new(&self, wanted, memory);
             let walk = Walk {
                 sites,
@@ -69,7 +80,7 @@ impl Cohort {
                             return Ok::<_, DataFusionError>(Some((batch, (walk, rows))));
                         }
                         let Some(more) = &mut rows else { return walk.sites.finish().map(|()| None) };
-                        match more.try_next().await? {
+                        match more.next(walk.sites.ploidies.as_mut()).await? {
                             Some((batch, start)) => walk.steps.extend(walk.divider.steps(
                                 &batch,
                                 start,
@@ -103,7 +114,16 @@ impl Walk {
         loop {
             let ends_contig = self.steps.front().map_or(is_last, |step| step.contig != self.sites.contig);
             let start = self.cursors.peek().map(|cursor| cursor.0.start());
-            if let Some(start) = start.filter(|start| ends_contig || *start < self.complete) {
+            let start = start.filter(|start| ends_contig || *start < self.complete);
+            self.sites.add_positions_before(start.unwrap_or(if ends_contig {
+                i64::MAX
+            } else {
+                i64::MIN
+            }))?;
+            if self.sites.rows.is_full() {
+                return self.sites.take();
+            }
+            if let Some(start) = start {
                 while let Some(mut cursor) =
                     self.cursors.peek_mut().filter(|cursor| cursor.0.start() == start)
                 {
@@ -113,9 +133,6 @@ impl Walk {
                     }
                 }
                 self.sites.add_position(start, &mut records)?;
-                if self.sites.rows.is_full() {
-                    return self.sites.take();
-                }
                 continue;
             }
             if ends_contig {
@@ -124,7 +141,14 @@ impl Walk {
                     return Ok(Some(batch));
                 }
             }
-            let Some(Step { contig, cursors, complete }) = self.steps.pop_front() else { return Ok(None) };
+            let without_records = || {
+                let contig = self.sites.unvisited_contig().filter(|_| is_last)?;
+                Some(Step { contig, cursors: Vec::new(), complete: i64::MAX })
+            };
+            let Some(Step { contig, cursors, complete }) = self.steps.pop_front().or_else(without_records)
+            else {
+                return Ok(None);
+            };
             (self.sites.contig, self.complete) = (contig, complete);
             self.cursors.extend(cursors.into_iter().map(Reverse));
         }

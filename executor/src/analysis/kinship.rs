@@ -17,7 +17,8 @@ use datafusion::{
     common::{Result, exec_datafusion_err},
     execution::memory_pool::MemoryReservation,
 };
-use genomdb_planner::genotypes::PackedArray;
+use genomdb_genome::variant::Genotype;
+use genomdb_planner::{Warning, WarningCode, Warnings, genotypes::PackedArray};
 use parking_lot::Mutex;
 use planes::{Chunk, CommonVariants};
 use rare::{IndexedVariants, RareVariants};
@@ -70,6 +71,7 @@ pub(super) struct Kinship {
     samples: Arc<[String]>,
     min: Option<f64>,
     memory: MemoryReservation,
+    warnings: Warnings,
     rosters: Rosters,
     /// For each roster, the sample at each position.
     indexes: Vec<Vec<Option<u32>>>,
@@ -88,7 +90,7 @@ impl Kinship {
         schema: SchemaRef,
         samples: &Arc<[String]>,
         min: Option<f64>,
-        memory: MemoryReservation,
+        (memory, warnings): (MemoryReservation, Warnings),
     ) -> Self {
         let (count, samples) = (samples.len(), Arc::clone(samples));
         let height = (BAND_PAIRS_MAX / count.max(1)).clamp(1, BAND_SAMPLES_MAX);
@@ -106,6 +108,7 @@ impl Kinship {
             samples,
             min,
             memory,
+            warnings,
             rosters,
             indexes,
             variants,
@@ -126,7 +129,15 @@ impl Kinship {
             names.map(|name| known.get(name?).copied()).collect()
         });
         let sizes: Vec<usize> = self.indexes.iter().map(|indexes| indexes.iter().flatten().count()).collect();
+        let (mut haploid, mut polyploid) = (0, 0);
         for (_, roster, calls) in rows {
+            for (text, count) in calls.genotypes() {
+                match Genotype::of(text) {
+                    Genotype { missing: 0, ploidy: 1, .. } => haploid += u64::from(count),
+                    Genotype { missing: 0, ploidy: 3.., .. } => polyploid += u64::from(count),
+                    _ => {}
+                }
+            }
             let dosages: Vec<Dosage> = calls.genotypes().map(|(text, _)| Dosage::of(text)).collect();
             let usual = if dosages.first() == Some(&Dosage::All) { Dosage::All } else { Dosage::None };
             let call = |code: usize| match *dosages.get(code)? {
@@ -160,7 +171,13 @@ impl Kinship {
             }
             self.add_variant(&mut others);
         }
-        Ok(())
+        let finding = "`kinship` needs heterozygous calls, and took haploid ones for homozygous";
+        self.warnings.report(Warning::new(WarningCode::AssumedInput, finding).with_count(haploid))?;
+        self.warnings.skipped(
+            "`kinship` skipped calls whose ploidy is above two",
+            polyploid,
+            Some("KING is defined for diploids"),
+        )
     }
 
     fn add_variant(&mut self, others: &mut [(u32, Call)]) {

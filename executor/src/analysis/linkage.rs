@@ -10,8 +10,8 @@ use arrow::{
     datatypes::SchemaRef,
 };
 use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
-use genomdb_genome::variant::{Calls, Roster};
-use genomdb_planner::genotypes::PackedArray;
+use genomdb_genome::variant::{Calls, Genotype, Roster, has_bit};
+use genomdb_planner::{Warnings, genotypes::PackedArray};
 
 use super::{Dosage, columns, rosters::Rosters};
 use crate::interval_operator::{Places, Staged, Task};
@@ -24,6 +24,7 @@ pub(super) struct Linkage {
     window: i64,
     min: f64,
     memory: MemoryReservation,
+    warnings: Warnings,
     rosters: Rosters,
     samples: Vec<Roster>,
     contig: Arc<str>,
@@ -43,6 +44,8 @@ struct Variant {
     used: Vec<u32>,
     /// The number of bits in each of the three planes.
     totals: [i64; 3],
+    /// If any call is polyploid: the share of ALT alleles at each position of the roster, NaN without a call.
+    shares: Vec<f64>,
 }
 
 impl Variant {
@@ -68,8 +71,47 @@ impl Variant {
         words
     }
 
+    fn shares(calls: Calls<'_>, roster: &Roster) -> Vec<f64> {
+        let genotypes = || calls.genotypes().map(|(text, _)| Genotype::of(text));
+        if genotypes().all(|own| own.ploidy <= 2) {
+            return Vec::new();
+        }
+        let share =
+            |own: Genotype| (own.missing == 0).then(|| f64::from(own.alternative) / f64::from(own.ploidy));
+        let of_codes: Vec<_> = genotypes().map(share).collect();
+        let of =
+            |position| of_codes.get(calls.code(position))?.filter(|_| has_bit(roster.present(), position));
+        (0..calls.samples()).map(|position| of(position).unwrap_or(f64::NAN)).collect()
+    }
+
+    fn share(&self, position: usize) -> Option<f64> {
+        if let Some(share) = self.shares.get(position) {
+            return (!share.is_nan()).then_some(*share);
+        }
+        let [some, all, missing] = self.words.get(position / 64)?.map(|word| word >> (position % 64) & 1);
+        (missing == 0).then_some((some + all) as f64 / 2.0)
+    }
+
+    /// As [`Variant::correlation`], sample by sample.
+    fn correlation_of_polyploids(&self, other: &Self) -> Option<(i64, f64)> {
+        let positions = 0..self.shares.len().max(other.shares.len());
+        let mut pairs =
+            positions.filter_map(|position| self.share(position).zip(other.share(position))).peekable();
+        // Differences from the first pair are exactly 0 where a variant has one dosage.
+        let (first, mut sums) = (*pairs.peek()?, [0.0; 6]);
+        for (a, b) in pairs.map(|(a, b)| (a - first.0, b - first.1)) {
+            sums.iter_mut().zip([1.0, a, b, a * a, b * b, a * b]).for_each(|(sum, more)| *sum += more);
+        }
+        let [samples, a, b, aa, bb, ab] = sums;
+        let variances = (samples * aa - a * a) * (samples * bb - b * b);
+        (variances > 0.0).then(|| (samples as i64, ((samples * ab - a * b).powi(2) / variances).min(1.0)))
+    }
+
     /// Returns the number of samples called in both variants, and r²; `None` if either has one dosage in all of these.
     fn correlation(&self, other: &Self) -> Option<(i64, f64)> {
+        if !(self.shares.is_empty() && other.shares.is_empty()) {
+            return self.correlation_of_polyploids(other);
+        }
         let mut both = [[0_i64; 3]; 3];
         for index in if self.used.len() < other.used.len() { &self.used } else { &other.used } {
             let (own, others) = (self.words.get(*index as usize)?, other.words.get(*index as usize)?);
@@ -95,14 +137,21 @@ impl Variant {
 }
 
 impl Linkage {
-    pub(super) fn new(schema: SchemaRef, window: i64, min: f64, memory: MemoryReservation) -> Self {
+    pub(super) fn new(
+        schema: SchemaRef,
+        window: i64,
+        min: f64,
+        (memory, warnings): (MemoryReservation, Warnings),
+    ) -> Self {
         let (rosters, samples, contig, near) = Default::default();
-        Self { schema, window, min, memory, rosters, samples, contig, near }
+        Self { schema, window, min, memory, warnings, rosters, samples, contig, near }
     }
 
     /// Returns the tasks that pair each variant from the `first` on with the earlier ones, and forgets those that are far.
     fn tasks(&mut self, first: usize) -> Result<Vec<Task>> {
-        self.memory.try_resize(self.near.iter().map(|variant| 200 + 28 * variant.words.len()).sum())?;
+        self.memory.try_resize(
+            self.near.iter().map(|variant| 200 + 28 * variant.words.len() + 8 * variant.shares.len()).sum(),
+        )?;
         let (all, window): (Arc<[_]>, _) = (self.near.iter().cloned().collect(), self.window);
         let nearest = move |all: &[Arc<Variant>], last: usize| {
             let start = all.get(last).map_or(0, |variant| variant.start.saturating_sub(window));
@@ -114,6 +163,7 @@ impl Linkage {
             if pairs >= TASK_PAIRS || last + 1 == all.len() {
                 let (all, schema, contig, min) =
                     (Arc::clone(&all), Arc::clone(&self.schema), Arc::clone(&self.contig), self.min);
+                let warnings = self.warnings.clone();
                 tasks.push(Box::new(move || {
                     let pairs = (from..=last)
                         .flat_map(|second| (nearest(&all, second)..second).map(move |first| [first, second]));
@@ -121,7 +171,7 @@ impl Linkage {
                         schema,
                         &contig,
                         pairs.filter_map(|[first, second]| Some([&**all.get(first)?, all.get(second)?])),
-                        min,
+                        (min, &warnings),
                     )
                 }));
                 (from, pairs) = (last + 1, 0);
@@ -136,12 +186,21 @@ fn batch<'a>(
     schema: SchemaRef,
     contig: &str,
     pairs: impl Iterator<Item = [&'a Variant; 2]>,
-    min: f64,
+    (min, warnings): (f64, &Warnings),
 ) -> Result<RecordBatch> {
-    let pairs = pairs.filter(|[first, second]| first.roster == second.roster);
+    let mut apart = 0;
+    let pairs = pairs.filter(|[first, second]| {
+        apart += u64::from(first.roster != second.roster);
+        first.roster == second.roster
+    });
     let pairs =
         pairs.filter_map(|pair| Some((pair, pair[0].correlation(pair[1]).filter(|(_, r2)| *r2 >= min)?)));
     let pairs: Vec<_> = pairs.collect();
+    warnings.skipped(
+        "`ld` skipped pairs of variants whose files have different lists of samples",
+        apart,
+        Some("give it cohort(table)"),
+    )?;
     let chrom = DictionaryArray::try_new(
         Int32Array::from_value(0, pairs.len()),
         Arc::new(StringArray::from(vec![contig])),
@@ -168,6 +227,9 @@ impl Staged for Linkage {
         let (packed, places, mut tasks) = (PackedArray::of(packed)?, Places::of(&batch)?, Vec::new());
         let numbers = self.rosters.numbers(&packed);
         self.rosters.extend(&mut self.samples, |names| names.collect());
+        let unplaced =
+            places.contigs().filter(|(contig, _)| contig.is_none()).map(|(_, rows)| rows.len() as u64);
+        self.warnings.skipped("`ld` skipped variants without a position", unplaced.sum(), None)?;
         for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
             if *self.contig != *contig {
                 (self.contig, self.near) = (contig.into(), VecDeque::new());
@@ -198,6 +260,7 @@ impl Staged for Linkage {
                         .map(|(index, _)| index)
                         .collect(),
                     totals: [0, 1, 2].map(total),
+                    shares: Variant::shares(calls, samples),
                     words,
                 }))
             }));

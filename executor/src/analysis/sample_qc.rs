@@ -7,7 +7,10 @@ use arrow::{
     datatypes::SchemaRef,
 };
 use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
-use genomdb_genome::variant::{AlleleKind, Change, GenotypeClass, alleles};
+use genomdb_genome::{
+    bases::are_equal,
+    variant::{AlleleKind, Change, GenotypeClass, alleles},
+};
 use genomdb_planner::{genotypes::PackedArray, table_functions::ALLELE_COUNTS};
 
 use super::{
@@ -30,21 +33,24 @@ pub(super) struct SampleQc {
     counts: Vec<SampleCounts>,
 }
 
+/// Returns the bits of an allele that only one sample has.
 fn kind(reference: &str, allele: &str) -> usize {
-    match AlleleKind::of(reference, allele) {
-        AlleleKind::Snv => {
-            let Change { deleted, inserted, .. } = Change::of(0, reference.as_bytes(), allele.as_bytes());
-            let is_purine = |bases: &[u8]| {
-                Some(b"CTAG".iter().position(|base| bases.eq_ignore_ascii_case(&[*base]))? >= 2)
-            };
-            is_purine(deleted)
-                .zip(is_purine(inserted))
-                .map_or(0, |(old, new)| if old == new { TRANSITION } else { TRANSVERSION })
+    SINGLETON
+        | match AlleleKind::of(reference, allele) {
+            // `*` repeats a deletion that has a record of its own.
+            AlleleKind::Reference | AlleleKind::Overlapping => return 0,
+            AlleleKind::Snv => {
+                let Change { deleted, inserted, .. } = Change::of(0, reference.as_bytes(), allele.as_bytes());
+                let is_purine =
+                    |bases: &[u8]| Some(b"CTAG".iter().position(|base| are_equal(bases, &[*base]))? >= 2);
+                is_purine(deleted)
+                    .zip(is_purine(inserted))
+                    .map_or(0, |(old, new)| if old == new { TRANSITION } else { TRANSVERSION })
+            }
+            AlleleKind::Insertion => INSERTION,
+            AlleleKind::Deletion => DELETION,
+            _ => 0,
         }
-        AlleleKind::Insertion => INSERTION,
-        AlleleKind::Deletion => DELETION,
-        _ => 0,
-    }
 }
 
 impl SampleQc {
@@ -76,8 +82,8 @@ impl SampleQc {
                 own.for_each(|(carriers, _)| *carriers += count);
             }
             let bits = |allele: i64| {
-                let is_singleton = allele > 0 && carriers.get(allele as usize) == Some(&1);
-                kinds.get(allele as usize).copied().unwrap_or(0) | if is_singleton { SINGLETON } else { 0 }
+                let is_singleton = carriers.get(allele as usize) == Some(&1);
+                kinds.get(allele as usize).copied().unwrap_or(0) & if is_singleton { !0 } else { !SINGLETON }
             };
             let class = |text: &[u8]| {
                 let class = GenotypeClass::of(text);

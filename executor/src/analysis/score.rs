@@ -1,156 +1,258 @@
-//! The sums of `polygenic_score`, for one partition.
+//! `polygenic_score`: walks along the genome, and gives each weight the one record of a file that fits it best.
 
-use std::sync::Arc;
+mod matching;
+mod sums;
+mod weights;
+
+use std::{
+    collections::{BTreeMap, HashMap, btree_map::Entry},
+    sync::Arc,
+};
 
 use arrow::{
-    array::{Array as _, ArrayRef, AsArray as _, Float64Array, Int64Array, RecordBatch},
-    datatypes::{Float64Type, SchemaRef},
+    array::{Array as _, AsArray as _, RecordBatch},
+    datatypes::SchemaRef,
 };
-use datafusion::common::{Result, exec_err};
-use genomdb_genome::variant::{Calls, Genotype, alleles};
-use genomdb_planner::genotypes::PackedArray;
+use datafusion::{
+    common::{Result, exec_err},
+    execution::memory_pool::MemoryReservation,
+    physical_expr::expressions::Column,
+    physical_plan::ExecutionPlan,
+};
+use genomdb_genome::variant::{Genotype, Site, has_bit, set_bit};
+use genomdb_layout::block::Field;
+use genomdb_planner::{
+    Warnings,
+    table_functions::{Kernel, ScoreOptions},
+};
+use parking_lot::Mutex;
 
-use super::{alternatives, columns, rosters::Rosters, sample_qc::sample_column};
-use crate::interval_operator::{Finished, Sweep};
+use super::{alternatives, columns, rosters::Rosters};
+use crate::{
+    columns::Origin,
+    interval_operator::{Places, Staged, Task, join_stretches},
+    scan::{DynamicRegions, TableScanExec, narrowed_below},
+};
+use matching::{Fit, Record};
+use sums::{Genotypes, Sums, Term};
+use weights::{Outcome, Weights};
 
-pub(super) struct Score {
-    schema: SchemaRef,
-    rosters: Rosters,
-    sums: Vec<Sums>,
-}
-
-/// The score and the number of no-calls of the samples of one roster.
-#[derive(Default)]
-struct Sums {
-    variants: i64,
-    /// Those of a sample that always has code 0.
-    usual: [f64; 2],
-    /// The part of each sample beyond these.
-    beyond: Vec<[f64; 2]>,
-    of_codes: Vec<[f64; 2]>,
-}
-
-/// Returns the number of the effect allele in a record, if that has the other allele, too.
-///
-/// A record may have further bases at the end of both, for the sake of a longer allele.
-fn effect_number<'a>(
-    reference: &str,
-    alternatives: impl Iterator<Item = &'a str>,
-    (effect, other): (&str, Option<&str>),
-) -> Option<i64> {
-    let are = |own: [&str; 2], named: [&str; 2]| {
-        let [first, second] = [0, 1].map(|index| {
-            let (own, named) = (own.get(index)?, named.get(index)?);
-            own.split_at_checked(named.len())
-                .filter(|(bases, _)| bases.eq_ignore_ascii_case(named))
-                .map(|(_, tail)| tail)
-        });
-        first.is_some() && first == second
+/// Returns the variants of a score with a scan that reads only the regions which are set later, if they have one.
+pub(crate) fn narrowed(
+    kernel: &Kernel,
+    rows: &Arc<dyn ExecutionPlan>,
+) -> Result<Option<(Arc<dyn ExecutionPlan>, DynamicRegions)>> {
+    let Kernel::Score(ScoreOptions { is_by_position: true, .. }) = kernel else { return Ok(None) };
+    let regions = DynamicRegions::default();
+    let narrow = |scan: &TableScanExec, origins: [&Origin; 3]| {
+        let is_stored =
+            origins == [&Origin::Contig, &Origin::Stored(Field::Start), &Origin::Stored(Field::End)];
+        (is_stored && !scan.is_dynamic()).then(|| scan.within(regions.clone()))
     };
-    let mut numbers = alternatives.zip(1..).filter_map(|(allele, number)| match other {
-        Some(other) => are([reference, allele], [other, effect]).then_some(number).or(are(
-            [reference, allele],
-            [effect, other],
-        )
-        .then_some(0)),
-        None => allele.eq_ignore_ascii_case(effect).then_some(number),
-    });
-    numbers.next().or((other.is_none() && reference.eq_ignore_ascii_case(effect)).then_some(0))
+    let rows =
+        narrowed_below(rows, [1, 2, 3], |expr| expr.downcast_ref::<Column>().map(Column::index), &narrow)?;
+    Ok(rows.map(|rows| (rows, regions)))
 }
 
-impl Sums {
-    fn add(&mut self, calls: Calls<'_>, effect: i64, weight: f64) {
-        let dosage = |text| {
-            (Genotype::of(text).missing == 0)
-                .then(|| alleles(text).filter(|allele| *allele == effect).count() as f64)
-        };
-        let called = calls.genotypes().filter_map(|(text, count)| Some((dosage(text)?, f64::from(count))));
-        let (copies, samples) = called.fold((0.0, 0.0), |(copies, samples), (dosage, count)| {
-            (copies + dosage * count, samples + count)
-        });
-        let no_call = [if samples > 0.0 { weight * copies / samples } else { 0.0 }, 1.0];
-        self.of_codes.clear();
-        self.of_codes.extend(
-            calls.genotypes().map(|(text, _)| dosage(text).map_or(no_call, |dosage| [weight * dosage, 0.0])),
-        );
-        let Some(&usual) = self.of_codes.first() else { return };
-        self.of_codes.iter_mut().for_each(|own| *own = [own[0] - usual[0], own[1] - usual[1]]);
-        (self.variants, self.usual) =
-            (self.variants + 1, [self.usual[0] + usual[0], self.usual[1] + usual[1]]);
-        self.beyond.resize(calls.samples(), [0.0; 2]);
-        calls.each(|sample, code| {
-            if let Some((sums, own)) = self.beyond.get_mut(sample).zip(self.of_codes.get(code)) {
-                *sums = [sums[0] + own[0], sums[1] + own[1]];
-            }
-        });
+/// Returns, by contig, the ascending and disjoint intervals that some rows cover.
+pub(crate) fn positions(batches: &[RecordBatch]) -> Result<HashMap<String, Vec<(i64, i64)>>> {
+    let mut found = HashMap::<String, Vec<_>>::new();
+    for batch in batches {
+        let places = Places::of(batch)?;
+        for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
+            let intervals = rows.map(|row| places.interval(row)).filter(|(start, _)| *start >= 0);
+            found.entry(contig.to_owned()).or_default().extend(intervals);
+        }
     }
+    found.values_mut().for_each(|intervals| join_stretches(intervals, 0));
+    Ok(found)
+}
+
+pub(crate) struct Score {
+    schema: SchemaRef,
+    options: ScoreOptions,
+    weights: Weights,
+    memory: MemoryReservation,
+    warnings: Warnings,
+    rosters: Rosters,
+    /// For each roster, the weights that it has used, as bits; none before it has a record at one.
+    used: Vec<Vec<u64>>,
+    /// The rosters of each sample, and for each roster the others that share a sample with it.
+    rosters_of_samples: HashMap<String, Vec<usize>>,
+    overlaps: Vec<Vec<usize>>,
+    contig: Option<String>,
+    /// The best record so far, by the last start at which a better one may come, the weight and the roster.
+    best: BTreeMap<(i64, usize, usize), (Fit, Term)>,
+    terms: Vec<Term>,
+    /// For each thread, the sums of each roster.
+    sums: Vec<Arc<Mutex<Vec<Sums>>>>,
 }
 
 impl Score {
-    pub(super) fn new(schema: SchemaRef) -> Self {
-        Self { schema, rosters: Rosters::default(), sums: Vec::new() }
+    pub(crate) fn new(
+        schema: SchemaRef,
+        (options, weights): (ScoreOptions, &[RecordBatch]),
+        threads: usize,
+        (memory, warnings): (MemoryReservation, Warnings),
+    ) -> Result<Self> {
+        let weights = Weights::of(weights, options.is_by_position, &memory)?;
+        let sums = std::iter::repeat_with(Arc::default).take(threads.max(1)).collect();
+        let (rosters, used, rosters_of_samples, overlaps, contig, best, terms) = Default::default();
+        Ok(Self {
+            schema,
+            options,
+            weights,
+            memory,
+            warnings,
+            rosters,
+            used,
+            rosters_of_samples,
+            overlaps,
+            contig,
+            best,
+            terms,
+            sums,
+        })
+    }
+
+    fn add_rosters(&mut self) {
+        self.rosters.extend(&mut self.used, |_| Vec::new());
+        for roster in (self.overlaps.len()..self.used.len()).filter(|_| self.used.len() > 1) {
+            let mut others = std::collections::BTreeSet::new();
+            for name in self.rosters.names(roster).flatten() {
+                let known = self.rosters_of_samples.entry(name.to_owned()).or_default();
+                others.extend(known.iter().copied().filter(|other| *other != roster));
+                known.push(roster);
+            }
+            others
+                .iter()
+                .for_each(|other| self.overlaps.get_mut(*other).into_iter().for_each(|own| own.push(roster)));
+            self.overlaps.push(others.into_iter().collect());
+        }
     }
 
     fn add(&mut self, batch: &RecordBatch) -> Result<()> {
-        let ([packed, references, lists, effects, others, weights], _) = columns(batch)?;
-        let [references, effects, others] =
-            [references, effects, others].map(|column| column.as_string::<i32>());
-        let (packed, lists, weights) =
-            (PackedArray::of(packed)?, lists.as_list(), weights.as_primitive::<Float64Type>());
-        if weights.null_count() + effects.null_count() > 0 {
-            return exec_err!("a row of the weights has no weight or no effect allele");
-        }
-        let rows = self.rosters.rows(&packed);
-        self.rosters.extend(&mut self.sums, |_| Sums::default());
-        for (row, roster, calls) in rows {
-            let named = (effects.value(row), others.is_valid(row).then(|| others.value(row)));
-            if let Some((sums, effect)) = self.sums.get_mut(roster).zip(effect_number(
-                references.value(row),
-                alternatives(lists, row),
-                named,
-            )) {
-                sums.add(calls, effect, weights.value(row));
+        let ([.., packed, ids, references, lists], maps) = columns::<8>(batch)?;
+        let (genotypes, places) = (Arc::new(Genotypes::of(packed, maps.first())?), Places::of(batch)?);
+        let (numbers, [ids, references]) =
+            (self.rosters.numbers(&genotypes.packed), [ids, references].map(|own| own.as_string::<i32>()));
+        let (mut weights, mut alleles) = (Vec::new(), Vec::new());
+        self.add_rosters();
+        for (contig, rows) in places.contigs() {
+            if self.contig.as_deref() != contig {
+                self.settle(i64::MAX)?;
+                self.contig = contig.map(str::to_owned);
+            }
+            let mut candidates = self.weights.of_contig(contig);
+            for row in rows {
+                let ((start, end), id) = (places.interval(row), ids.is_valid(row).then(|| ids.value(row)));
+                self.settle(start)?;
+                self.weights.find(&mut candidates, (start, end), id, &mut weights);
+                let found = genotypes.packed.get(row).filter(|_| !weights.is_empty());
+                let Some((roster, calls)) = found.and_then(|(key, calls)| Some((*numbers.get(key)?, calls)))
+                else {
+                    continue;
+                };
+                let site = Site::new(start, end, references.value(row));
+                alleles.clear();
+                alleles.extend(site.alleles(alternatives(lists.as_list(), row)));
+                let is_called =
+                    calls.genotypes().any(|(text, count)| count > 0 && Genotype::of(text).missing == 0);
+                let record =
+                    Record { site, alleles: &alleles, id, is_called, is_complete: self.options.is_complete };
+                weights
+                    .iter()
+                    .try_for_each(|weight| self.offer((*weight, roster), &record, (&genotypes, row)))?;
             }
         }
         Ok(())
     }
 
-    fn finish(&self, roster: usize, sums: &Sums) -> Result<RecordBatch> {
-        let samples: Vec<_> =
-            self.rosters.names(roster).enumerate().filter_map(|(index, name)| Some((index, name?))).collect();
-        let own = || samples.iter().map(|(index, _)| sums.beyond.get(*index).copied().unwrap_or_default());
-        let values: [ArrayRef; 3] = [
-            Arc::new(Float64Array::from_iter_values(own().map(|own| sums.usual[0] + own[0]))),
-            Arc::new(Int64Array::from_value(sums.variants, samples.len())),
-            Arc::new(Int64Array::from_iter_values(own().map(|own| (sums.usual[1] + own[1]) as i64))),
-        ];
-        Ok(RecordBatch::try_new(
-            Arc::clone(&self.schema),
-            std::iter::once(sample_column(&samples)).chain(values).collect(),
-        )?)
+    /// Keeps a record for a weight, unless a better one has come.
+    fn offer(
+        &mut self,
+        (index, roster): (usize, usize),
+        record: &Record<'_>,
+        (genotypes, row): (&Arc<Genotypes>, usize),
+    ) -> Result<()> {
+        let Some((used, weight)) = self.used.get_mut(roster).zip(self.weights.get(index)) else {
+            return Ok(());
+        };
+        if used.is_empty() {
+            self.memory.try_grow(self.weights.len() / 8)?;
+            used.resize(self.weights.len().div_ceil(64), 0);
+        }
+        let (start, model) = (weight.start.unwrap_or(record.site.start), (weight.value, weight.model));
+        let (fit, effect) = match record.fit(&weight, start) {
+            Ok(_) if has_bit(used, index) => return self.weights.note(index, Outcome::Ambiguous),
+            Ok(found) => found,
+            Err(outcome) => return self.weights.note(index, outcome),
+        };
+        let term = Term { genotypes: Arc::clone(genotypes), row, roster, effect, weight: model };
+        match self.best.entry((start, index, roster)) {
+            Entry::Vacant(free) => _ = free.insert((fit, term)),
+            Entry::Occupied(mut known) => {
+                let known = known.get_mut();
+                let is_ambiguous = fit.rivals(known.0);
+                if fit.is_better_than(known.0) {
+                    *known = (fit, term);
+                }
+                known.0.is_ambiguous |= is_ambiguous;
+            }
+        }
+        Ok(())
+    }
+
+    /// Uses the weights for which no record can come from a start on.
+    fn settle(&mut self, start: i64) -> Result<()> {
+        while let Some(first) = self.best.first_entry().filter(|first| first.key().0 < start) {
+            let ((_, index, roster), (fit, term)) = first.remove_entry();
+            let mut others =
+                self.overlaps.get(roster).into_iter().flatten().filter_map(|other| self.used.get(*other));
+            if others.any(|used| has_bit(used, index)) {
+                let weight = self.weights.name(index);
+                return exec_err!(
+                    "two files call one sample at the weight of {weight}; choose one of them by `source`"
+                );
+            }
+            self.used.get_mut(roster).into_iter().for_each(|used| set_bit(used, index));
+            self.weights.note(index, fit.outcome())?;
+            self.terms.push(term);
+        }
+        Ok(())
+    }
+
+    /// Returns the sums of all threads.
+    fn finish(&mut self) -> Result<Vec<Task>> {
+        self.settle(i64::MAX)?;
+        self.weights.report(&self.warnings)?;
+        let mut totals = Vec::new();
+        totals.resize_with(self.used.len(), Sums::default);
+        Sums::add_all(&mut totals, &self.terms);
+        for sums in &self.sums {
+            totals.iter_mut().zip(&*sums.lock()).for_each(|(total, own)| total.merge(own));
+        }
+        let totals = totals.iter().zip(&self.used).enumerate().filter(|(_, (_, used))| !used.is_empty());
+        let batches = totals.map(|(roster, (sums, _))| sums.rows(&self.schema, self.rosters.names(roster)));
+        Ok(batches.map(|batch| Box::new(|| batch) as Task).collect())
     }
 }
 
-impl Sweep for Score {
-    fn take(&mut self, rows: Option<RecordBatch>) -> Result<Finished> {
-        rows.iter().try_for_each(|batch| self.add(batch))?;
-        let finished = self.sums.iter().enumerate().filter(|_| rows.is_none());
-        Ok(Box::new(finished.map(|(roster, sums)| self.finish(roster, sums)).collect::<Vec<_>>().into_iter()))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_effect_allele_is_found_among_padded_ones() {
-        let number = |effect, other| effect_number("CAA", ["C", "CA", "TAA"].into_iter(), (effect, other));
-        assert_eq!(
-            [number("C", Some("CAA")), number("C", Some("CA")), number("t", Some("c"))],
-            [1, 2, 3].map(Some)
-        );
-        assert_eq!([number("CA", Some("C")), number("CAA", None), number("CA", None)], [0, 0, 2].map(Some));
-        assert_eq!([number("G", Some("C")), number("T", None)], [None, None]);
+impl Staged for Score {
+    fn take(&mut self, rows: Option<RecordBatch>) -> Result<Vec<Task>> {
+        let Some(batch) = rows else { return self.finish() };
+        self.add(&batch)?;
+        let share = self.terms.len().div_ceil(self.sums.len());
+        let tasks = self.sums.iter().map_while(|sums| {
+            let terms = self.terms.split_off(self.terms.len().saturating_sub(share));
+            let (sums, schema) = (Arc::clone(sums), Arc::clone(&self.schema));
+            (!terms.is_empty()).then(|| -> Task {
+                Box::new(move || {
+                    Sums::add_all(&mut sums.lock(), &terms);
+                    Ok(RecordBatch::new_empty(schema))
+                })
+            })
+        });
+        Ok(tasks.collect())
     }
 }

@@ -1,90 +1,64 @@
 //! Compares the calls of children with those of their parents.
 
+mod rules;
+
 use std::{collections::HashMap, sync::Arc};
 
 use arrow::{
-    array::{ArrayRef, RecordBatch, StringArray},
+    array::{ArrayRef, AsArray as _, RecordBatch, StringArray},
     datatypes::SchemaRef,
 };
 use datafusion::common::Result;
-use genomdb_genome::variant::{Genotype, Inheritance, alleles};
+use genomdb_genome::{
+    Karyotype,
+    variant::{Genotype, Inheritance, alleles, is_placeholder},
+};
 use genomdb_planner::{
+    Warning, WarningCode, Warnings,
     genotypes::{PackedArray, gt_array},
     table_functions::{Trio, TrioTest},
 };
 
-use super::{beside, columns, rosters::Rosters};
+use rules::{Undecided, findings, only_parent};
+
+use super::{alternatives, beside, columns, rosters::Rosters};
 use crate::interval_operator::{Finished, Places, Sweep};
 
 pub(super) struct Trios {
     schema: SchemaRef,
     test: TrioTest,
     trios: Arc<[Trio]>,
+    karyotype: Arc<Karyotype>,
+    warnings: Warnings,
     rosters: Rosters,
     /// For each roster, the trios that it has whole, by their index, with the positions of their members.
     positions: Vec<Vec<(usize, [usize; 3])>>,
 }
 
-/// The alleles of a call; `None` if one is missing.
-type Alleles<'a> = Option<&'a [i64]>;
+/// A row of the input, a trio, its genotypes, and the parent of an inherited allele.
+type Finding<'a> = (u32, &'a Trio, [&'a [u8]; 3], Option<&'static str>);
 
-/// Returns a row for each finding, with the parent of an inherited allele.
-fn findings(
-    test: TrioTest,
-    [child, father, mother]: [Alleles<'_>; 3],
-    contig: Inheritance,
-    is_male: bool,
-) -> Vec<Option<&'static str>> {
-    let Some(child @ [first, ..]) = child.filter(|alleles| alleles.len() <= 2) else { return Vec::new() };
-    let last = child.last().unwrap_or(first);
-    // A heterozygous male is in a pseudoautosomal region.
-    let only_parent = match contig {
-        Inheritance::X if child.len() == 1 || is_male && first == last => Some(mother),
-        Inheritance::Mitochondrial => Some(mother),
-        Inheritance::Y => Some(father),
-        _ => None,
-    };
-    let may_give = |parent: Alleles<'_>, allele| parent.is_none_or(|alleles| alleles.contains(allele));
-    let is_reference =
-        |call: Alleles<'_>| call.is_some_and(|alleles| alleles.iter().all(|allele| *allele == 0));
-    let is_found = match (test, only_parent) {
-        (TrioTest::MendelError, Some(parent)) => !(may_give(parent, first) && may_give(parent, last)),
-        (TrioTest::MendelError, None) if child.len() == 1 => {
-            !(may_give(father, first) || may_give(mother, first))
-        }
-        (TrioTest::MendelError, None) => ![[first, last], [last, first]]
-            .iter()
-            .any(|[own, other]| may_give(father, own) && may_give(mother, other)),
-        (TrioTest::DeNovo, parent) => {
-            !is_reference(Some(child))
-                && parent.map_or(is_reference(father) && is_reference(mother), is_reference)
-        }
-        (TrioTest::Inherited, parent) => {
-            let own = child.iter().filter(|allele| **allele > 0 && first != last && parent.is_none());
-            let parents =
-                own.filter_map(|allele| match (father?.contains(allele), mother?.contains(allele)) {
-                    (true, false) => Some(Some("father")),
-                    (false, true) => Some(Some("mother")),
-                    _ => None,
-                });
-            return parents.collect();
-        }
-    };
-    vec![None; usize::from(is_found)]
+/// The numbers of the calls of children that need a warning.
+#[derive(Default)]
+struct Counts {
+    missing: u64,
+    ploidy: u64,
+    heterozygous: u64,
+    outside_known_regions: u64,
+    multiallelic: u64,
 }
 
 impl Trios {
-    pub(super) fn new(schema: SchemaRef, test: TrioTest, trios: Arc<[Trio]>) -> Self {
-        Self { schema, test, trios, rosters: Rosters::default(), positions: Vec::new() }
+    pub(super) fn new(
+        schema: SchemaRef,
+        (test, trios): (TrioTest, Arc<[Trio]>),
+        karyotype: Arc<Karyotype>,
+        warnings: Warnings,
+    ) -> Self {
+        Self { schema, test, trios, karyotype, warnings, rosters: Rosters::default(), positions: Vec::new() }
     }
 
-    fn tested(&mut self, batch: &RecordBatch) -> Result<RecordBatch> {
-        let ([.., packed], shown) = columns::<5>(batch)?;
-        let (packed, places) = (PackedArray::of(packed)?, Places::of(batch)?);
-        let contigs = places.contigs().flat_map(|(name, rows)| {
-            std::iter::repeat_n(Inheritance::of(name.unwrap_or_default()), rows.len())
-        });
-        let (contigs, rows): (Vec<_>, _) = (contigs.collect(), self.rosters.rows(&packed));
+    fn find_trios(&mut self) {
         self.rosters.extend(&mut self.positions, |names| {
             let names: HashMap<&str, usize> =
                 names.zip(0..).filter_map(|(name, position)| Some((name?, position))).collect();
@@ -94,25 +68,113 @@ impl Trios {
             };
             self.trios.iter().enumerate().filter_map(|(index, trio)| Some((index, of(trio)?))).collect()
         });
-        let mut found = Vec::new();
+    }
+
+    fn tested(&mut self, batch: &RecordBatch) -> Result<RecordBatch> {
+        let ([.., packed, lists], shown) = columns::<6>(batch)?;
+        let (packed, places) = (PackedArray::of(packed)?, Places::of(batch)?);
+        let contigs: Vec<_> =
+            places.contigs().flat_map(|(name, rows)| std::iter::repeat_n(name, rows.len())).collect();
+        let (rows, mut found, mut counts) = (self.rosters.rows(&packed), Vec::new(), Counts::default());
+        self.find_trios();
         for (row, roster, calls) in rows {
             let called = |text| (Genotype::of(text).missing == 0).then(|| alleles(text).collect::<Vec<_>>());
             let genotypes: Vec<_> = calls.genotypes().map(|(text, _)| (text, called(text))).collect();
-            let contig = contigs.get(row).copied().unwrap_or(Inheritance::Autosomal);
+            let inheritance = self
+                .karyotype
+                .at(contigs.get(row).copied().flatten().unwrap_or_default(), places.interval(row).0);
+            let changes: Vec<_> =
+                alternatives(lists.as_list(), row).map(|own| own != "*" && !is_placeholder(own)).collect();
+            let is_change =
+                |allele: &&i64| **allele > 0 && changes.get(**allele as usize - 1) != Some(&false);
+            let before = found.len();
             for (index, positions) in self.positions.get(roster).into_iter().flatten() {
                 let (Some(trio), [Some(child), Some(father), Some(mother)]) =
                     (self.trios.get(*index), positions.map(|position| genotypes.get(calls.code(position))))
                 else {
                     continue;
                 };
-                let own = [child, father, mother];
-                let parents =
-                    findings(self.test, own.map(|(_, alleles)| alleles.as_deref()), contig, trio.is_male);
-                found.extend(
-                    parents.into_iter().map(|parent| (row as u32, trio, own.map(|(text, _)| *text), parent)),
-                );
+                let (texts, both) =
+                    ([child.0, father.0, mother.0], [father.1.as_deref(), mother.1.as_deref()]);
+                let Some(child) = &child.1 else {
+                    counts.missing += u64::from(inheritance != Inheritance::Y || trio.is_male);
+                    continue;
+                };
+                let only = only_parent(inheritance, child, (trio.is_male, self.karyotype.is_zw()));
+                if inheritance == Inheritance::X && trio.is_male && child.len() > 1 {
+                    let is_known = self.karyotype.knows_pseudoautosomal();
+                    counts.heterozygous += u64::from(is_known && only.is_none());
+                    counts.outside_known_regions += u64::from(!is_known && only.is_some());
+                }
+                match findings(
+                    self.test,
+                    child,
+                    only.and_then(|only| both.get(only..=only)).unwrap_or(&both),
+                    is_change,
+                ) {
+                    Ok(parents) => {
+                        found.extend(parents.into_iter().map(|parent| (row as u32, trio, texts, parent)))
+                    }
+                    Err(Undecided::Missing) => counts.missing += 1,
+                    Err(Undecided::Ploidy) => counts.ploidy += 1,
+                }
             }
+            let has_several = self.test == TrioTest::Inherited
+                && changes.iter().filter(|is_change| **is_change).count() > 1;
+            counts.multiallelic += u64::from(has_several && found.len() > before);
         }
+        self.report(&counts)?;
+        self.rows(shown, &found)
+    }
+
+    fn report(&self, counts: &Counts) -> Result<()> {
+        use WarningCode::{AssumedInput, OtherAllele, SkippedInput, UnclearKaryotype};
+        let function = match self.test {
+            TrioTest::MendelError => "mendel_errors",
+            TrioTest::DeNovo => "de_novo",
+            TrioTest::Inherited => "compound_hets",
+        };
+        let report = |code, count, finding: &str, hint: &str| {
+            self.warnings.report(
+                Warning::new(code, format!("`{function}` {finding}")).with_hint(hint).with_count(count),
+            )
+        };
+        let hint = "a call without GQ or DP fails any threshold but min_gq => 0, min_depth => 0";
+        report(
+            SkippedInput,
+            counts.missing,
+            "skipped calls of children for which one of the trio is missing, or fails min_gq or min_depth",
+            hint,
+        )?;
+        report(
+            SkippedInput,
+            counts.ploidy,
+            "skipped calls of children whose ploidy does not fit that of their parents",
+            "each parent gives half of its chromosomes",
+        )?;
+        report(
+            AssumedInput,
+            counts.heterozygous,
+            "compared heterozygous calls of a single X or Z with both parents",
+            "check the sex in the pedigree, or mask these calls",
+        )?;
+        let hint =
+            "declare the regions, as in karyotype => 'GRCh38' or 'XY PAR=1-5000000'; 'XY' and 'ZW' have none";
+        report(
+            UnclearKaryotype,
+            counts.outside_known_regions,
+            "knows no pseudoautosomal regions, and compared homozygous calls on X or Z with one parent",
+            hint,
+        )?;
+        report(
+            OtherAllele,
+            counts.multiallelic,
+            "took rows with several ALTs, whose annotation may be that of another allele",
+            "annotate and filter split_multiallelic(table)",
+        )
+    }
+
+    fn rows(&self, shown: &[ArrayRef], found: &[Finding<'_>]) -> Result<RecordBatch> {
         let names = |member: usize| -> ArrayRef {
             Arc::new(found.iter().map(|(_, trio, ..)| trio.members.get(member)).collect::<StringArray>())
         };

@@ -44,6 +44,17 @@ impl TableScanExec {
         Self { dynamic: Some(regions), ..self.clone() }
     }
 
+    /// The same scan of the blocks of all tasks.
+    pub(crate) fn without_share(mut self) -> Self {
+        self.selection.share = None;
+        self
+    }
+
+    /// Returns the contigs of the table.
+    pub(crate) fn contigs(&self) -> &genomdb_genome::Contigs {
+        &self.dataset.entry.contigs
+    }
+
     /// The same scan with only its first columns.
     pub(crate) fn with_first_columns(mut self, count: usize) -> Result<Self> {
         let schema = Arc::new(self.schema().project(&Vec::from_iter(0..count))?);

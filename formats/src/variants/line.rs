@@ -4,7 +4,7 @@ use std::{borrow::Cow, io::Write as _};
 
 use genomdb_genome::{
     Line,
-    variant::{NO_VALUE, TEXTS as VARIANT_TEXTS},
+    variant::{NO_VALUE, TEXTS as VARIANT_TEXTS, is_breakend, spans_bases},
 };
 use memchr::{memchr, memmem};
 
@@ -87,7 +87,8 @@ pub(super) fn place<'a>(
     }
     let start = pos - 1;
     let mut end = start + reference.len() as i64;
-    if let Some(found) = value(info, b"END").filter(|found| *found != b".") {
+    let is_extent = || !alternate.split(|&byte| byte == b',').all(is_breakend);
+    if let Some(found) = value(info, b"END").filter(|found| *found != b"." && is_extent()) {
         match integer(found).filter(|found| *found >= pos) {
             Some(found) => end = end.max(found),
             None => slips.forgive("END", || {
@@ -105,9 +106,7 @@ pub(super) fn place<'a>(
     {
         for (allele, length) in alternate.split(|&byte| byte == b',').zip(lengths.split(|&byte| byte == b','))
         {
-            let spans =
-                [b"<DEL".as_slice(), b"<DUP", b"<INV", b"<CNV"].iter().any(|kind| allele.starts_with(kind));
-            let length = integer(length).filter(|_| spans).and_then(i64::checked_abs);
+            let length = integer(length).filter(|_| spans_bases(allele)).and_then(i64::checked_abs);
             end = end.max(length.map_or(end, |length| pos.saturating_add(length)));
         }
     }

@@ -2,20 +2,12 @@
 
 use std::collections::HashMap;
 
-use genomdb_genome::variant::{Number, RecordKind, Renumbering, Section, numbers};
+use genomdb_genome::variant::{FieldMerger, FieldRule, MergedValue, RecordKind, Renumbering, Section};
 
 use super::samples::{counts, put_samples};
 
 /// The lines of a header that define something, and stay whatever they say.
 const DEFINITIONS: [&str; 6] = ["fileformat", "contig", "INFO", "FORMAT", "FILTER", "ALT"];
-
-/// The fields whose values depend on the alleles even if the header does not say so.
-const RESERVED: [(Section, &str, Number); 4] = [
-    (Section::Info, "AC", Number::Alternatives),
-    (Section::Info, "AF", Number::Alternatives),
-    (Section::Format, "AD", Number::Alleles),
-    (Section::Format, "PL", Number::Genotypes),
-];
 
 /// Takes samples out of the lines of one file.
 #[derive(Debug)]
@@ -24,7 +16,7 @@ pub struct Withdrawal {
     kept: Vec<usize>,
     names: Vec<String>,
     keeps_alleles: bool,
-    numbers: HashMap<(Section, Vec<u8>), Number>,
+    rules: HashMap<(Section, Vec<u8>), FieldRule>,
     line: Vec<u8>,
     /// The number of alleles so far that only these samples had.
     pub removed_alleles: u64,
@@ -43,10 +35,7 @@ impl Withdrawal {
             kept,
             names: names.to_vec(),
             keeps_alleles,
-            numbers: RESERVED
-                .into_iter()
-                .map(|(section, id, number)| ((section, id.into()), number))
-                .collect(),
+            rules: HashMap::new(),
             line: Vec::new(),
             removed_alleles: 0,
         }
@@ -57,8 +46,9 @@ impl Withdrawal {
         let start = out.len();
         match line.strip_prefix(b"##") {
             Some(text) => {
-                self.numbers
-                    .extend(numbers(line).map(|(section, id, number)| ((section, id.into()), number)));
+                self.rules.extend(
+                    FieldRule::declared(line).map(|(section, id, rule)| ((section, id.into()), rule)),
+                );
                 let is_definition = split(text, b'=')
                     .next()
                     .is_some_and(|key| DEFINITIONS.iter().any(|known| known.as_bytes() == key));
@@ -110,7 +100,10 @@ impl Withdrawal {
             (0..after.len()).map(|allele| left.iter().position(|own| *own == allele)).collect(),
             left.len(),
         );
-        let record = Record { renumbering, numbers: &self.numbers, alleles, left, counts: [before, after] };
+        let text = |allele: &&[u8]| String::from_utf8_lossy(allele).into_owned();
+        let kept = left.iter().filter_map(|allele| alleles.get(*allele)).map(text).collect();
+        let renumbering = renumbering.with_alleles(alleles.iter().map(text).collect(), kept);
+        let record = Record { renumbering, rules: &self.rules, counts: [before, after] };
         let alternatives = if names.is_empty() { b".".to_vec() } else { names.join(&b',') };
         let middle = new.get(5..7).unwrap_or_default();
         out.extend(
@@ -134,10 +127,7 @@ fn has_word(text: &[u8], name: &[u8]) -> bool {
 /// A record that stays.
 struct Record<'a> {
     renumbering: Renumbering,
-    numbers: &'a HashMap<(Section, Vec<u8>), Number>,
-    /// The alleles of the record so far, and the numbers of those that are left.
-    alleles: Vec<&'a [u8]>,
-    left: Vec<usize>,
+    rules: &'a HashMap<(Section, Vec<u8>), FieldRule>,
     /// The calls of each allele with the samples, and without them.
     counts: [Vec<usize>; 2],
 }
@@ -152,10 +142,12 @@ impl Record<'_> {
             };
             let values = match id {
                 b"AF" => self.frequencies(values).unwrap_or_else(|| values.to_vec()),
-                b"CSQ" | b"ANN" => self.consequences(values),
+
                 _ => values.to_vec(),
             };
-            [id, b"=", &self.values((Section::Info, id), &values)].concat()
+            let other =
+                |id: &[u8]| split(info, b';').find_map(|field| field.strip_prefix(id)?.strip_prefix(b"="));
+            [id, b"=", &self.values((Section::Info, id), &values, other)].concat()
         });
         fields.collect::<Vec<_>>().join(&b';')
     }
@@ -176,45 +168,51 @@ impl Record<'_> {
         are_of_calls.then(|| new.collect::<Vec<_>>().join(",").into_bytes())
     }
 
-    /// Returns the entries of VEP or SnpEff that are not of a removed allele. VEP may leave out its first base.
-    fn consequences(&self, entries: &[u8]) -> Vec<u8> {
-        let is_kept = |entry: &&[u8]| {
-            let own = split(entry, b'|').next().map(|name| if name == b"-" { &[] } else { name });
-            let fits = |cut: usize| {
-                (1..self.alleles.len())
-                    .find(|allele| self.alleles.get(*allele).and_then(|name| name.get(cut..)) == own)
-            };
-            fits(0).or_else(|| fits(1)).is_none_or(|allele| self.left.contains(&allele))
-        };
-        let kept: Vec<_> = split(entries, b',').filter(is_kept).collect();
-        if kept.is_empty() { b".".to_vec() } else { kept.join(&b',') }
-    }
-
-    /// Returns the values of the alleles that are left; none if their count does not tell which these are.
-    fn values(&self, (section, id): (Section, &[u8]), values: &[u8]) -> Vec<u8> {
-        let Some(number) =
-            self.numbers.get(&(section, id.to_vec())).filter(|_| !self.renumbering.is_identity())
-        else {
+    /// Returns the values of the alleles that are left; `other` finds another field of the record or the call.
+    fn values<'t>(
+        &self,
+        (section, id): (Section, &[u8]),
+        values: &[u8],
+        other: impl Fn(&[u8]) -> Option<&'t [u8]>,
+    ) -> Vec<u8> {
+        if self.renumbering.is_identity() {
             return values.to_vec();
-        };
-        let old: Vec<_> = split(values, b',').collect();
-        let origins = self.renumbering.origins(*number, old.len()).unwrap_or_else(|| vec![None]);
-        origins
-            .into_iter()
-            .map(|origin| origin.and_then(|origin| old.get(origin).copied()).unwrap_or(b"."))
-            .collect::<Vec<_>>()
-            .join(&b',')
+        }
+        let declared = self.rules.get(&(section, id.to_vec())).copied().unwrap_or_default();
+        let rule = declared.or_reserved(section, &String::from_utf8_lossy(id));
+        let key =
+            rule.key_field().and_then(|id| other(id.as_bytes())).into_iter().flat_map(|key| split(key, b','));
+        let key: Vec<usize> =
+            key.map(|number| String::from_utf8_lossy(number).parse().unwrap_or(0)).collect();
+        let (mut merger, mut new) = (FieldMerger::default(), Vec::new());
+        if rule.rewrites_strings() {
+            merger.add_string((rule, &self.renumbering), &String::from_utf8_lossy(values), &key);
+            new.extend(merger.finish_string().map(String::into_bytes));
+        } else {
+            let old: Vec<_> = split(values, b',').collect();
+            merger.add((rule, &self.renumbering), (0, 0..old.len()), &key, |_| true);
+            merger.finish(|value| {
+                new.push(match value {
+                    MergedValue::Old(_, index) => old.get(index).copied().unwrap_or_default().to_vec(),
+                    MergedValue::Allele(number) => number.to_string().into_bytes(),
+                    _ => b".".to_vec(),
+                });
+            });
+        }
+        if new.is_empty() { b".".to_vec() } else { new.join(&b',') }
     }
 
     fn put_call(&self, format: &[u8], call: &[u8], out: &mut Vec<u8>) {
-        if self.left.len() == self.alleles.len() {
+        if self.renumbering.is_identity() {
             return out.extend_from_slice(call);
         }
-        for (place, (id, values)) in split(format, b':').zip(split(call, b':')).enumerate() {
+        let fields = || split(format, b':').zip(split(call, b':'));
+        let other = |id: &[u8]| fields().find_map(|(own, values)| (own == id).then_some(values));
+        for (place, (id, values)) in fields().enumerate() {
             out.extend((place > 0).then_some(b':'));
             match id {
                 b"GT" => self.renumbering.put_genotype(values, out),
-                _ => out.extend(self.values((Section::Format, id), values)),
+                _ => out.extend(self.values((Section::Format, id), values, other)),
             }
         }
     }

@@ -4,6 +4,8 @@
 //! they are the same change. In a repeat it can still be written at several places; the leftmost, which `bcftools norm`
 //! chooses, takes the reference to find.
 
+use crate::bases::{are_equal, canonical};
+
 /// The kinds of alleles, as `bcftools` tells them apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AlleleKind {
@@ -56,7 +58,7 @@ impl AlleleKind {
             _ if allele.contains(['[', ']']) => return Self::Breakend,
             // A single breakend is `G.` or `.G`.
             _ if allele.starts_with('.') || allele.ends_with('.') => return Self::Breakend,
-            _ if allele.starts_with('<') => return Self::Symbolic,
+            _ if allele.contains('<') => return Self::Symbolic,
             _ => {}
         }
         let Change { deleted, inserted, .. } = Change::of(0, reference.as_bytes(), allele.as_bytes());
@@ -80,7 +82,7 @@ impl<'a> Change<'a> {
     /// Takes away the bases that both alleles share, at the end first: so a change lies as far left as it can within
     /// the bases that its record names. Case does not matter.
     pub fn of(start: i64, reference: &'a [u8], allele: &'a [u8]) -> Self {
-        let is_same = |(a, b): &(&u8, &u8)| a.eq_ignore_ascii_case(b);
+        let is_same = |(a, b): &(&u8, &u8)| canonical(**a) == canonical(**b);
         let behind = reference.iter().rev().zip(allele.iter().rev()).take_while(is_same).count();
         let (reference, allele) = (without_end(reference, behind), without_end(allele, behind));
         let before = reference.iter().zip(allele).take_while(is_same).count();
@@ -94,8 +96,8 @@ impl<'a> Change<'a> {
     /// Whether two changes of one sequence are the same; case does not matter.
     pub fn is_same(&self, other: &Change<'_>) -> bool {
         self.start == other.start
-            && self.deleted.eq_ignore_ascii_case(other.deleted)
-            && self.inserted.eq_ignore_ascii_case(other.inserted)
+            && are_equal(self.deleted, other.deleted)
+            && are_equal(self.inserted, other.inserted)
     }
 }
 

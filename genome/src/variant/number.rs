@@ -2,7 +2,7 @@
 
 use std::str;
 
-use super::Section;
+use super::{Renumbering, Section};
 
 /// The rule by which the number of a field's values follows from the alleles of its record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
@@ -36,8 +36,7 @@ impl Number {
     }
 
     /// Returns the places of the values that stay with one allele, if `count` values are there for `alleles` that are not
-    /// the one of the reference; `None` if the count does not fit. Values of genotypes may be those of one chromosome, or
-    /// of a pair.
+    /// the one of the reference; `None` if the count does not fit. Values of genotypes may be of any ploidy.
     ///
     /// # Examples
     ///
@@ -49,16 +48,7 @@ impl Number {
     /// assert_eq!(Number::Alleles.places(2, 2, 3), Some(vec![0, 2]));
     /// ```
     pub fn places(self, allele: usize, alleles: usize, count: usize) -> Option<Vec<usize>> {
-        let genotype = |second: usize| second * (second + 1) / 2;
-        match self {
-            Self::Alternatives if count == alleles => Some(vec![allele.checked_sub(1)?]),
-            Self::Alleles if count == alleles + 1 => Some(vec![0, allele]),
-            Self::Genotypes if count == genotype(alleles + 1) => {
-                Some(vec![0, genotype(allele), genotype(allele) + allele])
-            }
-            Self::Genotypes if count == alleles + 1 => Some(vec![0, allele]),
-            _ => None,
-        }
+        Renumbering::split(allele, alleles).origins(self, count)?.into_iter().collect()
     }
 }
 
@@ -80,6 +70,12 @@ pub fn numbers(header: &[u8]) -> impl Iterator<Item = (Section, &str, Number)> {
 
 /// Iterates over all fields in a header of VCF; `None` is a number that does not depend on the alleles.
 pub fn declared_numbers(header: &[u8]) -> impl Iterator<Item = (Section, &str, Option<Number>)> {
+    definitions(header)
+        .map(|(section, id, number, _)| (section, id, number.parse().ok().and_then(Number::of)))
+}
+
+/// Iterates over the definitions of fields: the section, the ID, the Number and the whole line.
+pub(super) fn definitions(header: &[u8]) -> impl Iterator<Item = (Section, &str, &str, &str)> {
     let lines = header.split(|&byte| byte == b'\n').filter_map(|line| str::from_utf8(line).ok());
     lines.filter_map(|line| {
         let of = |prefix| line.strip_prefix(prefix);
@@ -88,8 +84,6 @@ pub fn declared_numbers(header: &[u8]) -> impl Iterator<Item = (Section, &str, O
         // The description may have commas, and comes last.
         let fields = fields.split("Description=").next()?;
         let field = |key: &str| fields.split(',').find_map(|field| field.trim().strip_prefix(key));
-        let mut number = field("Number=")?.chars();
-        let letter = number.next().filter(|_| number.next().is_none());
-        Some((section, field("ID=")?, letter.and_then(Number::of)))
+        Some((section, field("ID=")?, field("Number=")?, line))
     })
 }

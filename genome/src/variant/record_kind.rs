@@ -1,6 +1,6 @@
 //! The kinds of records in a cohort, and the inheritance of contigs.
 
-use crate::alias_key;
+use crate::{Contigs, Karyotype};
 
 /// The role of a record among those of several files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,13 +59,8 @@ pub enum Inheritance {
 }
 
 impl Inheritance {
-    /// Returns the inheritance of a contig by its name.
+    /// Returns the inheritance of a contig by its name alone; [`Karyotype`] knows the whole genome.
     pub fn of(contig: &str) -> Self {
-        match alias_key(contig) {
-            "X" => Self::X,
-            "Y" => Self::Y,
-            name if name == alias_key("MT") => Self::Mitochondrial,
-            _ => Self::Autosomal,
-        }
+        Karyotype::of(&Contigs::default()).of_contig(contig)
     }
 }

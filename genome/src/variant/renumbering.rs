@@ -1,6 +1,11 @@
-//! Genotypes and the values of alleles in a record whose alleles get other numbers.
+//! The one mapping from the alleles of a record to those of another: of a split, a merge, a join or a liftover.
 
 use super::Number;
+
+/// The most values of `Number=G` that a mapping makes for one call.
+const GENOTYPES_MAX: usize = 1 << 20;
+/// The highest ploidy whose values of `Number=G` are mapped.
+const PLOIDY_MAX: usize = 1000;
 
 /// The new numbers of a record's alleles.
 ///
@@ -21,13 +26,63 @@ pub struct Renumbering {
     new: Vec<Option<usize>>,
     /// The old number of each new allele, if it had one.
     old: Vec<Option<usize>>,
+    /// The old and the new alleles, REF first, if annotations need them.
+    alleles: [Vec<String>; 2],
 }
 
 impl Renumbering {
     /// Takes the `new` number of each old allele, REF first, and the number of new `alleles`.
     pub fn new(new: Vec<Option<usize>>, alleles: usize) -> Self {
         let old = (0..alleles).map(|allele| new.iter().position(|known| *known == Some(allele))).collect();
-        Self { new, old }
+        Self { new, old, alleles: Default::default() }
+    }
+
+    /// Keeps one of so many `alternatives`. The others count as REF in genotypes, as in `bcftools norm`.
+    pub fn split(allele: usize, alternatives: usize) -> Self {
+        Self::new((0..=alternatives).map(|old| Some(usize::from(old > 0 && old == allele))).collect(), 2)
+    }
+
+    /// Adds the old and the new alleles, REF first, by which annotations name them.
+    #[must_use]
+    pub fn with_alleles(self, old: Vec<String>, new: Vec<String>) -> Self {
+        Self { alleles: [old, new], ..self }
+    }
+
+    /// Gives no values to an ALT that several old alleles become, since those of one would be wrong for it.
+    #[must_use]
+    pub fn without_shared_values(mut self) -> Self {
+        for (allele, old) in self.old.iter_mut().enumerate().skip(1) {
+            old.take_if(|_| self.new.iter().filter(|new| **new == Some(allele)).count() > 1);
+        }
+        self
+    }
+
+    /// Returns the new number of each old allele.
+    pub fn numbers(&self) -> &[Option<usize>] {
+        &self.new
+    }
+
+    /// Returns the old and the new alleles; none unless [`Renumbering::with_alleles`] gave them.
+    pub const fn alleles(&self) -> &[Vec<String>; 2] {
+        &self.alleles
+    }
+
+    /// Returns the new LAA of a call that has the `local` ALTs, and the mapping of its local numbers (VCF 4.5 § 1.6.2).
+    pub(super) fn local(&self, local: &[usize]) -> (Vec<usize>, Self) {
+        let old = || [0].iter().chain(local.iter().filter(|allele| **allele > 0)).copied();
+        let new = || old().map(|old| *self.new.get(old)?);
+        let mut kept: Vec<usize> = new().flatten().chain([0]).collect();
+        kept.sort_unstable();
+        kept.dedup();
+        let renumbering = Self {
+            new: new().map(|new| kept.binary_search(&new?).ok()).collect(),
+            old: kept
+                .iter()
+                .map(|new| old().position(|own| self.old.get(*new) == Some(&Some(own))))
+                .collect(),
+            alleles: Default::default(),
+        };
+        (kept.split_off(1), renumbering)
     }
 
     /// Whether nothing changes.
@@ -40,29 +95,48 @@ impl Renumbering {
         put_renumbered(genotype, |allele| *self.new.get(allele)?, out);
     }
 
-    /// Returns for each value of a field the index of the old one, of which there are `count`. `None` if that count fits
-    /// neither one chromosome nor a pair.
+    /// Returns for each value of a field the index of the old one, of which there are `count`. `None` if that count
+    /// fits the alleles at no ploidy.
     pub fn origins(&self, number: Number, count: usize) -> Option<Vec<Option<usize>>> {
         let (alleles, old) = (self.new.len(), self.old.iter().copied());
-        let pair = |low: usize, high: usize| high * (high + 1) / 2 + low;
         match number {
             Number::Alternatives if count + 1 == alleles => {
                 Some(old.skip(1).map(|old| old?.checked_sub(1)).collect())
             }
-            Number::Genotypes if count == pair(0, alleles) => {
-                let pairs = old.enumerate().flat_map(|(index, second)| {
-                    self.old.iter().take(index + 1).map(move |first| first.zip(second))
-                });
-                Some(
-                    pairs
-                        .map(|both| both.map(|(first, second)| pair(first.min(second), first.max(second))))
-                        .collect(),
-                )
+            Number::Alleles if count == alleles => Some(old.collect()),
+            // REF alone has one genotype at any ploidy.
+            Number::Genotypes if alleles == 1 => self.of_genotypes(2).filter(|_| count == 1),
+            Number::Genotypes => {
+                let ploidy = (1..=PLOIDY_MAX).find(|ploidy| genotypes(alleles, *ploidy) >= count)?;
+                (genotypes(alleles, ploidy) == count).then(|| self.of_genotypes(ploidy))?
             }
-            Number::Alleles | Number::Genotypes if count == alleles => Some(old.collect()),
             _ => None,
         }
     }
+
+    /// Returns the old index of each new genotype, in the order of VCF 4.5 § 1.6.2.
+    fn of_genotypes(&self, ploidy: usize) -> Option<Vec<Option<usize>>> {
+        let count = Some(genotypes(self.old.len(), ploidy)).filter(|count| *count <= GENOTYPES_MAX)?;
+        let (mut new, mut old) = (vec![0; ploidy], Vec::with_capacity(ploidy));
+        let origins = (0..count).map(|_| {
+            old.clear();
+            old.extend(new.iter().filter_map(|allele: &usize| *self.old.get(*allele)?));
+            old.sort_unstable();
+            let raised = new.array_windows().position(|[low, high]| low < high).unwrap_or(ploidy - 1);
+            for (index, allele) in new.iter_mut().enumerate().take(raised + 1) {
+                *allele = if index < raised { 0 } else { *allele + 1 };
+            }
+            (old.len() == ploidy)
+                .then(|| old.iter().zip(1..).map(|(allele, copies)| genotypes(*allele, copies)).sum())
+        });
+        Some(origins.collect())
+    }
+}
+
+/// Returns the number of genotypes of so many alleles.
+fn genotypes(alleles: usize, ploidy: usize) -> usize {
+    let more = |count: usize, copies| Some(count.checked_mul(alleles + copies - 1)? / copies);
+    (1..=ploidy).try_fold(1, more).unwrap_or(usize::MAX)
 }
 
 /// Appends a genotype in which each called allele has the number that `new` returns, or is missing.

@@ -29,6 +29,7 @@ use super::Binder;
 use crate::{
     Warning, WarningCode,
     bind::{attribute, comparison},
+    contigs::karyotype::{IS_AUTOSOME, is_autosome, karyotype_of},
     expressions::{compared_strings, value_type},
     functions::{self, FEATURE_CIGAR, counts_alleles, takes_condition},
 };
@@ -118,6 +119,12 @@ impl Binder {
             _ => return Ok(()),
         };
         match arguments.as_mut_slice() {
+            [chrom] if name == IS_AUTOSOME => {
+                if let Some(contigs) = self.metadata(chrom, schema).and_then(|metadata| metadata.contigs) {
+                    *expr = is_autosome(karyotype_of(&contigs, &self.warnings)?, chrom.clone());
+                }
+                Ok(())
+            }
             [left, _, _, right, _, _] if OF_TWO_INTERVALS.contains(&name) => {
                 self.same_contig([left, right], schema, span)
             }

@@ -8,8 +8,8 @@ use arrow::{
     datatypes::DataType,
 };
 use datafusion::{
-    common::{Result, plan_err},
-    logical_expr::ScalarUDF,
+    common::{Result, ScalarValue, plan_err},
+    logical_expr::{Expr, ScalarUDF},
 };
 
 use super::Binder;
@@ -42,6 +42,12 @@ impl Binder {
         let known = &mut self.state.lock().rows;
         known.push(rows);
         known.len() - 1
+    }
+
+    /// Returns the first value of the rows with a number, if they have any.
+    pub(super) fn first_value(&self, number: usize) -> Result<Option<Expr>> {
+        let rows = self.rows(number).filter(|rows| rows.num_rows() > 0 && rows.num_columns() > 0);
+        rows.map(|rows| Ok(Expr::Literal(ScalarValue::try_from_array(rows.column(0), 0)?, None))).transpose()
     }
 
     pub(crate) fn rows(&self, number: usize) -> Option<RecordBatch> {

@@ -2,23 +2,35 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use genomdb_genome::variant::{Number, Section, declared_numbers};
+use genomdb_genome::variant::{FieldRule, Number, Section};
 
 /// The numbers of the fields of one section.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FieldNumbers(BTreeMap<String, FieldNumber>);
 
-/// The number of one field; `None` is a number that does not depend on the alleles.
+/// The declared rule of one field.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FieldNumber {
-    first: Option<Number>,
+    first: FieldRule,
     /// The sources that differ from the first.
-    exceptions: BTreeMap<String, Option<Number>>,
+    exceptions: BTreeMap<String, FieldRule>,
 }
 
 impl FieldNumber {
-    pub(crate) fn in_source(&self, source: Option<&str>) -> Option<Number> {
-        source.and_then(|source| self.exceptions.get(source)).copied().unwrap_or(self.first)
+    /// Returns the rule in a source; without one, the first that depends on the alleles.
+    pub(crate) fn in_source(&self, source: Option<&str>) -> FieldRule {
+        let rule = match source {
+            Some(source) => self.exceptions.get(source),
+            None => [&self.first]
+                .into_iter()
+                .chain(self.exceptions.values())
+                .find(|rule| **rule != FieldRule::Independent),
+        };
+        rule.copied().unwrap_or(self.first)
+    }
+
+    pub(crate) fn differs_by_source(&self) -> bool {
+        !self.exceptions.is_empty()
     }
 }
 
@@ -30,7 +42,7 @@ impl FieldNumbers {
     ) -> Self {
         let mut numbers = Self::default();
         for (source, header) in sources {
-            for (_, field, number) in declared_numbers(header).filter(|(section, ..)| *section == wanted) {
+            for (_, field, number) in FieldRule::declared(header).filter(|(section, ..)| *section == wanted) {
                 numbers.add(field, number, source);
             }
         }
@@ -42,23 +54,14 @@ impl FieldNumbers {
         let mut numbers = Self::default();
         for line in text.lines() {
             if let [field, letter, source] = line.splitn(3, '\t').collect::<Vec<_>>()[..] {
-                numbers.add(field, letter.chars().next().and_then(Number::of), source);
+                numbers.add(
+                    field,
+                    letter.chars().next().and_then(Number::of).map(FieldRule::ByNumber).unwrap_or_default(),
+                    source,
+                );
             }
         }
         numbers
-    }
-
-    /// Adds the fields that VCF 4.5 reserves (tables 1 and 2), unless they are defined.
-    pub(crate) fn with_reserved(mut self) -> Self {
-        let reserved = [
-            (Number::Alternatives, ["AC", "AF", "CIGAR", "EC"].as_slice()),
-            (Number::Alleles, &["AD", "ADF", "ADR"]),
-            (Number::Genotypes, &["GL", "GP", "PL", "PP"]),
-        ];
-        for (number, fields) in reserved {
-            fields.iter().for_each(|field| self.add(field, Some(number), ""));
-        }
-        self
     }
 
     /// Adds the numbers of another table, which has these sources.
@@ -72,7 +75,7 @@ impl FieldNumbers {
         }
     }
 
-    fn add(&mut self, field: &str, number: Option<Number>, source: &str) {
+    fn add(&mut self, field: &str, number: FieldRule, source: &str) {
         let new = || FieldNumber { first: number, ..FieldNumber::default() };
         let known = self.0.entry(field.to_owned()).or_insert_with(new);
         if known.first != number && !source.is_empty() {
@@ -86,20 +89,20 @@ impl FieldNumbers {
 
     /// Returns the fields that a source defines by the alleles.
     pub(crate) fn by_alleles(&self) -> Vec<(String, Number)> {
-        let of = |number: &FieldNumber| {
-            number.first.or_else(|| number.exceptions.values().find_map(|number| *number))
-        };
-        self.0.iter().filter_map(|(field, number)| Some((field.clone(), of(number)?))).collect()
+        self.0
+            .iter()
+            .filter_map(|(field, own)| Some((field.clone(), own.in_source(None).number()?)))
+            .collect()
     }
 
     pub(crate) fn depend_on_source(&self) -> bool {
-        self.0.values().any(|number| !number.exceptions.is_empty())
+        self.0.values().any(FieldNumber::differs_by_source)
     }
 }
 
 impl fmt::Display for FieldNumbers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let letter = |number: Option<Number>| number.map_or('.', Number::letter);
+        let letter = |rule: FieldRule| rule.number().map_or('.', Number::letter);
         for (field, number) in &self.0 {
             writeln!(f, "{field}\t{}\t", letter(number.first))?;
             for (source, number) in &number.exceptions {

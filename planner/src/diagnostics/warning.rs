@@ -16,7 +16,7 @@ use datafusion::common::{
 use genomdb_grammar::Span;
 use parking_lot::Mutex;
 
-/// The most warnings with one code that a statement reports.
+/// The most warnings with one code that a statement reports, beside those with a count.
 const PER_CODE_MAX: usize = 5;
 
 /// The kind of a warning; `docs/warnings.md` describes each.
@@ -71,6 +71,18 @@ pub enum WarningCode {
     RepeatedRandom,
     /// A condition on `source` cannot be applied to the list of samples.
     UnfilteredSamples,
+    /// An analysis could not evaluate some of its input.
+    SkippedInput,
+    /// An analysis had to assume something about its input.
+    AssumedInput,
+    /// The sex chromosomes or their pseudoautosomal regions are not known.
+    UnclearKaryotype,
+    /// A value may belong to another ALT of its record.
+    OtherAllele,
+    /// Rows of a signal are counted, whatever their values.
+    IgnoredScore,
+    /// A function does not follow features across the origin of a circular contig.
+    CircularContig,
 }
 
 impl WarningCode {
@@ -100,6 +112,12 @@ impl WarningCode {
         (Self::ShiftPrecedence, "shift_precedence"),
         (Self::RepeatedRandom, "repeated_random"),
         (Self::UnfilteredSamples, "unfiltered_samples"),
+        (Self::SkippedInput, "skipped_input"),
+        (Self::AssumedInput, "assumed_input"),
+        (Self::UnclearKaryotype, "unclear_karyotype"),
+        (Self::OtherAllele, "other_allele"),
+        (Self::IgnoredScore, "ignored_score"),
+        (Self::CircularContig, "circular_contig"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.
@@ -121,18 +139,31 @@ pub struct Warning {
     pub hint: Option<String>,
     /// The span in the statement's text; `None` if the cause is in a view or a file.
     pub span: Option<Span>,
+    /// The number of the calls or rows concerned, with which the message then ends.
+    pub count: Option<u64>,
 }
 
 impl Warning {
     /// Creates a warning without a hint or a span.
     pub fn new(code: WarningCode, message: impl Into<String>) -> Self {
-        Self { code, message: message.into(), hint: None, span: None }
+        Self { code, message: message.into(), hint: None, span: None, count: None }
     }
 
     /// Adds the remedy.
     #[must_use]
     pub fn with_hint(self, hint: impl Into<String>) -> Self {
         Self { hint: Some(hint.into()), ..self }
+    }
+
+    /// Sets the count. [`Warnings`] adds up those of one finding.
+    #[must_use]
+    pub fn with_count(self, count: u64) -> Self {
+        Self { message: format!("{}: {count}", self.finding()), count: Some(count), ..self }
+    }
+
+    /// Returns the message without the count.
+    pub fn finding(&self) -> &str {
+        self.count.and(self.message.rsplit_once(": ")).map_or(&self.message, |(finding, _)| finding)
     }
 
     pub(crate) fn at(self, span: Option<Span>) -> Self {
@@ -260,14 +291,40 @@ impl Warnings {
     /// The warning itself, if its level is `error`.
     pub fn report(&self, mut warning: Warning) -> Result<()> {
         let Collected { levels, reported, watches } = &mut *self.0.lock();
+        let counted =
+            reported.iter_mut().find(|known| known.count.is_some() && known.finding() == warning.finding());
+        match (warning.count, counted) {
+            (Some(0), _) => return Ok(()),
+            (Some(more), Some(known)) => {
+                *known = known.clone().with_count(known.count.unwrap_or(0) + more);
+                return Ok(());
+            }
+            _ => {}
+        }
         let same_code = || reported.iter().filter(|known| known.code == warning.code);
         let is_same = |known: &Warning| {
             known.message == warning.message && (known.span == warning.span || warning.span.is_none())
         };
-        let is_new = !same_code().any(is_same) && same_code().count() < PER_CODE_MAX;
+        let is_new =
+            warning.count.is_some() || !same_code().any(is_same) && same_code().count() < PER_CODE_MAX;
         warning.span = warning.span.or_else(|| *watches.get(&(warning.code, String::new()))?);
         reported.extend(levels.apply(warning)?.filter(|_| is_new));
         Ok(())
+    }
+
+    /// Adds to the count of the input that an analysis could not evaluate for one reason.
+    ///
+    /// # Errors
+    ///
+    /// As [`Warnings::report`].
+    pub fn skipped(&self, finding: &str, count: u64, hint: Option<&str>) -> Result<()> {
+        if count == 0 {
+            return Ok(());
+        }
+        self.report(
+            Warning { hint: hint.map(str::to_owned), ..Warning::new(WarningCode::SkippedInput, finding) }
+                .with_count(count),
+        )
     }
 
     /// Takes over the warnings and watches of a plan; `levels` apply to them and to all later ones.

@@ -47,7 +47,7 @@ pub(super) struct Arguments<'a> {
     pub(super) contigs: Option<&'a ContigNames>,
     /// The references of the query's tables, for a function that reads them.
     pub(super) references: Option<&'a dyn References>,
-    warnings: Warnings,
+    pub(super) warnings: Warnings,
     has_warned: Cell<bool>,
 }
 

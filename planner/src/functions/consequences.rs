@@ -11,31 +11,34 @@ use arrow::{
     datatypes::{DataType, Field, Fields},
 };
 use datafusion::{
-    common::{DFSchema, Result, plan_err, utils::take_function_args},
+    common::{DFSchema, Result, exec_err, plan_err, utils::take_function_args},
     functions::core::expr_fn::get_field,
     logical_expr::{
         ColumnarValue, Expr, ExprSchemable as _, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
         Volatility, lit,
     },
 };
+use genomdb_genome::variant::{ANNOTATION_FIELDS, Annotation, annotation_parts};
 
 use crate::{
-    ColumnMetadata, Warning, WarningCode, Warnings, column_metadata::Definitions, expressions::string_literal,
+    ColumnMetadata, Warning, WarningCode, Warnings, alleles::strings, column_metadata::Definitions,
+    expressions::string_literal,
 };
 
 pub(crate) const CONSEQUENCES: &str = "consequences";
-/// The fields of INFO that annotators write.
-const KNOWN: [&str; 4] = ["CSQ", "ANN", "BCSQ", "vep"];
 /// The field with the allele of ALT that an entry describes.
 const ALT: &str = "alt";
+
+/// The parts that name the allele, and the index of the field of each part.
+type Layout = (Annotation, Vec<usize>);
 
 /// Takes the annotation, REF, ALT and the source.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct Consequences {
     signature: Signature,
     fields: Fields,
-    /// For each source, the index in `fields` of each part of its entries. Without the source's name if all are alike.
-    sources: Vec<(Option<String>, Vec<usize>)>,
+    /// The layout of each source. Without the source's name if all are alike.
+    sources: Vec<(Option<String>, Layout)>,
 }
 
 /// Returns the call for the column `info`; `others` are REF, ALT, the source, and the name of the field if the query gives it.
@@ -54,7 +57,8 @@ pub(crate) fn call(
     };
     let headers = table.headers()?;
     let is_defined = |id: &&str| headers.iter().any(|header| parts(header, id).is_some());
-    let ids: Vec<&str> = wanted.first().map_or(KNOWN.into(), |name| Vec::from_iter(string_literal(name)));
+    let ids: Vec<&str> =
+        wanted.first().map_or(ANNOTATION_FIELDS.into(), |name| Vec::from_iter(string_literal(name)));
     let id = match ids.iter().copied().filter(is_defined).collect::<Vec<_>>()[..] {
         [only] => only,
         [] => return plan_err!("no header lists the parts of an INFO field {}", ids.join(" or ")),
@@ -72,10 +76,12 @@ pub(crate) fn call(
                 names.len() - 1
             })
         };
-        sources.extend(
-            parts(header, id)
-                .map(|parts| (Some(source.name.clone()), parts.into_iter().map(index).collect::<Vec<_>>())),
-        );
+        sources.extend(parts(header, id).map(|parts| {
+            (
+                Some(source.name.clone()),
+                (Annotation::of(&parts).unwrap_or_default(), Vec::from_iter(parts.into_iter().map(index))),
+            )
+        }));
     }
     let mut source = source.clone();
     if sources.array_windows().all(|[first, second]| first.1 == second.1) {
@@ -104,17 +110,8 @@ fn parts(header: &[u8], id: &str) -> Option<Vec<String>> {
     let line = header.lines().find(|line| {
         line.strip_prefix("##INFO=<ID=").is_some_and(|rest| rest.split(',').next() == Some(id))
     })?;
-    let description = line.split_once("Description=\"")?.1.split('"').next()?;
-    let (before, _) = description.split_once('|')?;
-    let list =
-        description.get(before.rfind([':', '\'']).map_or(0, |index| index + 1)..)?.split('\'').next()?;
     let mut names: Vec<String> = Vec::new();
-    for part in list.split('|') {
-        // BCSQ marks optional parts with brackets, and SnpEff writes `cDNA.pos / cDNA.length`.
-        let words = part
-            .split(|letter: char| !letter.is_alphanumeric() && letter != '_')
-            .filter(|word| !word.is_empty());
-        let mut name = words.collect::<Vec<_>>().join("_");
+    for mut name in annotation_parts(line)? {
         while name.is_empty() || name == ALT || names.contains(&name) {
             name.push('_');
         }
@@ -143,33 +140,6 @@ fn type_of(name: &str) -> DataType {
             DataType::Float64
         }
         _ => DataType::Utf8,
-    }
-}
-
-impl Consequences {
-    /// Returns the allele that an entry describes, by its number, or by its bases, of which VEP drops an indel's first.
-    fn allele<'a>(&self, entry: &[Option<&str>], reference: &str, alleles: &[&'a str]) -> Option<&'a str> {
-        let part = |name| *entry.get(self.fields.find(name)?.0)?;
-        if let [only] = alleles {
-            return Some(only);
-        }
-        if let Some(number) = part("ALLELE_NUM") {
-            return alleles.get(number.parse::<usize>().ok()?.checked_sub(1)?).copied();
-        }
-        let named = part("Allele")?;
-        let shares_first =
-            alleles.iter().all(|allele| *allele == "*" || allele.get(..1) == reference.get(..1));
-        let is_trimmed = self.fields.find("Consequence").is_some()
-            && shares_first
-            && alleles.iter().any(|allele| allele.len() != reference.len());
-        let as_named = |allele: &'a str| {
-            if is_trimmed && allele != "*" {
-                allele.get(1..).filter(|rest| !rest.is_empty()).unwrap_or("-")
-            } else {
-                allele
-            }
-        };
-        alleles.iter().copied().find(|allele| as_named(allele) == named)
     }
 }
 
@@ -225,34 +195,40 @@ impl ScalarUDFImpl for Consequences {
         let list = DataType::new_list(DataType::Utf8, true);
         let (entries, alternatives) = (cast(&entries, &list)?, cast(&alternatives, &list)?);
         let (references, sources) = (cast(&references, &DataType::Utf8)?, cast(&sources, &DataType::Utf8)?);
-        fn texts(lists: &ListArray, row: usize) -> impl Iterator<Item = &str> {
-            let (values, start) = (
-                lists.values().as_string::<i32>(),
-                lists.value_offsets().get(row).map_or(0, |start| *start as usize),
-            );
-            let own = start..start + if lists.is_valid(row) { lists.value_length(row) as usize } else { 0 };
-            own.filter(|index| values.is_valid(*index)).map(|index| values.value(index))
-        }
         let (width, mut cells, mut lengths) = (self.fields.len(), Vec::new(), Vec::new());
         for row in 0..entries.len() {
             let source = sources.as_string::<i32>().value(row);
-            let indexes =
-                self.sources.iter().find(|(name, _)| name.as_ref().is_none_or(|name| name == source));
-            let (alleles, before): (Vec<&str>, _) =
-                (texts(alternatives.as_list(), row).collect(), cells.len());
-            for text in texts(entries.as_list(), row) {
+            let texts: Vec<_> = strings(entries.as_list(), row).filter(|entry| *entry != ".").collect();
+            lengths.push(texts.len());
+            let (annotation, indexes) = match self
+                .sources
+                .iter()
+                .find(|(name, _)| name.as_ref().is_none_or(|name| name == source))
+            {
+                Some((_, layout)) => layout,
+                None if texts.is_empty() => continue,
+                None => {
+                    return exec_err!(
+                        "the files list different parts of their annotation, and none lists those of '{source}'"
+                    );
+                }
+            };
+            let alleles = [references.as_string::<i32>().value(row)]
+                .into_iter()
+                .chain(strings(alternatives.as_list(), row));
+            let alleles: Vec<_> = alleles.collect();
+            for (text, allele) in texts.iter().zip(annotation.alleles_of(&texts, &alleles)) {
                 let mut entry = vec![None; width];
-                for (index, part) in indexes.iter().flat_map(|(_, indexes)| indexes).zip(text.split('|')) {
+                for (index, part) in indexes.iter().zip(text.split('|')) {
                     entry
                         .get_mut(*index)
                         .into_iter()
                         .for_each(|cell| *cell = Some(part).filter(|part| !part.is_empty()));
                 }
-                let allele = self.allele(&entry, references.as_string::<i32>().value(row), &alleles);
+                let allele = allele.and_then(|number| alleles.get(number).copied());
                 entry.last_mut().into_iter().for_each(|cell| *cell = allele);
                 cells.append(&mut entry);
             }
-            lengths.push((cells.len() - before) / width);
         }
         let warnings = Warnings::from_options(&args.config_options);
         let columns =

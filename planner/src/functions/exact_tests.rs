@@ -18,16 +18,20 @@ pub(super) const HWE: Function = Function {
               in the called diploid genotypes; NULL without any.",
     example: ("hwe(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}})", "1.0"),
     evaluate: |arguments| {
+        let mut skipped = 0;
         let tests = each_variant(arguments, |calls, allele| {
             let mut by_copies = [0; 3];
             for (text, count) in calls {
-                if let Genotype { ploidy: 2, missing: 0, .. } = Genotype::of(text) {
+                let Genotype { ploidy, missing, .. } = Genotype::of(text);
+                skipped += count * i64::from(ploidy != 2 && missing == 0);
+                if (ploidy, missing) == (2, 0) {
                     let copies = alleles(text).filter(|own| *own == allele.unwrap_or(0)).count();
                     by_copies.get_mut(copies).into_iter().for_each(|total| *total += count);
                 }
             }
             (by_copies != [0; 3]).then(|| hardy_weinberg(by_copies.map(|count| count as f64)))
         });
+        arguments.warnings.skipped("`hwe` skipped calls whose ploidy is not two", skipped as u64, None)?;
         Ok(Arc::new(Float64Array::from(tests?)))
     },
 };

@@ -7,7 +7,10 @@ use arrow::{
     datatypes::DataType,
 };
 use datafusion::common::Result;
-use genomdb_genome::variant::{Genotype, Inheritance};
+use genomdb_genome::{
+    Contigs, Karyotype,
+    variant::{Genotype, Inheritance},
+};
 
 use super::{Arguments, Function, Parameter};
 
@@ -56,12 +59,12 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::test(
         &[&[Parameter::Name]],
         "is_autosome",
-        "Whether a contig is none of X, Y and MT, under any of their usual names.",
+        "Whether a contig is neither a sex chromosome nor MT: in the karyotype of its table, or else by its name.",
         ("is_autosome('chrX')", "false"),
         |arguments| {
-            let names = arguments.text(0)?;
+            let (names, by_name) = (arguments.text(0)?, Karyotype::of(&Contigs::default()));
             Ok(Arc::new(BooleanArray::from_unary(&names, |name| {
-                Inheritance::of(name) == Inheritance::Autosomal
+                by_name.of_contig(name) == Inheritance::Autosomal
             })))
         },
     ),

@@ -4,10 +4,13 @@ use std::fmt;
 
 use datafusion::{common::Result, logical_expr::Expr};
 
-use crate::functions::left_aligned::LEFT_ALIGNED;
+use crate::alleles::normalize::LEFT_ALIGNED;
 
-/// The functions whose first argument names a reference.
-pub(crate) const READERS: [&str; 2] = [LEFT_ALIGNED, "sequence"];
+/// The name of the functions by which table functions read a reference.
+pub(crate) const WITH_REFERENCE: &str = "with_reference";
+
+/// The functions that read a reference. Those that a query can call name it by their first argument.
+pub(crate) const READERS: [&str; 3] = [LEFT_ALIGNED, WITH_REFERENCE, "sequence"];
 
 /// The references that a query may name.
 pub trait References: fmt::Debug + Send + Sync {

@@ -8,9 +8,13 @@ use arrow::{
     datatypes::DataType,
 };
 use datafusion::common::{Result, exec_err};
-use genomdb_genome::variant::{AlleleKind, Change};
+use genomdb_genome::{
+    bases::canonical,
+    variant::{AlleleKind, Change, Site},
+};
 
 use super::{Arguments, Function, Parameter};
+use crate::{Warning, WarningCode};
 
 const FORMS: &[&[Parameter]] = &[&[Parameter::Ref, Parameter::Alt]];
 
@@ -166,7 +170,7 @@ fn types(reference: &str, alleles: &[&str]) -> String {
 
 fn is_transition(reference: &str, allele: &str) -> bool {
     let Change { deleted, inserted, .. } = Change::of(0, reference.as_bytes(), allele.as_bytes());
-    let bases = [deleted, inserted].map(<[u8]>::to_ascii_uppercase);
+    let bases = [deleted, inserted].map(|bases| Vec::from_iter(bases.iter().copied().map(canonical)));
     let [deleted, inserted] = bases.each_ref().map(Vec::as_slice);
     matches!((deleted, inserted), (b"A", b"G") | (b"G", b"A") | (b"C", b"T") | (b"T", b"C"))
 }
@@ -195,29 +199,24 @@ fn matches(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let left_places = left_starts?.iter().zip(&left_ends?).collect::<Vec<_>>();
     let right_places = right_starts?.iter().zip(&right_ends?).collect::<Vec<_>>();
     let rows = left.rows().zip(left_places).zip(right.rows().zip(right_places));
+    let mut has_others = false;
     let matched = rows.map(|((left, (start, end)), (right, (other_start, other_end)))| {
-        let (left, right) = (left?, right?);
-        Some(are_same(((start?, end?), &left), ((other_start?, other_end?), &right)))
+        let ((reference, own), (other, others)) = (left?, right?);
+        let sites = [
+            (Site::new(start?, end?, reference), &own),
+            (Site::new(other_start?, other_end?, other), &others),
+        ];
+        let [own, others] = sites
+            .map(|(site, texts)| site.alleles(texts.iter().copied()).filter(|allele| allele.is_change()));
+        let is_match = own.clone().any(|own| others.clone().any(|other| own.is_same(&other)));
+        has_others |= is_match && own.count() + others.count() > 2;
+        Some(is_match)
     });
-    Ok(Arc::new(matched.collect::<BooleanArray>()))
-}
-
-/// A variant: start and end, the reference, and the other alleles.
-type Variant<'a> = ((i64, i64), &'a (&'a str, Vec<&'a str>));
-
-/// Whether an allele of one variant is the same change as one of the other.
-fn are_same((place, (reference, alleles)): Variant<'_>, (other_place, (other, others)): Variant<'_>) -> bool {
-    alleles.iter().any(|allele| {
-        let kind = AlleleKind::of(reference, allele);
-        let change = Change::of(place.0, reference.as_bytes(), allele.as_bytes());
-        others.iter().any(|other_allele| {
-            if kind.has_bases() && AlleleKind::of(other, other_allele).has_bases() {
-                return change.is_same(&Change::of(other_place.0, other.as_bytes(), other_allele.as_bytes()));
-            }
-            // An allele that only names its change says nothing of its length: that is in the end of the record.
-            matches!(kind, AlleleKind::Symbolic | AlleleKind::Breakend)
-                && allele.eq_ignore_ascii_case(other_allele)
-                && place == other_place
-        })
-    })
+    let matched: BooleanArray = matched.collect();
+    if has_others && arguments.warnings.watches(WarningCode::OtherAllele) {
+        let message = "MATCHES joined records with several ALTs, so a value or consequence may be that of another allele";
+        let hint = "join split_multiallelic(…) of both tables; only a whole INFO field that is written to a VCF is reordered";
+        arguments.warnings.report(Warning::new(WarningCode::OtherAllele, message).with_hint(hint))?;
+    }
+    Ok(Arc::new(matched))
 }

@@ -16,7 +16,7 @@ use datafusion::{
 use genomdb_genome::variant::{CallsBuilder, LEFT_OUT, Roster, put_masked};
 
 use super::{MaskCalls, PackedArray, SampleSet, counts_type, packed_type};
-use crate::{CountSamples, PickSamples, functions::split_fields, rules::count_samples::arguments};
+use crate::{CountSamples, PickSamples, alleles::follow, rules::count_samples::arguments};
 
 /// The effect of a condition on the calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -107,8 +107,8 @@ impl PackCalls {
                 (None, Some(mask), _) => {
                     return self.with_condition(mask.clone(), Effect::Mask).call(inner, rest);
                 }
-                (None, _, [allele, alleles, ..]) if call.name() == split_fields::SPLIT_FIELDS => {
-                    return split_fields::of_packed(self.call(inner, outer), allele.clone(), alleles.clone());
+                (None, _, [records, ..]) if call.name() == follow::FOLLOW_ALLELES => {
+                    return follow::of_packed(self.call(inner, outer), records.clone());
                 }
                 _ => {}
             }

@@ -3,29 +3,46 @@
 //!
 //! Each becomes a query on its table, so that it reads only the columns that are asked for:
 //!
-//! | function | query |
-//! |---|---|
-//! | `normalize` | `SELECT …, r.ref, r.alt FROM (SELECT *, left_aligned('r', chrom, start, "end", ref, alt) AS r FROM t)` |
-//! | `split_multiallelic` | `SELECT …, alt[n:n], split_fields(info, n, …) FROM (SELECT *, unnest(generate_series(1, cardinality(alt))) AS n FROM t)` |
+//! `SELECT …, coalesce(r.alt, alt), follow_alleles(info, r) FROM (SELECT *, unnest(split_alleles(…)) AS r FROM t)`
 
+use arrow::datatypes::DataType;
 use datafusion::sql::sqlparser::ast as sql;
+use genomdb_genome::variant::Section;
 use genomdb_grammar::{
     Span,
-    ast::{Argument, ArgumentValue, TableFactor, TableKind},
+    ast::{Argument, ArgumentValue, Expr, TableFactor, TableKind},
 };
 
 use super::{
-    Lower, LowerError, Result, ScopeColumn, call::cast, column_name::all_columns, query::plain_query,
-    scope::Scope, select::empty_select,
+    Lower, LowerError, Result, ScopeColumn, column_name::all_columns, query::plain_query, scope::Scope,
+    select::all_of,
 };
 use crate::{
     WarningCode,
-    column_metadata::field_numbers::FieldNumbers,
-    functions::{left_aligned::LEFT_ALIGNED, split_fields::SPLIT_FIELDS},
+    alleles::{
+        FieldRules, follow,
+        normalize::LEFT_ALIGNED,
+        records::{READ, REPLACED},
+        split,
+    },
+    bind::Site,
+    functions::internal::Internal,
 };
 
-/// The column that the inner query adds: the record anew, or the number of the allele.
+/// The column that the inner query adds: the new record.
 const ADDED: &str = "__added";
+
+/// A change of the records.
+#[derive(Clone, Copy)]
+enum Step<'a> {
+    SplitAlleles,
+    SplitMnvs,
+    /// With the name of the reference.
+    LeftAlign(&'a Expr),
+}
+
+/// The columns of a table, each with its rules if it holds INFO or FORMAT.
+type Columns = [(ScopeColumn, Option<FieldRules>)];
 
 impl Lower<'_> {
     /// Lowers one of these table functions; `None` for any other table.
@@ -50,16 +67,16 @@ impl Lower<'_> {
         let table = self.factor(&table)?;
         // Without the columns, the names of the tables are all that is asked for.
         let Some(scope) = &self.scope else {
-            self.note_reference(rest.first());
+            self.note_reference(rest.iter().find(|argument| is_named(argument, "reference")));
             return Ok(Some(table));
         };
-        let select = match rest {
-            [reference] if normalizes && is_reference(reference) => {
-                self.normalized(table, reference, scope, span)?
-            }
-            [] if !normalizes => self.split(table, scope, span)?,
-            _ => return Err(LowerError::unsupported(usage(normalizes), span)),
-        };
+        let steps =
+            steps(normalizes, rest).ok_or_else(|| LowerError::unsupported(usage(normalizes), span))?;
+        let columns = self.columns_of_variants(&table, scope, span)?;
+        self.watch(WarningCode::FieldLength, span);
+        let rewritten =
+            |table, step| Ok(derived(self.rewritten((table, &columns), step, scope, span)?, None));
+        let select = all_of(steps.into_iter().try_fold(table, rewritten)?);
         let alias = match &factor.alias {
             Some(alias) => self.alias(alias)?,
             None => {
@@ -69,108 +86,87 @@ impl Lower<'_> {
         Ok(Some(derived(select, Some(alias))))
     }
 
-    fn normalized(
+    fn columns_of_variants(
         &self,
-        table: sql::TableFactor,
-        reference: &Argument,
+        table: &sql::TableFactor,
         scope: &Scope<'_>,
         span: Span,
-    ) -> Result<sql::Select> {
-        let ArgumentValue::Expr(reference) = &reference.value else {
-            return Err(LowerError::unsupported(usage(true), span));
-        };
-        let arguments = ["chrom", "start", "end", "ref", "alt"].map(|name| self.column_named(name, span));
-        let arguments = std::iter::once(self.expr(reference)?).chain(arguments).collect();
-        let (columns, inner) =
-            self.with_added(table, self.call(LEFT_ALIGNED, arguments, span), scope, span)?;
-        let field = |name: &str| {
-            let name = sql::Expr::Value(self.text_value(name, span));
-            self.call("get_field", vec![self.column_named(ADDED, span), name], span)
-        };
-        let mut select = empty_select();
-        select.from = vec![sql::TableWithJoins { relation: inner, joins: Vec::new() }];
-        select.projection = columns
-            .iter()
-            .map(|column| {
-                let expr = match column.name.as_str() {
-                    name @ ("start" | "end" | "pos" | "ref" | "alt") => field(name),
-                    name => self.column_named(name, span),
-                };
-                sql::SelectItem::ExprWithAlias { expr, alias: self.made(&column.name, span) }
-            })
-            .collect();
-        Ok(select)
-    }
-
-    fn split(&self, table: sql::TableFactor, scope: &Scope<'_>, span: Span) -> Result<sql::Select> {
-        self.watch(WarningCode::FieldLength, span);
-        let one = || sql::Expr::Value(sql::Value::Number("1".to_owned(), false).into());
-        let count = || {
-            cast(
-                self.call("cardinality", vec![self.column_named("alt", span)], span),
-                sql::DataType::BigInt(None),
-            )
-        };
-        // A record without other alleles stays.
-        let places = self.call(
-            "generate_series",
-            vec![one(), self.call("greatest", vec![count(), one()], span)],
-            span,
-        );
-        let (columns, inner) =
-            self.with_added(table, self.call("unnest", vec![places], span), scope, span)?;
-        let mut select = empty_select();
-        select.from = vec![sql::TableWithJoins { relation: inner, joins: Vec::new() }];
-        let place = || self.column_named(ADDED, span);
-        let has_source = columns.iter().any(|column| column.name == "source");
-        for column in &columns {
-            let value = self.column_named(&column.name, span);
-            let numbers = numbers(column, scope)
-                .map_err(|error| LowerError::Unplanned { error: error.into(), span })?;
-            let expr = match numbers {
-                Some(numbers) => {
-                    let text = sql::Expr::Value(self.text_value(&numbers.to_string(), span));
-                    let mut arguments = vec![value, place(), count(), text];
-                    arguments.extend(
-                        (has_source && numbers.depend_on_source()).then(|| self.column_named("source", span)),
-                    );
-                    self.call(SPLIT_FIELDS, arguments, span)
-                }
-                None if column.name == "alt" => self.call("array_slice", vec![value, place(), place()], span),
-                None => value,
-            };
-            select
-                .projection
-                .push(sql::SelectItem::ExprWithAlias { expr, alias: self.made(&column.name, span) });
-        }
-        Ok(select)
-    }
-
-    /// Returns the columns of a table of variants, and the table with one more.
-    fn with_added(
-        &self,
-        table: sql::TableFactor,
-        added: sql::Expr,
-        scope: &Scope<'_>,
-        span: Span,
-    ) -> Result<(Vec<ScopeColumn>, sql::TableFactor)> {
-        let mut select = empty_select();
-        select.from = vec![sql::TableWithJoins { relation: table, joins: Vec::new() }];
-        let columns = self.columns_of(scope, all_columns(&select.from), span)?;
-        if !["chrom", "start", "end", "pos", "ref", "alt"]
-            .iter()
-            .all(|name| columns.iter().any(|column| column.name == *name))
-        {
+    ) -> Result<Box<Columns>> {
+        let columns = self.columns_of(scope, all_columns(&all_of(table.clone()).from), span)?;
+        if !["chrom"].iter().chain(&REPLACED).all(|name| columns.iter().any(|column| column.name == *name)) {
             return Err(LowerError::unsupported(
                 "a table here that lacks one of chrom, start, end, pos, ref and alt",
                 span,
             ));
         }
-        let all =
-            columns.iter().map(|column| sql::SelectItem::UnnamedExpr(self.column_named(&column.name, span)));
-        let added = sql::SelectItem::ExprWithAlias { expr: added, alias: self.made(ADDED, span) };
-        select.projection = all.chain([added]).collect();
-        Ok((columns, derived(select, None)))
+        let with_rules = |column: ScopeColumn| {
+            let rules =
+                follow::rules_of((&column.name, &column.data_type), column.metadata.as_ref(), scope.binder());
+            Ok((column, rules.map_err(|error| LowerError::Unplanned { error: error.into(), span })?))
+        };
+        columns.into_iter().map(with_rules).collect()
+    }
+
+    /// Returns the query of a table's records after a step. Columns that it cannot change stay columns, so that
+    /// filters on them reach the scan.
+    fn rewritten(
+        &self,
+        (table, columns): (sql::TableFactor, &Columns),
+        step: Step<'_>,
+        scope: &Scope<'_>,
+        span: Span,
+    ) -> Result<sql::Select> {
+        let column = |name: &str| self.column_named(name, span);
+        let item = |expr, name: &str| sql::SelectItem::ExprWithAlias { expr, alias: self.made(name, span) };
+        let call = |function: Internal, arguments| {
+            self.call(&scope.binder().name_of(function.into()), arguments, span)
+        };
+        let parts =
+            |function, read: [sql::Expr; 4]| self.call("unnest", vec![call(function, read.into())], span);
+        let has_lengths = |(own, rules): &(ScopeColumn, Option<FieldRules>)| {
+            own.name == "info"
+                && rules.as_ref().is_some_and(|rules| rules.of("SVLEN", None).number().is_some())
+        };
+        let (record, replaced): (_, &[&str]) = match step {
+            Step::SplitAlleles if columns.iter().any(has_lengths) => {
+                let [start, end, reference, alt] = READ.map(column);
+                let alt = self.mark_with(Site::Alleles, alt, vec![column("info")], span);
+                (parts(split::by_allele(true), [start, end, reference, alt]), &["end", "alt"])
+            }
+            Step::SplitAlleles => (parts(split::by_allele(false), READ.map(column)), &["alt"]),
+            Step::SplitMnvs => (parts(split::by_base(), READ.map(column)), &REPLACED),
+            Step::LeftAlign(reference) => {
+                let arguments = [self.expr(reference)?, column("chrom")].into_iter().chain(READ.map(column));
+                (self.call(LEFT_ALIGNED, arguments.collect(), span), &REPLACED)
+            }
+        };
+        let own = columns.iter().map(|(own, _)| sql::SelectItem::UnnamedExpr(column(&own.name)));
+        let inner = sql::Select { projection: own.chain([item(record, ADDED)]).collect(), ..all_of(table) };
+        let has_source = columns.iter().any(|(own, _)| own.name == "source");
+        let projection = columns.iter().map(|(ScopeColumn { name, data_type, .. }, rules)| {
+            let expr = match rules {
+                Some(rules)
+                    if !matches!(step, Step::LeftAlign(_)) || depends_on_position(rules, data_type) =>
+                {
+                    let source = (has_source && rules.declared.depend_on_source()).then_some("source");
+                    call(
+                        follow::function(rules.clone()),
+                        [name, ADDED].into_iter().chain(source).map(column).collect(),
+                    )
+                }
+                _ if replaced.contains(&name.as_str()) => {
+                    let new = self.call(
+                        "get_field",
+                        vec![column(ADDED), sql::Expr::Value(self.text_value(name, span))],
+                        span,
+                    );
+                    self.call("coalesce", vec![new, column(name)], span)
+                }
+                _ => column(name),
+            };
+            item(expr, name)
+        });
+        Ok(sql::Select { projection: projection.collect(), ..all_of(derived(inner, None)) })
     }
 
     pub(super) fn column_named(&self, name: &str, span: Span) -> sql::Expr {
@@ -180,34 +176,47 @@ impl Lower<'_> {
 
 const fn usage(normalizes: bool) -> &'static str {
     if normalizes {
-        "normalize without a table and a reference, as `normalize(t, reference => 'grch38')`,"
+        "normalize without a table and a reference, as `normalize(t, reference => 'grch38', split_mnvs => false)`,"
     } else {
         "split_multiallelic with anything but a table, as `split_multiallelic(t)`,"
     }
 }
 
-fn is_reference(argument: &Argument) -> bool {
-    argument.name.as_ref().is_none_or(|(name, _)| name.is("reference"))
+fn is_named(argument: &Argument, name: &str) -> bool {
+    argument.name.as_ref().is_none_or(|(own, _)| own.is(name))
+}
+
+/// Returns the steps of a call by its arguments after the table.
+fn steps(normalizes: bool, arguments: &[Argument]) -> Option<Vec<Step<'_>>> {
+    fn value<'a>(argument: &'a Argument, name: &str) -> Option<&'a Expr> {
+        let ArgumentValue::Expr(expr) = &argument.value else { return None };
+        is_named(argument, name).then_some(expr)
+    }
+    let (reference, split) = match (normalizes, arguments) {
+        (false, []) => return Some(vec![Step::SplitAlleles]),
+        (true, [reference]) => (reference, None),
+        (true, [reference, split] | [split, reference]) if is_named(reference, "reference") => {
+            (reference, Some(value(split, "split_mnvs")?))
+        }
+        _ => return None,
+    };
+    let splits = split.map_or(Ok(false), |split| split.to_string().to_lowercase().parse()).ok()?;
+    Some(
+        splits
+            .then_some(Step::SplitMnvs)
+            .into_iter()
+            .chain([Step::LeftAlign(value(reference, "reference")?)])
+            .collect(),
+    )
+}
+
+/// Whether a struct has a field that changes when alleles keep their numbers, but are written otherwise.
+fn depends_on_position(rules: &FieldRules, fields: &DataType) -> bool {
+    let has_end = matches!(fields, DataType::Struct(fields) if fields.find("END").is_some());
+    rules.section == Section::Info && (has_end || rules.names_alleles(fields))
 }
 
 pub(super) fn derived(select: sql::Select, alias: Option<sql::TableAlias>) -> sql::TableFactor {
     let subquery = Box::new(plain_query(sql::SetExpr::Select(Box::new(select))));
     sql::TableFactor::Derived { lateral: false, subquery, alias, sample: None }
-}
-
-/// Returns the numbers of the fields of a column that holds INFO or FORMAT; `None` for any other column.
-fn numbers(column: &ScopeColumn, scope: &Scope<'_>) -> datafusion::common::Result<Option<FieldNumbers>> {
-    let origins = match &column.metadata {
-        Some(metadata) if metadata.definitions.is_some() => vec![metadata.clone()],
-        // A UNION of several tables has the metadata of none of them.
-        _ if ["info", "format", "genotypes"].contains(&column.name.as_str()) => {
-            scope.binder().metadata_by_name(&column.name)
-        }
-        _ => return Ok(None),
-    };
-    let mut text = String::new();
-    for definitions in origins.iter().filter_map(|metadata| metadata.definitions.as_ref()) {
-        text += &definitions.numbers()?.to_string();
-    }
-    Ok(Some(FieldNumbers::parse(&text).with_reserved()))
 }

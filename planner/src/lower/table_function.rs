@@ -36,6 +36,9 @@ impl Lower<'_> {
                 Some((name, _)) => function.parameters.iter().find(|parameter| name.is(parameter.name)),
                 None => function.parameters.get(place),
             };
+            if self.scope.is_none() && parameter.is_some_and(|parameter| parameter.name == "reference") {
+                self.note_reference(Some(argument));
+            }
             match (&argument.value, parameter) {
                 (ArgumentValue::Expr(table), Some(parameter))
                     if matches!(parameter.kind, ParameterKind::Table | ParameterKind::Rows) =>

@@ -13,10 +13,7 @@ use super::{
     Lower, LowerError, Result,
     region::{binary, nested},
 };
-use crate::{bind::Site, functions::consequences::CONSEQUENCES};
-
-/// The columns that say how a record changes the sequence.
-const COLUMNS: [&str; 4] = ["start", "end", "ref", "alt"];
+use crate::{alleles::records::READ, bind::Site, functions::consequences::CONSEQUENCES};
 
 impl Lower<'_> {
     /// Lowers `consequences(t)` and `consequences(t, 'ANN')`; `None` for any other call.
@@ -56,7 +53,10 @@ impl Lower<'_> {
         let column = |table, name| self.interval_column(table, name, span);
         let touches =
             |first, second| binary(column(first, "start"), sql::BinaryOperator::LtEq, column(second, "end"));
-        let columns = [left, right].into_iter().flat_map(|table| COLUMNS.map(|name| column(table, name)));
+        let columns = [left, right].into_iter().flat_map(|table| {
+            let [start, end, reference, alt] = READ.map(|name| column(table, name));
+            [start, end, reference, self.mark_with(Site::Alleles, alt, vec![column(table, "info")], span)]
+        });
         let conditions = [
             self.mark(
                 Site::SameContig,

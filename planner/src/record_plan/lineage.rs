@@ -105,6 +105,12 @@ impl<'a> Trace<'a> {
     }
 }
 
+/// Whether a column of a plan is the column of that name of a scan.
+pub(crate) fn is_loaded(plan: &LogicalPlan, name: &str) -> bool {
+    let trace = plan.schema().index_of_column_by_name(None, name).and_then(|column| Trace::of(plan, column));
+    trace.is_some_and(|trace| trace.name == name)
+}
+
 /// Returns the way down to the `cohort(…)` whose column `name` a column of a result shows.
 pub(super) fn path_to_cohort(mut node: &LogicalPlan, mut column: usize, name: &str) -> Option<Vec<usize>> {
     let mut path = Vec::new();

@@ -11,13 +11,14 @@ use arrow::datatypes::DataType;
 use datafusion::{common::Result, logical_expr::Expr};
 use genomdb_genome::{
     schema::alignment::dictionary,
-    variant::{GenotypeClass, Number},
+    variant::{FieldRule, GenotypeClass, Number, Section},
 };
 
 use super::{Descriptor, Division, Kernel, Operation, PLACE_COLUMNS, descriptor::Shown};
 use crate::{
     CountSamples,
-    column_metadata::{Definitions, field_numbers::FieldNumbers},
+    alleles::FieldRules,
+    column_metadata::Definitions,
     genotypes::{PACKED, packed_type},
 };
 
@@ -31,7 +32,8 @@ pub const ALLELE_COUNTS: [&str; 5] =
 /// An operation on genotypes. The first columns of its input are named here; those in brackets are the place.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
 pub enum Analysis {
-    /// Merges the records of sources: (place), genotypes, kind of record, REF, ALT, source.
+    /// Merges the records of sources: (place), genotypes, kind of record, REF, ALT, source. A second input lists
+    /// positions that get a row even without a record.
     Cohort(Arc<CohortOptions>),
     /// Counts the calls of each sample and genotype, among the rows with equal other columns: genotypes.
     CountBySample {
@@ -48,7 +50,7 @@ pub enum Analysis {
     },
     /// Counts classes of calls for each sample: genotypes, REF, ALT.
     SampleQc,
-    /// Sums up weighted dosages for each sample: genotypes, REF, ALT, effect allele, other allele, weight.
+    /// Sums up weighted dosages for each sample; [`Kernel::Score`] has taken its place in plans.
     Score,
     /// Compares all pairs of samples: genotypes.
     Kinship {
@@ -64,7 +66,7 @@ pub enum Analysis {
         /// The bits of the least r² that is returned.
         min: u64,
     },
-    /// Compares children with their parents: (place), genotypes.
+    /// Compares children with their parents: (place), genotypes, ALT.
     Trios(TrioTest, Arc<[Trio]>),
 }
 
@@ -93,10 +95,25 @@ impl FieldDefinitions {
     /// # Errors
     ///
     /// If a header cannot be read.
+    #[deprecated(note = "`rules` also knows local alleles and annotations")]
     pub fn numbers(&self) -> Result<Vec<(String, Number)>> {
-        let own = self.0.as_ref().map(Definitions::numbers).transpose()?.unwrap_or_default();
-        // Before VCF 4.2, AD had to be defined with `Number=.`.
-        Ok([own.by_alleles(), FieldNumbers::default().with_reserved().by_alleles()].concat())
+        let reserved = ["AC", "AD", "ADF", "ADR", "AF", "CIGAR", "EC", "GL", "GP", "PL", "PP"].into_iter();
+        let reserved = reserved.filter_map(|id| {
+            Some((id.to_owned(), FieldRule::Independent.or_reserved(Section::Info, id).number()?))
+        });
+        Ok(self.rules(Section::Info)?.declared.by_alleles().into_iter().chain(reserved).collect())
+    }
+
+    /// Returns the rules of the fields, which are those of a section; may block on the store.
+    ///
+    /// # Errors
+    ///
+    /// If a header cannot be read.
+    pub fn rules(&self, section: Section) -> Result<FieldRules> {
+        Ok(FieldRules {
+            declared: self.0.as_ref().map(Definitions::numbers).transpose()?.unwrap_or_default(),
+            section,
+        })
     }
 }
 
@@ -129,7 +146,7 @@ impl Hash for FieldDefinitions {
 pub struct Trio {
     /// The child, the father and the mother.
     pub members: [String; 3],
-    /// Whether the child is known to be male.
+    /// Whether the child is known to have one X or Z: a male, or in a ZW karyotype a female.
     pub is_male: bool,
 }
 
@@ -138,7 +155,7 @@ pub struct Trio {
 pub enum TrioTest {
     /// The parents cannot have passed on the child's alleles.
     MendelError,
-    /// The child has another allele than the reference's, and the parents have only that.
+    /// The child has an ALT that its parents lack.
     DeNovo,
     /// The child is heterozygous for an allele that exactly one parent has.
     Inherited,
@@ -207,10 +224,9 @@ impl Analysis {
     const fn own_columns(&self, input: usize) -> usize {
         let own = match self {
             Self::CountByVariant { sheet_columns } if input == 1 => return *sheet_columns,
-            Self::CountBySample { .. }
-            | Self::CountByVariant { .. }
-            | Self::Kinship { .. }
-            | Self::Trios(..) => 1,
+            Self::Cohort(_) if input == 1 => 0,
+            Self::CountBySample { .. } | Self::CountByVariant { .. } | Self::Kinship { .. } => 1,
+            Self::Trios(..) => 2,
             Self::SampleQc => 3,
             Self::Linkage { .. } => 4,
             Self::Cohort(_) => 5,
@@ -219,7 +235,7 @@ impl Analysis {
         own + if self.has_places() { PLACE_COLUMNS.len() } else { 0 }
     }
 
-    fn computed(&self) -> Vec<(&'static str, DataType)> {
+    pub(super) fn computed(&self) -> Vec<(&'static str, DataType)> {
         use DataType::{Float64, Int64, Utf8};
         let (texts, alt) = (
             |names: &[&'static str]| names.iter().map(|name| (*name, Utf8)).collect(),

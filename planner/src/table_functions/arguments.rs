@@ -27,7 +27,7 @@ use super::{
     usage,
 };
 use crate::{
-    ColumnMetadata, ContigNames,
+    ColumnMetadata, ContigNames, References,
     bind::{Binder, samples_in},
     contigs::{
         matching::{Aliases, compare_contigs},
@@ -226,6 +226,11 @@ impl Arguments {
             .binder
             .as_ref()
             .ok_or_else(|| plan_datafusion_err!("`{}` needs a query in GQL", self.function.name))
+    }
+
+    /// Returns the references of the query and the name of the one that the call gives, if it does.
+    pub(super) fn reference(&self) -> Option<(Arc<dyn References>, String)> {
+        Some((self.planner.references.clone()?, self.text("reference")?.to_owned()))
     }
 
     /// Returns the rows of a small table.

@@ -20,13 +20,13 @@ use datafusion::{
 use genomdb_genome::{schema::alignment::dictionary, variant::RecordKind};
 
 use super::{
-    Analysis, Arguments, CohortOptions, FieldDefinitions, IntervalNode, Kernel, Operation, ParameterKind,
-    TableFunction,
-    list::{parameter, table},
+    Analysis, Arguments, CohortOptions, Descriptor, Division, FieldDefinitions, IntervalNode, Kernel,
+    Operation, ParameterKind, TableFunction,
+    list::{KARYOTYPE, parameter, table},
     places::column,
     variants::{Variants, named},
 };
-use crate::{bind::MERGED, traversal::Traversal as _};
+use crate::{alleles::describe::described, bind::MERGED, record_plan::shown, traversal::Traversal as _};
 
 /// The columns whose values are merged if a query reads them.
 const MERGED_COLUMNS: [&str; 5] = ["id", "qual", "filter", "info", "genotypes"];
@@ -39,6 +39,7 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
         parameter("min_gq", ParameterKind::Number, "0"),
         parameter("min_depth", ParameterKind::Number, "0"),
         parameter("blocks", ParameterKind::Truth, "false"),
+        KARYOTYPE,
     ],
     purpose: "Merges the records of all files into one row for each site, as `bcftools merge` does. A sample without a \
               record there has the call of its gVCF reference block, if that meets the thresholds, and is otherwise `absent`.",
@@ -51,6 +52,9 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     const KIND: &str = "__kind";
     let mut variants = Variants::of_files(arguments)?;
+    if arguments.text("absent") == Some("reference") || arguments.gives("karyotype") {
+        variants = variants.with_karyotype(arguments)?;
+    }
     let [reference, alternatives] = variants.alleles()?;
     let place = [variants.typed("start", DataType::Int64)?, variants.typed("end", DataType::Int64)?];
     let kind = kind_of(
@@ -75,6 +79,9 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         None => cast(lit("the table"), dictionary()).alias("__source"),
     };
     let merged: Vec<_> = MERGED_COLUMNS.into_iter().filter_map(|name| column(&variants.plan, name)).collect();
+    let alternatives =
+        described(alternatives.unalias(), column(&variants.plan, "info"), variants.plan.schema())
+            .alias("__alt");
     let sites = variants.analysed(
         Analysis::Cohort(Arc::new(options)),
         [named(KIND), reference, alternatives, source].into_iter().chain(merged),
@@ -140,9 +147,9 @@ const PLACE: [&str; 4] = ["chrom", "start", "end", "pos"];
 fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>> {
     let input = match plan {
         LogicalPlan::Extension(extension) => {
-            let node = extension.node.as_any().downcast_ref::<IntervalNode>();
-            let Some(Kernel::Operation(Operation::Genotypes(Analysis::Cohort(options)))) =
-                node.map(|node| &node.descriptor().kernel)
+            let Some(node) = extension.node.as_any().downcast_ref::<IntervalNode>() else { return Ok(None) };
+            let Kernel::Operation(Operation::Genotypes(Analysis::Cohort(options))) =
+                &node.descriptor().kernel
             else {
                 return Ok(None);
             };
@@ -151,7 +158,8 @@ fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>>
                 ..CohortOptions::clone(options)
             };
             let inputs = plan.inputs().into_iter().cloned().collect();
-            return IntervalNode::plan(Analysis::Cohort(Arc::new(options)).descriptor(), inputs).map(Some);
+            let kernel = Analysis::Cohort(Arc::new(options)).descriptor().kernel;
+            return IntervalNode::plan(Descriptor { kernel, ..node.descriptor().clone() }, inputs).map(Some);
         }
         LogicalPlan::Filter(filter) => &filter.input,
         LogicalPlan::Projection(projection) => {
@@ -171,4 +179,38 @@ fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>>
     input
         .map(|input| Ok(plan.clone().map_children(|_| Ok(Transformed::yes(input.clone())))?.data))
         .transpose()
+}
+
+/// Makes the cohort that a plan shows give a row for each of some `positions`, and none that overlaps no position.
+/// `None` unless the plan has all rows of a cohort, or all of a region.
+pub(super) fn at_positions(plan: &LogicalPlan, positions: &LogicalPlan) -> Result<Option<LogicalPlan>> {
+    let keeps = |name: &str| {
+        let below = plan.schema().index_of_column_by_name(None, name).and_then(|index| shown(plan, index));
+        below
+            .zip(plan.inputs().first())
+            .is_some_and(|((_, index), input)| input.schema().field(index).name() == name)
+    };
+    let input = match plan {
+        LogicalPlan::Extension(extension) => {
+            let node = extension.node.as_any().downcast_ref::<IntervalNode>().filter(|node| node.is_cohort());
+            let Some(node) = node else { return Ok(None) };
+            let descriptor = Descriptor { division: Division::Undivided, ..node.descriptor().clone() };
+            return IntervalNode::plan(
+                descriptor,
+                plan.inputs().into_iter().chain([positions]).cloned().collect(),
+            )
+            .map(Some);
+        }
+        LogicalPlan::Filter(filter)
+            if filter.predicate.column_refs().iter().all(|own| PLACE.contains(&own.name.as_str())) =>
+        {
+            &filter.input
+        }
+        LogicalPlan::Projection(projection) if keeps("chrom") && keeps("start") => &projection.input,
+        LogicalPlan::SubqueryAlias(alias) => &alias.input,
+        LogicalPlan::Unnest(unnest) => &unnest.input,
+        _ => return Ok(None),
+    };
+    let Some(input) = at_positions(input, positions)? else { return Ok(None) };
+    Ok(Some(plan.clone().map_children(|_| Ok(Transformed::yes(input.clone())))?.data))
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType, Field, FieldRef};
+use genomdb_genome::Karyotype;
 
 use super::Kernel;
 
@@ -28,6 +29,8 @@ pub struct Descriptor {
     pub division: Division,
     /// Whether the kernel runs for each value of a key: the last own column of the first input, and of the result.
     pub is_by_key: bool,
+    /// The karyotype of the first input, if the kernel depends on it.
+    pub karyotype: Arc<Karyotype>,
 }
 
 /// How the result of an operator shows the columns of an input.
@@ -76,6 +79,7 @@ impl Descriptor {
             needs_order: false,
             division: Division::Undivided,
             is_by_key: false,
+            karyotype: Arc::default(),
         }
     }
 

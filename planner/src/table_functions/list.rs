@@ -11,7 +11,7 @@ use super::{
     TableParameter, calls, cohort, liftover, nearest,
     places::{column, interval, placed, placed_at, strand},
     reads::{by_key, coverage, depth, pileup},
-    resize, statistics, trios,
+    resize, score, statistics, trios,
 };
 
 pub(super) const fn parameter(
@@ -27,6 +27,8 @@ pub(super) const fn table(name: &'static str) -> TableParameter {
 }
 
 const STRAND: TableParameter = parameter("strand", ParameterKind::Word(&["any", "same"]), "'any'");
+pub(super) const KARYOTYPE: TableParameter = parameter("karyotype", ParameterKind::Text, "NULL");
+pub(super) const REFERENCE: TableParameter = parameter("reference", ParameterKind::Text, "NULL");
 const REGION: TableParameter = parameter("region", ParameterKind::Text, "NULL");
 const MAPQ: TableParameter = parameter("min_mapq", ParameterKind::Number, "0");
 const FLAGS: TableParameter = parameter("exclude_flags", ParameterKind::Text, "'unmap,secondary,qcfail,dup'");
@@ -41,6 +43,8 @@ const MATES: TableParameter = parameter("mates", ParameterKind::Word(&["twice", 
 pub enum Kernel {
     /// The numbers of reads by their flags.
     Flagstat,
+    /// The sums of weighted dosages of each sample.
+    Score(score::ScoreOptions),
     /// An operation on intervals or genotypes; neither [`Operation::Flagstat`] nor [`Operation::ByKey`].
     Operation(Operation),
 }
@@ -209,7 +213,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         reads_genotypes: false,
         plan: pileup,
     },
-    statistics::POLYGENIC_SCORE,
+    score::FUNCTION,
     statistics::SAMPLE_QC,
     resize::SLOP,
     TableFunction {

@@ -211,6 +211,7 @@ impl Operation {
     pub(super) fn of(descriptor: &Descriptor) -> Option<Self> {
         let operation = match &descriptor.kernel {
             Kernel::Operation(operation) => Some(operation.clone()),
+            Kernel::Score(_) => Some(Self::Genotypes(Analysis::Score)),
             other => (*other == Kernel::Flagstat).then_some(Self::Flagstat),
         }?;
         Some(if descriptor.is_by_key { Self::ByKey(Box::new(operation)) } else { operation })

@@ -14,7 +14,7 @@ use datafusion::{
 };
 
 use super::{Arguments, NEAREST, TableFunction, arguments::Before, find};
-use crate::{ContigNames, bind::Binder};
+use crate::{ContigNames, References, bind::Binder};
 
 /// Returns the contigs of a table; `None` if it has none of its own.
 pub(super) type ContigsOf = fn(&Arc<dyn TableSource>) -> Option<Arc<ContigNames>>;
@@ -44,7 +44,8 @@ impl RelationPlanner for TableFunctionPlanner {
         relation: TableFactor,
         context: &mut dyn RelationPlannerContext,
     ) -> Result<RelationPlanning> {
-        BoundTableFunctions { binder: None, contigs_of: self.contigs_of }.plan_relation(relation, context)
+        BoundTableFunctions { binder: None, references: None, contigs_of: self.contigs_of }
+            .plan_relation(relation, context)
     }
 }
 
@@ -53,12 +54,13 @@ impl RelationPlanner for TableFunctionPlanner {
 pub(crate) struct BoundTableFunctions {
     /// The binder, which knows the metadata of columns; `None` in a session that plans SQL without it.
     pub(super) binder: Option<Arc<Binder>>,
+    pub(super) references: Option<Arc<dyn References>>,
     pub(super) contigs_of: ContigsOf,
 }
 
 impl BoundTableFunctions {
-    pub(crate) fn new(binder: Arc<Binder>) -> Self {
-        Self { binder: Some(binder), contigs_of: |_| None }
+    pub(crate) fn new(binder: Arc<Binder>, references: Option<Arc<dyn References>>) -> Self {
+        Self { binder: Some(binder), references, contigs_of: |_| None }
     }
 }
 

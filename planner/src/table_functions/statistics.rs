@@ -4,20 +4,20 @@ use std::sync::Arc;
 
 use arrow::datatypes::DataType;
 use datafusion::{
-    common::{JoinType, Result, plan_err},
+    common::{Result, plan_err},
     functions::core::expr_fn::get_field,
     functions_aggregate::expr_fn::sum,
     functions_nested::expr_fn::array_to_string,
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit},
 };
 use genomdb_genome::variant::GenotypeClass;
 
 use super::{
     ALLELE_COUNTS, Analysis, Arguments, ParameterKind, TableFunction, TableParameter,
-    list::{parameter, table},
+    list::{KARYOTYPE, parameter, table},
     variants::{Variants, named, ratio},
 };
-use crate::{functions::call, genotypes::SampleSet};
+use crate::{contigs::karyotype::is_autosome, functions::call, genotypes::SampleSet};
 
 pub(super) const fn rows(name: &'static str) -> TableParameter {
     TableParameter { name, kind: ParameterKind::Rows, default: None }
@@ -35,14 +35,14 @@ pub(super) const CASE_CONTROL: TableFunction = TableFunction {
 
 pub(super) const KINSHIP: TableFunction = TableFunction {
     name: "kinship",
-    parameters: &[table("table"), parameter("min", ParameterKind::Fraction, "NULL")],
-    purpose: "Returns the KING-robust kinship of each pair of samples, from the variants outside X, Y and MT that both have called.",
+    parameters: &[table("table"), parameter("min", ParameterKind::Fraction, "NULL"), KARYOTYPE],
+    purpose: "Returns the KING-robust kinship of each pair of samples, from the autosomal variants that both have called.",
     columns: "sample1, sample2, variants, het_het, ibs0, kinship",
     example: "kinship(calls, min => 0.0884)",
     reads_genotypes: true,
     plan: |arguments| {
-        let mut variants = Variants::of(arguments)?;
-        let is_autosome = call("is_autosome", vec![variants.column("chrom")?])?;
+        let mut variants = Variants::of(arguments)?.with_karyotype(arguments)?;
+        let is_autosome = is_autosome(variants.karyotype.clone(), variants.column("chrom")?);
         variants.plan = LogicalPlanBuilder::from(variants.plan).filter(is_autosome)?.build()?;
         let analysis = Analysis::Kinship {
             samples: variants.samples()?,
@@ -72,17 +72,6 @@ pub(super) const LD: TableFunction = TableFunction {
         let min = arguments.fraction("min_r2")?.unwrap_or_default().to_bits();
         variants.analysed(Analysis::Linkage { window: arguments.number("distance", 0)?, min }, others)
     },
-};
-
-pub(super) const POLYGENIC_SCORE: TableFunction = TableFunction {
-    name: "polygenic_score",
-    parameters: &[table("table"), table("weights")],
-    purpose: "Sums up, for each sample, its copies of each `effect_allele` times the `weight`; a no-call has the mean of the others. \
-              The weights name variants by `chrom`, `pos` and `other_allele`, or by `id`.",
-    columns: "sample, score, variants, missing",
-    example: "polygenic_score(calls, (SELECT id, alt[1] AS effect_allele, 0.5 AS weight FROM calls))",
-    reads_genotypes: true,
-    plan: score,
 };
 
 pub(super) const SAMPLE_QC: TableFunction = TableFunction {
@@ -147,7 +136,7 @@ fn call_rate(count: impl Fn(&str) -> Expr + Copy) -> Result<Expr> {
 }
 
 /// Adds up the rows that the partitions of an analysis have for each sample.
-fn by_sample(parts: LogicalPlan, columns: &[&str]) -> Result<LogicalPlanBuilder> {
+pub(super) fn by_sample(parts: LogicalPlan, columns: &[&str]) -> Result<LogicalPlanBuilder> {
     LogicalPlanBuilder::from(parts)
         .aggregate([named("sample")], columns.iter().map(|name| sum(named(name)).alias(*name)))
 }
@@ -177,53 +166,4 @@ fn case_control(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let test = call("fisher_exact", vec![case_ac, case_ref, control_ac, control_ref])?;
     let rows = LogicalPlanBuilder::from(variants.plan).project(columns)?;
     rows.project(names.into_iter().chain(counts).chain([odds.alias("odds_ratio"), test.alias("p")]))?.build()
-}
-
-fn score(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    let (mut variants, weights) = (Variants::of(arguments)?, arguments.table("weights")?);
-    // The second names are those of the PGS Catalog.
-    let find = |names: &[&str]| {
-        weights
-            .schema()
-            .columns()
-            .into_iter()
-            .find(|column| names.iter().any(|name| column.name.eq_ignore_ascii_case(name)))
-            .map(Expr::Column)
-    };
-    let text = |names| find(names).map(|column| cast(column, DataType::Utf8));
-    let (other, id) = (text(&["other_allele"]), text(&["id", "rsID"]));
-    let place = text(&["chrom", "chr_name"]).zip(find(&["pos", "chr_position"])).filter(|_| other.is_some());
-    let (Some(effect), Some(weight), true) =
-        (text(&["effect_allele"]), find(&["weight", "effect_weight"]), place.is_some() || id.is_some())
-    else {
-        return plan_err!(
-            "the weights need the columns `effect_allele` and `weight`, with `chrom`, `pos` and `other_allele`, or with `id`"
-        );
-    };
-    let own = [
-        effect,
-        other.unwrap_or_else(|| cast(Expr::default(), DataType::Utf8)),
-        cast(weight, DataType::Float64),
-    ];
-    let own_names = ["__effect", "__other", "__weight"];
-    let keys = place
-        .clone()
-        .map_or_else(|| Vec::from_iter(id), |(chrom, pos)| vec![chrom, cast(pos, DataType::Int64)]);
-    let columns = own.into_iter().zip(own_names).chain(keys.into_iter().zip(["__key", "__position"]));
-    let weights =
-        LogicalPlanBuilder::from(weights).project(columns.map(|(expr, name)| expr.alias(name)))?.build()?;
-    let on = if place.is_some() {
-        let [own, other] = arguments
-            .matched_contigs([(named("__key"), &weights), (variants.column("chrom")?, &variants.plan)])?;
-        vec![own.eq(other), named("__position").eq(variants.column("pos")?)]
-    } else {
-        vec![named("__key").eq(variants.column("id")?)]
-    };
-    let others = variants.alleles()?.into_iter().chain(own_names.map(named));
-    variants.plan = LogicalPlanBuilder::from(weights).join_on(variants.plan, JoinType::Inner, on)?.build()?;
-    let columns = ["score", "variants", "missing"];
-    let score = when(named("variants").gt(lit(0)), named("score")).end()?;
-    by_sample(variants.analysed(Analysis::Score, others)?, &columns)?
-        .project([named("sample"), score.alias("score"), named("variants"), named("missing")])?
-        .build()
 }

@@ -15,16 +15,18 @@ use datafusion::{
 
 use super::{
     Analysis, Arguments, ParameterKind, TableFunction, TableParameter, Trio, TrioTest,
-    list::{parameter, table},
+    list::{KARYOTYPE, parameter, table},
     statistics::rows,
     variants::{Variants, named},
 };
+use crate::{Warning, WarningCode};
 
 const PARAMETERS: &[TableParameter] = &[
     table("table"),
     rows("pedigree"),
     parameter("min_gq", ParameterKind::Number, "0"),
     parameter("min_depth", ParameterKind::Number, "0"),
+    KARYOTYPE,
 ];
 const COLUMNS: &str = "all of the table but genotypes, child, father, mother, child_gt, father_gt, mother_gt";
 
@@ -59,8 +61,9 @@ pub(super) const DE_NOVO: TableFunction = TableFunction {
         rows("pedigree"),
         parameter("min_gq", ParameterKind::Number, "20"),
         parameter("min_depth", ParameterKind::Number, "10"),
+        KARYOTYPE,
     ],
-    purpose: "Returns the variants that a child has, while its parents are called with only the reference allele.",
+    purpose: "Returns the variants of which a child has an ALT, while its parents are called without it.",
     columns: COLUMNS,
     example: "de_novo(trio, pedigree, min_depth => 15)",
     reads_genotypes: true,
@@ -84,23 +87,41 @@ fn without_parent(plan: LogicalPlan) -> Result<LogicalPlan> {
 
 /// Returns the calls that a test finds in a table, which has the `needed` columns.
 fn tested(arguments: &mut Arguments, test: TrioTest, needed: &[&str]) -> Result<LogicalPlan> {
-    let mut variants = Variants::of(arguments)?;
+    let mut variants = Variants::of(arguments)?.with_karyotype(arguments)?;
     needed.iter().try_for_each(|name| variants.column(name).map(drop))?;
     variants.mask_weak_calls(arguments, lit(true))?;
-    let (samples, mut trios) = (variants.samples()?, trios(&arguments.rows("pedigree")?)?);
-    let members: Vec<&str> = trios.iter().flat_map(|trio| &trio.members).map(String::as_str).collect();
+    let (samples, mut trios) =
+        (variants.samples()?, trios(&arguments.rows("pedigree")?, variants.karyotype.is_zw())?);
+    let members: Vec<&str> = trios
+        .iter()
+        .flat_map(|trio| &trio.members)
+        .map(String::as_str)
+        .filter(|name| !name.is_empty())
+        .collect();
     arguments.binder()?.check_samples(&variants.metadata, &members.into_iter().collect(), None)?;
     let samples: HashSet<&String> = samples.iter().collect();
+    trios.retain(|trio| samples.contains(&trio.members[0]));
+    let children = trios.len();
     trios.retain(|trio| trio.members.iter().all(|member| samples.contains(member)));
+    let finding = format!("`{}` skipped children of whom the table lacks a parent", arguments.function());
+    // Each node of a cluster plans the query, so this number must not be added up.
+    if children > trios.len() {
+        let message = format!("{finding}: {}", children - trios.len());
+        arguments.binder()?.warnings.report(Warning::new(WarningCode::SkippedInput, message))?;
+    }
     if trios.is_empty() {
         return plan_err!("the table has no child of the pedigree together with both of its parents");
     }
     let shown = variants.plan.schema().columns().into_iter().filter(|column| column.name != "genotypes");
-    variants.analysed(Analysis::Trios(test, trios.into()), shown.map(Expr::Column))
+    let alternatives = variants.optional("alt", DataType::new_list(DataType::Utf8, true));
+    variants.analysed(
+        Analysis::Trios(test, trios.into()),
+        [alternatives].into_iter().chain(shown.map(Expr::Column)),
+    )
 }
 
-/// Reads the children with two known parents.
-fn trios(pedigree: &RecordBatch) -> Result<Vec<Trio>> {
+/// Reads the children with a known parent; the name of an unknown one is empty.
+fn trios(pedigree: &RecordBatch, is_zw: bool) -> Result<Vec<Trio>> {
     const NAMES: [&[&str]; 4] = [
         &["sample", "child", "iid", "individualid", "sampleid"],
         &["father", "pat", "paternalid", "fatherid"],
@@ -130,15 +151,19 @@ fn trios(pedigree: &RecordBatch) -> Result<Vec<Trio>> {
             column.is_valid(row).then(|| column.as_string::<i32>().value(row).to_owned())
         };
         let member = |column| text(column).filter(|name| !matches!(name.as_str(), "0" | "" | "." | "NA"));
-        if let [Some(child), Some(father), Some(mother)] = [children, fathers, mothers].map(member) {
+        if let [Some(child), father, mother] = [children, fathers, mothers].map(member)
+            && (father.is_some() || mother.is_some())
+        {
             if !known.insert(child.clone()) {
                 return plan_err!("the pedigree has sample `{child}` twice");
             }
-            let is_male = sexes
-                .as_ref()
-                .and_then(text)
-                .is_some_and(|sex| matches!(sex.to_lowercase().as_str(), "1" | "m" | "male"));
-            trios.push(Trio { members: [child, father, mother], is_male });
+            let names = if is_zw { ["2", "f", "female"] } else { ["1", "m", "male"] };
+            let is_male =
+                sexes.as_ref().and_then(text).is_some_and(|sex| names.contains(&sex.to_lowercase().as_str()));
+            trios.push(Trio {
+                members: [child, father.unwrap_or_default(), mother.unwrap_or_default()],
+                is_male,
+            });
         }
     }
     Ok(trios)

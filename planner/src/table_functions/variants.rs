@@ -10,13 +10,15 @@ use datafusion::{
         Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, ScalarUDF, cast, col, lit, when,
     },
 };
+use genomdb_genome::{Contigs, Karyotype};
 
 use super::{
-    Analysis, Arguments, IntervalNode,
+    Analysis, Arguments, Descriptor, IntervalNode,
     places::{column, place_columns},
 };
 use crate::{
     ColumnMetadata, CountSamples,
+    contigs::karyotype::karyotype_of,
     functions::{calls_of, has_genotypes},
     genotypes::{MaskCalls, PACKED, PackCalls},
 };
@@ -26,6 +28,7 @@ pub(super) struct Variants {
     pub(super) plan: LogicalPlan,
     pub(super) genotypes: Expr,
     pub(super) metadata: ColumnMetadata,
+    pub(super) karyotype: Karyotype,
     function: &'static str,
 }
 
@@ -42,7 +45,7 @@ impl Variants {
             );
         };
         let metadata = arguments.metadata(&genotypes, &plan).unwrap_or_default();
-        Ok(Self { plan, genotypes, metadata, function })
+        Ok(Self { plan, genotypes, metadata, karyotype: Karyotype::default(), function })
     }
 
     /// Takes the table of a call, with a warning if no row has all of its samples.
@@ -50,6 +53,23 @@ impl Variants {
         let variants = Self::of_files(arguments)?;
         arguments.binder()?.check_cohort(variants.function, &variants.metadata, None)?;
         Ok(variants)
+    }
+
+    /// Takes the karyotype that the call declares, or else that of the table.
+    pub(super) fn with_karyotype(self, arguments: &Arguments) -> Result<Self> {
+        let (table, none) = (arguments.contigs(&self.plan).ok(), Contigs::default());
+        let contigs = table.as_ref().map_or(&none, |table| &table.table().contigs);
+        let karyotype = match (arguments.text("karyotype"), &table) {
+            (Some(text), _) => Karyotype::parse(text, contigs).or_else(|error| plan_err!("{error}"))?,
+            (None, Some(table)) => karyotype_of(table, &arguments.binder()?.warnings)?,
+            (None, None) => Karyotype::of(contigs),
+        };
+        Ok(Self { karyotype, ..self })
+    }
+
+    /// Returns a column in a type; NULL if the table lacks it.
+    pub(super) fn optional(&self, name: &str, data_type: DataType) -> Expr {
+        cast(column(&self.plan, name).unwrap_or_default(), data_type).alias(format!("__{name}"))
     }
 
     /// Returns a column that the function needs.
@@ -140,7 +160,10 @@ impl Variants {
         }
         columns.push(PackCalls::new(true).call(&self.genotypes, &[]).alias(PACKED));
         let rows = LogicalPlanBuilder::from(self.plan).project(columns.into_iter().chain(others))?.build()?;
-        IntervalNode::plan(analysis.descriptor(), vec![rows])
+        IntervalNode::plan(
+            Descriptor { karyotype: self.karyotype.into(), ..analysis.descriptor() },
+            vec![rows],
+        )
     }
 }
 

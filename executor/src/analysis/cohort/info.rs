@@ -5,16 +5,17 @@ use std::sync::Arc;
 use arrow::{
     array::{Array as _, ArrayRef, Float64Array, ListArray, StringArray},
     buffer::OffsetBuffer,
-    compute::cast,
+    compute::{cast, kernels::zip::zip},
     datatypes::{DataType, FieldRef},
 };
 use datafusion::common::Result;
-use genomdb_genome::schema::variant::field_id;
+use genomdb_genome::{schema::variant::field_id, variant::is_breakend};
+use genomdb_planner::alleles::Fields;
 
-use super::{fields::Fields, rows::Site};
+use super::rows::Site;
 
 /// The values of a field at one site; none if the field is missing.
-pub(super) type Values = Vec<Option<f64>>;
+type Values = Vec<Option<f64>>;
 
 /// Returns the field with this `index` for each site.
 pub(super) fn info(merging: &Fields<'_>, index: usize, field: &FieldRef, sites: &[Site]) -> Result<ArrayRef> {
@@ -43,7 +44,10 @@ pub(super) fn info(merging: &Fields<'_>, index: usize, field: &FieldRef, sites: 
             };
             let ends =
                 sites.iter().enumerate().map(|(row, site)| has_end(row, site).then_some(site.end as f64));
-            ends.map(one).collect()
+            let ends = in_type(&Vec::from_iter(ends.map(one)), field.data_type())?;
+            let is_other_position =
+                |site: &Site| site.alleles.alternatives.first().map(|own| is_breakend(own.as_bytes()));
+            return Ok(zip(&sites.iter().map(is_other_position).collect(), &given, &ends)?);
         }
         _ => return merging.first(index, field),
     };

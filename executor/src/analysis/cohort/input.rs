@@ -1,41 +1,119 @@
 //! The records that a cohort reads: of a scan, block by block, and only those that the wanted sites need.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{HashMap, VecDeque},
+    sync::Arc,
+};
 
 use arrow::array::RecordBatch;
 use datafusion::{common::Result, execution::TaskContext};
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
+use genomdb_genome::variant::Inheritance;
 
-use super::Cohort;
-use crate::scan::{DynamicRegions, TableScanExec};
+use super::{Cohort, ploidy::Ploidies};
+use crate::{
+    interval_operator::{Places, join_stretches},
+    scan::{DynamicRegions, TableScanExec},
+};
+
+/// The most bytes of records that are read ahead for the ploidies of their samples.
+const AHEAD_BYTES_MAX: usize = 128 << 20;
 
 /// Batches, each in genome order. If one comes with a position, the later ones may start there, before its last row.
-pub(super) type Rows = BoxStream<'static, Result<(RecordBatch, Option<i64>)>>;
+type Rows = BoxStream<'static, Result<(RecordBatch, Option<i64>)>>;
 
 /// By contig, the ascending and disjoint stretches in which the wanted sites start.
 pub(super) type Wanted = HashMap<String, Vec<(i64, i64)>>;
 
-pub(super) async fn rows(cohort: &Cohort, context: &Arc<TaskContext>) -> Result<(Rows, Option<Wanted>)> {
-    let scan = cohort
-        .input
-        .downcast_ref::<TableScanExec>()
-        .filter(|scan| cohort.is_scanned && scan.has_blocks_in_order());
-    let Some(scan) = scan else {
-        return Ok((
-            cohort.input.execute(0, Arc::clone(context))?.map_ok(|batch| (batch, None)).boxed(),
-            None,
-        ));
-    };
-    // The rows of blocks depend on their neighbours.
-    let regions = if cohort.options.has_blocks { None } else { scan.stretches_of(&cohort.options.filters)? };
-    let wanted = match regions {
-        Some(regions) => Some(with_earlier_starts(scan, regions, context).await?),
-        None => None,
-    };
-    let scan = wanted
-        .as_ref()
-        .map_or_else(|| scan.clone(), |wanted| scan.within(DynamicRegions::of(wanted.clone())));
-    Ok((scan.blocks_in_order(context)?.map_ok(|(batch, start)| (batch, Some(start))).boxed(), wanted))
+pub(super) struct Input {
+    rows: Rows,
+    ahead: VecDeque<(RecordBatch, Option<i64>)>,
+    /// The scan of all records, whatever the wanted sites are.
+    scan: Option<TableScanExec>,
+    context: Arc<TaskContext>,
+    /// The contigs whose ploidies are needed next.
+    contigs: Vec<String>,
+}
+
+impl Input {
+    pub(super) async fn open(
+        cohort: &Cohort,
+        positions: Option<&Wanted>,
+        context: &Arc<TaskContext>,
+    ) -> Result<(Self, Option<Wanted>)> {
+        let scan = cohort
+            .input
+            .downcast_ref::<TableScanExec>()
+            .filter(|scan| cohort.is_scanned && scan.has_blocks_in_order());
+        // The rows of blocks depend on their neighbours.
+        let regions = match scan.filter(|_| !cohort.options.has_blocks) {
+            Some(scan) => positions.cloned().or(scan.stretches_of(&cohort.options.filters)?),
+            None => None,
+        };
+        let wanted = match scan.zip(regions) {
+            Some((scan, regions)) => Some(with_earlier_starts(scan, regions, context).await?),
+            None => None,
+        };
+        let narrowed = scan.zip(wanted.clone()).map(|(scan, wanted)| scan.within(DynamicRegions::of(wanted)));
+        let rows = match narrowed.as_ref().or(scan) {
+            Some(scan) => {
+                scan.blocks_in_order(context)?.map_ok(|(batch, start)| (batch, Some(start))).boxed()
+            }
+            None => {
+                cohort.input.execute(0, Arc::clone(context))?.map_ok(|batch| (batch, None)).fuse().boxed()
+            }
+        };
+        let contigs = scan.and(positions).into_iter().flat_map(Wanted::keys).cloned().collect();
+        let scan = scan.cloned().map(TableScanExec::without_share);
+        Ok((Self { rows, ahead: VecDeque::new(), scan, context: Arc::clone(context), contigs }, wanted))
+    }
+
+    /// Returns the next records, once the `ploidies` of their contigs are known as far as they can be.
+    pub(super) async fn next(
+        &mut self,
+        ploidies: Option<&mut Ploidies>,
+    ) -> Result<Option<(RecordBatch, Option<i64>)>> {
+        let next = match self.ahead.pop_front() {
+            None => self.rows.try_next().await?,
+            ahead => ahead,
+        };
+        let Some(ploidies) = ploidies else { return Ok(next) };
+        if let Some((batch, _)) = &next {
+            self.contigs
+                .extend(Places::of(batch)?.contigs().filter_map(|(contig, _)| contig.map(str::to_owned)));
+            if self.scan.is_none() {
+                ploidies.learn(batch)?;
+            }
+        }
+        for inheritance in ploidies.newly_needed(&std::mem::take(&mut self.contigs)) {
+            self.search(inheritance, ploidies).await?;
+        }
+        Ok(next)
+    }
+
+    /// Reads records until each sample has had a call. A scan reads them apart, so that no filter changes a ploidy.
+    async fn search(&mut self, inheritance: Inheritance, ploidies: &mut Ploidies) -> Result<()> {
+        if let Some(scan) = &self.scan {
+            let scan = scan.within(DynamicRegions::of(ploidies.regions(inheritance, scan.contigs())));
+            let mut rows = scan.with_first_columns(5)?.blocks_in_order(&self.context)?;
+            while ploidies.lacks(inheritance)
+                && let Some((batch, _)) = rows.try_next().await?
+            {
+                ploidies.learn(&batch)?;
+            }
+            return Ok(());
+        }
+        let mut bytes: usize = self.ahead.iter().map(|(batch, _)| batch.get_array_memory_size()).sum();
+        while ploidies.lacks(inheritance)
+            && bytes < AHEAD_BYTES_MAX
+            && let Some(next) = self.rows.try_next().await?
+        {
+            bytes += next.0.get_array_memory_size();
+            ploidies.learn(&next.0)?;
+            self.ahead.push_back(next);
+        }
+        Ok(())
+    }
 }
 
 /// Adds the starts of the records that reach into regions from before: their sites need the other records there, too.
@@ -52,7 +130,7 @@ async fn with_earlier_starts(
     let mut places =
         scan.within(DynamicRegions::of(first_bases)).with_first_columns(4)?.blocks_in_order(context)?;
     while let Some((batch, _)) = places.try_next().await? {
-        let places = crate::interval_operator::Places::of(&batch)?;
+        let places = Places::of(&batch)?;
         for (contig, rows) in places.contigs() {
             let starts = rows.map(|row| places.interval(row).0).map(|start| (start, start + 1));
             contig
@@ -61,6 +139,6 @@ async fn with_earlier_starts(
                 .for_each(|regions| regions.extend(starts.clone()));
         }
     }
-    regions.values_mut().for_each(|stretches| crate::interval_operator::join_stretches(stretches, 0));
+    regions.values_mut().for_each(|stretches| join_stretches(stretches, 0));
     Ok(regions)
 }

@@ -14,7 +14,7 @@ use datafusion::{
     common::{Result, exec_err},
     execution::memory_pool::MemoryReservation,
 };
-use genomdb_genome::variant::{Calls, RecordKind};
+use genomdb_genome::variant::{Allele, Calls, RecordKind, Site};
 use genomdb_planner::genotypes::PackedArray;
 
 use super::{Cohort, input::Wanted};
@@ -57,6 +57,8 @@ pub(super) struct Head {
     pub(super) end: i64,
     pub(super) source: usize,
     pub(super) kind: RecordKind,
+    /// Whether its site is returned; if not, it only reaches over others.
+    pub(super) is_wanted: bool,
 }
 
 /// A record, or neighbouring blocks with the same genotypes.
@@ -74,6 +76,10 @@ impl Record {
 
     pub(super) fn reference(&self) -> &str {
         self.part.references.value(self.row)
+    }
+
+    pub(super) fn alleles(&self) -> impl Iterator<Item = Allele<'_>> {
+        Site::new(self.head.start, self.head.end, self.reference()).alleles(self.alternatives())
     }
 
     pub(super) fn alternatives(&self) -> impl ExactSizeIterator<Item = &str> + Clone {
@@ -259,9 +265,10 @@ impl Divider {
                 {
                     last.end = end
                 }
-                _ if kind != RecordKind::Block && !is_wanted(start) => {}
+                _ if kind != RecordKind::Block && end - start <= 1 && !is_wanted(start) => {}
                 _ => {
-                    heads.push(Head { start, end, source: *source, kind });
+                    let is_wanted = kind != RecordKind::Block && is_wanted(start);
+                    heads.push(Head { start, end, source: *source, kind, is_wanted });
                     rows.push(row as u32);
                 }
             }

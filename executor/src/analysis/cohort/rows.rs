@@ -13,16 +13,17 @@ use arrow::{
 };
 use datafusion::common::{Result, internal_err};
 use genomdb_genome::variant::{
-    Calls, CallsBuilder, GenotypeDictionary, Number, Renumbering, Roster, alleles,
+    Calls, CallsBuilder, GenotypeDictionary, Renumbering, Roster, Section, alleles,
 };
 use genomdb_planner::{
     Warnings,
+    alleles::{FieldRules, Fields, Origin},
     genotypes::{PackedArray, gt_array},
     table_functions::CohortOptions,
 };
 
 use super::{
-    fields::{Fields, Origin},
+    grouping::Row,
     info::info,
     parts::{Part, Record, Source},
 };
@@ -43,10 +44,34 @@ pub(super) struct Alleles {
     pub(super) placeholder: Option<usize>,
 }
 
+impl Alleles {
+    /// Returns the mapping of a record whose ALTs have some `indexes` among those of its position.
+    pub(super) fn renumbering(&self, row: &Row, indexes: &[Option<usize>]) -> Renumbering {
+        let number = |index: usize| Some(row.alleles.binary_search(&index).map_or(0, |own| own + 1));
+        let numbers = indexes.iter().map(|index| index.map_or(self.placeholder, number));
+        Renumbering::new([Some(0)].into_iter().chain(numbers).collect(), self.alternatives.len() + 1)
+    }
+
+    /// Adds the alleles of a record, and these, to its mapping.
+    pub(super) fn named(&self, renumbering: Renumbering, record: &Record) -> Renumbering {
+        let old = [record.reference()].into_iter().chain(record.alleles().map(|allele| allele.text));
+        renumbering.with_alleles(
+            old.map(str::to_owned).collect(),
+            [&self.reference].into_iter().chain(&self.alternatives).cloned().collect(),
+        )
+    }
+}
+
 /// A record of a site, or a block over it.
 pub(super) struct Member {
     pub(super) record: Record,
     pub(super) renumbering: Arc<Renumbering>,
+}
+
+impl Member {
+    fn origin(&self, row: (usize, usize)) -> Origin<'_> {
+        Origin::new(row, Some(&self.renumbering), None)
+    }
 }
 
 pub(super) struct Site {
@@ -81,8 +106,8 @@ pub(super) struct Rows {
     schema: SchemaRef,
     names: StringArray,
     roster: BinaryArray,
-    /// Of INFO and of FORMAT.
-    numbers: [Vec<(String, Number)>; 2],
+    /// Of INFO and of FORMAT, if they are merged.
+    rules: [Option<FieldRules>; 2],
     has_genotypes: bool,
     warnings: Warnings,
     sites: Vec<Site>,
@@ -99,24 +124,21 @@ impl Rows {
         );
         let [has_info, has_genotypes] = ["info", "genotypes"].map(|name| schema.index_of(name).is_ok());
         let [info, format] = &options.definitions;
-        let numbers = [
-            has_info.then(|| info.numbers()).transpose()?,
-            has_genotypes.then(|| format.numbers()).transpose()?,
+        let rules = [
+            has_info.then(|| info.rules(Section::Info)).transpose()?,
+            has_genotypes.then(|| format.rules(Section::Format)).transpose()?,
         ];
-        Ok(Self {
-            schema,
-            names,
-            roster,
-            numbers: numbers.map(Option::unwrap_or_default),
-            has_genotypes,
-            warnings,
-            sites: Vec::new(),
-            bytes: 0,
-        })
+        Ok(Self { schema, names, roster, rules, has_genotypes, warnings, sites: Vec::new(), bytes: 0 })
     }
 
     pub(super) const fn has_genotypes(&self) -> bool {
         self.has_genotypes
+    }
+
+    /// Whether INFO has an annotation, which names alleles.
+    pub(super) fn names_alleles(&self) -> bool {
+        let info = self.rules[0].as_ref().zip(self.schema.field_with_name("info").ok());
+        info.is_some_and(|(rules, info)| rules.names_alleles(info.data_type()))
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -208,20 +230,13 @@ impl Rows {
         };
         let merged: ArrayRef = match (field.name().as_str(), field.data_type()) {
             ("genotypes", _) => return self.genotypes(field, &columns, (sites, sources), &origin),
-            ("info", DataType::Struct(fields)) => {
+            ("info", DataType::Struct(fields)) if let [Some(rules), _] = &self.rules => {
                 let origins = sites.iter().map(|site| {
-                    site.records()
-                        .iter()
-                        .filter_map(|member| Some(Origin::of(origin(member)?, member)))
-                        .collect()
+                    site.records().iter().filter_map(|member| Some(member.origin(origin(member)?))).collect()
                 });
                 let origins: Vec<Vec<Origin<'_>>> = origins.collect();
-                let merging = Fields {
-                    structs: &columns,
-                    rows: origins.iter().map(Vec::as_slice).collect(),
-                    numbers: &self.numbers[0],
-                    warnings: &self.warnings,
-                };
+                let merging =
+                    Fields::new(&columns, origins.iter().map(Vec::as_slice).collect(), rules, &self.warnings);
                 let arrays =
                     fields.iter().enumerate().map(|(index, field)| info(&merging, index, field, sites));
                 Arc::new(StructArray::try_new_with_length(
@@ -264,7 +279,7 @@ impl Rows {
         (sites, sources): (&[Site], &[Source]),
         origin: &dyn Fn(&Member) -> Option<(usize, usize)>,
     ) -> Result<ArrayRef> {
-        let DataType::Map(entry, _) = field.data_type() else {
+        let (DataType::Map(entry, _), [_, Some(rules)]) = (field.data_type(), &self.rules) else {
             return internal_err!("genotypes are not a map");
         };
         let DataType::Struct(entry_fields) = entry.data_type() else {
@@ -291,7 +306,7 @@ impl Rows {
                     origins
                         .get_mut(*sample as usize)
                         .into_iter()
-                        .for_each(|origin| *origin = Some(Origin::of((slot, entry), member)));
+                        .for_each(|origin| *origin = Some(member.origin((slot, entry))));
                 }
             }
             let calls = Calls::of(&site.packed);
@@ -302,12 +317,8 @@ impl Rows {
         }
         let texts = take(&gt_array(dictionary.texts()), &UInt32Array::from(numbers), None)?;
         let structs: Vec<ArrayRef> = maps.iter().map(|map| Arc::clone(map.as_map().values())).collect();
-        let merging = Fields {
-            structs: &structs,
-            rows: origins.iter().map(Option::as_slice).collect(),
-            numbers: &self.numbers[1],
-            warnings: &self.warnings,
-        };
+        let merging =
+            Fields::new(&structs, origins.iter().map(Option::as_slice).collect(), rules, &self.warnings);
         let arrays = fields.iter().enumerate().map(|(index, field)| {
             if field.name() == "GT" { Ok(Arc::clone(&texts)) } else { merging.first(index, field) }
         });

@@ -1,15 +1,23 @@
-//! The sites at one position: which records belong together, their alleles, and the call of each sample.
+//! The sites at one position: their alleles, and the call of each sample.
 
 use std::{collections::HashMap, sync::Arc};
 
-use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use arrow::array::RecordBatch;
 use datafusion::common::{DataFusionError, Result, exec_datafusion_err};
-use genomdb_genome::variant::{AlleleKind, CallsBuilder, RecordKind, Renumbering, is_placeholder};
+use genomdb_genome::{
+    bases::{agree, is_ambiguous},
+    variant::{CallsBuilder, Genotype, RecordKind, Renumbering, is_placeholder},
+};
 use genomdb_planner::{Warning, WarningCode, Warnings, table_functions::CohortOptions};
 
 use super::{
+    Cohort,
+    grouping::{Grouping, Row},
+    input::Wanted,
     parts::{Record, Source},
+    ploidy::Ploidies,
     rows::{Alleles, Member, Rows},
+    spans::Spans,
 };
 
 /// The state of a walk along a contig.
@@ -21,6 +29,14 @@ pub(super) struct Sites {
     pub(super) rows: Rows,
     /// For each source, the blocks that have begun; the last one counts.
     covers: Vec<Vec<Cover>>,
+    spans: Spans,
+    /// The ploidies, if absent samples have the reference allele.
+    pub(super) ploidies: Option<Ploidies>,
+    /// The positions that get a row in any case and have none yet, in descending order.
+    positions: Option<Wanted>,
+    names_alleles: bool,
+    /// The number of absent calls whose ploidy is in doubt.
+    assumed: u64,
     /// The first position that is in no row yet, if blocks are rows.
     unwritten: i64,
     builder: CallsBuilder,
@@ -37,67 +53,27 @@ struct Cover {
     numbers: Vec<u32>,
 }
 
-/// The records that are merged with each other; the sites of a position come in this order.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Class {
-    Substitution,
-    Indel,
-    /// Symbolic alleles are the same only if they have the same end.
-    Other(i64),
-}
-
-fn class(record: &Record) -> Class {
-    let classes = record.alternatives().filter(|allele| !is_placeholder(allele)).map(|allele| {
-        match AlleleKind::of(record.reference(), allele) {
-            kind if !kind.has_bases() && kind != AlleleKind::Reference => Class::Other(record.head.end),
-            _ if allele.len() == record.reference().len() => Class::Substitution,
-            _ => Class::Indel,
-        }
-    });
-    classes.min().unwrap_or(Class::Substitution)
-}
-
-/// Returns the alleles of a record beside a longer `reference`, whose further bases they get; `None` for a placeholder.
-fn padded<'a>(record: &'a Record, reference: &'a str) -> impl Iterator<Item = Option<String>> {
-    let tail = reference.get(record.reference().len()..).unwrap_or_default();
-    record.alternatives().map(move |allele| {
-        let has_bases = allele.bytes().all(|base| base.is_ascii_alphabetic());
-        (record.head.kind == RecordKind::Variant && !is_placeholder(allele))
-            .then(|| if has_bases { [allele, tail].concat() } else { allele.to_owned() })
-    })
-}
-
-fn longest_reference(records: &[Record]) -> Option<&Record> {
-    records.iter().rev().max_by_key(|record| record.reference().len())
-}
-
-/// Takes the records of the next site. Of several of one source, it has that with the most frequent allele, or the first.
-fn next_site(records: &mut Vec<Record>) -> Vec<Record> {
-    let first = records.iter().filter(|record| record.head.kind == RecordKind::Variant).map(class).min();
-    let is_alike = |record: &mut Record| record.head.kind == RecordKind::Site || Some(class(record)) == first;
-    let alike: Vec<Record> = records.extract_if(.., is_alike).collect();
-    if alike.array_windows().all(|[first, second]| first.head.source != second.head.source) {
-        return alike;
+/// Returns the longest REF of some records, with the bases that the others have for its ambiguous codes.
+fn common_reference<'a>(records: impl Iterator<Item = &'a Record> + Clone) -> Option<String> {
+    let references = records.map(|record| record.reference().as_bytes());
+    let mut bases = references
+        .clone()
+        .reduce(|longest, own| if own.len() > longest.len() { own } else { longest })?
+        .to_vec();
+    for (index, base) in bases.iter_mut().enumerate().filter(|(_, base)| is_ambiguous(**base)) {
+        *base = references
+            .clone()
+            .filter_map(|own| own.get(index).copied())
+            .find(|own| !is_ambiguous(*own))
+            .unwrap_or(*base);
     }
-    let reference = longest_reference(&alike).map_or("", Record::reference);
-    let mut counts = HashMap::<String, (usize, std::cmp::Reverse<usize>)>::new();
-    for (index, allele) in alike.iter().flat_map(|record| padded(record, reference)).flatten().enumerate() {
-        counts.entry(allele).or_insert((0, std::cmp::Reverse(index))).0 += 1;
-    }
-    let (frequent, mut site) =
-        (counts.into_iter().max_by_key(|(_, count)| *count).map(|(allele, _)| allele), Vec::new());
-    for own in alike.chunk_by(|first, second| first.head.source == second.head.source) {
-        let chosen = own.iter().position(|record| {
-            frequent.is_some() && padded(record, reference).any(|allele| allele == frequent)
-        });
-        let chosen = chosen
-            .or_else(|| own.iter().position(|record| record.head.kind == RecordKind::Variant))
-            .unwrap_or(0);
-        for (index, record) in own.iter().enumerate() {
-            if index == chosen { &mut site } else { &mut *records }.push(record.clone());
-        }
-    }
-    site
+    Some(String::from_utf8_lossy(&bases).into_owned())
+}
+
+/// Returns the number of the genotype that has the reference allele, except on so many chromosomes.
+fn reference_call(ploidy: u32, missing: u32, builder: &mut CallsBuilder) -> u32 {
+    let alleles = (0..ploidy).map(|index| if index + missing < ploidy { "0" } else { "." });
+    builder.dictionary.number(Vec::from_iter(alleles).join("/").as_bytes())
 }
 
 /// Returns the number of the genotype of each position of a record.
@@ -117,10 +93,20 @@ fn numbers(record: &Record, renumbering: &Renumbering, builder: &mut CallsBuilde
 }
 
 impl Sites {
-    pub(super) fn new(options: Arc<CohortOptions>, schema: SchemaRef, warnings: Warnings) -> Result<Self> {
-        let (rows, calls) =
-            (Rows::new(&options, schema, warnings.clone())?, vec![None; options.samples.len()]);
-        let (contig, sources, covers, unwritten, builder, has_blocks, has_absent) = Default::default();
+    pub(super) fn new(cohort: &Cohort, mut positions: Option<Wanted>, warnings: Warnings) -> Result<Self> {
+        let options = Arc::clone(&cohort.options);
+        let (rows, calls) = (
+            Rows::new(&options, Arc::clone(&cohort.schema), warnings.clone())?,
+            vec![None; options.samples.len()],
+        );
+        let (ploidies, names_alleles) = (
+            (options.is_absent_reference == Some(true)).then(|| Ploidies::new(cohort)),
+            rows.names_alleles(),
+        );
+        positions.take_if(|_| options.has_blocks);
+        positions.iter_mut().flat_map(Wanted::values_mut).for_each(|intervals| intervals.reverse());
+        let (contig, sources, covers, spans, assumed, unwritten, builder, has_blocks, has_absent) =
+            Default::default();
         Ok(Self {
             options,
             warnings,
@@ -128,6 +114,11 @@ impl Sites {
             sources,
             rows,
             covers,
+            spans,
+            ploidies,
+            positions,
+            names_alleles,
+            assumed,
             unwritten,
             builder,
             calls,
@@ -136,12 +127,43 @@ impl Sites {
         })
     }
 
+    /// Removes the next position that needs a row, if it is before `end`.
+    fn next_position(&mut self, end: i64) -> Option<i64> {
+        let intervals = self.positions.as_mut()?.get_mut(&self.contig)?;
+        let (first, last) = intervals.pop_if(|(first, _)| *first < end)?;
+        intervals.extend((first + 1 < last).then_some((first + 1, last)));
+        Some(first)
+    }
+
+    /// Adds the rows of the positions before `end` that need one, until the batch is full.
+    pub(super) fn add_positions_before(&mut self, end: i64) -> Result<()> {
+        while !self.rows.is_full()
+            && let Some(position) = self.next_position(end)
+        {
+            self.add_site((position, position + 1), &Grouping::default(), &Row::default())?;
+        }
+        Ok(())
+    }
+
+    /// Returns a contig that still has positions which need a row.
+    pub(super) fn unvisited_contig(&self) -> Option<String> {
+        self.positions
+            .iter()
+            .flatten()
+            .filter(|(_, intervals)| !intervals.is_empty())
+            .map(|(contig, _)| contig)
+            .min()
+            .cloned()
+    }
+
     /// Takes all records that start at a position.
     pub(super) fn add_position(&mut self, start: i64, records: &mut Vec<Record>) -> Result<()> {
         self.add_blocks_before(start)?;
         self.covers.resize_with(self.sources.len(), Vec::new);
-        let has_site = records.iter().any(|record| record.head.kind != RecordKind::Block);
+        self.spans.advance(start, records);
+        let has_site = records.iter().any(|record| record.head.is_wanted);
         if has_site {
+            self.next_position(start + 1);
             self.sort(records);
             self.check_references(start, records)?;
         }
@@ -153,14 +175,16 @@ impl Sites {
                 covers.push(Cover { record: record.clone(), end, numbers: Vec::new() });
             }
         }
-        records.retain(|record| record.head.kind != RecordKind::Block);
+        records.retain(|record| record.head.is_wanted);
         self.unwritten = start + i64::from(has_site);
-        while !records.is_empty() {
-            let site = next_site(records);
-            self.sort(records);
-            let end = site.iter().map(|record| record.head.end).max().unwrap_or(start);
-            self.add_site((start, end), &site)?;
+        let grouping = Grouping::of(records);
+        for row in grouping.rows() {
+            let of_references =
+                grouping.records_of(&row).map(|(record, _)| start + record.reference().len() as i64);
+            let end = grouping.alleles_of(&row).map(|allele| allele.end).chain(of_references).max();
+            self.add_site((start, end.unwrap_or(start)), &grouping, &row)?;
         }
+        records.clear();
         Ok(())
     }
 
@@ -179,19 +203,18 @@ impl Sites {
         self.sources.get(source).map_or("", |source| &source.name)
     }
 
-    /// Refuses records that differ in the bases of the reference. Blocks may have an `N`.
+    /// Refuses records that differ in the bases of the reference.
     fn check_references(&self, start: i64, records: &[Record]) -> Result<()> {
-        let known = || {
-            records.iter().filter(|record| record.head.kind != RecordKind::Block || record.reference() != "N")
+        let common = common_reference(records.iter()).unwrap_or_default();
+        let unlike = |bases: &str| {
+            records.iter().find(|record| !agree(record.reference().as_bytes(), bases.as_bytes()))
         };
-        let Some(longest) = known().rev().max_by_key(|record| record.reference().len()) else {
+        let Some((usual, other)) =
+            unlike(&common).and_then(|other| Some((unlike(other.reference())?, other)))
+        else {
             return Ok(());
         };
-        let agrees = |own: &str| {
-            longest.reference().get(..own.len()).is_some_and(|bases| bases.eq_ignore_ascii_case(own))
-        };
-        let Some(other) = known().find(|record| !agrees(record.reference())) else { return Ok(()) };
-        let [first, second] = [longest, other]
+        let [first, second] = [usual, other]
             .map(|record| format!("{} in '{}'", record.reference(), self.name(record.head.source)));
         Err(exec_datafusion_err!(
             "REF at {}:{} is {first}, but {second}; were the files called against different assemblies?",
@@ -207,39 +230,36 @@ impl Sites {
             let ends = self.covers.iter().filter_map(|covers| covers.iter().rfind(|cover| cover.end > start));
             let Some(end) = ends.map(|cover| cover.end).min() else { break };
             self.unwritten = end.min(position);
-            self.add_site((start, self.unwritten), &[])?;
+            self.add_site((start, self.unwritten), &Grouping::default(), &Row::default())?;
         }
         Ok(())
     }
 
     pub(super) fn end_contig(&mut self) -> Result<()> {
-        self.add_blocks_before(i64::MAX).map(|()| self.covers.iter_mut().for_each(Vec::clear))
+        self.add_blocks_before(i64::MAX)?;
+        self.covers.iter_mut().for_each(Vec::clear);
+        self.spans = Spans::default();
+        Ok(())
     }
 
     /// Returns the alleles of a site.
-    fn alleles(&self, start: i64, records: &[Record]) -> Alleles {
+    fn alleles(&self, start: i64, grouping: &Grouping<'_>, row: &Row) -> Alleles {
         let covers = || {
             self.covers
                 .iter()
                 .filter_map(|covers| covers.iter().rfind(|cover| cover.end > start))
                 .map(|cover| &cover.record)
         };
-        let first = longest_reference(records)
-            .or_else(|| covers().find(|record| record.head.start == start && record.reference() != "N"));
-        let reference = first.and_then(|record| {
-            if records.is_empty() { record.reference().get(..1) } else { Some(record.reference()) }
-        });
-        let (reference, mut alternatives) = (reference.unwrap_or("N").to_owned(), Vec::<String>::new());
-        for allele in records.iter().flat_map(|record| padded(record, &reference)).flatten() {
-            if !alternatives.iter().any(|known| known.eq_ignore_ascii_case(&allele)) {
-                alternatives.push(allele);
-            }
-        }
-        let mut unseen = records
-            .iter()
-            .chain(covers())
-            .take_while(|_| self.options.has_blocks)
-            .flat_map(Record::alternatives);
+        let records = grouping.records_of(row).map(|(record, _)| record);
+        let of_blocks = || {
+            Some(common_reference(covers().filter(|record| record.head.start == start))?.get(..1)?.to_owned())
+        };
+        let reference =
+            common_reference(records.clone()).or_else(of_blocks).unwrap_or_else(|| "N".to_owned());
+        let mut alternatives: Vec<_> =
+            grouping.alleles_of(row).map(|allele| allele.beside(&reference)).collect();
+        let mut unseen =
+            records.chain(covers()).take_while(|_| self.options.has_blocks).flat_map(Record::alternatives);
         let placeholder = unseen.find(|allele| is_placeholder(allele)).map(|allele| {
             alternatives.push(allele.to_owned());
             alternatives.len()
@@ -248,16 +268,10 @@ impl Sites {
     }
 
     /// Adds the row of some records, or without any, that of the blocks over a stretch.
-    fn add_site(&mut self, (start, end): (i64, i64), records: &[Record]) -> Result<()> {
-        let (alleles, mut is_member) = (self.alleles(start, records), vec![false; self.sources.len()]);
-        let renumbering = |record: &Record| {
-            let number = |allele: String| {
-                Some(1 + alleles.alternatives.iter().position(|known| known.eq_ignore_ascii_case(&allele))?)
-            };
-            let others =
-                padded(record, &alleles.reference).map(|allele| allele.map_or(alleles.placeholder, number));
-            Renumbering::new(std::iter::once(Some(0)).chain(others).collect(), alleles.alternatives.len() + 1)
-        };
+    fn add_site(&mut self, (start, end): (i64, i64), grouping: &Grouping<'_>, row: &Row) -> Result<()> {
+        let (alleles, mut is_member) = (self.alleles(start, grouping, row), vec![false; self.sources.len()]);
+        let renumbering =
+            |record: &Record| alleles.renumbering(row, &vec![None; record.alternatives().len()]);
         self.calls.fill(None);
         let mut twice = None;
         let mut call = |source: usize, numbers: &[u32]| {
@@ -273,20 +287,17 @@ impl Sites {
             }
         };
         let mut members = Vec::new();
-        for record in records {
-            let renumbering = Arc::new(renumbering(record));
+        for (record, indexes) in grouping.records_of(row) {
+            let renumbering = alleles.renumbering(row, indexes);
+            let renumbering =
+                Arc::new(if self.names_alleles { alleles.named(renumbering, record) } else { renumbering });
             call(record.head.source, &numbers(record, &renumbering, &mut self.builder));
             is_member.get_mut(record.head.source).into_iter().for_each(|is_member| *is_member = true);
             members.push(Member { record: record.clone(), renumbering });
         }
         let mut of_covers = HashMap::new();
-        for (source, covers) in self
-            .covers
-            .iter_mut()
-            .enumerate()
-            .zip(is_member)
-            .filter(|(_, is_member)| !is_member)
-            .map(|(covers, _)| covers)
+        for (source, covers) in
+            self.covers.iter_mut().enumerate().filter(|(source, _)| is_member.get(*source) == Some(&false))
         {
             while covers.pop_if(|cover| cover.end <= start).is_some() {}
             let Some(Cover { record, numbers: known, .. }) = covers.last_mut() else { continue };
@@ -305,18 +316,59 @@ impl Sites {
         if let Some((sample, sources)) = twice {
             return Err(self.called_twice(sample, sources, start));
         }
-        let absent = self.builder.dictionary.number(if self.options.is_absent_reference == Some(true) {
-            b"0/0"
-        } else {
-            b"./."
-        });
-        self.builder.begin(self.calls.first().copied().flatten().map_or(absent, |(_, number)| number));
+        self.call_absent_samples(start);
+        if !row.records.is_empty() || self.positions.is_some() {
+            self.call_overlapped_samples(start, &is_member);
+        }
+        let missing = self.builder.dictionary.number(b"./.");
+        self.builder.begin(self.calls.first().copied().flatten().map_or(missing, |(_, number)| number));
         for (sample, call) in self.calls.iter().enumerate() {
             self.has_absent |= call.is_none();
-            self.builder.set_number(sample, call.map_or(absent, |(_, number)| number));
+            self.builder.set_number(sample, call.map_or(missing, |(_, number)| number));
         }
-        self.rows.push((start, end), alleles, (members, records.len()), &mut self.builder);
+        self.rows.push((start, end), alleles, (members, row.records.len()), &mut self.builder);
         Ok(())
+    }
+
+    /// Gives the samples without a call the reference allele, if the query says so.
+    fn call_absent_samples(&mut self, position: i64) {
+        let Some([known, likely]) = self.ploidies.as_ref().map(|own| own.at(&self.contig, position)) else {
+            return;
+        };
+        let called = self.calls.iter().zip(known).find_map(|(call, usual)| {
+            let own = Genotype::of(self.builder.dictionary.text((*call)?.1));
+            (own.missing < own.ploidy).then_some((own.ploidy, *usual != Some(own.ploidy)))
+        });
+        let ((of_site, is_unusual), mut last) = (called.unwrap_or((2, false)), (0, 0));
+        let are_alike =
+            std::cell::LazyCell::new(|| known.iter().chain(likely).flatten().all(|own| *own == of_site));
+        for (sample, (call, known)) in
+            self.calls.iter_mut().zip(known).enumerate().filter(|(_, (call, _))| call.is_none())
+        {
+            let ploidy = known.or_else(|| *likely.get(sample)?).unwrap_or(of_site);
+            self.assumed += u64::from(is_unusual || known.is_none() && !(of_site == 2 && *are_alike));
+            if last.0 != ploidy {
+                last = (ploidy, reference_call(ploidy, 0, &mut self.builder));
+            }
+            *call = Some((u32::MAX, last.1));
+        }
+    }
+
+    /// Takes the reference allele from the chromosomes on which a sample's own variant alters the position.
+    fn call_overlapped_samples(&mut self, position: i64, is_member: &[bool]) {
+        for (sample, overlap) in self.spans.at(position, (&self.sources, is_member)) {
+            let Some(call) = self.calls.get_mut(sample) else { continue };
+            let is_replaced = match call {
+                Some((_, number)) => {
+                    overlap.altered > 0 && Genotype::of(self.builder.dictionary.text(*number)).missing == 0
+                }
+                // A score must not depend on whether another sample has a record here.
+                None => overlap.is_complete && self.positions.is_some(),
+            };
+            if is_replaced {
+                *call = Some((u32::MAX, reference_call(overlap.ploidy, overlap.altered, &mut self.builder)));
+            }
+        }
     }
 
     fn called_twice(&self, sample: usize, sources: [usize; 2], start: i64) -> DataFusionError {
@@ -333,6 +385,10 @@ impl Sites {
 
     /// Returns the rows so far.
     pub(super) fn take(&mut self) -> Result<Option<RecordBatch>> {
+        let warning =
+            Warning::new(WarningCode::AssumedInput, "`cohort` had to guess the ploidy of absent calls");
+        let hint = "a sample has the ploidy of its first call on autosomes, X, Y or MT; karyotype => names such contigs";
+        self.warnings.report(warning.with_hint(hint).with_count(std::mem::take(&mut self.assumed)))?;
         self.rows.take(&self.contig, &self.sources)
     }
 

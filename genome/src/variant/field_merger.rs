@@ -1,0 +1,183 @@
+//! The values of one field in a new record, from those of the records that it is made of (ALLELE-1).
+
+use std::ops::Range;
+
+use super::{FieldRule, Number, Renumbering};
+
+/// One value of a field in the new record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum MergedValue {
+    /// No record has one.
+    Missing,
+    /// The value with an index, in the array that the caller has given a number.
+    Old(usize, usize),
+    /// The number of an allele.
+    Allele(usize),
+}
+
+/// For each new allele or genotype, the indexes of its old values.
+type Slots = Vec<Range<usize>>;
+
+/// Merges one field of one record after the other. Of several values for an allele, the first counts.
+///
+/// # Examples
+///
+/// ```
+/// use genomdb_genome::variant::{FieldMerger, FieldRule, Renumbering};
+///
+/// let (second, mut merger) = (Renumbering::split(2, 2), FieldMerger::default());
+/// merger.add_string((FieldRule::Piped(None), &second), "9,8|1,2|3,4", &[]);
+/// assert_eq!(merger.finish_string().unwrap(), "9,8|3,4");
+/// ```
+#[derive(Debug, Default)]
+pub struct FieldMerger<'a> {
+    /// The slots of the last mapping, rule and count: the calls of a record share them.
+    last: Option<(&'a Renumbering, (FieldRule, usize), Option<Slots>)>,
+    values: Vec<(usize, Range<usize>)>,
+    /// The number of missing values that an empty slot stands for.
+    width: usize,
+    local_alleles: Vec<usize>,
+    strings: Vec<String>,
+    is_piped: bool,
+    has_misfit: bool,
+}
+
+/// Returns the slots of `count` values; `None` if that count does not fit the rule.
+fn slots(rule: FieldRule, renumbering: &Renumbering, count: usize, key: &[usize]) -> Option<Slots> {
+    let alternatives = renumbering.numbers().len().saturating_sub(1);
+    let ranges = |origins: Option<Vec<Option<usize>>>, range: &dyn Fn(usize) -> Range<usize>| {
+        Some(origins?.into_iter().map(|old| old.map_or(0..0, range)).collect())
+    };
+    let (single, of_alternatives) =
+        (|old| old..old + 1, || renumbering.origins(Number::Alternatives, alternatives));
+    match rule {
+        FieldRule::ByNumber(number) | FieldRule::Piped(Some(number)) => {
+            ranges(renumbering.origins(number, count), &single)
+        }
+        FieldRule::Local(number) => ranges(renumbering.local(key).1.origins(number, count), &single),
+        FieldRule::PerRepeat(width) if !key.is_empty() => {
+            let before = |old| {
+                key.iter().take(old).fold(0, |sum, more| more.saturating_add(sum)).saturating_mul(width)
+            };
+            let fits = key.len() == alternatives && before(alternatives) == count;
+            ranges(of_alternatives().filter(|_| fits), &|old| before(old)..before(old + 1))
+        }
+        FieldRule::PerAllele(width) | FieldRule::PerRepeat(width) if count == width * alternatives => {
+            ranges(of_alternatives(), &|old| old * width..(old + 1) * width)
+        }
+        FieldRule::PerAllele(width) | FieldRule::PerRepeat(width) => {
+            ranges(of_alternatives().filter(|_| count == width), &|_| 0..width)
+        }
+        FieldRule::Unmappable => None,
+        _ => Some(std::iter::once(0..count).collect()),
+    }
+}
+
+impl<'a> FieldMerger<'a> {
+    /// Adds the values of a record, which have some `indexes` in an `array`. `key` has the values of
+    /// [`FieldRule::key_field`], with 0 for a missing one.
+    pub fn add(
+        &mut self,
+        (rule, renumbering): (FieldRule, &'a Renumbering),
+        (array, indexes): (usize, Range<usize>),
+        key: &[usize],
+        is_present: impl Fn(usize) -> bool,
+    ) {
+        if rule == FieldRule::LocalAlleles {
+            self.local_alleles = renumbering.local(key).0;
+            return;
+        }
+        let (first, count) = (indexes.start, indexes.len());
+        self.last.take_if(|(known, shape, _)| {
+            !std::ptr::eq(*known, renumbering) || *shape != (rule, count) || rule.key_field().is_some()
+        });
+        let (.., slots) = self
+            .last
+            .get_or_insert_with(|| (renumbering, (rule, count), slots(rule, renumbering, count, key)));
+        self.width = match rule {
+            FieldRule::PerRepeat(_) if !key.is_empty() => 0,
+            FieldRule::PerAllele(width) | FieldRule::PerRepeat(width) => width,
+            _ => 1,
+        };
+        let Some(slots) = slots else {
+            // A lone `.` stands for any number of missing values.
+            if renumbering.is_identity() || count == 1 && !is_present(first) {
+                let own = indexes.map(|index| (array, index..index + usize::from(is_present(index))));
+                self.values.extend(own.take(if self.values.is_empty() { count } else { 0 }));
+            } else {
+                self.has_misfit |= count > 0;
+            }
+            return;
+        };
+        self.values.resize(self.values.len().max(slots.len()), (0, 0..0));
+        for (value, slot) in self.values.iter_mut().zip(slots).filter(|((_, known), _)| known.is_empty()) {
+            let own = first + slot.start..first + slot.end;
+            if self.width == 0 || own.len() > self.width || own.clone().any(&is_present) {
+                *value = (array, own);
+            }
+        }
+    }
+
+    /// Passes on the values of the new record, and is ready for the next.
+    pub fn finish(&mut self, mut take: impl FnMut(MergedValue)) {
+        self.local_alleles.drain(..).map(MergedValue::Allele).for_each(&mut take);
+        for (array, indexes) in self.values.drain(..) {
+            (0..self.width).filter(|_| indexes.is_empty()).for_each(|_| take(MergedValue::Missing));
+            indexes.for_each(|index| take(MergedValue::Old(array, index)));
+        }
+    }
+
+    /// Adds the value of a record, with its commas, under a rule that [rewrites strings](FieldRule::rewrites_strings).
+    pub fn add_string(&mut self, (rule, renumbering): (FieldRule, &Renumbering), text: &str, key: &[usize]) {
+        let parts = match rule {
+            _ if text == "." => return,
+            FieldRule::Entries(annotation) => annotation.mapped(text, renumbering),
+            FieldRule::LocalGenotype => {
+                let mut genotype = Vec::new();
+                renumbering.local(key).1.put_genotype(text.as_bytes(), &mut genotype);
+                vec![String::from_utf8_lossy(&genotype).into_owned()]
+            }
+            FieldRule::Piped(number) => self.piped(text, number, renumbering),
+            _ => vec![text.to_owned()],
+        };
+        self.strings.resize(self.strings.len().max(parts.len()), String::new());
+        self.width = usize::from(!matches!(rule, FieldRule::Entries(_)));
+        for (known, part) in self.strings.iter_mut().zip(parts).filter(|(known, _)| known.is_empty()) {
+            *known = part;
+        }
+    }
+
+    fn piped(&mut self, text: &str, number: Option<Number>, renumbering: &Renumbering) -> Vec<String> {
+        let declared = number.filter(|_| !text.contains('|')).map(|number| (',', number));
+        let mut readings = declared.into_iter().chain([('|', Number::Alleles), ('|', Number::Alternatives)]);
+        let parts = readings.find_map(|(separator, number)| {
+            let parts: Vec<&str> = text.split(separator).collect();
+            let origins = renumbering.origins(number, parts.len())?.into_iter();
+            self.is_piped |= separator == '|';
+            Some(
+                origins
+                    .map(|old| old.and_then(|old| parts.get(old).copied()).unwrap_or_default().to_owned())
+                    .collect(),
+            )
+        });
+        let parts = parts.or_else(|| renumbering.is_identity().then(|| vec![text.to_owned()]));
+        self.has_misfit |= parts.is_none();
+        parts.unwrap_or_default()
+    }
+
+    /// Returns the string of the new record, and is ready for the next.
+    pub fn finish_string(&mut self) -> Option<String> {
+        let (separator, missing) = if std::mem::take(&mut self.is_piped) { ("|", "") } else { (",", ".") };
+        let parts = self.strings.iter().filter(|part| self.width > 0 || !part.is_empty());
+        let parts: Vec<&str> = parts.map(|part| if part.is_empty() { missing } else { part }).collect();
+        let joined = parts.join(separator);
+        self.strings.clear();
+        (!joined.is_empty()).then_some(joined)
+    }
+
+    /// Whether the values of any record so far could not be assigned to its alleles, and were left out.
+    pub const fn has_misfit(&self) -> bool {
+        self.has_misfit
+    }
+}

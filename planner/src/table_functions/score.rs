@@ -1,0 +1,212 @@
+//! `polygenic_score`: finds the columns of the weights, and gives the kernel these and the variants.
+
+use std::sync::Arc;
+
+use arrow::{array::StringArray, datatypes::DataType};
+use datafusion::{
+    common::{Result, plan_err},
+    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
+    prelude::{coalesce, lower},
+};
+
+use super::{
+    Analysis, Arguments, Descriptor, IntervalNode, Kernel, ParameterKind, TableFunction,
+    cohort::at_positions,
+    list::{REFERENCE, parameter, table},
+    places::{column, place_columns},
+    statistics::by_sample,
+    variants::{Variants, named},
+};
+use crate::{
+    alleles::normalize::Sequence,
+    functions::{
+        calls_of,
+        internal::{Internal, value},
+        references::WITH_REFERENCE,
+    },
+    genotypes::{PACKED, PackCalls},
+};
+
+pub(super) const FUNCTION: TableFunction = TableFunction {
+    name: "polygenic_score",
+    parameters: &[
+        table("table"),
+        table("weights"),
+        REFERENCE,
+        parameter("dosages", ParameterKind::Truth, "true"),
+    ],
+    purpose: "Sums up, for each sample, its dosage of each `effect_allele` times the `weight`; a no-call has the mean of the others. \
+              The weights name variants by `chrom`, `pos` and `other_allele`, or by `id`. Each is used once, or reported.",
+    columns: "sample, score, variants, missing",
+    example: "polygenic_score(calls, (SELECT id, alt[1] AS effect_allele, 0.5 AS weight FROM calls))",
+    reads_genotypes: true,
+    plan,
+};
+
+/// How weights find their variants.
+///
+/// After their coordinates, the variants have packed genotypes, ID, REF, ALT, and `genotypes` if DS counts. The weights
+/// have ID, the effect allele, the other allele, the bases of the reference, the weight and the [`WeightModel`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
+#[non_exhaustive]
+pub struct ScoreOptions {
+    /// Whether by their positions, and not by their IDs.
+    pub is_by_position: bool,
+    /// Whether the variants are those of a cohort, in which no sample has an allele that no row lists.
+    pub is_complete: bool,
+}
+
+/// The way in which a weight depends on the dosage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+#[repr(u8)]
+pub enum WeightModel {
+    /// Each copy counts.
+    Additive,
+    /// Only the first copy counts.
+    Dominant,
+    /// Only the last copy counts.
+    Recessive,
+    /// The weight belongs to a haplotype, a diplotype or an interaction.
+    Unsupported,
+}
+
+/// A table of weights. The later names of each column are those of the PGS Catalog.
+struct Weights(LogicalPlan);
+
+impl Weights {
+    fn find(&self, names: &[&str], data_type: DataType) -> Option<Expr> {
+        let columns = self.0.schema().columns();
+        let found = names
+            .iter()
+            .find_map(|name| columns.iter().find(|column| column.name.eq_ignore_ascii_case(name)))?;
+        Some(cast(Expr::Column(found.clone()), data_type))
+    }
+
+    fn text(&self, names: &[&str]) -> Option<Expr> {
+        self.find(names, DataType::Utf8)
+    }
+
+    fn other_allele(&self) -> Result<Option<Expr>> {
+        let inferred = self
+            .text(&["hm_inferOtherAllele"])
+            .map(|allele| when(allele.clone().not_like(lit("%/%")), allele).end());
+        let alleles = Vec::from_iter(self.text(&["other_allele"]).into_iter().chain(inferred.transpose()?));
+        Ok((!alleles.is_empty()).then(|| coalesce(alleles)))
+    }
+
+    fn model(&self) -> Result<Expr> {
+        use WeightModel::{Additive, Dominant, Recessive, Unsupported};
+        let flags = [("is_dominant", Dominant), ("is_recessive", Recessive)].into_iter();
+        let flags =
+            flags.chain(["is_haplotype", "is_diplotype", "is_interaction"].map(|name| (name, Unsupported)));
+        flags.filter_map(|(name, model)| Some((self.text(&[name])?, model))).try_fold(
+            lit(Additive as u8),
+            |others, (flag, model)| {
+                when(lower(flag).in_list(vec![lit("true"), lit("1")], false), lit(model as u8))
+                    .otherwise(others)
+            },
+        )
+    }
+
+    /// Returns the rows for the kernel, and whether they have positions.
+    fn rows(self, arguments: &Arguments, variants: &Variants) -> Result<(LogicalPlan, bool)> {
+        let (other, id) = (self.other_allele()?, self.text(&["id", "rsID", "hm_rsID"]));
+        let position = self
+            .text(&["chrom", "hm_chr", "chr_name"])
+            .zip(self.find(&["pos", "hm_pos", "chr_position"], DataType::Int64));
+        let position =
+            position.filter(|_| other.is_some() || id.is_none() || self.text(&["hm_pos"]).is_some());
+        let (weight, is_by_position) =
+            (self.find(&["weight", "effect_weight"], DataType::Float64), position.is_some());
+        let (Some(effect), Some(weight), true) =
+            (self.text(&["effect_allele"]), weight, is_by_position || id.is_some())
+        else {
+            return plan_err!(
+                "the weights need the columns `effect_allele` and `weight`, with `chrom`, `pos` and `other_allele`, or with `id`"
+            );
+        };
+        let null = |data_type| cast(Expr::default(), data_type);
+        let (chrom, pos) = position.unwrap_or_else(|| (null(DataType::Utf8), null(DataType::Int64)));
+        let (chrom, start) = (as_named_in(arguments, variants, chrom), pos.clone() - lit(1_i64));
+        let [id, other] = [id, other].map(|column| column.unwrap_or_else(|| null(DataType::Utf8)));
+        let bases = reference_bases(arguments)
+            .map(|function| function.call([&chrom, &start, &effect, &other].map(Expr::clone)));
+        let own = [id, effect, other, bases.unwrap_or_else(|| null(DataType::Utf8)), weight, self.model()?];
+        let own = own.into_iter().zip(["__id", "__effect", "__other", "__bases", "__weight", "__model"]);
+        let columns = place_columns(&self.0, [chrom, start, pos])?
+            .into_iter()
+            .chain(own.map(|(expr, name)| expr.alias(name)));
+        Ok((LogicalPlanBuilder::from(self.0).project(columns)?.build()?, is_by_position))
+    }
+}
+
+/// Returns the names that the variants have for some contigs.
+fn as_named_in(arguments: &Arguments, variants: &Variants, chrom: Expr) -> Expr {
+    let Some(contigs) = arguments.contigs(&variants.plan).ok() else { return chrom };
+    let function = Internal::new("contig_name", move |batch| {
+        let (names, mut last) = (batch.strings(0)?, ("", ""));
+        let names = names.iter().map(|name| {
+            let name = name?;
+            if last.0 != name {
+                last = (name, contigs.table().contigs.alias(name).map_or(name, |contig| &contig.name));
+            }
+            Some(last.1)
+        });
+        Ok(Arc::new(names.collect::<StringArray>()))
+    });
+    function.returning(DataType::Utf8).call([chrom])
+}
+
+/// Returns the function of a contig, a start and two alleles that reads as many bases as the longer allele has.
+fn reference_bases(arguments: &Arguments) -> Option<Internal> {
+    let (references, name) = arguments.reference()?;
+    let function = Internal::new(WITH_REFERENCE, move |batch| {
+        let (contigs, starts, alleles) =
+            (batch.strings(0)?, batch.integers(1)?, [batch.strings(2)?, batch.strings(3)?]);
+        let bases = contigs.iter().zip(&starts).enumerate().map(|(row, (contig, start))| {
+            let length = alleles.iter().filter_map(|own| value(own, row)).map(str::len).max().unwrap_or(0);
+            let Some((contig, start @ 0..)) = contig.zip(start) else { return Ok(None) };
+            Sequence { references: &*references, name: &name, contig }
+                .bases(start, start.saturating_add(length as i64))
+                .map(Some)
+        });
+        Ok(Arc::new(bases.collect::<Result<StringArray>>()?))
+    });
+    Some(function.returning(DataType::Utf8))
+}
+
+fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let (variants, weights) = (Variants::of(arguments)?, Weights(arguments.table("weights")?));
+    let (weights, is_by_position) = weights.rows(arguments, &variants)?;
+    let needed: &[&str] = if is_by_position { &["chrom", "pos"] } else { &["id"] };
+    needed.iter().try_for_each(|name| variants.column(name).map(drop))?;
+    let own = |name| column(&variants.plan, name);
+    let pos = own("pos").unwrap_or_else(|| lit(1_i64));
+    let is_loaded = |name| crate::record_plan::is_loaded(&variants.plan, name);
+    let interval = own("start").zip(own("end")).filter(|_| is_loaded("pos") == is_loaded("start"));
+    let (start, end) = interval.unwrap_or_else(|| (pos.clone() - lit(1_i64), pos));
+    let coordinates = place_columns(&variants.plan, [own("chrom").unwrap_or_else(|| lit("")), start, end])?;
+    let genotypes = variants.genotypes.get_type(variants.plan.schema())?;
+    let has_dosages = matches!(calls_of(&genotypes).map(|call| call.data_type()), Some(DataType::Struct(fields)) if fields.find("DS").is_some());
+    let dosages =
+        (has_dosages && arguments.is("dosages")).then(|| variants.genotypes.clone().alias("__genotypes"));
+    let first = [
+        PackCalls::new(true).call(&variants.genotypes, &[]).alias(PACKED),
+        variants.optional("id", DataType::Utf8),
+    ];
+    let columns: Vec<_> =
+        coordinates.into_iter().chain(first).chain(variants.alleles()?).chain(dosages).collect();
+    let cohort = if is_by_position { at_positions(&variants.plan, &weights)? } else { None };
+    let kernel = Kernel::Score(ScoreOptions { is_by_position, is_complete: cohort.is_some() });
+    let descriptor = Descriptor {
+        own_columns: [columns.len(), weights.schema().fields().len()],
+        needs_order: true,
+        ..Descriptor::new("Score", kernel, 0, Analysis::Score.computed())
+    };
+    let rows = LogicalPlanBuilder::from(cohort.unwrap_or(variants.plan)).project(columns)?.build()?;
+    let score = when(named("variants").gt(lit(0)), named("score")).end()?;
+    by_sample(IntervalNode::plan(descriptor, vec![rows, weights])?, &["score", "variants", "missing"])?
+        .project([named("sample"), score.alias("score"), named("variants"), named("missing")])?
+        .build()
+}
