@@ -186,9 +186,21 @@ fn generate(script: &str, options: &[&str]) {
 /// Sessions (TXN-3), grants (ACCESS-1, ACCESS-2), quotas, the audit log, traces, gRPC, GraphQL, Node, R and streams.
 #[test]
 fn shared_service() {
+    pytest("tests/service");
+}
+
+/// Values follow their alleles (ALLELE-1), parts their intervals (INTERVAL-1), and no file has notes (NOTE-1).
+#[test]
+fn alleles_ploidies_and_intervals() {
+    if has_program("samtools") && has_program("bcftools") {
+        pytest("tests/genetics");
+    }
+}
+
+fn pytest(directory: &str) {
     let Some(python) = python() else { return };
     let output = Command::new(python)
-        .args(["-B", "-m", "pytest", "--quiet", "-p", "no:cacheprovider", "tests/service"])
+        .args(["-B", "-m", "pytest", "--quiet", "-p", "no:cacheprovider", directory])
         .current_dir(repository())
         .env("GENOMDB_PROGRAM", GENOMDB)
         .output()

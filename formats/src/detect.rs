@@ -291,6 +291,8 @@ fn is_sam_record_start(line: &[u8], cut_off: bool) -> bool {
     let number = |field: &[u8]| !field.is_empty() && field.iter().all(u8::is_ascii_digit);
     let fields: Vec<&[u8]> = line.split(|&byte| byte == b'\t').take(12).collect();
     match fields.as_slice() {
+        // The strand of a BED12 whose names are numbers.
+        [_, _, _, _, _, b"+" | b"-" | b".", ..] => false,
         [_, flag, _, position, mapping_quality, _, _, mate_position, template_length, _, rest @ ..] => {
             let template_length = template_length.strip_prefix(b"-").unwrap_or(template_length);
             (cut_off || !rest.is_empty())

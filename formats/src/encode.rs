@@ -19,9 +19,9 @@ use genomdb_genome::{
     schema::{CONTIG_NUMBER, ROW_LINE, ROW_SOURCE, alignment, feature, variant},
 };
 
-pub use alignments::AlignmentEncoder;
+pub use alignments::{AlignmentEncoder, tags_as_text};
 use cells::Cells;
-pub use features::FeatureEncoder;
+pub use features::{FeatureEncoder, Genes};
 pub use variants::{VariantEncoder, variant_fields};
 
 use crate::{Fault, FormatError};

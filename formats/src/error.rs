@@ -107,6 +107,11 @@ pub struct Fault {
 }
 
 impl Fault {
+    /// Adds the line of a text, which comments and headers make differ from the number of the record.
+    pub(crate) fn on_line(self, line: u64) -> Self {
+        Self { reason: format!("{} (line {line})", self.reason), ..self }
+    }
+
     pub(crate) fn new(field: impl Into<String>, reason: impl Into<String>) -> Self {
         Self { field: field.into(), reason: reason.into() }
     }

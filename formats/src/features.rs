@@ -24,7 +24,7 @@ use crate::{
 };
 
 pub(crate) use detect::{format_of, is_interval_list};
-pub(crate) use line::contig;
+pub(crate) use line::{contig, interval_of};
 pub use line::{put_line, texts};
 pub use survey::{Survey, feature_header};
 use wiggle::Steps;
@@ -42,6 +42,8 @@ pub struct FeatureCodec {
     bytes: ByteStream,
     /// The number of features that have been read.
     record: u64,
+    /// The same of lines.
+    line: u64,
     /// The contig of the last feature: most lines have that of the line before.
     last: Option<ContigId>,
     /// A line with the comments before it, being put together.
@@ -129,6 +131,7 @@ impl FeatureReader {
             file,
             bytes,
             record: 0,
+            line: 0,
             last: None,
             text: Vec::new(),
             steps: Steps::default(),
@@ -158,6 +161,7 @@ impl Codec for FeatureCodec {
             Ok(None) => return Ok(false),
             Err(error) => return findings.cut(error, number).map(|()| true),
         };
+        self.line += 1;
         if begins_sequences(line) {
             // The survey has kept the rest.
             while self.bytes.line(LINE_BYTES_MAX)?.is_some() {}
@@ -174,7 +178,8 @@ impl Codec for FeatureCodec {
         let is_wiggle = self.format == FeatureFormat::Wiggle;
         if is_wiggle && wiggle::is_declaration(line) {
             let declared = Steps::declared(line);
-            self.steps = declared.map_err(|fault| FormatError::record(file, number, None, fault))?;
+            self.steps = declared
+                .map_err(|fault| FormatError::record(file, number, None, fault.on_line(self.line)))?;
             self.text.extend_from_slice(line);
             self.text.push(b'\n');
             return Ok(true);
@@ -199,7 +204,7 @@ impl Codec for FeatureCodec {
             }
             Err(fault) => findings
                 .set_aside(number, None, fault, || readable(line).into_owned())
-                .map_err(|fault| FormatError::record(file, number, None, fault))?,
+                .map_err(|fault| FormatError::record(file, number, None, fault.on_line(self.line)))?,
         }
         self.text.clear();
         self.record = number;

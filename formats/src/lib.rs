@@ -61,7 +61,8 @@ pub use cram_index::{CramIndex, CramParts};
 pub use decompressed::decompressed;
 pub use detect::{Format, format_of, format_with, is_named_as_features};
 pub use encode::{
-    AlignmentEncoder, ColumnUse, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder, variant_fields,
+    AlignmentEncoder, ColumnUse, FeatureEncoder, Genes, RecordFormat, RowLayout, VariantEncoder,
+    tags_as_text, variant_fields,
 };
 pub use error::{Fault, FormatError};
 pub use features::{

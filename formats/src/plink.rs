@@ -3,6 +3,7 @@
 //! The files are read and written as the text of a VCF. A `.bed` has two bits for each call, which count the first allele
 //! of the `.bim`; as in plink2, that one is ALT and the second is REF.
 
+pub(crate) mod family;
 mod read;
 mod write;
 

@@ -172,9 +172,17 @@ impl Codec for VariantCodec {
                 };
                 lines.push(&Line { contig: Some(contig), start: place.start, end: place.end, text: line });
             }
-            Err(fault) => findings
-                .set_aside(number, None, fault, || readable(line).into_owned())
-                .map_err(|fault| FormatError::record(&self.file, number, None, fault))?,
+            Err(fault) => {
+                findings.set_aside(number, None, fault, || readable(line).into_owned()).map_err(|fault| {
+                    let line = memchr::memchr_iter(b'\n', &header.text).count() as u64 + number;
+                    FormatError::record(
+                        &self.file,
+                        number,
+                        None,
+                        if self.records.is_none() { fault.on_line(line) } else { fault },
+                    )
+                })?
+            }
         }
         Ok(true)
     }

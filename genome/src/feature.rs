@@ -1,6 +1,12 @@
 //! Features: intervals with names and attributes, as BED, GFF3 and GTF have them.
 
+mod gene_model;
+mod parts;
+
 use std::borrow::Cow;
+
+pub use gene_model::GeneModel;
+pub use parts::{DEPENDENT_ATTRIBUTES, IntervalChange, attribute, set_attribute};
 
 /// A format of features.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

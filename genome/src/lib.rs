@@ -18,6 +18,7 @@ mod interval;
 mod karyotype;
 mod line;
 pub mod masked;
+pub mod notes;
 mod other_names;
 mod position;
 mod region;

@@ -56,6 +56,8 @@ pub const LINE: &str = "line";
 pub const ROW_SOURCE: &str = "__source";
 /// The column with which such a row keeps its line in that source, for the spelling of its values.
 pub const ROW_LINE: &str = "__line";
+/// The column with which a row without INFO keeps the length of a variant that reaches beyond its REF.
+pub const ROW_LENGTH: &str = "__length";
 
 /// Returns a schema with the columns behind the others from which files are written again: the order of contigs and,
 /// for variants and features, the lines.

@@ -7,6 +7,7 @@
 mod annotation;
 pub(crate) mod attribute;
 mod calls;
+mod circular;
 mod column_case;
 pub(crate) mod comparison;
 pub(crate) mod data_types;
@@ -82,6 +83,8 @@ pub(crate) enum Site {
     Call { is_aggregated: bool },
     /// `a.chrom = b.chrom` of a genomic predicate.
     SameContig,
+    /// A region predicate, followed by the intervals that may cross the origin of their contig.
+    Region,
     /// A cast to an integer, or any cast in a query whose keys print alike.
     Cast,
     /// A name, followed by what it means if it is no column: the expression of an alias, or another column.
@@ -259,6 +262,7 @@ impl Binder {
                 }
             }
             Site::Cigar => expr = calls::cigar_of(expr, arguments.collect(), schema)?,
+            Site::Region => expr = self.across_origin(expr, &Vec::from_iter(arguments), schema)?,
             Site::Alleles => expr = described(expr, arguments.next(), schema),
             Site::Consequences => {
                 self.warnings.watch(WarningCode::OtherAllele, "", span);

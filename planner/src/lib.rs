@@ -55,7 +55,9 @@ pub use plan_size::PlanSize;
 pub use pruning::get_plan::{BlockGet, GetCounts, count_gets};
 pub use pruning::zone::{Zone, ZoneMap};
 pub use pruning::{FilteredTable, Pruning, is_coordinate_filter, pruning, suggest_contig};
-pub use record_plan::{Arrangement, PARTITION, RecordPlan, RecordTable, of_source, with_score};
+pub use record_plan::{
+    Arrangement, PARTITION, RecordPlan, RecordTable, of_source, value_of_track, with_score,
+};
 pub use rules::arithmetic::{ArithmeticRule, FloatGuard, RangeFrameRule};
 pub use rules::contig_numbers::ContigNumberRule;
 pub use rules::count_samples::{CountSamples, SampleRule};

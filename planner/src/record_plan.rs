@@ -3,6 +3,7 @@
 //! The query is planned as any other, so the file has its rows. Then the source and the line of each row are carried
 //! from the scan to the result, where that changes no row. They give the file its header and the spelling of values.
 
+mod alleles;
 mod calls;
 mod lineage;
 
@@ -13,7 +14,7 @@ use std::{
 
 use arrow::{
     array::{AsArray as _, UInt32Array},
-    datatypes::{DataType, SchemaRef},
+    datatypes::{DataType, Schema, SchemaRef},
 };
 use datafusion::{
     common::{Column, Result, plan_datafusion_err, tree_node::TreeNode as _, utils::take_function_args},
@@ -25,7 +26,7 @@ use datafusion::{
 };
 use genomdb_genome::{
     Contigs,
-    schema::{ROW_LINE, ROW_SOURCE},
+    schema::{ROW_LENGTH, ROW_LINE, ROW_SOURCE},
 };
 
 use crate::{Bound, ColumnMetadata, TableMetadata, TableName, functions::MASK_CALLS};
@@ -140,8 +141,17 @@ impl RecordPlan {
         mut bound: Bound,
         for_file: &dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
     ) -> Result<Self> {
+        bound.plan = with_lower_case(bound.plan)?;
         let is_of_calls = calls::group_calls(&mut bound)?;
-        Ok(Self { is_of_calls, ..Self::new(bound, for_file)? })
+        let mut plan = Self { is_of_calls, ..Self::new(bound, for_file)? };
+        plan.carry_lengths().map(|()| plan)
+    }
+
+    /// Whether the contigs are those of another assembly than the tables have.
+    pub fn is_lifted(&self) -> bool {
+        self.schema()
+            .index_of("chrom")
+            .is_ok_and(|column| crate::table_functions::is_lifted(&self.query, column))
     }
 
     /// Whether calls were taken out, so that the counts in INFO are not theirs any more.
@@ -186,6 +196,14 @@ impl RecordPlan {
             && matches!(has_top_rows, Ok(false))
     }
 
+    /// Whether the rows are all records of one table, unchanged.
+    pub fn has_all_records(&self) -> bool {
+        use LogicalPlan::{Projection, SubqueryAlias, TableScan};
+        let may_select =
+            self.query.exists(|node| Ok(!matches!(node, Projection(_) | SubqueryAlias(_) | TableScan(_))));
+        self.is_selection() && matches!(may_select, Ok(false))
+    }
+
     /// Returns the contigs, samples or field definitions that travel with a column.
     pub fn metadata(&self, name: &str) -> Option<&ColumnMetadata> {
         self.metadata.get(self.schema().index_of(name).ok()?)?.as_ref()
@@ -222,7 +240,12 @@ impl RecordPlan {
         let own = columns.iter().map(|index| Column::from(self.query.schema().qualified_field(*index)));
         let own = own.map(|column| Expr::Column(column.clone()).alias(column.name));
         let partition = partition.map(|name| column(&self.query, name)).transpose()?;
-        let more = [(of_row, ROW_SOURCE), (carried(ROW_LINE), ROW_LINE), (partition, PARTITION)];
+        let more = [
+            (of_row, ROW_SOURCE),
+            (carried(ROW_LINE), ROW_LINE),
+            (carried(ROW_LENGTH), ROW_LENGTH),
+            (partition, PARTITION),
+        ];
         rows.project(own.chain(more.into_iter().filter_map(|(column, name)| Some(column?.alias(name)))))?
             .build()
     }
@@ -251,28 +274,50 @@ pub fn of_source(query: LogicalPlan, source: &str) -> Result<LogicalPlan> {
     LogicalPlanBuilder::from(query).filter(condition)?.build()
 }
 
-/// Makes a floating-point `score` of the column that holds the values of a bigWig: `score`, or the only one beside
-/// the position.
-///
-/// # Errors
-///
-/// If there is no such column, or it has no numbers.
-pub fn with_score(query: LogicalPlan) -> Result<LogicalPlan> {
-    let schema = query.schema().inner();
-    let others = schema.fields().iter().enumerate();
-    let others: Vec<_> =
-        others.filter(|(_, field)| !matches!(&**field.name(), "chrom" | "start" | "end")).collect();
-    let value = match others[..] {
-        [only] => Some(only),
-        _ => others.into_iter().find(|(_, field)| field.name() == "score"),
-    };
+/// Gives the fixed columns of a VCF their names, if a table has those that it needs in capitals.
+fn with_lower_case(query: LogicalPlan) -> Result<LogicalPlan> {
+    let (columns, has) =
+        (query.schema().columns(), |name: &str| query.schema().has_column_with_unqualified_name(name));
+    if ["chrom", "ref", "alt"].into_iter().all(has) && (has("pos") || has("start")) {
+        return Ok(query);
+    }
+    let columns = columns.into_iter().map(|column| {
+        let name = column.name.to_lowercase();
+        let is_fixed =
+            ["chrom", "pos", "id", "ref", "alt", "qual", "filter"].contains(&name.as_str()) && !has(&name);
+        if is_fixed { Expr::Column(column).alias(name) } else { column.into() }
+    });
+    let columns: Vec<_> = columns.collect();
+    LogicalPlanBuilder::from(query).project(columns)?.build()
+}
+
+/// Returns the index of the column that holds the values of a track: `score`, `depth`, or the only one of numbers
+/// beside the position.
+pub fn value_of_track(schema: &Schema) -> Option<usize> {
     let has_numbers = |data_type: &DataType| match data_type {
         DataType::Dictionary(_, values) => values.is_numeric(),
         other => other.is_numeric(),
     };
-    let Some((value, _)) = value.filter(|(_, field)| has_numbers(field.data_type())) else {
+    let others = schema
+        .fields()
+        .iter()
+        .enumerate()
+        .filter(|(_, field)| !matches!(&**field.name(), "chrom" | "start" | "end"));
+    let numbers: Vec<_> =
+        others.filter(|(_, field)| has_numbers(field.data_type())).map(|(index, _)| index).collect();
+    let named = ["score", "depth"].into_iter().find_map(|name| schema.index_of(name).ok());
+    named.or(numbers.first().copied().filter(|_| numbers.len() == 1)).filter(|index| numbers.contains(index))
+}
+
+/// Makes a floating-point `score` of the column that holds [the values of a track](value_of_track).
+///
+/// # Errors
+///
+/// If there is no such column.
+pub fn with_score(query: LogicalPlan) -> Result<LogicalPlan> {
+    let Some(value) = value_of_track(query.schema().inner()) else {
         return Err(plan_datafusion_err!(
-            "bigWig needs `chrom`, `start`, `end` and one column of numbers; among several, name it `score`"
+            "bedGraph or bigWig needs `chrom`, `start`, `end` and one column of numbers; among several, name it `score`"
         ));
     };
     let columns = query.schema().columns().into_iter().map(Expr::Column).enumerate();

@@ -8,6 +8,7 @@ mod arguments;
 mod calls;
 mod cohort;
 mod contigs;
+mod dependents;
 mod descriptor;
 mod liftover;
 mod list;
@@ -31,6 +32,7 @@ pub(crate) use calls::CALLS;
 pub use cohort::with_cohort_filters;
 pub(crate) use contigs::contigs_of;
 pub use descriptor::{Descriptor, Division};
+pub(crate) use liftover::is_lifted;
 pub use list::Kernel;
 pub use node::IntervalNode;
 pub use operation::{

@@ -311,7 +311,7 @@ fn every_way_to_a_file_gives_its_format_or_an_error() {
             "(SELECT * REPLACE (start + 3 AS start) FROM b)",
             "bed",
             "",
-            Ok("track name=x\nc\t3\t50\tn\t5\t+\t0\t"),
+            Ok("track name=x\nc\t3\t50\tn\t5\t+\t3\t45\t0\t2\t2,10,\t0,37,"),
         ),
         ("(FROM tile(b, 30))", "bed", "", Ok("track name=x\nc\t0\t30\tn\t")),
         ("(FROM cluster(b))", "bed", "", Ok("track name=x\nc\t0\t50\tn\t")),

@@ -27,7 +27,10 @@ def split_multiallelic(rng: Choices) -> Relation:
 
 def normalize(rng: Choices) -> Relation:
     source = variant_records(rng)
-    return replace(source, sql=gql_only(f"normalize({source.sql}, reference => 'genome')"))
+    splits = rng.choice(["true", "false"])
+    return replace(
+        source, sql=gql_only(f"normalize({source.sql}, reference => 'genome', split_mnvs => {splits})")
+    )
 
 
 def samples(rng: Choices) -> Relation:
@@ -67,11 +70,19 @@ def analysis(rng: Choices) -> Relation:
             ("variant_qc", "ref", "pos ac an het missing"),
             ("sample_qc", "sample", "variants het singletons transitions"),
             ("kinship", "sample1", "variants het_het ibs0"),
+            ("polygenic_score", "sample", "variants missing"),
         ]
     )
     source = rng.choice([variant_records, cohort])(rng)
     terms = {"text": [f"$.{texts}"], "int": [f"$.{column}" for column in numbers.split()]}
-    return Relation(gql_only(f"{name}({source.sql})"), terms)
+    weights = "SELECT chrom, pos, alt[1] AS effect_allele, ref AS other_allele, 1 AS weight FROM @variants"
+    more = {
+        "kinship": rng.choice(["", ", karyotype => 'none'"]),
+        "polygenic_score": f", ({weights} WHERE pos % {rng.randint(1, 4)} = 0), reference => 'genome'",
+    }
+    if name == "polygenic_score":
+        source = cohort(rng)
+    return Relation(gql_only(f"{name}({source.sql}{more.get(name, '')})"), terms)
 
 
 def calls(rng: Choices) -> Relation:

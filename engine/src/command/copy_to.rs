@@ -213,6 +213,8 @@ impl<'a> Subject<'a> {
             is_merged = is_one_vcf && source.is_none() && has_files_to_merge(entry);
             if let (Some(source), Some(kind), None) = (source, target.kind, &options.partition) {
                 match kind.takes(source) {
+                    // The fourth column of another format is not the value.
+                    Ok(()) if target.is_bedgraph() && source.format != kind.format.to_string() => {}
                     Ok(()) => {
                         options.check(Some(entry.kind))?;
                         return Ok(Self::Whole(name, source.name.clone()));

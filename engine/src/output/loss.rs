@@ -25,6 +25,14 @@ impl Format {
                     "cast the column to VARCHAR, or use Arrow or Parquet",
                 )
             }
+            (Self::Fasta | Self::Fastq, _)
+                if batch.column_by_name("qname").and(batch.column_by_name("name")).is_some() =>
+            {
+                warning(
+                    "reads are named by `qname`, and the file leaves out `name`",
+                    "REPLACE (… AS qname) gives them other names",
+                )
+            }
             (Self::Tsv, [only]) if only.logical_null_count() > 0 || has_empty_text(only) => warning(
                 "an empty cell of the only column is an empty line, which many programs skip",
                 "use CSV",

@@ -8,7 +8,7 @@ use arrow::{
     datatypes::{DataType, Int64Type, Schema},
     error::ArrowError,
 };
-use genomdb_formats::put_sequences;
+use genomdb_formats::{put_sequences, tags_as_text};
 use genomdb_planner::functions::reverse_complement;
 
 use super::{OutputError, ResultWriter};
@@ -22,7 +22,7 @@ const NOT_PRIMARY: i64 = 0x900;
 /// strand to which they were mapped, and once, however many alignments they have.
 pub(super) struct SequenceWriter<W: Write> {
     format: &'static str,
-    /// The columns `name` or `qname`, and `seq`.
+    /// The columns `qname`, or else `name`, and `seq`.
     name: usize,
     letters: usize,
     qualities: Option<usize>,
@@ -42,7 +42,7 @@ impl<W: Write> SequenceWriter<W> {
         };
         let find = |name: &str| schema.index_of(name).ok();
         let missing = |missing| OutputError::NoColumn { format, columns, missing };
-        let name = find("name").or_else(|| find("qname")).ok_or_else(|| missing("name"))?;
+        let name = find("qname").or_else(|| find("name")).ok_or_else(|| missing("name"))?;
         let letters = find("seq").ok_or_else(|| missing("seq"))?;
         let qualities = find("qual").filter(|_| has_qualities);
         if has_qualities && qualities.is_none() {
@@ -97,9 +97,15 @@ impl<W: Write> SequenceWriter<W> {
             letters = letters.map(|letters| turned(&letters, is_reverse, other_strand)).transpose()?;
             qualities = qualities.map(|scores| turned(&scores, is_reverse, backwards)).transpose()?;
         }
+        let (mut names, mut descriptions) = (text(self.name)?, description.map(text).transpose()?.flatten());
+        if let Some(last) =
+            descriptions.as_mut().or(names.as_mut()).filter(|_| batch.column_by_name("qname").is_some())
+        {
+            *last = with_tags(last, batch, self.rows)?;
+        }
         let columns = [
-            ("name", text(self.name)?),
-            ("description", description.map(text).transpose()?.flatten()),
+            ("name", names),
+            ("description", descriptions),
             ("seq", letters),
             ("qual", qualities),
             ("lines", lines.map(text).transpose()?.flatten()),
@@ -111,6 +117,21 @@ impl<W: Write> SequenceWriter<W> {
         self.rows += batch.num_rows();
         Ok(self.output.write_all(&out)?)
     }
+}
+
+/// Appends the tags among the columns of reads to their titles, as `samtools fastq -T` does.
+fn with_tags(titles: &ArrayRef, batch: &RecordBatch, before: usize) -> Result<ArrayRef, ArrowError> {
+    let tags =
+        tags_as_text(batch, before as u64 + 1).map_err(|error| ArrowError::ExternalError(error.into()))?;
+    if tags.iter().all(String::is_empty) {
+        return Ok(Arc::clone(titles));
+    }
+    let titles = titles
+        .as_string::<i32>()
+        .iter()
+        .zip(tags)
+        .map(|(title, tags)| title.unwrap_or_default().to_owned() + &tags);
+    Ok(Arc::new(titles.map(|title| (!title.is_empty()).then_some(title)).collect::<StringArray>()))
 }
 
 /// Refuses sequences that would be read as others; `before` is the number of earlier rows.

@@ -7,6 +7,7 @@ use std::{
 
 use arrow::array::{ArrayRef, StringArray};
 use datafusion::{common::Result, logical_expr::Expr};
+use genomdb_genome::notes::Note;
 use genomdb_layout::{
     block::{BlockEntry, Field, SampleParts},
     catalog::{SourceSummary, TableEntry, TableKind},
@@ -43,12 +44,27 @@ pub(crate) struct Dataset {
     /// The contigs by every name that region text may give them.
     pub(crate) contigs: Arc<ContigNames>,
     samples: OnceLock<Samples>,
+    /// The names that bigBed sources give their own columns.
+    column_names: OnceLock<BTreeMap<usize, Vec<String>>>,
     metadata: OnceLock<TableMetadata>,
     /// The files, if the rows are not stored but read where they lie.
     pub(crate) files: Option<Arc<dyn FileTable>>,
 }
 
 impl Dataset {
+    /// Returns the names of a BED source's columns from the seventh on, if its file has any. May block on the store.
+    pub(crate) fn column_names(&self, source: usize) -> datafusion::common::Result<&[String]> {
+        if self.column_names.get().is_none() {
+            let of = |header: &[u8]| {
+                Some(Note::Columns.all(header).next()?.into_iter().map(str::to_owned).collect())
+            };
+            let names = self.contigs.headers()?.into_iter().enumerate();
+            self.column_names
+                .get_or_init(|| names.filter_map(|(source, header)| Some((source, of(&header)?))).collect());
+        }
+        Ok(self.column_names.get().and_then(|names| names.get(&source)).map_or(&[], Vec::as_slice))
+    }
+
     /// Creates the dataset of a table, with the reference that the table names.
     pub(crate) fn new(
         (entry, reference): (Arc<TableEntry>, Option<Arc<TableEntry>>),
@@ -68,6 +84,7 @@ impl Dataset {
                 None => contig_names(&entry, reference, &store.storage),
             }),
             samples: OnceLock::new(),
+            column_names: OnceLock::new(),
             metadata: OnceLock::new(),
             files,
             entry,

@@ -69,7 +69,13 @@ pub(super) fn column(
         Some(Origin::Letters(place)) => return Ok(Arc::new(reader.letters(*place, rows)?)),
         Some(Origin::Attributes(place)) => {
             let format = dataset.source(source).map_or("", |source| &source.format);
-            return Ok(Arc::new(feature::attributes(format, &reader.text(*place, rows)?)?));
+            let texts = reader.text(*place, rows)?;
+            let names = if format == "BED" && !texts.value_data().is_empty() {
+                dataset.column_names(source)?
+            } else {
+                &[]
+            };
+            return Ok(Arc::new(feature::attributes(format, names, &texts)?));
         }
         Some(Origin::Struct(_) | Origin::Genotypes(_) | Origin::SampleOfCall) | None => {
             return Ok(internal_err!("column {index} is not a record column")?);

@@ -24,14 +24,16 @@ pub(super) fn phase(texts: &StringArray) -> UInt8Array {
     texts.iter().map(|text| present(text)?.parse::<u8>().ok()).collect()
 }
 
-/// Reads attributes as files of a format have them.
-pub(super) fn attributes(format: &str, texts: &StringArray) -> Result<MapArray> {
+/// Reads attributes as files of a format have them; `names` that are not empty replace those of the format.
+pub(super) fn attributes(format: &str, names: &[String], texts: &StringArray) -> Result<MapArray> {
     let format = FeatureFormat::of_name(format).unwrap_or(FeatureFormat::Bed);
     let mut map = MapBuilder::new(None, StringBuilder::new(), StringBuilder::new());
     for text in texts {
         if let Some(text) = present(text) {
+            let mut names = names.iter();
             format.attributes(text, |key, value| {
-                map.keys().append_value(key);
+                map.keys()
+                    .append_value(names.next().filter(|name| !name.is_empty()).map_or(key, String::as_str));
                 map.values().append_value(value);
             });
         }

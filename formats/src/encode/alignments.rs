@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use arrow_array::{Array as _, BinaryArray, Int64Array, RecordBatch, cast::AsArray as _};
 use genomdb_genome::{
     alignment::{
-        Records,
-        tag::{self, TagKey},
+        Cigar, CigarOperation, Records,
+        tag::{self, TagKey, TagType},
     },
     schema::alignment::RAW_TAGS,
     variant::ValueKind,
@@ -53,6 +53,7 @@ impl AlignmentEncoder {
             let strings = STRINGS.map(|_| strings.next().flatten().filter(|text| !text.is_empty()));
             let mut push = || {
                 columns.tags(row, columns.loaded.of_source(row, &self.renames), &mut tags)?;
+                columns.check_end(row, strings[2])?;
                 let texts = strings.map(|text| text.unwrap_or("*").as_bytes());
                 parser.push_values(columns.numbers(row)?, texts, &tags, &self.header, &mut records)
             };
@@ -69,6 +70,8 @@ struct Columns {
     /// FLAG, MAPQ and TLEN.
     integers: [Int64Array; 3],
     positions: [Positions; 2],
+    /// The ends, if a query has changed those of loaded reads.
+    ends: Option<Int64Array>,
     /// The tags as BAM stores them, or else their `views`.
     raw: Option<BinaryArray>,
     views: Vec<(String, Cells)>,
@@ -93,6 +96,7 @@ impl Columns {
             strings: STRINGS.iter().map(|name| Strings::of(batch, name)).collect::<Result<_, _>>()?,
             integers: [flag?, mapq?, tlen?],
             positions: [own?, mate?],
+            ends: layout.changed(batch, "end").filter(|_| !layout.unchanged.is_empty()).map(|ends| cells::integers("end", ends)).transpose()?,
             views: views.collect::<Result<_, Fault>>()?,
             raw,
             added: layout.added_cells(batch)?,
@@ -121,16 +125,35 @@ impl Columns {
         })
     }
 
+    /// Refuses a mapped read whose CIGAR does not lead to its `end` (INTERVAL-1).
+    fn check_end(&self, row: usize, cigar: Option<&str>) -> Result<(), Fault> {
+        let Some((ends, cigar)) = self.ends.as_ref().filter(|ends| ends.is_valid(row)).zip(cigar) else {
+            return Ok(());
+        };
+        let (Numbers { flag, start, .. }, mut bytes) = (self.numbers(row)?, Vec::new());
+        let is_mapped = flag & 4 == 0 && CigarOperation::parse_into(cigar.as_bytes(), &mut bytes).is_ok();
+        let end = start.saturating_add_unsigned(Cigar::from_bytes(&bytes).reference_length().max(1));
+        match is_mapped && end != ends.value(row) {
+            true => Err(Fault::new(
+                "end",
+                format!("it is {}, but POS and CIGAR give {end}; `subtract` clips reads", ends.value(row)),
+            )),
+            false => Ok(()),
+        }
+    }
+
     /// Replaces `out` by the tags of a row, as BAM stores them.
     fn tags(&self, row: usize, renames: Option<&Renames>, out: &mut Vec<u8>) -> Result<(), Fault> {
         out.clear();
         if let Some(raw) = self.raw.as_ref().filter(|raw| raw.is_valid(row)) {
             out.extend_from_slice(raw.value(row));
         }
-        self.views.iter().try_for_each(|(name, cells)| put_tag(name, cells, row, out))?;
+        self.views.iter().try_for_each(|(name, cells)| put_tag((name, None), cells, row, out))?;
         for (name, cells) in &self.added {
+            let replaced =
+                tag::tags(out).flatten().find(|old| old.key.0 == name.as_bytes()).map(|old| old.kind);
             remove(name.as_bytes(), out);
-            put_tag(name, cells, row, out)?;
+            put_tag((name, replaced), cells, row, out)?;
         }
         if let Some(groups) = &self.read_groups {
             replace(READ_GROUP, groups.get(row), out)?;
@@ -168,28 +191,67 @@ fn replace(key: TagKey, new: Option<&str>, tags: &mut Vec<u8>) -> Result<(), Fau
     parse_optional_field(&text, tags)
 }
 
-/// Appends a tag, unless its value is NULL. Its `name` may have a type, as `XS:A`.
-fn put_tag(name: &str, cells: &Cells, row: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
+/// Appends a tag, unless its value is NULL.
+fn put_tag(name: (&str, Option<TagType>), cells: &Cells, row: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
+    tag_text(name, cells, row)?.map_or(Ok(()), |text| parse_optional_field(&text, out))
+}
+
+/// Returns a tag as SAM writes it. If the value fits, it has the type in its `name`, as `XS:A`, or that of the tag that
+/// it has `replaced`, or the one that the specification or aligners give it.
+fn tag_text(
+    (name, replaced): (&str, Option<TagType>),
+    cells: &Cells,
+    row: usize,
+) -> Result<Option<Vec<u8>>, Fault> {
     let (key, named) = name.split_once(':').unwrap_or((name, ""));
-    let kind = match (cells, cells.kind()) {
-        (Cells::Strings(strings), _) if strings.is_valid(row) => match named {
-            "A" if strings.value(row).len() == 1 => "A:",
-            "H" => "H:",
-            _ => "Z:",
-        },
+    let general = match (cells, cells.kind()) {
+        (Cells::Strings(strings), _) if strings.is_valid(row) => "Z:",
         (Cells::Lists(lists, _), kind) if lists.is_valid(row) => match kind {
             ValueKind::Text => "Z:",
             ValueKind::Float => "B:f",
             ValueKind::Flag | ValueKind::Integer => "B:i",
         },
-        _ if cells.is_missing(row) => return Ok(()),
+        _ if cells.is_missing(row) => return Ok(None),
         (_, ValueKind::Float) => "f:",
         _ => "i:",
     };
-    let mut text = format!("{key}:{kind}").into_bytes();
+    let special = match (general, named, replaced, key) {
+        ("Z:", "A", ..)
+        | ("Z:", _, Some(TagType::Single(b'A')), _)
+        | ("Z:", "", None, "XS" | "TS" | "ts" | "tp") => "A:".into(),
+        ("Z:", "H", ..) | ("Z:", _, Some(TagType::Single(b'H')), _) => "H:".into(),
+        ("i:", _, Some(TagType::Single(b'f')), _) => "f:".into(),
+        ("B:i", _, Some(TagType::Array(element)), _) => format!("B:{}", char::from(element)),
+        ("B:i", _, _, "ML") => "B:C".into(),
+        _ => String::new(),
+    };
+    let mut value = Vec::new();
     if !cells.is_missing(row) {
-        text.extend(kind.starts_with('B').then_some(b','));
-        cells.put(row, b"", &mut text).map_err(|reason| Fault::new(key, reason))?;
+        value.extend(general.starts_with('B').then_some(b','));
+        cells.put(row, b"", &mut value).map_err(|reason| Fault::new(key, reason))?;
     }
-    parse_optional_field(&text, out)
+    let text = |kind: &str| [key.as_bytes(), b":", kind.as_bytes(), &value].concat();
+    let special = (!special.is_empty() && (special != "A:" || value.len() == 1)).then(|| text(&special));
+    Ok(special
+        .filter(|text| parse_optional_field(text, &mut Vec::new()).is_ok())
+        .or_else(|| Some(text(general))))
+}
+
+/// Returns for each row the columns with a name of two characters as the tags of a SAM line, each after a tab.
+///
+/// # Errors
+///
+/// If a tag cannot hold a value; the first row has this `number` among all.
+pub fn tags_as_text(batch: &RecordBatch, number: u64) -> Result<Vec<String>, FormatError> {
+    let mut texts = vec![String::new(); batch.num_rows()];
+    let columns = batch.schema_ref().fields().iter().zip(batch.columns());
+    for (field, column) in columns.filter(|(field, _)| super::RecordFormat::Alignments.can_add(field)) {
+        let cells = Cells::of(field.name(), column).map_err(|fault| of_row(number, None, fault))?;
+        for (row, text) in texts.iter_mut().enumerate() {
+            let tag = tag_text((field.name(), None), &cells, row)
+                .map_err(|fault| of_row(number + row as u64, None, fault))?;
+            text.extend(tag.map(|tag| format!("\t{}", String::from_utf8_lossy(&tag))));
+        }
+    }
+    Ok(texts)
 }

@@ -1,21 +1,23 @@
 //! Rows as the lines of BED and its relatives, GFF3, GTF, an interval list or PAF.
 
 mod attributes;
+mod genes;
 
 use std::collections::HashMap;
 
 use arrow_array::{Array as _, Int64Array, RecordBatch};
 use genomdb_genome::{
     ContigId, Line, Lines,
-    feature::{FeatureFormat, FeatureTexts},
+    feature::{FeatureFormat, FeatureTexts, IntervalChange},
 };
 
-use super::{Loaded, RecordFormat, RowLayout, Strings, Values, lines_of, needed_integers, of_row};
+use super::{Loaded, RecordFormat, RowLayout, Strings, Values, needed_integers, of_row};
 use crate::{
     Fault, FormatError,
-    features::{is_feature, put_line, texts},
+    features::{interval_of, is_feature, put_line, texts},
 };
-use attributes::Attributes;
+use attributes::{Attributes, Pairs};
+pub use genes::Genes;
 
 /// The columns that are one field each.
 const FIELDS: [&str; 6] = ["name", "score", "strand", "type", "feature_source", "phase"];
@@ -40,9 +42,40 @@ impl FeatureEncoder {
     ///
     /// If the format cannot hold a value; the error names the row and the field.
     pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Lines, FormatError> {
-        let rows = Rows::of(self, batch).map_err(|fault| of_row(number, None, fault))?;
-        lines_of(batch, number, |row, text| rows.line(row, text))
+        self.encode_with(batch, number, &Genes::default())
     }
+
+    /// As [`FeatureEncoder::encode`], with the genes of all rows, by which GFF3 and GTF are converted.
+    ///
+    /// # Errors
+    ///
+    /// As [`FeatureEncoder::encode`].
+    pub fn encode_with(&self, batch: &RecordBatch, number: u64, genes: &Genes) -> Result<Lines, FormatError> {
+        let rows = Rows::of(self, batch).map_err(|fault| of_row(number, None, fault))?;
+        let (mut lines, mut text) = (Lines::default(), Vec::new());
+        for (row, number) in (0..batch.num_rows()).zip(number..) {
+            text.clear();
+            rows.add_lines((row, number), genes, &mut text, &mut lines)
+                .map_err(|fault| of_row(number, None, fault))?;
+        }
+        Ok(lines)
+    }
+}
+
+/// The line that a row was loaded from.
+#[derive(Clone, Copy)]
+struct Spelled<'a> {
+    format: FeatureFormat,
+    comments: &'a [u8],
+    record: &'a [u8],
+}
+
+/// The values of a row beside its position.
+struct Feature {
+    fields: [Vec<u8>; 6],
+    attributes: Pairs,
+    /// The attributes of its line, also as text, and the number of BED columns that the line has before them.
+    spelled: (Pairs, Vec<u8>, usize),
 }
 
 /// The columns of one batch.
@@ -50,6 +83,8 @@ struct Rows<'a> {
     encoder: &'a FeatureEncoder,
     /// Whether a row says no more and no less than its line.
     are_unchanged: bool,
+    /// Whether a query has replaced the interval, but not the attributes.
+    has_stale_attributes: bool,
     loaded: Loaded,
     contigs: Strings,
     interval: [Int64Array; 2],
@@ -65,6 +100,10 @@ impl<'a> Rows<'a> {
         Ok(Self {
             encoder,
             are_unchanged: layout.added.is_empty() && columns.all(|name| layout.unchanged.contains(*name)),
+            has_stale_attributes: matches!(
+                ["attributes", "start", "end"].map(|name| layout.unchanged.contains(name)),
+                [true, false, _] | [true, _, false]
+            ),
             loaded: Loaded::of(batch)?,
             contigs: Strings::of(batch, "chrom")?,
             interval: [start?, end?],
@@ -73,34 +112,70 @@ impl<'a> Rows<'a> {
         })
     }
 
-    fn line<'t>(&self, row: usize, out: &'t mut Vec<u8>) -> Result<Line<'t>, Fault> {
-        let source = self.loaded.of_source(row, &self.encoder.sources).copied();
-        let format = source.filter(|source| source.is_bed() && self.encoder.format.is_bed());
-        let format = format.unwrap_or(self.encoder.format);
-        let line = self.loaded.lines.get(row).filter(|_| source.is_some()).map(str::as_bytes);
-        let whole = line.unwrap_or_default();
+    fn spelled(&self, row: usize) -> Option<Spelled<'_>> {
+        let (format, whole) =
+            (*self.loaded.of_source(row, &self.encoder.sources)?, self.loaded.lines.get(row)?.as_bytes());
         let (comments, record) = whole.split_at(memchr::memrchr(b'\n', whole).map_or(0, |end| end + 1));
+        Some(Spelled { format, comments, record })
+    }
+
+    /// Adds the line of a row. In GTF it has one for each parent, and in GFF3 parents that no row has may precede it.
+    fn add_lines(
+        &self,
+        (row, number): (usize, u64),
+        genes: &Genes,
+        out: &mut Vec<u8>,
+        lines: &mut Lines,
+    ) -> Result<(), Fault> {
+        let source = self.loaded.of_source(row, &self.encoder.sources).copied();
+        let format = source
+            .filter(|source| source.is_bed() && self.encoder.format.is_bed())
+            .unwrap_or(self.encoder.format);
+        let spelled = self.spelled(row);
+        let (record, own) =
+            (spelled.map_or(&[][..], |line| line.record), spelled.filter(|line| line.format == format));
         let spelled_contig = crate::features::contig(source.unwrap_or(format), record);
         let (contig, name, interval) = self.interval(row, format, spelled_contig)?;
-        let is_in_own_format = line.is_some() && source == Some(format);
-        out.extend_from_slice(if is_in_own_format { comments } else { b"" });
-        let record_start = out.len();
-        let is_unchanged = is_in_own_format && self.are_unchanged;
-        let after_contig = record.strip_prefix(spelled_contig).filter(|_| format != FeatureFormat::Paf);
-        if is_unchanged && spelled_contig == name {
-            out.extend_from_slice(record);
-        } else if let Some(rest) = after_contig.filter(|_| is_unchanged) {
-            out.extend_from_slice(name);
-            out.extend_from_slice(rest);
-        } else {
-            let line = Line { contig, start: interval.0, end: interval.1, text: record };
-            let spelled = source.filter(|_| !record.is_empty()).map(|source| (source, texts(source, &line)));
-            self.put(row, (format, name, interval), spelled.as_ref(), out)?;
+        let mut comments = own.map_or(&[][..], |line| line.comments);
+        out.extend_from_slice(comments);
+        let mut push = |(start, end), out: &mut Vec<u8>| {
+            if !is_feature(format, out.get(std::mem::take(&mut comments).len()..).unwrap_or_default()) {
+                return Err(Fault::new("chrom", "a line that begins with this value is read as a comment"));
+            }
+            lines.push(&Line { contig, start, end, text: out });
+            out.clear();
+            Ok(())
+        };
+        let renamed = || {
+            record
+                .strip_prefix(spelled_contig)
+                .filter(|_| format != FeatureFormat::Paf)
+                .map(|rest| [name, rest])
+        };
+        let unchanged = if spelled_contig == name { Some([record, b""]) } else { renamed() };
+        if let Some(parts) = unchanged.filter(|_| own.is_some() && self.are_unchanged) {
+            parts.iter().for_each(|part| out.extend_from_slice(part));
+            return push(interval, out);
         }
-        if !is_feature(format, out.get(record_start..).unwrap_or_default()) {
-            return Err(Fault::new("chrom", "a line that begins with this value is read as a comment"));
+        let mut feature = self.feature(row, format)?;
+        if let Some(old) = spelled
+            .filter(|_| self.has_stale_attributes)
+            .and_then(|line| interval_of(line.format, line.record))
+        {
+            follow(old, interval, (&mut feature, self.encoder.layout.unchanged.contains("phase")))?;
         }
-        Ok(Line { contig, start: interval.0, end: interval.1, text: out })
+        let features = match own.is_none() && format.is_gff() {
+            true => genes.converted(
+                feature,
+                (format, number),
+                (self.contigs.get(row).unwrap_or_default(), interval),
+            )?,
+            false => vec![(feature, interval)],
+        };
+        features.into_iter().try_for_each(|(feature, interval)| {
+            self.put(row, (format, name, interval), (feature, own.is_some()), out)?;
+            push(interval, out)
+        })
     }
 
     /// Returns the contig of a row, its name in the file, and the interval.
@@ -129,30 +204,44 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// Appends the line of a row's values.
-    fn put(
-        &self,
-        row: usize,
-        (format, contig, interval): (FeatureFormat, &[u8], (i64, i64)),
-        spelled: Option<&(FeatureFormat, FeatureTexts<'_>)>,
-        out: &mut Vec<u8>,
-    ) -> Result<(), Fault> {
-        let old = spelled.map(|(_, texts)| texts.all()).unwrap_or_default();
+    fn feature(&self, row: usize, format: FeatureFormat) -> Result<Feature, Fault> {
+        let spelled = self.spelled(row).filter(|line| !line.record.is_empty());
+        let spelled = spelled.map(|line| {
+            (line.format, texts(line.format, &Line { contig: None, start: 0, end: 0, text: line.record }))
+        });
+        let old = spelled.as_ref().map(|(_, texts)| texts.all()).unwrap_or_default();
         let mut fields: [Vec<u8>; 6] = Default::default();
         for ((name, values), (field, old)) in FIELDS.iter().zip(&self.fields).zip(fields.iter_mut().zip(old))
         {
             let old = Some(old).filter(|old| !old.is_empty());
             values.put(row, old, field).map_err(|reason| Fault::new(*name, reason))?;
         }
-        let [name, _, _, kind, ..] = &fields;
-        let of_line = spelled.map(|(source, texts)| (*source, &*texts.attributes));
-        let attributes = self.attributes.text(row, format, (name, kind), of_line)?;
+        let (mut of_line, [.., text, _]) = (Pairs::new(), old);
+        if let Some((source, _)) = spelled.as_ref().filter(|_| text != b".") {
+            source.attributes(&String::from_utf8_lossy(text), |key, value| {
+                of_line.push((key.into(), value.into()))
+            });
+        }
+        let attributes = self.attributes.pairs(row, format, &fields[0], &of_line);
+        Ok(Feature { fields, attributes, spelled: (of_line, text.to_vec(), bed_columns(&old, b"")) })
+    }
+
+    /// Appends the line of a feature, which may be in the format of its own line.
+    fn put(
+        &self,
+        row: usize,
+        (format, contig, interval): (FeatureFormat, &[u8], (i64, i64)),
+        (feature, is_own_format): (Feature, bool),
+        out: &mut Vec<u8>,
+    ) -> Result<(), Fault> {
+        let Feature { mut fields, attributes, spelled: (of_line, text, columns) } = feature;
+        let attributes = attributes::text(&attributes, format, (&of_line, is_own_format.then_some(&text)))?;
         if matches!(format, FeatureFormat::Bed) && attributes.is_empty() {
-            let count = |texts: &[&[u8]], absent: &[u8]| {
-                texts.iter().take(3).rposition(|text| *text != absent).map_or(0, |last| last + 1)
-            };
-            let filled = count(&fields.each_ref().map(Vec::as_slice), b".");
-            let kept = self.encoder.bed_columns.max(filled).max(count(&old, b""));
+            let kept = self
+                .encoder
+                .bed_columns
+                .max(bed_columns(&fields.each_ref().map(Vec::as_slice), b"."))
+                .max(columns);
             fields.iter_mut().skip(kept).for_each(Vec::clear);
         }
         if let (FeatureFormat::IntervalList, [_, _, strand, ..]) = (format, &mut fields)
@@ -177,4 +266,26 @@ impl<'a> Rows<'a> {
         }
         Ok(())
     }
+}
+
+/// Returns the number of the columns `name`, `score` and `strand` up to the last that is not `absent`.
+fn bed_columns(texts: &[&[u8]], absent: &[u8]) -> usize {
+    texts.iter().take(3).rposition(|text| *text != absent).map_or(0, |last| last + 1)
+}
+
+/// Changes the attributes and the phase of a line whose interval a query has replaced. One of the same length has moved.
+fn follow(old: (i64, i64), new: (i64, i64), (feature, has_old_phase): (&mut Feature, bool)) -> Result<(), Fault> {
+let Feature { fields: [_, _, strand, .., phase], attributes, .. } = feature;
+    let shift = new.0 - old.0;
+    let shifted = |(start, end): (i64, i64)| start.checked_add(shift).zip(end.checked_add(shift));
+    let change = if shift != 0 && new.1 - old.1 == shift {
+        IntervalChange::moved(old, new, &shifted)
+    } else {
+        IntervalChange::resized(old, new)
+    };
+    if let (true, [digit @ b'0'..=b'2']) = (has_old_phase, &mut phase[..]) {
+        *digit = b'0' + change.phase((*digit - b'0').into(), strand == b"-") as u8;
+    }
+    change.follow(attributes)
+        .map_err(|part| Fault::new("attributes", format!("an {part} cannot follow a new interval")))
 }

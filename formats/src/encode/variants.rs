@@ -9,7 +9,7 @@ use arrow_array::{Array as _, Int64Array, RecordBatch};
 use arrow_schema::{DataType, Fields, Schema};
 use genomdb_genome::{
     Line, Lines,
-    schema::variant::field_id,
+    schema::{ROW_LENGTH, variant::field_id},
     variant::{Number, Section, ValueKind, VariantField, numbers},
 };
 
@@ -80,6 +80,8 @@ struct Rows<'a> {
     contigs: Strings,
     positions: Positions,
     ends: Option<Int64Array>,
+    /// Without INFO, the lengths of the variants that reach beyond their REF.
+    lengths: Option<Int64Array>,
     fixed: Vec<Values>,
     info: Info,
     calls: Calls<'a>,
@@ -94,10 +96,33 @@ impl<'a> Rows<'a> {
             contigs: Strings::of(batch, "chrom")?,
             positions: Positions::of(["pos", "start"], batch, |batch, name| layout.changed(batch, name))?,
             ends: layout.changed(batch, "end").map(|ends| cells::integers("end", ends)).transpose()?,
+            lengths: batch
+                .column_by_name(ROW_LENGTH)
+                .map(|lengths| cells::integers("end", lengths))
+                .transpose()?,
             fixed: FIXED.iter().map(|name| layout.values(batch, name)).collect::<Result<_, _>>()?,
             info: Info::of(layout, batch)?,
             calls: Calls::of(layout, batch, &encoder.samples)?,
         })
+    }
+
+    /// Adds END to the INFO that begins at an `offset`, if the line would otherwise lose the extent of its variant.
+    fn put_end(&self, row: usize, offset: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
+        let Some(lengths) = self.lengths.as_ref().filter(|lengths| lengths.is_valid(row)) else {
+            return Ok(());
+        };
+        let ((start, end), info) =
+            (interval_of(out, (self.encoder.header, 0))?, out.get(offset..).unwrap_or_default());
+        if info_end(info).is_none() && end - start < lengths.value(row) {
+            if info == b"." {
+                out.truncate(offset)
+            } else {
+                out.push(b';')
+            }
+            out.extend_from_slice(b"END=");
+            put_integer(start.saturating_add(lengths.value(row)), out);
+        }
+        Ok(())
     }
 
     fn line<'t>(&mut self, row: usize, out: &'t mut Vec<u8>) -> Result<Line<'t>, Fault> {
@@ -126,6 +151,7 @@ impl<'a> Rows<'a> {
         {
             return Err(Fault::new("INFO/END", format!("it is before the new position; {SET_END}")));
         }
+        self.put_end(row, info, out)?;
         let columns = self.loaded.of_source(row, &self.encoder.sources);
         self.calls.put(row, spelled.next().zip(columns), out)?;
         let (start, end) = interval_of(out, (self.encoder.header, self.encoder.samples.len()))?;

@@ -10,7 +10,7 @@ use std::{
 
 use flate2::read::ZlibDecoder;
 use genomdb_encryption::TempFile;
-use genomdb_genome::feature::FeatureFormat;
+use genomdb_genome::{feature::FeatureFormat, notes::Note};
 
 use super::{begins_sequences, is_comment};
 use crate::FormatError;
@@ -29,9 +29,7 @@ pub(crate) fn format_of(first: &[u8]) -> Option<FeatureFormat> {
         return Some(FeatureFormat::BedGraph);
     }
     let of_columns = || {
-        let mut header = Numbers(first.get(32..)?);
-        let (columns, _, offset) = (header.next(2).ok()?, header.next(2).ok()?, header.next(8).ok()?);
-        let definition = first.get(usize::try_from(offset).ok()?..)?.split(|byte| *byte == 0).next()?;
+        let (columns, _, definition) = columns(first)?;
         let has = |word: &[u8]| memchr::memmem::find(definition, word).is_some();
         match columns {
             10 if has(b"signalValue") => Some(FeatureFormat::NarrowPeak),
@@ -41,6 +39,30 @@ pub(crate) fn format_of(first: &[u8]) -> Option<FeatureFormat> {
         }
     };
     first.starts_with(BED_MAGIC).then(|| of_columns().unwrap_or(FeatureFormat::Bed))
+}
+
+/// Returns the number of a bigBed's columns, the number of those that BED defines, and the autoSql of all.
+fn columns(first: &[u8]) -> Option<(u64, u64, &[u8])> {
+    let mut header = Numbers(first.get(32..).filter(|_| first.starts_with(BED_MAGIC))?);
+    let (columns, standard, offset) = (header.next(2).ok()?, header.next(2).ok()?, header.next(8).ok()?);
+    Some((columns, standard, first.get(usize::try_from(offset).ok()?..)?.split(|byte| *byte == 0).next()?))
+}
+
+/// Returns the note with the names of a bigBed's own columns, if it has any.
+pub(super) fn columns_note(first: &[u8]) -> Option<String> {
+    let (count, standard, definition) = columns(first)?;
+    // Comments are in quotes, and each column is `type name;`.
+    let definition = Vec::from_iter(String::from_utf8_lossy(definition).split('"').step_by(2)).join(" ");
+    let columns = definition.split_once('(')?.1.rsplit_once(';')?.0.split(';');
+    let names = columns.zip(1..=count).skip(6).map(|(column, number)| {
+        column
+            .split_whitespace()
+            .last()
+            .filter(|name| number > standard && *name != format!("field{number}"))
+            .unwrap_or_default()
+    });
+    let names: Vec<_> = names.collect();
+    names.iter().any(|name| !name.is_empty()).then(|| Note::Columns.line(&names))
 }
 
 /// The records of a file as text.

@@ -30,10 +30,11 @@ pub(crate) fn is_interval_list(first: &[u8], named: Option<FeatureFormat>) -> bo
 /// file extension.
 pub(crate) fn format_of(first: &[u8], named: Option<FeatureFormat>) -> Option<FeatureFormat> {
     let mut lines = first.split(|&byte| byte == b'\n' || byte == b'\r').peekable();
-    let (mut declared, mut has_track) = (None, false);
+    let (mut declared, mut has_track, mut names) = (None, false, &b""[..]);
     while let Some(line) = lines.next_if(|line| is_comment(line)) {
         has_track |= line.starts_with(b"track") || line.starts_with(b"browser");
         declared = declared.or_else(|| told(line));
+        names = if line.is_empty() { names } else { line };
     }
     match lines.peek() {
         // A file may have no feature.
@@ -48,7 +49,11 @@ pub(crate) fn format_of(first: &[u8], named: Option<FeatureFormat>) -> Option<Fe
     if records.len() > 1 && !first.ends_with(b"\n") {
         records.pop();
     }
-    gff(&records, declared, named).or_else(|| paf(&records)).or_else(|| bed(&records, declared, named))
+    let may_be_bed =
+        || named.or(declared).is_some() || !(is_matrix(&records) || is_one_based(names, &records));
+    gff(&records, declared, named)
+        .or_else(|| paf(&records))
+        .or_else(|| bed(&records, declared, named).filter(|_| may_be_bed()))
 }
 
 fn paf(records: &[Record<'_>]) -> Option<FeatureFormat> {
@@ -98,9 +103,7 @@ fn bed(
 ) -> Option<FeatureFormat> {
     use FeatureFormat::{Bed, BedGraph, BedMethyl, Bedpe, BroadPeak, NarrowPeak};
     let &[_, start, end, ref rest @ ..] = records.first()?.as_slice() else { return None };
-    if position(start).and(position(end)).is_none() || named.or(declared).is_none() && is_matrix(records) {
-        return None;
-    }
+    position(start).and(position(end))?;
     let declared = declared.filter(|declared| matches!(declared, BedGraph | NarrowPeak | BroadPeak));
     Some(declared.unwrap_or_else(|| match *rest {
         [value] if is_number(value) => BedGraph,
@@ -160,6 +163,29 @@ fn is_matrix(records: &[Record<'_>]) -> bool {
         && records
             .iter()
             .all(|fields| names.insert(fields.first()) && fields.iter().skip(1).all(|field| is_number(field)))
+}
+
+/// Whether the records are a table with 1-based positions, as `samtools coverage`, `samtools depth` and STAR write it.
+/// `names` is the comment before them.
+fn is_one_based(names: &[u8], records: &[Record<'_>]) -> bool {
+    let second = Fields::of(names).nth(1).filter(|_| names.contains(&b'\t')).unwrap_or_default();
+    if [&b"pos"[..], b"position", b"startpos"].iter().any(|name| second.eq_ignore_ascii_case(name)) {
+        return true;
+    }
+    let rows = records.iter().map(|fields| fields.iter().skip(1).map(|field| position(field)).collect());
+    let Some(rows): Option<Vec<Vec<i64>>> = rows.collect() else { return false };
+    // The strand, the motif, and whether the intron is annotated.
+    let are_junctions = rows.iter().all(|row| matches!(row[..], [(1..), _, 0..=2, 0..=6, 0..=1, _, _, _]));
+    let reversed = records.iter().filter(|fields| is_reversed(fields, 1)).count();
+    // In a BED whose starts advance base by base, the ends do the same.
+    let steps = |column| {
+        rows.array_windows()
+            .filter(|[a, b]| a.get(column).map(|own: &i64| own.saturating_add(1)) == b.get(column).copied())
+            .count()
+    };
+    are_junctions
+        || rows.len() > 1 && 2 * reversed > rows.len()
+        || 10 * steps(0) >= 9 * rows.len() && 2 * steps(1) < rows.len()
 }
 
 /// Whether columns 4 to 6 are second intervals, and not a name with two counts.

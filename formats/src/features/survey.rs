@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, sync::Arc};
 
-use genomdb_genome::{Contig, Contigs, feature::FeatureFormat};
+use genomdb_genome::{Contig, Contigs, feature::FeatureFormat, notes::Note};
 
 use super::{
     LINE_BYTES_MAX, begins_sequences, contig_id, is_comment_in,
@@ -33,6 +33,8 @@ struct FoundContigs {
     contigs: Contigs,
     lengths: HashMap<String, u64>,
     last: Option<genomdb_genome::ContigId>,
+    /// GFF3: the largest end on each contig, and its length if it is circular.
+    extents: Vec<(u64, Option<u64>)>,
 }
 
 impl FoundContigs {
@@ -68,8 +70,32 @@ impl FoundContigs {
             (FeatureFormat::Wiggle, _) | (FeatureFormat::Paf, b"*") => Ok(()),
             (FeatureFormat::Paf, name) => self.add(name, || column(6)),
             (FeatureFormat::ChromSizes, name) => self.add(name, || column(1)),
+            (FeatureFormat::Gff3, name) => {
+                self.add(name, || None)?;
+                self.extents.resize(self.contigs.len(), (0, None));
+                if let Some(((largest, length), end)) =
+                    self.last.and_then(|id| self.extents.get_mut(id.0 as usize)).zip(column(4))
+                {
+                    let is_circular = || {
+                        column(3) == Some(1)
+                            && memchr::memmem::find(&line.to_ascii_lowercase(), b"is_circular=true").is_some()
+                    };
+                    (*largest, *length) =
+                        (end.max(*largest), length.or_else(|| is_circular().then_some(end)));
+                }
+                Ok(())
+            }
             (_, name) => self.add(name, || None),
         }
+    }
+
+    /// Returns the notes of the circular contigs whose origin a feature crosses.
+    fn notes(&self) -> String {
+        let contigs = self.contigs.iter().zip(&self.extents);
+        let crossed = contigs.filter_map(|(contig, (largest, length))| {
+            Some((contig, length.filter(|length| length < largest)?))
+        });
+        crossed.map(|(contig, length)| Note::Circular.line(&[&contig.name, &length.to_string()])).collect()
     }
 
     fn finish(self) -> Contigs {
@@ -109,6 +135,8 @@ impl Survey {
         let Format::Features(format) = format else {
             return Err(FormatError::UnknownFormat { file, found: format!("found {format}, not features") });
         };
+        let columns = super::big::columns_note(&input.peek(crate::detect::PEEKED_BYTES)?)
+            .filter(|_| format == FeatureFormat::Bed);
         let (mut bytes, listed) = text_of(input, options.threads)?;
         let invalid = |reason| FormatError::Header { file: Arc::clone(&file), line: None, reason };
         let mut found = FoundContigs::default();
@@ -132,6 +160,7 @@ impl Survey {
                 rest(&mut bytes, &mut trailer)?;
             }
         }
+        text.extend(columns.unwrap_or_else(|| found.notes()).bytes());
         if !trailer.is_empty() {
             text.push(0);
             text.append(&mut trailer);

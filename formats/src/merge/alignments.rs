@@ -104,11 +104,13 @@ impl AlignmentHeader<'_> {
     pub fn merge(&self) -> (Vec<u8>, Vec<Renames>) {
         let texts: Vec<_> = self.sources.iter().map(|header| String::from_utf8_lossy(header)).collect();
         let mut out = self.dictionary(texts.iter().flat_map(|text| text.lines()));
+        // A group that is chosen by its ID has the ID that it would have beside all others.
+        let is_foreign = |line: &str, by_id: bool| {
+            line.starts_with("@RG")
+                && self.group.is_some_and(|(key, value)| (key == "ID:") == by_id && field(line, key) != value)
+        };
         let is_taken = |line: &&str| {
-            let is_foreign = self.group.is_some_and(|(key, value)| field(line, key) != value);
-            !(line.starts_with("@HD\t")
-                || line.starts_with("@SQ\t")
-                || (line.starts_with("@RG") && is_foreign))
+            !(line.starts_with("@HD\t") || line.starts_with("@SQ\t") || is_foreign(line, false))
         };
         let all = texts.iter().flat_map(|text| text.lines());
         let mut ids: HashSet<(&str, String)> =
@@ -134,6 +136,9 @@ impl AlignmentHeader<'_> {
             }
             for line in lines {
                 let line = if has_id(line) { renames.apply(line) } else { line.to_owned() };
+                if is_foreign(&line, true) {
+                    continue;
+                }
                 let key = if has_id(&line) {
                     format!("{}{}", kind(&line), field(&line, "ID:"))
                 } else {

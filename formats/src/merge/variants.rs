@@ -7,10 +7,11 @@ use std::{
 
 use genomdb_genome::{
     Contig,
+    notes::Note,
     variant::{Section, ValueKind, VariantField},
 };
 
-use crate::set_aside::readable;
+use crate::{plink::family::with_names, set_aside::readable};
 
 const COLUMNS: &str = "#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO";
 /// The types, each after those whose values it can hold.
@@ -69,6 +70,10 @@ impl VariantHeader<'_> {
             let new = format!("##contig=<ID={name}{length}>");
             lines.add(contig_lines.get(&**name).copied().unwrap_or(new.as_bytes()), |old, _| old.into());
         }
+        let samples: HashSet<&str> = self.samples.iter().map(String::as_str).collect();
+        lines.lines.retain(|line| {
+            Note::Family.of(line).is_none_or(|own| own.first().is_some_and(|name| samples.contains(name)))
+        });
         let mut out = lines.lines.join(&b'\n');
         out.extend((!out.is_empty()).then_some(b'\n'));
         let own = self
@@ -194,7 +199,15 @@ pub fn with_sample_of_calls<'a>(header: &'a [u8], samples: &[String]) -> Cow<'a,
         .last()
         .filter(|line| line.starts_with(b"#CHROM") && !has_samples(line, samples))
     {
-        Some(line) => [header.strip_suffix(line).unwrap_or_default(), &columns(samples)].concat().into(),
+        Some(line) => {
+            let new: HashMap<_, _> =
+                line.trim_ascii_end().split(|byte| *byte == b'\t').skip(9).zip(samples).collect();
+            let lines = super::lines(header.strip_suffix(line).unwrap_or_default());
+            let lines = lines.filter_map(|line| {
+                with_names(line, |old| Some(new.get(old.as_bytes()).map_or(old, |new| new)))
+            });
+            lines.flatten().chain(columns(samples)).collect()
+        }
         None => header.into(),
     }
 }

@@ -1,7 +1,7 @@
 //! A `.bed` with its `.bim` and `.fam` as the text of a VCF.
 
 use std::{
-    collections::HashSet,
+    collections::{HashMap, HashSet},
     fs::File,
     io::{self, BufRead as _, BufReader, Cursor, Read, Write as _},
     os::unix::fs::FileExt as _,
@@ -9,7 +9,9 @@ use std::{
     sync::Arc,
 };
 
-use super::{GENOTYPES, MARK};
+use genomdb_genome::{Karyotype, notes::Note};
+
+use super::{GENOTYPES, MARK, family::UNKNOWN};
 use crate::FormatError;
 
 /// Whether a regular file is a `.bed` of PLINK.
@@ -34,8 +36,8 @@ impl Lines {
         Ok(Self { file, text: BufReader::new(text), line: String::new(), number: 0 })
     }
 
-    /// Returns the six columns of the next line that is not empty.
-    fn next(&mut self) -> Result<Option<[&str; 6]>, FormatError> {
+    /// Returns the columns of the next line that is not empty, which are at least five.
+    fn next(&mut self) -> Result<Option<Vec<&str>>, FormatError> {
         /// More than two alleles of a structural variant, written out.
         const LINE_BYTES_MAX: u64 = 256 << 20;
         loop {
@@ -49,10 +51,20 @@ impl Lines {
             }
         }
         let columns: Vec<&str> = self.line.trim_start_matches('\u{feff}').split_ascii_whitespace().collect();
-        columns
-            .try_into()
-            .map(Some)
-            .map_err(|all: Vec<_>| self.wrong(format!("it has {} columns, not 6", all.len())))
+        match columns.len() {
+            count @ ..5 => Err(self.wrong(format!("it has {count} columns, not 6"))),
+            _ => Ok(Some(columns)),
+        }
+    }
+
+    /// Returns the contig, the ID, the centimorgans, the position and the two alleles of the next variant.
+    fn variant(&mut self) -> Result<Option<[&str; 6]>, FormatError> {
+        Ok(self.next()?.and_then(|mut columns| {
+            if columns.len() == 5 {
+                columns.insert(2, "0");
+            }
+            columns.first_chunk().copied()
+        }))
     }
 
     fn wrong(&self, reason: String) -> FormatError {
@@ -61,36 +73,70 @@ impl Lines {
 }
 
 /// Returns the names of the samples: their own IDs, after those of their families if these alone are not unique.
-fn samples(mut fam: Lines) -> Result<Vec<String>, FormatError> {
-    let mut ids = Vec::new();
-    while let Some([family, sample, ..]) = fam.next()? {
-        ids.push((family.to_owned(), sample.to_owned()));
+/// Also returns the notes with their other columns.
+fn samples(mut fam: Lines) -> Result<(Vec<String>, String), FormatError> {
+    let mut lines = Vec::new();
+    while let Some(columns) = fam.next()? {
+        lines.push(columns.join("\t"));
     }
-    let are_unique = ids.iter().map(|(_, sample)| sample).collect::<HashSet<_>>().len() == ids.len();
-    Ok(ids
-        .into_iter()
-        .map(|(family, sample)| if are_unique { sample } else { format!("{family}_{sample}") })
-        .collect())
+    let are_unique =
+        lines.iter().map(|line| line.split('\t').nth(1)).collect::<HashSet<_>>().len() == lines.len();
+    let (mut names, mut notes) = (Vec::new(), String::new());
+    for line in &lines {
+        let [family, sample, ref rest @ ..] = Vec::from_iter(line.split('\t'))[..] else { continue };
+        let name = if are_unique { sample.to_owned() } else { format!("{family}_{sample}") };
+        notes.extend(
+            (family != "0" || rest != UNKNOWN || !are_unique).then(|| Note::Family.line(&[&name, line])),
+        );
+        names.push(name);
+    }
+    Ok((names, notes))
+}
+
+/// Whether the last positions of numbered contigs show that 23 is the human X, and no autosome of another species.
+fn is_human(ends: &HashMap<String, u64>) -> bool {
+    let end = |name: &str| ends.get(name).copied();
+    let is_numbered = ends.keys().all(|name| name.parse().is_ok_and(|number: u32| number <= 26));
+    let has_short_last =
+        end("26").is_some_and(|end| end <= 16_571) && end("23").is_some_and(|end| end > 1_000_000);
+    let has_long_x = end("23").is_some_and(|end| (100_000_000..156_100_000).contains(&end))
+        && end("22") < Some(51_400_000);
+    is_numbered && (has_short_last || has_long_x)
 }
 
 /// Returns the header, and the number of variants.
-fn header(mut bim: Lines, samples: &[String]) -> Result<(String, u64), FormatError> {
-    let (mut text, mut contigs, mut variants) = ("##fileformat=VCFv4.3\n".to_owned(), HashSet::new(), 0);
-    while let Some([contig, _, _, position, ..]) = bim.next()? {
-        if position.parse::<u64>().is_err() {
-            let reason = format!("`{position}` is not a position");
-            return Err(bim.wrong(reason));
-        }
-        if !contigs.contains(contig) {
-            text += &format!("##contig=<ID={contig}>\n");
-            contigs.insert(contig.to_owned());
+fn header(mut bim: Lines, samples: &[String], notes: &str) -> Result<(String, u64), FormatError> {
+    let (mut text, mut ends) = ("##fileformat=VCFv4.3\n".to_owned(), HashMap::<String, u64>::new());
+    let (mut variants, mut excluded, mut has_distances) = (0, 0, false);
+    while let Some([contig, _, distance, position, ..]) = bim.variant()? {
+        let parsed = position.parse::<i64>().map_err(|_| format!("`{position}` is not a position"));
+        has_distances |= is_distance(distance);
+        match (parsed.map(|_| position.parse::<u64>()), ends.get_mut(contig)) {
+            (Err(reason), _) => return Err(bim.wrong(reason)),
+            (Ok(Err(_)), _) => excluded += 1,
+            (Ok(Ok(position)), Some(end)) => *end = position.max(*end),
+            (Ok(Ok(position)), None) => {
+                text += &format!("##contig=<ID={contig}>\n");
+                ends.insert(contig.to_owned(), position);
+            }
         }
         variants += 1;
     }
+    text.extend(is_human(&ends).then(|| format!("{}XY X=23 Y=24 MT=26\n", Karyotype::HEADER_KEY)));
+    text.extend((excluded > 0).then(|| Note::Excluded.line(&[&excluded.to_string()])));
+    text.extend(
+        has_distances
+            .then_some("##INFO=<ID=CM,Number=1,Type=Float,Description=\"Position in centimorgans\">\n"),
+    );
+    text += notes;
     text += "##INFO=<ID=PR,Number=0,Type=Flag,Description=\"REF is the second allele of a .bim, and may differ from the reference\">\n\
              ##FORMAT=<ID=GT,Number=1,Type=String,Description=\"Genotype\">\n\
              #CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT\t";
     Ok((text + &samples.join("\t") + "\n", variants))
+}
+
+fn is_distance(centimorgans: &str) -> bool {
+    centimorgans.parse().is_ok_and(|value: f64| value != 0.0)
 }
 
 /// Reads the text.
@@ -108,8 +154,8 @@ impl<R: Read> AsVcf<R> {
     /// Opens the files beside a `bed` of this `path` and `size`.
     pub(crate) fn open(bed: R, path: &Path, size: u64) -> Result<Self, FormatError> {
         let [bim, fam] = ["bim", "fam"].map(|extension| path.with_extension(extension));
-        let samples = samples(Lines::open(&fam)?)?;
-        let (header, variants) = header(Lines::open(&bim)?, &samples)?;
+        let (samples, notes) = samples(Lines::open(&fam)?)?;
+        let (header, variants) = header(Lines::open(&bim)?, &samples, &notes)?;
         let (file, width): (Arc<str>, _) = (path.to_string_lossy().into(), samples.len().div_ceil(4));
         let expected = variants.saturating_mul(width as u64).saturating_add(MARK.len() as u64);
         if size != expected || samples.is_empty() {
@@ -127,39 +173,41 @@ impl<R: Read> AsVcf<R> {
         Ok(Self { bed, bim, samples: samples.len(), codes: vec![0; width], columns, text })
     }
 
-    /// Replaces the text by the next line, or by nothing at the end.
-    fn advance(&mut self) -> io::Result<()> {
+    /// Replaces the text by the next line, or by nothing for an excluded variant; returns false at the end.
+    fn advance(&mut self) -> io::Result<bool> {
         self.text.set_position(0);
         let text = self.text.get_mut();
         text.clear();
-        let Some([contig, id, _, position, alternative, reference]) =
-            self.bim.next().map_err(io::Error::other)?
+        let Some([contig, id, distance, position, alternative, reference]) =
+            self.bim.variant().map_err(io::Error::other)?
         else {
-            return Ok(());
+            return Ok(false);
         };
+        self.bed.read_exact(&mut self.codes)?;
+        if position.starts_with('-') {
+            return Ok(true);
+        }
+        let (key, distance) = if is_distance(distance) { (";CM=", distance) } else { ("", "") };
         let known = |allele, unknown| if matches!(allele, "0" | ".") { unknown } else { allele };
         write!(
             text,
-            "{contig}\t{position}\t{id}\t{}\t{}\t.\t.\tPR\tGT",
+            "{contig}\t{position}\t{id}\t{}\t{}\t.\t.\tPR{key}{distance}\tGT",
             known(reference, "N"),
             known(alternative, ".")
         )?;
-        self.bed.read_exact(&mut self.codes)?;
         let end = text.len() + 4 * self.samples;
         for columns in self.codes.iter().filter_map(|byte| self.columns.get(usize::from(*byte))) {
             text.extend_from_slice(columns.as_flattened());
         }
         text.truncate(end);
         text.push(b'\n');
-        Ok(())
+        Ok(true)
     }
 }
 
 impl<R: Read> Read for AsVcf<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.text.fill_buf()?.is_empty() {
-            self.advance()?;
-        }
+        while self.text.fill_buf()?.is_empty() && self.advance()? {}
         self.text.read(buffer)
     }
 }

@@ -1,10 +1,13 @@
 //! The text of a VCF as a `.bed` with its `.bim` and `.fam`.
 
-use std::io::{self, Write};
+use std::{
+    collections::HashMap,
+    io::{self, Write},
+};
 
-use genomdb_genome::variant::GenotypeClass;
+use genomdb_genome::{notes::Note, variant::GenotypeClass};
 
-use super::MARK;
+use super::{MARK, family::UNKNOWN};
 use crate::set_aside::readable;
 
 /// Converts the text of a VCF, in pieces of any length.
@@ -16,6 +19,8 @@ pub struct PlinkEncoder {
     line: Vec<u8>,
     codes: Vec<u8>,
     samples: usize,
+    /// The line of the `.fam` that each sample was loaded with.
+    families: HashMap<Vec<u8>, String>,
 }
 
 fn refused(reason: String) -> io::Error {
@@ -43,7 +48,7 @@ impl PlinkEncoder {
 
     fn put_line(&mut self, line: &[u8], [bed, bim, fam]: &mut [&mut dyn Write; 3]) -> io::Result<()> {
         let mut columns = line.split(|byte| *byte == b'\t');
-        let [contig, position, id, reference, alternative, _, _, _, format] =
+        let [contig, position, id, reference, alternative, _, _, info, format] =
             std::array::from_fn(|_| columns.next().unwrap_or(b"."));
         if line.starts_with(b"#CHROM\t") {
             for name in columns {
@@ -53,7 +58,8 @@ impl PlinkEncoder {
                         readable(name)
                     )));
                 }
-                fam.write_all(&[b"0\t", name, b"\t0\t0\t0\t-9\n"].concat())?;
+                let unknown = || format!("0\t{}\t{}", String::from_utf8_lossy(name), UNKNOWN.join("\t"));
+                writeln!(fam, "{}", self.families.remove(name).unwrap_or_else(unknown))?;
                 self.samples += 1;
             }
             return if self.samples == 0 {
@@ -62,6 +68,9 @@ impl PlinkEncoder {
                 bed.write_all(&MARK)
             };
         } else if line.is_empty() || line.starts_with(b"#") {
+            if let Some([name, columns @ ..]) = Note::Family.of(line).as_deref() {
+                self.families.entry(name.as_bytes().to_vec()).or_insert_with(|| columns.join("\t"));
+            }
             return Ok(());
         }
         let cannot = |what: &str| {
@@ -74,7 +83,11 @@ impl PlinkEncoder {
         } else if [contig, id, reference, alternative].iter().any(|text| text.contains(&b' ')) {
             return Err(cannot("a space in a name"));
         }
-        bim.write_all(&[contig, id, b"0", position, alternative, reference].join(&b'\t'))?;
+        let distance = info.split(|byte| *byte == b';').find_map(|field| field.strip_prefix(b"CM="));
+        let distance = distance.filter(|text| String::from_utf8_lossy(text).parse::<f64>().is_ok());
+        bim.write_all(
+            &[contig, id, distance.unwrap_or(b"0"), position, alternative, reference].join(&b'\t'),
+        )?;
         bim.write_all(b"\n")?;
         let place = format.split(|byte| *byte == b':').position(|field| field == b"GT");
         self.codes.clear();

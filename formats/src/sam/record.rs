@@ -52,6 +52,8 @@ const BASE_CODES: [u8; 256] = {
         codes[known[code].to_ascii_lowercase() as usize] = code as u8;
         code += 1;
     }
+    // BAM has no U.
+    (codes[b'U' as usize], codes[b'u' as usize]) = (8, 8);
     // A base that is not known.
     codes[b'.' as usize] = 15;
     codes

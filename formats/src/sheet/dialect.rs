@@ -100,7 +100,18 @@ impl Dialect {
                 let below = all().skip_while(|line| !line.starts_with(title)).skip(1);
                 below.take_while(|line| !line.starts_with(b"[")).collect()
             }
-            None => all().skip_while(|line| line.starts_with(b"##")).collect(),
+            None => {
+                // The last comment before the rows may name the columns.
+                let comments =
+                    all().take_while(|line| line.starts_with(b"#") || line.trim_ascii().is_empty()).count();
+                let comments = if all().nth(comments).is_some() { comments.saturating_sub(1) } else { 0 };
+                let is_remark = |line: &[u8]| line.starts_with(b"# ") && !line.contains(&b'\t');
+                all()
+                    .skip(comments)
+                    .skip_while(|line| line.starts_with(b"##"))
+                    .filter(|line| !is_remark(line))
+                    .collect()
+            }
         };
         Some((Self { delimiter: b'\t', is_spaced: false, line_end, columns: 1, section }, lines))
     }

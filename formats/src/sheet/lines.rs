@@ -120,13 +120,22 @@ impl<R: BufRead> Lines<R> {
         Ok(true)
     }
 
-    /// Whether the current line is a comment before the table, or belongs to another section.
+    /// Whether the current line is a comment, or belongs to another section.
     fn is_left_out(&mut self) -> bool {
         if let Some(section) = self.dialect.section.filter(|_| self.line.starts_with(b"[")) {
             self.is_in_section = self.line.starts_with(section);
             return true;
         }
-        !self.is_in_section || !self.has_begun && self.line.starts_with(b"##")
+        let is_text = || {
+            self.dialect.columns > 1
+                && !self.dialect.is_spaced
+                && !self.line.contains(&self.dialect.delimiter)
+        };
+        let is_comment = match self.has_begun {
+            false => self.line.starts_with(b"##") || self.line.starts_with(b"#") && is_text(),
+            true => self.line.starts_with(b"# ") && is_text(),
+        };
+        !self.is_in_section || is_comment
     }
 
     /// Whether a line of a TSV has the tabs of one row.

@@ -101,6 +101,14 @@ fn samples(line: &[u8]) -> Result<Vec<String>, String> {
 
 /// Adds what a line that begins with `##` defines.
 fn add(line: &[u8], header: &mut Header, slips: &mut Slips) -> Result<(), String> {
+    if let Some(count) = genomdb_genome::notes::Note::Excluded.of(line) {
+        slips.note("excluded", || {
+            format!(
+                "variants with a negative position in the .bim are left out, as in PLINK: {}",
+                count.concat()
+            )
+        });
+    }
     let line = readable(line);
     let Some((kind, definition)) = line.split_once("=<") else { return Ok(()) };
     let values = values(definition.trim_end().strip_suffix('>').unwrap_or(definition));

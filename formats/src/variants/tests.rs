@@ -80,7 +80,7 @@ fn a_line_comes_back_as_it_was() {
 fn what_is_no_variant_is_an_error() {
     let check = |text: String, expected: &str| {
         let error = read(&text, Tolerance::default(), None).map(|_| ()).unwrap_err();
-        assert_eq!(error, expected);
+        assert_eq!(error.trim_end_matches(" (line 5)"), expected);
     };
     let line = |line: &str| format!("{HEAD}\n{line}\n");
     check(line("1\t10\t.\tA"), "x: record 1: columns: there are fewer than eight, with tabs between them");
@@ -118,7 +118,7 @@ fn a_strict_reader_knows_the_rules() {
     let strict = Tolerance { strict: true, ..Tolerance::default() };
     let check = |line: &str, expected: Result<(), &str>| {
         let found = read(&format!("{head}{line}\n"), strict, None).map(|_| ());
-        assert_eq!(found, expected.map_err(|reason| format!("x: record 1: {reason}")), "{line}");
+        assert_eq!(found, expected.map_err(|reason| format!("x: record 1: {reason} (line 5)")), "{line}");
     };
     check("1\t5\ta;b\tA\tG,<DEL>\t.\tPASS\tN=1,2;END=9;DB\tGT:PL:X\t0/2:1,2,3,4,5,6:z", Ok(()));
     check("1\t5\t.\tA\tG[1:9[,.G,*\t1e3\tq;r\t.\tDP\t.", Ok(()));

@@ -2,9 +2,13 @@
 
 use std::collections::HashMap;
 
-use genomdb_genome::variant::{FieldMerger, FieldRule, MergedValue, RecordKind, Renumbering, Section};
+use genomdb_genome::{
+    notes::Note,
+    variant::{FieldMerger, FieldRule, MergedValue, RecordKind, Renumbering, Section},
+};
 
 use super::samples::{counts, put_samples};
+use crate::plink::family::with_names;
 
 /// The lines of a header that define something, and stay whatever they say.
 const DEFINITIONS: [&str; 6] = ["fileformat", "contig", "INFO", "FORMAT", "FILTER", "ALT"];
@@ -45,6 +49,10 @@ impl Withdrawal {
     pub fn put(&mut self, line: &[u8], out: &mut Vec<u8>) {
         let start = out.len();
         match line.strip_prefix(b"##") {
+            Some(_) if Note::Family.of(line).is_some() => {
+                let kept = with_names(line, |name| self.names.iter().all(|own| own != name).then_some(name));
+                return out.extend(kept.unwrap_or_default());
+            }
             Some(text) => {
                 self.rules.extend(
                     FieldRule::declared(line).map(|(section, id, rule)| ((section, id.into()), rule)),

@@ -15,7 +15,7 @@ const CONTIGS: [(&str, u32); 2] = [("one", 2_000_000_000), ("two", 5000)];
 /// A line that the specification allows, or that htslib reads in its own way.
 fn line(random: &mut Random, number: usize) -> String {
     let length = [0, 1, 2, 7, 40, 151][random.below(6)];
-    let letters = |random: &mut Random| random.pick(&["A", "C", "G", "T", "N", "=", "a", "r", "U", ".", "Z"]);
+    let letters = |random: &mut Random| random.pick(&["A", "C", "G", "T", "N", "=", "a", "r", "X", ".", "Z"]);
     let seq: String = (0..length).map(|_| letters(random)).collect();
     let qual: String = (0..length).map(|_| char::from(b'!' + random.below(94) as u8)).collect();
     // A single `*` is "no scores", whatever was meant.

@@ -55,6 +55,9 @@ impl AlleleKind {
         match allele {
             "." | "" | "<*>" | "<X>" | "<NON_REF>" => return Self::Reference,
             "*" => return Self::Overlapping,
+            // Arrays write indels without their bases.
+            _ if allele == "I" || reference == "-" => return Self::Insertion,
+            _ if allele == "-" || reference == "I" => return Self::Deletion,
             _ if allele.contains(['[', ']']) => return Self::Breakend,
             // A single breakend is `G.` or `.G`.
             _ if allele.starts_with('.') || allele.ends_with('.') => return Self::Breakend,

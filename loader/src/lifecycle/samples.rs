@@ -15,7 +15,7 @@ use crate::{
     catalog::{change_catalog, read_catalog},
     lifecycle::drop::unknown_table,
     load::replace_sources,
-    write_source,
+    write_with_notes,
 };
 
 /// The samples that are taken out of a table.
@@ -88,11 +88,11 @@ fn copy_without(
         line: Vec::new(),
         rest: Vec::new(),
     };
-    write_source(
+    write_with_notes(
         storage,
         catalog,
         (dataset, table, &source.name),
-        &Export::default(),
+        (&Export::default(), true),
         (config, cancel),
         &mut copy,
     )

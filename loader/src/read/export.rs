@@ -105,8 +105,24 @@ pub fn used_names(
 pub fn write_source(
     storage: &Storage,
     catalog: &Catalog,
-    (dataset, table, source): (&str, &str, &str),
+    source: (&str, &str, &str),
     export: &Export,
+    control: (&Config, &CancelToken),
+    output: &mut dyn Write,
+) -> Result<Written, ExportError> {
+    write_with_notes(storage, catalog, source, (export, false), control, output)
+}
+
+/// As [`write_source`]; the header has its [notes](genomdb_genome::notes) if `has_notes`, for a table or a PLINK file.
+///
+/// # Errors
+///
+/// As [`write_source`].
+pub fn write_with_notes(
+    storage: &Storage,
+    catalog: &Catalog,
+    (dataset, table, source): (&str, &str, &str),
+    (export, has_notes): (&Export, bool),
     (config, cancel): (&Config, &CancelToken),
     output: &mut dyn Write,
 ) -> Result<Written, ExportError> {
@@ -137,7 +153,7 @@ pub fn write_source(
             index = writer.finish()?;
         }
         TableKind::Variants | TableKind::Features => {
-            index = lines::write(stored, (entry, summary), export, (config, cancel), output)?;
+            index = lines::write(stored, (entry, summary), (export, has_notes), (config, cancel), output)?;
         }
         TableKind::Sequences => sequences::write_reference(&stored, entry, summary, output)?,
         TableKind::Rows

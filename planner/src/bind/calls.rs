@@ -109,6 +109,11 @@ impl Binder {
     ) -> Result<()> {
         comparison::bind_extreme(expr, schema);
         super::times::bind_field(expr, schema);
+        if let Expr::ScalarFunction(call) = expr
+            && let Some(whole) = self.sequence_across_origin(call, schema)?
+        {
+            *expr = whole;
+        }
         let (name, arguments) = match expr {
             Expr::Alias(alias) => return self.bind_call(&mut alias.expr, schema, span, is_aggregated),
             Expr::ScalarFunction(call) => {
@@ -126,6 +131,7 @@ impl Binder {
                 Ok(())
             }
             [left, _, _, right, _, _] if OF_TWO_INTERVALS.contains(&name) => {
+                [&*left, &*right].into_iter().try_for_each(|chrom| self.check_linear(name, chrom, schema))?;
                 self.same_contig([left, right], schema, span)
             }
             arguments if OF_FRACTIONS.contains(&name) => {

@@ -1,13 +1,15 @@
 //! The contigs of a table, by every name that region text may give them.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     fmt,
     sync::{Arc, OnceLock},
 };
 
 use datafusion::common::{Result, plan_err};
-use genomdb_genome::{Contig, ContigId, ParseRegionError, Region, other_names};
+use genomdb_genome::{
+    Contig, ContigId, ParseRegionError, Region, feature::FeatureFormat, notes::Note, other_names,
+};
 use genomdb_layout::catalog::TableEntry;
 
 use crate::{PlanError, TableName, Warnings, contigs::matching::Aliases, pruning::suggest_contig};
@@ -25,6 +27,7 @@ pub struct ContigNames {
     /// Whether the contigs are those that a plain table took over from the query that created it.
     is_copy: bool,
     others: OnceLock<HashMap<String, Vec<ContigId>>>,
+    circular: OnceLock<BTreeMap<String, i64>>,
 }
 
 impl fmt::Debug for ContigNames {
@@ -36,7 +39,7 @@ impl fmt::Debug for ContigNames {
 impl ContigNames {
     /// The contigs of a table of alignments.
     pub fn new(table: Arc<TableEntry>, read_headers: ReadHeaders) -> Self {
-        Self { table, read_headers, is_copy: false, others: OnceLock::new() }
+        Self { table, read_headers, is_copy: false, others: OnceLock::new(), circular: OnceLock::new() }
     }
 
     pub(crate) fn of_copy(table: TableEntry) -> Self {
@@ -190,6 +193,23 @@ impl ContigNames {
             }
         }
         Ok(self.others.get_or_init(|| others))
+    }
+
+    /// Returns the lengths of the circular contigs whose origin a feature crosses. May block.
+    pub(crate) fn circular(&self) -> Result<&BTreeMap<String, i64>> {
+        if let Some(circular) = self.circular.get() {
+            return Ok(circular);
+        }
+        let may_cross = self.table.sources.iter().any(|source| source.format == FeatureFormat::Gff3.name());
+        let headers = if may_cross { self.headers()? } else { Vec::new() };
+        let lengths = headers.iter().flat_map(|header| Note::Circular.all(header)).filter_map(|values| {
+            let [name, length] = values[..] else { return None };
+            Some((
+                self.table.contigs.alias(name).map_or(name, |own| &own.name).to_owned(),
+                length.parse().ok()?,
+            ))
+        });
+        Ok(self.circular.get_or_init(|| lengths.collect()))
     }
 
     fn listed(&self, name: &str) -> Option<&str> {

@@ -146,13 +146,33 @@ impl Lower<'_> {
         let same = self.mark(Site::SameContig, same, predicate.span);
         let and = sql::BinaryOperator::And;
         let spans = binary(binary(same, and.clone(), lower), and.clone(), upper);
+        let sides = [
+            self.interval_columns(predicate.place.table, predicate.span),
+            ["chrom", "start", "end"].map(&right).into(),
+        ];
         if !predicate.place.is_blocks {
-            return Ok(nested(spans));
+            return Ok(self.across_origin(predicate, nested(spans), sides));
         }
         let cigar = self.read_column(predicate.place.table, "cigar", predicate.span);
         let arguments = vec![left("start"), cigar, right("start"), right("end")];
         let blocks = self.call("blocks_overlap", arguments, predicate.span);
-        Ok(nested(binary(spans, and, blocks)))
+        Ok(self.across_origin(predicate, nested(binary(spans, and, blocks)), sides))
+    }
+
+    /// Marks a predicate with the intervals of which a part is enough to make it true.
+    fn across_origin(
+        &self,
+        predicate: &Predicate<'_>,
+        lowered: sql::Expr,
+        [left, right]: [Vec<sql::Expr>; 2],
+    ) -> sql::Expr {
+        let sides = match (predicate.operator, predicate.distance) {
+            (RegionOperator::Contains, _) => left,
+            (RegionOperator::Within, None) => right,
+            _ if predicate.place.is_blocks => right,
+            _ => [left, right].concat(),
+        };
+        self.mark_with(Site::Region, lowered, sides, predicate.span)
     }
 
     /// A call with the regions as its last arguments.
@@ -169,7 +189,8 @@ impl Lower<'_> {
         };
         if !predicate.place.is_blocks {
             arguments.extend(regions);
-            return Ok(self.call(function, arguments, predicate.span));
+            let sides = [self.interval_columns(predicate.place.table, predicate.span), Vec::new()];
+            return Ok(self.across_origin(predicate, self.call(function, arguments, predicate.span), sides));
         }
         let cigar = self.read_column(predicate.place.table, "cigar", predicate.span);
         let blocks = arguments.iter().cloned().chain([cigar]).chain(regions.iter().cloned()).collect();

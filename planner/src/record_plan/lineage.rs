@@ -17,6 +17,7 @@ use genomdb_genome::schema::{LINE, RECORD, ROW_LINE, ROW_SOURCE};
 use super::{RecordTable, column};
 use crate::{
     TableName,
+    alleles::follow::FOLLOW_ALLELES,
     bind::plain_schema,
     expressions::{compared_strings, string_literal},
     genotypes::with_input,
@@ -105,10 +106,11 @@ impl<'a> Trace<'a> {
     }
 }
 
-/// Whether a column of a plan is the column of that name of a scan.
-pub(crate) fn is_loaded(plan: &LogicalPlan, name: &str) -> bool {
-    let trace = plan.schema().index_of_column_by_name(None, name).and_then(|column| Trace::of(plan, column));
-    trace.is_some_and(|trace| trace.name == name)
+/// Whether some columns of a plan are the columns of these names of one scan.
+pub(crate) fn is_loaded(plan: &LogicalPlan, names: &[&str]) -> bool {
+    let trace = |name: &&str| Trace::of(plan, plan.schema().index_of_column_by_name(None, name)?);
+    let Some(first) = names.first().and_then(trace) else { return false };
+    names.iter().all(|name| trace(name).is_some_and(|own| own.is(&first.path, name)))
 }
 
 /// Returns the way down to the `cohort(…)` whose column `name` a column of a result shows.
@@ -126,20 +128,34 @@ pub(super) fn path_to_cohort(mut node: &LogicalPlan, mut column: usize, name: &s
     }
 }
 
-/// Returns the scan and the ID of the INFO field that a column of a result shows, as for `known.info.AF`.
-pub(super) fn info_field(node: &LogicalPlan, column: usize) -> Option<(&TableScan, &str)> {
-    if let Some((input, from)) = shown(node, column) {
-        return info_field(node.inputs().get(input)?, from);
-    }
+/// Returns the function and the arguments of the call that a projection has as a column.
+pub(super) fn call_of(node: &LogicalPlan, column: usize) -> Option<(&str, &[Expr])> {
     let LogicalPlan::Projection(projection) = node else { return None };
     let mut expr = projection.expr.get(column)?;
     while let Expr::Alias(alias) = expr {
         expr = &alias.expr;
     }
     let Expr::ScalarFunction(call) = expr else { return None };
-    let ("get_field", [Expr::Column(info), id]) = (call.name(), call.args.as_slice()) else { return None };
-    let trace = Trace::of(&projection.input, projection.input.schema().maybe_index_of_column(info)?)?;
-    (trace.name == "info").then_some((trace.scan, string_literal(id)?))
+    Some((call.name(), &call.args))
+}
+
+/// Returns the scan and the ID of the INFO field that a column of a result shows, as for `known.info.AF`.
+pub(super) fn info_field(mut node: &LogicalPlan, mut column: usize) -> Option<(&TableScan, &str)> {
+    let mut id = None;
+    loop {
+        if let Some((id, trace)) = id.and_then(|id| Some((id, Trace::of(node, column)?))) {
+            return (trace.name == "info").then_some((trace.scan, id));
+        }
+        let (input, from) = match (call_of(node, column), id) {
+            (Some(("get_field", [Expr::Column(info), rest @ ..])), None)
+            | (Some((FOLLOW_ALLELES, [Expr::Column(info), rest @ ..])), Some(_)) => {
+                id = Some(id.or_else(|| string_literal(rest.first().filter(|_| rest.len() == 1)?))?);
+                (0, node.inputs().first()?.schema().maybe_index_of_column(info)?)
+            }
+            _ => shown(node, column)?,
+        };
+        (node, column) = (*node.inputs().get(input)?, from);
+    }
 }
 
 /// Returns the values to which the filters on a path limit a column of its scan, if they do.

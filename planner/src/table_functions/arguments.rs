@@ -103,6 +103,15 @@ impl Arguments {
         if let Some((key, (_, table))) = key.zip(read.tables.iter().find(|(name, _)| *name == "table")) {
             read.key = Some(context.sql_to_expr(key, table.schema())?);
         }
+        for (_, table) in
+            read.tables.iter().filter(|_| !function.reads_genotypes && function.name != "contigs")
+        {
+            if let Some((binder, chrom)) =
+                read.planner.binder.as_ref().zip(super::places::column(table, "chrom"))
+            {
+                binder.check_linear(function.name, &chrom, table.schema())?;
+            }
+        }
         let is_missing =
             |parameter: &&TableParameter| parameter.default.is_none() && !read.gives(parameter.name);
         match function.parameters.iter().find(is_missing) {

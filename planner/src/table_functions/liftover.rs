@@ -1,27 +1,39 @@
 //! `liftover`: intervals in the coordinates of another assembly, by the rules of UCSC's liftOver.
 
-use std::{collections::HashMap, sync::Arc};
+mod chains;
+mod variants;
+
+use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, AsArray as _, BooleanArray, Int64Array, RecordBatch, StringArray, StructArray},
-    compute::cast as cast_array,
-    datatypes::{DataType, Field, Fields, Int64Type},
+    array::{ArrayRef, BooleanArray, Int64Array, StringArray, StructArray},
+    datatypes::{DataType, Field, Fields},
 };
 use datafusion::{
-    common::{Result, plan_datafusion_err, plan_err, utils::take_function_args},
+    common::{Result, plan_datafusion_err, plan_err, tree_node::TreeNode as _},
     functions::core::expr_fn::get_field,
-    logical_expr::{
-        ColumnarValue, LogicalPlan, LogicalPlanBuilder, Volatility, cast, col, create_udf, lit, when,
-    },
+    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, cast, col, lit, when},
 };
-use genomdb_genome::alias_key;
+use genomdb_genome::feature::{IntervalChange, attribute, set_attribute};
 
 use super::{
-    Arguments, ParameterKind, TableFunction, TableParameter,
-    list::{parameter, table},
+    Arguments, IntervalNode, ParameterKind, TableFunction, TableParameter,
+    dependents::{Attributes, typed},
+    list::{REFERENCE, parameter, table},
     places::{column, interval, replaced},
 };
-use crate::functions::call;
+use crate::{
+    bind::attribute::is_string_map,
+    functions::{
+        call,
+        internal::{Batch, Internal, value},
+    },
+    record_plan::shown,
+};
+use chains::{Chains, Mapped};
+
+/// The column with the new coordinates of each row, and the values that depend on them.
+const LIFTED: &str = "__lifted";
 
 pub(super) const FUNCTION: TableFunction = TableFunction {
     name: "liftover",
@@ -29,63 +41,44 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
         table("table"),
         TableParameter { name: "chain", kind: ParameterKind::Rows, default: None },
         parameter("min_match", ParameterKind::Fraction, "0.95"),
+        REFERENCE,
     ],
     purpose: "Moves each row to another assembly, if exactly one chain of a chain file maps at least `min_match` of its bases. \
-              Any other row stays in the result, with NULL coordinates and the reason in `unmapped`.",
+              Any other row stays in the result, with NULL coordinates and the reason in `unmapped`. Variants need the `reference` of the new assembly.",
     columns: "all of the table, original, unmapped",
     example: "liftover(peaks, 'hg19ToHg38.over.chain.gz')",
     reads_genotypes: false,
     plan,
 };
 
-/// Bases that a chain aligns without a gap.
-struct Block {
-    start: i64,
-    end: i64,
-    /// The largest end of this block and those before it.
-    reach: i64,
-    /// The index of its chain.
-    chain: usize,
-    /// The start in the other assembly, on the forward strand.
-    target_start: i64,
-}
-
-/// The blocks of each contig in the order of their starts, and the contig and the direction of each chain.
-#[derive(Default)]
-struct Chains {
-    blocks: HashMap<String, Vec<Block>>,
-    targets: Vec<(String, bool)>,
-}
-
-/// The bases of an interval that one chain maps.
-struct Mapped {
-    chain: usize,
-    bases: i64,
-    start: i64,
-    end: i64,
-}
-
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    const LIFTED: &str = "__lifted";
     let (table, rows) = (arguments.table("table")?, arguments.rows("chain")?);
     let chains = Chains::read(&rows)
         .ok_or_else(|| plan_datafusion_err!("`chain` of `liftover` must be the rows of a chain file"))?;
     let Some(min_match) = arguments.fraction("min_match")?.filter(|share| (0.0..=1.0).contains(share)) else {
         return plan_err!("`min_match` of `liftover` must be from 0 to 1");
     };
-    if column(&table, "pos").is_some() {
-        return plan_err!(
-            "`liftover` moves intervals, and would leave `pos`, alleles and CIGARs wrong: give it (SELECT chrom, start, end, … FROM t) without them"
-        );
-    }
     let [chrom, start, end] = interval(&table, "liftover")?;
     let place = vec![cast(chrom, DataType::Utf8), cast(start, DataType::Int64), cast(end, DataType::Int64)];
-    let lift = Arc::new(move |values: &[ColumnarValue]| chains.lift_all(values, min_match));
-    let types = vec![DataType::Utf8, DataType::Int64, DataType::Int64];
-    let lifted = create_udf("liftover", types, DataType::Struct(fields()), Volatility::Immutable, lift)
-        .call(place.clone());
-    let field = |name: &str| get_field(col(LIFTED), name);
+    let has = |name| column(&table, name).is_some();
     let mut new = Vec::from(["chrom", "start", "end"].map(|name| (name, field(name))));
+    let lifted = if has("ref")
+        && has("alt")
+        && (has("pos") || has("info") || has("genotypes") || arguments.gives("reference"))
+    {
+        variants::plan(arguments, &table, (chains, place.clone()), &mut new)?
+    } else if ["pos", "cigar", "mate_pos", "mate_start"].into_iter().any(has) {
+        return plan_err!(
+            "`liftover` moves intervals and variants, and would leave `pos` and CIGARs wrong: give it (SELECT chrom, start, end, … FROM t) without them"
+        );
+    } else {
+        let attributes = typed(&table, "attributes", is_string_map);
+        let data_type =
+            attributes.as_ref().map_or(Ok(DataType::Boolean), |own| own.get_type(table.schema()))?;
+        new.extend(attributes.is_some().then(|| ("attributes", field("values"))));
+        let function = Internal::new("liftover", move |batch| lift_features(batch, &chains, min_match));
+        function.returning(DataType::Struct(fields(data_type))).call(place.iter().cloned().chain(attributes))
+    };
     if column(&table, "strand").is_some() {
         let strand = super::places::strand(&table, "liftover")?;
         let was = |sign: &str| field("is_reversed").and(strand.clone().eq(lit(sign)));
@@ -97,115 +90,96 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     rows.project(columns.into_iter().chain(added))?.build()
 }
 
-fn fields() -> Fields {
+fn field(name: &str) -> Expr {
+    get_field(col(LIFTED), name)
+}
+
+/// Whether a column of a plan has contigs of another assembly than those of the plan's tables.
+pub(crate) fn is_lifted(plan: &LogicalPlan, column: usize) -> bool {
+    let below = |input: &LogicalPlan, expr: &Expr| {
+        let is_own = |own: &&datafusion::common::Column| {
+            own.name == LIFTED
+                || input.schema().maybe_index_of_column(own).is_some_and(|index| is_lifted(input, index))
+        };
+        expr.column_refs().iter().any(is_own)
+    };
+    let origin = match plan {
+        LogicalPlan::Projection(own) => {
+            return own.expr.get(column).is_some_and(|expr| below(&own.input, expr));
+        }
+        LogicalPlan::Extension(own) => {
+            own.node.as_any().downcast_ref::<IntervalNode>().and_then(|node| node.origin(column))
+        }
+        _ => shown(plan, column).and_then(|(input, column)| Some((*plan.inputs().get(input)?, column))),
+    };
+    let has_any =
+        || plan.exists(|node| Ok(node.schema().has_column_with_unqualified_name(LIFTED))).unwrap_or(true);
+    origin.map_or_else(has_any, |(input, column)| is_lifted(input, column))
+}
+
+fn fields(values: DataType) -> Fields {
     use DataType::{Boolean, Int64, Utf8};
-    let fields =
-        [("chrom", Utf8), ("start", Int64), ("end", Int64), ("is_reversed", Boolean), ("unmapped", Utf8)];
+    let fields = [
+        ("chrom", Utf8),
+        ("start", Int64),
+        ("end", Int64),
+        ("is_reversed", Boolean),
+        ("unmapped", Utf8),
+        ("values", values),
+    ];
     fields.into_iter().map(|(name, data_type)| Field::new(name, data_type, true)).collect()
 }
 
-impl Chains {
-    /// Reads pairs of intervals of the same length, named for their chains; `None` for other rows.
-    fn read(rows: &RecordBatch) -> Option<Self> {
-        let of = |name, data_type| cast_array(rows.column_by_name(name)?, data_type).ok();
-        let [contigs, names] = [of("chrom", &DataType::Utf8)?, of("name", &DataType::Utf8)?];
-        let [starts, ends] = [of("start", &DataType::Int64)?, of("end", &DataType::Int64)?];
-        let (mut chains, mut numbers) = (Self::default(), HashMap::new());
-        for (row, attributes) in rows.column_by_name("attributes")?.as_map_opt()?.iter().enumerate() {
-            let attributes = attributes?;
-            let [keys, values] =
-                [0, 1].map(|index| cast_array(attributes.column(index), &DataType::Utf8).ok());
-            let (keys, values) = (keys?, values?);
-            let value = |key| {
-                Some(
-                    values
-                        .as_string::<i32>()
-                        .value(keys.as_string::<i32>().iter().position(|own| own == Some(key))?),
-                )
-            };
-            let [start, end] = [&starts, &ends].map(|column| column.as_primitive::<Int64Type>().value(row));
-            let (target_start, target_end): (i64, i64) =
-                (value("start2")?.parse().ok()?, value("end2")?.parse().ok()?);
-            if target_end.checked_sub(target_start)? != end.checked_sub(start)? {
-                return None;
-            }
-            let target = (value("chrom2")?.to_owned(), value("strand2")? == "-");
-            let chain =
-                *numbers.entry((names.as_string::<i32>().value(row), target.clone())).or_insert_with(|| {
-                    chains.targets.push(target);
-                    chains.targets.len() - 1
-                });
-            let blocks =
-                chains.blocks.entry(alias_key(contigs.as_string::<i32>().value(row)).to_owned()).or_default();
-            blocks.push(Block { start, end, reach: end, chain, target_start });
-        }
-        for blocks in chains.blocks.values_mut() {
-            blocks.sort_unstable_by_key(|block| block.start);
-            blocks.iter_mut().fold(0, |reach, block| {
-                block.reach = block.end.max(reach);
-                block.reach
-            });
-        }
-        Some(chains)
-    }
+/// Returns the column [`LIFTED`].
+fn lifted(chains: &Chains, rows: &[Result<Mapped, &str>], values: ArrayRef) -> Result<ArrayRef> {
+    let (mapped, fields) = (|| rows.iter().map(|row| row.ok()), fields(values.data_type().clone()));
+    let columns: Vec<ArrayRef> = vec![
+        Arc::new(mapped().map(|row| Some(chains.contig(row?.chain))).collect::<StringArray>()),
+        Arc::new(mapped().map(|row| Some(row?.start)).collect::<Int64Array>()),
+        Arc::new(mapped().map(|row| Some(row?.end)).collect::<Int64Array>()),
+        Arc::new(mapped().map(|row| Some(chains.is_reversed(row?.chain))).collect::<BooleanArray>()),
+        Arc::new(rows.iter().map(|row| row.err()).collect::<StringArray>()),
+        values,
+    ];
+    Ok(Arc::new(StructArray::try_new(fields, columns, None)?))
+}
 
-    fn is_reversed(&self, chain: usize) -> bool {
-        self.targets.get(chain).is_some_and(|(_, is_reversed)| *is_reversed)
-    }
-
-    /// Maps one interval, or returns the reason why it has no place. An empty one goes with the base after it.
-    fn lift(
-        &self,
-        contig: &str,
-        (start, own_end): (i64, i64),
-        min_match: f64,
-    ) -> Result<Mapped, &'static str> {
-        let (blocks, end) =
-            (self.blocks.get(alias_key(contig)).ok_or("deleted")?, own_end.max(start.saturating_add(1)));
-        let before = blocks.iter().take(blocks.partition_point(|block| block.start < end)).rev();
-        let mut found: Vec<Mapped> = Vec::new();
-        for block in before.take_while(|block| block.reach > start).filter(|block| block.end > start) {
-            let (first, last) = (start.max(block.start), end.min(block.end));
-            let offset = if self.is_reversed(block.chain) { block.end - last } else { first - block.start };
-            let (start, bases) = (block.target_start + offset, last - first);
-            match found.iter_mut().find(|mapped| mapped.chain == block.chain) {
-                Some(own) => {
-                    (own.start, own.end, own.bases) =
-                        (own.start.min(start), own.end.max(start + bases), own.bases + bases)
-                }
-                None => found.push(Mapped { chain: block.chain, bases, start, end: start + bases }),
-            }
+fn lift_features(batch: &Batch, chains: &Chains, min_match: f64) -> Result<ArrayRef> {
+    let (contigs, starts, ends) = (batch.strings(0)?, batch.integers(1)?, batch.integers(2)?);
+    let (attributes, mut changed) =
+        (batch.columns.get(3).map(Attributes::of).transpose()?, vec![None; batch.rows]);
+    let rows = changed.iter_mut().enumerate().map(|(row, changed)| {
+        let (contig, old) =
+            value(&contigs, row).zip(value(&starts, row).zip(value(&ends, row))).ok_or("unplaced")?;
+        let new = chains.lift(contig, old, min_match)?;
+        if let Some(mut pairs) = attributes.as_ref().and_then(|own| own.dependent(row)) {
+            let part = |part| chains.by(new.chain, contig, part).map(|own| (own.start, own.end));
+            IntervalChange::moved(old, (new.start, new.end), &part).follow(&mut pairs)?;
+            // PAF has the length of its contig, which the chains do not tell.
+            attribute(&pairs, "target_length").map_or(Ok(()), |_| Err("alignment to another sequence"))?;
+            lift_second(&mut pairs, chains, min_match)?;
+            *changed = Some(pairs);
         }
-        let chains = found.len();
-        found.retain(|mapped| mapped.bases as f64 >= min_match * (end as f64 - start as f64));
-        match (found.pop(), found.is_empty(), chains) {
-            (Some(only), true, _) if own_end > start => Ok(only),
-            (Some(only), true, _) if self.is_reversed(only.chain) => Ok(Mapped { start: only.end, ..only }),
-            (Some(only), true, _) => Ok(Mapped { end: only.start, ..only }),
-            (Some(_), false, _) => Err("duplicated"),
-            (None, _, 0) => Err("deleted"),
-            (None, _, 1) => Err("partially deleted"),
-            (None, ..) => Err("split"),
-        }
-    }
+        Ok(new)
+    });
+    let rows: Vec<_> = rows.collect();
+    let values = attributes.map(|own| own.replaced(&changed)).transpose()?;
+    lifted(chains, &rows, values.unwrap_or_else(|| Arc::new(BooleanArray::new_null(batch.rows))))
+}
 
-    fn lift_all(&self, values: &[ColumnarValue], min_match: f64) -> Result<ColumnarValue> {
-        let [contigs, starts, ends] =
-            take_function_args("liftover", ColumnarValue::values_to_arrays(values)?)?;
-        let intervals = starts.as_primitive::<Int64Type>().iter().zip(ends.as_primitive::<Int64Type>());
-        let rows = contigs.as_string::<i32>().iter().zip(intervals).map(|(contig, (start, end))| {
-            let (contig, interval) = contig.zip(start.zip(end)).ok_or("unplaced")?;
-            self.lift(contig, interval, min_match)
-        });
-        let rows: Vec<_> = rows.collect();
-        let mapped = || rows.iter().map(|row| row.as_ref().ok());
-        let columns: Vec<ArrayRef> = vec![
-            Arc::new(mapped().map(|row| Some(&self.targets.get(row?.chain)?.0)).collect::<StringArray>()),
-            Arc::new(mapped().map(|row| Some(row?.start)).collect::<Int64Array>()),
-            Arc::new(mapped().map(|row| Some(row?.end)).collect::<Int64Array>()),
-            Arc::new(mapped().map(|row| Some(self.is_reversed(row?.chain))).collect::<BooleanArray>()),
-            Arc::new(rows.iter().map(|row| row.as_ref().err()).collect::<StringArray>()),
-        ];
-        Ok(ColumnarValue::Array(Arc::new(StructArray::try_new(fields(), columns, None)?)))
+/// Moves the second interval of a BEDPE, if it is known.
+fn lift_second(pairs: &mut [(String, String)], chains: &Chains, min_match: f64) -> Result<(), &'static str> {
+    const UNMAPPED: &str = "second interval unmapped";
+    let Some(contig) = attribute(pairs, "chrom2").filter(|contig| *contig != ".") else { return Ok(()) };
+    let [start, end] = ["start2", "end2"].map(|key| attribute(pairs, key)?.trim().parse().ok());
+    let new = chains.lift(contig, start.zip(end).ok_or(UNMAPPED)?, min_match).or(Err(UNMAPPED))?;
+    set_attribute(pairs, "chrom2", chains.contig(new.chain));
+    set_attribute(pairs, "start2", new.start);
+    set_attribute(pairs, "end2", new.end);
+    match attribute(pairs, "strand2").filter(|_| chains.is_reversed(new.chain)) {
+        Some("+") => set_attribute(pairs, "strand2", "-"),
+        Some("-") => set_attribute(pairs, "strand2", "+"),
+        _ => {}
     }
+    Ok(())
 }

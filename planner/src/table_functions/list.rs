@@ -8,7 +8,9 @@ use datafusion::{
 
 use super::{
     Arguments, CoverMode, Descriptor, Division, IntervalNode, Operation, ParameterKind, TableFunction,
-    TableParameter, calls, cohort, liftover, nearest,
+    TableParameter, calls, cohort,
+    dependents::{Resize, resized},
+    liftover, nearest,
     places::{column, interval, placed, placed_at, strand},
     reads::{by_key, coverage, depth, pileup},
     resize, score, statistics, trios,
@@ -225,7 +227,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         reads_genotypes: false,
         plan: |arguments| {
             let (table, other) = (arguments.table("table")?, arguments.table("other")?);
-            subtract(arguments, table, other)
+            resized(table, ("subtract", Resize::Cut), |table| subtract(arguments, table, other))
         },
     },
     TableFunction {
@@ -243,7 +245,12 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         plan: |arguments| {
             let size = arguments.number("size", 1)?;
             let step = if arguments.gives("step") { arguments.number("step", 1)? } else { size };
-            one_table(arguments, Operation::Tile { size, step }, false, true)
+            resized(arguments.table("table")?, ("tile", Resize::Cut), |table| {
+                IntervalNode::plan(
+                    Operation::Tile { size, step },
+                    vec![placed(table, "tile", Vec::new(), true)?],
+                )
+            })
         },
     },
     statistics::VARIANT_QC,

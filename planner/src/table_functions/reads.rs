@@ -6,12 +6,16 @@ use datafusion::{
     functions::string::expr_fn::concat_ws,
     logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
+use genomdb_genome::feature::FeatureFormat;
 
 use super::{
     Arguments, DepthOptions, Descriptor, IntervalNode, Operation, Stretches,
+    dependents::fitting_cigar,
     places::{column, interval, needed, placed, placed_at},
 };
-use crate::{distinguish, expressions::string_literal, functions::call};
+use crate::{
+    Warning, WarningCode, distinguish, expressions::string_literal, functions::call, record_plan::is_loaded,
+};
 
 /// Plans an operation, for each value of the argument `by` if there is one. That value is then the first column.
 pub(super) fn by_key(
@@ -59,7 +63,9 @@ fn covering(
     interval: [Expr; 3],
 ) -> Result<(LogicalPlan, DepthOptions)> {
     let function = arguments.function();
-    let (flag, cigar) = (column(&table, "flag"), column(&table, "cigar"));
+    check_signal(arguments, &table)?;
+    let (flag, cigar) =
+        (column(&table, "flag"), cigar(arguments, &table, arguments.number("min_baseq", 0)? > 0)?);
     let mates_once = arguments.text("mates") == Some("once");
     let mut conditions: Vec<Expr> = Vec::new();
     if let Some(flag) = &flag {
@@ -105,6 +111,35 @@ fn covering(
         None => table,
     };
     Ok((placed_at(rows, interval, others, false)?, options))
+}
+
+/// Returns the CIGARs of a table, if it has any, so that they fit its intervals.
+fn cigar(arguments: &Arguments, table: &LogicalPlan, needs_bases: bool) -> Result<Option<Expr>> {
+    let [chrom, start, end] = interval(table, arguments.function())?;
+    let is_of_reads = arguments.metadata(&chrom, table).is_some_and(|metadata| metadata.is_complete);
+    let fits = is_of_reads && is_loaded(table, &["start", "end", "cigar"]);
+    Ok(column(table, "cigar").map(|own| {
+        if fits { own } else { fitting_cigar([own, start, end], arguments.function(), needs_bases) }
+    }))
+}
+
+/// Warns if the rows are those of a bedGraph, a wiggle or a bigWig, whose values are not counted.
+fn check_signal(arguments: &Arguments, table: &LogicalPlan) -> Result<()> {
+    let Some(contigs) = column(table, "score").and_then(|_| arguments.contigs(table).ok()) else {
+        return Ok(());
+    };
+    let mut formats =
+        contigs.table().sources.iter().filter_map(|source| FeatureFormat::of_name(&source.format));
+    let (true, Ok(binder)) = (
+        formats.any(|own| matches!(own, FeatureFormat::BedGraph | FeatureFormat::Wiggle)),
+        arguments.binder(),
+    ) else {
+        return Ok(());
+    };
+    let message =
+        format!("`{}` counts each row of a signal once, whatever its `score`", arguments.function());
+    let hint = "join by INTERSECTS, and take sum(s.score * overlap_bp(r.interval, s.interval)); or leave `score` out";
+    binder.warnings.report(Warning::new(WarningCode::IgnoredScore, message).with_hint(hint))
 }
 
 /// Returns a name that only mates share: reads of other files or samples may have the same `qname`.
@@ -164,7 +199,7 @@ pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let (flag, mapq) = (of("flag")?, of("mapq")?);
     let (quality_min, qual) = (arguments.number("min_baseq", 0)?, of("qual")?);
     let others = vec![
-        ("cigar", of("cigar")?),
+        ("cigar", cigar(arguments, &table, true)?.map_or_else(|| of("cigar"), Ok)?),
         ("seq", of("seq")?),
         ("qual", if quality_min > 0 { qual } else { lit(ScalarValue::Utf8(None)) }),
         ("reverse", call("is_reverse", vec![flag.clone()])?),

@@ -17,6 +17,7 @@ use genomdb_genome::alias_key;
 
 use super::{
     Arguments, ParameterKind, TableFunction, TableParameter,
+    dependents::{Resize, resized},
     list::{parameter, table},
     places::{interval, replaced, strand},
 };
@@ -39,9 +40,11 @@ pub(super) const SLOP: TableFunction = TableFunction {
     example: "slop(peaks, 100)",
     reads_genotypes: false,
     plan: |arguments| {
-        let (table, [outer_start, _, _, outer_end]) = bounds(arguments)?;
-        let columns = replaced(&table, &[("start", outer_start), ("end", outer_end)]);
-        LogicalPlanBuilder::from(table).project(columns)?.build()
+        resized(arguments.table("table")?, ("slop", Resize::Extend), |table| {
+            let [outer_start, _, _, outer_end] = bounds(arguments, &table)?;
+            let columns = replaced(&table, &[("start", outer_start), ("end", outer_end)]);
+            LogicalPlanBuilder::from(table).project(columns)?.build()
+        })
     },
 };
 
@@ -54,41 +57,41 @@ pub(super) const FLANK: TableFunction = TableFunction {
     reads_genotypes: false,
     plan: |arguments| {
         const IS_LEFT: &str = "__is_left";
-        let (table, [outer_start, start, end, outer_end]) = bounds(arguments)?;
-        let (from, to) = (
-            when(col(IS_LEFT), outer_start).otherwise(end)?,
-            when(col(IS_LEFT), start).otherwise(outer_end)?,
-        );
-        let columns = replaced(&table, &[("start", from.clone()), ("end", to.clone())]);
-        let sides =
-            replaced(&table, &[]).into_iter().chain([make_array(vec![lit(true), lit(false)]).alias(IS_LEFT)]);
-        let sides = LogicalPlanBuilder::from(table).project(sides)?.unnest_column(IS_LEFT)?;
-        sides.filter(from.lt(to))?.project(columns)?.build()
+        resized(arguments.table("table")?, ("flank", Resize::Extend), |table| {
+            let [outer_start, start, end, outer_end] = bounds(arguments, &table)?;
+            let (from, to) = (
+                when(col(IS_LEFT), outer_start).otherwise(end)?,
+                when(col(IS_LEFT), start).otherwise(outer_end)?,
+            );
+            let columns = replaced(&table, &[("start", from.clone()), ("end", to.clone())]);
+            let sides = replaced(&table, &[])
+                .into_iter()
+                .chain([make_array(vec![lit(true), lit(false)]).alias(IS_LEFT)]);
+            let sides = LogicalPlanBuilder::from(table).project(sides)?.unnest_column(IS_LEFT)?;
+            sides.filter(from.lt(to))?.project(columns)?.build()
+        })
     },
 };
 
-/// Returns the table of a call, and for each row the widened start, its own start and end, and the widened end.
-fn bounds(arguments: &mut Arguments) -> Result<(LogicalPlan, [Expr; 4])> {
-    let table = arguments.table("table")?;
-    // A CIGAR describes the old interval; `depth` would apply it to the new one.
-    let columns = table.schema().columns().into_iter().filter(|column| column.name != "cigar");
-    let table = LogicalPlanBuilder::from(table.clone()).project(columns.map(Expr::Column))?.build()?;
-    let [chrom, start, end] = interval(&table, arguments.function())?;
+/// Returns for each row the widened start, its own start and end, and the widened end.
+fn bounds(arguments: &mut Arguments, table: &LogicalPlan) -> Result<[Expr; 4]> {
+    let [chrom, start, end] = interval(table, arguments.function())?;
     let [start, end] = [start, end].map(|position| cast(position, DataType::Int64));
     let bases = |side| arguments.number(if arguments.gives(side) { side } else { "bases" }, 0).map(lit);
     let (mut left, mut right) = (bases("left")?, bases("right")?);
     if arguments.is("stranded") {
-        let is_reverse = strand(&table, arguments.function())?.eq(lit("-"));
+        let is_reverse = strand(table, arguments.function())?.eq(lit("-"));
         (left, right) = (
             when(is_reverse.clone(), right.clone()).otherwise(left.clone())?,
             when(is_reverse, left).otherwise(right)?,
         );
     }
-    let (first, last, length) =
-        (start.clone() - left, end.clone() + right, length(arguments, &table, chrom)?);
+    let (first, last, length) = (start.clone() - left, end.clone() + right, length(arguments, table, chrom)?);
     let first = when(first.clone().lt(lit(0_i64)), lit(0_i64)).otherwise(first)?;
-    let last = when(last.clone().gt(length.clone()), length).otherwise(last)?;
-    Ok((table, [first, start, end, last]))
+    // A row that reaches beyond its contig, as one across the origin does, is not cut.
+    let last = when(last.clone().gt(length.clone()).and(end.clone().lt_eq(length.clone())), length)
+        .otherwise(last)?;
+    Ok([first, start, end, last])
 }
 
 /// Returns the length of a row's contig. If it is not known, that is NULL, or an error if the call has a `genome`.

@@ -183,7 +183,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     needed.iter().try_for_each(|name| variants.column(name).map(drop))?;
     let own = |name| column(&variants.plan, name);
     let pos = own("pos").unwrap_or_else(|| lit(1_i64));
-    let is_loaded = |name| crate::record_plan::is_loaded(&variants.plan, name);
+    let is_loaded = |name| crate::record_plan::is_loaded(&variants.plan, &[name]);
     let interval = own("start").zip(own("end")).filter(|_| is_loaded("pos") == is_loaded("start"));
     let (start, end) = interval.unwrap_or_else(|| (pos.clone() - lit(1_i64), pos));
     let coordinates = place_columns(&variants.plan, [own("chrom").unwrap_or_else(|| lit("")), start, end])?;

@@ -9,6 +9,7 @@ use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use genomdb_formats::{
     AlignmentFile, AlignmentForm, AlignmentWriter, BigFile, BigWriter, LineFile, LineWriter, UsedNames,
 };
+use genomdb_genome::notes::{Note, without_notes};
 use genomdb_genome::{Lines, alignment::Records};
 use parking_lot::Mutex;
 
@@ -85,9 +86,13 @@ impl OpenFile {
     ) -> Result<Self, QueryError> {
         let file = Shared(Arc::new(Mutex::new(file)));
         let Layout { header, contigs, listed, encoder, .. } = &*layout;
+        let [columns] = Vec::from_iter(Note::Columns.all(header)).try_into().unwrap_or_default();
+        let header = &if target.takes_notes() { header.into() } else { without_notes(header) };
         let has_index = target.can_have_index() && options.index != Some(false);
-        let writer = if let (Some(format), Encoder::Features(encoder)) = (target.big, encoder) {
-            let lines = (encoder.format, encoder.layout.added.as_slice());
+        let writer = if let (Some(format), Encoder::Features(encoder, _)) = (target.big, encoder) {
+            let own = columns.into_iter().skip_while(|name| name.is_empty()).map(str::to_owned);
+            let names: Vec<_> = own.chain(encoder.layout.added.clone()).collect();
+            let lines = (encoder.format, names.as_slice());
             let big = BigFile { format, lines, contigs, directory: spill_folder };
             Writer::Big(Box::new(BigWriter::new(file.clone(), big).map_err(failed)?))
         } else if !matches!(encoder, Encoder::Alignments(_)) {

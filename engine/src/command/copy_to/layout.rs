@@ -2,17 +2,19 @@
 
 mod reads;
 
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::Arc};
 
 use arrow::{array::RecordBatch, datatypes::Schema};
 use genomdb_formats::{
-    AlignmentEncoder, FeatureEncoder, RecordFormat, RowLayout, VariantEncoder, VariantHeader,
+    AlignmentEncoder, FeatureEncoder, Genes, RecordFormat, RowLayout, VariantEncoder, VariantHeader,
     interval_list_header, merged_feature_header, variant_fields,
 };
 use genomdb_genome::{
     Contig, ContigId, Contigs,
     feature::FeatureFormat,
-    variant::{Number, Section},
+    notes::without_notes,
+    schema::ROW_LENGTH,
+    variant::{Number, Section, Shape, ValueKind, VariantField, declared_numbers},
 };
 use genomdb_planner::{ColumnMetadata, RecordPlan};
 
@@ -61,7 +63,7 @@ pub(super) struct Layout {
 pub(super) enum Encoder {
     Alignments(AlignmentEncoder),
     Variants(VariantEncoder),
-    Features(FeatureEncoder),
+    Features(FeatureEncoder, Arc<Genes>),
 }
 
 impl Encoder {
@@ -70,7 +72,7 @@ impl Encoder {
         let piece = match self {
             Self::Alignments(encoder) => encoder.encode(batch, number).map(Piece::Reads),
             Self::Variants(encoder) => encoder.encode(batch, number).map(Piece::Lines),
-            Self::Features(encoder) => encoder.encode(batch, number).map(Piece::Lines),
+            Self::Features(encoder, genes) => encoder.encode_with(batch, number, genes).map(Piece::Lines),
         };
         piece.map_err(refused)
     }
@@ -98,13 +100,37 @@ impl Records {
             RecordFormat::Features(_) if self.is_for_table => {
                 ["chrom", "attributes"].into_iter().chain(BED_COLUMNS).chain(GFF_COLUMNS).any(changes)
             }
-            RecordFormat::Features(_) => changes("chrom"),
+            RecordFormat::Features(_) => changes("chrom") || self.converted_format().is_some(),
         };
         !needs_all
             && (self.is_by_source
                 || files.len() <= 1
                 || files.iter().all(|file| seen.sources.has(&file.summary.name)))
             && (seen.rows > 0 || !changes("genotypes"))
+    }
+
+    /// Returns the format of the file, if it is GFF3 or GTF and rows may have the links of the other.
+    fn converted_format(&self) -> Option<FeatureFormat> {
+        let (RecordFormat::Features(format), files) = (self.format, &self.origins.files) else { return None };
+        let is_other = |file: &Origin| file.feature_format().is_some_and(|own| own.is_gff() && own != format);
+        (format.is_gff() && !self.is_for_table && (self.plan.tables.is_empty() || files.iter().any(is_other)))
+            .then_some(format)
+    }
+
+    /// Returns an encoder that reads the links between genes and their parts, if the file needs those of all rows.
+    pub(super) fn reader_of_genes(&self) -> Option<FeatureEncoder> {
+        let format = self.converted_format()?;
+        let layout = RowLayout {
+            unchanged: self.plan.unchanged.clone(),
+            added: self.added.clone(),
+            ..RowLayout::default()
+        };
+        let sources = self
+            .origins
+            .files
+            .iter()
+            .filter_map(|file| Some((file.summary.name.clone(), file.feature_format()?)));
+        Some(FeatureEncoder { layout, format, sources: sources.collect(), bed_columns: 0 })
     }
 
     /// Keeps the files of which rows were seen, and learns the contigs that none of them has.
@@ -170,11 +196,17 @@ impl Records {
             }
             // The lines of a bigWig have a position and a score, whatever their sources had.
             RecordFormat::Features(FeatureFormat::BedGraph) => {
-                features(FeatureFormat::BedGraph, &[], rows, 0)?
+                features(FeatureFormat::BedGraph, &[], rows, seen)?
             }
             RecordFormat::Features(format) => {
                 let format = if self.is_for_table { self.stored_format(&files, seen) } else { format };
-                features(format, &files, rows, seen.bed_columns())?
+                let (header, encoder) = features(format, &files, rows, seen)?;
+                // The notes describe columns that these rows do not have.
+                let has_attributes = self.plan.schema().index_of("attributes").is_ok();
+                (
+                    if has_attributes || !format.is_bed() { header } else { without_notes(&header).into() },
+                    encoder,
+                )
             }
         };
         Ok(Layout { header, contigs, listed, samples, encoder })
@@ -187,6 +219,9 @@ impl Records {
         let own = match common.filter(|first| formats.all(|other| other == Some(*first))) {
             // A wiggle line has a position only in the context of its whole file.
             Some(FeatureFormat::Wiggle) => FeatureFormat::BedGraph,
+            Some(FeatureFormat::ChromSizes) if self.plan.changes("start") || self.plan.changes("end") => {
+                FeatureFormat::Bed
+            }
             own => own.unwrap_or(FeatureFormat::Gff3),
         };
         let lacked: &[&str] = match own {
@@ -206,7 +241,9 @@ impl Records {
 
     /// Whether a table keeps features that may have a `name` in a format that has none.
     pub(super) fn moves_names(&self, layout: &Layout, seen: &Seen) -> bool {
-        let Encoder::Features(FeatureEncoder { format, sources, .. }) = &layout.encoder else { return false };
+        let Encoder::Features(FeatureEncoder { format, sources, .. }, _) = &layout.encoder else {
+            return false;
+        };
         let has_loaded_names =
             self.plan.unchanged.contains("name") && sources.values().any(|own| !own.is_gff());
         self.is_for_table && format.is_gff() && (has_loaded_names || seen.filled.contains("name"))
@@ -269,6 +306,16 @@ impl Records {
             (field, number.map(Number::letter))
         });
         let sources: Vec<_> = files.iter().map(|file| file.header.as_slice()).collect();
+        let mut declared = sources.iter().flat_map(|header| declared_numbers(header));
+        let needs_end = seen.filled.contains(ROW_LENGTH)
+            || schema.index_of(ROW_LENGTH).is_ok()
+                && declared.any(|(_, id, _)| matches!(id, "SVLEN" | "LEN"));
+        let end = VariantField {
+            section: Section::Info,
+            id: "END".into(),
+            shape: Shape { kind: ValueKind::Integer, is_list: false },
+        };
+        let fields = fields.chain(needs_end.then_some((end, None)));
         let filters =
             seen.filters.in_order.iter().filter(|name| !matches!(name.as_str(), "" | ".")).cloned().collect();
         Ok(VariantHeader {
@@ -287,7 +334,7 @@ fn features(
     format: FeatureFormat,
     files: &[&Origin],
     layout: RowLayout,
-    bed_columns: usize,
+    seen: &Seen,
 ) -> Result<(Vec<u8>, Encoder), QueryError> {
     let sources = files.iter().filter_map(|file| Some((*file, file.feature_format()?)));
     let headers: Vec<_> = sources.clone().map(|(file, format)| (format, file.header.as_slice())).collect();
@@ -310,5 +357,11 @@ fn features(
         .filter(|first| headers.iter().all(|(other, _)| other == first));
     let format = common.filter(|common| common.is_bed() && format.is_bed()).unwrap_or(format);
     let sources = sources.map(|(file, format)| (file.summary.name.clone(), format)).collect();
-    Ok((header, Encoder::Features(FeatureEncoder { layout, format, sources, bed_columns })))
+    Ok((
+        header,
+        Encoder::Features(
+            FeatureEncoder { layout, format, sources, bed_columns: seen.bed_columns() },
+            Arc::clone(&seen.genes),
+        ),
+    ))
 }

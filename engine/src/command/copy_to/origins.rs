@@ -6,6 +6,7 @@ use genomdb_formats::{Format, OpenOptions, ReadOptions, Source, Survey, UsedName
 use genomdb_genome::{
     Contig, ContigId, Contigs,
     feature::FeatureFormat,
+    notes::Note,
     schema::variant::{field_id, fields},
     variant::Section,
 };
@@ -156,6 +157,34 @@ impl Origins {
         self.used.info.extend(other.used.info);
         self.used.format.extend(other.used.format);
         Ok(Self { table: None, has_one_order: false, ..self })
+    }
+
+    /// Forgets the contigs, and all that headers say about their assembly.
+    pub(super) fn forget_assembly(&mut self) {
+        const KEYS: [&str; 8] = [
+            "##contig=",
+            "##reference=",
+            "##assembly=",
+            "##sequence-region",
+            "##genome-build",
+            "#!genome-",
+            "@SQ",
+            "browser position",
+        ];
+        let is_kept = |line: &&[u8]| {
+            !KEYS.iter().any(|key| line.starts_with(key.as_bytes())) && Note::Circular.of(line).is_none()
+        };
+        self.contigs = Contigs::default();
+        for file in &mut self.files {
+            file.header = file
+                .header
+                .split_inclusive(|byte| *byte == b'\n')
+                .filter(is_kept)
+                .flatten()
+                .copied()
+                .collect();
+            (file.contigs, file.listed) = Default::default();
+        }
     }
 
     /// Adds a contig, unless it is known.

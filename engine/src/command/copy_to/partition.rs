@@ -1,14 +1,18 @@
 //! The files of a statement that writes one for each value of a column: their names, and which rows they take.
 
 use std::{
-    collections::{BTreeMap, HashSet},
+    collections::{BTreeMap, HashMap, HashSet},
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use arrow::{
-    array::{RecordBatch, UInt32Array},
-    compute::take_record_batch,
+    array::{ArrayRef, RecordBatch, StringArray, UInt32Array},
+    compute::{cast, take_record_batch},
 };
+use genomdb_formats::Renames;
+use genomdb_genome::schema::ROW_SOURCE;
+use genomdb_planner::PARTITION;
 
 use super::{refused, seen::strings};
 use crate::{
@@ -56,6 +60,32 @@ fn divided(path: &Path) -> (String, String) {
     let length = packed + ending.map_or(0, |ending| ending.len() + 1);
     let (stem, ending) = name.split_at_checked(name.len().saturating_sub(length)).unwrap_or((&name, ""));
     (stem.to_owned(), ending.to_owned())
+}
+
+/// Divides rows by the IDs that read groups have in a merged header: different groups of two sources may share an ID.
+pub(super) fn with_renamed_groups(
+    batch: RecordBatch,
+    renamed: &HashMap<String, Renames>,
+) -> Result<RecordBatch, QueryError> {
+    if renamed.is_empty() {
+        return Ok(batch);
+    }
+    let Some((sources, groups)) = strings(&batch, ROW_SOURCE)?.zip(strings(&batch, PARTITION)?) else {
+        return Ok(batch);
+    };
+    let new = |source: Option<&str>, id: Option<&str>| {
+        renamed.get(source?)?.read_groups.get(id?).map(String::as_str)
+    };
+    let groups: ArrayRef = Arc::new(
+        sources.iter().zip(&groups).map(|(source, id)| new(source, id).or(id)).collect::<StringArray>(),
+    );
+    let columns = batch.schema_ref().fields().iter().zip(batch.columns());
+    let columns = columns
+        .map(|(field, own)| cast(if field.name() == PARTITION { &groups } else { own }, field.data_type()));
+    columns
+        .collect::<Result<_, _>>()
+        .and_then(|columns| RecordBatch::try_new(batch.schema(), columns))
+        .map_err(refused)
 }
 
 /// Divides rows by the values of a column.

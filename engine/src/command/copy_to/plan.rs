@@ -6,7 +6,9 @@ use genomdb_formats::{ColumnUse, RecordFormat, renamed_info_line};
 use genomdb_genome::feature::FeatureFormat;
 use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::TableKind;
-use genomdb_planner::{Arrangement, RecordPlan, TableName, Warning, WarningCode, of_source, with_score};
+use genomdb_planner::{
+    Arrangement, RecordPlan, TableName, Warning, WarningCode, of_source, value_of_track, with_score,
+};
 
 use super::{
     Options, Working, cram_options,
@@ -24,8 +26,8 @@ use crate::{
 };
 
 const BED: RecordFormat = RecordFormat::Features(FeatureFormat::Bed);
-/// A bedGraph is written as a relative of BED, so only a bigWig has these records.
-const BIGWIG: RecordFormat = RecordFormat::Features(FeatureFormat::BedGraph);
+/// A position and a value. A bedGraph that has its value in the fourth column is written as a relative of BED.
+const TRACK: RecordFormat = RecordFormat::Features(FeatureFormat::BedGraph);
 
 /// Starts a query, and the work that writes its rows.
 pub(super) async fn begin(
@@ -38,9 +40,20 @@ pub(super) async fn begin(
     context.limit_time();
     let planner = Planner { context, pin: &pin, query, options, target };
     let records = match target.records()?.zip(target.kind) {
-        Some((format, FileKind { kind, .. })) => {
-            let fit = if format == BIGWIG { with_score } else { Ok };
-            let plan = executor(context, kind)?.plan_records(pin.catalog(), query, kind, fit)?;
+        Some((mut format, FileKind { kind, .. })) => {
+            let executor = executor(context, kind)?;
+            let planned = |format| {
+                executor.plan_records(
+                    pin.catalog(),
+                    query,
+                    kind,
+                    if format == TRACK { with_score } else { Ok },
+                )
+            };
+            let mut plan = planned(format)?;
+            if target.is_bedgraph() && !planner.has_value_first(&plan, kind).await? {
+                (format, plan) = (TRACK, planned(TRACK)?);
+            }
             planner.records(plan, format, kind).await?
         }
         None => None,
@@ -101,6 +114,21 @@ pub(super) struct Planner<'a> {
 }
 
 impl Planner<'_> {
+    /// Whether the rows, written as a BED, have the value of a track in the fourth column.
+    async fn has_value_first(&self, plan: &RecordPlan, kind: TableKind) -> Result<bool, QueryError> {
+        let schema = plan.schema();
+        if BED.missing(schema).is_none() {
+            let files = self.origins(plan, kind).await?.files;
+            return Ok(!files.is_empty()
+                && files.iter().all(|file| file.feature_format() == Some(FeatureFormat::BedGraph)));
+        }
+        let first =
+            schema.fields().iter().position(|field| !matches!(&**field.name(), "chrom" | "start" | "end"));
+        let is_number = first.is_some_and(|first| schema.field(first).data_type().is_numeric());
+        let has_numbers = schema.fields().iter().filter(|field| field.data_type().is_numeric()).count() > 2;
+        Ok(value_of_track(schema).map_or(is_number || !has_numbers, |value| Some(value) == first))
+    }
+
     /// Plans a file of rows with any columns.
     fn rows(&self) -> Result<(Prepared, Content), QueryError> {
         let format = self.target.format()?;
@@ -132,37 +160,13 @@ impl Planner<'_> {
     /// Plans a file of records; `None` if it is a BED whose rows are no such records, and are written column by column.
     pub(super) async fn records(
         &self,
-        plan: RecordPlan,
+        mut plan: RecordPlan,
         format: RecordFormat,
         kind: TableKind,
     ) -> Result<Option<(Prepared, Records)>, QueryError> {
         let executor = executor(self.context, kind)?;
         let takes_any_rows = format == BED && self.target.format().is_ok();
-        let mut columns = format.columns(plan.schema(), &plan.unchanged);
-        // A position is enough for a bigWig or bigBed, as for GFF3.
-        let like =
-            if self.target.big.is_some() { RecordFormat::Features(FeatureFormat::Gff3) } else { format };
-        match like.missing(plan.schema()) {
-            missing if takes_any_rows && (missing.is_some() || !columns.lost.is_empty()) => return Ok(None),
-            Some(missing) => {
-                let name = if self.target.sources.is_some() { "the table" } else { format.name() };
-                let message =
-                    format!("{name} needs the columns {}: no `{missing}`", like.needed().join(", "));
-                return Err(QueryError::invalid(message).with_hint("SELECT * gives whole records"));
-            }
-            None => self.options.check(Some(kind))?,
-        }
-        if format == BIGWIG {
-            (columns.added, columns.lost) = (Vec::new(), Vec::new());
-            columns.read = ["chrom", "start", "end", "score"]
-                .iter()
-                .flat_map(|name| plan.schema().index_of(name))
-                .collect();
-        }
-        if kind == TableKind::Alignments && columns.added.iter().any(|tag| tag == "RG") {
-            let message = "the tag RG is written from the column `read_group`";
-            return Err(QueryError::invalid(message).with_hint("write REPLACE (… AS read_group)"));
-        }
+        let Some(mut columns) = self.columns(&plan, (format, kind), takes_any_rows)? else { return Ok(None) };
         let origins = self.origins(&plan, kind).await?;
         let may_be_rows = takes_any_rows
             && (origins.files.is_empty()
@@ -188,6 +192,8 @@ impl Planner<'_> {
         columns.added.retain(is_not_partition);
         columns.lost.retain(is_not_partition);
         self.warn_of(&columns, format)?;
+        let definitions = self.definitions(&plan, &columns.added, kind).await?;
+        plan.follow_alleles(&definitions)?;
         let arrangement = Arrangement {
             columns: &columns.read,
             source: self.options.source.as_deref(),
@@ -202,7 +208,7 @@ impl Planner<'_> {
             self.arrange(&executor, &plan, arrangement, (&origins, keeps_its_order)).await?;
         let records = Records {
             format,
-            definitions: self.definitions(&plan, &columns.added, kind).await?,
+            definitions,
             added: columns.added,
             origins,
             is_sorted,
@@ -215,6 +221,51 @@ impl Planner<'_> {
             plan,
         };
         Ok(Some((prepared, records)))
+    }
+
+    /// Sorts out the columns of a plan; `None` if they are no records, and the file `takes_any_rows`.
+    fn columns(
+        &self,
+        plan: &RecordPlan,
+        (format, kind): (RecordFormat, TableKind),
+        takes_any_rows: bool,
+    ) -> Result<Option<ColumnUse>, QueryError> {
+        let mut columns = format.columns(plan.schema(), &plan.unchanged);
+        // A position is enough for a bigWig or bigBed, as for GFF3.
+        let like = if self.target.big.is_some() || format == TRACK {
+            RecordFormat::Features(FeatureFormat::Gff3)
+        } else {
+            format
+        };
+        match like.missing(plan.schema()) {
+            missing if takes_any_rows && (missing.is_some() || !columns.lost.is_empty()) => return Ok(None),
+            Some(missing) => {
+                let name = if self.target.sources.is_some() { "the table" } else { format.name() };
+                let message =
+                    format!("{name} needs the columns {}: no `{missing}`", like.needed().join(", "));
+                let other =
+                    plan.schema().fields().iter().find(|field| field.name().eq_ignore_ascii_case(missing));
+                let hint = other.map(|field| {
+                    format!("the case of the name differs: write \"{}\" AS \"{missing}\"", field.name())
+                });
+                return Err(QueryError::invalid(message)
+                    .with_hint(hint.as_deref().unwrap_or("SELECT * gives whole records")));
+            }
+            None => self.options.check(Some(kind))?,
+        }
+        if format == TRACK {
+            columns.lost.append(&mut columns.added);
+            columns.lost.retain(|_| self.target.big.is_none());
+            columns.read = ["chrom", "start", "end", "score"]
+                .iter()
+                .flat_map(|name| plan.schema().index_of(name))
+                .collect();
+        }
+        if kind == TableKind::Alignments && columns.added.iter().any(|tag| tag == "RG") {
+            let message = "the tag RG is written from the column `read_group`";
+            return Err(QueryError::invalid(message).with_hint("write REPLACE (… AS read_group)"));
+        }
+        Ok(Some(columns))
     }
 
     /// Plans the rows in their order for the file; also returns whether that is by coordinates.
@@ -256,6 +307,9 @@ impl Planner<'_> {
         }
         if let [_, Some(names)] = &plan.selected {
             origins.narrow(|source| source.samples.iter().any(|sample| names.contains(sample)));
+        }
+        if plan.is_lifted() {
+            origins.forget_assembly();
         }
         // A copied table has the contigs of the one that it was made of.
         let copied =
@@ -321,6 +375,7 @@ impl Planner<'_> {
             RecordFormat::Alignments => {
                 "a column with a name of two characters becomes a tag, as in AS \"XN\""
             }
+            TRACK => "PARTITION_BY writes a track for each value of a column",
             _ => "a column of single values or lists is written if AS gives it a plain name of its own",
         };
         let warning = Warning::new(WarningCode::NotWritten, message).with_hint(hint);

@@ -43,6 +43,7 @@ impl Distinct {
 #[derive(Default)]
 pub(super) struct Seen {
     pub(super) rows: usize,
+    pub(super) genes: std::sync::Arc<genomdb_formats::Genes>,
     pub(super) sources: Distinct,
     pub(super) contigs: Distinct,
     pub(super) filters: Distinct,

@@ -13,7 +13,7 @@ use arrow::{
 };
 use datafusion::execution::SendableRecordBatchStream;
 use futures::StreamExt as _;
-use genomdb_formats::RecordFormat;
+use genomdb_formats::{Genes, RecordFormat};
 use genomdb_genome::schema::ROW_SOURCE;
 use genomdb_loader::{CancelToken, LoadError};
 use genomdb_planner::{PARTITION, Warning, WarningCode, Warnings};
@@ -24,7 +24,7 @@ use super::{
     file::{OpenFile, Piece},
     indexes_of,
     layout::{Layout, Records},
-    partition::{Names, divide},
+    partition::{Names, divide, with_renamed_groups},
     refused,
     seen::Seen,
     spool::{Batches, Spool},
@@ -90,14 +90,12 @@ impl Sink {
                 let warnings = self.target.sources.is_none().then(|| self.warnings.clone());
                 rows = Box::new(rows.map(move |batch| with_records(batch?, warnings.as_ref())));
             }
-            let mut ahead = Spool::new(&self.spill_folder);
-            while !records.is_settled(&seen, self.target.ending == "bcf")
-                && let Some(batch) = rows.next().transpose()?
-            {
-                seen.add(&batch)?;
-                ahead.push(batch)?;
-            }
-            records.settle(&seen)?;
+            let ahead = read_ahead(
+                records,
+                (&mut rows, &mut seen),
+                (&self.target, &self.options),
+                &self.spill_folder,
+            )?;
             if records.format == RecordFormat::Alignments
                 && let Some(sample) = records.sample_without_group(&seen)
             {
@@ -106,7 +104,10 @@ impl Sink {
                 let warning = Warning::new(WarningCode::NotWritten, message);
                 self.warnings.report(warning.with_hint("give `read_group` a value, too"))?;
             }
-            rows = Box::new(ahead.into_batches()?.chain(rows));
+            let renamed = records.renamed_groups(&seen, &self.options)?;
+            rows = Box::new(
+                ahead.into_batches()?.chain(rows).map(move |batch| with_renamed_groups(batch?, &renamed)),
+            );
         }
         let (open, pending) = (Vec::new(), VecDeque::new());
         let names = Names::new(&self.target.path);
@@ -146,6 +147,30 @@ impl Sink {
         }
         Ok(files.written)
     }
+}
+
+/// Reads rows until the header is known; returns them.
+fn read_ahead(
+    records: &mut Records,
+    (rows, seen): (&mut Batches<'_>, &mut Seen),
+    (target, options): (&Target, &Options),
+    spill_folder: &std::path::Path,
+) -> Result<Spool, QueryError> {
+    let (mut ahead, reader) = (Spool::new(spill_folder), records.reader_of_genes());
+    let mut genes = if records.plan.has_all_records() && options.partition.is_none() {
+        Genes::of_whole_files()
+    } else {
+        Genes::default()
+    };
+    while !records.is_settled(seen, target.ending == "bcf")
+        && let Some(batch) = rows.next().transpose()?
+    {
+        seen.add(&batch)?;
+        reader.iter().try_for_each(|reader| genes.add(reader, &batch)).map_err(refused)?;
+        ahead.push(batch)?;
+    }
+    seen.genes = Arc::new(genes);
+    records.settle(seen).map(|()| ahead)
 }
 
 /// Reports the values that the format cannot hold.

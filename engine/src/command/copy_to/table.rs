@@ -49,7 +49,7 @@ impl Sources {
         let format = match &layout.encoder {
             Encoder::Alignments(_) => Format::Bam,
             Encoder::Variants(_) => Format::Vcf,
-            Encoder::Features(encoder) => Format::Features(encoder.format),
+            Encoder::Features(encoder, _) => Format::Features(encoder.format),
         };
         // Without read groups, no header holds the sample that was named at the load.
         let origin =

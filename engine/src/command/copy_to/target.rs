@@ -122,6 +122,16 @@ impl Target {
         })
     }
 
+    pub(super) fn is_bedgraph(&self) -> bool {
+        self.big.is_none()
+            && self.kind.is_some_and(|kind| kind.format.features() == Some(FeatureFormat::BedGraph))
+    }
+
+    /// Whether the header keeps its notes, because it is not written as it is (NOTE-1).
+    pub(super) const fn takes_notes(&self) -> bool {
+        self.is_plink || self.sources.is_some()
+    }
+
     /// Returns the format of rows of any columns.
     pub(super) fn format(&self) -> Result<Format, QueryError> {
         // The option FORMAT may have given an ending that the path lacks.

@@ -2,7 +2,7 @@
 
 use genomdb_grammar::{Span, ast::Name};
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
-use genomdb_loader::{CancelToken, Export, ExportError, SourceForm, write_source};
+use genomdb_loader::{CancelToken, Export, ExportError, SourceForm, write_with_notes};
 
 use super::{Options, Working, cram_options, failed, finish, indexes_of, target::Target};
 use crate::{
@@ -50,12 +50,19 @@ pub(super) async fn begin(
         file.index_sequences();
     }
     let (storage, config) = (context.node.storage().clone(), context.node.loader_config());
-    let cancel = CancelToken::new();
+    let (cancel, has_notes) = (CancelToken::new(), target.takes_notes());
     file.stop_with(&cancel);
     let (watched, index, source) = (cancel.clone(), options.index, source.name.clone());
     let work = tokio::task::spawn_blocking(move || {
         let place = (dataset.as_str(), table.as_str(), source.as_str());
-        let written = write_source(&storage, pin.catalog(), place, &export, (&config, &watched), &mut file);
+        let written = write_with_notes(
+            &storage,
+            pin.catalog(),
+            place,
+            (&export, has_notes),
+            (&config, &watched),
+            &mut file,
+        );
         let written = written.map_err(|error| match error {
             ExportError::Read(error) => QueryError::from(error),
             ExportError::Write(error) => failed(error),

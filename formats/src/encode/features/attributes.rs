@@ -3,7 +3,7 @@
 use std::io::Write as _;
 
 use arrow_array::RecordBatch;
-use genomdb_genome::feature::FeatureFormat;
+use genomdb_genome::feature::{FeatureFormat, attribute};
 
 use crate::{
     Fault,
@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Keys and values in their order.
-type Pairs = Vec<(String, String)>;
+pub(super) type Pairs = Vec<(String, String)>;
 
 /// The attributes of a batch.
 pub(super) struct Attributes {
@@ -35,61 +35,22 @@ impl Attributes {
         Ok(Self { are_spelled, maps: maps.transpose()?, added: layout.added_cells(batch)? })
     }
 
-    /// Returns the attributes of a row with a name and a type; `line` has the format and the attributes of its line.
-    pub(super) fn text(
-        &self,
-        row: usize,
-        format: FeatureFormat,
-        (name, kind): (&[u8], &[u8]),
-        line: Option<(FeatureFormat, &[u8])>,
-    ) -> Result<Vec<u8>, Fault> {
-        let mut spelled = Pairs::new();
-        if let Some((source, text)) = line.filter(|(_, text)| *text != b".") {
-            source.attributes(&String::from_utf8_lossy(text), |key, value| {
-                spelled.push((key.into(), value.into()))
-            });
-        }
+    /// Returns the attributes of a row with a name, whose line has the `spelled` ones.
+    pub(super) fn pairs(&self, row: usize, format: FeatureFormat, name: &[u8], spelled: &Pairs) -> Pairs {
         let mut pairs = if self.are_spelled { spelled.clone() } else { Pairs::new() };
         if let Some((maps, values)) = &self.maps {
             maps.entries(row).for_each(|entry| push(maps.keys.value(entry), (values, entry), &mut pairs));
         }
-        let own = line.filter(|(source, _)| *source == format).map(|(_, text)| text);
-        match format {
-            FeatureFormat::IntervalList => return Ok(Vec::new()),
-            FeatureFormat::Paf => {
-                let reason = "PAF needs the unchanged attributes of a PAF record";
-                let own = own.filter(|_| pairs == spelled);
-                return own.map(<[u8]>::to_vec).ok_or_else(|| Fault::new("attributes", reason));
-            }
-            _ => {}
-        }
-        if !format.is_bed() {
-            for (key, cells) in &self.added {
-                pairs.retain(|(known, _)| known != key);
-                if !cells.is_missing(row) {
-                    push(key, (cells, row), &mut pairs);
-                }
-            }
-            if name != b"." && value(&pairs, "Name").is_none() {
-                pairs.push(("Name".to_owned(), String::from_utf8_lossy(name).into_owned()));
-            }
-            if own.is_none() {
-                link(format, kind, &mut pairs)?;
+        for (key, cells) in self.added.iter().filter(|_| format.is_gff()) {
+            pairs.retain(|(known, _)| known != key);
+            if !cells.is_missing(row) {
+                push(key, (cells, row), &mut pairs);
             }
         }
-        // The text of the line stays, as long as the row begins with all of its attributes.
-        let (mut out, new) = match own.zip(pairs.strip_prefix(spelled.as_slice())) {
-            Some((text, [])) => return Ok(text.to_vec()),
-            Some((text, new)) if !spelled.is_empty() && !format.is_bed() => (ended(text, format), new),
-            _ => (Vec::new(), pairs.as_slice()),
-        };
-        match format {
-            FeatureFormat::Gff3 => put_gff3(new, &mut out),
-            FeatureFormat::Gtf => put_gtf(new, &mut out)?,
-            _ => put_bed(new, &mut out)?,
+        if format.is_gff() && name != b"." && attribute(&pairs, "Name").is_none() {
+            pairs.push(("Name".to_owned(), String::from_utf8_lossy(name).into_owned()));
         }
-        out.extend((out.is_empty() && !format.is_bed()).then_some(b'.'));
-        Ok(out)
+        pairs
     }
 
     /// Appends the added columns of a BED line.
@@ -116,30 +77,36 @@ fn push(key: &str, (cells, row): (&Cells, usize), pairs: &mut Pairs) {
     }
 }
 
-fn value<'a>(pairs: &'a Pairs, key: &str) -> Option<&'a String> {
-    pairs.iter().find(|(known, _)| known == key).map(|(_, value)| value)
-}
-
-/// Gives a feature of another format the attributes by which this one links genes, transcripts and their parts.
-fn link(format: FeatureFormat, kind: &[u8], pairs: &mut Pairs) -> Result<(), Fault> {
-    let [gene, transcript] = ["gene_id", "transcript_id"].map(|key| value(pairs, key).cloned());
-    if format == FeatureFormat::Gtf {
-        let reason = "GTF needs the attribute `gene_id`; add a column of that name";
-        return gene.map(|_| ()).ok_or_else(|| Fault::new("attributes", reason));
+/// Returns attributes as text. Their line has the `spelled` ones, and their `own` text if it is of this format.
+pub(super) fn text(
+    pairs: &Pairs,
+    format: FeatureFormat,
+    (spelled, own): (&Pairs, Option<&[u8]>),
+) -> Result<Vec<u8>, Fault> {
+    match format {
+        FeatureFormat::IntervalList => return Ok(Vec::new()),
+        FeatureFormat::Paf => {
+            let reason = "PAF needs the unchanged attributes of a PAF record";
+            return own
+                .filter(|_| pairs == spelled)
+                .map(<[u8]>::to_vec)
+                .ok_or_else(|| Fault::new("attributes", reason));
+        }
+        _ => {}
     }
-    if value(pairs, "ID").or(value(pairs, "Parent")).is_none() {
-        let (id, parent) = match kind {
-            b"gene" => (gene, None),
-            b"transcript" | b"mRNA" => (transcript, gene),
-            _ => (None, transcript),
-        };
-        let links = [("ID", id), ("Parent", parent)].into_iter();
-        pairs.splice(
-            ..0,
-            links.filter_map(|(key, value)| Some((key.to_owned(), value.filter(|id| !id.is_empty())?))),
-        );
+    // The text of the line stays, as long as the row begins with all of its attributes.
+    let (mut out, new) = match own.zip(pairs.strip_prefix(spelled.as_slice())) {
+        Some((text, [])) => return Ok(text.to_vec()),
+        Some((text, new)) if !spelled.is_empty() && !format.is_bed() => (ended(text, format), new),
+        _ => (Vec::new(), pairs.as_slice()),
+    };
+    match format {
+        FeatureFormat::Gff3 => put_gff3(new, &mut out),
+        FeatureFormat::Gtf => put_gtf(new, &mut out)?,
+        _ => put_bed(new, &mut out)?,
     }
-    Ok(())
+    out.extend((out.is_empty() && !format.is_bed()).then_some(b'.'));
+    Ok(out)
 }
 
 /// Returns attributes to which more can be appended.

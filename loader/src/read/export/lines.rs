@@ -12,6 +12,7 @@ use genomdb_formats::{
 use genomdb_genome::{
     Contigs, Line, LineHead, Lines,
     feature::{FeatureFormat, FeatureTexts},
+    notes::without_notes,
     variant::{Calls, Section},
 };
 use genomdb_layout::{
@@ -29,7 +30,7 @@ use crate::{
 pub(super) fn write(
     stored: Stored,
     (table, summary): (&TableEntry, &SourceSummary),
-    Export { form, has_index, samples, has_program, .. }: &Export,
+    (Export { form, has_index, samples, has_program, .. }, has_notes): (&Export, bool),
     (config, cancel): (&Config, &CancelToken),
     output: &mut dyn Write,
 ) -> Result<Option<Beside>, ExportError> {
@@ -40,6 +41,7 @@ pub(super) fn write(
         entry.header.splitn(if table.kind == TableKind::Variants { 1 } else { 2 }, |&byte| byte == 0);
     let format = indexed(summary, matches!(form, SourceForm::Bcf));
     let header = named_header(table.kind, summary, around.next().unwrap_or_default());
+    let header = if has_notes { header.as_ref().into() } else { without_notes(&header) };
     let file = LineFile {
         format,
         header: &header,

@@ -1,8 +1,10 @@
 //! The header and the encoder of a file of alignments.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use genomdb_formats::{AlignmentEncoder, AlignmentHeader, RowLayout, with_read_groups};
+use genomdb_formats::{
+    AlignmentEncoder, AlignmentHeader, RecordFormat, Renames, RowLayout, with_read_groups,
+};
 
 use super::{Encoder, Options, Origin, Records, Seen, refused};
 use crate::QueryError;
@@ -21,6 +23,27 @@ impl Records {
         (options, value): (&Options, Option<&str>),
         rows: RowLayout,
     ) -> Result<(Vec<u8>, Encoder), QueryError> {
+        let (text, renames) = self.merged_header((files, seen), (options, value))?;
+        Ok((text, Encoder::Alignments(AlignmentEncoder::new(rows, renames))))
+    }
+
+    /// Returns the new IDs of each source's read groups, if these divide the rows.
+    pub(in super::super) fn renamed_groups(
+        &self,
+        seen: &Seen,
+        options: &Options,
+    ) -> Result<HashMap<String, Renames>, QueryError> {
+        if self.format != RecordFormat::Alignments || options.partition.as_deref() != Some("read_group") {
+            return Ok(HashMap::new());
+        }
+        Ok(self.merged_header((&Vec::from_iter(&self.origins.files), seen), (options, None))?.1)
+    }
+
+    fn merged_header(
+        &self,
+        (files, seen): (&[&Origin], &Seen),
+        (options, value): (&Options, Option<&str>),
+    ) -> Result<(Vec<u8>, HashMap<String, Renames>), QueryError> {
         let of_rows = seen.read_groups.iter().map(|(source, ..)| source.as_deref());
         let is_own =
             |source: &Option<&str>| options.partition.as_deref() != Some("source") || *source == value;
@@ -57,7 +80,7 @@ impl Records {
         }
         let renames =
             sources.iter().map(|source| source.name.unwrap_or_default().to_owned()).zip(renames).collect();
-        Ok((text, Encoder::Alignments(AlignmentEncoder::new(rows, renames))))
+        Ok((text, renames))
     }
 
     /// Returns the header of a source, with the read groups and samples of the rows if a query has changed these.

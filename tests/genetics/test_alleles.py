@@ -1,0 +1,192 @@
+"""ALLELE-1: the values of an allele follow it through a split, a merge, a normalisation, a join and DROP SAMPLE."""
+
+import pytest
+
+CSQ = "INFO/CSQ,.,String,Format:Allele|Consequence|ALLELE_NUM"
+END = "INFO/END,1,Integer"
+LOCAL = "FORMAT/LAA,.,Integer FORMAT/LAD,.,Integer FORMAT/LPL,LG,Integer"
+
+
+def short(records):
+    """Returns POS, REF, ALT, INFO and the calls."""
+    return [" ".join([row[1], *row[3:5], row[7], *row[9:]]) for row in map(str.split, records)]
+
+
+@pytest.mark.parametrize(
+    ("definition", "both", "first", "second"),
+    [
+        (CSQ, "TA|syn|1,C|stop|2", "TA|syn|1", "-|stop|1"),
+        ("INFO/ANN,.,String,Parts:Allele|Annotation", "C|stop,TA|syn", "TA|syn", "C|stop"),
+        ("INFO/BCSQ,.,String,Format:Consequence|dna_change", "syn|9C>T,stop|9CA>C", "syn|9C>T", "stop|9CA>C"),
+        ("INFO/AS_SB_TABLE,1,String", "9,8|1,2|3,4", "9,8|1,2", "9,8|3,4"),
+        ("INFO/AS_FilterStatus,A,String", "SITE|weak,strand", "SITE", "weak,strand"),
+        ("INFO/SVLEN,.,Integer", "0,-1", "0", "-1"),
+        ("INFO/CIPOS,.,Integer", "-1,1,-2,2", "-1,1", "-2,2"),
+    ],
+)
+def test_a_field_follows_a_split_and_a_withdrawal(here, definition, both, first, second):
+    key = definition[5:].partition(",")[0]
+    here.vcf("v.vcf", "a b", f"1 9 CA TA,C {key}={both} GT 0/1 0/2", fields=definition)
+    split = here.export("FROM split_multiallelic('v.vcf')", "s.vcf")
+    assert short(split) == [f"9 CA TA {key}={first} 0/1 0/0", f"9 CA C {key}={second} 0/0 0/1"]
+    here.rows("COPY v FROM 'v.vcf'; DROP SAMPLE 'a' FROM v; COPY v TO 'd.vcf'")
+    assert short(here.records("d.vcf")) == [f"9 CA C {key}={second} 0/1"]
+
+
+def test_a_merge_keeps_the_annotation_of_each_allele(here):
+    fields = f"{CSQ} INFO/AS_SB_TABLE,1,String"
+    here.vcf("a.vcf", "a", "1 9 C CT CSQ=T|shift|1;AS_SB_TABLE=5,5|1,2 GT 0/1", fields=fields)
+    here.vcf("b.vcf", "b", "1 9 C T,CT CSQ=T|stop|1,CT|shift|2;AS_SB_TABLE=5,5|3,4|0,0 GT 1/2", fields=fields)
+    here.shell("genomdb load a.vcf b.vcf")
+    assert short(here.export("FROM cohort(variants)", "o.vcf")) == [
+        "9 C CT,T CSQ=CT|shift|1,T|stop|2;AS_SB_TABLE=5,5|1,2|3,4 0/1 2/1"
+    ]
+    query = "SELECT c.alt, c.Consequence FROM split_multiallelic(cohort(variants)) v, UNNEST(consequences(v)) AS c ORDER BY 1"
+    assert here.rows(query) == [["CT", "shift"], ["T", "stop"]]
+
+
+def test_the_entry_of_another_allele_has_no_alt(here):
+    here.vcf("v.vcf", "", "1 9 C A CSQ=A|syn|1,T|stop|2", fields=CSQ)
+    assert here.values("SELECT c.alt FROM 'v.vcf' v, UNNEST(consequences(v)) AS c") == ["A", None]
+
+
+def test_local_alleles_follow(here):
+    here.vcf("a.vcf", "a", "1 9 A G . GT:LAA:LAD:LPL 0/1:1:10,11:5,0,6", fields=LOCAL)
+    here.vcf("b.vcf", "b", "1 9 A T,G . GT:LAA:LAD:LPL 1/2:1,2:1,20,21:0,1,2,3,4,5", fields=LOCAL)
+    here.shell("genomdb load a.vcf b.vcf")
+    assert short(here.export("FROM cohort(variants)", "o.vcf")) == [
+        "9 A G,T . 0/1:1:10,11:5,0,6 2/1:1,2:1,21,20:0,3,5,1,4,2"
+    ]
+    assert (
+        short(here.export("FROM split_multiallelic('o.vcf')", "s.vcf"))[1]
+        == "9 A T . 0/0:.:10:5 1/0:1:1,20:0,1,2"
+    )
+
+
+def test_likelihoods_of_a_tetraploid_follow(here):
+    likelihoods = ",".join(str(10 * g + 100 * t) for t in range(5) for g in range(5 - t))
+    here.vcf("v.vcf", "a", f"1 9 A G,T . GT:PL 0/1/2/2:{likelihoods}", fields="FORMAT/PL,G,Integer")
+    assert short(here.export("FROM split_multiallelic('v.vcf')", "o.vcf")) == [
+        "9 A G . 0/1/0/0:0,10,20,30,40",
+        "9 A T . 0/0/1/1:0,100,200,300,400",
+    ]
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "SELECT v.*, k.info.AF FROM 'v.vcf' v JOIN 'k.vcf' k ON v.variant MATCHES k.variant",
+        """WITH k AS (SELECT chrom, start, "end", ref, alt, info.AF AS "AF" FROM 'k.vcf'),
+           j AS (SELECT v.*, k."AF" FROM 'v.vcf' v LEFT JOIN k ON v.variant MATCHES k.variant) FROM j WHERE pos > 1""",
+    ],
+)
+def test_a_joined_field_is_written_for_the_alleles_of_its_row(here, query):
+    here.vcf("k.vcf", "", "1 9 C G,T AF=0.3,0.001", "1 20 CA C,TA AF=0.1,0.2", fields="INFO/AF,A,Float")
+    here.vcf("v.vcf", "", "1 9 C T,G .", "1 20 C A,T .")
+    assert short(here.export(query, "o.vcf")) == ["9 C T,G AF=0.001,0.3", "20 C A,T AF=.,0.2"]
+    assert "[other_allele]" in here.warnings
+
+
+def test_an_allele_has_one_row(here):
+    here.vcf("a.vcf", "a", "1 9 A G,AT . GT 1/2", "1 20 A C . GT 0/1", "1 20 A G . GT 1/0")
+    here.vcf("b.vcf", "b", "1 9 A AT . GT 0/1", "1 20 A G,C . GT 1/2")
+    here.shell("genomdb load a.vcf b.vcf")
+    assert short(here.export("FROM cohort(variants)", "o.vcf")) == [
+        "9 A G,AT . 1/2 0/2",
+        "20 A C . 0/1 0/1",
+        "20 A G . 1/0 1/0",
+    ]
+
+
+def test_n_in_ref_is_any_base(here):
+    here.vcf(
+        "a.vcf", "a", "1 9 N <DEL> END=50 GT 0/1", "1 9 T T[1:70[ . GT 0/1", "1 60 N NU . GT 0/1", fields=END
+    )
+    here.vcf(
+        "b.vcf", "b", "1 9 T <DEL> END=50 GT 0/1", "1 9 T T[1:70[ . GT 0/1", "1 60 G GT . GT 0/1", fields=END
+    )
+    here.shell("genomdb load a.vcf b.vcf")
+    assert here.rows("SELECT ref, allele_count(genotypes) FROM cohort(variants)") == [
+        ["T", 2],
+        ["T", 2],
+        ["G", 2],
+    ]
+
+
+def test_structural_variants_stay_apart_and_keep_their_ends(here):
+    fields = "INFO/SVLEN,A,Integer INFO/CN,A,Float"
+    here.vcf(
+        "a.vcf",
+        "a",
+        "1 9 T <CNV:TR> SVLEN=30;CN=2 GT 0/1",
+        "1 100 A <DEL>,<DEL> SVLEN=50,80 GT 1/2",
+        fields=fields,
+        version="4.4",
+    )
+    here.vcf(
+        "b.vcf",
+        "b",
+        "1 9 T <CNV:TR> SVLEN=30;CN=9 GT 0/1",
+        "1 100 A <DEL> SVLEN=50 GT 1/1",
+        fields=fields,
+        version="4.4",
+    )
+    here.shell("genomdb load a.vcf b.vcf")
+    rows = here.rows('SELECT "end", info.CN, allele_count(genotypes) FROM cohort(variants)')
+    assert rows == [[39, [2], 1], [39, [9], 1], [150, None, 3], [180, None, 1]]
+    assert here.values("SELECT a.pos FROM 'a.vcf' a JOIN 'b.vcf' b ON a.variant MATCHES b.variant") == [100]
+    assert here.values("SELECT \"end\" FROM split_multiallelic('a.vcf')") == [39, 150, 180]
+    for table in ["cohort(variants)", "split_multiallelic('a.vcf')"]:
+        here.export(f"SELECT chrom, pos, ref, alt FROM {table} WHERE pos = 100", "o.vcf")
+        assert here.shell("bcftools query -f '%INFO/END ' o.vcf") == "150 180 "
+
+
+def test_the_end_of_a_breakend_is_no_extent(here):
+    here.vcf("v.vcf", "a", "1 9 A A]2:800] END=800 GT 0/1", "1 20 C <DEL> END=30 GT 0/1", fields=END)
+    assert here.values("SELECT \"end\", info.END FROM cohort('v.vcf')") == [9, 800, 30, 30]
+    assert here.values("SELECT pos FROM 'v.vcf' WHERE interval INTERSECTS '1:25-900'") == [20]
+
+
+@pytest.mark.parametrize("condition", ["pos = 12", "ref = 'C'"])
+def test_no_sample_is_reference_within_its_own_variant(here, condition):
+    for name, record in zip(
+        "abcde",
+        [
+            "12 C T . GT 1/1",
+            "10 GAC AAT . GT 1/1",
+            "11 ACG A . GT 0/1",
+            "11 ACG TCA . GT 1/1",
+            "11 AC A . GT 0/0",
+        ],
+        strict=True,
+    ):
+        here.vcf(f"{name}.vcf", name, f"1 {record}")
+    here.shell("genomdb load ?.vcf")
+    records = here.export(f"FROM cohort(variants, absent => 'reference') WHERE {condition}", "out.vcf")
+    assert short(records) == ["12 C T . 1/1 ./. 0/. 0/0 0/0"]
+
+
+def test_normalize(here):
+    here.write("r.fa", ">1", "GCGYAAAATGCRTACG")
+    here.vcf(
+        "v.vcf",
+        "a",
+        "1 7 AA A,<NON_REF> END=8 GT 0/1",
+        "1 12 AT A . GT 0/1",
+        "1 14 ACG TCA,ACA . GT 1|2",
+        fields=END,
+    )
+    records = short(here.export("FROM normalize('v.vcf', reference => 'r.fa', split_mnvs => true)", "o.vcf"))
+    assert records == ["4 CA C,<NON_REF> END=5 0/1", "12 AT A . 0/1", "14 A T . 1|0", "16 G A . 1|1"]
+
+
+def test_uracil_in_a_read_is_thymine(here):
+    here.write("r.sam", "@HD VN:1.6", "r 4 * 0 0 * * 0 0 AUGGCu IIIIII")
+    assert here.values("SELECT seq FROM 'r.sam'") == ["ATGGCT"]
+
+
+def test_columns_in_capitals_become_a_vcf(here):
+    here.write("t.tsv", "REGION POS REF ALT", "virus 50 C T")
+    assert short(here.export("SELECT region AS chrom, pos, ref, [alt] AS alt FROM 't.tsv'", "o.vcf")) == [
+        "50 C T ."
+    ]
