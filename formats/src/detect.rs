@@ -293,6 +293,8 @@ fn is_sam_record_start(line: &[u8], cut_off: bool) -> bool {
     match fields.as_slice() {
         // The strand of a BED12 whose names are numbers.
         [_, _, _, _, _, b"+" | b"-" | b".", ..] => false,
+        // BLAST has counts in place of CIGAR and SEQ.
+        [_, _, _, _, _, gaps, _, _, _, end, ..] if number(gaps) && number(end) => false,
         [_, flag, _, position, mapping_quality, _, _, mate_position, template_length, _, rest @ ..] => {
             let template_length = template_length.strip_prefix(b"-").unwrap_or(template_length);
             (cut_off || !rest.is_empty())

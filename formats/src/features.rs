@@ -24,7 +24,7 @@ use crate::{
 };
 
 pub(crate) use detect::{format_of, is_interval_list};
-pub(crate) use line::{contig, interval_of};
+pub(crate) use line::contig;
 pub use line::{put_line, texts};
 pub use survey::{Survey, feature_header};
 use wiggle::Steps;

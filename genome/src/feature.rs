@@ -6,7 +6,7 @@ mod parts;
 use std::borrow::Cow;
 
 pub use gene_model::GeneModel;
-pub use parts::{DEPENDENT_ATTRIBUTES, IntervalChange, attribute, set_attribute};
+pub use parts::{DEPENDENT_ATTRIBUTES, IntervalChange, attribute, blocks, set_attribute};
 
 /// A format of features.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

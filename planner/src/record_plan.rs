@@ -91,6 +91,7 @@ impl RecordPlan {
         for_file: &dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
     ) -> Result<Self> {
         let Bound { plan: query, metadata, is_ordered, .. } = bound;
+        let query = crate::table_functions::with_parts(query)?;
         let (tables, unchanged, info_fields) = Default::default();
         let carrying = query.clone();
         let (selected, is_of_calls) = ([None, None], false);

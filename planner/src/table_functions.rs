@@ -31,6 +31,7 @@ use arguments::Arguments;
 pub(crate) use calls::CALLS;
 pub use cohort::with_cohort_filters;
 pub(crate) use contigs::contigs_of;
+pub(crate) use dependents::with_parts;
 pub use descriptor::{Descriptor, Division};
 pub(crate) use liftover::is_lifted;
 pub use list::Kernel;

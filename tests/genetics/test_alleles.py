@@ -190,3 +190,34 @@ def test_columns_in_capitals_become_a_vcf(here):
     assert short(here.export("SELECT region AS chrom, pos, ref, [alt] AS alt FROM 't.tsv'", "o.vcf")) == [
         "50 C T ."
     ]
+
+
+@pytest.mark.parametrize("splits", ["false", "true"])
+def test_bcsq_follows_a_normalisation(here, splits):
+    here.write("r.fa", ">1", "GGTTATC")
+    here.vcf(
+        "v.vcf",
+        "",
+        "1 3 TTAT CTAT,TAT BCSQ=missense|3TTAT>CTAT,shift|3TTAT>TAT",
+        fields="INFO/BCSQ,.,String,Format:Consequence|dna_change",
+    )
+    table = f"split_multiallelic(normalize('v.vcf', reference => 'r.fa', split_mnvs => {splits}))"
+    query = f"SELECT variant_type(v.ref, v.alt), c.Consequence FROM {table} v, UNNEST(consequences(v)) AS c ORDER BY 1"
+    assert here.rows(query) == [["deletion", "shift"], ["snv", "missense"]]
+
+
+def test_a_withdrawal_shortens_a_structural_variant(here):
+    here.vcf(
+        "v.vcf",
+        "a b",
+        "1 100 A <DEL>,<DUP> END=600;SVLEN=100,500 GT 0/1 0/2",
+        fields=f"{END} INFO/SVLEN,A,Integer",
+    )
+    here.rows("COPY v FROM 'v.vcf'; DROP SAMPLE 'b' FROM v")
+    assert here.values('SELECT "end", info.END FROM v') == [200, 200]
+
+
+def test_a_duplicate_within_a_file_is_reported(here):
+    here.vcf("v.vcf", "a", "1 9 A G . GT 0/1", "1 9 AC GC . GT 1/1")
+    assert here.values("SELECT allele_count(genotypes) FROM cohort('v.vcf')") == [1, 2]
+    assert "that one file has twice: 1" in here.warnings

@@ -122,6 +122,10 @@ FUNCTIONS = {
     "slop": ("FROM slop({}, left => 4, right => 2)", "paf vcf sam"),
     "flank": ("FROM flank({}, 2)", "paf vcf sam"),
     "replace": ('SELECT * REPLACE ("end" + 2 AS "end") FROM {}', "paf vcf sam"),
+    "replaced twice": (
+        'WITH w AS MATERIALIZED (SELECT * REPLACE ("end" + 2 AS "end") FROM {}) FROM slop((FROM w UNION FROM w), 1)',
+        "paf vcf sam",
+    ),
     "liftover": (
         "SELECT * EXCLUDE (original, unmapped) FROM liftover({}, 'c.chain', reference => 'new.fa') WHERE unmapped IS NULL",
         "sam interval_list",
@@ -244,13 +248,14 @@ def test_liftover_of_variants(here):
     ]
     swapped, same = "AF=0.3 GT:AD:PL 0/0:9,2:0,9,90", "AF=0.7 GT:AD:PL 1/1:2,9:90,9,0"
     assert here.export(
-        f"SELECT * EXCLUDE (original, unmapped) FROM {rows} WHERE unmapped IS NULL", "o.vcf"
+        f"SELECT * EXCLUDE (original, unmapped, swapped) FROM {rows} WHERE unmapped IS NULL", "o.vcf"
     ) == [
         f"1 3 . G A . . {swapped}",
         f"1 5 . GT G . . {swapped}",
         f"2 3 . AC A . . {same}",
         f"2 9 . T G . . {same}",
     ]
+    assert here.values(f"SELECT swapped FROM {rows} ORDER BY chrom") == [True] * 2 + [False] * 2 + [None] * 4
     assert "length=30" not in here.text("o.vcf")
     assert here.values(f"SELECT sum(allele_count(genotypes)) FROM {rows} WHERE chrom = '1'") == [0]
     assert "reference =>" in here.refusal("FROM liftover('v.vcf', 'c.chain')")
@@ -271,18 +276,30 @@ def test_a_lifted_track_has_no_old_lengths(here):
     assert "[ignored_score]" in here.warnings
 
 
+def test_a_shifted_feature_and_a_plain_copy(here):
+    here.write("a.bed", "1 10 30 g 0 + 12 28 0 2 5,5, 0,15,")
+    shifted = """SELECT DISTINCT * REPLACE (start + 100 AS start, "end" + 100 AS "end") FROM 'a.bed'"""
+    assert here.export(shifted, "o.bed") == ["1 110 130 g 0 + 112 128 0 2 5,5, 0,15,"]
+    here.rows("""CREATE TABLE t AS SELECT * REPLACE (40 AS "end"), {'a': 1} AS more FROM 'a.bed'""")
+    assert "blocks end at 30" in here.refusal("COPY (SELECT * EXCLUDE more FROM t) TO 'p.bed'")
+    here.write("a.bedpe", "1 1 5 1 7 9 pair 3 + -")
+    here.rows("CREATE TABLE u AS SELECT *, {'a': 1} AS more FROM 'a.bedpe'")
+    assert here.export("SELECT * EXCLUDE more FROM u", "o.bedpe") == here.records("a.bedpe")
+
+
 def test_depth_follows_a_changed_read(here):
     here.write("r.sam", "@SQ SN:1 LN:1000", "p 99 1 101 60 10M = 291 200 ACGTACGTAC *")
     here.write("primer.bed", "1 90 108")
     fragments = "(SELECT * REPLACE (start + tlen AS \"end\") FROM 'r.sam')"
     assert here.values(f"FROM depth({fragments})") == ["1", 100, 300, 1]
+    assert here.values(f"FROM depth(subtract({fragments}, 'primer.bed'))") == ["1", 108, 300, 1]
     assert "CIGAR 10M does not fit" in here.refusal(f"FROM pileup({fragments})")
     assert here.values("FROM depth(subtract('r.sam', 'primer.bed'))") == ["1", 108, 110, 1]
     assert here.values("SELECT pos, cigar FROM subtract('r.sam', 'primer.bed')") == [109, "8S2M"]
 
 
 @pytest.mark.parametrize(
-    "table", ["(FROM features WHERE type = 'CDS')", "(FROM 'p.gff3' WHERE type = 'CDS')", "genes"]
+    "table", ["(FROM features WHERE type = 'CDS')", "(FROM 'p.gff3' WHERE type = 'CDS')", "genes", "plain"]
 )
 def test_a_gene_across_the_origin(here, table):
     here.write("p.fa", ">1", "CCTGGTTAA" + "C" * 12 + "ATGGCTAAA")
@@ -296,6 +313,7 @@ def test_a_gene_across_the_origin(here, table):
     here.rows(
         "COPY features FROM 'p.gff3'; CREATE TABLE genes AS FROM features WHERE type = 'CDS'; COPY features TO 'o.gff3'"
     )
+    here.rows('CREATE TABLE plain AS SELECT chrom, start, "end", 1 AS n FROM genes')
     assert here.text("o.gff3") == here.text("p.gff3")
     for predicate in [
         "v.interval INTERSECTS f.interval",

@@ -23,7 +23,7 @@ def test_weights_of_the_other_strand_count_and_unused_ones_are_reported(here):
         "chr1 1 G A NA",
     )
     assert scores(here) == [9, 2]
-    for finding in ["other strand: 2", "other alleles: 1", "no call: 2", "position or ID: 1"]:
+    for finding in ["other strand: 2", "other alleles: 1", "no call: 2", "their key: 1"]:
         assert finding in here.warnings
 
 
@@ -76,7 +76,7 @@ def test_a_file_of_the_pgs_catalog(here):
     here.shell("gzip pgs.txt; genomdb load pgs.txt.gz --into w")
     assert "warning" not in here.warnings
     assert scores(here, weights="w") == [5, 2]
-    assert "position or ID: 1" in here.warnings
+    assert "their key: 1" in here.warnings
 
 
 @pytest.mark.parametrize("table", ["variants", "cohort(variants)", "split_multiallelic(cohort(variants))"])
@@ -106,3 +106,17 @@ def test_a_score_does_not_depend_on_other_gvcfs(here, table):
     assert scores(here, table, "'w.tsv', reference => 'r.fa'") == [22.5]
     here.shell("genomdb load b.vcf")
     assert scores(here, table, "'w.tsv', reference => 'r.fa'") == [22.5, 1]
+
+
+@pytest.mark.parametrize("table", ["'v.vcf'", "cohort('v.vcf')"])
+def test_a_weight_counts_within_an_mnv(here, table):
+    here.vcf("v.vcf", "a b", "1 3 CC GT,GC . GT 1/1 0/2")
+    here.write("w.tsv", COLUMNS, "1 3 G C 1", "1 4 C T 10")
+    assert scores(here, table) == [2, 21]
+
+
+def test_a_haploid_call_on_contig_23(here):
+    here.vcf("v.vcf", "a", "23 1 A G . GT:DS 1:2", fields="FORMAT/DS,A,Float", contigs="23:156040895")
+    here.write("w.tsv", COLUMNS, "X 1 G A 1")
+    assert "DS 2 does not fit a call of ploidy 1" in here.refusal("FROM polygenic_score('v.vcf', 'w.tsv')")
+    assert scores(here, weights="'w.tsv', dosages => false") == [1]

@@ -92,7 +92,7 @@ def test_gff3_becomes_gtf_by_its_parents(here):
         "gene ID=g;gene_id=G",
         "mRNA ID=a;Parent=g;transcript_id=A",
         "mRNA ID=b;Parent=g",
-        "gene ID=h",
+        'gene ID=h;Note="x"',
         "CDS ID=c;Parent=h",
     ]
     here.write("a.gff3", *(row.replace(" ", " 1 9 . + . ").join(["1 x ", ""]) for row in rows))
@@ -101,6 +101,7 @@ def test_gff3_becomes_gtf_by_its_parents(here):
         "SELECT concat_ws(' ', type, attributes['gene_id'], attributes['transcript_id']) FROM 'o.gtf'"
     )
     assert found == ["exon G A", "exon G b", "gene G", "mRNA G A", "mRNA G b", "gene h", "CDS h h"]
+    assert 'Note "%22x%22";' in here.text("o.gtf")
     assert "no row is the parent `a`" in here.refusal("COPY (FROM 'a.gff3' WHERE type = 'exon') TO 'o.gtf'")
 
 
@@ -108,6 +109,11 @@ def test_gff3_becomes_gtf_by_its_parents(here):
     ("command", "first"),
     [
         ("samtools coverage r.sam", ["1", "1", "1000", "1"]),
+        ("(samtools coverage -H r.sam; samtools coverage -H r.sam)", ["1", "1", "1000", "1"]),
+        (
+            "printf 'q %s 99.5 100 1 0 1 100 500 401 1e-50 180\\n' 1 2 | tr ' ' '\\t'",
+            ["q", "1", "99.5", "100"],
+        ),
         ("samtools depth r.sam", ["1", "5", "1"]),
         ("samtools depth -H r.sam r.sam", ["1", "5", "1", "1"]),
         ("seq 20 | sed 's/.*/virus\\t&\\t900/'", ["virus", "1", "900"]),
@@ -125,6 +131,22 @@ def test_a_table_of_a_tool_is_no_bed(here, command, first):
     ).splitlines()
     assert "attributes" not in names and row.split(",")[:4] == first
     assert len(others) + 1 == len(here.records("t.txt"))
+
+
+def test_metrics_of_picard(here):
+    here.write(
+        "m.txt",
+        ["## htsjdk"],
+        "",
+        ["## METRICS CLASS", "x"],
+        "LIBRARY READS SIZE",
+        "a 10 ",
+        "",
+        ["## HISTOGRAM", "y"],
+        "BIN N",
+        *["1.0 2"] * 9,
+    )
+    assert here.rows("FROM 'm.txt'") == [["a", 10, None]]
 
 
 def test_an_error_names_the_line_and_the_column(here):

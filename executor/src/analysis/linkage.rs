@@ -93,6 +93,7 @@ impl Variant {
     }
 
     /// As [`Variant::correlation`], sample by sample.
+    #[cold]
     fn correlation_of_polyploids(&self, other: &Self) -> Option<(i64, f64)> {
         let positions = 0..self.shares.len().max(other.shares.len());
         let mut pairs =

@@ -94,11 +94,11 @@ impl Score {
         (options, weights): (ScoreOptions, &[RecordBatch]),
         threads: usize,
         (memory, warnings): (MemoryReservation, Warnings),
-    ) -> Result<Self> {
+    ) -> Result<Arc<Mutex<Self>>> {
         let weights = Weights::of(weights, options.is_by_position, &memory)?;
         let sums = std::iter::repeat_with(Arc::default).take(threads.max(1)).collect();
         let (rosters, used, rosters_of_samples, overlaps, contig, best, terms) = Default::default();
-        Ok(Self {
+        Ok(Arc::new(Mutex::new(Self {
             schema,
             options,
             weights,
@@ -112,7 +112,7 @@ impl Score {
             best,
             terms,
             sums,
-        })
+        })))
     }
 
     fn add_rosters(&mut self) {
@@ -228,7 +228,7 @@ impl Score {
         self.weights.report(&self.warnings)?;
         let mut totals = Vec::new();
         totals.resize_with(self.used.len(), Sums::default);
-        Sums::add_all(&mut totals, &self.terms);
+        Sums::add_all(&mut totals, &self.terms)?;
         for sums in &self.sums {
             totals.iter_mut().zip(&*sums.lock()).for_each(|(total, own)| total.merge(own));
         }
@@ -238,21 +238,24 @@ impl Score {
     }
 }
 
-impl Staged for Score {
+/// The variants of a batch are matched while the terms of the one before it are added.
+impl Staged for Arc<Mutex<Score>> {
     fn take(&mut self, rows: Option<RecordBatch>) -> Result<Vec<Task>> {
-        let Some(batch) = rows else { return self.finish() };
-        self.add(&batch)?;
-        let share = self.terms.len().div_ceil(self.sums.len());
-        let tasks = self.sums.iter().map_while(|sums| {
-            let terms = self.terms.split_off(self.terms.len().saturating_sub(share));
-            let (sums, schema) = (Arc::clone(sums), Arc::clone(&self.schema));
+        let (shared, own) = (Self::clone(self), &mut *self.lock());
+        let Some(batch) = rows else { return own.finish() };
+        let empty = RecordBatch::new_empty(Arc::clone(&own.schema));
+        let matching: Task = Box::new(move || shared.lock().add(&batch).map(|()| empty));
+        let share = own.terms.len().div_ceil(own.sums.len());
+        let tasks = own.sums.iter().map_while(|sums| {
+            let terms = own.terms.split_off(own.terms.len().saturating_sub(share));
+            let (sums, schema) = (Arc::clone(sums), Arc::clone(&own.schema));
             (!terms.is_empty()).then(|| -> Task {
                 Box::new(move || {
-                    Sums::add_all(&mut sums.lock(), &terms);
+                    Sums::add_all(&mut sums.lock(), &terms)?;
                     Ok(RecordBatch::new_empty(schema))
                 })
             })
         });
-        Ok(tasks.collect())
+        Ok(std::iter::once(matching).chain(tasks).collect())
     }
 }

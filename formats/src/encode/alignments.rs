@@ -96,7 +96,11 @@ impl Columns {
             strings: STRINGS.iter().map(|name| Strings::of(batch, name)).collect::<Result<_, _>>()?,
             integers: [flag?, mapq?, tlen?],
             positions: [own?, mate?],
-            ends: layout.changed(batch, "end").filter(|_| !layout.unchanged.is_empty()).map(|ends| cells::integers("end", ends)).transpose()?,
+            ends: layout
+                .changed(batch, "end")
+                .filter(|_| !layout.unchanged.is_empty())
+                .map(|ends| cells::integers("end", ends))
+                .transpose()?,
             views: views.collect::<Result<_, Fault>>()?,
             raw,
             added: layout.added_cells(batch)?,
@@ -218,7 +222,7 @@ fn tag_text(
     let special = match (general, named, replaced, key) {
         ("Z:", "A", ..)
         | ("Z:", _, Some(TagType::Single(b'A')), _)
-        | ("Z:", "", None, "XS" | "TS" | "ts" | "tp") => "A:".into(),
+        | ("Z:", "", None, "RE" | "XS" | "XT" | "TS" | "ts" | "tp") => "A:".into(),
         ("Z:", "H", ..) | ("Z:", _, Some(TagType::Single(b'H')), _) => "H:".into(),
         ("i:", _, Some(TagType::Single(b'f')), _) => "f:".into(),
         ("B:i", _, Some(TagType::Array(element)), _) => format!("B:{}", char::from(element)),

@@ -8,13 +8,13 @@ use std::collections::HashMap;
 use arrow_array::{Array as _, Int64Array, RecordBatch};
 use genomdb_genome::{
     ContigId, Line, Lines,
-    feature::{FeatureFormat, FeatureTexts, IntervalChange},
+    feature::{FeatureFormat, FeatureTexts, blocks},
 };
 
 use super::{Loaded, RecordFormat, RowLayout, Strings, Values, needed_integers, of_row};
 use crate::{
     Fault, FormatError,
-    features::{interval_of, is_feature, put_line, texts},
+    features::{is_feature, put_line, texts},
 };
 use attributes::{Attributes, Pairs};
 pub use genes::Genes;
@@ -83,8 +83,8 @@ struct Rows<'a> {
     encoder: &'a FeatureEncoder,
     /// Whether a row says no more and no less than its line.
     are_unchanged: bool,
-    /// Whether a query has replaced the interval, but not the attributes.
-    has_stale_attributes: bool,
+    /// Whether the intervals may differ from the loaded ones.
+    has_new_intervals: bool,
     loaded: Loaded,
     contigs: Strings,
     interval: [Int64Array; 2],
@@ -100,10 +100,7 @@ impl<'a> Rows<'a> {
         Ok(Self {
             encoder,
             are_unchanged: layout.added.is_empty() && columns.all(|name| layout.unchanged.contains(*name)),
-            has_stale_attributes: matches!(
-                ["attributes", "start", "end"].map(|name| layout.unchanged.contains(name)),
-                [true, false, _] | [true, _, false]
-            ),
+            has_new_intervals: ["start", "end"].iter().any(|name| !layout.unchanged.contains(*name)),
             loaded: Loaded::of(batch)?,
             contigs: Strings::of(batch, "chrom")?,
             interval: [start?, end?],
@@ -157,12 +154,17 @@ impl<'a> Rows<'a> {
             parts.iter().for_each(|part| out.extend_from_slice(part));
             return push(interval, out);
         }
-        let mut feature = self.feature(row, format)?;
-        if let Some(old) = spelled
-            .filter(|_| self.has_stale_attributes)
-            .and_then(|line| interval_of(line.format, line.record))
+        let feature = self.feature(row, format)?;
+        if self.has_new_intervals
+            && format.is_bed()
+            && let Some((_, end)) = blocks(&feature.attributes, interval.0).and_then(|mut own| own.pop())
+            && end != interval.1
         {
-            follow(old, interval, (&mut feature, self.encoder.layout.unchanged.contains("phase")))?;
+            let reason = format!(
+                "its blocks end at {end}, and the feature at {}; select the rows without `attributes`",
+                interval.1
+            );
+            return Err(Fault::new("attributes", reason));
         }
         let features = match own.is_none() && format.is_gff() {
             true => genes.converted(
@@ -271,21 +273,4 @@ impl<'a> Rows<'a> {
 /// Returns the number of the columns `name`, `score` and `strand` up to the last that is not `absent`.
 fn bed_columns(texts: &[&[u8]], absent: &[u8]) -> usize {
     texts.iter().take(3).rposition(|text| *text != absent).map_or(0, |last| last + 1)
-}
-
-/// Changes the attributes and the phase of a line whose interval a query has replaced. One of the same length has moved.
-fn follow(old: (i64, i64), new: (i64, i64), (feature, has_old_phase): (&mut Feature, bool)) -> Result<(), Fault> {
-let Feature { fields: [_, _, strand, .., phase], attributes, .. } = feature;
-    let shift = new.0 - old.0;
-    let shifted = |(start, end): (i64, i64)| start.checked_add(shift).zip(end.checked_add(shift));
-    let change = if shift != 0 && new.1 - old.1 == shift {
-        IntervalChange::moved(old, new, &shifted)
-    } else {
-        IntervalChange::resized(old, new)
-    };
-    if let (true, [digit @ b'0'..=b'2']) = (has_old_phase, &mut phase[..]) {
-        *digit = b'0' + change.phase((*digit - b'0').into(), strand == b"-") as u8;
-    }
-    change.follow(attributes)
-        .map_err(|part| Fault::new("attributes", format!("an {part} cannot follow a new interval")))
 }

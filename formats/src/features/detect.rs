@@ -169,7 +169,9 @@ fn is_matrix(records: &[Record<'_>]) -> bool {
 /// `names` is the comment before them.
 fn is_one_based(names: &[u8], records: &[Record<'_>]) -> bool {
     let second = Fields::of(names).nth(1).filter(|_| names.contains(&b'\t')).unwrap_or_default();
-    if [&b"pos"[..], b"position", b"startpos"].iter().any(|name| second.eq_ignore_ascii_case(name)) {
+    if [&b"pos"[..], b"position", b"startpos"].iter().any(|name| second.eq_ignore_ascii_case(name))
+        || records.iter().all(is_coverage)
+    {
         return true;
     }
     let rows = records.iter().map(|fields| fields.iter().skip(1).map(|field| position(field)).collect());
@@ -186,6 +188,14 @@ fn is_one_based(names: &[u8], records: &[Record<'_>]) -> bool {
     are_junctions
         || rows.len() > 1 && 2 * reversed > rows.len()
         || 10 * steps(0) >= 9 * rows.len() && 2 * steps(1) < rows.len()
+}
+
+/// Whether a record has the nine columns of `samtools coverage`, in which the sixth is the fifth in percent of the length.
+fn is_coverage(fields: &Record<'_>) -> bool {
+    let numbers: Option<Vec<f64>> =
+        fields.iter().skip(1).map(|field| str::from_utf8(field).ok()?.parse().ok()).collect();
+    matches!(numbers.as_deref(), Some(&[first, last, _, covered, percent, _, _, _])
+        if first >= 1.0 && (100.0 * covered / (last - first + 1.0) - percent).abs() < 1e-3)
 }
 
 /// Whether columns 4 to 6 are second intervals, and not a name with two counts.

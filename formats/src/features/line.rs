@@ -56,11 +56,6 @@ pub(crate) fn contig(format: FeatureFormat, line: &[u8]) -> &[u8] {
     Fields::of(line).nth(if format == FeatureFormat::Paf { PAF_TARGET } else { 0 }).unwrap_or_default()
 }
 
-/// Returns the start and the end of a valid line.
-pub(crate) fn interval_of(format: FeatureFormat, line: &[u8]) -> Option<(i64, i64)> {
-    place(format, line, &mut Slips::new(false)).ok().map(|found| (found.start, found.end))
-}
-
 /// Reads the place of a line.
 pub(super) fn place<'a>(
     format: FeatureFormat,

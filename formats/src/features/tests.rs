@@ -101,7 +101,10 @@ fn mistakes_name_line_and_column() {
         ("c\t.\tx\t1\t9\t.\t+\t.\t\nc\t.\tx\t0\t9\t.\t+\t.\t\n", "x: record 2: start: 0 is less than 1"),
         ("chr1\t5\t9\n\t5\t9\n", "x: record 2: chrom: it is empty"),
     ] {
-        assert_eq!(read(text.as_bytes(), Tolerance::default()).map(drop).unwrap_err(), format!("{expected} (line 2)"));
+        assert_eq!(
+            read(text.as_bytes(), Tolerance::default()).map(drop).unwrap_err(),
+            format!("{expected} (line 2)")
+        );
         let skip = Tolerance { on_bad_record: OnBadRecord::Skip, strict: false };
         let (_, lines, mut reader) = read(text.as_bytes(), skip).unwrap();
         assert_eq!((lines.len(), reader.take_set_aside().len()), (1, 1), "{text}");

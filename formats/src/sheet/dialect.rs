@@ -8,8 +8,9 @@ use crate::Format;
 /// The characters that may separate cells. A semicolon goes before a comma: where it separates, commas begin fractions.
 const DELIMITERS: [u8; 4] = [b'\t', b';', b',', b'|'];
 
-/// The sections of an Illumina sample sheet that list the samples; the first that it has is read.
-const SAMPLE_SECTIONS: [&[u8]; 3] = [b"[Data]", b"[BCLConvert_Data]", b"[Cloud_Data]"];
+/// The sections of an Illumina sample sheet that list the samples, and Picard's metrics; the first that a file has is
+/// read. It ends at the next line with the first character of its title.
+const SECTIONS: [&[u8]; 4] = [b"## METRICS CLASS", b"[Data]", b"[BCLConvert_Data]", b"[Cloud_Data]"];
 
 /// The form of a tabular text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,14 +92,13 @@ impl Dialect {
         }
         let line_end = if first.contains(&b'\n') { b'\n' } else { b'\r' };
         let all = || first.split_inclusive(move |byte| *byte == line_end);
-        let has_sections = first.starts_with(b"[");
-        let section = SAMPLE_SECTIONS
+        let section = SECTIONS
             .into_iter()
-            .find(|title| has_sections && all().any(|line| line.starts_with(title)));
+            .find(|title| title.first() == first.first() && all().any(|line| line.starts_with(title)));
         let lines = match section {
             Some(title) => {
                 let below = all().skip_while(|line| !line.starts_with(title)).skip(1);
-                below.take_while(|line| !line.starts_with(b"[")).collect()
+                below.take_while(|line| line.first() != title.first()).collect()
             }
             None => {
                 // The last comment before the rows may name the columns.

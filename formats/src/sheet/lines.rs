@@ -122,7 +122,7 @@ impl<R: BufRead> Lines<R> {
 
     /// Whether the current line is a comment, or belongs to another section.
     fn is_left_out(&mut self) -> bool {
-        if let Some(section) = self.dialect.section.filter(|_| self.line.starts_with(b"[")) {
+        if let Some(section) = self.dialect.section.filter(|title| self.line.first() == title.first()) {
             self.is_in_section = self.line.starts_with(section);
             return true;
         }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use genomdb_genome::{
     notes::Note,
-    variant::{FieldMerger, FieldRule, MergedValue, RecordKind, Renumbering, Section},
+    variant::{FieldMerger, FieldRule, MergedValue, RecordKind, Renumbering, Section, Site, is_breakend},
 };
 
 use super::samples::{counts, put_samples};
@@ -115,7 +115,14 @@ impl Withdrawal {
         let alternatives = if names.is_empty() { b".".to_vec() } else { names.join(&b',') };
         let middle = new.get(5..7).unwrap_or_default();
         out.extend(
-            [fixed, &[&alternatives[..]], middle, &[&record.info(info)[..], format]].concat().join(&b'\t'),
+            [
+                fixed,
+                &[&alternatives[..]],
+                middle,
+                &[&record.info(info, fixed.get(1).copied().unwrap_or_default())[..], format],
+            ]
+            .concat()
+            .join(&b'\t'),
         );
         for call in calls {
             out.push(b'\t');
@@ -141,7 +148,10 @@ struct Record<'a> {
 }
 
 impl Record<'_> {
-    fn info(&self, info: &[u8]) -> Vec<u8> {
+    fn info(&self, info: &[u8], pos: &[u8]) -> Vec<u8> {
+        let other =
+            |id: &[u8]| split(info, b';').find_map(|field| field.strip_prefix(id)?.strip_prefix(b"="));
+
         let fields = split(info, b';').map(|field| {
             let Some((id, values)) =
                 memchr::memchr(b'=', field).and_then(|at| Some((field.get(..at)?, field.get(at + 1..)?)))
@@ -149,15 +159,33 @@ impl Record<'_> {
                 return field.to_vec();
             };
             let values = match id {
+                b"END" => self.end([pos, values], other(b"SVLEN")).unwrap_or_else(|| values.to_vec()),
                 b"AF" => self.frequencies(values).unwrap_or_else(|| values.to_vec()),
 
                 _ => values.to_vec(),
             };
-            let other =
-                |id: &[u8]| split(info, b';').find_map(|field| field.strip_prefix(id)?.strip_prefix(b"="));
             [id, b"=", &self.values((Section::Info, id), &values, other)].concat()
         });
         fields.collect::<Vec<_>>().join(&b';')
+    }
+
+    /// Returns the end of the alleles that are left, by POS, END and SVLEN.
+    fn end(&self, bounds: [&[u8]; 2], lengths: Option<&[u8]>) -> Option<Vec<u8>> {
+        let [pos, end] = bounds.map(|text| str::from_utf8(text).ok()?.parse::<i64>().ok());
+        let (reference, alternatives) =
+            self.renumbering.alleles()[0].split_first().filter(|_| !self.renumbering.is_identity())?;
+        let lengths =
+            str::from_utf8(lengths?).ok()?.split(',').map(|length| length.trim_start_matches('-')).cycle();
+        let described: Vec<_> = alternatives
+            .iter()
+            .zip(lengths)
+            .map(|(allele, length)| format!("{allele}\tSVLEN={length}"))
+            .collect();
+        let alleles = Site::new(pos? - 1, end?, reference).alleles(described.iter().map(String::as_str));
+        let left = alleles
+            .zip(self.renumbering.numbers().iter().skip(1))
+            .filter(|(own, new)| new.is_some() && !is_breakend(own.text.as_bytes()));
+        Some(left.map(|(allele, _)| allele.end).max()?.to_string().into_bytes())
     }
 
     /// Returns the new frequencies, if the `old` ones were those of the calls.

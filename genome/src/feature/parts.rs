@@ -25,12 +25,31 @@ fn number(attributes: &[(String, String)], key: &str) -> Option<i64> {
     attribute(attributes, key)?.trim().parse().ok()
 }
 
+/// Returns the blocks of a BED12 record with a `start`, unless those columns have another meaning.
+pub fn blocks(attributes: &[(String, String)], start: i64) -> Option<Vec<Bounds>> {
+    let list = |key| -> Option<Vec<u32>> {
+        attribute(attributes, key)?.split_terminator(',').map(|own| own.trim().parse().ok()).collect()
+    };
+    let (starts, sizes, count) =
+        (list("blockStarts")?, list("blockSizes")?, number(attributes, "blockCount")?);
+    let are_blocks = [starts.len(), sizes.len()] == [count as usize; 2] && starts.first() == Some(&0);
+    let starts = starts.into_iter().map(|offset| start.saturating_add(offset.into()));
+    are_blocks
+        .then(|| starts.zip(sizes).map(|(start, size)| (start, start.saturating_add(size.into()))).collect())
+}
+
 /// The old and the new interval of a record.
 #[derive(Clone, Copy)]
 pub struct IntervalChange<'a> {
     old: Bounds,
     new: Bounds,
-    moved: Option<&'a dyn Fn(Bounds) -> Option<Bounds>>,
+    moved: Option<Movement<'a>>,
+}
+
+#[derive(Clone, Copy)]
+enum Movement<'a> {
+    Shift(i64),
+    Map(&'a dyn Fn(Bounds) -> Option<Bounds>),
 }
 
 impl<'a> IntervalChange<'a> {
@@ -41,11 +60,22 @@ impl<'a> IntervalChange<'a> {
 
     /// The record moves: `part` returns the new interval of a part, unless that is lost.
     pub const fn moved(old: Bounds, new: Bounds, part: &'a dyn Fn(Bounds) -> Option<Bounds>) -> Self {
-        Self { old, new, moved: Some(part) }
+        Self { old, new, moved: Some(Movement::Map(part)) }
+    }
+
+    /// A query gives the record another interval. If that has the same length, the record moves.
+    pub fn replaced(old: Bounds, new: Bounds) -> Self {
+        let shift =
+            new.0.checked_sub(old.0).filter(|shift| *shift != 0 && new.1.checked_sub(old.1) == Some(*shift));
+        Self { old, new, moved: shift.map(Movement::Shift) }
     }
 
     fn part(&self, old: Bounds) -> Option<Bounds> {
-        let (start, end) = self.moved.filter(|_| old.0 < old.1).map_or(Some(old), |moved| moved(old))?;
+        let (start, end) = match self.moved.filter(|_| old.0 < old.1) {
+            Some(Movement::Shift(shift)) => old.0.checked_add(shift).zip(old.1.checked_add(shift))?,
+            Some(Movement::Map(moved)) => moved(old)?,
+            None => old,
+        };
         Some((start.max(self.new.0), end.min(self.new.1))).filter(|(start, end)| start < end)
     }
 
@@ -90,7 +120,9 @@ impl<'a> IntervalChange<'a> {
                 self.part((summit, summit.saturating_add(1))).map_or(-1, |own| own.0 - new.0),
             );
         }
-        if let Some(blocks) = self.old_blocks(attributes) {
+        if let Some(blocks) =
+            blocks(attributes, old.0).filter(|own| own.last().is_some_and(|last| last.1 == old.1))
+        {
             let blocks = self.new_blocks(blocks)?;
             let comma = if attribute(attributes, "blockSizes").is_some_and(|list| list.ends_with(',')) {
                 ","
@@ -105,19 +137,6 @@ impl<'a> IntervalChange<'a> {
             set_attribute(attributes, "blockStarts", list(&|(start, _)| start - new.0));
         }
         Ok(())
-    }
-
-    fn old_blocks(&self, attributes: &[(String, String)]) -> Option<Vec<Bounds>> {
-        let list = |key| -> Option<Vec<u32>> {
-            attribute(attributes, key)?.split_terminator(',').map(|own| own.trim().parse().ok()).collect()
-        };
-        let (starts, sizes) = list("blockStarts")
-            .zip(list("blockSizes"))
-            .filter(|(starts, sizes)| starts.len() == sizes.len())?;
-        let starts = starts.into_iter().map(|offset| self.old.0.saturating_add(offset.into()));
-        let blocks: Vec<_> =
-            starts.zip(sizes).map(|(start, size)| (start, start.saturating_add(size.into()))).collect();
-        ((blocks.first()?.0, blocks.last()?.1) == self.old).then_some(blocks)
     }
 
     /// BED needs a block at each end. Added bases lengthen it, and an end within an intron gets one without bases.
@@ -151,7 +170,11 @@ impl<'a> IntervalChange<'a> {
 
     /// Soft-clips the bases of a read outside the new interval, as `samtools ampliconclip` does. Returns the interval
     /// from the first aligned base that is left to the last, and the CIGAR; `None` if there is no such base.
+    /// A row whose interval is not that of its CIGAR, such as a fragment, keeps that CIGAR.
     pub fn clip(&self, cigar: Cigar<'_>) -> Option<(Bounds, String)> {
+        if self.old.0.saturating_add_unsigned(cigar.reference_length().max(1)) != self.old.1 {
+            return Some((self.new, cigar.to_string()));
+        }
         let operations = || {
             cigar.operations().scan(self.old.0, |position, own| {
                 let start = *position;

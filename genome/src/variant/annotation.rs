@@ -150,14 +150,22 @@ impl Annotation {
         for (entry, allele) in entries.iter().zip(self.alleles_of(&entries, &old)) {
             let number = match allele.map(|old| renumbering.numbers().get(old).copied().flatten()) {
                 Some(None | Some(0)) => continue,
+                // A deletion that becomes `*` has a record of its own.
+                Some(Some(number)) if new.get(number) == Some(&"*") && !old.contains(&"*") => continue,
                 number => number.flatten(),
             };
             let name =
                 number.and_then(|number| names.get(number)).filter(|name| !name.contains(['<', '[', ']']));
+            let change =
+                number.filter(|_| self.change.is_some() && self.named(entry, &new, &names) != Some(number));
+            let change = change.and_then(|number| {
+                Some(format!("{}{}>{}", renumbering.position?, new.first()?, new.get(number)?))
+            });
             let digits = number.map(|number| number.to_string()).unwrap_or_default();
             let parts = entry.split('|').enumerate().map(|(index, part)| match name {
                 Some(name) if Some(index) == self.name && !part.is_empty() => name,
                 _ if Some(index) == self.number && !part.is_empty() => digits.as_str(),
+                _ if Some(index) == self.change && !part.is_empty() => change.as_deref().unwrap_or(part),
                 _ => part,
             });
             let entry = parts.collect::<Vec<_>>().join("|");

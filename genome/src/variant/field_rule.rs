@@ -63,6 +63,7 @@ impl FieldRule {
             (Section::Format, "BCSQ") | (Section::Info, "RUB") => Self::Unmappable,
             (Section::Info, "SVLEN" | "RN") => Self::PerAllele(1),
             (Section::Info, "CIPOS" | "CIEND" | "CILEN" | "CICN") => Self::PerAllele(2),
+            (Section::Info, "MEINFO" | "METRANS") => Self::PerAllele(4),
             (Section::Info, "RUS" | "RUL" | "RUC" | "RB") => Self::PerRepeat(1),
             (Section::Info, "CIRUC" | "CIRB") => Self::PerRepeat(2),
             (Section::Info, _) if ANNOTATION_FIELDS.contains(&id) => Self::Entries(Annotation::usual(id)),

@@ -28,13 +28,15 @@ pub struct Renumbering {
     old: Vec<Option<usize>>,
     /// The old and the new alleles, REF first, if annotations need them.
     alleles: [Vec<String>; 2],
+    /// The new POS, if it may differ from the old one.
+    pub(super) position: Option<i64>,
 }
 
 impl Renumbering {
     /// Takes the `new` number of each old allele, REF first, and the number of new `alleles`.
     pub fn new(new: Vec<Option<usize>>, alleles: usize) -> Self {
         let old = (0..alleles).map(|allele| new.iter().position(|known| *known == Some(allele))).collect();
-        Self { new, old, alleles: Default::default() }
+        Self { new, old, alleles: Default::default(), position: None }
     }
 
     /// Keeps one of so many `alternatives`. The others count as REF in genotypes, as in `bcftools norm`.
@@ -46,6 +48,12 @@ impl Renumbering {
     #[must_use]
     pub fn with_alleles(self, old: Vec<String>, new: Vec<String>) -> Self {
         Self { alleles: [old, new], ..self }
+    }
+
+    /// Adds the new POS, which BCSQ names.
+    #[must_use]
+    pub fn with_position(self, position: i64) -> Self {
+        Self { position: Some(position), ..self }
     }
 
     /// Gives no values to an ALT that several old alleles become, since those of one would be wrong for it.
@@ -81,6 +89,7 @@ impl Renumbering {
                 .map(|new| old().position(|own| self.old.get(*new) == Some(&Some(own))))
                 .collect(),
             alleles: Default::default(),
+            position: None,
         };
         (kept.split_off(1), renumbering)
     }

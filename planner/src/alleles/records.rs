@@ -153,8 +153,10 @@ impl NewRecord {
                 (strings(old.as_list(), row).map(str::to_owned).collect(), new.map(str::to_owned).collect());
             let numbers = elements(numbers, row)
                 .map(|index| Some(value(numbers.values().as_primitive::<Int64Type>(), index)? as usize));
-            let renumbering =
-                Renumbering::new(numbers.collect(), new.len()).without_shared_values().with_alleles(old, new);
+            let renumbering = Renumbering::new(numbers.collect(), new.len())
+                .without_shared_values()
+                .with_alleles(old, new)
+                .with_position(start.saturating_add(1));
             Self { start, end, old_end, renumbering }
         };
         Ok((0..column.len())

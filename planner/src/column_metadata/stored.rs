@@ -34,6 +34,8 @@ pub fn stored_metadata(columns: &[Option<ColumnMetadata>]) -> Result<Metadata> {
         if let Some(contigs) = &column.contigs {
             entries.push((key(index, "kind"), contigs.table().kind.name().to_owned()));
             entries.push((key(index, "contigs"), sequence_dictionary(contigs)));
+            let circular = contigs.circular()?.iter().map(|(name, length)| format!("{name}\t{length}\n"));
+            entries.extend((circular.len() > 0).then(|| (key(index, "circular"), circular.collect())));
         }
         // The names in a column `sample` are its values; those of rows that were filtered out must not be copied.
         if let Some(definitions) = &column.definitions {
@@ -67,6 +69,10 @@ pub(super) fn parse(table: &TableEntry) -> TableMetadata {
     let columns = (0..table.schema.fields().len()).map(|index| {
         let text = |part| table.schema.metadata().get(&key(index, part));
         let contigs = text("kind").zip(text("contigs")).and_then(|(kind, text)| contigs(table, kind, text));
+        let circular = text("circular").into_iter().flat_map(|text| text.lines()).filter_map(|line| {
+            line.split_once('\t').and_then(|(name, length)| Some((name.to_owned(), length.parse().ok()?)))
+        });
+        let contigs = contigs.map(|entry| Arc::new(ContigNames::of_copy(entry, circular.collect())));
         let definitions = text("numbers").map(|text| Definitions::Known(FieldNumbers::parse(text)));
         let names = |line: &str| line.split_terminator('\t').map(str::to_owned).collect();
         // A later INSERT may have added samples.
@@ -78,7 +84,7 @@ pub(super) fn parse(table: &TableEntry) -> TableMetadata {
     columns.collect()
 }
 
-fn contigs(table: &TableEntry, kind: &str, text: &str) -> Option<Arc<ContigNames>> {
+fn contigs(table: &TableEntry, kind: &str, text: &str) -> Option<TableEntry> {
     let kind = KINDS.into_iter().find(|known| known.name() == kind)?;
     let contigs = header_lines(text.as_bytes(), "@SQ").filter_map(|field| {
         let length = field("LN").and_then(|length| length.parse().ok());
@@ -86,5 +92,5 @@ fn contigs(table: &TableEntry, kind: &str, text: &str) -> Option<Arc<ContigNames
     });
     let mut entry = TableEntry::new(table.id, &table.dataset, &table.name, kind);
     entry.contigs = Contigs::new(contigs).ok()?;
-    Some(Arc::new(ContigNames::of_copy(entry)))
+    Some(entry)
 }

@@ -42,14 +42,22 @@ impl ContigNames {
         Self { table, read_headers, is_copy: false, others: OnceLock::new(), circular: OnceLock::new() }
     }
 
-    pub(crate) fn of_copy(table: TableEntry) -> Self {
-        Self { is_copy: true, ..Self::new(Arc::new(table), Box::new(|| Ok(Vec::new()))) }
+    pub(crate) fn of_copy(table: TableEntry, circular: BTreeMap<String, i64>) -> Self {
+        Self {
+            is_copy: true,
+            circular: circular.into(),
+            ..Self::new(Arc::new(table), Box::new(|| Ok(Vec::new())))
+        }
     }
 
     /// Returns the same contigs, with another name of their table in messages.
     pub(crate) fn renamed(self: Arc<Self>, TableName { dataset, name }: TableName) -> Self {
         let table = Arc::new(TableEntry { dataset, name, ..TableEntry::clone(&self.table) });
-        Self { is_copy: self.is_copy, ..Self::new(table, Box::new(move || self.headers())) }
+        Self {
+            is_copy: self.is_copy,
+            circular: self.circular.clone(),
+            ..Self::new(table, Box::new(move || self.headers()))
+        }
     }
 
     pub(crate) const fn is_copy(&self) -> bool {

@@ -52,7 +52,8 @@ pub(crate) fn call(
         (metadata.and_then(|metadata| metadata.definitions), others)
     else {
         return plan_err!(
-            "`{CONSEQUENCES}` needs the column `info` of a table or file of variants, whose header names the parts"
+            "`{CONSEQUENCES}` needs the column `info` of a table or file of variants, whose header names the parts; \
+             a view keeps that header, and so does an INSERT into a table of TYPE VARIANTS"
         );
     };
     let headers = table.headers()?;

@@ -11,9 +11,9 @@ use arrow::{
     datatypes::{DataType, Field, Fields},
 };
 use datafusion::{
-    common::{Result, exec_datafusion_err, exec_err},
+    common::{Column, Result, exec_datafusion_err, exec_err, tree_node::Transformed},
     functions::core::expr_fn::get_field,
-    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, cast, lit},
+    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, Projection, cast, lit},
 };
 use genomdb_genome::{
     alignment::{Cigar, CigarOperation, tag},
@@ -21,12 +21,14 @@ use genomdb_genome::{
 };
 
 use super::{
+    liftover::LIFTED,
     places::{column, replaced},
     variants::named,
 };
 use crate::{
     bind::attribute::is_string_map,
     functions::internal::{Batch, Internal, value},
+    traversal::Traversal as _,
 };
 
 /// The columns in which rows keep their interval while a function changes it.
@@ -34,6 +36,8 @@ const OLD: [&str; 2] = ["__old_start", "__old_end"];
 const CLIPPED: &str = "__clipped";
 const SELECT_FEWER: &str = "give it (SELECT chrom, start, end, … FROM t) without";
 
+/// The columns of features that depend on their interval.
+const PARTS: [&str; 2] = ["attributes", "phase"];
 /// The tags that describe the aligned bases of a read.
 const OF_ALIGNMENT: [&str; 3] = ["MD", "NM", "cs"];
 
@@ -57,6 +61,7 @@ pub(super) fn resized(
     (function, resize): (&'static str, Resize),
     change: impl FnOnce(LogicalPlan) -> Result<LogicalPlan>,
 ) -> Result<LogicalPlan> {
+    let table = with_parts(table)?;
     let has_dependents =
         ["cigar", "attributes", "phase", "ref"].iter().any(|name| column(&table, name).is_some());
     let Some((start, end)) = column(&table, "start").zip(column(&table, "end")).filter(|_| has_dependents)
@@ -67,11 +72,8 @@ pub(super) fn resized(
     let own = table.schema().columns().into_iter().filter(|own| resize == Resize::Cut || own.name != "cigar");
     let own = own.map(Expr::Column).chain([start.alias(OLD[0]), end.alias(OLD[1])]);
     let rows = clipped(change(LogicalPlanBuilder::from(table).project(own)?.build()?)?)?;
-    let follow = |own: Option<Expr>, more: Option<Expr>, run: fn(&Batch, &str) -> Result<ArrayRef>| {
-        Some(
-            Internal::new("follow_interval", move |batch| run(batch, function))
-                .call([own?].into_iter().chain(intervals()).chain(more)),
-        )
+    let follow = |own: Option<Expr>, run| {
+        Some(following(Some(function), run).call([own?].into_iter().chain(intervals())))
     };
     let of_variant = |name, wanted| {
         column(&rows, name)
@@ -79,24 +81,78 @@ pub(super) fn resized(
     };
     let tags = column(&rows, "cigar").and(typed(&rows, "tags", |own| matches!(own, DataType::Struct(_))));
     let new = [
-        ("attributes", follow(typed(&rows, "attributes", is_string_map), None, attributes)),
-        (
-            "phase",
-            column(&rows, "strand").and_then(|strand| {
-                follow(typed(&rows, "phase", |own| *own == DataType::UInt8), Some(strand), phases)
-            }),
-        ),
-        ("tags", follow(tags, None, without_stale_tags)),
-        ("ref", follow(of_variant("ref", Resize::Cut), None, of_whole_variants)),
-        ("alt", follow(of_variant("alt", Resize::Cut), None, of_whole_variants)),
+        ("tags", follow(tags, without_stale_tags)),
+        ("ref", follow(of_variant("ref", Resize::Cut), of_whole_variants)),
+        ("alt", follow(of_variant("alt", Resize::Cut), of_whole_variants)),
         // Writers compare a computed `pos` with `start`.
-        ("pos", follow(of_variant("pos", Resize::Extend), None, |batch, _| batch.column(0).cloned())),
+        ("pos", follow(of_variant("pos", Resize::Extend), |batch, _| batch.column(0).cloned())),
     ];
-    let new: Vec<_> = new.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+    let parts = PARTS.map(|name| {
+        (name, part_of_feature(name, (&|name: &str| column(&rows, name), &rows), intervals(), Some(function)))
+    });
+    let new: Vec<_> = new.into_iter().chain(parts).filter_map(|(name, value)| Some((name, value?))).collect();
     let columns = replaced(&rows, &new)
         .into_iter()
         .filter(|own| own.try_as_col().is_none_or(|own| !OLD.contains(&own.name.as_str())));
     LogicalPlanBuilder::from(rows).project(columns)?.build()
+}
+
+/// Makes the parts of features follow wherever a query itself replaces `start` or `end`.
+pub(crate) fn with_parts(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let rewritten = plan.rewrite_up(|node| {
+        let LogicalPlan::Projection(Projection { expr, input, schema, .. }) = &node else {
+            return Ok(Transformed::no(node));
+        };
+        let shown = |name: &str| {
+            Some(expr.get(schema.index_of_column_by_name(None, name)?)?.clone().unalias_nested().data)
+        };
+        let new = |name: &str| {
+            let Expr::Column(own) = shown(name)? else { return None };
+            let beside = |name: &str| {
+                Some(Column::new(own.relation.clone(), name))
+                    .filter(|other| input.schema().has_column(other))
+                    .map(Expr::Column)
+            };
+            let bounds = [beside("start")?, beside("end")?, shown("start")?, shown("end")?];
+            let is_of_function = [OLD[0], LIFTED].iter().any(|name| column(input, name).is_some());
+            let is_replaced = own.name == name && bounds[..2] != bounds[2..] && !is_of_function;
+            part_of_feature(name, (&beside, input), bounds, None).filter(|_| is_replaced)
+        };
+        if PARTS.into_iter().all(|name| new(name).is_none()) {
+            return Ok(Transformed::no(node));
+        }
+        let columns = expr.iter().zip(schema.columns()).map(|(old, own)| {
+            new(&own.name).map_or_else(|| old.clone(), |value| value.alias_qualified(own.relation, own.name))
+        });
+        Ok(Transformed::yes(LogicalPlan::Projection(Projection::try_new(
+            columns.collect(),
+            Arc::clone(input),
+        )?)))
+    });
+    Ok(rewritten?.data)
+}
+
+/// The function that changes intervals; `None` for the query itself, by which a record of the same length moves.
+type Cause = Option<&'static str>;
+
+fn following(cause: Cause, run: fn(&Batch, Cause) -> Result<ArrayRef>) -> Internal {
+    Internal::new("follow_interval", move |batch| run(batch, cause))
+}
+
+/// Returns one of the [`PARTS`] of some rows for their new interval.
+fn part_of_feature(
+    name: &str,
+    (column, rows): (&impl Fn(&str) -> Option<Expr>, &LogicalPlan),
+    bounds: [Expr; 4],
+    cause: Cause,
+) -> Option<Expr> {
+    let own = column(name)?;
+    let (function, strand) = match (name, own.get_type(rows.schema()).ok()?) {
+        ("attributes", map) if is_string_map(&map) => (following(cause, attributes), None),
+        ("phase", DataType::UInt8) => (following(cause, phases), Some(column("strand")?)),
+        _ => return None,
+    };
+    Some(function.call([own].into_iter().chain(bounds).chain(strand)))
 }
 
 fn intervals() -> [Expr; 4] {
@@ -104,12 +160,12 @@ fn intervals() -> [Expr; 4] {
 }
 
 /// Reads the [`intervals`] after the first argument; `None` for a row that stays.
-fn changes(batch: &Batch) -> Result<Vec<Option<IntervalChange<'static>>>> {
+fn changes(batch: &Batch, may_move: bool) -> Result<Vec<Option<IntervalChange<'static>>>> {
     let columns = [batch.integers(1)?, batch.integers(2)?, batch.integers(3)?, batch.integers(4)?];
     let change = |row| {
         let [old_start, old_end, start, end] = columns.each_ref().map(|own| value(own, row));
-        Some(IntervalChange::resized((old_start?, old_end?), (start?, end?)))
-            .filter(|change| !change.is_none())
+        let change = if may_move { IntervalChange::replaced } else { IntervalChange::resized };
+        Some(change((old_start?, old_end?), (start?, end?))).filter(|change| !change.is_none())
     };
     Ok((0..batch.rows).map(change).collect())
 }
@@ -158,23 +214,28 @@ impl Attributes {
     }
 }
 
-fn attributes(batch: &Batch, function: &str) -> Result<ArrayRef> {
+fn attributes(batch: &Batch, cause: Cause) -> Result<ArrayRef> {
     let old = Attributes::of(batch.column(0)?)?;
-    let new = changes(batch)?.into_iter().enumerate().map(|(row, change)| {
+    let new = changes(batch, cause.is_none())?.into_iter().enumerate().map(|(row, change)| {
         let Some((change, mut pairs)) = change.and_then(|change| Some((change, old.dependent(row)?))) else {
             return Ok(None);
         };
-        change.follow(&mut pairs).map_err(|part| {
-            exec_datafusion_err!("`{function}` cannot change an {part}: {SELECT_FEWER} `attributes`")
+        change.follow(&mut pairs).map_err(|part| match cause {
+            Some(function) => {
+                exec_datafusion_err!("`{function}` cannot change an {part}: {SELECT_FEWER} `attributes`")
+            }
+            None => exec_datafusion_err!(
+                "an {part} cannot follow a new interval: select the rows without `attributes`"
+            ),
         })?;
         Ok(Some(pairs))
     });
     old.replaced(&new.collect::<Result<Vec<_>>>()?)
 }
 
-fn phases(batch: &Batch, _: &str) -> Result<ArrayRef> {
+fn phases(batch: &Batch, cause: Cause) -> Result<ArrayRef> {
     let (old, strands) = (batch.integers(0)?, batch.strings(5)?);
-    let rows = old.iter().zip(&strands).zip(changes(batch)?);
+    let rows = old.iter().zip(&strands).zip(changes(batch, cause.is_none())?);
     Ok(Arc::new(
         rows.map(|((old, strand), change)| {
             change.map_or(old, |own| Some(own.phase(old?, strand == Some("-"))))
@@ -183,8 +244,9 @@ fn phases(batch: &Batch, _: &str) -> Result<ArrayRef> {
     ))
 }
 
-fn of_whole_variants(batch: &Batch, function: &str) -> Result<ArrayRef> {
-    match changes(batch)?.iter().position(Option::is_some) {
+fn of_whole_variants(batch: &Batch, cause: Cause) -> Result<ArrayRef> {
+    let function = cause.unwrap_or_default();
+    match changes(batch, false)?.iter().position(Option::is_some) {
         Some(row) => exec_err!(
             "`{function}` cuts the variant at POS {}, whose alleles cannot follow: {SELECT_FEWER} `ref` and `alt`, or choose whole variants by INTERSECTS",
             batch.integers(1)?.value(row).saturating_add(1)
@@ -193,8 +255,9 @@ fn of_whole_variants(batch: &Batch, function: &str) -> Result<ArrayRef> {
     }
 }
 
-fn without_stale_tags(batch: &Batch, _: &str) -> Result<ArrayRef> {
-    let is_clipped: BooleanArray = changes(batch)?.iter().map(|change| Some(change.is_some())).collect();
+fn without_stale_tags(batch: &Batch, _: Cause) -> Result<ArrayRef> {
+    let is_clipped: BooleanArray =
+        changes(batch, false)?.iter().map(|change| Some(change.is_some())).collect();
     let (fields, mut columns, nulls) = batch.column(0)?.as_struct().clone().into_parts();
     let is_stale = |key: &[u8]| OF_ALIGNMENT.iter().any(|own| own.as_bytes() == key);
     for (field, column) in fields.iter().zip(&mut columns) {
@@ -233,7 +296,7 @@ fn clipped(rows: LogicalPlan) -> Result<LogicalPlan> {
     let clip = Internal::new("clipped", move |batch| {
         let (texts, bounds, mut bytes) =
             (batch.strings(0)?, [batch.integers(3)?, batch.integers(4)?], Vec::new());
-        let rows = texts.iter().zip(changes(batch)?).enumerate().map(|(row, (text, change))| {
+        let rows = texts.iter().zip(changes(batch, false)?).enumerate().map(|(row, (text, change))| {
             Ok(match text.zip(change) {
                 Some((text, change)) => change
                     .clip(parsed(text, &mut bytes)?)

@@ -18,7 +18,7 @@ use genomdb_genome::feature::{IntervalChange, attribute, set_attribute};
 
 use super::{
     Arguments, IntervalNode, ParameterKind, TableFunction, TableParameter,
-    dependents::{Attributes, typed},
+    dependents::{Attributes, typed, with_parts},
     list::{REFERENCE, parameter, table},
     places::{column, interval, replaced},
 };
@@ -33,7 +33,7 @@ use crate::{
 use chains::{Chains, Mapped};
 
 /// The column with the new coordinates of each row, and the values that depend on them.
-const LIFTED: &str = "__lifted";
+pub(super) const LIFTED: &str = "__lifted";
 
 pub(super) const FUNCTION: TableFunction = TableFunction {
     name: "liftover",
@@ -45,14 +45,14 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
     ],
     purpose: "Moves each row to another assembly, if exactly one chain of a chain file maps at least `min_match` of its bases. \
               Any other row stays in the result, with NULL coordinates and the reason in `unmapped`. Variants need the `reference` of the new assembly.",
-    columns: "all of the table, original, unmapped",
+    columns: "all of the table, original, unmapped; for variants also swapped",
     example: "liftover(peaks, 'hg19ToHg38.over.chain.gz')",
     reads_genotypes: false,
     plan,
 };
 
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    let (table, rows) = (arguments.table("table")?, arguments.rows("chain")?);
+    let (table, rows) = (with_parts(arguments.table("table")?)?, arguments.rows("chain")?);
     let chains = Chains::read(&rows)
         .ok_or_else(|| plan_datafusion_err!("`chain` of `liftover` must be the rows of a chain file"))?;
     let Some(min_match) = arguments.fraction("min_match")?.filter(|share| (0.0..=1.0).contains(share)) else {
@@ -62,11 +62,14 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let place = vec![cast(chrom, DataType::Utf8), cast(start, DataType::Int64), cast(end, DataType::Int64)];
     let has = |name| column(&table, name).is_some();
     let mut new = Vec::from(["chrom", "start", "end"].map(|name| (name, field(name))));
+    let mut added =
+        vec![call("region", place.clone())?.alias("original"), field("unmapped").alias("unmapped")];
     let lifted = if has("ref")
         && has("alt")
         && (has("pos") || has("info") || has("genotypes") || arguments.gives("reference"))
     {
-        variants::plan(arguments, &table, (chains, place.clone()), &mut new)?
+        added.push(variants::is_swapped().alias("swapped"));
+        variants::plan(arguments, &table, (chains, place), &mut new)?
     } else if ["pos", "cigar", "mate_pos", "mate_start"].into_iter().any(has) {
         return plan_err!(
             "`liftover` moves intervals and variants, and would leave `pos` and CIGARs wrong: give it (SELECT chrom, start, end, … FROM t) without them"
@@ -77,14 +80,13 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
             attributes.as_ref().map_or(Ok(DataType::Boolean), |own| own.get_type(table.schema()))?;
         new.extend(attributes.is_some().then(|| ("attributes", field("values"))));
         let function = Internal::new("liftover", move |batch| lift_features(batch, &chains, min_match));
-        function.returning(DataType::Struct(fields(data_type))).call(place.iter().cloned().chain(attributes))
+        function.returning(DataType::Struct(fields(data_type))).call(place.into_iter().chain(attributes))
     };
     if column(&table, "strand").is_some() {
         let strand = super::places::strand(&table, "liftover")?;
         let was = |sign: &str| field("is_reversed").and(strand.clone().eq(lit(sign)));
         new.push(("strand", when(was("+"), lit("-")).when(was("-"), lit("+")).otherwise(strand.clone())?));
     }
-    let added = [call("region", place)?.alias("original"), field("unmapped").alias("unmapped")];
     let (own, columns) = (replaced(&table, &[]), replaced(&table, &new));
     let rows = LogicalPlanBuilder::from(table).project(own.into_iter().chain([lifted.alias(LIFTED)]))?;
     rows.project(columns.into_iter().chain(added))?.build()

@@ -8,6 +8,7 @@ use datafusion::{
     logical_expr::{Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
     prelude::{coalesce, lower},
 };
+use genomdb_genome::variant::Inheritance;
 
 use super::{
     Analysis, Arguments, Descriptor, IntervalNode, Kernel, ParameterKind, TableFunction,
@@ -18,7 +19,9 @@ use super::{
     variants::{Variants, named},
 };
 use crate::{
+    Warnings,
     alleles::normalize::Sequence,
+    contigs::karyotype::karyotype_of,
     functions::{
         calls_of,
         internal::{Internal, value},
@@ -144,12 +147,22 @@ impl Weights {
 /// Returns the names that the variants have for some contigs.
 fn as_named_in(arguments: &Arguments, variants: &Variants, chrom: Expr) -> Expr {
     let Some(contigs) = arguments.contigs(&variants.plan).ok() else { return chrom };
+    let karyotype = karyotype_of(&contigs, &Warnings::default()).unwrap_or_default();
     let function = Internal::new("contig_name", move |batch| {
         let (names, mut last) = (batch.strings(0)?, ("", ""));
         let names = names.iter().map(|name| {
             let name = name?;
             if last.0 != name {
-                last = (name, contigs.table().contigs.alias(name).map_or(name, |contig| &contig.name));
+                let (listed, inheritance) = (&contigs.table().contigs, karyotype.of_contig(name));
+                // PLINK's 23 is X.
+                let is_unlisted = inheritance != Inheritance::Autosomal && listed.id(name).is_none();
+                let numbered = || {
+                    listed
+                        .iter()
+                        .take_while(|_| is_unlisted)
+                        .find(|own| karyotype.of_contig(&own.name) == inheritance)
+                };
+                last = (name, listed.alias(name).or_else(numbered).map_or(name, |contig| &contig.name));
             }
             Some(last.1)
         });

@@ -355,6 +355,8 @@ fn features(
         .first()
         .map(|(first, _)| *first)
         .filter(|first| headers.iter().all(|(other, _)| other == first));
+    let common =
+        common.or((headers.is_empty() && seen.attributes.has("chrom2")).then_some(FeatureFormat::Bedpe));
     let format = common.filter(|common| common.is_bed() && format.is_bed()).unwrap_or(format);
     let sources = sources.map(|(file, format)| (file.summary.name.clone(), format)).collect();
     Ok((

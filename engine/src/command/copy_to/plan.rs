@@ -328,6 +328,17 @@ impl Planner<'_> {
             return Err(QueryError::invalid("alignments need the contigs of a table of alignments")
                 .with_hint("INSERT them into a table that has reads, or that was created with a REFERENCE"));
         }
+        if self.target.is_plink && origins.files.is_empty() {
+            let warning = Warning::new(
+                WarningCode::NotWritten,
+                "a plain table keeps no families, sexes or phenotypes for the .fam",
+            );
+            self.context
+                .registration
+                .usage()
+                .warnings()
+                .report(warning.with_hint("export the loaded table, or a view of it"))?;
+        }
         if self.target.ending == "bcf" {
             origins.find_names(self.context.node, self.pin).await?;
         }

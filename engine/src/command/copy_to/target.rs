@@ -30,7 +30,7 @@ pub(super) struct Target {
     /// The binary format that the lines become.
     pub(super) big: Option<BigFormat>,
     /// Whether the lines of a VCF become the three files of PLINK.
-    is_plink: bool,
+    pub(super) is_plink: bool,
     /// The way to the client, if the file goes there.
     client: Option<Arc<Mutex<Option<Chunks>>>>,
     /// The files so far, if they become the sources of a table.

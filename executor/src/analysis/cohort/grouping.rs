@@ -81,6 +81,14 @@ impl<'a> Grouping<'a> {
         index
     }
 
+    /// Counts the alleles that are an earlier one again.
+    pub(super) fn duplicates(&self) -> usize {
+        let is_again = |(index, own): &(usize, &Distinct<'_>)| {
+            self.alleles.iter().take(*index).any(|known| known.allele.is_same(&own.allele))
+        };
+        self.alleles.iter().enumerate().filter(|(_, own)| own.allele.is_change()).filter(is_again).count()
+    }
+
     pub(super) fn alleles_of<'r>(&'r self, row: &'r Row) -> impl Iterator<Item = &'r Allele<'a>> + Clone {
         row.alleles.iter().filter_map(|index| Some(&self.alleles.get(*index)?.allele))
     }

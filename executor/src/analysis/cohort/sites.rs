@@ -178,6 +178,15 @@ impl Sites {
         records.retain(|record| record.head.is_wanted);
         self.unwritten = start + i64::from(has_site);
         let grouping = Grouping::of(records);
+        if let count @ 1.. = grouping.duplicates() {
+            let warning = Warning::new(
+                WarningCode::AssumedInput,
+                "`cohort` gave a further row to alleles that one file has twice",
+            );
+            self.warnings.report(
+                warning.with_hint(format!("as at {}:{}", self.contig, start + 1)).with_count(count as u64),
+            )?;
+        }
         for row in grouping.rows() {
             let of_references =
                 grouping.records_of(&row).map(|(record, _)| start + record.reference().len() as i64);

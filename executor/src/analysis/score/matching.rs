@@ -2,7 +2,7 @@
 
 use genomdb_genome::{
     bases::{are_equal, is_ambiguous},
-    variant::{Allele, RecordKind, Site, is_placeholder},
+    variant::{Allele, AlleleKind, RecordKind, Site, is_placeholder},
 };
 use genomdb_planner::functions::reverse_complement;
 
@@ -21,6 +21,8 @@ enum Way {
     EffectIsAlt,
     EffectIsRef,
     BothAreAlt,
+    /// The weight is that of an SNV, which is part of an MNV.
+    WithinMnv,
     /// No sample has the weight's ALT, by a record at its position.
     Absent,
     /// The same by a record that has begun before.
@@ -81,9 +83,14 @@ fn is_sequence(allele: &str) -> bool {
 impl Record<'_> {
     /// Fits a weight with a `start`, or tells why the record has no dosage for it.
     pub(super) fn fit(&self, weight: &Weight<'_>, start: i64) -> Result<(Fit, Effect), Outcome> {
+        let has_id =
+            self.id.zip(weight.id).is_some_and(|(ids, id)| ids == id || ids.split(';').any(|own| own == id));
         let on_strand = |effect: &str, other: Option<&str>| {
-            self.listed(start, effect, other)
-                .map_or_else(|| self.absent(start, (effect, other), weight.bases), Ok)
+            let listed = self.listed(start, effect, other);
+            let with_mnvs = self
+                .with_mnvs(start, (effect, other), listed.as_ref())
+                .filter(|_| !(has_id && listed.is_some()));
+            with_mnvs.or(listed).map_or_else(|| self.absent(start, (effect, other), weight.bases), Ok)
         };
         let (complements, mut found) = (std::cell::OnceCell::new(), on_strand(weight.effect, weight.other));
         if found.as_ref().is_err_and(|outcome| *outcome != Outcome::UnknownReference)
@@ -94,8 +101,6 @@ impl Record<'_> {
             found = on_strand(effect, Some(other));
         }
         let ((way, effect, is_ambiguous), is_complemented) = (found?, complements.get().is_some());
-        let has_id =
-            self.id.zip(weight.id).is_some_and(|(ids, id)| ids == id || ids.split(';').any(|own| own == id));
         Ok((Fit { way, has_id, is_complemented, is_ambiguous }, effect))
     }
 
@@ -139,6 +144,34 @@ impl Record<'_> {
                 alone(other?).and(alone(effect)).map(|number| (Way::BothAreAlt, Effect::One(number), false))
             }
         }
+    }
+
+    /// Fits the weight of an SNV by the base that each allele has at its position, if an MNV changes that.
+    fn with_mnvs(
+        &self,
+        start: i64,
+        (effect, other): (&str, Option<&str>),
+        listed: Option<&Found>,
+    ) -> Option<Found> {
+        self.alleles.iter().find(|own| own.kind == AlleleKind::Mnv && own.alters(start))?;
+        let offset = usize::try_from(start - self.site.start).ok()?;
+        let with = |base: &str| {
+            let texts =
+                [self.site.reference].into_iter().chain(self.alleles.iter().map(|own| own.text)).zip(0..);
+            let has_base = |text: &str| {
+                text.get(offset..=offset).is_some_and(|own| are_equal(own.as_bytes(), base.as_bytes()))
+            };
+            Vec::from_iter(
+                texts
+                    .filter(|(text, _)| {
+                        text.len() == self.site.reference.len() && is_sequence(text) && has_base(text)
+                    })
+                    .map(|(_, number)| number),
+            )
+        };
+        let has_both = [effect].into_iter().chain(other).all(|base| !with(base).is_empty());
+        has_both
+            .then(|| (listed.map_or(Way::WithinMnv, |(way, ..)| *way), Effect::Several(with(effect)), false))
     }
 
     /// Whether the record has an ALT at a position.

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, AsArray as _, Float64Array, Int64Array, ListArray, RecordBatch},
+    array::{Array as _, ArrayRef, AsArray as _, Float64Array, Int64Array, ListArray, RecordBatch},
     buffer::OffsetBuffer,
     compute::cast,
     datatypes::{DataType, Float64Type, SchemaRef},
 };
-use datafusion::common::Result;
+use datafusion::common::{Result, exec_err};
 use genomdb_genome::variant::{Calls, Genotype, Roster, alleles};
 use genomdb_planner::{alleles::elements, genotypes::PackedArray, table_functions::WeightModel};
 
@@ -106,7 +106,7 @@ fn no_call(called: impl Iterator<Item = (f64, f64)>) -> [f64; 2] {
 
 impl Sums {
     /// Adds terms to the sums of their rosters.
-    pub(super) fn add_all(sums: &mut Vec<Self>, terms: &[Term]) {
+    pub(super) fn add_all(sums: &mut Vec<Self>, terms: &[Term]) -> Result<()> {
         for term in terms {
             sums.resize_with(sums.len().max(term.roster + 1), Self::default);
             let Genotypes { packed, dosages } = &*term.genotypes;
@@ -119,10 +119,11 @@ impl Sums {
                 .as_ref()
                 .and_then(|(offsets, lists)| Some((*offsets.get(term.row)? as usize, lists)))
             {
-                Some(dosages) => sums.add_dosages(term, (calls, packed.rosters.value(key)), dosages),
+                Some(dosages) => sums.add_dosages(term, (calls, packed.rosters.value(key)), dosages)?,
                 None => sums.add_genotypes(term, calls),
             }
         }
+        Ok(())
     }
 
     fn add_genotypes(&mut self, term: &Term, calls: Calls<'_>) {
@@ -155,7 +156,7 @@ impl Sums {
         term: &Term,
         (calls, roster): (Calls<'_>, &[u8]),
         (first, lists): (usize, &ListArray),
-    ) {
+    ) -> Result<()> {
         if self.positions.is_empty() {
             self.positions.extend(
                 Roster::names_of(roster).enumerate().filter_map(|(position, name)| name.map(|_| position)),
@@ -166,13 +167,25 @@ impl Sums {
         let genotypes: Vec<_> =
             calls.genotypes().map(|(text, _)| (term.of_genotype(text), ploidy(text))).collect();
         let numbers = lists.values().as_primitive::<Float64Type>();
+        let mut invalid = None;
         let values = self.positions.iter().zip(first..).map(|(position, call)| {
             let (called, ploidy) = genotypes.get(calls.code(*position))?;
-            let dosages = elements(lists, call)
-                .map(|index| arrow::array::Array::is_valid(numbers, index).then(|| numbers.value(index)));
+            let dosages =
+                elements(lists, call).map(|index| numbers.is_valid(index).then(|| numbers.value(index)));
+            // Dosages are rounded.
+            invalid = invalid.or(dosages
+                .clone()
+                .flatten()
+                .find(|own| !(0.0..f64::from(*ploidy) + 0.01).contains(own))
+                .zip(Some(*ploidy)));
             term.of_dosages(dosages, *ploidy).or(*called)
         });
         let values: Vec<_> = values.collect();
+        if let Some((dosage, ploidy)) = invalid {
+            return exec_err!(
+                "DS {dosage} does not fit a call of ploidy {ploidy}; dosages => false takes GT instead"
+            );
+        }
         let no_call = no_call(values.iter().flatten().map(|value| (*value, 1.0)));
         for (position, value) in self.positions.iter().zip(values) {
             self.beyond
@@ -180,6 +193,7 @@ impl Sums {
                 .into_iter()
                 .for_each(|sums| add(sums, &value.map_or(no_call, |value| [value, 0.0])));
         }
+        Ok(())
     }
 
     pub(super) fn merge(&mut self, other: &Self) {

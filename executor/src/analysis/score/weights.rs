@@ -34,8 +34,8 @@ pub(super) enum Outcome {
 const REPORTS: [(Outcome, &str, &str); 7] = [
     (
         Outcome::Incomplete,
-        "skipped weights without a value, an effect allele, or a position or ID",
-        "the PGS Catalog has no hm_pos for a variant that it could not map",
+        "skipped weights that lack their value, their effect allele, or their key",
+        "the key is the position if the weights have that column, and otherwise the ID",
     ),
     (
         Outcome::Unsupported,

@@ -25,6 +25,18 @@ fn key(contig: &str, attributes: &[(String, String)]) -> [String; 3] {
         .map(|own| own.unwrap_or_default().to_owned())
 }
 
+/// GTF has no escapes, so the characters that would end a value keep those of GFF3.
+fn for_gtf((key, value): (String, String)) -> (String, String) {
+    let escapes = [('"', "%22"), ('\t', "%09"), ('\n', "%0A"), ('\r', "%0D")].into_iter();
+    (
+        key,
+        escapes.fold(
+            value,
+            |value, (own, escape)| if value.contains(own) { value.replace(own, escape) } else { value },
+        ),
+    )
+}
+
 impl Genes {
     /// Begins the model of rows that are whole files. A GFF3 of them gets the genes and transcripts
     /// that a GTF only names.
@@ -78,7 +90,9 @@ impl Genes {
                 .map_err(|reason| Fault::new("attributes", reason))?;
             return Ok(all
                 .into_iter()
-                .map(|attributes| (feature(own.fields.clone(), attributes), interval))
+                .map(|attributes| {
+                    (feature(own.fields.clone(), attributes.into_iter().map(for_gtf).collect()), interval)
+                })
                 .collect());
         }
         let parents = self.extents.iter().flat_map(|_| self.model.missing_parents(&own.attributes));

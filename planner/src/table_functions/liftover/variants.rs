@@ -93,6 +93,11 @@ pub(super) fn plan<'t>(
         .call(coordinates.into_iter().chain([reference, alt])))
 }
 
+/// Returns the condition that the old REF of a lifted variant is an ALT.
+pub(super) fn is_swapped() -> Expr {
+    array_element(get_field(field("values"), "numbers"), lit(1)).not_eq(lit(0_i64))
+}
+
 /// The way from one contig of the old assembly.
 struct Lift<'a> {
     chains: &'a Chains,
