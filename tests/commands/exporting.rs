@@ -326,7 +326,7 @@ fn every_way_to_a_file_gives_its_format_or_an_error() {
         ("(SELECT * EXCLUDE (genotypes) FROM v)", "vcf", "", Ok("##fileformat")),
         ("(FROM v WHERE ANY SAMPLE (is_het(GT)))", "vcf", "", Ok("##fileformat")),
         ("w", "csv", ", SOURCE 'none'", Err("no source 'none'")),
-        ("(FROM g)", "gff3", "", Ok("##gff-version 3\nc\tx\texon\t5\t9\t.\t-\t.\tgene_id=g\n")),
+        ("(FROM g)", "gff3", "", Ok("##gff-version 3\nc\tx\tgene\t5\t9\t.\t-\t.\tID=g;gene_id=g\n")),
         ("(FROM w WHERE start > 3)", "wig", "", Err("wiggle")),
         ("(SELECT start FROM g)", "gtf", "", Err("no `chrom`")),
     ] {

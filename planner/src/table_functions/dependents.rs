@@ -116,7 +116,8 @@ pub(crate) fn with_parts(plan: LogicalPlan) -> Result<LogicalPlan> {
             let bounds = [beside("start")?, beside("end")?, shown("start")?, shown("end")?];
             let is_of_function = [OLD[0], LIFTED].iter().any(|name| column(input, name).is_some());
             let is_replaced = own.name == name && bounds[..2] != bounds[2..] && !is_of_function;
-            part_of_feature(name, (&beside, input), bounds, None).filter(|_| is_replaced)
+            let of_row = |name: &str| shown(name).or_else(|| beside(name));
+            part_of_feature(name, (&of_row, input), bounds, None).filter(|_| is_replaced)
         };
         if PARTS.into_iter().all(|name| new(name).is_none()) {
             return Ok(Transformed::no(node));
