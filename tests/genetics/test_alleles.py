@@ -221,3 +221,11 @@ def test_a_duplicate_within_a_file_is_reported(here):
     here.vcf("v.vcf", "a", "1 9 A G . GT 0/1", "1 9 AC GC . GT 1/1")
     assert here.values("SELECT allele_count(genotypes) FROM cohort('v.vcf')") == [1, 2]
     assert "that one file has twice: 1" in here.warnings
+
+
+def test_a_consequence_without_parts_stays(here):
+    here.vcf("v.vcf", "", "1 5 AC GC CSQ=missense", "1 9 A C,G CSQ=C,x", fields="INFO/CSQ,.,String")
+    assert here.values("SELECT info.CSQ FROM split_multiallelic('v.vcf')") == [
+        ["missense"],
+        *[["C", "x"]] * 2,
+    ]

@@ -148,6 +148,8 @@ impl Annotation {
         let (entries, names) = (Vec::from_iter(text.split(',')), self.names(&new));
         let mut groups = vec![Vec::new(); new.len().max(1)];
         for (entry, allele) in entries.iter().zip(self.alleles_of(&entries, &old)) {
+            // A value without parts, such as `CSQ=missense`, names no allele.
+            let allele = allele.filter(|_| text.contains('|'));
             let number = match allele.map(|old| renumbering.numbers().get(old).copied().flatten()) {
                 Some(None | Some(0)) => continue,
                 // A deletion that becomes `*` has a record of its own.
