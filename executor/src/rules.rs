@@ -6,4 +6,5 @@ pub(crate) mod join_names;
 pub(crate) mod large_limit;
 pub(crate) mod nulls_first;
 pub(crate) mod projection_pushdown;
+pub(crate) mod ranks;
 pub(crate) mod yielding;

@@ -45,7 +45,7 @@ use crate::{
     },
     rules::{
         genome_order::GenomeOrderRule, join_names::JoinNamesRule, large_limit::LargeLimitRule,
-        projection_pushdown::GuardedProjectionPushdown, yielding::YieldingRule,
+        projection_pushdown::GuardedProjectionPushdown, ranks::RanksRule, yielding::YieldingRule,
     },
     scan::TopRowsRule,
 };
@@ -291,6 +291,7 @@ fn rules() -> Vec<Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule 
     rules.push(Arc::new(GenomeOrderRule));
     rules.push(Arc::new(LargeLimitRule));
     rules.push(Arc::new(TopRowsRule));
+    rules.push(Arc::new(RanksRule));
     rules.push(Arc::new(YieldingRule));
     rules
 }

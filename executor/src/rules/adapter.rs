@@ -22,6 +22,8 @@ pub(crate) struct AdapterExec {
     name: &'static str,
     input: Arc<dyn ExecutionPlan>,
     adapt: Arc<Adapt>,
+    /// Those of the operator that this stands for, if it adds columns.
+    properties: Option<Arc<PlanProperties>>,
 }
 
 /// Returns a plan whose streams pass through `adapt`, which keeps their columns and their order.
@@ -30,7 +32,16 @@ pub(crate) fn adapted(
     input: Arc<dyn ExecutionPlan>,
     adapt: impl Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync + 'static,
 ) -> Arc<dyn ExecutionPlan> {
-    Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt) })
+    Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: None })
+}
+
+/// As [`adapted`], in place of an operator that adds columns and has these `properties`.
+pub(crate) fn replacing(
+    (name, properties): (&'static str, &Arc<PlanProperties>),
+    input: Arc<dyn ExecutionPlan>,
+    adapt: impl Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync + 'static,
+) -> Arc<dyn ExecutionPlan> {
+    Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: Some(Arc::clone(properties)) })
 }
 
 impl fmt::Debug for AdapterExec {
@@ -51,7 +62,7 @@ impl ExecutionPlan for AdapterExec {
     }
 
     fn properties(&self) -> &Arc<PlanProperties> {
-        self.input.properties()
+        self.properties.as_ref().unwrap_or_else(|| self.input.properties())
     }
 
     fn children(&self) -> Vec<&Arc<dyn ExecutionPlan>> {
@@ -67,7 +78,11 @@ impl ExecutionPlan for AdapterExec {
         inputs: &[Arc<Statistics>],
         _: &StatisticsArgs,
     ) -> Result<Arc<Statistics>> {
-        Ok(inputs.first().cloned().unwrap_or_else(|| Arc::new(Statistics::new_unknown(&self.schema()))))
+        Ok(inputs
+            .first()
+            .filter(|_| self.properties.is_none())
+            .cloned()
+            .unwrap_or_else(|| Arc::new(Statistics::new_unknown(&self.schema()))))
     }
 
     fn apply_expressions(
