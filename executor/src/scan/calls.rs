@@ -1,7 +1,10 @@
 //! The calls of variants as rows: a block is read once for each part of its source's samples, and has then a row for
 //! each variant and each sample of the part.
 
-use std::{collections::VecDeque, sync::Arc};
+use std::{
+    collections::{HashMap, VecDeque},
+    sync::{Arc, OnceLock},
+};
 
 use arrow::array::{ArrayRef, UInt32Array};
 use datafusion::common::Result;
@@ -9,26 +12,38 @@ use genomdb_layout::block::{BlockReader, RowRanges, SharedCalls};
 use genomdb_planner::BlockGet;
 use parking_lot::Mutex;
 
-/// The genotypes of the last blocks, which are decoded once for all parts of their samples.
+use super::read::Part;
+
+/// The values of a block that are decoded once for all parts of its samples.
 #[derive(Debug, Default)]
-pub(super) struct SharedGenotypes(Mutex<VecDeque<(BlockGet, SharedCalls)>>);
+pub(super) struct SharedBlock {
+    calls: SharedCalls,
+    /// The rows of each part that can pass the filters, if these are known.
+    pub(super) carriers: OnceLock<Option<Vec<Vec<usize>>>>,
+    /// Columns of all its variants.
+    pub(super) columns: Mutex<HashMap<Part, ArrayRef>>,
+}
+
+/// Those of the last blocks.
+#[derive(Debug, Default)]
+pub(super) struct SharedGenotypes(Mutex<VecDeque<(BlockGet, Arc<SharedBlock>)>>);
 
 impl SharedGenotypes {
     /// Lets the reader of a part of a block have what those of its other parts have.
-    pub(super) fn share(&self, block: &BlockGet, reader: &mut BlockReader) {
+    pub(super) fn share(&self, block: &BlockGet, reader: &mut BlockReader) -> Arc<SharedBlock> {
         const KEPT: usize = 4;
-        if block.part.is_some() {
-            let mut last = self.0.lock();
-            let known = last
-                .iter()
-                .find(|(known, _)| Arc::ptr_eq(&known.page, &block.page) && known.index == block.index);
-            reader.share_calls(known.map(|(_, calls)| Arc::clone(calls)).unwrap_or_else(|| {
-                let calls = SharedCalls::default();
-                last.truncate(KEPT - 1);
-                last.push_front((block.clone(), Arc::clone(&calls)));
-                calls
-            }));
-        }
+        let mut last = self.0.lock();
+        let known = last
+            .iter()
+            .find(|(known, _)| Arc::ptr_eq(&known.page, &block.page) && known.index == block.index);
+        let shared = known.map(|(_, shared)| Arc::clone(shared)).unwrap_or_else(|| {
+            let shared = Arc::default();
+            last.truncate(KEPT - 1);
+            last.push_front((block.clone(), Arc::clone(&shared)));
+            shared
+        });
+        reader.share_calls(Arc::clone(&shared.calls));
+        shared
     }
 }
 

@@ -21,6 +21,24 @@ impl TableScanExec {
         Ok(Stage { columns, exprs })
     }
 
+    /// Returns [`ReadPlan::carriers`].
+    fn carriers(&self) -> Result<Option<[Stage; 2]>> {
+        let (table, mut of_variants, mut of_genotypes) = (&self.dataset.columns, Vec::new(), Vec::new());
+        for (index, filter) in self.filters.iter().enumerate().filter(|_| self.dataset.has_calls()) {
+            let names = ReadColumns::of([filter], table)?.names(table);
+            if names == ["format[GT]"] {
+                of_genotypes.push(Arc::clone(filter));
+            } else if !names.iter().any(|name| name == "sample" || name.starts_with("format")) {
+                of_variants.push(Arc::clone(filter));
+            } else if index >= self.safe_filters {
+                break;
+            }
+        }
+        (!of_genotypes.is_empty())
+            .then(|| Ok([self.stage(&of_variants)?, self.stage(&of_genotypes)?]))
+            .transpose()
+    }
+
     /// Returns the plan for reading each block.
     pub(super) fn read_plan(&self) -> Result<ReadPlan> {
         let mut cheap = Vec::new();
@@ -46,6 +64,7 @@ impl TableScanExec {
             dataset: Arc::clone(&self.dataset),
             regions: self.selection.pruning.regions.clone().filter(|_| has_intervals),
             stages,
+            carriers: self.carriers()?,
             top: top.transpose()?,
             output: self.stage(&output)?,
             schema: self.schema(),

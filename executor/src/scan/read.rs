@@ -2,6 +2,7 @@
 //!
 //! All functions here block; they run off the reactor.
 
+mod carriers;
 mod narrow;
 
 use std::{
@@ -32,7 +33,7 @@ use genomdb_layout::{
 use genomdb_planner::BlockGet;
 
 use super::{
-    calls::{SharedGenotypes, repeated, variants},
+    calls::{SharedBlock, SharedGenotypes, repeated, variants},
     decode::{self, ColumnError},
     genotypes::{Wanted, genotypes},
     read_columns::ReadColumns,
@@ -52,6 +53,8 @@ pub(super) struct ReadPlan {
     pub(super) dataset: Arc<Dataset>,
     /// Filters in the order in which they are tried: those of cheap columns first.
     pub(super) stages: Vec<Stage>,
+    /// Of calls: those that read only the variant, and those that read only GT, if there are any of the latter.
+    pub(super) carriers: Option<[Stage; 2]>,
     /// The regions that every row overlaps, if the filters read starts and ends.
     pub(super) regions: Option<RegionSet>,
     /// The first rows of the sort above, and its keys.
@@ -104,11 +107,13 @@ struct Block<'a> {
     rows: RowRanges,
     /// The decoded columns, for the rows that are left.
     columns: HashMap<Part, ArrayRef>,
+    /// Present for the calls of several samples.
+    shared: Option<Arc<SharedBlock>>,
 }
 
 /// A column, or a field of one that is a struct, by its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Part {
+pub(super) enum Part {
     Column(usize),
     Field(usize, usize),
 }
@@ -214,7 +219,8 @@ impl ReadPlan {
             return internal_err!("an index page names a block that it does not have");
         };
         let mut reader = BlockReader::new(entry.clone());
-        self.shared.share(get, &mut reader);
+        let shared =
+            (get.part.is_some() && source.samples.len() > 1).then(|| self.shared.share(get, &mut reader));
         Ok(Block {
             get,
             source: source.id,
@@ -222,6 +228,7 @@ impl ReadPlan {
             rows: RowRanges::all(get.records as usize),
             entry,
             columns: HashMap::new(),
+            shared,
         })
     }
 
@@ -331,7 +338,7 @@ impl ReadPlan {
         }
         let array = match self.dataset.columns.origin(index) {
             Some(Origin::SampleOfCall) => self.samples_of_calls(block)?,
-            _ => self.of_records(block, |rows| {
+            _ => self.shared_column(block, Part::Column(index), |rows| {
                 decode::column(&self.dataset, block.get.source, &block.reader, index, rows)
             })?,
         };
@@ -343,7 +350,7 @@ impl ReadPlan {
         if let Some(array) = block.columns.get(&Part::Field(column, place)) {
             return Ok(Arc::clone(array));
         }
-        let reader = &block.reader;
+        let (reader, part) = (&block.reader, Part::Field(column, place));
         let array = match self.dataset.columns.field(column, place) {
             Some((StructField::Tag(field), _)) => self.of_records(block, |rows| Ok(reader.tag(field, rows)?)),
             Some((StructField::RawTags, _)) => {
@@ -351,7 +358,7 @@ impl ReadPlan {
             }
             Some((StructField::Info(name), data_type)) => {
                 let column = StoredColumn::Named(NamedColumn { name, part: 0 });
-                self.of_records(block, |rows| Ok(reader.typed(column, data_type, rows)?))
+                self.shared_column(block, part, |rows| Ok(reader.typed(column, data_type, rows)?))
             }
             Some((StructField::Format(name), data_type)) => {
                 let column = NamedColumn { name, part: block.get.part.unwrap_or_default() };
@@ -375,6 +382,25 @@ impl ReadPlan {
         }
         let (records, places) = variants(&block.rows, self.dataset.samples_of(block.get).len());
         repeated(decode(&records).map_err(|error| self.failed(block, error))?, places.as_ref())
+    }
+
+    /// As [`ReadPlan::of_records`], once for all parts of the samples.
+    fn shared_column(
+        &self,
+        block: &Block<'_>,
+        part: Part,
+        decode: impl FnOnce(&RowRanges) -> Result<ArrayRef, ColumnError>,
+    ) -> Result<ArrayRef> {
+        let Some(shared) = &block.shared else { return self.of_records(block, decode) };
+        let known = shared.columns.lock().get(&part).cloned();
+        let all = known
+            .map_or_else(|| decode(&RowRanges::all(block.reader.rows())), Ok)
+            .map_err(|error| self.failed(block, error))?;
+        shared.columns.lock().insert(part, Arc::clone(&all));
+        let width = self.dataset.samples_of(block.get).len().max(1) as u32;
+        let variants = (width > 1 || !block.rows.is_all())
+            .then(|| Vec::from_iter(block.rows.iter().map(|row| row as u32 / width)).into());
+        repeated(all, variants.as_ref())
     }
 
     /// Returns the sample of each call.

@@ -21,6 +21,7 @@ impl ReadPlan {
     /// Narrows the rows of a block to those on which every filter is true.
     pub(super) fn filter(&self, block: &mut Block<'_>, regions: Option<&RegionSet>) -> Result<()> {
         self.skip_distant(block)?;
+        self.keep_carriers(block);
         if let Some(regions) = regions.filter(|regions| !block.get.is_inside(regions)) {
             let mask = self.in_regions(block, regions)?;
             self.narrow(block, &mask)?;
