@@ -29,7 +29,7 @@ use genomdb_genome::{
     schema::{ROW_LENGTH, ROW_LINE, ROW_SOURCE},
 };
 
-use crate::{Bound, ColumnMetadata, TableMetadata, TableName, functions::MASK_CALLS};
+use crate::{Bound, ColumnMetadata, TableMetadata, TableName, functions::MASK_CALLS, genotypes::PackCalls};
 use lineage::{Carrier, ROW_RECORD, Trace};
 
 use crate::expressions::column_named as column;
@@ -65,6 +65,8 @@ pub struct RecordPlan {
     carrying: LogicalPlan,
     metadata: TableMetadata,
     is_ordered: bool,
+    /// Whether the writer gets packed genotypes, and takes the other fields of calls from the lines.
+    is_packed: bool,
 }
 
 /// The form in which the rows reach their writer.
@@ -105,6 +107,7 @@ impl RecordPlan {
             carrying,
             metadata,
             is_ordered,
+            is_packed: false,
         };
         let schema = Arc::clone(plan.query.schema().inner());
         for (column, field) in schema.fields().iter().enumerate() {
@@ -126,6 +129,9 @@ impl RecordPlan {
                 };
                 plan.unchanged =
                     schema.fields().iter().map(|field| field.name()).filter(is_unchanged).cloned().collect();
+                plan.is_packed = schema
+                    .index_of("genotypes")
+                    .is_ok_and(|column| lineage::changes_only_gt(&plan.query, column, &path).is_some());
                 plan.selected = ["source", "sample"].map(|name| lineage::selected(&plan.query, &path, name));
             }
             break;
@@ -239,7 +245,12 @@ impl RecordPlan {
             rows = rows.sort(keys)?;
         }
         let own = columns.iter().map(|index| Column::from(self.query.schema().qualified_field(*index)));
-        let own = own.map(|column| Expr::Column(column.clone()).alias(column.name));
+        let own = own.map(|column| match Expr::Column(column.clone()) {
+            genotypes if self.is_packed && column.name == "genotypes" => {
+                PackCalls::new(true).call(&genotypes, &[]).alias(column.name)
+            }
+            other => other.alias(column.name),
+        });
         let partition = partition.map(|name| column(&self.query, name)).transpose()?;
         let more = [
             (of_row, ROW_SOURCE),

@@ -2,6 +2,7 @@
 
 mod calls;
 mod info;
+mod packed;
 
 use std::collections::HashMap;
 

@@ -300,7 +300,18 @@ impl Records {
                 .transpose()
         });
         let (info, format) = (info?, format?);
-        let fields = variant_fields(schema, rows).into_iter().map(|field| {
+        // Packed genotypes do not tell the fields of their calls.
+        let unpacked = schema.fields().iter().map(|own| {
+            Arc::clone(
+                self.plan
+                    .schema()
+                    .fields()
+                    .find(own.name())
+                    .filter(|_| own.name() == "genotypes")
+                    .map_or(own, |(_, map)| map),
+            )
+        });
+        let fields = variant_fields(&Schema::new(Vec::from_iter(unpacked)), rows).into_iter().map(|field| {
             let numbers = if field.section == Section::Info { &info } else { &format };
             let number = numbers.as_ref().and_then(|numbers| numbers(&field.id));
             (field, number.map(Number::letter))

@@ -7,8 +7,8 @@ use arrow::{
     compute::cast,
     datatypes::DataType,
 };
-use genomdb_genome::schema::ROW_SOURCE;
-use genomdb_planner::PARTITION;
+use genomdb_genome::{schema::ROW_SOURCE, variant::Roster};
+use genomdb_planner::{PARTITION, genotypes::PackedArray};
 
 use super::refused;
 use crate::QueryError;
@@ -79,6 +79,22 @@ fn map_keys(batch: &RecordBatch, name: &str, mut visit: impl FnMut(usize, &str))
     Ok(())
 }
 
+/// Visits the samples of `genotypes`, with a row that has each; at least once for each of the `files`.
+fn samples_of_rows(
+    batch: &RecordBatch,
+    files: Option<&StringArray>,
+    mut visit: impl FnMut(usize, &str),
+) -> Result<(), QueryError> {
+    let packed = batch.column_by_name("genotypes").filter(|own| own.as_struct_opt().is_some());
+    let Some(Ok(packed)) = packed.map(PackedArray::of) else { return map_keys(batch, "genotypes", visit) };
+    let (keys, mut known) =
+        ((0..batch.num_rows()).filter_map(|row| Some((row, packed.get(row)?.0))), HashSet::new());
+    for (row, key) in keys.filter(|(row, key)| known.insert((*key, at(files, *row)))) {
+        Roster::names_of(packed.rosters.value(key)).flatten().for_each(|sample| visit(row, sample));
+    }
+    Ok(())
+}
+
 fn at(column: Option<&StringArray>, row: usize) -> Option<&str> {
     column.filter(|column| column.is_valid(row)).map(|column| column.value(row))
 }
@@ -98,7 +114,7 @@ impl Seen {
         self.contigs.add(contigs?.iter().flatten().flatten());
         self.filters.add(filters?.iter().flatten().flatten().flat_map(|names| names.split(';')));
         let files = strings(batch, PARTITION)?;
-        map_keys(batch, "genotypes", |row, sample| {
+        samples_of_rows(batch, files.as_ref(), |row, sample| {
             self.samples.add([sample]);
             if let Some((known, source)) = self.samples_by_source.as_mut().zip(at(files.as_ref(), row)) {
                 match known.get_mut(source) {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use arrow_array::RecordBatch;
 
-use super::Field;
+use super::{Field, packed::Packed};
 use crate::{
     Fault,
     encode::{RowLayout, cells::Maps},
@@ -34,31 +34,32 @@ pub(super) struct Calls<'a> {
     /// Whether the line has the calls.
     are_spelled: bool,
     genotypes: Option<Maps>,
+    packed: Option<Packed>,
     fields: Vec<Field>,
 }
 
 /// FORMAT and the calls of a line.
 #[derive(Default)]
-struct Spelled<'a> {
-    format: &'a [u8],
+pub(super) struct Spelled<'a> {
+    pub(super) format: &'a [u8],
     /// The call of each sample of the file.
-    calls: Vec<Option<&'a [u8]>>,
+    pub(super) calls: Vec<Option<&'a [u8]>>,
 }
 
 impl<'a> Spelled<'a> {
-    fn of((text, columns): (&'a [u8], &Columns)) -> Self {
+    pub(super) fn of((text, columns): (&'a [u8], &Columns)) -> Self {
         let mut texts = text.split(|byte| *byte == b'\t');
         let (format, own) = (texts.next().unwrap_or_default(), texts.collect::<Vec<_>>());
         Self { format, calls: columns.of_samples.iter().map(|column| own.get((*column)?).copied()).collect() }
     }
 
-    fn ids(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
+    pub(super) fn ids(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
         self.format.split(|byte| *byte == b':')
     }
 }
 
 /// Returns the call of a sample that a record does not have; `first` is the first ID of FORMAT.
-fn no_call(first: Option<&[u8]>) -> &'static [u8] {
+pub(super) fn no_call(first: Option<&[u8]>) -> &'static [u8] {
     if first == Some(b"GT") { b"./." } else { b"." }
 }
 
@@ -68,11 +69,13 @@ impl<'a> Calls<'a> {
         batch: &RecordBatch,
         samples: &'a HashMap<String, usize>,
     ) -> Result<Self, Fault> {
-        let genotypes = layout.changed(batch, "genotypes").map(|column| Maps::of("genotypes", column));
+        let column = layout.changed(batch, "genotypes");
+        let packed = column.map_or(Ok(None), |column| Packed::of(column, samples))?;
+        let genotypes = column.filter(|_| packed.is_none()).map(|column| Maps::of("genotypes", column));
         let genotypes = genotypes.transpose()?.flatten();
         let fields = genotypes.as_ref().map(|genotypes| Field::all("genotypes", genotypes.maps.values()));
         let are_spelled = layout.unchanged.contains("genotypes");
-        Ok(Self { samples, are_spelled, fields: fields.transpose()?.unwrap_or_default(), genotypes })
+        Ok(Self { samples, are_spelled, fields: fields.transpose()?.unwrap_or_default(), genotypes, packed })
     }
 
     /// Appends FORMAT and the calls, each after a tab; `line` has those of the row's line.
@@ -84,6 +87,10 @@ impl<'a> Calls<'a> {
     ) -> Result<(), Fault> {
         if let Some((text, _)) = line.filter(|(_, columns)| self.are_spelled && columns.are_same) {
             put_column(text, out);
+            return Ok(());
+        }
+        if let Some(packed) = self.packed.as_ref().filter(|_| !self.samples.is_empty()) {
+            packed.put((row, self.samples.len()), line, out);
             return Ok(());
         }
         let entries = self.entries(row)?;
@@ -107,14 +114,7 @@ impl<'a> Calls<'a> {
         let mut entries = vec![None; self.samples.len()];
         let Some(genotypes) = &self.genotypes else { return Ok(entries) };
         for entry in genotypes.entries(row) {
-            let name = genotypes.keys.value(entry);
-            match self.samples.get(name).and_then(|column| entries.get_mut(*column)) {
-                Some(free @ None) => *free = Some(entry),
-                Some(_) => return Err(Fault::new("genotypes", format!("sample `{name}` occurs twice"))),
-                None => {
-                    return Err(Fault::new("genotypes", format!("the first rows have no sample `{name}`")));
-                }
-            }
+            assign((genotypes.keys.value(entry), entry), self.samples, &mut entries)?;
         }
         Ok(entries)
     }
@@ -167,7 +167,20 @@ impl<'a> Calls<'a> {
     }
 }
 
-fn put_column(text: &[u8], out: &mut Vec<u8>) {
+pub(super) fn put_column(text: &[u8], out: &mut Vec<u8>) {
     out.push(b'\t');
     out.extend_from_slice(text);
+}
+
+/// Notes the index that a sample has in a row, at its column among the `samples` of the file.
+pub(super) fn assign(
+    (name, index): (&str, usize),
+    samples: &HashMap<String, usize>,
+    indexes: &mut [Option<usize>],
+) -> Result<(), Fault> {
+    match samples.get(name).and_then(|column| indexes.get_mut(*column)).map(|own| own.replace(index)) {
+        Some(None) => Ok(()),
+        Some(_) => Err(Fault::new("genotypes", format!("sample `{name}` occurs twice"))),
+        None => Err(Fault::new("genotypes", format!("the first rows have no sample `{name}`"))),
+    }
 }
