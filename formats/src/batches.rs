@@ -12,12 +12,9 @@ use arrow_cast::{CastOptions, cast_with_options};
 use arrow_ipc::reader::{FileReader, StreamReader};
 use arrow_schema::{ArrowError, DataType, Field, Schema, SchemaRef};
 use genomdb_encryption::TempFile;
-use parquet::arrow::{
-    ProjectionMask,
-    arrow_reader::{ParquetRecordBatchReaderBuilder, statistics::StatisticsConverter},
-};
+use parquet::arrow::{ProjectionMask, arrow_reader::statistics::StatisticsConverter};
 
-use self::parquet_file::ParquetFile;
+use self::parquet_file::RowGroups;
 use crate::{Format, FormatError, OpenOptions, Source, json};
 
 /// The most rows of a batch that is made of text.
@@ -42,7 +39,7 @@ pub struct BatchReader {
     places: Vec<Option<usize>>,
     batches: Batches,
     /// A Parquet file of which no batch is read yet.
-    unread: Option<ParquetRecordBatchReaderBuilder<ParquetFile>>,
+    unread: Option<RowGroups>,
 }
 
 impl BatchReader {
@@ -59,9 +56,9 @@ impl BatchReader {
     ) -> Result<Self, FormatError> {
         let name: Arc<str> = name.into();
         if format == Format::Parquet {
-            let unread = ParquetFile::new(file.into()).and_then(ParquetRecordBatchReaderBuilder::try_new);
+            let unread = RowGroups::open(file.into());
             let unread = unread.map_err(|error| damaged(&name, format, &error.into()))?;
-            let found = (Arc::clone(unread.schema()), Box::new(std::iter::empty()) as Batches);
+            let found = (Arc::clone(unread.footer.schema()), Box::new(std::iter::empty()) as Batches);
             return Ok(Self { unread: Some(unread), ..Self::of(name, format, found, table)? });
         }
         let found = open_arrow(file.into()).map_err(|error| damaged(&name, format, &error))?;
@@ -124,7 +121,7 @@ impl BatchReader {
     /// Returns the smallest and the largest value and the number of NULLs of a column in each row group of a Parquet
     /// file; `None` unless the file has statistics that are in the order of queries.
     pub fn bounds(&self, column: usize) -> Option<(ArrayRef, ArrayRef, Vec<u32>)> {
-        let file = self.unread.as_ref()?;
+        let file = &self.unread.as_ref()?.footer;
         let field = file.schema().fields().get((*self.places.get(column)?)?)?;
         let (own, groups) = (field.data_type(), file.metadata().row_groups());
         // Statistics leave out NaN.
@@ -150,30 +147,25 @@ impl BatchReader {
 
     /// Reads only the row groups of a Parquet file that `keep` chooses, which gets the number of rows of each.
     pub fn keep_row_groups(&mut self, keep: impl FnOnce(&[u64]) -> Vec<bool>) {
-        let Some(unread) = self.unread.take() else { return };
-        let groups = unread.metadata().row_groups().iter();
+        let Some(unread) = &mut self.unread else { return };
+        let groups = unread.footer.metadata().row_groups().iter();
         let rows: Vec<_> = groups.map(|group| group.num_rows().unsigned_abs()).collect();
         let kept = keep(&rows);
         let kept = (0..rows.len()).filter(|group| kept.get(*group) != Some(&false));
-        self.unread = Some(unread.with_row_groups(kept.collect()));
+        unread.kept = kept.collect();
     }
 
     /// Reads only some columns of a Parquet file, by their indexes; the others get the type Null. It has no effect
     /// once a batch is read.
     pub fn read_only(&mut self, is_read: impl Fn(usize) -> bool) {
-        let Some(unread) = self.unread.take() else { return };
+        let Some(unread) = &mut self.unread else { return };
         let columns = self.places.iter().enumerate();
         let mut read: Vec<usize> =
             columns.filter_map(|(index, place)| place.filter(|_| is_read(index))).collect();
         read.sort_unstable();
         self.places.iter_mut().for_each(|place| *place = place.and_then(|old| read.binary_search(&old).ok()));
-        let fields = self.schema.fields().iter().enumerate().map(|(index, field)| match is_read(index) {
-            true => Arc::clone(field),
-            false => Arc::new(Field::new(field.name(), DataType::Null, true)),
-        });
-        self.schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
-        let mask = ProjectionMask::roots(unread.parquet_schema(), read);
-        self.unread = Some(unread.with_projection(mask));
+        self.schema = with_only(&self.schema, is_read);
+        unread.columns = ProjectionMask::roots(unread.footer.parquet_schema(), read);
     }
 
     /// Returns the next rows; `None` at the end.
@@ -183,9 +175,7 @@ impl BatchReader {
     /// If the file is damaged, or a value does not fit its column.
     pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, FormatError> {
         if let Some(unread) = self.unread.take() {
-            let batches = unread.build();
-            self.batches =
-                Box::new(batches.map_err(|error| damaged(&self.file, self.format, &error.into()))?);
+            self.batches = unread.into_batches();
         }
         let Some(batch) = self.batches.next() else { return Ok(None) };
         let batch = batch.and_then(|batch| self.fitted(&batch));
@@ -209,6 +199,15 @@ impl BatchReader {
             &options,
         )
     }
+}
+
+/// Returns a schema in which the columns that are not read have the type Null.
+pub(crate) fn with_only(schema: &Schema, is_read: impl Fn(usize) -> bool) -> SchemaRef {
+    let fields = schema.fields().iter().enumerate().map(|(index, field)| match is_read(index) {
+        true => Arc::clone(field),
+        false => Arc::new(Field::new(field.name(), DataType::Null, true)),
+    });
+    Arc::new(Schema::new(fields.collect::<Vec<_>>()))
 }
 
 /// Returns a schema whose numeric columns also hold the values of these types.

@@ -47,6 +47,7 @@ mod slip;
 mod source;
 pub mod text;
 mod variants;
+mod workers;
 
 pub use alignment_writer::{AlignmentFile, AlignmentForm, AlignmentWriter};
 pub use alignments::{AlignmentCodec, AlignmentReader, open, open_knowing, open_with};
@@ -91,3 +92,4 @@ pub use variants::{
     BcfEncoder, UsedNames, VariantCodec, VariantReader, VariantTexts, Withdrawal, put_line as put_variant,
     put_samples, texts as variant_texts, variant_contigs,
 };
+pub use workers::Workers;

@@ -4,8 +4,10 @@
 //! record batches of its rows. A value of a text column stays as it was, but for blanks around it.
 
 mod cell;
+mod cells;
 mod dialect;
 mod lines;
+mod parts;
 mod reader;
 mod rows;
 mod text;
@@ -19,10 +21,11 @@ pub(crate) use self::dialect::Dialect;
 pub use self::reader::SheetReader;
 use self::{
     cell::{Column, Meaning},
+    parts::Parts,
     rows::{Findings, Row, Rows},
 };
 use crate::{
-    Fault, Format, FormatError, OnBadRecord, OpenOptions, ReadOptions, Slip, Source, Tolerance,
+    Fault, Format, FormatError, OnBadRecord, OpenOptions, ReadOptions, Slip, Source, Tolerance, Workers,
     batches::widened, slip::Slips,
 };
 
@@ -86,27 +89,20 @@ impl Sheet {
         tolerance: Tolerance,
         table: Option<&SchemaRef>,
     ) -> Result<Self, FormatError> {
-        let mut rows = Rows::open(source, (options, &read), tolerance)?;
-        let (mut first, mut row) = (Row::default(), Row::default());
-        if !rows.next(&mut first)? {
-            return Err(rows.findings.wrong("it has no rows".into()));
-        }
-        let mut columns = vec![Column::default(); first.cells.len()];
-        while rows.next(&mut row)? {
-            add(&row, &mut columns);
-            // The second reading hands them out.
-            rows.set_aside.iter_mut().for_each(Vec::clear);
-        }
+        let mut parts = Parts::open(source, (options, &read), tolerance)?;
+        let mut first =
+            parts.first_row()?.ok_or_else(|| parts.first.findings.wrong("it has no rows".into()))?;
+        let mut columns = survey(&mut parts, &first, options.threads)?;
+        let Parts { format, has_names: is_named, first: Rows { delimiter, mut findings, .. }, .. } = parts;
         // Spreadsheets add columns at the end that have nothing.
         let is_empty = |(column, name): (&Column, &String)| column.is_empty() && name.is_empty();
         let used = columns.iter().zip(&first.cells).rposition(|column| !is_empty(column));
         columns.truncate(used.map_or(0, |last| last + 1));
-        let pedigree = pedigree_names(&rows.findings.file, &first).filter(|_| read.header != Some(true));
+        let pedigree = pedigree_names(&findings.file, &first).filter(|_| read.header != Some(true));
         if pedigree.is_some() {
             columns.iter_mut().take(4).for_each(Column::make_text);
         }
-        let header = read.header.or(rows.has_names.then_some(true)).or(pedigree.as_ref().map(|_| false));
-        let Rows { format, delimiter, mut findings, .. } = rows;
+        let header = read.header.or(is_named.then_some(true)).or(pedigree.as_ref().map(|_| false));
         findings.at(first.line);
         let has_row_names = name_row_names(&mut first, &columns, header);
         if has_row_names {
@@ -196,6 +192,36 @@ fn widened_by(
         _ => Arc::clone(field),
     });
     Arc::new(Schema::new_with_metadata(fields.collect::<Vec<_>>(), schema.metadata().clone()))
+}
+
+/// Reads the rows after the `first`. The second reading hands out those that are set aside.
+fn survey(parts: &mut Parts, first: &Row, threads: usize) -> Result<Vec<Column>, FormatError> {
+    let read = |mut rows: Rows, mut columns: Vec<Column>| {
+        let cells = rows.cells()?;
+        for (index, column) in columns.iter_mut().enumerate() {
+            cells.column(index).filter(|cell| !cell.is_empty()).for_each(|cell| column.add(cell));
+        }
+        cells
+            .strings
+            .iter()
+            .for_each(|index| columns.get_mut(*index).into_iter().for_each(Column::make_text));
+        Ok::<_, FormatError>((columns, rows.findings.slips))
+    };
+    let columns = vec![Column::default(); first.cells.len()];
+    let Some(rows) = parts.next()? else { return Ok(columns) };
+    let ((mut columns, slips), mut workers) = (read(rows, columns)?, Workers::new(threads));
+    parts.first.findings.slips.add(slips, 0);
+    // Above row names, each name is one column further left.
+    let shift = usize::from(first.cells.last().is_some_and(String::is_empty));
+    let names = |index: usize| first.cells.get(index.saturating_sub(shift)..=index).unwrap_or_default();
+    let later: Arc<[_]> =
+        columns.iter().enumerate().map(|(index, own)| own.for_later_part(names(index))).collect();
+    let read = move |rows| read(rows, later.to_vec());
+    while let Some((later, slips)) = parts.read_next(&mut workers, read.clone())? {
+        columns.iter_mut().zip(later).for_each(|(column, later)| column.merge(later));
+        parts.first.findings.slips.add(slips, 0);
+    }
+    Ok(columns)
 }
 
 /// Adds a row to what is known of the columns.

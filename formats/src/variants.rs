@@ -15,7 +15,7 @@ mod withdrawal;
 
 use std::sync::Arc;
 
-use genomdb_genome::{ContigId, Contigs, Line, LineHead, Lines};
+use genomdb_genome::{ContigId, Contigs, Line, LineHead, Lines, variant::Section};
 
 use crate::{
     Format, FormatError, Header, LineEnds, OpenOptions, Place, Source, Tolerance,
@@ -57,6 +57,8 @@ pub struct VariantCodec {
     text: Vec<u8>,
     /// Present for a strict reader.
     rules: Option<Rules>,
+    /// Whether the lines keep their calls.
+    has_calls: bool,
 }
 
 /// Opens the inflated bytes of a source of variants behind its header.
@@ -91,7 +93,11 @@ fn open(
 ///
 /// If the file cannot be read, or is damaged.
 pub fn variant_contigs(source: Source, options: &OpenOptions) -> Result<Contigs, FormatError> {
-    let (_, header, _, mut bytes, _) = open(source, options, &mut Slips::new(false))?;
+    let (_, header, records, mut bytes, _) = open(source, options, &mut Slips::new(false))?;
+    // The records of a BCF can name no other contigs.
+    if records.is_some() {
+        return Ok(header.header.contigs);
+    }
     header::contigs_of_variants(&mut bytes, &header.header.contigs)
 }
 
@@ -129,8 +135,18 @@ impl VariantReader {
             })?),
         };
         let (record, last, text) = (0, None, Vec::new());
-        let codec = VariantCodec { file, bytes, version, records, record, last, text, rules };
+        let codec =
+            VariantCodec { file, bytes, version, records, record, last, text, rules, has_calls: true };
         Ok(Self::new((format, header), codec, progress, findings))
+    }
+
+    /// Allows lines without the fields that are not read, and unless `has_calls`, without the columns of the samples.
+    pub fn read_only(&mut self, is_read: impl Fn(Section, &str) -> bool, has_calls: bool) {
+        let codec = self.codec_mut();
+        if codec.rules.is_none() {
+            codec.has_calls = has_calls;
+            codec.records.iter_mut().for_each(|records| records.read_only(&is_read));
+        }
     }
 }
 
@@ -158,7 +174,12 @@ impl Codec for VariantCodec {
             Err(error) => return findings.cut(error, number).map(|()| true),
         };
         self.record = number;
-        let place = line::place(line, (self.version, header.samples.len()), &mut findings.slips);
+        let samples = if self.records.as_ref().is_none_or(|records| records.has_calls) {
+            header.samples.len()
+        } else {
+            0
+        };
+        let place = line::place(line, (self.version, samples), &mut findings.slips);
         let place = place.and_then(|place| match &mut self.rules {
             Some(rules) => rules.check(line).map(|()| place),
             None => Ok(place),
@@ -170,7 +191,8 @@ impl Codec for VariantCodec {
                     let (file, contig) = (Arc::clone(&self.file), readable(place.contig).into_owned());
                     return Err(FormatError::UnlistedContig { file, record: number, contig });
                 };
-                lines.push(&Line { contig: Some(contig), start: place.start, end: place.end, text: line });
+                let text = if self.has_calls { line } else { line::without_calls(line) };
+                lines.push(&Line { contig: Some(contig), start: place.start, end: place.end, text });
             }
             Err(fault) => {
                 findings.set_aside(number, None, fault, || readable(line).into_owned()).map_err(|fault| {

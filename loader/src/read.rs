@@ -4,8 +4,9 @@ pub(crate) mod export;
 pub(crate) mod pages;
 pub(crate) mod stored;
 
-use std::{fmt, vec};
+use std::{fmt, sync::Arc, vec};
 
+use genomdb_formats::Workers;
 use genomdb_genome::{
     Arena, ContigId, Contigs,
     alignment::{RecordHead, Records},
@@ -76,7 +77,7 @@ impl SourceReader {
             |block: &BlockReader, rows: &RowRanges, records: &mut Records, ordinals: &mut Vec<u64>| {
                 Ok(block.read_records(rows, records, ordinals)?)
             };
-        let records = InFileOrder::open(stored, summary, config, Box::new(decode))?;
+        let records = InFileOrder::open(stored, summary, config, Arc::new(decode))?;
         Ok(Self { header, contigs, records })
     }
 
@@ -106,8 +107,9 @@ impl SourceReader {
 }
 
 /// Appends records of a block, and their numbers in the file.
-pub(crate) type Decode<H> =
-    Box<dyn FnMut(&BlockReader, &RowRanges, &mut Arena<H>, &mut Vec<u64>) -> Result<(), LoadError> + Send>;
+pub(crate) type Decode<H> = Arc<
+    dyn Fn(&BlockReader, &RowRanges, &mut Arena<H>, &mut Vec<u64>) -> Result<(), LoadError> + Send + Sync,
+>;
 
 /// The records of a source in the order of its file.
 pub(crate) struct InFileOrder<H> {
@@ -131,7 +133,7 @@ impl<H: Sortable> InFileOrder<H> {
         config: Config,
         decode: Decode<H>,
     ) -> Result<Self, LoadError> {
-        let blocks = Blocks::open(stored, summary, decode)?;
+        let blocks = Blocks::open(stored, summary, decode, config.threads)?;
         Ok(Self { blocks, sorted: None, next_ordinal: 0, config: config.bounded() })
     }
 
@@ -179,6 +181,7 @@ pub(crate) struct Blocks<H> {
     lines: vec::IntoIter<IndexLine>,
     entries: vec::IntoIter<BlockEntry>,
     decode: Decode<H>,
+    workers: Workers<Result<Batch<H>, LoadError>>,
 }
 
 impl<H: Sortable> Blocks<H> {
@@ -186,13 +189,28 @@ impl<H: Sortable> Blocks<H> {
         stored: Stored,
         summary: &SourceSummary,
         decode: Decode<H>,
+        threads: usize,
     ) -> Result<Self, LoadError> {
         let lines = stored.root(summary)?.lines.into_iter();
-        Ok(Self { stored, lines, entries: Vec::new().into_iter(), decode })
+        Ok(Self { stored, lines, entries: Vec::new().into_iter(), decode, workers: Workers::new(threads) })
     }
 
     /// Reads the records of the next block, and their numbers in the file.
     pub(crate) fn next(&mut self) -> Result<Option<Batch<H>>, LoadError> {
+        while self.workers.has_room()
+            && let Some(reader) = self.fetch()?
+        {
+            let decode = Arc::clone(&self.decode);
+            self.workers.push(move || {
+                let (mut records, mut ordinals) = (Arena::default(), Vec::new());
+                decode(&reader, &RowRanges::all(reader.rows()), &mut records, &mut ordinals)?;
+                Ok(Batch { records, ordinals: Ordinals::Listed(ordinals) })
+            });
+        }
+        self.workers.pop().transpose()
+    }
+
+    fn fetch(&mut self) -> Result<Option<BlockReader>, LoadError> {
         let entry = loop {
             match self.entries.next() {
                 Some(entry) => break entry,
@@ -205,10 +223,6 @@ impl<H: Sortable> Blocks<H> {
                 },
             }
         };
-        let reader = self.stored.block(entry)?;
-        let rows = RowRanges::all(reader.rows());
-        let (mut records, mut ordinals) = (Arena::default(), Vec::new());
-        (self.decode)(&reader, &rows, &mut records, &mut ordinals)?;
-        Ok(Some(Batch { records, ordinals: Ordinals::Listed(ordinals) }))
+        self.stored.block(entry).map(Some)
     }
 }

@@ -10,7 +10,6 @@ import statistics
 import subprocess
 import sys
 import time
-import tomllib
 from collections.abc import Callable
 from functools import partial
 from itertools import zip_longest
@@ -19,6 +18,7 @@ from pathlib import Path
 import duckdb
 import inputs
 import report
+import tomllib
 
 Workload = dict[str, str]
 

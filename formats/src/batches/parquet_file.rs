@@ -1,23 +1,104 @@
-//! A file, or the temporary copy of a pipe, as the input of the Parquet reader.
+//! The row groups of a Parquet file, or of the temporary copy of a pipe, each read on a thread of its own.
 
-use std::io::BufReader;
+use std::{collections::VecDeque, io::BufReader, num::NonZero, sync::mpsc};
 
 use bytes::Bytes;
 use genomdb_encryption::TempFile;
 use parquet::{
+    arrow::{
+        ProjectionMask,
+        arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReaderBuilder},
+    },
     errors::{ParquetError, Result},
     file::reader::{ChunkReader, Length},
 };
 
-pub(super) struct ParquetFile {
-    file: TempFile,
-    size: u64,
+use super::{BATCH_BYTES, BATCH_ROWS, Batches};
+use crate::Workers;
+
+/// The rows of a batch of large values.
+const ROWS_MIN: usize = 1024;
+/// The batches and the bytes of a row group that may wait for their reader.
+const AHEAD_MAX: usize = 16;
+const AHEAD_BYTES: usize = 32 << 20;
+
+/// The row groups and columns that are to be read.
+pub(super) struct RowGroups {
+    file: ParquetFile,
+    pub(super) footer: ArrowReaderMetadata,
+    pub(super) kept: VecDeque<usize>,
+    pub(super) columns: ProjectionMask,
 }
 
-impl ParquetFile {
-    pub(super) fn new(file: TempFile) -> Result<Self> {
-        Ok(Self { size: file.size()?, file })
+impl RowGroups {
+    pub(super) fn open(file: TempFile) -> Result<Self> {
+        let file = ParquetFile { size: file.size()?, file };
+        let footer = ArrowReaderMetadata::load(&file, ArrowReaderOptions::new())?;
+        Ok(Self {
+            file,
+            kept: (0..footer.metadata().num_row_groups()).collect(),
+            footer,
+            columns: ProjectionMask::all(),
+        })
     }
+
+    /// Returns the mean size of the values that are read of a row.
+    fn row_bytes(&self, group: usize) -> usize {
+        let group = self.footer.metadata().row_group(group);
+        let read = group.columns().iter().enumerate().filter(|(index, _)| self.columns.leaf_included(*index));
+        let sizes = read.map(|(_, own)| {
+            own.unencoded_byte_array_data_bytes()
+                .unwrap_or(0)
+                .max(own.uncompressed_size())
+                .max(own.num_values().saturating_mul(8))
+        });
+        (sizes.fold(0, i64::saturating_add) / group.num_rows().max(1)).max(1) as usize
+    }
+
+    /// Returns the rows in the order of the file.
+    pub(super) fn into_batches(mut self) -> Batches {
+        let (mut workers, mut begun) =
+            (Workers::new(std::thread::available_parallelism().map_or(1, NonZero::get)), VecDeque::new());
+        Box::new(std::iter::from_fn(move || {
+            loop {
+                while workers.has_room()
+                    && let Some(group) = self.kept.pop_front()
+                {
+                    let bytes = self.row_bytes(group);
+                    let rows = (BATCH_BYTES / bytes).clamp(ROWS_MIN, BATCH_ROWS);
+                    let (sender, batches) = mpsc::sync_channel((AHEAD_BYTES / rows / bytes).min(AHEAD_MAX));
+                    let reader = ParquetRecordBatchReaderBuilder::new_with_metadata(
+                        self.file.clone(),
+                        self.footer.clone(),
+                    );
+                    let reader = reader
+                        .with_row_groups(vec![group])
+                        .with_projection(self.columns.clone())
+                        .with_batch_size(rows);
+                    workers.push(move || {
+                        for batch in reader.build()? {
+                            let Ok(()) = sender.send(batch?) else { break };
+                        }
+                        Ok::<_, arrow_schema::ArrowError>(())
+                    });
+                    begun.push_back(batches);
+                }
+                if let Ok(batch) = begun.front()?.recv() {
+                    return Some(Ok(batch));
+                }
+                begun.pop_front();
+                if let Err(error) = workers.pop()? {
+                    return Some(Err(error));
+                }
+            }
+        }))
+    }
+}
+
+#[derive(Clone)]
+struct ParquetFile {
+    file: TempFile,
+    size: u64,
 }
 
 impl Length for ParquetFile {

@@ -35,13 +35,13 @@ impl PlinkEncoder {
     /// If an output fails, or PLINK cannot hold a sample's name, a variant or a call.
     pub fn put(&mut self, text: &[u8], mut files: [&mut dyn Write; 3]) -> io::Result<()> {
         let mut line = std::mem::take(&mut self.line);
-        for part in text.split_inclusive(|byte| *byte == b'\n') {
+        let mut rest = text;
+        while let Some(part) = memchr::memchr(b'\n', rest).and_then(|end| rest.split_off(..=end)) {
             line.extend_from_slice(part);
-            if line.ends_with(b"\n") {
-                self.put_line(line.trim_ascii_end(), &mut files)?;
-                line.clear();
-            }
+            self.put_line(line.trim_ascii_end(), &mut files)?;
+            line.clear();
         }
+        line.extend_from_slice(rest);
         self.line = line;
         Ok(())
     }
@@ -92,6 +92,15 @@ impl PlinkEncoder {
         let place = format.split(|byte| *byte == b':').position(|field| field == b"GT");
         self.codes.clear();
         self.codes.resize(self.samples.div_ceil(4), 0);
+        let calls = line
+            .splitn(10, |byte| *byte == b'\t')
+            .nth(9)
+            .filter(|calls| place == Some(0) && calls.len() + 1 == 4 * self.samples);
+        if calls
+            .is_some_and(|calls| put_diploid(line.split_at(line.len() - calls.len() - 1).1, &mut self.codes))
+        {
+            return bed.write_all(&self.codes);
+        }
         for sample in 0..self.samples {
             let genotype = columns
                 .next()
@@ -111,4 +120,32 @@ impl PlinkEncoder {
         }
         bed.write_all(&self.codes)
     }
+}
+
+/// Sets the codes of all samples at once, if each has a tab and a genotype of two alleles that are 0, 1 or missing.
+fn put_diploid(columns: &[u8], codes: &mut [u8]) -> bool {
+    const OTHER: u8 = 4;
+    let code = |column: &[u8; 4]| {
+        let word = u32::from_le_bytes(*column);
+        let [tab, first, separator, second] = [0, 8, 16, 24].map(|shift| word >> shift & 0xff);
+        let is = |byte: u32, letter: u8| byte == u32::from(letter);
+        let is_allele = |byte| is(byte | 1, b'1') | is(byte, b'.');
+        let is_diploid = is(tab, b'\t')
+            & is_allele(first)
+            & is_allele(second)
+            & (is(separator, b'/') | is(separator, b'|'));
+        let called = (!(first & second) & 1) << 1 | !(first | second) & 1;
+        (if is(first, b'.') | is(second, b'.') { 1 } else { called as u8 })
+            | if is_diploid { 0 } else { OTHER }
+    };
+    let mut all: Vec<u8> = columns.as_chunks().0.iter().map(code).collect();
+    if all.iter().fold(0, |any, code| any | code) >= OTHER {
+        return false;
+    }
+    all.resize(4 * codes.len(), 0);
+    for (byte, four) in codes.iter_mut().zip(all.as_chunks().0) {
+        let four = u32::from_le_bytes(*four);
+        *byte = (four | four >> 6 | four >> 12 | four >> 18) as u8;
+    }
+    true
 }

@@ -124,12 +124,23 @@ fn is_date(cell: &str) -> bool {
 }
 
 /// Tells whether a spreadsheet may have made a date of a gene's name, as `1-Mar` of MARCH1 and `2-Sep` of SEPT2.
+#[inline]
 pub(super) fn is_gene_made_date(cell: &str) -> bool {
+    matches!(
+        cell.as_bytes(),
+        [_, b'-', _, _, _] | [_, _, b'-', _, _, _] | [_, _, _, b'-', _] | [_, _, _, b'-', _, _]
+    ) && is_day_and_month(cell)
+}
+
+fn is_day_and_month(cell: &str) -> bool {
     let Some((day, month)) = cell.split_once('-') else { return false };
     let is_day = |text: &str| matches!(text.parse::<u8>(), Ok(1..=31)) && text.len() <= 2;
     let is_month = |text: &str| matches!(text, "Mar" | "Sep" | "Dec" | "Oct" | "Apr" | "Feb" | "Nov");
     (is_day(day) && is_month(month)) || (is_month(day) && is_day(month))
 }
+
+/// The most shapes that are kept of a column.
+const SHAPES_MAX: usize = 256;
 
 /// The texts of a column, as far as they have been read.
 #[derive(Clone, Debug)]
@@ -152,6 +163,8 @@ pub(super) struct Column {
     thousands: (bool, Option<String>),
     /// The shapes of some texts.
     shapes: HashSet<String>,
+    /// The only shapes that are still looked for, if not all are.
+    sought: Option<Vec<String>>,
 }
 
 impl Default for Column {
@@ -166,6 +179,7 @@ impl Default for Column {
             out_of_range: None,
             thousands: (true, None),
             shapes: HashSet::new(),
+            sought: None,
         }
     }
 }
@@ -173,14 +187,67 @@ impl Default for Column {
 impl Column {
     /// Tells whether no cell so far had a text.
     pub(super) fn is_empty(&self) -> bool {
-        self.shapes.is_empty()
+        !self.has_value && self.missing.is_none()
+    }
+
+    /// Returns the column with which a later part begins. Its shapes matter only for the cells that may be its name.
+    pub(super) fn for_later_part(&self, names: &[String]) -> Self {
+        let sought = names
+            .iter()
+            .map(|name| shape(name))
+            .filter(|shape| self.shapes.len() < SHAPES_MAX && !self.shapes.contains(shape));
+        Self { shapes: HashSet::new(), sought: Some(sought.collect()), ..self.clone() }
+    }
+
+    /// Adds the texts of a later part.
+    pub(super) fn merge(&mut self, later: Self) {
+        self.fits.iter_mut().zip(later.fits).for_each(|(own, later)| *own &= later);
+        self.has_value |= later.has_value;
+        self.has_fraction |= later.has_fraction;
+        if self.thousands.0 {
+            self.has_decimal_point |= later.has_decimal_point;
+            self.thousands = (later.thousands.0, self.thousands.1.take().or(later.thousands.1));
+        }
+        self.padded = self.padded.take().or(later.padded);
+        self.missing = self.missing.take().or(later.missing);
+        self.out_of_range = self.out_of_range.take().or(later.out_of_range);
+        self.shapes.extend(later.shapes);
+    }
+
+    /// Whether a cell cannot change the meaning of the column, as most cannot after the first rows.
+    fn is_usual(&self, cell: &[u8]) -> bool {
+        let digits = |text: &[u8]| text.iter().all(u8::is_ascii_digit);
+        let number = cell.strip_prefix(b"-").unwrap_or(cell);
+        let (whole, rest) = number.split_at(number.iter().take_while(|byte| byte.is_ascii_digit()).count());
+        let is_plain = matches!(whole, [b'0'] | [b'1'..=b'9', ..]) && whole.len() < 19;
+        self.has_value
+            && match (self.fits, rest) {
+                ([false, false, false, false, false], [_, ..]) if !self.thousands.0 => true,
+                ([false, .., false], []) => is_plain,
+                ([false, false, true, false, false], [b'.', fraction @ ..]) => {
+                    is_plain
+                        && self.has_decimal_point
+                        && !fraction.is_empty()
+                        && digits(fraction)
+                        && (fraction.len() != 3 || self.thousands.1.is_some())
+                }
+                _ => false,
+            }
     }
 
     /// Adds the text of a cell that is not empty.
     pub(super) fn add(&mut self, cell: &str) {
-        const SHAPES_MAX: usize = 256;
-        if self.shapes.len() < SHAPES_MAX {
-            self.shapes.insert(shape(cell));
+        match &mut self.sought {
+            None if self.shapes.len() < SHAPES_MAX => _ = self.shapes.insert(shape(cell)),
+            Some(sought) => {
+                if let Some(index) = sought.iter().position(|shape| kinds(cell).eq(shape.chars())) {
+                    self.shapes.insert(sought.swap_remove(index));
+                }
+            }
+            None => {}
+        }
+        if self.is_usual(cell.as_bytes()) {
+            return;
         }
         if is_missing(cell) {
             self.missing.get_or_insert_with(|| cell.to_owned());
@@ -258,19 +325,18 @@ impl Column {
 
 /// Returns the shape of a text: `Aa9` for `Sample12`.
 fn shape(cell: &str) -> String {
-    let mut shape = String::new();
-    for character in cell.chars() {
-        let kind = match character {
-            _ if character.is_uppercase() => 'A',
-            _ if character.is_alphabetic() => 'a',
-            _ if character.is_ascii_digit() => '9',
-            other => other,
-        };
-        if !shape.ends_with(kind) {
-            shape.push(kind);
-        }
-    }
-    shape
+    kinds(cell).collect()
+}
+
+fn kinds(cell: &str) -> impl Iterator<Item = char> {
+    let kinds = cell.chars().map(|character| match character {
+        _ if character.is_ascii_digit() => '9',
+        _ if character.is_uppercase() => 'A',
+        _ if character.is_alphabetic() => 'a',
+        other => other,
+    });
+    let mut last = None;
+    kinds.filter(move |kind| last.replace(*kind) != Some(*kind))
 }
 
 #[cfg(test)]

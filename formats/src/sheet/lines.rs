@@ -4,14 +4,14 @@
 //! a TSV cell is escaped: the reader would take all rows up to the next quote for one cell.
 
 use std::{
-    io::{self, BufRead, Cursor, Read},
+    io::{self, BufRead, Read},
     sync::Arc,
 };
 
-use memchr::{memchr, memchr_iter};
+use memchr::{memchr, memchr_iter, memmem, memrchr};
 
 use super::Dialect;
-use crate::FormatError;
+use crate::{FormatError, batches::BATCH_BYTES};
 
 /// The longest row; it is held in memory several times.
 const ROW_BYTES_MAX: usize = 64 << 20;
@@ -19,12 +19,11 @@ const ROW_BYTES_MAX: usize = 64 << 20;
 pub(super) struct Lines<R> {
     text: R,
     file: Arc<str>,
-    dialect: Dialect,
+    pub(super) dialect: Dialect,
     /// The line after the current one; empty at the end of the text.
     next: Vec<u8>,
     line: Vec<u8>,
     number: u64,
-    prepared: Cursor<Vec<u8>>,
     /// The line on which an open quote began, and the bytes since.
     open_quote: Option<(u64, usize)>,
     has_begun: bool,
@@ -43,20 +42,9 @@ enum Quotes {
 
 impl<R: BufRead> Lines<R> {
     pub(super) fn new(text: R, file: Arc<str>, dialect: Dialect) -> Self {
-        let (next, line, prepared) = (Vec::new(), Vec::new(), Cursor::default());
+        let (next, line) = (Vec::new(), Vec::new());
         let is_in_section = dialect.section.is_none();
-        Self {
-            text,
-            file,
-            dialect,
-            next,
-            line,
-            number: 0,
-            prepared,
-            open_quote: None,
-            has_begun: false,
-            is_in_section,
-        }
+        Self { text, file, dialect, next, line, number: 0, open_quote: None, has_begun: false, is_in_section }
     }
 
     fn error(&self, line: u64, reason: &str) -> io::Error {
@@ -143,17 +131,57 @@ impl<R: BufRead> Lines<R> {
         let Dialect { delimiter, columns, .. } = self.dialect;
         delimiter == b'\t' && columns > 1 && memchr_iter(b'\t', line).count() + 1 == columns
     }
-}
 
-impl<R: BufRead> Read for Lines<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.prepared.fill_buf()?.is_empty() {
-            let mut out = std::mem::take(&mut self.prepared).into_inner();
-            out.clear();
-            while out.len() < buffer.len() && self.prepare(&mut out)? {}
-            self.prepared = Cursor::new(out);
+    /// Returns the number of lines so far, and the text of about so many further rows; none at the end.
+    pub(super) fn cut(&mut self, rows: usize) -> io::Result<(u64, Vec<u8>)> {
+        let (before, mut out) = (self.number, Vec::with_capacity(1 << 20));
+        loop {
+            // An empty row gets its warning from the next one, so a part rather ends with a value.
+            let is_blank =
+                |byte: &u8| byte.is_ascii_whitespace() || [b'"', self.dialect.delimiter].contains(byte);
+            let is_full = |rows: usize| self.number - before >= rows as u64;
+            if self.open_quote.is_none()
+                && (out.len() >= BATCH_BYTES
+                    || is_full(2 * rows)
+                    || is_full(rows) && !self.line.iter().all(is_blank))
+            {
+                return Ok((before, out));
+            }
+            self.pass_buffered(&mut out, (rows as u64).saturating_sub(self.number - before))?;
+            if !self.prepare(&mut out)? {
+                return Ok((before, out));
+            }
         }
-        self.prepared.read(buffer)
+    }
+
+    /// Appends the lines at hand that need no preparation, all at once; fewer than `lines_max`.
+    fn pass_buffered(&mut self, out: &mut Vec<u8>, lines_max: u64) -> io::Result<()> {
+        let Dialect { line_end, columns: 2.., section: None, is_spaced: false, .. } = self.dialect else {
+            return Ok(());
+        };
+        if !self.has_begun
+            || self.open_quote.is_some()
+            || self.next.last() != Some(&line_end)
+            || self.next.starts_with(b"#")
+            || memchr(b'"', &self.next).is_some()
+        {
+            return Ok(());
+        }
+        let mut lines = self.text.fill_buf()?;
+        lines = lines.split_at(memchr(b'"', lines).unwrap_or(lines.len())).0;
+        lines = lines.split_at(memmem::find(lines, b"# ").unwrap_or(lines.len())).0;
+        let (all, most) = (memchr_iter(line_end, lines).count(), lines_max.saturating_sub(2) as usize);
+        let last = if all <= most {
+            memrchr(line_end, lines)
+        } else {
+            memchr_iter(line_end, lines).take(most).last()
+        };
+        let Some(last) = last else { return Ok(()) };
+        out.extend_from_slice(&self.next);
+        out.extend_from_slice(lines.split_at(last + 1).0);
+        self.number += 1 + all.min(most) as u64;
+        self.text.consume(last + 1);
+        self.advance()
     }
 }
 

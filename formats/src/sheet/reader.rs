@@ -2,26 +2,30 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use arrow_array::{Array, ArrayRef, BooleanArray, RecordBatch, StringArray, builder::StringBuilder};
+use arrow_array::{
+    Array, ArrayRef, BooleanArray, NullArray, RecordBatch, StringArray, builder::StringBuilder,
+};
 use arrow_cast::{CastOptions, cast_with_options};
-use arrow_schema::{ArrowError, Field};
+use arrow_schema::{ArrowError, Field, SchemaRef};
 use arrow_select::filter::filter;
 
 use super::{
     Sheet, SheetColumn,
     cell::{Meaning, is_missing},
-    rows::{Row, Rows},
+    cells::Cells,
+    parts::Parts,
+    rows::Rows,
 };
-use crate::{
-    FormatError, OpenOptions, SetAside, Source, Tolerance,
-    batches::{BATCH_BYTES, BATCH_ROWS},
-};
+use crate::{FormatError, OpenOptions, SetAside, Source, Tolerance, Workers, batches::with_only};
 
 /// Reads the rows of a sheet.
 pub struct SheetReader {
     sheet: Sheet,
-    rows: Rows,
-    row: Row,
+    parts: Parts,
+    /// The columns of the batches; those that are not read have the type Null.
+    schema: SchemaRef,
+    workers: Workers<Result<(RecordBatch, Vec<SetAside>), FormatError>>,
+    set_aside: Vec<SetAside>,
 }
 
 impl SheetReader {
@@ -33,11 +37,20 @@ impl SheetReader {
     pub fn open(source: Source, options: &OpenOptions, sheet: Sheet) -> Result<Self, FormatError> {
         // The first reading has found all slips.
         let tolerance = Tolerance { strict: false, on_bad_record: sheet.on_bad_record };
-        let (mut rows, mut row) = (Rows::open(source, (options, &sheet.read), tolerance)?, Row::default());
-        if sheet.has_names {
-            rows.next(&mut row)?;
-        }
-        Ok(Self { sheet, rows, row })
+        let mut parts = Parts::open(source, (options, &sheet.read), tolerance)?;
+        parts.first.held = parts.first_row()?.filter(|_| !sheet.has_names);
+        Ok(Self {
+            schema: Arc::clone(&sheet.schema),
+            sheet,
+            parts,
+            workers: Workers::new(options.threads),
+            set_aside: Vec::new(),
+        })
+    }
+
+    /// Reads only some columns, by their indexes; the others get the type Null. Call it before the first batch.
+    pub fn read_only(&mut self, is_read: impl Fn(usize) -> bool) {
+        self.schema = with_only(&self.schema, is_read);
     }
 
     /// Returns the form and the columns of the sheet.
@@ -47,17 +60,17 @@ impl SheetReader {
 
     /// Takes the rows that were set aside since the last call.
     pub fn take_set_aside(&mut self) -> Vec<SetAside> {
-        self.rows.set_aside.as_mut().map(std::mem::take).unwrap_or_default()
+        std::mem::take(&mut self.set_aside)
     }
 
     /// Returns how many bytes of the (compressed) file have been read so far.
     pub fn bytes_read(&self) -> u64 {
-        self.rows.progress.bytes_read()
+        self.parts.progress.bytes_read()
     }
 
     /// Returns the size of the (compressed) file, where it is known.
     pub fn bytes_total(&self) -> Option<u64> {
-        self.rows.progress.bytes_total()
+        self.parts.progress.bytes_total()
     }
 
     /// Returns the next rows; `None` at the end.
@@ -66,33 +79,44 @@ impl SheetReader {
     ///
     /// If the file cannot be read, or a value does not fit its column.
     pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, FormatError> {
-        let mut texts: Vec<StringBuilder> = self.sheet.columns.iter().map(|_| StringBuilder::new()).collect();
-        let (mut lines, mut bytes) = (Vec::new(), 0);
-        while lines.len() < BATCH_ROWS && bytes < BATCH_BYTES && self.rows.next(&mut self.row)? {
-            for (column, texts) in self.sheet.columns.iter().zip(&mut texts) {
-                let cell = column.place.and_then(|place| self.row.cells.get(place));
-                let cell = cell.filter(|cell| column.has_value(cell));
-                bytes += cell.map_or(0, String::len);
-                match cell {
-                    Some(cell) if column.meaning == Meaning::DecimalComma => {
-                        let digits = cell.chars().filter(|sign| *sign != '.');
-                        texts.append_value(String::from_iter(
-                            digits.map(|sign| if sign == ',' { '.' } else { sign }),
-                        ));
-                    }
-                    cell => texts.append_option(cell),
-                }
+        let (schema, own) = (Arc::clone(&self.schema), Arc::clone(&self.sheet.schema));
+        // A column of the type Null in the table is read, to refuse its values.
+        let is_read = schema.fields().iter().zip(own.fields()).map(|(field, own)| field == own);
+        let columns: Arc<[_]> = self
+            .sheet
+            .columns
+            .iter()
+            .cloned()
+            .zip(is_read)
+            .map(|(column, is_read)| is_read.then_some(column))
+            .collect();
+        let read =
+            move |mut rows: Rows| Ok((rows.batch(schema, &columns)?, rows.set_aside.unwrap_or_default()));
+        while let Some((batch, set_aside)) = self.parts.read_next(&mut self.workers, read.clone())? {
+            if batch.num_rows() + set_aside.len() > 0 {
+                self.set_aside.extend(set_aside);
+                return Ok(Some(batch));
             }
-            lines.push(self.row.line);
         }
-        if lines.is_empty() {
-            return Ok(None);
-        }
-        let texts: Vec<StringArray> = texts.iter_mut().map(StringBuilder::finish).collect();
-        let schema = Arc::clone(&self.sheet.schema);
+        Ok(None)
+    }
+}
+
+impl Rows {
+    fn batch(
+        &mut self,
+        schema: SchemaRef,
+        columns: &[Option<SheetColumn>],
+    ) -> Result<RecordBatch, FormatError> {
+        let cells = self.cells()?;
+        let texts: Vec<_> = columns.iter().map(|column| Some(column.as_ref()?.texts(&cells))).collect();
+        let lines = cells.lines;
         let (mut columns, mut wrong) = (Vec::with_capacity(texts.len()), BTreeMap::new());
         for (field, texts) in schema.fields().iter().zip(&texts) {
-            columns.push(self.typed(field, texts, &mut wrong)?);
+            columns.push(match texts {
+                Some(texts) => self.typed(field, texts, &mut wrong)?,
+                None => Arc::new(NullArray::new(lines.len())),
+            });
         }
         if !wrong.is_empty() {
             self.set_aside(&texts, &lines, &wrong)?;
@@ -102,11 +126,11 @@ impl SheetReader {
                 *column = filter(column, &is_right).map_err(|error| self.failed(&error))?;
             }
         }
-        RecordBatch::try_new(schema, columns).map(Some).map_err(|error| self.failed(&error))
+        RecordBatch::try_new(schema, columns).map_err(|error| self.failed(&error))
     }
 
     fn failed(&self, error: &ArrowError) -> FormatError {
-        self.rows.findings.wrong(error.to_string())
+        self.findings.wrong(error.to_string())
     }
 
     /// Reads texts as values of a column's type; notes why the others are none, by row.
@@ -134,17 +158,18 @@ impl SheetReader {
     /// Sets rows aside whose values do not fit their columns; the first is an error if none may be.
     fn set_aside(
         &mut self,
-        texts: &[StringArray],
+        texts: &[Option<StringArray>],
         lines: &[u64],
         wrong: &BTreeMap<usize, String>,
     ) -> Result<(), FormatError> {
         for (row, reason) in wrong {
             let line = lines.get(*row).copied().unwrap_or_default();
-            let Some(set_aside) = &mut self.rows.set_aside else {
-                self.rows.findings.at(line);
-                return Err(self.rows.findings.wrong(reason.clone()));
+            let Some(set_aside) = &mut self.set_aside else {
+                self.findings.at(line);
+                return Err(self.findings.wrong(reason.clone()));
             };
-            let cells = texts.iter().map(|texts| if texts.is_null(*row) { "" } else { texts.value(*row) });
+            let cells =
+                texts.iter().flatten().map(|texts| if texts.is_null(*row) { "" } else { texts.value(*row) });
             let text = cells.collect::<Vec<_>>().join("\t");
             set_aside.push(SetAside::of_row(line, reason.clone(), text));
         }
@@ -153,6 +178,18 @@ impl SheetReader {
 }
 
 impl SheetColumn {
+    fn texts(&self, cells: &Cells) -> StringArray {
+        let mut texts = StringBuilder::with_capacity(cells.lines.len(), 8 * cells.lines.len());
+        for cell in cells.column(self.place.unwrap_or(usize::MAX)) {
+            match self.meaning {
+                _ if !self.has_value(cell) => texts.append_null(),
+                Meaning::DecimalComma => texts.append_value(cell.replace('.', "").replace(',', ".")),
+                _ => texts.append_value(cell),
+            }
+        }
+        texts.finish()
+    }
+
     /// Tells whether a cell has a value: `NA` has one in a column of texts alone.
     fn has_value(&self, cell: &str) -> bool {
         !cell.is_empty() && (self.meaning == Meaning::Text || !is_missing(cell))

@@ -2,11 +2,8 @@
 
 use std::sync::Arc;
 
-use super::{cell::is_gene_made_date, text::TextRows, workbook::Workbook};
-use crate::{
-    Fault, Format, FormatError, OnBadRecord, OpenOptions, Place, ReadOptions, SetAside, Source, Tolerance,
-    detect::detect_with, reader::Progress, slip::Slips, source::Input,
-};
+use super::{cell::is_gene_made_date, cells::Cells, text::TextRows, workbook::Workbook};
+use crate::{Fault, FormatError, Place, SetAside, slip::Slips};
 
 /// A row, with a cell for each column.
 #[derive(Clone, Debug, Default)]
@@ -21,28 +18,26 @@ pub(super) struct Row {
     pub(super) strings: Vec<usize>,
 }
 
-/// Reads rows.
+/// Reads the rows of one part.
 pub(super) struct Rows {
-    pub(super) format: Format,
-    source: RowSource,
+    pub(super) source: Option<RowSource>,
+    /// A row that is read already, and comes before the others.
+    pub(super) held: Option<Row>,
     /// The number of columns of most rows.
-    columns: usize,
-    pub(super) progress: Progress,
+    pub(super) columns: usize,
     pub(super) findings: Findings,
-    /// Whether the format says that the first row has names.
-    pub(super) has_names: bool,
     /// The delimiter of a text.
     pub(super) delimiter: Option<u8>,
     /// Whether the first row of the table has come.
-    has_begun: bool,
+    pub(super) has_begun: bool,
     /// The text that stands for NULL.
-    null: Option<String>,
+    pub(super) null: Option<String>,
     /// The rows that could not be read; `None` if such a row is an error.
     pub(super) set_aside: Option<Vec<SetAside>>,
 }
 
 /// The place where rows come from, as they stand there.
-enum RowSource {
+pub(super) enum RowSource {
     Text(TextRows),
     Workbook(Workbook),
 }
@@ -55,6 +50,10 @@ pub(super) struct Findings {
 }
 
 impl Findings {
+    pub(super) fn new(file: Arc<str>, is_strict: bool) -> Self {
+        Self { file, line: 1, slips: Slips::new(is_strict) }
+    }
+
     /// Returns an error of the present line.
     pub(super) fn wrong(&self, reason: String) -> FormatError {
         FormatError::Sheet { file: Arc::clone(&self.file), line: self.line, reason }
@@ -84,42 +83,19 @@ impl Findings {
 }
 
 impl Rows {
-    pub(super) fn open(
-        source: Source,
-        (options, read): (&OpenOptions, &ReadOptions),
-        tolerance: Tolerance,
-    ) -> Result<Self, FormatError> {
-        let mut input = Input::open(source)?;
-        let (compression, format) = detect_with(&mut input, read)?;
-        let (file, progress) = (input.name.clone(), Progress::of(&input));
-        let mut findings = Findings { file, line: 1, slips: Slips::new(tolerance.strict) };
-        let set_aside = (tolerance.on_bad_record == OnBadRecord::Skip).then(Vec::new);
-        let (source, columns, dialect) = match format {
-            Format::Csv | Format::Tsv | Format::Features(_) => {
-                let (text, dialect) = TextRows::open(input, compression, (options, read))?;
-                (RowSource::Text(text), dialect.columns, Some(dialect))
-            }
-            Format::Xlsx => {
-                let (workbook, columns) = Workbook::open(input, read.sheet.as_deref(), &mut findings)?;
-                (RowSource::Workbook(workbook), columns, None)
-            }
-            _ => {
-                let found = format!("found {format}, not a tabular file");
-                return Err(FormatError::UnknownFormat { file: findings.file, found });
-            }
-        };
-        Ok(Self {
-            format,
-            source,
-            columns,
-            progress,
-            findings,
-            has_names: dialect.is_some_and(|dialect| dialect.section.is_some()),
-            delimiter: dialect.map(|dialect| dialect.delimiter),
-            has_begun: false,
-            null: read.null.clone(),
-            set_aside,
-        })
+    /// Reads all rows that are left.
+    pub(super) fn cells(&mut self) -> Result<Cells, FormatError> {
+        if let (Some(RowSource::Text(text)), None) = (&mut self.source, &self.null)
+            && let Some(cells) = text.plain_cells()
+        {
+            return Ok(cells);
+        }
+        let (mut cells, mut row) = (Cells::default(), Row::default());
+        self.held.take().iter().for_each(|row| cells.push(row));
+        while self.next(&mut row)? {
+            cells.push(&row);
+        }
+        Ok(cells)
     }
 
     /// Reads the next row that has a value; returns false at the end. One that cannot be read is set aside if it
@@ -140,8 +116,9 @@ impl Rows {
         let mut has_skipped = false;
         loop {
             let is_more = match &mut self.source {
-                RowSource::Text(text) => text.next(row, findings)?,
-                RowSource::Workbook(workbook) => workbook.next(row),
+                Some(RowSource::Text(text)) => text.next(row, findings)?,
+                Some(RowSource::Workbook(workbook)) => workbook.next(row),
+                None => false,
             };
             if !is_more {
                 return Ok(false);

@@ -7,6 +7,7 @@ use std::{
 
 use super::{
     Dialect,
+    cells::Cells,
     lines::Lines,
     rows::{Findings, Row},
 };
@@ -22,9 +23,16 @@ const LOOKED_AT_BYTES: usize = 1 << 20;
 /// The most line breaks within a cell; more mean that a quote is not closed.
 const LINES_OF_CELL_MAX: usize = 1000;
 
-/// Reads the rows of a text.
+pub(super) type TextLines = Lines<BufReader<Box<dyn Read + Send>>>;
+
+/// Reads the rows of a part of a text.
 pub(super) struct TextRows {
-    reader: csv::Reader<Box<dyn Read + Send>>,
+    dialect: Dialect,
+    /// The number of lines before the part.
+    before: u64,
+    /// The text, until the reader takes it.
+    bytes: Vec<u8>,
+    reader: Option<Box<csv::Reader<Cursor<Vec<u8>>>>>,
     record: csv::ByteRecord,
 }
 
@@ -37,40 +45,65 @@ impl Read for Text {
     }
 }
 
+/// Opens a text; also returns its form.
+pub(super) fn open(
+    input: Input,
+    compression: Compression,
+    (options, read): (&OpenOptions, &ReadOptions),
+) -> Result<(TextLines, Dialect), FormatError> {
+    let mut stream = ByteStream::new(input, compression, options.threads)?;
+    let first = stream.take(LOOKED_AT_BYTES)?.to_vec();
+    let detected = || Dialect::of(&first).or_else(|| Dialect::of_one_column(&first));
+    let dialect = match (read.delimiter, read.format) {
+        (Some(delimiter), _) => Dialect::with_delimiter(&first, delimiter),
+        (None, Some(Format::Tsv)) => Dialect::with_delimiter(&first, b'\t'),
+        (None, Some(Format::Csv)) => detected().or_else(|| Dialect::with_delimiter(&first, b',')),
+        _ => detected(),
+    };
+    let Some(dialect) = dialect else {
+        let (file, found) =
+            (stream.file().clone(), "found text whose lines have no columns in common".into());
+        return Err(FormatError::UnknownFormat { file, found });
+    };
+    let file = Arc::clone(stream.file());
+    let text: Box<dyn Read + Send> = Box::new(Cursor::new(first).chain(Text(stream)));
+    Ok((Lines::new(BufReader::with_capacity(1 << 16, text), file, dialect), dialect))
+}
+
 impl TextRows {
-    /// Opens a text; also returns its form.
-    pub(super) fn open(
-        input: Input,
-        compression: Compression,
-        (options, read): (&OpenOptions, &ReadOptions),
-    ) -> Result<(Self, Dialect), FormatError> {
-        let mut stream = ByteStream::new(input, compression, options.threads)?;
-        let first = stream.take(LOOKED_AT_BYTES)?.to_vec();
-        let detected = || Dialect::of(&first).or_else(|| Dialect::of_one_column(&first));
-        let dialect = match (read.delimiter, read.format) {
-            (Some(delimiter), _) => Dialect::with_delimiter(&first, delimiter),
-            (None, Some(Format::Tsv)) => Dialect::with_delimiter(&first, b'\t'),
-            (None, Some(Format::Csv)) => detected().or_else(|| Dialect::with_delimiter(&first, b',')),
-            _ => detected(),
-        };
-        let Some(dialect) = dialect else {
-            let (file, found) =
-                (stream.file().clone(), "found text whose lines have no columns in common".into());
-            return Err(FormatError::UnknownFormat { file, found });
-        };
-        let file = Arc::clone(stream.file());
-        let text = BufReader::with_capacity(1 << 16, Cursor::new(first).chain(Text(stream)));
-        let text: Box<dyn Read + Send> = Box::new(Lines::new(text, file, dialect));
-        Ok((Self { reader: dialect.reader(text), record: csv::ByteRecord::new() }, dialect))
+    /// Takes about so many rows of a text, if it has more.
+    pub(super) fn cut(
+        lines: &mut TextLines,
+        rows: usize,
+        file: &Arc<str>,
+    ) -> Result<Option<Self>, FormatError> {
+        let (before, bytes) = lines.cut(rows).map_err(|error| failed(error.into(), file))?;
+        Ok((!bytes.is_empty()).then(|| Self {
+            dialect: lines.dialect,
+            before,
+            bytes,
+            reader: None,
+            record: csv::ByteRecord::new(),
+        }))
+    }
+
+    /// Returns all cells, if no row is read yet and [all are plain](Cells::of_plain).
+    pub(super) fn plain_cells(&mut self) -> Option<Cells> {
+        Cells::of_plain(std::mem::take(&mut self.bytes), self.before, self.dialect)
+            .map_err(|bytes| self.bytes = bytes)
+            .ok()
     }
 
     /// Reads the next row; returns false at the end.
     pub(super) fn next(&mut self, row: &mut Row, findings: &mut Findings) -> Result<bool, FormatError> {
-        let is_more = self.reader.read_byte_record(&mut self.record);
+        let reader = self.reader.get_or_insert_with(|| {
+            Box::new(self.dialect.reader(Cursor::new(std::mem::take(&mut self.bytes))))
+        });
+        let is_more = reader.read_byte_record(&mut self.record);
         if !is_more.map_err(|error| failed(error, &findings.file))? {
             return Ok(false);
         }
-        row.line = self.record.position().map_or(0, csv::Position::line);
+        row.line = self.before + self.record.position().map_or(0, csv::Position::line);
         findings.at(row.line);
         row.cells.resize(self.record.len(), String::new());
         let last = self.record.len().saturating_sub(1);

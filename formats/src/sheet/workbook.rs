@@ -20,6 +20,12 @@ pub(super) struct Workbook {
 }
 
 impl Workbook {
+    /// Takes the next rows, if there are any.
+    pub(super) fn cut(&mut self, count: usize) -> Option<Self> {
+        let rows = Vec::from_iter(self.rows.by_ref().take(count));
+        (!rows.is_empty()).then(|| Self { rows: rows.into_iter(), columns: self.columns })
+    }
+
     /// Reads a workbook; returns the number of columns, too.
     pub(super) fn open(
         mut input: Input,

@@ -1,6 +1,11 @@
 //! BCF 2 (VCF 4.3 § 6): records in binary, written as the lines of a VCF in the way of `bcftools view`.
 
-use std::{collections::HashMap, io::Write as _, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use genomdb_genome::variant::Section;
 
 use super::float::put_float;
 use super::header::HeaderReader;
@@ -8,10 +13,14 @@ use crate::{FormatError, byte_stream::ByteStream, set_aside::readable, slip::Sli
 
 /// The names that records refer to by numbers.
 pub(super) struct Records {
-    contigs: HashMap<usize, String>,
+    contigs: BTreeMap<usize, String>,
     /// The names of filters and of fields.
-    strings: HashMap<usize, String>,
+    strings: BTreeMap<usize, String>,
     samples: usize,
+    /// The fields that the lines leave out.
+    unread: BTreeSet<(Section, usize)>,
+    /// Whether the lines have the columns of the samples.
+    pub(super) has_calls: bool,
 }
 
 /// Bytes of a record that are still to be read.
@@ -146,7 +155,13 @@ impl Records {
             return Err(FormatError::Truncated { file, reason: "the header is truncated".into() });
         }
         let text = text.split(|&byte| byte == 0).next().unwrap_or_default().to_vec();
-        let mut records = Self { contigs: HashMap::new(), strings: HashMap::new(), samples: 0 };
+        let mut records = Self {
+            contigs: BTreeMap::new(),
+            strings: BTreeMap::new(),
+            samples: 0,
+            unread: BTreeSet::new(),
+            has_calls: true,
+        };
         records.strings.insert(0, "PASS".to_owned());
         let mut lines = text.split(|&byte| byte == b'\n').filter(|line| !line.is_empty());
         loop {
@@ -213,6 +228,23 @@ impl Records {
         })
     }
 
+    /// Leaves out the fields that are not read, unless they tell the end of a variant.
+    pub(super) fn read_only(&mut self, is_read: impl Fn(Section, &str) -> bool) {
+        let is_read = |section, id: &str| {
+            is_read(section, id)
+                || matches!((section, id), (Section::Info, "END" | "SVLEN") | (Section::Format, "LEN"))
+        };
+        for section in [Section::Info, Section::Format] {
+            self.unread.extend(
+                self.strings
+                    .iter()
+                    .filter(|(_, id)| !is_read(section, id))
+                    .map(|(number, _)| (section, *number)),
+            );
+        }
+        self.has_calls = self.strings.values().any(|id| is_read(Section::Format, id));
+    }
+
     fn string(&self, number: usize) -> Result<&[u8], Damaged> {
         self.strings.get(&number).map(String::as_bytes).ok_or(Damaged)
     }
@@ -231,8 +263,9 @@ impl Records {
         let (info_count, allele_count) = (info_and_alleles & 0xffff, info_and_alleles >> 16);
         let (sample_count, format_count) = (samples_and_format & 0xff_ffff, samples_and_format >> 24);
         line.extend_from_slice(self.contigs.get(&contig).ok_or(Damaged)?.as_bytes());
-        // Writing to a vector cannot fail.
-        let _ = write!(line, "\t{}\t", i64::from(position) + 1);
+        line.push(b'\t');
+        put_integer(i64::from(position) + 1, line);
+        line.push(b'\t');
         let id = shared.typed()?;
         put_text(shared.values(id)?, line);
         for allele in 0..allele_count {
@@ -259,20 +292,21 @@ impl Records {
             line.push(b'.');
         }
         line.push(b'\t');
-        for place in 0..info_count {
-            if place > 0 {
-                line.push(b';');
-            }
-            let key = shared.index()?;
-            line.extend_from_slice(self.string(key)?);
-            let typed = shared.typed()?;
+        let start = line.len();
+        for _ in 0..info_count {
+            let (key, typed) = (shared.index()?, shared.typed()?);
             let values = shared.values(typed)?;
+            if self.unread.contains(&(Section::Info, key)) {
+                continue;
+            }
+            line.extend((line.len() > start).then_some(b';'));
+            line.extend_from_slice(self.string(key)?);
             if typed.count > 0 {
                 line.push(b'=');
                 put_values(typed, values, line);
             }
         }
-        if info_count == 0 {
+        if line.len() == start {
             line.push(b'.');
         }
         if sample_count != self.samples {
@@ -282,22 +316,26 @@ impl Records {
     }
 
     fn put_calls(&self, calls: &mut Cursor<'_>, count: usize, line: &mut Vec<u8>) -> Result<(), Damaged> {
-        if self.samples == 0 {
+        if self.samples == 0 || !self.has_calls {
             return Ok(());
         }
         let mut fields = Vec::with_capacity(count);
         line.push(b'\t');
-        for place in 0..count {
-            if place > 0 {
-                line.push(b':');
-            }
-            let id = calls.index()?;
-            let id = self.string(id)?;
-            line.extend_from_slice(id);
-            let typed = calls.typed()?;
+        for _ in 0..count {
+            let (key, typed) = (calls.index()?, calls.typed()?);
             let width = typed.count.checked_mul(typed.kind.width()).ok_or(Damaged)?;
             let values = calls.take(width.checked_mul(self.samples).ok_or(Damaged)?)?;
-            fields.push((id == b"GT", typed, width, values));
+            if !self.unread.contains(&(Section::Format, key)) {
+                let id = self.string(key)?;
+                line.extend((!fields.is_empty()).then_some(b':'));
+                line.extend_from_slice(id);
+                fields.push((id == b"GT", typed, width, values));
+            }
+        }
+        if let [(true, Typed { kind: Kind::Integer(1), count: 2 }, _, values)] = fields[..]
+            && put_diploid(values.as_chunks().0, line)
+        {
+            return Ok(());
         }
         if count == 0 {
             line.push(b'.');
@@ -315,7 +353,7 @@ impl Records {
                     put_values(*typed, values, line);
                 }
             }
-            if count == 0 {
+            if fields.is_empty() {
                 line.push(b'.');
             }
         }
@@ -378,10 +416,7 @@ fn put_numbers(kind: Kind, values: &[u8], out: &mut Vec<u8>) {
             out.push(b',');
         }
         match number {
-            Number::Integer(number) => {
-                // Writing to a vector cannot fail.
-                let _ = write!(out, "{number}");
-            }
+            Number::Integer(number) => put_integer(number, out),
             Number::Float(number) => put_float(number, out),
             Number::Missing | Number::End => out.push(b'.'),
         }
@@ -389,6 +424,26 @@ fn put_numbers(kind: Kind, values: &[u8], out: &mut Vec<u8>) {
     if out.len() == start {
         out.push(b'.');
     }
+}
+
+fn put_integer(number: i64, out: &mut Vec<u8>) {
+    out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
+}
+
+/// Writes the genotypes of all samples at once, each after a tab, if each takes three characters.
+fn put_diploid(calls: &[[u8; 2]], out: &mut Vec<u8>) -> bool {
+    let are_short = calls
+        .iter()
+        .fold(true, |all, [first, second]| all & (*first.max(second) < 22) & (first & !second & 1 == 0));
+    let letter = |allele: u8| if allele < 2 { b'.' } else { b'0' - 1 + (allele >> 1) };
+    if are_short {
+        let start = out.len();
+        out.resize(start + 4 * calls.len(), 0);
+        for (column, [first, second]) in out.split_at_mut(start).1.as_chunks_mut().0.iter_mut().zip(calls) {
+            *column = [b'\t', letter(*first), if second & 1 == 1 { b'|' } else { b'/' }, letter(*second)];
+        }
+    }
+    are_short
 }
 
 /// Writes the alleles of a genotype: each number is the allele plus one, twice, and odd if it is phased.
@@ -412,8 +467,7 @@ fn put_genotype(typed: Typed, values: &[u8], out: &mut Vec<u8>) {
         if allele >> 1 == 0 {
             out.push(b'.');
         } else {
-            // Writing to a vector cannot fail.
-            let _ = write!(out, "{}", (allele >> 1) - 1);
+            put_integer((allele >> 1) - 1, out);
         }
     }
     if out.len() == start {

@@ -16,7 +16,7 @@ pub(super) fn put_float(number: f32, out: &mut Vec<u8>) {
 /// Writes a number with six digits; halves are rounded away from zero.
 fn put_six_digits(number: f32, out: &mut Vec<u8>) {
     /// Digits behind the point that take part in the rounding.
-    const DECIMALS: usize = 10;
+    const DECIMALS: u32 = 10;
     let number = f64::from(number);
     if number.is_sign_negative() {
         out.push(b'-');
@@ -28,16 +28,13 @@ fn put_six_digits(number: f32, out: &mut Vec<u8>) {
     if !(0.0001..=999_999.0).contains(&number) {
         return put_general(number, out);
     }
-    let mut digits = format!("{}", (number * 1e10) as u64);
-    let unit = 10_u64.pow(digits.len().saturating_sub(6) as u32);
-    digits = format!("{}", (number * 1e10) as u64 + unit / 2);
-    let kept = digits.len().min(6);
-    let digits: String =
-        digits.char_indices().map(|(place, digit)| if place < kept { digit } else { '0' }).collect();
-    let digits = format!("{digits:0>width$}", width = DECIMALS + 1);
-    let (whole, decimals) = digits.split_at(digits.len() - DECIMALS);
-    out.extend_from_slice(whole.as_bytes());
-    let decimals = decimals.trim_end_matches('0');
+    let (scale, unit) = (10_u64.pow(DECIMALS), |digits: u64| 10_u64.pow(digits.ilog10().saturating_sub(5)));
+    let mut digits = (number * 1e10) as u64;
+    digits += unit(digits) / 2;
+    digits -= digits % unit(digits);
+    let mut buffer = itoa::Buffer::new();
+    out.extend_from_slice(buffer.format(digits / scale).as_bytes());
+    let decimals = buffer.format(scale + digits % scale).split_at(1).1.trim_end_matches('0');
     if !decimals.is_empty() {
         out.push(b'.');
         out.extend_from_slice(decimals.as_bytes());

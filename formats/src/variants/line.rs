@@ -123,6 +123,11 @@ pub(crate) fn interval_of(line: &[u8], file: (Version, usize)) -> Result<(i64, i
     place(line, file, &mut Slips::new(false)).map(|place| (place.start, place.end))
 }
 
+/// Returns a line up to its FORMAT.
+pub(super) fn without_calls(line: &[u8]) -> &[u8] {
+    line.split_at(memchr::memchr_iter(b'\t', line).nth(8).unwrap_or(line.len())).0
+}
+
 /// Returns the value of END in the column INFO.
 pub(crate) fn info_end(info: &[u8]) -> Option<i64> {
     integer(value(info, b"END")?)
@@ -228,6 +233,10 @@ fn keys(info: &[u8]) -> (Cow<'_, [u8]>, bool) {
         let (key, value) = split(field, b'=');
         if !keys.is_empty() {
             keys.push(b';');
+        }
+        // Many files end INFO with a semicolon, which the keys keep.
+        if field.is_empty() && !keys.is_empty() {
+            continue;
         }
         is_plain &=
             !key.is_empty() && key != b"." && value != Some(b"".as_slice()) && value != Some(NO_VALUE);

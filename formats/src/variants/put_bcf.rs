@@ -219,7 +219,7 @@ impl BcfEncoder {
             match (kind, value) {
                 (_, None) => shared.push(0),
                 (ValueKind::Integer, Some(value)) => {
-                    put_numbers(&integers(Field("INFO", id), value)?, shared)
+                    put_integers(&[Some(value)], |text, out| integers(Field("INFO", id), text, out), shared)?;
                 }
                 (ValueKind::Float, Some(value)) => {
                     let values = floats(Field("INFO", id), value)?;
@@ -231,23 +231,21 @@ impl BcfEncoder {
             }
         }
         self.calls.clear();
-        for (place, id) in format.iter().enumerate() {
+        let calls = columns.iter().skip(FIXED).map(|call| call.split(|&byte| byte == b':'));
+        let mut calls: Vec<_> = calls.collect();
+        for id in &format {
             put_numbers(&[Number::Integer(number("FORMAT", id)? as i32)], &mut self.calls);
-            let values: Vec<Option<&[u8]>> = (0..self.samples)
-                .map(|sample| columns.get(FIXED + sample)?.split(|&byte| byte == b':').nth(place))
-                .collect();
+            let values: Vec<Option<&[u8]>> =
+                (0..self.samples).map(|sample| calls.get_mut(sample)?.next()).collect();
             let kind = self.kinds.get(&(Section::Format, id.to_vec())).copied().unwrap_or(ValueKind::Text);
             match kind {
                 _ if *id == b"GT" => {
-                    let read = |call: &[u8]| genotype(call, self.has_first_phase);
-                    put_calls_of_integers(&values, read, &mut self.calls)?;
+                    let read = |call: &[u8], out: &mut _| genotype(call, self.has_first_phase, out);
+                    put_integers(&values, read, &mut self.calls)?;
                 }
                 ValueKind::Integer | ValueKind::Flag => {
-                    put_calls_of_integers(
-                        &values,
-                        |value| integers(Field("FORMAT", id), value),
-                        &mut self.calls,
-                    )?;
+                    let read = |call: &[u8], out: &mut _| integers(Field("FORMAT", id), call, out);
+                    put_integers(&values, read, &mut self.calls)?;
                 }
                 ValueKind::Float => put_calls_of_floats(Field("FORMAT", id), &values, &mut self.calls)?,
                 ValueKind::Text => {
@@ -279,17 +277,23 @@ fn split(text: &[u8], byte: u8) -> (&[u8], Option<&[u8]>) {
 
 /// Reads a whole number that BCF can hold: the smallest ones of 32 bits have other meanings.
 fn integer(what: impl Display, text: &[u8]) -> io::Result<i32> {
+    if matches!(text.len(), 1..10) && text.iter().all(u8::is_ascii_digit) {
+        return Ok(text.iter().fold(0, |number, digit| 10 * number + i32::from(digit - b'0')));
+    }
     let number = std::str::from_utf8(text.trim_ascii()).ok().and_then(|text| text.parse::<i32>().ok());
     let number = number.filter(|number| *number >= i32::MIN + 8);
     number.ok_or_else(|| wrong(what, text, "is not a 32-bit integer"))
 }
 
-fn integers(what: Field<'_>, text: &[u8]) -> io::Result<Vec<Number>> {
-    let number = |text: &[u8]| match text {
-        b"." | b"" => Ok(Number::Missing),
-        text => integer(what, text).map(Number::Integer),
-    };
-    text.split(|&byte| byte == b',').map(number).collect()
+fn integers(what: Field<'_>, text: &[u8], out: &mut Vec<Number>) -> io::Result<()> {
+    for text in text.split(|&byte| byte == b',') {
+        out.push(if matches!(text, b"." | b"") {
+            Number::Missing
+        } else {
+            Number::Integer(integer(what, text)?)
+        });
+    }
+    Ok(())
 }
 
 /// Reads a number as its bits.
@@ -306,8 +310,7 @@ fn floats(what: Field<'_>, text: &[u8]) -> io::Result<Vec<u32>> {
 }
 
 /// Reads the alleles of a genotype: each becomes twice its number plus one, and odd if it is phased.
-fn genotype(text: &[u8], has_first_phase: bool) -> io::Result<Vec<Number>> {
-    let mut alleles = Vec::new();
+fn genotype(text: &[u8], has_first_phase: bool, alleles: &mut Vec<Number>) -> io::Result<()> {
     // VCF 4.4 § 1.6.2: without an indicator, the first allele is phased unless another one is not.
     let (mut is_phased, text) = match text {
         [indicator @ (b'|' | b'/'), rest @ ..] => (*indicator == b'|', rest),
@@ -322,7 +325,7 @@ fn genotype(text: &[u8], has_first_phase: bool) -> io::Result<Vec<Number>> {
         alleles.push(Number::Integer(number << 1 | i32::from(is_phased)));
         is_phased = separator == Some(b'|');
     }
-    Ok(alleles)
+    Ok(())
 }
 
 /// Appends a type and the count of values.
@@ -392,18 +395,23 @@ fn put_numbers(numbers: &[Number], out: &mut Vec<u8>) {
 }
 
 /// Appends the numbers of all samples, as many for each.
-fn put_calls_of_integers(
+fn put_integers(
     calls: &[Option<&[u8]>],
-    read: impl Fn(&[u8]) -> io::Result<Vec<Number>>,
+    read: impl Fn(&[u8], &mut Vec<Number>) -> io::Result<()>,
     out: &mut Vec<u8>,
 ) -> io::Result<()> {
-    let read = |call: &Option<&[u8]>| call.map_or_else(|| Ok(vec![Number::Missing]), &read);
-    let calls = calls.iter().map(read).collect::<io::Result<Vec<_>>>()?;
-    let count = calls.iter().map(Vec::len).max().unwrap_or_default();
-    let width = calls.iter().map(|numbers| width(numbers)).max().unwrap_or(1);
-    put_type(type_of(width), count, out);
+    let (mut numbers, mut lengths) = (Vec::with_capacity(3 * calls.len()), Vec::with_capacity(calls.len()));
     for call in calls {
-        let filled = call.into_iter().chain(std::iter::repeat(Number::End)).take(count);
+        let before = numbers.len();
+        numbers.extend(call.is_none().then_some(Number::Missing));
+        call.map_or(Ok(()), |call| read(call, &mut numbers))?;
+        lengths.push(numbers.len() - before);
+    }
+    let (count, width) = (lengths.iter().copied().max().unwrap_or_default(), width(&numbers));
+    put_type(type_of(width), count, out);
+    let mut numbers = numbers.into_iter();
+    for length in lengths {
+        let filled = numbers.by_ref().take(length).chain(std::iter::repeat_n(Number::End, count - length));
         filled.for_each(|number| put_number(number, width, out));
     }
     Ok(())

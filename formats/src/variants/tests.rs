@@ -55,6 +55,7 @@ fn a_line_comes_back_as_it_was() {
         ("1\t10\t.\tA\tG\t.\t.\tDP=3\tGT:DP:AD\t0|1:3:1,2\t./.\t.:.:.", "\tFORMAT\ta\tb\tc", (9, 10, false)),
         ("1\t10\t.\tA\tG\t.\t.\tDP=3\tGT:DP:AD\t0|1::1,2\t1\t0", "\tFORMAT\ta\tb\tc", (9, 10, false)),
         ("1\t0\t.\tN\t]2:5]N\t.\t.\t.", "", (-1, 0, false)),
+        ("1\t10\t.\tA\tG\t.\t.\tDP=1;;DB;", "", (9, 10, false)),
         // The length of a variant.
         ("1\t10\t.\tA\t<DEL>\t.\t.\tXEND=90;END=20", "", (9, 20, false)),
         ("1\t10\t.\tA\t<DEL>\t.\t.\tSVLEN=-20", "", (9, 30, false)),
@@ -64,7 +65,7 @@ fn a_line_comes_back_as_it_was() {
         // Lines that their fields would not give back.
         ("1\t010\t.\tA\tG\t.\t.\t.", "", (9, 10, true)),
         ("1\t10\t.\tA\tG\t.\t.\tDP=1;DP=2", "", (9, 10, true)),
-        ("1\t10\t.\tA\tG\t.\t.\tDP=1;", "", (9, 10, true)),
+        ("1\t10\t.\tA\tG\t.\t.\t;DP=1", "", (9, 10, true)),
         ("1\t10\t.\tA\tG\t.\t.\tDP=", "", (9, 10, true)),
         ("1\t10\t.\tA\tG\t.\t.\t.\tGT\t0/1\t0/1  ", "\tFORMAT\ta\tb ", (9, 10, true)),
         ("1\t10\t\tA\tG\t.\t.\t", "", (9, 10, true)),

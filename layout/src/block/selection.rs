@@ -25,7 +25,7 @@ impl Selection {
     }
 
     /// Tells whether a column is selected.
-    pub(super) fn has(&self, column: Column) -> bool {
+    pub fn has(&self, column: Column) -> bool {
         let Some(fields) = &self.0 else { return true };
         match column {
             Column::Tag(_) => self.has(Column::TagLists),

@@ -114,14 +114,17 @@ impl Decimal {
             out.push(b'-');
         }
         let decimals = usize::from(self.decimals());
-        let start = out.len();
-        // Writing to a vector cannot fail.
-        let _ = write!(out, "{:0width$}", self.digits.unsigned_abs(), width = decimals + 1);
-        if decimals > 0 {
-            let point = out.len().saturating_sub(decimals).max(start);
-            out.insert(point, b'.');
+        let (start, mut rest, mut count) = (out.len(), self.digits.unsigned_abs(), 0);
+        while rest > 0 || count <= decimals {
+            if count == decimals && count > 0 {
+                out.push(b'.');
+            }
+            out.push(b'0' + (rest % 10) as u8);
+            (rest, count) = (rest / 10, count + 1);
         }
+        out.split_at_mut(start).1.reverse();
         if self.has_exponent() {
+            // Writing to a vector cannot fail.
             let _ = write!(out, "e{}{:02}", if self.exponent < 0 { '-' } else { '+' }, self.exponent.abs());
         }
     }

@@ -125,6 +125,10 @@ impl DirectKind for VariantCodec {
         VariantReader::open(source, &file.settings.options, file.settings.tolerance, contigs)
     }
 
+    fn narrow(reader: &mut Reader<Self>, fields: &BTreeSet<Field>) {
+        parts::narrow_variants(reader, fields);
+    }
+
     fn fault(
         file: &DataFile,
         fields: &BTreeSet<Field>,

@@ -81,7 +81,11 @@ fn of_rows(
     warn: Warner,
 ) -> Result<Parts, LoadError> {
     let mut rows = Some(file.rows()?);
-    if let Some(Rows::Batches(reader)) = &mut rows {
+    let is_read =
+        |index: usize| u16::try_from(index).is_ok_and(|index| fields.contains(&Field::Value(index)));
+    if let Some(Rows::Sheet(reader)) = &mut rows {
+        reader.read_only(is_read);
+    } else if let Some(Rows::Batches(reader)) = &mut rows {
         if let Some(keep) = keep {
             let zones = fields.iter().filter_map(|field| {
                 let Field::Value(column) = *field else { return None };
@@ -91,8 +95,7 @@ fn of_rows(
             let zones: Vec<_> = zones.collect();
             reader.keep_row_groups(|rows| keep(&zones, rows));
         }
-        reader
-            .read_only(|index| u16::try_from(index).is_ok_and(|index| fields.contains(&Field::Value(index))));
+        reader.read_only(is_read);
     }
     Ok(Box::new(std::iter::from_fn(move || {
         let batch = rows.as_mut()?.next_batch().transpose();
@@ -230,20 +233,53 @@ pub(super) fn tags(
     Ok(seen)
 }
 
+/// Lets a reader skip the fields and the calls that a query does not name, unless it needs whole lines.
+pub(super) fn narrow_variants(reader: &mut genomdb_formats::VariantReader, fields: &BTreeSet<Field>) {
+    let has_calls =
+        fields.iter().any(|field| matches!(field, Field::Named(_, None) | Field::Alleles | Field::Calls));
+    if !fields.contains(&Field::Value(variant::TEXTS as u16 - 1)) {
+        let selection = Selection::of(fields.clone());
+        reader.read_only(
+            |section, id| selection.has(genomdb_layout::block::Column::Named(NamedColumn::of(section, id))),
+            has_calls,
+        );
+    }
+}
+
 /// Returns the fields of the variants of a file, in the form that their values need.
 pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<FieldsSeen, LoadError> {
     let mut reader = VariantCodec::reader(file, file.source(None)?)?;
+    // A GT that is defined as a string needs no look, and is most of a cohort's file.
+    let is_known = |field: &VariantField| {
+        field.id == "GT" && field.section == Section::Format && field.shape.kind == variant::ValueKind::Text
+    };
+    let skips_genotypes = file.header.fields.iter().any(is_known);
+    let is_defined =
+        |id: &str| file.header.fields.iter().any(|field| field.section == Section::Format && field.id == id);
+    reader.read_only(
+        |section, id| section == Section::Info || is_defined(id) && !(skips_genotypes && id == "GT"),
+        true,
+    );
     let form = form(file, Selection::default());
-    let (mut encoder, mut seen) = (VariantBlockBuilder::new(variant::TEXTS, form.samples), FieldsSeen::new());
+    let (mut workers, mut seen) =
+        (genomdb_formats::Workers::new(file.settings.config.threads), FieldsSeen::new());
+    let mut add = |blocks: Result<Vec<EncodedBlock>, LoadError>| {
+        blocks.map(|blocks| blocks.into_iter().for_each(|block| fields::add(&mut seen, block.fields_seen)))
+    };
     let mut records = Arena::default();
     while reader.read_batch(&mut records, file.settings.config.batch_bytes)? {
         check(stopped)?;
         let records = std::mem::take(&mut records);
         let batch = Arc::new(in_order(Batch { records, ordinals: Ordinals::default() }));
-        for block in encoded(&mut encoder, &batch, (&form, &file.name()))? {
-            fields::add(&mut seen, block.fields_seen);
+        let (form, name) = (form.clone(), file.name());
+        workers.push(move || {
+            encoded(&mut VariantBlockBuilder::new(variant::TEXTS, form.samples), &batch, (&form, &name))
+        });
+        if !workers.has_room() {
+            workers.pop().map_or(Ok(()), &mut add)?;
         }
     }
+    std::iter::from_fn(|| workers.pop()).try_for_each(add)?;
     Ok(seen)
 }
 

@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeSet, HashMap},
     io::Write,
+    sync::Arc,
 };
 
 use arrow_array::{Array as _, StringArray, builder::StringBuilder};
@@ -60,7 +61,7 @@ pub(super) fn write(
     let records = trailer.is_empty().then_some(summary.records);
     let mut writer = LineWriter::with_line_ends(output, file, line_ends, records)?;
     let (names, known) = (contigs.clone(), summary.clone());
-    let decode: Decode<LineHead> = Box::new(move |block, rows, lines, ordinals| {
+    let decode: Decode<LineHead> = Arc::new(move |block, rows, lines, ordinals| {
         ordinals.extend_from_slice(block.ordinal(rows)?.values());
         put(&known, &names, (block, rows), lines)
     });
@@ -192,13 +193,15 @@ fn variants(
             start,
             &texts,
             |id| fields.info(id, row).to_vec(),
-            (if is_packed { 0 } else { samples }, |sample, id: &[u8]| fields.call(id, sample, row)),
+            (0, |_, _: &[u8]| b""),
             &mut text,
         );
         lines.push(&Line { contig, start, end, text: &text });
         if is_packed {
             let calls = Calls::of(block.calls(samples)?.value(index));
             lines.extend_last(|text| calls.put_columns(text));
+        } else if let [.., format @ [_, ..], b""] = texts {
+            lines.extend_last(|text| fields.put_calls(format, row, text));
         }
     }
     Ok(())
@@ -225,7 +228,10 @@ impl Fields {
         let mut fields = Self { info: HashMap::new(), format: Vec::new(), parts };
         let [info, format] = Self::KEYS.map(|position| fixed.get(position));
         let column = |section, id: &[u8]| NamedColumn::of(section, &String::from_utf8_lossy(id));
-        for row in 0..rows.len() {
+        let mut seen = std::collections::HashSet::new();
+        for row in
+            (0..rows.len()).filter(|row| seen.insert([info, format].map(|texts| Some(text_of(texts?, *row)))))
+        {
             let keys = info.map_or(&b""[..], |texts| text_of(texts, row));
             for id in keys.split(|&byte| byte == b';').filter_map(|key| key.strip_suffix(b"=")) {
                 if !fields.info.contains_key(id) {
@@ -257,9 +263,26 @@ impl Fields {
         self.info.get(id).map_or(b"", |texts| text_of(texts, row))
     }
 
-    fn call(&self, id: &[u8], sample: usize, row: usize) -> &[u8] {
-        let (part, position) = self.parts.of(sample);
-        let texts = self.format.iter().find(|(known, _)| known == id).and_then(|(_, parts)| parts.get(part));
-        texts.map_or(b"", |texts| text_of(texts, row * self.parts.samples(part).len() + position))
+    /// Appends the call of each sample, after a tab.
+    fn put_calls(&self, format: &[u8], row: usize, out: &mut Vec<u8>) {
+        let find = |id| self.format.iter().find(|(known, _)| known == id).map(|(_, parts)| parts);
+        let fields: Vec<_> = format.split(|byte| *byte == b':').map(find).collect();
+        for part in 0..self.parts.count() {
+            let width = self.parts.samples(part).len();
+            for call in row * width..(row + 1) * width {
+                out.push(b'\t');
+                let mut end = out.len();
+                for parts in &fields {
+                    let value = parts
+                        .and_then(|parts| parts.get(part))
+                        .map_or(&b""[..], |texts| text_of(texts, call));
+                    out.extend_from_slice(value);
+                    // Fields that are left out at the end have no colon either.
+                    end = if value.is_empty() { end } else { out.len() };
+                    out.push(b':');
+                }
+                out.truncate(end);
+            }
+        }
     }
 }

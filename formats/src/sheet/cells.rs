@@ -1,0 +1,110 @@
+//! The cells of some rows, in one text.
+
+use super::{Dialect, cell::is_gene_made_date, rows::Row};
+
+/// Rows with a cell for each column.
+#[derive(Debug, Default)]
+pub(super) struct Cells {
+    text: String,
+    /// The start and the end of each cell, row by row.
+    bounds: Vec<[usize; 2]>,
+    /// The line of each row.
+    pub(super) lines: Vec<u64>,
+    /// As [`Row::strings`], of all rows.
+    pub(super) strings: Vec<usize>,
+}
+
+/// Returns a bit for each of up to 64 bytes, which is set for a separator. The comparisons become vector instructions.
+fn separators(bytes: &[u8], [one, other]: [u8; 2]) -> u64 {
+    let mut flags = [0_u8; 64];
+    flags
+        .iter_mut()
+        .zip(bytes)
+        .for_each(|(flag, byte)| *flag = u8::from(*byte == one) | u8::from(*byte == other));
+    let bits = flags
+        .as_chunks()
+        .0
+        .iter()
+        .map(|flags| u64::from_le_bytes(*flags).wrapping_mul(0x0102_0408_1020_4080) >> 56);
+    bits.rev().fold(0, |all, bits| all << 8 | bits)
+}
+
+impl Cells {
+    /// Divides whole lines, which follow so many `before` them, without the CSV reader. Gives the bytes back if a row
+    /// needs more than that, or may cause a warning.
+    pub(super) fn of_plain(bytes: Vec<u8>, before: u64, dialect: Dialect) -> Result<Self, Vec<u8>> {
+        let text = String::from_utf8(bytes).map_err(|error| error.into_bytes())?;
+        let Some(bounds) = plain_bounds(&text, dialect) else { return Err(text.into_bytes()) };
+        let lines = (before + 1..).take(bounds.len() / dialect.columns).collect();
+        Ok(Self { text, bounds, lines, strings: Vec::new() })
+    }
+
+    pub(super) fn push(&mut self, row: &Row) {
+        for cell in &row.cells {
+            self.bounds.push([self.text.len(), self.text.len() + cell.len()]);
+            self.text.push_str(cell);
+        }
+        self.lines.push(row.line);
+        self.strings.extend(&row.strings);
+    }
+
+    /// Returns the cell of each row in a column; empty ones for a column that the rows lack.
+    pub(super) fn column(&self, index: usize) -> impl Iterator<Item = &str> {
+        let rows =
+            self.bounds.chunks_exact(self.bounds.len().checked_div(self.lines.len()).unwrap_or(0).max(1));
+        rows.map(move |row| {
+            row.get(index).and_then(|[start, end]| self.text.get(*start..*end)).unwrap_or_default()
+        })
+    }
+}
+
+fn plain_bounds(
+    text: &str,
+    Dialect { delimiter, line_end, columns, .. }: Dialect,
+) -> Option<Vec<[usize; 2]>> {
+    let bytes = Some(text.as_bytes()).filter(|bytes| line_end == b'\n' && bytes.ends_with(b"\n"))?;
+    let (mut bounds, mut next) = (Vec::with_capacity(bytes.len() / 8), 0);
+    let (mut cells_of_row, mut has_value, mut quotes) = (0, false, 0);
+    for (index, chunk) in bytes.chunks(64).enumerate() {
+        let mut bits = separators(chunk, [delimiter, line_end]);
+        while bits != 0 {
+            let (mut start, mut end) = (next, 64 * index + bits.trailing_zeros() as usize);
+            (next, bits) = (end + 1, bits & (bits - 1));
+            let is_last = bytes.get(end) == Some(&line_end);
+            end -= usize::from(is_last && bytes.get(start..end)?.last() == Some(&b'\r'));
+            if let [b'"', .., b'"'] = bytes.get(start..end)? {
+                (start, end, quotes) = (start + 1, end - 1, quotes + 2);
+            }
+            let cell = text.get(start..end)?;
+            let is_tight = matches!(cell.as_bytes(), [] | [b'!'..=b'~'] | [b'!'..=b'~', .., b'!'..=b'~']);
+            if !is_tight && cell.trim().len() < cell.len() || is_gene_made_date(cell) {
+                return None;
+            }
+            bounds.push([start, end]);
+            (cells_of_row, has_value) = (cells_of_row + 1, has_value | (start < end));
+            if is_last && (std::mem::take(&mut cells_of_row) != columns || !std::mem::take(&mut has_value)) {
+                return None;
+            }
+        }
+    }
+    (memchr::memchr_iter(b'"', bytes).count() == quotes).then_some(bounds)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn plain_rows_are_those_of_the_csv_reader(text in "((([a-zä]{1,30}|\"[a-z,\"\n]{0,2}\"| ?),){2}(x|\"y\"|,|)\r?\n){1,4}") {
+            let dialect = Dialect::of(b"a,b,c\n1,2,3\n").unwrap();
+            let Ok(cells) = Cells::of_plain(text.clone().into_bytes(), 0, dialect) else { return Ok(()) };
+            let rows: Vec<_> = dialect.reader(text.as_bytes()).records().map(Result::unwrap).collect();
+            for index in 0..4 {
+                prop_assert!(cells.column(index).eq(rows.iter().map(|row| row.get(index).unwrap_or_default().trim())));
+            }
+        }
+    }
+}
