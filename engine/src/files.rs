@@ -265,6 +265,16 @@ pub(crate) fn lines_of(
     genomdb_loader::lines_of(table, source, block, rows).map_err(external)
 }
 
+/// As [`lines_of`], for the encoder of a file.
+pub(crate) fn packed_lines_of(
+    table: &TableEntry,
+    source: &SourceSummary,
+    block: &BlockReader,
+    rows: &RowRanges,
+) -> Result<StringArray> {
+    genomdb_loader::packed_lines_of(table, source, block, rows).map_err(external)
+}
+
 /// A FASTA that is read in part.
 #[derive(Debug)]
 struct Fasta(FastaFile);

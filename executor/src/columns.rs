@@ -148,6 +148,22 @@ impl Columns {
         Self { schema, origins }
     }
 
+    /// Returns the columns of files that are read directly, whose blocks have whole lines as their last text.
+    pub(crate) fn of_files(table: &TableEntry, view: View) -> Self {
+        let mut columns = Self::of(table, view);
+        for origin in &mut columns.origins {
+            if let Origin::Line(fields) = origin {
+                *fields = fields
+                    .iter()
+                    .rfind(|field| matches!(field, Field::Value(_)))
+                    .into_iter()
+                    .copied()
+                    .collect();
+            }
+        }
+        columns
+    }
+
     /// Returns the origin of a column by its place; `None` for a place that the table does not have.
     pub(crate) fn origin(&self, column: usize) -> Option<&Origin> {
         self.origins.get(column)

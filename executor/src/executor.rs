@@ -103,7 +103,13 @@ impl Executor {
         let state = Arc::new(session::state(&config, &memory)?);
         let (system, files, latest) = (Arc::default(), Arc::new(NoFiles), Arc::default());
         Ok(Self {
-            store: Store { blocks: Arc::new(storage.clone()), storage, cache, lines: no_lines },
+            store: Store {
+                blocks: Arc::new(storage.clone()),
+                storage,
+                cache,
+                lines: no_lines,
+                packed_lines: None,
+            },
             config,
             defaults: Arc::clone(&state),
             is_of_shared_view: false,
@@ -191,6 +197,16 @@ impl Executor {
     #[must_use]
     pub fn with_lines(&self, lines: LinesOf) -> Self {
         Self { store: Store { lines, ..self.store.clone() }, latest: Arc::default(), ..self.clone() }
+    }
+
+    /// As [`Executor::with_lines`], for the lines that only the encoder of a file sees.
+    #[must_use]
+    pub fn with_packed_lines(&self, lines: LinesOf) -> Self {
+        Self {
+            store: Store { packed_lines: Some(lines), ..self.store.clone() },
+            latest: Arc::default(),
+            ..self.clone()
+        }
     }
 
     /// The same executor for tables whose blocks are read from here, such as the store with its archives.

@@ -212,7 +212,8 @@ pub(crate) fn fit_memory(settings: &mut ConfigOptions, memory: ByteCount) -> Res
 
 fn analyzer_rules() -> Vec<Arc<dyn AnalyzerRule + Send + Sync>> {
     // These rules run before the engine decides in which type two columns are compared.
-    let first: [Arc<dyn AnalyzerRule + Send + Sync>; 6] = [
+    let first: [Arc<dyn AnalyzerRule + Send + Sync>; 7] = [
+        Arc::new(Optional(genomdb_planner::StoredCallsRule::new(StoredTable::calls_of))),
         Arc::new(LateralUnnestRule),
         Arc::new(ExistenceRule),
         Arc::new(Optional(OverlapCountRule)),

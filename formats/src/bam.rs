@@ -31,6 +31,7 @@ impl LongFields {
 
 /// Reads BAM records.
 pub(crate) struct Reader {
+    file: std::sync::Arc<str>,
     bytes: ByteStream,
     pub(crate) fields: LongFields,
     /// How many records have been read.
@@ -42,7 +43,7 @@ impl Reader {
     pub(crate) fn open(mut bytes: ByteStream, slips: &mut Slips) -> Result<(Header, Self), FormatError> {
         let header = header::read(&mut bytes, slips)?;
         let (fields, buffers) = (LongFields::ALL, record::Buffers::default());
-        Ok((header, Self { bytes, fields, record: 0, buffers }))
+        Ok((header, Self { file: bytes.file().clone(), bytes, fields, record: 0, buffers }))
     }
 
     /// Reads a record; returns false at the end.
@@ -69,7 +70,7 @@ impl Reader {
     ) -> Result<bool, FormatError> {
         let number = self.record + 1;
         findings.slips.at(Place::Record(number));
-        let file = self.bytes.file().clone();
+        let file = &self.file;
         let truncated = || {
             let reason = format!("record {number} is truncated");
             FormatError::Truncated { file: file.clone(), reason }
@@ -83,7 +84,12 @@ impl Reader {
         let Some(length) = claimed.filter(|length| (FIXED_BYTES..=i32::MAX as usize).contains(length)) else {
             // Without the right length, the beginning of the next record is unknown.
             let reason = format!("record {number} claims a length of {length} bytes");
-            return Err(FormatError::Container { file, place: "BAM data", offset: None, reason });
+            return Err(FormatError::Container {
+                file: file.clone(),
+                place: "BAM data",
+                offset: None,
+                reason,
+            });
         };
         let bytes = self.bytes.take(length)?;
         if bytes.len() < length {
@@ -95,7 +101,7 @@ impl Reader {
             let name = name.as_deref();
             findings
                 .set_aside(number, name, fault, || record::text(bytes, &header.contigs))
-                .map_err(|fault| FormatError::record(&file, number, name, fault))?;
+                .map_err(|fault| FormatError::record(file, number, name, fault))?;
         }
         Ok(true)
     }

@@ -1,6 +1,9 @@
 //! Files whose columns have names and types: Parquet, Arrow and JSON lines.
 
+mod parquet_bytes;
 mod parquet_file;
+
+pub use parquet_bytes::FetchRange;
 
 use std::{
     io::{Read as _, Seek as _},
@@ -14,6 +17,7 @@ use arrow_schema::{ArrowError, DataType, Field, Schema, SchemaRef};
 use genomdb_encryption::TempFile;
 use parquet::arrow::{ProjectionMask, arrow_reader::statistics::StatisticsConverter};
 
+use self::parquet_bytes::ParquetFile;
 use self::parquet_file::RowGroups;
 use crate::{Format, FormatError, OpenOptions, Source, json};
 
@@ -56,13 +60,34 @@ impl BatchReader {
     ) -> Result<Self, FormatError> {
         let name: Arc<str> = name.into();
         if format == Format::Parquet {
-            let unread = RowGroups::open(file.into());
-            let unread = unread.map_err(|error| damaged(&name, format, &error.into()))?;
-            let found = (Arc::clone(unread.footer.schema()), Box::new(std::iter::empty()) as Batches);
-            return Ok(Self { unread: Some(unread), ..Self::of(name, format, found, table)? });
+            return Self::of_parquet(ParquetFile::local(file.into()), name, table);
         }
         let found = open_arrow(file.into()).map_err(|error| damaged(&name, format, &error))?;
         Self::of(name, format, found, table)
+    }
+
+    /// Opens a remote Parquet file of this `size`, of which only the row groups and columns that are read get fetched.
+    ///
+    /// # Errors
+    ///
+    /// As [`BatchReader::open`].
+    pub fn of_remote_parquet(
+        (size, fetch): (u64, FetchRange),
+        name: &str,
+        table: Option<SchemaRef>,
+    ) -> Result<Self, FormatError> {
+        Self::of_parquet(ParquetFile::remote(size, fetch), name.into(), table)
+    }
+
+    fn of_parquet(
+        file: parquet::errors::Result<ParquetFile>,
+        name: Arc<str>,
+        table: Option<SchemaRef>,
+    ) -> Result<Self, FormatError> {
+        let unread = file.and_then(RowGroups::open);
+        let unread = unread.map_err(|error| damaged(&name, Format::Parquet, &error.into()))?;
+        let found = (Arc::clone(unread.footer.schema()), Box::new(std::iter::empty()) as Batches);
+        Ok(Self { unread: Some(unread), ..Self::of(name, Format::Parquet, found, table)? })
     }
 
     /// Opens a file of JSON lines, which is read once before for its columns. `source` returns its bytes, the last

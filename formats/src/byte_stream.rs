@@ -124,12 +124,18 @@ impl ByteStream {
     }
 
     /// Returns the next `length` bytes; fewer only where the file ends.
+    #[inline]
     pub(crate) fn take(&mut self, length: usize) -> Result<&[u8], FormatError> {
         let end = self.at.checked_add(length).filter(|&end| end <= self.chunk.length);
         if let Some(end) = end {
             let start = std::mem::replace(&mut self.at, end);
             return Ok(self.chunk.bytes.get(start..end).unwrap_or_default());
         }
+        self.take_joined(length)
+    }
+
+    #[cold]
+    fn take_joined(&mut self, length: usize) -> Result<&[u8], FormatError> {
         self.joined.clear();
         loop {
             let rest = self.chunk.filled().get(self.at..).unwrap_or_default();
@@ -191,6 +197,7 @@ impl ByteStream {
     }
 
     /// Returns the line that was found last, and its ending.
+    #[inline]
     fn line_at(&self, place: &Line) -> (&[u8], &'static [u8]) {
         let line = match place {
             Line::Lent(range) => self.chunk.bytes.get(range.clone()).unwrap_or_default(),

@@ -258,6 +258,11 @@ fn lines_of(
     mut line: impl FnMut(usize, &mut Vec<u8>) -> Result<Line<'_>, Fault>,
 ) -> Result<Lines, FormatError> {
     let (mut lines, mut text) = (Lines::default(), Vec::new());
+    if let Some([first, .., last]) =
+        batch.column_by_name(ROW_LINE).and_then(|lines| Some(lines.as_string_opt::<i32>()?.value_offsets()))
+    {
+        lines.reserve((last - first) as usize + 16 * batch.num_rows());
+    }
     for (row, number) in (0..batch.num_rows()).zip(number..) {
         text.clear();
         lines.push(&line(row, &mut text).map_err(|fault| of_row(number, None, fault))?);

@@ -25,7 +25,7 @@ use crate::{
 
 pub(crate) use detect::{format_of, is_interval_list};
 pub(crate) use line::contig;
-pub use line::{put_line, texts};
+pub use line::{put_line, texts, values};
 pub use survey::{Survey, feature_header};
 use wiggle::Steps;
 
@@ -198,9 +198,8 @@ impl Codec for FeatureCodec {
                     let reason = "it changed while it was read".into();
                     return Err(FormatError::Header { file: Arc::clone(file), line: None, reason });
                 }
-                self.text.extend_from_slice(line);
-                let contig = contig.flatten();
-                lines.push(&Line { contig, start, end, text: &self.text });
+                lines.push(&Line { contig: contig.flatten(), start, end, text: &self.text });
+                lines.extend_last(|text| genomdb_kernels::append(line, text));
             }
             Err(fault) => findings
                 .set_aside(number, None, fault, || readable(line).into_owned())

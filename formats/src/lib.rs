@@ -54,6 +54,7 @@ pub use alignments::{AlignmentCodec, AlignmentReader, open, open_knowing, open_w
 pub use assembly::{Aliases, AssemblyCodec, AssemblyReader, PIECE_LETTERS, put_assembly};
 pub use bam::{BamWriter, LongFields};
 pub use batches::BatchReader;
+pub use batches::FetchRange;
 pub use beside::Beside;
 pub use bgzf::{BgzfWriter, BlockStarts, Stretches};
 pub use big_writer::{BigFile, BigFormat, BigWriter};
@@ -68,6 +69,7 @@ pub use encode::{
 pub use error::{Fault, FormatError};
 pub use features::{
     FeatureCodec, FeatureReader, Survey, feature_header, put_line as put_feature, texts as feature_texts,
+    values as feature_values,
 };
 pub use file_index::{FileIndex, IndexedFormat, RecordOutput};
 pub use header::{Header, ReadGroup};
@@ -89,7 +91,8 @@ pub use sheet::{Sheet, SheetOptions, SheetReader};
 pub use slip::{Place, Slip};
 pub use source::Source;
 pub use variants::{
-    BcfEncoder, UsedNames, VariantCodec, VariantReader, VariantTexts, Withdrawal, put_line as put_variant,
-    put_samples, texts as variant_texts, variant_contigs,
+    BcfEncoder, UsedNames, VariantCodec, VariantReader, VariantTexts, Withdrawal, packed_line,
+    put_line as put_variant, put_samples, put_site, texts as variant_texts, values as variant_values,
+    variant_contigs,
 };
 pub use workers::Workers;

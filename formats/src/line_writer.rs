@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use genomdb_genome::{ContigId, Contigs};
 
+use crate::packed_line;
 use crate::{
     Beside, LineEnds,
     file_index::{FileIndex, IndexedFormat, RecordOutput},
@@ -36,6 +37,9 @@ pub struct LineWriter<W> {
     output: RecordOutput<W>,
     bcf: Option<BcfEncoder>,
     samples: Option<Vec<usize>>,
+    /// The number of samples that the lines come with.
+    sample_count: usize,
+    keeps_packed_lines: bool,
     line: Vec<u8>,
     record: Vec<u8>,
     ends: LineEnds,
@@ -66,6 +70,11 @@ impl<W: Write> LineWriter<W> {
         records: Option<u64>,
     ) -> io::Result<Self> {
         let LineFile { format, header, contigs, listed, used, samples, has_program, has_index } = file;
+        let names = header.split(|byte| *byte == b'\n').rfind(|line| line.starts_with(b"#CHROM\t"));
+        let names = names
+            .filter(|_| matches!(format, Some(IndexedFormat::Vcf | IndexedFormat::Bcf)))
+            .unwrap_or_default();
+        let sample_count = names.split(|byte| *byte == b'\t').skip(9).count();
         let header = with_choice(header, has_program, samples.as_deref());
         let name = |id: &ContigId| Some(&*contigs?.get(*id)?.name);
         let bcf = match format {
@@ -84,7 +93,23 @@ impl<W: Write> LineWriter<W> {
             Some(bcf) => output.write_all(&bcf.header()?)?,
             None => output.write_all(&ends.apply(&header, records == Some(0)))?,
         }
-        Ok(Self { output, bcf, samples, line: Vec::new(), record: Vec::new(), ends, records_left: records })
+        Ok(Self {
+            output,
+            bcf,
+            samples,
+            sample_count,
+            keeps_packed_lines: false,
+            line: Vec::new(),
+            record: Vec::new(),
+            ends,
+            records_left: records,
+        })
+    }
+
+    /// Decides whether [packed lines](packed_line) may stay packed, for a reader in this process.
+    #[must_use]
+    pub fn keeping_packed_lines(self, keeps_packed_lines: bool) -> Self {
+        Self { keeps_packed_lines, ..self }
     }
 
     /// Writes a record: its line, and its contig with its name, its start and its end.
@@ -95,7 +120,14 @@ impl<W: Write> LineWriter<W> {
     pub fn write(&mut self, line: &[u8], place: Option<(ContigId, &str, i64, i64)>) -> io::Result<()> {
         self.line.clear();
         match &self.samples {
-            Some(samples) => put_samples(line, samples, &mut self.line),
+            Some(samples) => put_samples(
+                packed_line::unpacked(line, self.sample_count, &mut self.record),
+                samples,
+                &mut self.line,
+            ),
+            None if !self.keeps_packed_lines && packed_line::split(line, self.sample_count).is_some() => {
+                _ = packed_line::unpacked(line, self.sample_count, &mut self.line)
+            }
             None => self.line.extend_from_slice(line),
         }
         let Some(bcf) = &mut self.bcf else {

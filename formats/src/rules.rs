@@ -43,7 +43,9 @@ fn check_name(name: &[u8], slips: &mut Slips) -> Result<(), Fault> {
         return Err(Fault::new("QNAME", format!("has {} characters, at most 254 are allowed", name.len())));
     }
     // `@` would make the line a header line.
-    if characters::prefix_within(name, b'!', b'~') == name.len() && !name.contains(&b'@') {
+    if characters::prefix_within(name, b'!', b'~') == name.len()
+        && genomdb_kernels::find(name, b'@').is_none()
+    {
         return Ok(());
     }
     let fault = || Fault::new("QNAME", format!("`{}` has characters outside `[!-?A-~]`", printable(name)));
@@ -99,8 +101,8 @@ fn check_bases(record: &Record<'_>, slips: &mut Slips) -> Result<(), Fault> {
     if !scores.is_empty() && scores.len() != bases {
         return Err(Fault::new("QUAL", format!("has {} scores, SEQ has {bases} bases", scores.len())));
     }
-    match scores.iter().copied().max() {
-        Some(score) if score > QUALITY_SCORE_MAX => slips
+    match scores.iter().fold(0, |most, score| most.max(*score)) {
+        score if score > QUALITY_SCORE_MAX => slips
             .forgive("QUAL", || Fault::new("QUAL", format!("score {score} is above {QUALITY_SCORE_MAX}"))),
         _ => Ok(()),
     }

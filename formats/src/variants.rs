@@ -8,6 +8,7 @@ mod definitions;
 mod float;
 mod header;
 mod line;
+pub mod packed_line;
 mod put_bcf;
 mod rules;
 mod samples;
@@ -29,7 +30,7 @@ use crate::{
 };
 use header::HeaderReader;
 pub(crate) use header::Version;
-pub use line::{VariantTexts, put_line, texts};
+pub use line::{VariantTexts, put_line, put_site, texts, values};
 pub(crate) use line::{info_end, interval_of};
 pub use put_bcf::{BcfEncoder, UsedNames};
 use rules::Rules;
@@ -59,6 +60,9 @@ pub struct VariantCodec {
     rules: Option<Rules>,
     /// Whether the lines keep their calls.
     has_calls: bool,
+    /// Whether they also keep calls that have only GT.
+    has_genotypes: bool,
+    takes_packed_lines: bool,
 }
 
 /// Opens the inflated bytes of a source of variants behind its header.
@@ -135,8 +139,19 @@ impl VariantReader {
             })?),
         };
         let (record, last, text) = (0, None, Vec::new());
-        let codec =
-            VariantCodec { file, bytes, version, records, record, last, text, rules, has_calls: true };
+        let codec = VariantCodec {
+            file,
+            bytes,
+            version,
+            records,
+            record,
+            last,
+            text,
+            rules,
+            has_calls: true,
+            has_genotypes: true,
+            takes_packed_lines: false,
+        };
         Ok(Self::new((format, header), codec, progress, findings))
     }
 
@@ -144,9 +159,14 @@ impl VariantReader {
     pub fn read_only(&mut self, is_read: impl Fn(Section, &str) -> bool, has_calls: bool) {
         let codec = self.codec_mut();
         if codec.rules.is_none() {
-            codec.has_calls = has_calls;
+            (codec.has_calls, codec.has_genotypes) = (has_calls, is_read(Section::Format, "GT"));
             codec.records.iter_mut().for_each(|records| records.read_only(&is_read));
         }
+    }
+
+    /// Allows [packed lines](packed_line), which are not checked: the file must be one that this process wrote.
+    pub const fn take_packed_lines(&mut self) {
+        self.codec_mut().takes_packed_lines = true;
     }
 }
 
@@ -179,7 +199,9 @@ impl Codec for VariantCodec {
         } else {
             0
         };
-        let place = line::place(line, (self.version, samples), &mut findings.slips);
+        let packed = packed_line::split(line, samples).filter(|_| self.takes_packed_lines);
+        let (columns, samples) = packed.map_or((line, samples), |(site, _)| (site, 0));
+        let place = line::place(columns, (self.version, samples), &mut findings.slips);
         let place = place.and_then(|place| match &mut self.rules {
             Some(rules) => rules.check(line).map(|()| place),
             None => Ok(place),
@@ -191,7 +213,13 @@ impl Codec for VariantCodec {
                     let (file, contig) = (Arc::clone(&self.file), readable(place.contig).into_owned());
                     return Err(FormatError::UnlistedContig { file, record: number, contig });
                 };
-                let text = if self.has_calls { line } else { line::without_calls(line) };
+                let text = if self.has_calls
+                    && (self.has_genotypes || !line::without_calls(line).ends_with(b"\tGT"))
+                {
+                    line
+                } else {
+                    line::without_calls(line)
+                };
                 lines.push(&Line { contig: Some(contig), start: place.start, end: place.end, text });
             }
             Err(fault) => {

@@ -39,6 +39,11 @@ impl Lines {
     pub fn extend_last(&mut self, append: impl FnOnce(&mut Vec<u8>)) {
         append(&mut self.bytes);
     }
+
+    /// Returns the texts of all lines, one after the other.
+    pub fn into_bytes(self) -> Vec<u8> {
+        self.bytes
+    }
 }
 
 impl<H: Head> Arena<H> {
@@ -84,6 +89,7 @@ impl<H: Head> Arena<H> {
     ///
     /// If `index` is not below [`Arena::len`].
     #[expect(clippy::indexing_slicing, reason = "the caller owes an index below the length")]
+    #[inline]
     pub fn get(&self, index: usize) -> H::Record<'_> {
         self.heads[index].0.record(self.variable_bytes(index))
     }
@@ -107,6 +113,7 @@ impl<H: Head> Arena<H> {
         clippy::indexing_slicing,
         reason = "the offsets were written by `push` and agree with the bytes"
     )]
+    #[inline]
     pub fn variable_bytes(&self, index: usize) -> &[u8] {
         let start = self.heads[index].1;
         let end = self.heads.get(index + 1).map_or(self.bytes.len(), |(_, next)| *next);

@@ -72,10 +72,9 @@ impl Contigs {
         // u32::MAX stands for "no contig" in block keys, so that unplaced reads come last.
         let id = u32::try_from(self.list.len()).ok().filter(|&id| id < u32::MAX).map(ContigId);
         let id = id.ok_or(ContigsError::TooMany)?;
-        if self.ids.contains_key(&contig.name) {
+        if *self.ids.entry(contig.name.clone()).or_insert(id) != id {
             return Err(ContigsError::Duplicate(contig.name));
         }
-        self.ids.insert(contig.name.clone(), id);
         self.list.push(contig);
         Ok(id)
     }
@@ -98,6 +97,7 @@ impl Contigs {
     }
 
     /// Returns a contig by its number.
+    #[inline]
     pub fn get(&self, id: ContigId) -> Option<&Contig> {
         self.list.get(usize::try_from(id.0).ok()?)
     }

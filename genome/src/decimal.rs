@@ -1,8 +1,25 @@
 //! Integers as decimal digits, for the loops that write text.
 
+/// The digits of each number below 1,000, and last their count.
+#[expect(clippy::indexing_slicing, reason = "the compiler runs it")]
+static SHORT: [[u8; 4]; 1000] = {
+    let (mut table, mut value) = ([[0; 4]; 1000], 0);
+    while value < table.len() {
+        let (digits, count) = decimal_word(value as u64);
+        table[value] = (digits as u32 | (count as u32) << 24).to_le_bytes();
+        value += 1;
+    }
+    table
+};
+
 /// Appends a number in decimal digits.
 #[inline]
 pub fn put_decimal(value: u64, out: &mut Vec<u8>) {
+    if let Some(short @ [.., count]) = SHORT.get(value as usize) {
+        let end = out.len() + usize::from(*count);
+        out.extend_from_slice(short);
+        return out.truncate(end);
+    }
     if value >= 100_000_000 {
         return put_long(value, out);
     }

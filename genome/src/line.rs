@@ -29,17 +29,20 @@ pub struct LineHead {
 impl Head for LineHead {
     type Record<'a> = Line<'a>;
 
+    #[inline]
     fn push(line: &Line<'_>, bytes: &mut Vec<u8>) -> Self {
-        bytes.extend_from_slice(line.text);
+        genomdb_kernels::append(line.text, bytes);
         let Line { contig, start, end, .. } = *line;
         Self { contig, start, end }
     }
 
+    #[inline]
     fn record<'a>(&self, text: &'a [u8]) -> Line<'a> {
         let Self { contig, start, end } = *self;
         Line { contig, start, end, text }
     }
 
+    #[inline]
     fn place(&self) -> (Option<ContigId>, i64) {
         (self.contig, self.start)
     }

@@ -18,7 +18,8 @@ use arrow_schema::{DataType, Field};
 pub use allele::{Allele, DESCRIBING_FIELDS, Site, is_breakend, spans_bases};
 pub use annotation::{ANNOTATION_FIELDS, Annotation, annotation_parts};
 pub use calls::{
-    Calls, CallsBuilder, CallsForm, GenotypeDictionary, LEFT_OUT, Roster, each_bit, has_bit, set_bit,
+    Calls, CallsBuilder, CallsForm, GenotypeDictionary, LEFT_OUT, Roster, SampleSubset, each_bit, has_bit,
+    set_bit,
 };
 pub use change::{AlleleKind, Change, left_align};
 pub use field_merger::{FieldMerger, MergedValue};

@@ -14,6 +14,7 @@ mod decode;
 mod decode_tags;
 mod directory;
 mod entry;
+mod field_page;
 mod genotypes;
 mod part_rows;
 pub(crate) mod pieces;

@@ -111,6 +111,7 @@ impl<'a> Cursor<'a> {
         Ok(numbers)
     }
 
+    #[inline]
     pub(crate) fn signed(&mut self) -> Result<i64, LayoutError> {
         self.varint().map(unzigzag)
     }
@@ -154,6 +155,7 @@ impl<'a> Cursor<'a> {
     }
 }
 
+#[inline]
 pub(crate) fn put_varint(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);
@@ -162,6 +164,7 @@ pub(crate) fn put_varint(out: &mut Vec<u8>, mut value: u64) {
     out.push(value as u8);
 }
 
+#[inline]
 pub(crate) fn put_signed(out: &mut Vec<u8>, value: i64) {
     put_varint(out, zigzag(value));
 }

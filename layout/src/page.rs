@@ -9,6 +9,7 @@ pub(crate) mod genotypes;
 pub(crate) mod integers;
 pub(crate) mod names;
 pub(crate) mod quality_scores;
+pub(crate) mod ranked;
 pub(crate) mod rans;
 pub(crate) mod texts;
 
@@ -70,11 +71,13 @@ pub(crate) enum Encoding {
     GenotypeCounts = 8,
     /// The second page of [`genotypes`].
     GenotypeCodes = 9,
+    /// [`ranked`].
+    Ranked = 10,
 }
 
 impl Encoding {
     fn from_code(code: u8) -> Option<Self> {
-        const ALL: [Encoding; 9] = [
+        const ALL: [Encoding; 10] = [
             Encoding::Integers,
             Encoding::Texts,
             Encoding::Bases,
@@ -84,6 +87,7 @@ impl Encoding {
             Encoding::Decimals,
             Encoding::GenotypeCounts,
             Encoding::GenotypeCodes,
+            Encoding::Ranked,
         ];
         ALL.into_iter().find(|encoding| *encoding as u8 == code)
     }

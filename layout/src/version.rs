@@ -18,6 +18,7 @@
 /// | 12 | quality scores in groups, numbers with a palette; zones of blocks; indexes of values |
 /// | 13 | users, grants and quotas in the catalog; the use of quotas; the audit log |
 /// | 14 | backups that name their packs and have snapshots; the writers of targets |
+/// | 15 | quality scores in 32 lanes, by cycle, also in tags; AD and PL given DP and GQ |
 ///
 /// Any change of stored bytes raises the version, changes `docs/on-disk-format.md`, and adds a fixture.
-pub const FORMAT_VERSION: u16 = 14;
+pub const FORMAT_VERSION: u16 = 15;

@@ -70,8 +70,8 @@ pub use load::progress::{Phase, Progress};
 pub use load::request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
 pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
 pub use read::export::{
-    Export, ExportError, SourceForm, Written, indexed, lines_of, named_header, used_names, write_source,
-    write_with_notes,
+    Export, ExportError, Recipient, SourceForm, Written, indexed, lines_of, named_header, packed_lines_of,
+    used_names, write_source, write_with_notes,
 };
 pub use read::stored::{check_source, count_blocks, summarize_indexes};
 pub use read::{SourceReader, read_source};

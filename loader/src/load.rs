@@ -285,11 +285,11 @@ impl<'a, K: Kind> Job<'a, K> {
         let names = own_names(&header.contigs, &named, &contigs.ids);
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
         let Reservation { table, source, .. } = reservation;
-        let is_held_back = crate::catalog::upgrade::is_held_back_now(storage)?;
+        let layout = kind::Layout::of(storage)?;
         let quota = StorageQuota::of_table(storage, to.dataset, to.table);
         let (storage, line_ends) = (storage.clone(), OnceLock::new());
         let target =
-            Target { file, format, samples, storage, table, source, entry, is_held_back, quota, line_ends };
+            Target { file, format, samples, storage, table, source, entry, layout, quota, line_ends };
         let kind = PhantomData;
         Ok((
             Self { input, settings, header, named, target, reservation, contigs, cancel, reporter, kind },

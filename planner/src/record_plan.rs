@@ -16,6 +16,7 @@ use arrow::{
     array::{AsArray as _, UInt32Array},
     datatypes::{DataType, Schema, SchemaRef},
 };
+use datafusion::functions::core::expr_fn::{get_field, named_struct};
 use datafusion::{
     common::{Column, Result, plan_datafusion_err, tree_node::TreeNode as _, utils::take_function_args},
     functions_window::expr_fn::row_number,
@@ -24,6 +25,7 @@ use datafusion::{
         create_udf, lit,
     },
 };
+use genomdb_genome::schema::alignment::RAW_TAGS;
 use genomdb_genome::{
     Contigs,
     schema::{ROW_LENGTH, ROW_LINE, ROW_SOURCE},
@@ -195,10 +197,21 @@ impl RecordPlan {
 
     /// Whether the rows are unchanged records of one table or cohort, in no order of the query's own.
     pub fn is_selection(&self) -> bool {
+        self.selects_with(0)
+    }
+
+    /// As [`RecordPlan::is_selection`], for variants with fewer samples or other genotypes, and nothing else changed.
+    pub fn is_selection_of_calls(&self) -> bool {
+        self.is_packed && self.changes("genotypes") && self.selects_with(1)
+    }
+
+    /// Whether the rows are a selection in which so many columns are `changed`.
+    fn selects_with(&self, changed: usize) -> bool {
         let is_sort = |node: &LogicalPlan| Ok(matches!(node, LogicalPlan::Sort(_)));
         let has_top_rows =
             self.query.exists(|node| Ok(matches!(node, LogicalPlan::Limit(_)) && node.exists(is_sort)?));
-        (self.is_cohort() || (self.tables.len() == 1 && self.unchanged.len() == self.schema().fields().len()))
+        (self.is_cohort()
+            || (self.tables.len() == 1 && self.unchanged.len() + changed == self.schema().fields().len()))
             && !self.is_ordered
             && matches!(has_top_rows, Ok(false))
     }
@@ -249,6 +262,10 @@ impl RecordPlan {
             genotypes if self.is_packed && column.name == "genotypes" => {
                 PackCalls::new(true).call(&genotypes, &[]).alias(column.name)
             }
+            // With all tags as BAM stores them, the writer needs no view of them.
+            tags if column.name == "tags" && self.has_raw_tags() => {
+                named_struct(vec![lit(RAW_TAGS), get_field(tags, RAW_TAGS)]).alias(column.name)
+            }
             other => other.alias(column.name),
         });
         let partition = partition.map(|name| column(&self.query, name)).transpose()?;
@@ -260,6 +277,13 @@ impl RecordPlan {
         ];
         rows.project(own.chain(more.into_iter().filter_map(|(column, name)| Some(column?.alias(name)))))?
             .build()
+    }
+
+    fn has_raw_tags(&self) -> bool {
+        let tags = self.schema().field_with_name("tags").ok().filter(|_| self.unchanged.contains("tags"));
+        tags.is_some_and(
+            |tags| matches!(tags.data_type(), DataType::Struct(fields) if fields.find(RAW_TAGS).is_some()),
+        )
     }
 
     /// Returns the keys of the coordinate order.

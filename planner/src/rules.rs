@@ -13,3 +13,4 @@ pub(crate) mod lateral_unnest;
 pub(crate) mod leaf_pushdown;
 pub(crate) mod overlap_count;
 pub(crate) mod single_distinct;
+pub(crate) mod stored_calls;

@@ -29,6 +29,7 @@ use datafusion::{common::Result, logical_expr::LogicalPlan};
 pub use analysis::{ALLELE_COUNTS, Analysis, COUNTED, CohortOptions, FieldDefinitions, Trio, TrioTest};
 use arguments::Arguments;
 pub(crate) use calls::CALLS;
+pub(crate) use calls::UNNESTED_CALLS;
 pub use cohort::with_cohort_filters;
 pub(crate) use contigs::contigs_of;
 pub(crate) use dependents::with_parts;

@@ -21,14 +21,15 @@ const CRATES: &[Rule] = &[
     rule(0, "test-support", &[]),
     rule(2, "workspace-hack", &["storage"]),
     rule(0, "encryption", &[]),
-    rule(1, "genome", &[]),
+    rule(0, "kernels", &[]),
+    rule(1, "genome", &["kernels"]),
     rule(1, "grammar", &[]),
     rule(1, "storage", &["encryption"]),
-    rule(2, "formats", &["encryption", "genome"]),
-    rule(2, "layout", &["genome"]),
-    rule(3, "planner", &["genome", "grammar", "layout"]),
+    rule(2, "formats", &["kernels", "encryption", "genome"]),
+    rule(2, "layout", &["kernels", "genome"]),
+    rule(3, "planner", &["kernels", "genome", "grammar", "layout"]),
     rule(4, "executor", &["genome", "layout", "planner", "storage"]),
-    rule(4, "loader", &["genome", "formats", "layout", "storage"]),
+    rule(4, "loader", &["kernels", "genome", "formats", "layout", "storage"]),
     rule(
         5,
         "engine",
@@ -48,8 +49,8 @@ const CRATES: &[Rule] = &[
 
 /// The crates that the topmost ones may use.
 const ALL: &[&str] = &[
-    "genome", "grammar", "storage", "client", "formats", "layout", "planner", "executor", "loader", "engine",
-    "server", "cli",
+    "kernels", "genome", "grammar", "storage", "client", "formats", "layout", "planner", "executor",
+    "loader", "engine", "server", "cli",
 ];
 
 /// Dependencies by the start of their names, each with the only crates that know it. `tests`, `examples` and
@@ -162,13 +163,13 @@ pub(crate) fn versions(tree: &Tree) -> Vec<String> {
     violations
 }
 
-/// Finds crates without the lints of the workspace.
+/// Finds crates without the lints of the workspace. `kernels` has its own, which allow `unsafe`.
 pub(crate) fn lints(tree: &Tree) -> Vec<String> {
     let obeys = |manifest: &Table| {
         manifest.get("lints").and_then(|lints| lints.get("workspace")?.as_bool()) == Some(true)
     };
     let members = members(tree).into_iter();
-    let disobeying = members.filter(|(_, manifest)| !obeys(manifest));
+    let disobeying = members.filter(|(folder, manifest)| *folder != "kernels" && !obeys(manifest));
     disobeying.map(|(folder, _)| format!("{folder}: does not take the lints of the workspace")).collect()
 }
 

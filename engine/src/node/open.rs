@@ -14,7 +14,7 @@ use crate::{
     catalog::{CatalogStore, check_views},
     data_directory::{self, check_data_directory},
     distributed::{Peers, check_nodes},
-    files::{DataFiles, lines_of, open_bucket},
+    files::{DataFiles, lines_of, open_bucket, packed_lines_of},
     heavy::HeavyThreads,
     queries::Queries,
     temporary::Budget,
@@ -129,7 +129,10 @@ impl Node {
         genomdb_loader::check_changes_with(&storage, check_views);
         genomdb_loader::configure_archives(&storage, open_bucket, cache);
         let executor = Executor::new(scanned.clone(), queries).map_err(OpenError::Session)?;
-        let executor = executor.with_lines(lines_of).with_blocks(Arc::new(TieredStore(scanned)));
+        let executor = executor
+            .with_lines(lines_of)
+            .with_packed_lines(packed_lines_of)
+            .with_blocks(Arc::new(TieredStore(scanned)));
         let executor = with_settings(executor, &config.settings)?;
         let users = config.users.iter().map(|(user, settings)| {
             Ok::<_, OpenError>((user.clone(), with_settings(executor.clone(), settings)?))

@@ -135,6 +135,19 @@ impl ResultFile {
         }
     }
 
+    /// Prepares to write a file that this process reads once.
+    pub(crate) fn temporary(file: impl Write + Send + Clone + 'static, is_compressed: bool) -> Self {
+        let mut result =
+            Self::to_reader(Box::new(file.clone()), FileFormat { format: None, is_compressed: false });
+        if is_compressed {
+            result.output = Output::Compressed(Box::new(BgzfWriter::fast(
+                BufWriter::new(Unfinished::WithReader(Box::new(file))),
+                threads(),
+            )));
+        }
+        result
+    }
+
     /// Returns the format that was asked for, or else that of the file's name.
     pub const fn format(&self) -> Option<Format> {
         self.format

@@ -84,7 +84,10 @@ impl<W: Write> SequenceWriter<W> {
         let mut letters = text(self.letters)?;
         let mut qualities = self.qualities.map(text).transpose()?.flatten();
         for (column, values) in [("seq", &letters), ("qual", &qualities)] {
-            let values = values.iter().flat_map(|values| (0..values.len()).map(|row| values.is_null(row)));
+            let values = values
+                .iter()
+                .filter(|values| values.null_count() > 0)
+                .flat_map(|values| (0..values.len()).map(|row| values.is_null(row)));
             if let Some(row) = values.into_iter().position(|is_null| is_null) {
                 return Err(OutputError::NoValue { row: self.rows + row + 1, column, format: self.format });
             }
@@ -93,7 +96,10 @@ impl<W: Write> SequenceWriter<W> {
             let flags = flags.as_primitive::<Int64Type>();
             let is_reverse = |row: usize| flags.is_valid(row) && flags.value(row) & REVERSE != 0;
             let other_strand = |seq: &str| reverse_complement(seq).map_err(ArrowError::from);
-            let backwards = |scores: &str| Ok(scores.chars().rev().collect());
+            let backwards = |scores: &str| {
+                let bytes = scores.is_ascii().then(|| String::from_utf8(scores.bytes().rev().collect()).ok());
+                Ok(bytes.flatten().unwrap_or_else(|| scores.chars().rev().collect()))
+            };
             letters = letters.map(|letters| turned(&letters, is_reverse, other_strand)).transpose()?;
             qualities = qualities.map(|scores| turned(&scores, is_reverse, backwards)).transpose()?;
         }
@@ -144,7 +150,12 @@ fn check(sequences: &RecordBatch, before: usize) -> Result<(), OutputError> {
         reason,
     };
     for name in ["name", "description", "seq", "qual"] {
-        if let Some(row) = strings(name).position(|text| text.is_some_and(|text| text.contains('\n'))) {
+        let has_break = sequences
+            .column_by_name(name)
+            .is_some_and(|column| column.as_string::<i32>().value_data().contains(&b'\n'));
+        if has_break
+            && let Some(row) = strings(name).position(|text| text.is_some_and(|text| text.contains('\n')))
+        {
             return Err(wrong(row, name, "it has a line break".to_owned()));
         }
     }
@@ -166,8 +177,12 @@ fn turned(
     turn: impl Fn(&str) -> Result<String, ArrowError>,
 ) -> Result<ArrayRef, ArrowError> {
     let texts = texts.as_string::<i32>();
-    let turned = texts.iter().enumerate().map(|(row, text)| {
-        text.map(|text| if is_reverse(row) { turn(text) } else { Ok(text.to_owned()) }).transpose()
-    });
-    Ok(Arc::new(turned.collect::<Result<StringArray, _>>()?))
+    let mut turned = arrow::array::StringBuilder::with_capacity(texts.len(), texts.value_data().len());
+    for (row, text) in texts.iter().enumerate() {
+        match text {
+            Some(text) if is_reverse(row) => turned.append_value(turn(text)?),
+            text => turned.append_option(text),
+        }
+    }
+    Ok(Arc::new(turned.finish()))
 }

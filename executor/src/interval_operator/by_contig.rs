@@ -1,9 +1,8 @@
 //! Rows by strand and contig, for operators that look up the rows of another table.
 
-use std::collections::HashMap;
-
 use arrow::array::{Array, RecordBatch, StringArray};
 use datafusion::common::Result;
+use foldhash::HashMap;
 use genomdb_planner::table_functions::PLACE_COLUMNS;
 
 use super::places::{Places, text};
@@ -66,7 +65,7 @@ impl<T> ByContig<T> {
 
 impl<T: Default> ByContig<T> {
     pub(super) fn new() -> Self {
-        Self(HashMap::new())
+        Self(HashMap::default())
     }
 
     /// Changes the value of a key, which begins as the default.

@@ -75,7 +75,11 @@ impl Dataset {
         let contigs = entry.contigs.iter().map(|contig| Some(&*contig.name)).collect::<StringArray>();
         let sources = entry.sources.iter().map(|source| Some(source.name.as_str())).collect::<StringArray>();
         Self {
-            columns: Columns::of(&entry, view),
+            columns: if files.is_some() {
+                Columns::of_files(&entry, view)
+            } else {
+                Columns::of(&entry, view)
+            },
             view,
             contig_names: Arc::new(contigs),
             source_names: Arc::new(sources),
@@ -96,7 +100,11 @@ impl Dataset {
 
     /// Returns the same records with the columns from which files are written again; `None` for calls.
     pub(crate) fn with_lines(&self) -> Option<Self> {
-        (!self.has_calls()).then(|| self.seen_as(View::Raw))
+        (!self.has_calls()).then(|| {
+            let mut raw = self.seen_as(View::Raw);
+            raw.store.lines = raw.store.packed_lines.unwrap_or(raw.store.lines);
+            raw
+        })
     }
 
     /// Returns the same table in another form.

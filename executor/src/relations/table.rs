@@ -71,6 +71,15 @@ impl StoredTable {
         })
     }
 
+    /// Returns the calls of a table or file of variants.
+    pub(crate) fn calls_of(variants: &Arc<dyn TableSource>) -> Option<Arc<dyn TableSource>> {
+        let provider = source_as_provider(variants).ok()?;
+        let Self { dataset, pushdown } = provider
+            .downcast_ref()
+            .filter(|table: &&Self| table.dataset.entry.kind == TableKind::Variants)?;
+        Some(provider_as_source(Arc::new(Self::new(Arc::new(dataset.seen_as(View::Calls)), *pushdown))))
+    }
+
     pub(crate) fn metadata(&self) -> TableMetadata {
         Arc::clone(self.dataset.metadata())
     }

@@ -4,8 +4,11 @@
 //!   CASE must stay there: it may fail for the rows that the CASE keeps from it.
 //! - It moves a projection below a filter as if the filter returned all columns of its input, and so reads others.
 
+use crate::{rules::genome_order::with_input, scan::TableScanExec};
+
 use std::sync::Arc;
 
+use datafusion::physical_plan::{Partitioning, repartition::RepartitionExec};
 use datafusion::{
     common::{
         Result,
@@ -32,7 +35,7 @@ impl PhysicalOptimizerRule for GuardedProjectionPushdown {
         plan: Arc<dyn ExecutionPlan>,
         config: &ConfigOptions,
     ) -> Result<Arc<dyn ExecutionPlan>> {
-        let plan = plan.transform_up(with_own_projection).data()?;
+        let plan = plan.transform_up(with_own_projection).data()?.transform_up(into_scan).data()?;
         let has_case = plan.exists(|node| {
             let filter = node.downcast_ref::<NestedLoopJoinExec>().and_then(NestedLoopJoinExec::filter);
             filter.map_or(Ok(false), |filter| filter.expression().exists(|expr| Ok(expr.is::<CaseExpr>())))
@@ -67,6 +70,22 @@ fn with_own_projection(plan: Arc<dyn ExecutionPlan>) -> Result<Transformed<Arc<d
     });
     let whole = FilterExecBuilder::from(filter).apply_projection(None)?.build()?;
     Ok(Transformed::yes(Arc::new(ProjectionExec::try_new(columns, Arc::new(whole))?)))
+}
+
+/// Moves a projection into a scan whose one stream is dealt out. The scan computes it on several threads too, and reads
+/// only the fields and calls that it names.
+fn into_scan(plan: Arc<dyn ExecutionPlan>) -> Result<Transformed<Arc<dyn ExecutionPlan>>> {
+    if let Some(projection) = plan.downcast_ref::<ProjectionExec>()
+        && let Some(dealer) = projection.input().downcast_ref::<RepartitionExec>()
+        && matches!(dealer.partitioning(), Partitioning::RoundRobinBatch(_))
+        && dealer.input().is::<TableScanExec>()
+        && dealer.schema().fields().iter().any(|field| field.data_type().is_nested())
+        && let Some(below) = with_input(&plan, Arc::clone(dealer.input()))?.downcast_ref::<ProjectionExec>()
+        && let Some(scan) = dealer.input().try_swapping_with_projection(below)?
+    {
+        return with_input(projection.input(), scan).map(Transformed::yes);
+    }
+    Ok(Transformed::no(plan))
 }
 
 #[cfg(test)]

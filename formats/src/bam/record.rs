@@ -28,7 +28,7 @@ pub(super) fn push(
     slips: &mut Slips,
 ) -> Result<(), Named> {
     let mut record = split(bytes, slips).map_err(|fault| (None, fault))?;
-    let unused = record.base_count % 2 == 1;
+    let unused = fields.bases && record.base_count % 2 == 1;
     if let Some((&last, rest)) = record.bases.split_last().filter(|(last, _)| unused && *last & 0xf != 0) {
         buffers.bases.clear();
         buffers.bases.extend_from_slice(rest);
@@ -69,6 +69,7 @@ pub(super) fn text(bytes: &[u8], contigs: &Contigs) -> String {
 }
 
 /// Cuts a record into its fields; every length is checked against the bytes that are there.
+#[inline(always)]
 fn split<'a>(bytes: &'a [u8], slips: &mut Slips) -> Result<Record<'a>, Fault> {
     let short = |field| Fault::new(field, "the record ends within it");
     let (fixed, rest) =

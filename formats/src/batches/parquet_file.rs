@@ -1,18 +1,16 @@
-//! The row groups of a Parquet file, or of the temporary copy of a pipe, each read on a thread of its own.
+//! The row groups of a Parquet file, each read on a thread of its own.
 
-use std::{collections::VecDeque, io::BufReader, num::NonZero, sync::mpsc};
+use std::{collections::VecDeque, num::NonZero, sync::mpsc};
 
-use bytes::Bytes;
-use genomdb_encryption::TempFile;
 use parquet::{
     arrow::{
         ProjectionMask,
         arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReaderBuilder},
     },
-    errors::{ParquetError, Result},
-    file::reader::{ChunkReader, Length},
+    errors::Result,
 };
 
+use super::parquet_bytes::ParquetFile;
 use super::{BATCH_BYTES, BATCH_ROWS, Batches};
 use crate::Workers;
 
@@ -31,8 +29,7 @@ pub(super) struct RowGroups {
 }
 
 impl RowGroups {
-    pub(super) fn open(file: TempFile) -> Result<Self> {
-        let file = ParquetFile { size: file.size()?, file };
+    pub(super) fn open(file: ParquetFile) -> Result<Self> {
         let footer = ArrowReaderMetadata::load(&file, ArrowReaderOptions::new())?;
         Ok(Self {
             file,
@@ -67,15 +64,31 @@ impl RowGroups {
                     let bytes = self.row_bytes(group);
                     let rows = (BATCH_BYTES / bytes).clamp(ROWS_MIN, BATCH_ROWS);
                     let (sender, batches) = mpsc::sync_channel((AHEAD_BYTES / rows / bytes).min(AHEAD_MAX));
-                    let reader = ParquetRecordBatchReaderBuilder::new_with_metadata(
-                        self.file.clone(),
-                        self.footer.clone(),
-                    );
-                    let reader = reader
-                        .with_row_groups(vec![group])
-                        .with_projection(self.columns.clone())
-                        .with_batch_size(rows);
+                    let (file, footer, columns) =
+                        (self.file.clone(), self.footer.clone(), self.columns.clone());
                     workers.push(move || {
+                        let chunks = footer
+                            .metadata()
+                            .row_group(group)
+                            .columns()
+                            .iter()
+                            .enumerate()
+                            .filter(|(index, _)| columns.leaf_included(*index));
+                        let ranges = chunks.filter_map(|(_, chunk)| {
+                            let start = u64::try_from(
+                                chunk.dictionary_page_offset().unwrap_or(chunk.data_page_offset()),
+                            )
+                            .ok()?;
+                            Some(start..start + u64::try_from(chunk.compressed_size()).ok()?)
+                        });
+                        let reader = ParquetRecordBatchReaderBuilder::new_with_metadata(
+                            file.holding(ranges.collect())?,
+                            footer,
+                        );
+                        let reader = reader
+                            .with_row_groups(vec![group])
+                            .with_projection(columns)
+                            .with_batch_size(rows);
                         for batch in reader.build()? {
                             let Ok(()) = sender.send(batch?) else { break };
                         }
@@ -92,34 +105,5 @@ impl RowGroups {
                 }
             }
         }))
-    }
-}
-
-#[derive(Clone)]
-struct ParquetFile {
-    file: TempFile,
-    size: u64,
-}
-
-impl Length for ParquetFile {
-    fn len(&self) -> u64 {
-        self.size
-    }
-}
-
-impl ChunkReader for ParquetFile {
-    type T = BufReader<TempFile>;
-
-    fn get_read(&self, start: u64) -> Result<Self::T> {
-        Ok(BufReader::new(self.file.reader_at(start)))
-    }
-
-    fn get_bytes(&self, start: u64, length: usize) -> Result<Bytes> {
-        if length as u64 > self.size.saturating_sub(start) {
-            return Err(ParquetError::EOF(format!("the file lacks {length} bytes at offset {start}")));
-        }
-        let mut bytes = vec![0; length];
-        self.file.read_exact_at(&mut bytes, start)?;
-        Ok(bytes.into())
     }
 }

@@ -89,6 +89,11 @@ impl<W: Write> BgzfWriter<W> {
         Self::at_level(output, threads.clamp(1, 64), CompressionLvl::default())
     }
 
+    /// As [`BgzfWriter::with_threads`], for a file whose size matters less than the time.
+    pub fn fast(output: W, threads: usize) -> Self {
+        Self::at_level(output, threads.clamp(1, 64), CompressionLvl::new(1).unwrap_or_default())
+    }
+
     fn at_level(output: W, threads: usize, level: CompressionLvl) -> Self {
         let blocks = if threads == 1 { 1 } else { BLOCKS_PER_THREAD };
         Self {

@@ -127,8 +127,15 @@ impl<'a> Rows<'a> {
     }
 
     fn line<'t>(&mut self, row: usize, out: &'t mut Vec<u8>) -> Result<Line<'t>, Fault> {
-        let line = self.loaded.lines.get(row).map(str::as_bytes);
-        let mut spelled = line.into_iter().flat_map(|line| line.splitn(9, |byte| *byte == b'\t'));
+        let (columns, mut buffer) = (self.loaded.of_source(row, &self.encoder.sources), Vec::new());
+        let line =
+            self.loaded.lines.get(row).map(|line| self.calls.readable(line.as_bytes(), columns, &mut buffer));
+        let (mut tabs, mut start) =
+            (genomdb_kernels::positions(line.unwrap_or_default(), [b'\t']).take(8), 0);
+        let mut spelled = std::iter::from_fn(|| {
+            let end = tabs.next().unwrap_or(line?.len());
+            line?.get(std::mem::replace(&mut start, end + 1)..end)
+        });
         let (contig, name) =
             self.encoder.layout.contig(self.contigs.get(row), spelled.next().unwrap_or_default())?;
         out.extend_from_slice(name);
@@ -153,7 +160,6 @@ impl<'a> Rows<'a> {
             return Err(Fault::new("INFO/END", format!("it is before the new position; {SET_END}")));
         }
         self.put_end(row, info, out)?;
-        let columns = self.loaded.of_source(row, &self.encoder.sources);
         self.calls.put(row, spelled.next().zip(columns), out)?;
         let (start, end) = interval_of(out, (self.encoder.header, self.encoder.samples.len()))?;
         match self.ends.as_ref().filter(|ends| ends.is_valid(row) && ends.value(row) != end) {

@@ -6,7 +6,7 @@ use genomdb_genome::{
     Line,
     feature::{FeatureFormat, FeatureTexts},
 };
-use memchr::memchr;
+use genomdb_kernels::find;
 
 use crate::{Fault, error::printable, slip::Slips};
 
@@ -30,14 +30,16 @@ pub(super) struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
+    #[inline]
     pub(super) fn of(line: &'a [u8]) -> Self {
-        Self { rest: Some(line), has_tabs: memchr(b'\t', line).is_some() }
+        Self { rest: Some(line), has_tabs: find(line, b'\t').is_some() }
     }
 }
 
 impl<'a> Iterator for Fields<'a> {
     type Item = &'a [u8];
 
+    #[inline]
     fn next(&mut self) -> Option<&'a [u8]> {
         let (mut rest, mut divider) = (self.rest?, b'\t');
         if !self.has_tabs {
@@ -45,7 +47,7 @@ impl<'a> Iterator for Fields<'a> {
             let start = rest.iter().position(|byte| *byte != b' ');
             (rest, divider) = (rest.get(start?..)?, b' ');
         }
-        let end = memchr(divider, rest).unwrap_or(rest.len());
+        let end = find(rest, divider).unwrap_or(rest.len());
         self.rest = rest.get(end + 1..);
         rest.get(..end)
     }
@@ -67,7 +69,7 @@ pub(super) fn place<'a>(
         let blanks = || Fault::new("columns", "spaces separate them, not tabs");
         slips.forgive("columns divided by blanks", blanks)?;
     }
-    if std::str::from_utf8(line).is_err() {
+    if !line.is_ascii() && std::str::from_utf8(line).is_err() {
         let foreign = || Fault::new("text", "it is not UTF-8, and `\u{fffd}` replaces the invalid bytes");
         slips.forgive("text that is not UTF-8", foreign)?;
     }
@@ -114,6 +116,13 @@ pub(super) fn place<'a>(
 
 fn position(name: &'static str, field: Option<&[u8]>, slips: &mut Slips) -> Result<i64, Fault> {
     let field = field.ok_or_else(|| Fault::new(name, "it is missing"))?;
+    if (1..19).contains(&field.len())
+        && let Some(position) = field
+            .iter()
+            .try_fold(0, |number, byte| Some(10 * number + i64::from(char::from(*byte).to_digit(10)?)))
+    {
+        return Ok(position);
+    }
     let text = std::str::from_utf8(field.trim_ascii()).unwrap_or_default();
     if let Ok(position) = text.parse() {
         return Ok(position);
@@ -141,9 +150,26 @@ fn is_score(field: &[u8]) -> bool {
 
 /// Returns the texts of a line beside its place.
 pub fn texts<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureTexts<'a> {
-    let comments = line.text.iter().rposition(|&byte| byte == b'\n').map_or(0, |end| end + 1);
-    let record = line.text.get(comments..).unwrap_or_default();
-    let fields: Vec<&[u8]> = Fields::of(record).collect();
+    let (record, mut texts) = (record(line), values(format, line));
+    let mut again = Vec::with_capacity(record.len());
+    let contig = contig(format, record);
+    put_line(format, contig, (line.start, line.end), &texts, &mut again);
+    // Other names of contigs may have been changed to be readable.
+    if again != line.text || !contig.iter().all(u8::is_ascii_graphic) {
+        texts.line = line.text;
+    }
+    texts
+}
+
+/// Returns a line without the comments before it.
+fn record<'a>(line: &Line<'a>) -> &'a [u8] {
+    line.text.split_at(genomdb_kernels::positions(line.text, [b'\n']).last().map_or(0, |end| end + 1)).1
+}
+
+/// Returns the texts of a line that are columns of its table; they may not be enough to write it again.
+pub fn values<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureTexts<'a> {
+    let (record, mut fields) = (record(line), Vec::with_capacity(16));
+    fields.extend(Fields::of(record));
     let field = |place: usize| fields.get(place).copied().unwrap_or_default();
     // Blanks around these mean nothing; the line keeps them.
     let word = |place: usize| field(place).trim_ascii();
@@ -153,7 +179,7 @@ pub fn texts<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureTexts<'a> {
         let all = some.iter().copied().chain(rest..fields.len());
         Cow::Owned(all.map(field).collect::<Vec<_>>().join(&b'\t'))
     };
-    let mut texts = match format {
+    match format {
         FeatureFormat::Gff3 | FeatureFormat::Gtf => FeatureTexts {
             source: field(1),
             kind: field(2),
@@ -199,20 +225,12 @@ pub fn texts<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureTexts<'a> {
             attributes: rest(6),
             ..FeatureTexts::default()
         },
-    };
-    let mut again = Vec::with_capacity(record.len());
-    let contig = contig(format, record);
-    put_line(format, contig, (line.start, line.end), &texts, &mut again);
-    // Other names of contigs may have been changed to be readable.
-    if again != line.text || !contig.iter().all(u8::is_ascii_graphic) {
-        texts.line = line.text;
     }
-    texts
 }
 
 /// Returns the columns from `place` on, with a tab between two of them.
 fn rest<'a>(record: &'a [u8], fields: &[&'a [u8]], place: usize) -> Cow<'a, [u8]> {
-    if memchr(b'\t', record).is_some() {
+    if find(record, b'\t').is_some() {
         let start: usize = fields.iter().take(place).map(|field| field.len() + 1).sum();
         return record.get(start..).unwrap_or_default().into();
     }

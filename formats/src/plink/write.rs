@@ -5,6 +5,7 @@ use std::{
     io::{self, Write},
 };
 
+use genomdb_genome::variant::Calls;
 use genomdb_genome::{notes::Note, variant::GenotypeClass};
 
 use super::{MARK, family::UNKNOWN};
@@ -37,8 +38,13 @@ impl PlinkEncoder {
         let mut line = std::mem::take(&mut self.line);
         let mut rest = text;
         while let Some(part) = memchr::memchr(b'\n', rest).and_then(|end| rest.split_off(..=end)) {
-            line.extend_from_slice(part);
-            self.put_line(line.trim_ascii_end(), &mut files)?;
+            let whole = if line.is_empty() {
+                part
+            } else {
+                line.extend_from_slice(part);
+                &line[..]
+            };
+            self.put_line(whole.trim_ascii_end(), &mut files)?;
             line.clear();
         }
         line.extend_from_slice(rest);
@@ -47,7 +53,8 @@ impl PlinkEncoder {
     }
 
     fn put_line(&mut self, line: &[u8], [bed, bim, fam]: &mut [&mut dyn Write; 3]) -> io::Result<()> {
-        let mut columns = line.split(|byte| *byte == b'\t');
+        let packed = crate::packed_line::split(line, self.samples);
+        let mut columns = genomdb_kernels::split(packed.map_or(line, |(site, _)| site), b'\t');
         let [contig, position, id, reference, alternative, _, _, info, format] =
             std::array::from_fn(|_| columns.next().unwrap_or(b"."));
         if line.starts_with(b"#CHROM\t") {
@@ -90,6 +97,10 @@ impl PlinkEncoder {
         )?;
         bim.write_all(b"\n")?;
         let place = format.split(|byte| *byte == b':').position(|field| field == b"GT");
+        if let Some((_, letters)) = packed {
+            put_packed(&letters.bytes(), &mut self.codes).map_err(|what| cannot(&what))?;
+            return bed.write_all(&self.codes);
+        }
         self.codes.clear();
         self.codes.resize(self.samples.div_ceil(4), 0);
         let calls = line
@@ -106,16 +117,7 @@ impl PlinkEncoder {
                 .next()
                 .zip(place)
                 .and_then(|(call, place)| call.split(|byte| *byte == b':').nth(place));
-            let genotype = genotype.unwrap_or(b".");
-            if genotype.len() > 4 && genotype.iter().any(u8::is_ascii_digit) {
-                return Err(cannot(&format!("the genotype {}", readable(genotype))));
-            }
-            let code = match GenotypeClass::of(genotype) {
-                GenotypeClass::HomAlt | GenotypeClass::HaploidAlt => 0,
-                GenotypeClass::Missing => 1,
-                GenotypeClass::Het => 2,
-                GenotypeClass::HomRef | GenotypeClass::HaploidRef => 3,
-            };
+            let code = code(genotype.unwrap_or(b".")).map_err(|what| cannot(&what))?;
             self.codes.get_mut(sample / 4).into_iter().for_each(|byte| *byte |= code << (sample % 4 * 2));
         }
         bed.write_all(&self.codes)
@@ -148,4 +150,58 @@ fn put_diploid(columns: &[u8], codes: &mut [u8]) -> bool {
         *byte = (four | four >> 6 | four >> 12 | four >> 18) as u8;
     }
     true
+}
+
+/// Returns the code of a genotype, or names it if it has none.
+fn code(genotype: &[u8]) -> Result<u8, String> {
+    if genotype.len() > 4 && genotype.iter().any(u8::is_ascii_digit) {
+        return Err(format!("the genotype {}", readable(genotype)));
+    }
+    Ok(match GenotypeClass::of(genotype) {
+        GenotypeClass::HomAlt | GenotypeClass::HaploidAlt => 0,
+        GenotypeClass::Missing => 1,
+        GenotypeClass::Het => 2,
+        GenotypeClass::HomRef | GenotypeClass::HaploidRef => 3,
+    })
+}
+
+/// Replaces `codes` by those of packed genotypes.
+#[multiversion::multiversion(targets("x86_64+avx2"))]
+fn put_packed(packed: &[u8], codes: &mut Vec<u8>) -> Result<(), String> {
+    let calls = Calls::of(packed);
+
+    // The two bits of all codes, each in a plane.
+    let (mut planes, mut samples, mut usual) = ([Vec::new(), Vec::new()], Vec::new(), 0);
+    for (index, (genotype, count)) in calls.genotypes().enumerate() {
+        let own = if count > 0 { code(genotype)? } else { usual };
+        if index == 0 {
+            (usual, planes) = (
+                own,
+                [own & 1, own >> 1].map(|bit| vec![u64::MAX * u64::from(bit); calls.samples().div_ceil(64)]),
+            );
+        } else if own != usual {
+            calls.samples_with(index, &mut samples);
+            for (plane, _) in planes.iter_mut().zip([1, 2]).filter(|(_, bit)| (own ^ usual) & bit != 0) {
+                plane.iter_mut().zip(&samples).for_each(|(word, samples)| *word ^= samples);
+            }
+        }
+    }
+    let spread = |bits: u64| {
+        let bits = bits & 0xffff | (bits & 0xffff_0000) << 16;
+        let bits = (bits | bits << 8) & 0x00ff_00ff_00ff_00ff;
+        let bits = (bits | bits << 4) & 0x0f0f_0f0f_0f0f_0f0f;
+        let bits = (bits | bits << 2) & 0x3333_3333_3333_3333;
+        (bits | bits << 1) & 0x5555_5555_5555_5555
+    };
+    let [low, high] = planes;
+    codes.resize(16 * low.len(), 0);
+    for (([first, second], low), high) in
+        codes.as_chunks_mut::<8>().0.as_chunks_mut().0.iter_mut().zip(low).zip(high)
+    {
+        *first = (spread(low) | spread(high) << 1).to_le_bytes();
+        *second = (spread(low >> 32) | spread(high >> 32) << 1).to_le_bytes();
+    }
+    codes.truncate(calls.samples().div_ceil(4));
+    codes.last_mut().into_iter().for_each(|last| *last &= 0xff >> (calls.samples().wrapping_neg() % 4 * 2));
+    Ok(())
 }

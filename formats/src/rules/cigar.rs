@@ -19,6 +19,7 @@ const CONSUMES_QUERY: u32 = 0b1_1001_0011;
 const CONSUMES_REFERENCE: u32 = 0b1_1000_1101;
 
 /// Checks the CIGAR of a record against itself, SEQ and POS.
+#[inline]
 pub(super) fn check(record: &Record<'_>, slips: &mut Slips) -> Result<(), Fault> {
     let fault = |reason| Err(Fault::new("CIGAR", reason));
     let (operations, rest) = record.cigar.as_bytes().as_chunks::<4>();

@@ -83,6 +83,7 @@ fn without_nul(value: &[u8]) -> &[u8] {
 }
 
 /// Returns how long a value is, with its NUL, and what is odd about it.
+#[inline]
 fn value_length(kind: u8, value: &[u8]) -> Result<(usize, Option<OddValue>), String> {
     Ok(match kind {
         b'Z' => {
@@ -107,6 +108,7 @@ fn value_length(kind: u8, value: &[u8]) -> Result<(usize, Option<OddValue>), Str
 }
 
 /// Returns the length of a text with its NUL, and whether all of it is printable.
+#[inline]
 fn text_length(value: &[u8], low: u8) -> Result<(usize, bool), String> {
     let length = prefix_within(value, low, b'~');
     if value.get(length) == Some(&0) {

@@ -103,6 +103,7 @@ fn push_array(value: &[u8], out: &mut Vec<u8>) -> Option<()> {
 }
 
 /// Writes a field as `samtools view` prints it.
+#[inline]
 pub(super) fn write(tag: &Tag<'_>, out: &mut Vec<u8>) -> io::Result<()> {
     out.write_all(&tag.key.0)?;
     match tag.kind {
@@ -131,6 +132,7 @@ pub(super) fn write(tag: &Tag<'_>, out: &mut Vec<u8>) -> io::Result<()> {
     }
 }
 
+#[inline]
 fn write_number(kind: u8, value: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
     let integer = match (kind, value) {
         (b'c', &[a]) => i8::from_le_bytes([a]).into(),

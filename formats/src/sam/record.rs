@@ -296,10 +296,12 @@ impl Parser {
             return Err(Fault::new("QUAL", reason));
         }
         // As in htslib; scores above 93 break a rule that is checked for all formats.
-        if let Some(&byte) = text.iter().find(|byte| !(b'!'..b'!' + 128).contains(byte)) {
+        self.scores.extend(text.iter().map(|byte| byte.wrapping_sub(b'!')));
+        if !self.scores.is_ascii()
+            && let Some(&byte) = text.iter().find(|byte| !(b'!'..b'!' + 128).contains(byte))
+        {
             return Err(Fault::new("QUAL", format!("`{}` is not a score", printable(&[byte]))));
         }
-        self.scores.extend(text.iter().map(|byte| byte - b'!'));
         Ok(())
     }
 

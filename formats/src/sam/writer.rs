@@ -7,6 +7,7 @@ use genomdb_genome::{
     alignment::{Record, tag},
     put_integer,
 };
+use genomdb_kernels::{append, unpack_bases};
 
 use super::optional_field;
 use crate::Header;
@@ -79,16 +80,21 @@ fn write_record<'a>(
     contig: impl Fn(ContigId) -> io::Result<&'a [u8]>,
     line: &mut Vec<u8>,
 ) -> io::Result<()> {
-    line.extend_from_slice(if record.name.is_empty() { b"*" } else { record.name });
+    append(if record.name.is_empty() { b"*" } else { record.name }, line);
     put_numbers(&[record.flag.into()], line);
-    line.extend_from_slice(record.contig.map_or(Ok(&b"*"[..]), &contig)?);
+    append(record.contig.map_or(Ok(&b"*"[..]), &contig)?, line);
     put_numbers(&[record.start + 1, record.mapping_quality.into()], line);
-    write!(line, "{}\t", record.cigar)?;
-    line.extend_from_slice(match record.mate_contig {
+    for operation in record.cigar.operations() {
+        put_integer(operation.length.into(), line);
+        line.push(operation.kind.letter() as u8);
+    }
+    append(if record.cigar.as_bytes().is_empty() { b"*\t" } else { b"\t" }, line);
+    let mate: &[u8] = match record.mate_contig {
         None => b"*",
         mate if mate == record.contig => b"=",
         Some(mate) => contig(mate)?,
-    });
+    };
+    append(mate, line);
     put_numbers(&[record.mate_start + 1, record.template_length], line);
     write_bases(record, line);
     line.push(b'\t');
@@ -103,6 +109,7 @@ fn write_record<'a>(
 }
 
 /// Appends numbers between tabs.
+#[inline(always)]
 fn put_numbers(numbers: &[i64], line: &mut Vec<u8>) {
     line.push(b'\t');
     for number in numbers {
@@ -116,7 +123,27 @@ fn put_numbers(numbers: &[i64], line: &mut Vec<u8>) {
 /// # Errors
 ///
 /// If they are malformed, which no codec lets pass.
-pub fn write_optional_fields(tags: &[u8], line: &mut Vec<u8>) -> io::Result<()> {
+pub fn write_optional_fields(mut tags: &[u8], line: &mut Vec<u8>) -> io::Result<()> {
+    // Most fields are small numbers and strings.
+    loop {
+        tags = match *tags {
+            [a, b, b'C', number, ref rest @ ..] => {
+                line.extend_from_slice(&[b'\t', a, b, b':', b'i', b':']);
+                put_integer(number.into(), line);
+                rest
+            }
+            [a, b, b'A', letter, ref rest @ ..] => {
+                line.extend_from_slice(&[b'\t', a, b, b':', b'A', b':', letter]);
+                rest
+            }
+            [a, b, b'Z', ref rest @ ..] if let Some(end) = genomdb_kernels::find(rest, 0) => {
+                line.extend_from_slice(&[b'\t', a, b, b':', b'Z', b':']);
+                genomdb_kernels::append_range(rest, 0..end, line);
+                rest.split_at(end + 1).1
+            }
+            _ => break,
+        };
+    }
     for tag in tag::tags(tags) {
         line.push(b'\t');
         optional_field::write(&tag.map_err(io::Error::other)?, line)?;
@@ -133,22 +160,7 @@ fn write_bases(record: &Record<'_>, line: &mut Vec<u8>) {
 
 /// Appends the bases of a record as letters.
 pub(crate) fn put_letters(record: &Record<'_>, out: &mut Vec<u8>) {
-    #[expect(clippy::indexing_slicing, reason = "evaluated by the compiler")]
-    const PAIRS: [[u8; 2]; 256] = {
-        let letters = *b"=ACMGRSVTWYHKDBN";
-        let mut pairs = [[0; 2]; 256];
-        let mut pair = 0;
-        while pair < 256 {
-            pairs[pair] = [letters[pair >> 4], letters[pair & 15]];
-            pair += 1;
-        }
-        pairs
-    };
-    let start = out.len();
-    out.resize(start + record.bases.len() * 2, 0);
-    let (letters, _) = out.get_mut(start..).unwrap_or_default().as_chunks_mut::<2>();
-    for (letters, &pair) in letters.iter_mut().zip(record.bases) {
-        *letters = PAIRS.get(usize::from(pair)).copied().unwrap_or_default();
-    }
-    out.truncate(start + record.base_count as usize);
+    let end = out.len() + record.base_count as usize;
+    unpack_bases(record.bases, out);
+    out.truncate(end);
 }

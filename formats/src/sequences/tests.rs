@@ -21,7 +21,18 @@ fn read(text: &[u8], strict: bool) -> Result<(Vec<Sequence>, Vec<String>), Strin
 
 fn written(sequences: &[Sequence]) -> String {
     let mut out = Vec::new();
-    sequences.iter().for_each(|sequence| put_sequence(sequence, &mut out));
+    sequences.iter().for_each(|own| {
+        put_sequence(
+            [
+                Some(&own.name),
+                own.description.as_deref(),
+                Some(&own.letters),
+                own.qualities.as_deref(),
+                own.lines.as_deref(),
+            ],
+            &mut out,
+        )
+    });
     String::from_utf8(out).unwrap()
 }
 

@@ -70,45 +70,44 @@ impl LineLengths {
 
 /// Appends the sequences of a table of rows as the text that they were.
 pub fn put_sequences(rows: &RecordBatch, out: &mut Vec<u8>) {
-    let value = |name: &str, row: usize| {
-        let column = rows.column_by_name(name)?.as_string_opt::<i32>()?;
-        column.is_valid(row).then(|| column.value(row).to_owned())
-    };
+    let columns = ["name", "description", "seq", "qual", "lines"]
+        .map(|name| rows.column_by_name(name)?.as_string_opt::<i32>());
+    out.reserve(columns.iter().flatten().map(|column| column.value_data().len() + 2 * column.len()).sum());
     for row in 0..rows.num_rows() {
-        let sequence = Sequence {
-            name: value("name", row).unwrap_or_default(),
-            description: value("description", row),
-            letters: value("seq", row).unwrap_or_default(),
-            qualities: value("qual", row),
-            lines: value("lines", row),
-        };
-        put_sequence(&sequence, out);
+        put_sequence(
+            columns
+                .map(|column| column.filter(|column| column.is_valid(row)).map(|column| column.value(row))),
+            out,
+        );
     }
 }
 
 /// Appends a sequence as the text that it was: FASTQ if it has qualities, otherwise FASTA.
-pub(super) fn put_sequence(sequence: &Sequence, out: &mut Vec<u8>) {
-    let lines = sequence.lines.as_deref().unwrap_or_default();
+pub(super) fn put_sequence(
+    [name, description, letters, qualities, lines]: [Option<&str>; 5],
+    out: &mut Vec<u8>,
+) {
+    let [name, letters, lines] = [name, letters, lines].map(Option::unwrap_or_default);
     let (lines, repeats_name) = lines.strip_suffix('+').map_or((lines, false), |lines| (lines, true));
     let put_header = |out: &mut Vec<u8>| {
-        out.extend_from_slice(sequence.name.as_bytes());
-        if let Some(description) = &sequence.description {
+        out.extend_from_slice(name.as_bytes());
+        if let Some(description) = description {
             if !description.starts_with([' ', '\t']) {
                 out.push(b' ');
             }
             out.extend_from_slice(description.as_bytes());
         }
     };
-    out.push(if sequence.qualities.is_some() { b'@' } else { b'>' });
+    out.push(if qualities.is_some() { b'@' } else { b'>' });
     put_header(out);
     out.push(b'\n');
-    let Some(qualities) = &sequence.qualities else {
-        if !sequence.letters.is_empty() || !lines.is_empty() {
-            put_lines(&sequence.letters, lines, out);
+    let Some(qualities) = qualities else {
+        if !letters.is_empty() || !lines.is_empty() {
+            put_lines(letters, lines, out);
         }
         return;
     };
-    put_lines(&sequence.letters, lines, out);
+    put_lines(letters, lines, out);
     out.push(b'+');
     if repeats_name {
         put_header(out);
@@ -121,6 +120,10 @@ pub(super) fn put_sequence(sequence: &Sequence, out: &mut Vec<u8>) {
 ///
 /// If these are of a text of another length, as after a query has changed it, the first length holds for all lines.
 pub(crate) fn put_lines(mut text: &str, lines: &str, out: &mut Vec<u8>) {
+    if lines.is_empty() {
+        out.extend_from_slice(text.as_bytes());
+        return out.push(b'\n');
+    }
     let run = |run: &str| {
         let (length, count) = run.split_once('x')?;
         length.parse::<usize>().ok().zip(count.parse::<usize>().ok())

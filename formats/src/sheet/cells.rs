@@ -14,21 +14,6 @@ pub(super) struct Cells {
     pub(super) strings: Vec<usize>,
 }
 
-/// Returns a bit for each of up to 64 bytes, which is set for a separator. The comparisons become vector instructions.
-fn separators(bytes: &[u8], [one, other]: [u8; 2]) -> u64 {
-    let mut flags = [0_u8; 64];
-    flags
-        .iter_mut()
-        .zip(bytes)
-        .for_each(|(flag, byte)| *flag = u8::from(*byte == one) | u8::from(*byte == other));
-    let bits = flags
-        .as_chunks()
-        .0
-        .iter()
-        .map(|flags| u64::from_le_bytes(*flags).wrapping_mul(0x0102_0408_1020_4080) >> 56);
-    bits.rev().fold(0, |all, bits| all << 8 | bits)
-}
-
 impl Cells {
     /// Divides whole lines, which follow so many `before` them, without the CSV reader. Gives the bytes back if a row
     /// needs more than that, or may cause a warning.
@@ -65,26 +50,31 @@ fn plain_bounds(
     let bytes = Some(text.as_bytes()).filter(|bytes| line_end == b'\n' && bytes.ends_with(b"\n"))?;
     let (mut bounds, mut next) = (Vec::with_capacity(bytes.len() / 8), 0);
     let (mut cells_of_row, mut has_value, mut quotes) = (0, false, 0);
-    for (index, chunk) in bytes.chunks(64).enumerate() {
-        let mut bits = separators(chunk, [delimiter, line_end]);
-        while bits != 0 {
-            let (mut start, mut end) = (next, 64 * index + bits.trailing_zeros() as usize);
-            (next, bits) = (end + 1, bits & (bits - 1));
-            let is_last = bytes.get(end) == Some(&line_end);
-            end -= usize::from(is_last && bytes.get(start..end)?.last() == Some(&b'\r'));
-            if let [b'"', .., b'"'] = bytes.get(start..end)? {
-                (start, end, quotes) = (start + 1, end - 1, quotes + 2);
-            }
-            let cell = text.get(start..end)?;
-            let is_tight = matches!(cell.as_bytes(), [] | [b'!'..=b'~'] | [b'!'..=b'~', .., b'!'..=b'~']);
-            if !is_tight && cell.trim().len() < cell.len() || is_gene_made_date(cell) {
-                return None;
-            }
-            bounds.push([start, end]);
-            (cells_of_row, has_value) = (cells_of_row + 1, has_value | (start < end));
-            if is_last && (std::mem::take(&mut cells_of_row) != columns || !std::mem::take(&mut has_value)) {
-                return None;
-            }
+    for mut end in genomdb_kernels::positions(bytes, [delimiter, line_end]) {
+        let mut start = std::mem::replace(&mut next, end + 1);
+        let is_last = bytes.get(end) == Some(&line_end);
+        end -= usize::from(is_last && bytes.get(start..end)?.last() == Some(&b'\r'));
+        if let [b'"', .., b'"'] = bytes.get(start..end)? {
+            (start, end, quotes) = (start + 1, end - 1, quotes + 2);
+        }
+        let is_tight = |offset: usize| bytes.get(offset).is_some_and(u8::is_ascii_graphic);
+        // A date has a month at one end.
+        let is_letter = |offset: usize| bytes.get(offset).is_some_and(|byte| *byte > b'9');
+        let last = end.saturating_sub(1);
+        let is_suspect = !is_tight(start)
+            | !is_tight(last)
+            | (matches!(end - start, 5 | 6) & (is_letter(start) | is_letter(last)));
+        if is_suspect
+            && text
+                .get(start..end)
+                .is_none_or(|cell| cell.trim().len() < cell.len() || is_gene_made_date(cell))
+        {
+            return None;
+        }
+        bounds.push([start, end]);
+        (cells_of_row, has_value) = (cells_of_row + 1, has_value | (start < end));
+        if is_last && (std::mem::take(&mut cells_of_row) != columns || !std::mem::take(&mut has_value)) {
+            return None;
         }
     }
     (memchr::memchr_iter(b'"', bytes).count() == quotes).then_some(bounds)

@@ -1,10 +1,9 @@
 //! BCF 2 (VCF 4.3 § 6): records in binary, written as the lines of a VCF in the way of `bcftools view`.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::sync::Arc;
 
+use foldhash::{HashMap, HashSet};
+use genomdb_genome::put_integer;
 use genomdb_genome::variant::Section;
 
 use super::float::put_float;
@@ -13,12 +12,12 @@ use crate::{FormatError, byte_stream::ByteStream, set_aside::readable, slip::Sli
 
 /// The names that records refer to by numbers.
 pub(super) struct Records {
-    contigs: BTreeMap<usize, String>,
+    contigs: HashMap<usize, String>,
     /// The names of filters and of fields.
-    strings: BTreeMap<usize, String>,
+    strings: HashMap<usize, String>,
     samples: usize,
     /// The fields that the lines leave out.
-    unread: BTreeSet<(Section, usize)>,
+    unread: HashSet<(Section, usize)>,
     /// Whether the lines have the columns of the samples.
     pub(super) has_calls: bool,
 }
@@ -156,10 +155,10 @@ impl Records {
         }
         let text = text.split(|&byte| byte == 0).next().unwrap_or_default().to_vec();
         let mut records = Self {
-            contigs: BTreeMap::new(),
-            strings: BTreeMap::new(),
+            contigs: HashMap::default(),
+            strings: HashMap::default(),
             samples: 0,
-            unread: BTreeSet::new(),
+            unread: HashSet::default(),
             has_calls: true,
         };
         records.strings.insert(0, "PASS".to_owned());
@@ -426,22 +425,25 @@ fn put_numbers(kind: Kind, values: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-fn put_integer(number: i64, out: &mut Vec<u8>) {
-    out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
-}
-
 /// Writes the genotypes of all samples at once, each after a tab, if each takes three characters.
+#[multiversion::multiversion(targets("x86_64+avx2"))]
 fn put_diploid(calls: &[[u8; 2]], out: &mut Vec<u8>) -> bool {
-    let are_short = calls
-        .iter()
-        .fold(true, |all, [first, second]| all & (*first.max(second) < 22) & (first & !second & 1 == 0));
-    let letter = |allele: u8| if allele < 2 { b'.' } else { b'0' - 1 + (allele >> 1) };
-    if are_short {
-        let start = out.len();
-        out.resize(start + 4 * calls.len(), 0);
-        for (column, [first, second]) in out.split_at_mut(start).1.as_chunks_mut().0.iter_mut().zip(calls) {
-            *column = [b'\t', letter(*first), if second & 1 == 1 { b'|' } else { b'/' }, letter(*second)];
-        }
+    // Whole words without branches become vector instructions.
+    let alleles = |call: &[u8; 2]| (u16::from_le_bytes(*call) & 0xff, u16::from_le_bytes(*call) >> 8);
+    let are_short =
+        calls.iter().map(alleles).fold(0, |any, (first, second)| {
+            any | ((first + 234) | (second + 234)) >> 8 | first & !second & 1
+        }) == 0;
+    let letter = |allele: u16| u16::from(b'.') + (allele >> 1) + u16::from(allele >= 2);
+    let start = out.len();
+    out.resize(start + 4 * calls.len() * usize::from(are_short), 0);
+    for (column, (first, second)) in
+        out.split_at_mut(start).1.as_chunks_mut().0.iter_mut().zip(calls.iter().map(alleles))
+    {
+        let separator = u16::from(b'/') + (second & 1) * u16::from(b'|' - b'/');
+        *column = (u32::from(letter(first) << 8 | u16::from(b'\t'))
+            | u32::from(letter(second) << 8 | separator) << 16)
+            .to_le_bytes();
     }
     are_short
 }

@@ -29,12 +29,12 @@ struct Columns<'a> {
 impl<'a> Columns<'a> {
     /// Divides a line; `None` if it has fewer than eight columns.
     fn of(line: &'a [u8]) -> Option<Self> {
-        let (mut fixed, mut rest) = ([b"".as_slice(); 8], Some(line));
+        let (mut fixed, mut columns, mut end) = ([b"".as_slice(); 8], genomdb_kernels::split(line, b'\t'), 0);
         for column in &mut fixed {
-            let text = rest?;
-            (*column, rest) = split(text, b'\t');
+            *column = columns.next()?;
+            end += column.len() + 1;
         }
-        Some(Self { fixed, calls: rest })
+        Some(Self { fixed, calls: line.get(end..) })
     }
 }
 
@@ -47,8 +47,9 @@ fn without_blanks(mut line: &[u8]) -> &[u8] {
 }
 
 /// Divides a text at the first `byte`, if it has one.
+#[inline]
 fn split(text: &[u8], byte: u8) -> (&[u8], Option<&[u8]>) {
-    match memchr::memchr(byte, text).and_then(|place| text.split_at_checked(place)) {
+    match genomdb_kernels::find(text, byte).and_then(|place| text.split_at_checked(place)) {
         Some((before, rest)) => (before, rest.get(1..)),
         None => (text, None),
     }
@@ -72,7 +73,7 @@ pub(super) fn place<'a>(
     if found != samples {
         return Err(Fault::new("columns", format!("there are {found} samples, and {samples} in the header")));
     }
-    if std::str::from_utf8(line).is_err() {
+    if !is_utf8(line) {
         let foreign = || Fault::new("text", "it is not UTF-8, and `\u{fffd}` replaces the invalid bytes");
         slips.forgive("text that is not UTF-8", foreign)?;
     }
@@ -120,12 +121,14 @@ pub(super) fn place<'a>(
 
 /// Returns the start and the end of a line of a file with this version and so many samples.
 pub(crate) fn interval_of(line: &[u8], file: (Version, usize)) -> Result<(i64, i64), Fault> {
+    let (line, file) =
+        super::packed_line::split(line, file.1).map_or((line, file), |(site, _)| (site, (file.0, 0)));
     place(line, file, &mut Slips::new(false)).map(|place| (place.start, place.end))
 }
 
 /// Returns a line up to its FORMAT.
 pub(super) fn without_calls(line: &[u8]) -> &[u8] {
-    line.split_at(memchr::memchr_iter(b'\t', line).nth(8).unwrap_or(line.len())).0
+    line.split_at(genomdb_kernels::positions(line, [b'\t']).nth(8).unwrap_or(line.len())).0
 }
 
 /// Returns the value of END in the column INFO.
@@ -144,6 +147,11 @@ fn longest_block(calls: &[u8]) -> i64 {
 
 fn integer(text: &[u8]) -> Option<i64> {
     std::str::from_utf8(text).ok()?.parse().ok()
+}
+
+#[multiversion::multiversion(targets("x86_64+avx2"))]
+fn is_utf8(text: &[u8]) -> bool {
+    text.iter().fold(0, |any, byte| any | byte).is_ascii() || std::str::from_utf8(text).is_ok()
 }
 
 /// Returns the value of a key of INFO.
@@ -171,6 +179,15 @@ pub struct VariantTexts<'a> {
 
 /// Returns the texts of a line that a reader let pass.
 pub fn texts<'a>(line: &Line<'a>) -> VariantTexts<'a> {
+    divided(line, true)
+}
+
+/// Returns the texts for one query, in less time: they always have the whole line, and never the keys of INFO.
+pub fn values<'a>(line: &Line<'a>) -> VariantTexts<'a> {
+    divided(line, false)
+}
+
+fn divided<'a>(line: &Line<'a>, is_stored: bool) -> VariantTexts<'a> {
     let (text, trimmed) = (line.text, without_blanks(line.text));
     let Some(Columns { fixed: [contig, pos, id, reference, alternate, quality, filter, info], calls }) =
         Columns::of(trimmed)
@@ -186,7 +203,7 @@ pub fn texts<'a>(line: &Line<'a>) -> VariantTexts<'a> {
         };
     };
     let (format, samples) = calls.map_or((b"".as_slice(), None), |calls| split(calls, b'\t'));
-    let (keys, has_plain_info) = keys(info);
+    let (keys, has_plain_info) = if is_stored { keys(info) } else { Default::default() };
     let is_canonical = matches!(pos, [b'0'] | [b'1'..=b'9', ..]);
     let is_plain = text.len() == trimmed.len()
         && has_plain_info
@@ -196,7 +213,7 @@ pub fn texts<'a>(line: &Line<'a>) -> VariantTexts<'a> {
         && [id, reference, alternate, quality, filter].iter().all(|text| !text.is_empty())
         && calls.is_none_or(|_| !format.is_empty())
         && has_plain_calls(format, samples)
-        && std::str::from_utf8(text).is_ok();
+        && is_utf8(text);
     VariantTexts {
         fixed: [id, reference, alternate, quality, filter],
         info,
@@ -207,18 +224,37 @@ pub fn texts<'a>(line: &Line<'a>) -> VariantTexts<'a> {
     }
 }
 
-/// A bit for each name so far, which spares most lines the comparison of their names.
-#[derive(Default)]
-struct Seen([u64; 8]);
+/// The hashes of the names so far, which spare most lines the comparison of their names.
+struct Seen([u16; 512]);
 
 impl Seen {
+    const NONE: Self = Self([0; 512]);
+
     /// Adds a name; returns whether it may have come before.
+    #[inline]
     fn may_have(&mut self, name: &[u8]) -> bool {
-        let hash =
-            name.iter().fold(0_u32, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x9e37_79b1)) >> 23;
-        let bit = 1 << (hash % 64);
-        self.0.get_mut(hash as usize / 64).is_none_or(|word| std::mem::replace(word, *word | bit) & bit != 0)
+        let hash = std::hash::BuildHasher::hash_one(&foldhash::fast::FixedState::default(), name);
+        let own = (hash >> 32) as u16 | 1;
+        let slot = self.0.iter_mut().skip(hash as usize % 480).find(|slot| **slot == 0 || **slot == own);
+        slot.is_none_or(|slot| std::mem::replace(slot, own) != 0)
     }
+}
+
+/// Iterates over the entries of INFO, each with its value if it has `=`.
+#[inline]
+fn entries(info: &[u8]) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
+    let (mut separators, mut start) = (genomdb_kernels::positions(info, [b';', b'=']), 0);
+    std::iter::from_fn(
+        #[inline(always)]
+        move || {
+            let first = separators.next().unwrap_or(info.len());
+            let mut end = first;
+            while info.get(end) == Some(&b'=') {
+                end = separators.next().unwrap_or(info.len());
+            }
+            Some((info.get(std::mem::replace(&mut start, end + 1)..first)?, info.get(first + 1..end)))
+        },
+    )
 }
 
 /// Returns the keys of INFO, and whether they and their values give the same text again.
@@ -226,16 +262,15 @@ fn keys(info: &[u8]) -> (Cow<'_, [u8]>, bool) {
     if info == b"." {
         return (info.into(), true);
     }
-    let mut keys = Vec::with_capacity(info.len() / 2);
+    let mut keys = Vec::with_capacity(info.len() + 4);
     let mut is_plain = true;
-    let mut seen = Seen::default();
-    for field in info.split(|&byte| byte == b';') {
-        let (key, value) = split(field, b'=');
+    let mut seen = Seen::NONE;
+    for (key, value) in entries(info) {
         if !keys.is_empty() {
             keys.push(b';');
         }
         // Many files end INFO with a semicolon, which the keys keep.
-        if field.is_empty() && !keys.is_empty() {
+        if key.is_empty() && value.is_none() && !keys.is_empty() {
             continue;
         }
         is_plain &=
@@ -243,7 +278,7 @@ fn keys(info: &[u8]) -> (Cow<'_, [u8]>, bool) {
         is_plain = is_plain
             && !(seen.may_have(key)
                 && keys.split(|byte| matches!(byte, b';' | b'=')).any(|known| known == key));
-        keys.extend_from_slice(key);
+        genomdb_kernels::append(key, &mut keys);
         keys.extend(value.map(|_| b'='));
     }
     (keys.into(), is_plain)
@@ -251,7 +286,7 @@ fn keys(info: &[u8]) -> (Cow<'_, [u8]>, bool) {
 
 /// Tells whether the fields of all calls give the same text again.
 fn has_plain_calls(format: &[u8], samples: Option<&[u8]>) -> bool {
-    let (ids, mut seen) = (|| format.split(|&byte| byte == b':'), Seen::default());
+    let (ids, mut seen) = (|| format.split(|&byte| byte == b':'), Seen::NONE);
     let (most, mut is_plain) = (ids().count(), format.is_empty() || ids().all(|id| !id.is_empty()));
     if ids().any(|id| seen.may_have(id)) {
         let mut ids = Vec::from_iter(ids());
@@ -266,17 +301,14 @@ fn has_plain_calls(format: &[u8], samples: Option<&[u8]>) -> bool {
             && !is_empty(samples.last())
             && memmem::find(samples, b"\t\t").is_none();
     }
-    // The colons of the call so far, and the byte before, for which a tab stands at the beginning of a call.
-    let (mut colons, mut before) = (0, b'\t');
-    for &byte in samples {
-        if byte == b'\t' {
-            is_plain &= !matches!(before, b'\t' | b':') && colons < most;
-            colons = 0;
-        }
-        colons += usize::from(byte == b':');
-        before = byte;
+    // The colons of the call so far, and the start of its last field.
+    let (mut colons, mut start) = (0, 0);
+    for end in genomdb_kernels::positions(samples, [b'\t', b':']) {
+        let is_colon = samples.get(end) == Some(&b':');
+        is_plain &= is_colon | ((start < end) & (colons < most));
+        (colons, start) = ((colons + 1) * usize::from(is_colon), end + 1);
     }
-    is_plain && !matches!(before, b'\t' | b':') && colons < most
+    is_plain && start < samples.len() && colons < most
 }
 
 impl<'a> VariantTexts<'a> {
@@ -288,13 +320,12 @@ impl<'a> VariantTexts<'a> {
     }
 
     /// Iterates over the fields of INFO; [`NO_VALUE`] stands for a value that a key does not have.
+    #[inline]
     pub fn info(&self) -> impl Iterator<Item = (&'a [u8], &'a [u8])> {
         let info = if self.info == b"." { &[] } else { self.info };
-        let fields = info.split(|&byte| byte == b';').filter(|field| !field.is_empty());
-        fields.map(|field| {
-            let (key, value) = split(field, b'=');
-            (key, value.unwrap_or(NO_VALUE))
-        })
+        entries(info)
+            .filter(|(key, value)| !key.is_empty() || value.is_some())
+            .map(|(key, value)| (key, value.unwrap_or(NO_VALUE)))
     }
 
     /// Returns FORMAT.
@@ -327,14 +358,7 @@ impl<'a> VariantTexts<'a> {
             }
             return;
         }
-        if memchr(b':', self.calls).is_none() {
-            return calls.for_each(|(sample, call)| take(sample, 0, call));
-        }
-        for (sample, call) in calls {
-            for (field, value) in call.split(|&byte| byte == b':').enumerate() {
-                take(sample, field, value);
-            }
-        }
+        each_value(self.calls, take);
     }
 }
 
@@ -350,32 +374,18 @@ pub fn put_line<V: AsRef<[u8]>>(
     (samples, call): (usize, impl Fn(usize, &[u8]) -> V),
     out: &mut Vec<u8>,
 ) {
-    let [id, reference, alternate, quality, filter, keys, format, line] = texts;
-    if !line.is_empty() {
-        return out.extend_from_slice(line);
-    }
-    out.extend_from_slice(contig);
-    // Writing to a vector cannot fail.
-    let _ = write!(out, "\t{}", start + 1);
-    for text in [id, reference, alternate, quality, filter] {
-        out.push(b'\t');
-        out.extend_from_slice(text);
-    }
-    out.push(b'\t');
-    for (place, key) in keys.split(|&byte| byte == b';').enumerate() {
-        if place > 0 {
-            out.push(b';');
+    let [.., keys, format, line] = texts;
+    let put_info = |out: &mut Vec<u8>| {
+        for (place, key) in keys.split(|&byte| byte == b';').enumerate() {
+            out.extend((place > 0).then_some(b';'));
+            out.extend_from_slice(key);
+            out.extend(key.strip_suffix(b"=").map(&info).unwrap_or_default());
         }
-        out.extend_from_slice(key);
-        if let Some(key) = key.strip_suffix(b"=") {
-            out.extend_from_slice(&info(key));
-        }
-    }
-    if format.is_empty() {
+    };
+    put_site(contig, start, texts, put_info, out);
+    if !line.is_empty() || format.is_empty() {
         return;
     }
-    out.push(b'\t');
-    out.extend_from_slice(format);
     for sample in 0..samples {
         out.push(b'\t');
         let mut end = out.len();
@@ -390,5 +400,45 @@ pub fn put_line<V: AsRef<[u8]>>(
             end = if value.is_empty() { end } else { out.len() };
         }
         out.truncate(end);
+    }
+}
+
+/// Writes a variant up to its FORMAT, or its whole line if the `texts` have that.
+pub fn put_site(
+    contig: &[u8],
+    start: i64,
+    texts: &[&[u8]; VARIANT_TEXTS],
+    put_info: impl FnOnce(&mut Vec<u8>),
+    out: &mut Vec<u8>,
+) {
+    let [fixed @ .., _, format, line] = texts;
+    if !line.is_empty() {
+        return out.extend_from_slice(line);
+    }
+    genomdb_kernels::append(contig, out);
+    out.push(b'\t');
+    genomdb_genome::put_integer(start + 1, out);
+    for text in fixed {
+        out.push(b'\t');
+        genomdb_kernels::append(text, out);
+    }
+    out.push(b'\t');
+    put_info(out);
+    if !format.is_empty() {
+        out.push(b'\t');
+        genomdb_kernels::append(format, out);
+    }
+}
+
+/// Calls `take` with each value in the columns of samples, after the indexes of its sample and its field.
+#[inline]
+pub(super) fn each_value<'a>(calls: &'a [u8], mut take: impl FnMut(usize, usize, &'a [u8])) {
+    let (mut ends, mut sample, mut field, mut start) =
+        (genomdb_kernels::positions(calls, [b'\t', b':']), 0, 0, 0);
+    while let Some(value) = calls.get(start..ends.next().unwrap_or(calls.len())) {
+        take(sample, field, value);
+        start += value.len() + 1;
+        (sample, field) =
+            if calls.get(start - 1) == Some(&b':') { (sample, field + 1) } else { (sample + 1, 0) };
     }
 }

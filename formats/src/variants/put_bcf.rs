@@ -1,11 +1,12 @@
 //! Lines of a VCF as BCF 2.2 (VCF 4.3 § 6), before it is compressed.
 
 use std::{
-    collections::{BTreeSet, HashMap, HashSet},
+    collections::{BTreeSet, HashSet},
     fmt::{self, Display},
     io,
 };
 
+use foldhash::HashMap;
 use genomdb_genome::variant::{Section, ValueKind};
 
 use super::{
@@ -45,13 +46,9 @@ pub struct BcfEncoder {
     calls: Vec<u8>,
 }
 
-/// One number of a vector.
-#[derive(Clone, Copy)]
-enum Number {
-    Missing,
-    End,
-    Integer(i32),
-}
+/// The integers that stand for the same, in 32 bits.
+const MISSING: i32 = i32::MIN;
+const END: i32 = i32::MIN + 1;
 
 /// An INFO or FORMAT field, in messages.
 #[derive(Clone, Copy)]
@@ -82,9 +79,9 @@ impl BcfEncoder {
     ) -> io::Result<Self> {
         let mut encoder = Self {
             header: Vec::new(),
-            contigs: HashMap::new(),
-            strings: HashMap::from([(b"PASS".to_vec(), 0)]),
-            kinds: HashMap::new(),
+            contigs: HashMap::default(),
+            strings: HashMap::from_iter([(b"PASS".to_vec(), 0)]),
+            kinds: HashMap::default(),
             samples: 0,
             has_first_phase: has_first_phase(text),
             shared: Vec::new(),
@@ -172,7 +169,7 @@ impl BcfEncoder {
     }
 
     fn encode(&mut self, line: &[u8], length: i64, out: &mut Vec<u8>) -> io::Result<()> {
-        let columns: Vec<&[u8]> = line.split(|&byte| byte == b'\t').collect();
+        let columns: Vec<&[u8]> = line.splitn(FIXED + 1, |&byte| byte == b'\t').collect();
         let column = |place: usize| columns.get(place).copied().unwrap_or(b".");
         let contig = self.contigs.get(column(0)).copied();
         let contig = contig.ok_or_else(|| wrong("CHROM", column(0), "has no line in the header"))?;
@@ -210,11 +207,11 @@ impl BcfEncoder {
             let number = self.strings.get(name).copied();
             number.ok_or_else(|| wrong(what, name, "has no line in the header, which BCF needs"))
         };
-        let filters = filters.into_iter().map(|name| Ok(Number::Integer(number("FILTER", name)? as i32)));
+        let filters = filters.into_iter().map(|name| Ok(number("FILTER", name)? as i32));
         put_numbers(&filters.collect::<io::Result<Vec<_>>>()?, shared);
         for field in info {
             let (id, value) = split(field, b'=');
-            put_numbers(&[Number::Integer(number("INFO", id)? as i32)], shared);
+            put_numbers(&[number("INFO", id)? as i32], shared);
             let kind = self.kinds.get(&(Section::Info, id.to_vec())).copied().unwrap_or(ValueKind::Text);
             match (kind, value) {
                 (_, None) => shared.push(0),
@@ -231,23 +228,21 @@ impl BcfEncoder {
             }
         }
         self.calls.clear();
-        let calls = columns.iter().skip(FIXED).map(|call| call.split(|&byte| byte == b':'));
-        let mut calls: Vec<_> = calls.collect();
-        for id in &format {
-            put_numbers(&[Number::Integer(number("FORMAT", id)? as i32)], &mut self.calls);
-            let values: Vec<Option<&[u8]>> =
-                (0..self.samples).map(|sample| calls.get_mut(sample)?.next()).collect();
+        let calls = by_field(columns.get(FIXED).copied(), format.len(), self.samples);
+        for (id, values) in format.iter().zip(calls.chunks(self.samples.max(1))) {
+            put_numbers(&[number("FORMAT", id)? as i32], &mut self.calls);
+
             let kind = self.kinds.get(&(Section::Format, id.to_vec())).copied().unwrap_or(ValueKind::Text);
             match kind {
                 _ if *id == b"GT" => {
                     let read = |call: &[u8], out: &mut _| genotype(call, self.has_first_phase, out);
-                    put_integers(&values, read, &mut self.calls)?;
+                    put_integers(values, read, &mut self.calls)?;
                 }
                 ValueKind::Integer | ValueKind::Flag => {
                     let read = |call: &[u8], out: &mut _| integers(Field("FORMAT", id), call, out);
-                    put_integers(&values, read, &mut self.calls)?;
+                    put_integers(values, read, &mut self.calls)?;
                 }
-                ValueKind::Float => put_calls_of_floats(Field("FORMAT", id), &values, &mut self.calls)?,
+                ValueKind::Float => put_calls_of_floats(Field("FORMAT", id), values, &mut self.calls)?,
                 ValueKind::Text => {
                     let width = values.iter().flatten().map(|value| value.len()).max().unwrap_or(1).max(1);
                     put_type(7, width, &mut self.calls);
@@ -275,6 +270,21 @@ fn split(text: &[u8], byte: u8) -> (&[u8], Option<&[u8]>) {
     }
 }
 
+/// Returns the values in the columns of so many samples, field by field.
+fn by_field(calls: Option<&[u8]>, fields: usize, samples: usize) -> Vec<Option<&[u8]>> {
+    let mut values = vec![None; fields * samples];
+    calls.into_iter().for_each(|calls| {
+        super::line::each_value(calls, |sample, field, value| {
+            values
+                .get_mut(field * samples + sample)
+                .filter(|_| sample < samples)
+                .into_iter()
+                .for_each(|own| *own = Some(value));
+        })
+    });
+    values
+}
+
 /// Reads a whole number that BCF can hold: the smallest ones of 32 bits have other meanings.
 fn integer(what: impl Display, text: &[u8]) -> io::Result<i32> {
     if matches!(text.len(), 1..10) && text.iter().all(u8::is_ascii_digit) {
@@ -285,13 +295,27 @@ fn integer(what: impl Display, text: &[u8]) -> io::Result<i32> {
     number.ok_or_else(|| wrong(what, text, "is not a 32-bit integer"))
 }
 
-fn integers(what: Field<'_>, text: &[u8], out: &mut Vec<Number>) -> io::Result<()> {
+#[inline]
+fn integers(what: Field<'_>, mut text: &[u8], out: &mut Vec<i32>) -> io::Result<()> {
+    loop {
+        let (mut number, mut rest) = (0_i32, text);
+        while let [digit @ b'0'..=b'9', tail @ ..] = rest {
+            (number, rest) = (number.wrapping_mul(10).wrapping_add((digit - b'0').into()), tail);
+        }
+        match (text.len() - rest.len(), rest) {
+            (1..10, []) => {
+                out.push(number);
+                return Ok(());
+            }
+            (1..10, [b',', tail @ ..]) => {
+                out.push(number);
+                text = tail;
+            }
+            _ => break,
+        }
+    }
     for text in text.split(|&byte| byte == b',') {
-        out.push(if matches!(text, b"." | b"") {
-            Number::Missing
-        } else {
-            Number::Integer(integer(what, text)?)
-        });
+        out.push(if matches!(text, b"." | b"") { MISSING } else { integer(what, text)? });
     }
     Ok(())
 }
@@ -310,10 +334,18 @@ fn floats(what: Field<'_>, text: &[u8]) -> io::Result<Vec<u32>> {
 }
 
 /// Reads the alleles of a genotype: each becomes twice its number plus one, and odd if it is phased.
-fn genotype(text: &[u8], has_first_phase: bool, alleles: &mut Vec<Number>) -> io::Result<()> {
+fn genotype(text: &[u8], has_first_phase: bool, alleles: &mut Vec<i32>) -> io::Result<()> {
+    if let [first @ b'0'..=b'9', separator @ (b'|' | b'/'), second @ b'0'..=b'9'] = *text {
+        let allele = |digit: u8, has_phase: bool| {
+            i32::from((digit - b'0' + 1) << 1 | u8::from(has_phase && separator == b'|'))
+        };
+        alleles.extend_from_slice(&[allele(first, has_first_phase), allele(second, true)]);
+        return Ok(());
+    }
+    let text = if text.is_empty() { b"." } else { text };
     // VCF 4.4 § 1.6.2: without an indicator, the first allele is phased unless another one is not.
     let (mut is_phased, text) = match text {
-        [indicator @ (b'|' | b'/'), rest @ ..] => (*indicator == b'|', rest),
+        [indicator @ (b'|' | b'/'), rest @ ..] if !rest.is_empty() => (*indicator == b'|', rest),
         _ => (has_first_phase && text != b"." && !text.contains(&b'/'), text),
     };
     for allele in text.split_inclusive(|byte| matches!(byte, b'|' | b'/')) {
@@ -322,7 +354,7 @@ fn genotype(text: &[u8], has_first_phase: bool, alleles: &mut Vec<Number>) -> io
             allele => (allele, None),
         };
         let number = if allele == b"." || allele.is_empty() { 0 } else { integer("GT", allele)? + 1 };
-        alleles.push(Number::Integer(number << 1 | i32::from(is_phased)));
+        alleles.push(number << 1 | i32::from(is_phased));
         is_phased = separator == Some(b'|');
     }
     Ok(())
@@ -334,7 +366,7 @@ fn put_type(kind: u8, count: usize, out: &mut Vec<u8>) {
         Some(count) => out.push(count << 4 | kind),
         None => {
             out.push(0xf0 | kind);
-            put_numbers(&[Number::Integer(i32::try_from(count).unwrap_or(i32::MAX))], out);
+            put_numbers(&[i32::try_from(count).unwrap_or(i32::MAX)], out);
         }
     }
 }
@@ -344,76 +376,59 @@ fn put_text(text: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(text);
 }
 
-/// Returns the bytes that each of some numbers takes.
-fn width(numbers: &[Number]) -> usize {
-    let integers = || {
-        numbers.iter().filter_map(|number| match number {
-            Number::Integer(number) => Some(*number),
-            Number::Missing | Number::End => None,
-        })
-    };
-    // The eight smallest numbers of each width have other meanings.
-    let fits = |min: i32, max: i32| integers().all(|number| (min + 8..=max).contains(&number));
-    match () {
-        () if fits(i32::from(i8::MIN), i32::from(i8::MAX)) => 1,
-        () if fits(i32::from(i16::MIN), i32::from(i16::MAX)) => 2,
-        () => 4,
-    }
-}
-
-/// Returns the type of whole numbers of so many bytes.
-const fn type_of(width: usize) -> u8 {
-    match width {
-        1 => 1,
-        2 => 2,
-        _ => 3,
-    }
-}
-
-fn put_number(number: Number, width: usize, out: &mut Vec<u8>) {
-    let min = match width {
-        1 => i32::from(i8::MIN),
-        2 => i32::from(i16::MIN),
-        _ => i32::MIN,
-    };
-    let number = match number {
-        Number::Missing => min,
-        Number::End => min + 1,
-        Number::Integer(number) => number,
-    };
-    out.extend(number.to_le_bytes().into_iter().take(width));
-}
-
 /// Appends numbers with their type; none at all have the type of nothing.
-fn put_numbers(numbers: &[Number], out: &mut Vec<u8>) {
-    let width = width(numbers);
-    match numbers.len() {
-        0 => out.push(0),
-        count => put_type(type_of(width), count, out),
+fn put_numbers(numbers: &[i32], out: &mut Vec<u8>) {
+    if numbers.is_empty() { out.push(0) } else { put_vectors(numbers, numbers.len(), out) }
+}
+
+/// Appends vectors of `count` numbers each, in the narrowest type, whose eight smallest numbers have other meanings.
+fn put_vectors(numbers: &[i32], count: usize, out: &mut Vec<u8>) {
+    let values = numbers.iter().map(|number| if *number > END { *number } else { 0 });
+    let (least, largest) =
+        values.fold((0, 0), |(least, largest), number| (number.min(least), number.max(largest)));
+    let narrowed =
+        |min: i32| numbers.iter().map(move |number| if *number > END { *number } else { min + (number & 1) });
+    let fits = |min: i32| min + 8 <= least && largest < -min;
+    if fits(i8::MIN.into()) {
+        put_type(1, count, out);
+        out.extend(narrowed(i8::MIN.into()).map(|number| number as u8));
+    } else if fits(i16::MIN.into()) {
+        put_type(2, count, out);
+        out.extend_from_slice(
+            Vec::from_iter(narrowed(i16::MIN.into()).map(|number| (number as i16).to_le_bytes()))
+                .as_flattened(),
+        );
+    } else {
+        put_type(3, count, out);
+        out.extend(numbers.iter().flat_map(|number| number.to_le_bytes()));
     }
-    numbers.iter().for_each(|number| put_number(*number, width, out));
 }
 
 /// Appends the numbers of all samples, as many for each.
 fn put_integers(
     calls: &[Option<&[u8]>],
-    read: impl Fn(&[u8], &mut Vec<Number>) -> io::Result<()>,
+    read: impl Fn(&[u8], &mut Vec<i32>) -> io::Result<()>,
     out: &mut Vec<u8>,
 ) -> io::Result<()> {
-    let (mut numbers, mut lengths) = (Vec::with_capacity(3 * calls.len()), Vec::with_capacity(calls.len()));
+    let (mut numbers, mut count) = (Vec::with_capacity(3 * calls.len()), 0);
     for call in calls {
         let before = numbers.len();
-        numbers.extend(call.is_none().then_some(Number::Missing));
-        call.map_or(Ok(()), |call| read(call, &mut numbers))?;
-        lengths.push(numbers.len() - before);
+        match call {
+            Some(call) => read(call, &mut numbers)?,
+            None => numbers.push(MISSING),
+        }
+        let own = numbers.len() - before;
+        if own > count && before > 0 {
+            let (earlier, last) = numbers.split_at(before);
+            let filled = earlier
+                .chunks(count)
+                .flat_map(|vector| vector.iter().chain(std::iter::repeat_n(&END, own - count)));
+            numbers = filled.chain(last).copied().collect();
+        }
+        (own..count).for_each(|_| numbers.push(END));
+        count = count.max(own);
     }
-    let (count, width) = (lengths.iter().copied().max().unwrap_or_default(), width(&numbers));
-    put_type(type_of(width), count, out);
-    let mut numbers = numbers.into_iter();
-    for length in lengths {
-        let filled = numbers.by_ref().take(length).chain(std::iter::repeat_n(Number::End, count - length));
-        filled.for_each(|number| put_number(number, width, out));
-    }
+    put_vectors(&numbers, count, out);
     Ok(())
 }
 

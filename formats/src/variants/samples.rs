@@ -9,7 +9,8 @@ const FIXED: usize = 9;
 /// AC and AN count the alleles of these samples. Other fields of INFO stay as they are. Without any sample, FORMAT goes
 /// as well.
 pub fn put_samples(line: &[u8], chosen: &[usize], out: &mut Vec<u8>) {
-    let columns: Vec<&[u8]> = line.split(|&byte| byte == b'\t').collect();
+    let mut columns = Vec::with_capacity(FIXED + chosen.len());
+    columns.extend(genomdb_kernels::split(line, b'\t'));
     let Some((fixed, calls)) = columns.split_at_checked(FIXED) else { return out.extend_from_slice(line) };
     let calls: Vec<&[u8]> = chosen.iter().map(|&sample| calls.get(sample).copied().unwrap_or(b".")).collect();
     for (place, column) in fixed.iter().take(if calls.is_empty() { FIXED - 1 } else { FIXED }).enumerate() {
@@ -23,7 +24,7 @@ pub fn put_samples(line: &[u8], chosen: &[usize], out: &mut Vec<u8>) {
     }
     for call in calls {
         out.push(b'\t');
-        out.extend_from_slice(call);
+        genomdb_kernels::append(call, out);
     }
 }
 
@@ -63,6 +64,14 @@ pub(super) fn counts(alternatives: &[u8], format: &[u8], calls: &[&[u8]]) -> Opt
     let alleles = if alternatives == b"." { 0 } else { alternatives.split(|&byte| byte == b',').count() };
     let mut counts = vec![0; alleles + 1];
     for call in calls {
+        if let (0, [first @ b'0'..=b'9', b'|' | b'/', second @ b'0'..=b'9', rest @ ..]) = (place, call)
+            && matches!(rest, [] | [b':', ..])
+        {
+            for allele in [first, second] {
+                counts.get_mut(usize::from(allele - b'0')).into_iter().for_each(|count| *count += 1);
+            }
+            continue;
+        }
         let genotype = call.split(|&byte| byte == b':').nth(place).unwrap_or_default();
         for allele in genotype.split(|byte| matches!(byte, b'|' | b'/')) {
             let allele = std::str::from_utf8(allele).ok().and_then(|allele| allele.parse::<usize>().ok());

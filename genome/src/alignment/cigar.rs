@@ -118,6 +118,7 @@ impl<'a> Cigar<'a> {
     }
 
     /// Iterates over the operations; one of an unknown kind, which codecs refuse, ends the walk.
+    #[inline]
     pub fn operations(self) -> impl Iterator<Item = CigarOperation> + 'a {
         let (operations, _) = self.0.as_chunks::<4>();
         operations.iter().map_while(|&bytes| {
@@ -128,6 +129,7 @@ impl<'a> Cigar<'a> {
     }
 
     /// Returns the bases of the reference that the alignment spans: M, D, N, = and X.
+    #[inline]
     pub fn reference_length(self) -> u64 {
         self.sum(CigarKind::consumes_reference)
     }

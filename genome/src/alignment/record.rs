@@ -45,6 +45,7 @@ impl Record<'_> {
     ///
     /// A record that consumes no reference base, or is unmapped, covers one (as htslib's `bam_endpos`).
     /// A record without a position (`start` is -1) ends at 0.
+    #[inline]
     pub fn end(&self) -> i64 {
         let span = if self.flag & 0x4 == 0 { self.cigar.reference_length() } else { 0 };
         self.start.saturating_add(i64::try_from(span.max(1)).unwrap_or(i64::MAX))
@@ -76,13 +77,14 @@ impl Head for RecordHead {
     /// # Panics
     ///
     /// If a variable field is longer than `u32::MAX` bytes; codecs refuse such records.
+    #[inline]
     fn push(record: &Record<'_>, bytes: &mut Vec<u8>) -> Self {
         let length = |field: &[u8]| u32::try_from(field.len()).expect("a codec bounds each field by 4 GiB");
         let (name, cigar) = (record.name, record.cigar.as_bytes());
         let [name_length, cigar_length, quality_length, _] =
             [name, cigar, record.quality_scores, record.tags].map(length);
         for field in [name, cigar, record.bases, record.quality_scores, record.tags] {
-            bytes.extend_from_slice(field);
+            genomdb_kernels::append(field, bytes);
         }
         Self {
             start: record.start,
@@ -99,6 +101,7 @@ impl Head for RecordHead {
         }
     }
 
+    #[inline]
     fn record<'a>(&self, bytes: &'a [u8]) -> Record<'a> {
         let (name, rest) = bytes.split_at(self.name_length as usize);
         let (cigar, rest) = rest.split_at(self.cigar_length as usize);
@@ -121,6 +124,7 @@ impl Head for RecordHead {
         }
     }
 
+    #[inline]
     fn place(&self) -> (Option<ContigId>, i64) {
         (self.contig, self.start)
     }

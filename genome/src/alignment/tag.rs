@@ -42,6 +42,7 @@ pub struct MalformedTag {
 }
 
 /// Returns the bytes of one value of a scalar type or array element, `None` for an unknown one.
+#[inline]
 pub fn value_width(kind: u8) -> Option<usize> {
     match kind {
         b'A' | b'c' | b'C' => Some(1),
@@ -54,6 +55,7 @@ pub fn value_width(kind: u8) -> Option<usize> {
 /// Walks over the BAM bytes of a record's optional fields, in file order.
 ///
 /// Yields an error once, and then ends, where the bytes are malformed. Never panics.
+#[inline]
 pub fn tags(bytes: &[u8]) -> impl Iterator<Item = Result<Tag<'_>, MalformedTag>> {
     let mut rest = bytes;
     let mut index = 0;
@@ -83,11 +85,12 @@ pub fn keep(bytes: &[u8], keys: &[TagKey], out: &mut Vec<u8>) {
     }
 }
 
+#[inline(always)]
 fn split_tag(bytes: &[u8]) -> Option<(Tag<'_>, &[u8])> {
     let (&[a, b, kind], rest) = bytes.split_first_chunk::<3>()?;
     let (kind, value, rest) = match kind {
         b'Z' | b'H' => {
-            let length = rest.iter().position(|&byte| byte == 0)?;
+            let length = genomdb_kernels::find(rest, 0)?;
             let (value, rest) = rest.split_at_checked(length)?;
             (TagType::Single(kind), value, rest.split_first()?.1)
         }

@@ -11,12 +11,14 @@
 mod builder;
 mod dictionary;
 mod roster;
+mod subset;
 mod text;
 
 pub use builder::CallsBuilder;
 pub use dictionary::GenotypeDictionary;
 use multiversion::multiversion;
 pub use roster::Roster;
+pub use subset::SampleSubset;
 
 /// The genotype of a sample whose call a condition has left out.
 pub const LEFT_OUT: &[u8] = b"\0";
@@ -53,10 +55,12 @@ pub struct Calls<'a> {
     codes: &'a [u8],
 }
 
+#[inline]
 fn put(out: &mut Vec<u8>, number: usize) {
     out.extend_from_slice(&(number as u32).to_le_bytes());
 }
 
+#[inline]
 fn number(bytes: &[u8]) -> Option<(usize, &[u8])> {
     bytes.split_first_chunk().map(|(number, rest)| (u32::from_le_bytes(*number) as usize, rest))
 }
@@ -149,11 +153,13 @@ impl<'a> Calls<'a> {
         self.entries().iter().map(entry)
     }
 
+    #[inline]
     fn entries(&self) -> &'a [[u8; 8]] {
         if self.form == CallsForm::List { self.codes.as_chunks().0 } else { &[] }
     }
 
     /// Returns the planes.
+    #[inline]
     pub fn planes(&self) -> impl ExactSizeIterator<Item = &'a [[u8; 8]]> + use<'a> {
         let words = if self.form == CallsForm::Planes { self.codes.as_chunks().0 } else { &[] };
         words.chunks_exact(self.samples.div_ceil(64).max(1))

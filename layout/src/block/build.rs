@@ -116,6 +116,10 @@ pub struct AlignmentBlockBuilder {
     collects: [bool; 5],
     /// Whether quality scores may be coded in groups, and numbers with a palette.
     has_fast_codes: bool,
+    /// Whether the encodings of layout 15 may be used.
+    has_wide_codes: bool,
+    /// The keys of the selected tags, if these are few, and a buffer for them.
+    kept_tags: Option<(Vec<TagKey>, Vec<u8>)>,
     contig: Option<ContigId>,
     end: i64,
     bytes: usize,
@@ -154,6 +158,9 @@ impl AlignmentBlockBuilder {
             config,
             collects: texts.map(|column| selection.has(column)),
             has_fast_codes: true,
+            has_wide_codes: !selection.is_for_one_query(),
+            kept_tags: selection.few_tags().map(|keys| (keys, Vec::new())),
+            tags: Tags::new(selection.prefers_raw_tags()),
             selection,
             contig: None,
             end: i64::MIN,
@@ -172,7 +179,6 @@ impl AlignmentBlockBuilder {
             names: Strings::default(),
             bases: BaseRows::default(),
             quality_scores: Vec::new(),
-            tags: Tags::default(),
             scratch: Scratch::default(),
         }
     }
@@ -180,7 +186,13 @@ impl AlignmentBlockBuilder {
     /// Uses only the encodings of layouts before 12.
     #[must_use]
     pub fn without_fast_codes(self) -> Self {
-        Self { has_fast_codes: false, ..self }
+        Self { has_fast_codes: false, ..self.for_layout_13() }
+    }
+
+    /// Uses only the encodings of layout 13.
+    #[must_use]
+    pub fn for_layout_13(self) -> Self {
+        Self { has_wide_codes: false, ..self }
     }
 
     /// Returns the number of records pushed since the last block.
@@ -199,6 +211,7 @@ impl AlignmentBlockBuilder {
     }
 
     /// Tells whether a record may join the block: it is of the same contig, and there is room.
+    #[inline]
     pub fn accepts(&self, record: &Record<'_>) -> bool {
         self.is_empty() || (record.contig == self.contig && !self.is_full())
     }
@@ -248,8 +261,14 @@ impl AlignmentBlockBuilder {
         if quality_scores {
             self.quality_scores.extend_from_slice(record.quality_scores);
         }
-        if tags {
-            self.tags.push(record.tags);
+        match &mut self.kept_tags {
+            _ if !tags => {}
+            Some((keys, kept)) => {
+                kept.clear();
+                genomdb_genome::alignment::tag::keep(record.tags, keys, kept);
+                self.tags.push(kept);
+            }
+            None => self.tags.push(record.tags),
         }
         Ok(())
     }
@@ -258,6 +277,7 @@ impl AlignmentBlockBuilder {
     ///
     /// TLEN of a pair is the mate's start minus the record's, plus the mate's span or minus the record's.
     /// Without the difference of the starts, it is nearly constant.
+    #[inline]
     fn push_mate(&mut self, record: &Record<'_>) {
         let same = record.mate_contig.is_some() && record.mate_contig == record.contig;
         self.mate_contigs.push(match record.mate_contig {
@@ -328,7 +348,7 @@ impl AlignmentBlockBuilder {
             return pages;
         }
         let mut own = ColumnGroup::FIRST_TAG;
-        self.tags.finish(&mut self.scratch, ZSTD_LEVEL, |column, page| {
+        self.tags.finish(&mut self.scratch, (ZSTD_LEVEL, self.has_wide_codes), |column, page| {
             let large = page.len() >= OWN_GROUP_FROM && matches!(column, Column::Tag(_));
             let group = if large { ColumnGroup(own) } else { ColumnGroup::TAGS };
             own += u16::from(large);
@@ -370,8 +390,22 @@ impl AlignmentBlockBuilder {
             }),
             Column::Qual => page::write(out, Encoding::QualityScores, rows, |out| {
                 integers::encode(&self.quality_counts, Order::None, out);
+                let counts = self
+                    .base_counts
+                    .iter()
+                    .zip(&self.quality_counts)
+                    .map(|(bases, more)| (bases + more) as u64);
+                let offsets = super::reader::offsets(counts);
                 match is_fast {
                     true => quality_scores::encode_fast(&self.quality_scores, out),
+                    false
+                        if self.has_wide_codes
+                            && quality_scores::encode_reads(
+                                &self.quality_scores,
+                                &offsets,
+                                &self.flags,
+                                out,
+                            ) => {}
                     false => quality_scores::encode(&self.quality_scores, self.has_fast_codes, out),
                 }
             }),

@@ -18,7 +18,7 @@ pub(super) struct GenotypesBuilder {
     /// The calls of the last variant.
     pub(super) last: CallsBuilder,
     /// The packed genotypes of those before it.
-    rows: Strings,
+    pub(super) rows: Strings,
 }
 
 impl GenotypesBuilder {

@@ -1,24 +1,23 @@
 //! Encodes variants as a block: a column for each fixed text and for each field of INFO, and for each field of
 //! FORMAT several, each with the calls of some samples. The genotypes of all samples are packed together.
 
-use std::{collections::HashMap, ops::Range};
+use std::ops::Range;
 
+use foldhash::HashMap;
 use genomdb_genome::{
     ContigId,
-    variant::{NO_VALUE, Section, Shape, ValueKind, VariantField},
+    variant::{Section, Shape, VariantField},
 };
 
+use super::field_page::{FieldPage, base_of};
 use super::{
-    Bounds, Column, ColumnGroup, EncodedBlock, NamedColumn, Selection,
-    build::{ZSTD_LEVEL, assembled},
-    build_genotypes::GenotypesBuilder,
-    pieces,
-    places::Places,
+    Column, ColumnGroup, EncodedBlock, NamedColumn, Selection, build::assembled,
+    build_genotypes::GenotypesBuilder, pieces, places::Places,
 };
 use crate::{
     LayoutError,
     page::{
-        self, Encoding, decimals,
+        self,
         texts::{self, Scratch, Strings},
     },
 };
@@ -88,8 +87,8 @@ pub struct VariantBlockBuilder {
     calls: HashMap<Vec<u8>, usize>,
     /// FORMAT of the last variant, and the places of its fields.
     format: (Vec<u8>, Vec<usize>),
-    /// The calls of the samples of one part.
-    part: Strings,
+    /// Whether AD and PL may be stored as layout 15 does.
+    has_ranked_lists: bool,
     /// `None` if GT is stored as any other field, or not selected.
     genotypes: Option<GenotypesBuilder>,
     selection: Selection,
@@ -101,6 +100,8 @@ pub struct VariantBlockBuilder {
 struct Field {
     section: Section,
     id: String,
+    /// The column of its first part.
+    column: NamedColumn,
     /// Whether its values are encoded.
     is_selected: bool,
     /// Whether it is GT, and packed.
@@ -121,11 +122,11 @@ impl VariantBlockBuilder {
             parts: SampleParts::new(samples),
             texts: vec![Strings::default(); texts],
             fields: Vec::new(),
-            info: HashMap::new(),
+            info: HashMap::default(),
             next_info: 0,
-            calls: HashMap::new(),
+            calls: HashMap::default(),
             format: Default::default(),
-            part: Strings::default(),
+            has_ranked_lists: !selection.is_for_one_query(),
             genotypes: (samples > 0 && selection.has(Column::Named(NamedColumn::of(Section::Format, "GT"))))
                 .then(Default::default),
             selection,
@@ -136,7 +137,13 @@ impl VariantBlockBuilder {
     /// Stores genotypes as texts, as layouts before 11 did.
     #[must_use]
     pub fn without_packing(self) -> Self {
-        Self { genotypes: None, ..self }
+        Self { genotypes: None, ..self.for_layout_13() }
+    }
+
+    /// Uses only the encodings of layout 13.
+    #[must_use]
+    pub fn for_layout_13(self) -> Self {
+        Self { has_ranked_lists: false, ..self }
     }
 
     /// Appends a variant; `ordinal` is its number in its file, and `place` its contig, start and end. Its fields
@@ -162,11 +169,12 @@ impl VariantBlockBuilder {
     }
 
     /// Sets the value of a field of INFO of the last variant. Of several with one name, the first counts.
+    #[inline]
     pub fn info(&mut self, id: &[u8], value: &[u8]) {
         let row = self.places.rows() - 1;
         // Most variants have their fields in one order.
         let is_next =
-            |field: &Field| field.section == Section::Info && field.id.as_bytes() == id && id.is_ascii();
+            |field: &Field| field.section == Section::Info && texts::is_same(field.id.as_bytes(), id);
         let place = if self.fields.get(self.next_info).is_some_and(is_next) {
             self.next_info
         } else {
@@ -211,6 +219,21 @@ impl VariantBlockBuilder {
         true
     }
 
+    /// Sets the [packed genotypes](genomdb_genome::variant::Calls) of the last variant, whose FORMAT is GT alone.
+    pub fn packed_calls(&mut self, packed: &[u8]) {
+        if let Some(genotypes) = &mut self.genotypes {
+            return genotypes.rows.push(packed);
+        }
+        let calls = genomdb_genome::variant::Calls::of(packed);
+        for sample in 0..calls.samples() {
+            calls
+                .genotypes()
+                .nth(calls.code(sample))
+                .into_iter()
+                .for_each(|(text, _)| self.call(sample, 0, text));
+        }
+    }
+
     /// Finds a field, or adds it.
     fn place(&mut self, section: Section, id: &[u8]) -> usize {
         let known = match section {
@@ -222,9 +245,10 @@ impl VariantBlockBuilder {
         }
         known.insert(id.to_vec(), self.fields.len());
         let id = String::from_utf8_lossy(id).into_owned();
-        let is_selected = self.selection.has(Column::Named(NamedColumn::of(section, &id)));
+        let column = NamedColumn::of(section, &id);
+        let is_selected = self.selection.has(Column::Named(column));
         let is_packed = section == Section::Format && id == "GT" && self.genotypes.is_some();
-        self.fields.push(Field { section, id, is_selected, is_packed, values: Strings::default() });
+        self.fields.push(Field { section, id, column, is_selected, is_packed, values: Strings::default() });
         self.fields.len() - 1
     }
 
@@ -248,62 +272,35 @@ impl VariantBlockBuilder {
         let (has_zones, mut zones) = (self.selection.has_zones(rows), Vec::new());
         let texts = (0..).zip(&self.texts).filter(|(place, _)| self.selection.has(Column::Value(*place)));
         for (place, column) in texts {
-            let (page, _, bounds) = encode(column, (rows, has_zones), &mut self.scratch);
+            let FieldPage { bytes: page, bounds, .. } =
+                FieldPage::of(column, None, has_zones, &mut self.scratch);
             pages.push((Column::Value(place), ColumnGroup::TEXTS, page));
             zones.extend(has_zones.then_some((Column::Value(place), bounds)));
         }
         let mut fields_seen = Vec::new();
         self.genotypes.iter_mut().for_each(|genotypes| genotypes.end_rows(rows, self.parts.samples));
         let mut genotypes = self.genotypes.as_mut().map(std::mem::take);
-        for field in self.fields.iter_mut().filter(|field| field.is_packed || field.values.len() > 0) {
-            if let Some(genotypes) = genotypes.take_if(|_| field.is_packed) {
-                let is_small = !self.selection.is_for_one_query();
-                let (distinct, packed) = genotypes.finish(self.parts.samples, is_small, &mut self.scratch);
-                let shape = encode(&distinct, (distinct.len(), false), &mut self.scratch)
-                    .1
-                    .filter(|_| !packed.is_empty());
-                fields_seen.extend(shape.map(|shape| VariantField {
-                    section: field.section,
-                    id: field.id.clone(),
-                    shape,
-                }));
+        let mut scratch = std::mem::take(&mut self.scratch);
+        for field in self.fields.iter_mut().filter(|field| field.values.len() > 0) {
+            field.values.pad(rows * if field.section == Section::Info { 1 } else { self.parts.samples });
+        }
+        for field in self.fields.iter().filter(|field| field.is_packed || !field.values.bytes.is_empty()) {
+            let shape = if let Some(genotypes) = genotypes.take_if(|_| field.is_packed) {
+                let (distinct, packed) =
+                    genotypes.finish(self.parts.samples, !self.selection.is_for_one_query(), &mut scratch);
                 for (column, page) in packed {
                     last.0 = last.0.saturating_add(1);
                     pages.push((column, last, page));
                 }
-                continue;
-            }
-            let mut shape: Option<Shape> = None;
-            let parts = match field.section {
-                Section::Info => SampleParts::new(1),
-                Section::Format => self.parts,
+                FieldPage::of(&distinct, None, false, &mut scratch).shape
+            } else if field.section == Section::Info {
+                let page = FieldPage::of(&field.values, None, has_zones, &mut scratch);
+                pages.push((Column::Named(field.column), ColumnGroup::TEXTS, page.bytes));
+                zones.extend(has_zones.then_some((Column::Named(field.column), page.bounds)));
+                page.shape
+            } else {
+                self.encode_parts(field, (&mut pages, &mut last), &mut scratch)
             };
-            let mut bytes = GROUP_BYTES_MAX;
-            field.values.pad(rows * parts.samples);
-            for part in 0..parts.count() {
-                let width = parts.samples(part).len();
-                self.part.clear();
-                self.part.extend_columns(&field.values, parts.samples, parts.samples(part));
-                // A part without any value has no page.
-                if self.part.bytes.is_empty() {
-                    continue;
-                }
-                let has_zone = has_zones && field.section == Section::Info;
-                let (page, found, bounds) = encode(&self.part, (rows * width, has_zone), &mut self.scratch);
-                shape = shape.map_or(found, |shape| Some(found.map_or(shape, |found| shape.or(found))));
-                let name = NamedColumn { part: part as u16, ..NamedColumn::of(field.section, &field.id) };
-                if field.section == Section::Format {
-                    bytes += page.len();
-                    if bytes > GROUP_BYTES_MAX {
-                        last.0 = last.0.saturating_add(1);
-                        bytes = page.len();
-                    }
-                }
-                let group = if field.section == Section::Info { ColumnGroup::TEXTS } else { last };
-                pages.push((Column::Named(name), group, page));
-                zones.extend(has_zone.then_some((Column::Named(name), bounds)));
-            }
-            field.values.clear();
             // A field without any value tells nothing.
             fields_seen.extend(shape.map(|shape| VariantField {
                 section: field.section,
@@ -311,11 +308,47 @@ impl VariantBlockBuilder {
                 shape,
             }));
         }
+        self.scratch = scratch;
+        self.fields.iter_mut().for_each(|field| field.values.clear());
         let (mut directory, groups) = assembled(pages);
         directory.set_zones(zones);
         let entry = self.places.take_entry(number, directory);
         self.texts.iter_mut().for_each(Strings::clear);
         EncodedBlock { entry, groups, tags_seen: Vec::new(), fields_seen, zones: Vec::new() }
+    }
+
+    /// Adds the pages of a field of FORMAT, in groups after the `last`; returns the form of its values.
+    fn encode_parts(
+        &self,
+        field: &Field,
+        (pages, last): (&mut Vec<super::places::Page>, &mut ColumnGroup),
+        scratch: &mut Scratch,
+    ) -> Option<Shape> {
+        let base = base_of(field.column.name).filter(|_| self.has_ranked_lists);
+        let of_base = base.and_then(|(name, _)| self.fields.iter().find(|other| other.column.name == name));
+        let (mut own, mut bases, mut shapes, mut bytes) =
+            (Strings::default(), Strings::default(), Vec::new(), GROUP_BYTES_MAX);
+        for part in 0..self.parts.count() {
+            own.clear();
+            own.extend_columns(&field.values, self.parts.samples, self.parts.samples(part));
+            // A part without any value has no page.
+            if own.bytes.is_empty() {
+                continue;
+            }
+            bases.clear();
+            of_base.into_iter().for_each(|base| {
+                bases.extend_columns(&base.values, self.parts.samples, self.parts.samples(part))
+            });
+            bases.pad(own.len());
+            let page = FieldPage::of(&own, base.map(|(_, base)| (base, &bases)), false, scratch);
+            shapes.extend(page.shape);
+            bytes += page.bytes.len();
+            if bytes > GROUP_BYTES_MAX {
+                (last.0, bytes) = (last.0.saturating_add(1), page.bytes.len());
+            }
+            pages.push((Column::Named(NamedColumn { part: part as u16, ..field.column }), *last, page.bytes));
+        }
+        shapes.into_iter().reduce(Shape::or)
     }
 }
 
@@ -348,57 +381,15 @@ impl Strings {
 
     /// Appends some columns of a table that lies in `all` row by row, `width` texts each.
     fn extend_columns(&mut self, all: &Self, width: usize, columns: Range<usize>) {
-        let mut before = 0;
-        for row in all.ends.chunks_exact(width) {
-            let start =
-                columns.start.checked_sub(1).and_then(|last| row.get(last)).copied().unwrap_or(before);
-            let ends = row.get(columns.clone()).unwrap_or_default();
-            let end = ends.last().copied().unwrap_or(start);
-            let shift = self.bytes.len();
-            self.ends.extend(ends.iter().map(|end| end - start + shift));
-            self.bytes.extend_from_slice(all.bytes.get(start..end).unwrap_or_default());
-            before = row.last().copied().unwrap_or(end);
+        let mut first = columns.start;
+        while let Some(ends @ &[.., end]) = all.ends.get(first..first + columns.len()) {
+            let (start, shift) =
+                (all.ends.get(first.wrapping_sub(1)).copied().unwrap_or(0), self.bytes.len());
+            ends.iter().for_each(|end| self.ends.push(end - start + shift));
+            genomdb_kernels::append_range(&all.bytes, start..end, &mut self.bytes);
+            first += width;
         }
     }
-}
-
-/// Encodes a column; returns the form of its values as well, and their bounds if it `has_zone`.
-fn encode(
-    column: &Strings,
-    (rows, has_zone): (usize, bool),
-    scratch: &mut Scratch,
-) -> (Vec<u8>, Option<Shape>, Option<Bounds>) {
-    let mut out = Vec::new();
-    let mut found = None;
-    page::write(&mut out, Encoding::Decimals, rows, |out| found = decimals::encode(column, out));
-    if let Some((numbers, is_list)) = found {
-        let numbers = || numbers.iter().filter(|number| !number.is_missing());
-        let has_fraction = numbers().any(|number| number.whole().is_none());
-        let kind = if has_fraction { ValueKind::Float } else { ValueKind::Integer };
-        let has_value = is_list || numbers().next().is_some();
-        let bounds =
-            has_zone.then(|| Bounds::of_floats(numbers().map(|number| number.float().unwrap_or(f64::NAN))));
-        return (out, has_value.then_some(Shape { kind, is_list }), bounds.flatten());
-    }
-    out.clear();
-    page::write(&mut out, Encoding::Texts, rows, |out| {
-        texts::encode_sparse(column, ZSTD_LEVEL, scratch, out);
-    });
-    (out, Some(shape(column)), has_zone.then(|| Bounds::of_texts(column)).flatten())
-}
-
-/// Tells the form of values that are not all plain numbers.
-fn shape(column: &Strings) -> Shape {
-    let values = || column.iter().filter(|text| !text.is_empty() && *text != b".");
-    if values().all(|text| text == NO_VALUE) {
-        return Shape { kind: ValueKind::Flag, is_list: false };
-    }
-    let is_number =
-        |text: &[u8]| text == b"." || std::str::from_utf8(text).is_ok_and(|text| text.parse::<f64>().is_ok());
-    let mut values = values().filter(|text| *text != NO_VALUE);
-    let is_numbers = values.all(|text| text.split(|&byte| byte == b',').all(is_number));
-    let kind = if is_numbers { ValueKind::Float } else { ValueKind::Text };
-    Shape { kind, is_list: column.bytes.contains(&b',') }
 }
 
 #[cfg(test)]

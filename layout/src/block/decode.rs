@@ -115,6 +115,7 @@ impl BlockReader {
         if cigars.is_dictionary() {
             let mut known = Texts::with_capacity(cigars.distinct(), cigars.distinct() * 8);
             (0..cigars.distinct()).for_each(|number| known.push_cigar(cigars.string(number)));
+            known.bytes.extend(crate::page::texts::PADDING);
             for range in rows.ranges() {
                 texts.extend_from(&known, range.clone().map(|row| cigars.number(row)));
             }
@@ -143,17 +144,17 @@ impl BlockReader {
         // SAM can write 33 to 126; a codec lets no other score in.
         let letter = |score: u8| score.min(93) + 33;
         let (offsets, scores) = self.quality_scores(rows)?;
-        if rows.is_all() {
-            let mut bytes = scores.into_scores();
-            bytes.iter_mut().for_each(|score| *score = letter(*score));
-            return Texts::from_rows(bytes, &offsets).finish(self, Column::Qual);
-        }
-        let mut texts = Texts::with_capacity(rows.len(), selected_bytes(rows, &offsets));
-        for row in rows.iter() {
-            let (start, end) = span_of(&offsets, row);
-            texts.bytes.extend(scores.get(start as usize, end as usize).iter().map(|&score| letter(score)));
-            texts.end_row(start < end);
-        }
+        let mut texts = if rows.is_all() {
+            Texts::from_rows(scores.into_scores(), &offsets)
+        } else {
+            let mut texts = Texts::with_capacity(rows.len(), selected_bytes(rows, &offsets));
+            for (start, end) in rows.iter().map(|row| span_of(&offsets, row)) {
+                texts.bytes.extend_from_slice(scores.get(start as usize, end as usize));
+                texts.end_row(start < end);
+            }
+            texts
+        };
+        texts.bytes.iter_mut().for_each(|score| *score = letter(*score));
         texts.finish(self, Column::Qual)
     }
 
@@ -206,14 +207,19 @@ impl BlockReader {
                 .collect();
             let counts = counts.ok_or_else(|| cursor.corrupt("a count of scores is negative"))?;
             let offsets = offsets(counts.into_iter());
-            let total = offsets.last().copied().and_then(|total| usize::try_from(total).ok());
-            let total = total.filter(|&total| total <= COLUMN_BYTES_MAX);
-            let total = total.ok_or_else(|| cursor.corrupt("its scores are too many"))?;
+            if offsets.last().is_none_or(|total| *total > COLUMN_BYTES_MAX as u64) {
+                return Err(cursor.corrupt("its scores are too many"));
+            }
             let span = |range: &Range<usize>| {
                 let place = |row| offsets.get(row).map_or(0, |&place| place as usize);
                 place(range.start)..place(range.end)
             };
-            let scores = QualityScores::decode(cursor, total, wanted.ranges().iter().map(span))?;
+            let scores = QualityScores::decode_reads(
+                cursor,
+                &offsets,
+                || self.integers(Column::Flag),
+                wanted.ranges().iter().map(span),
+            )?;
             Ok((offsets, scores))
         })
     }
@@ -300,7 +306,7 @@ impl Texts {
     pub(super) fn with_capacity(rows: usize, bytes: usize) -> Self {
         let mut ends = Vec::with_capacity(rows + 1);
         ends.push(0);
-        Self { bytes: Vec::with_capacity(bytes), ends, valid: Vec::with_capacity(rows) }
+        Self { bytes: Vec::with_capacity(bytes + 64), ends, valid: Vec::with_capacity(rows) }
     }
 
     /// Texts that lie one after the other, NULL where one is empty.
@@ -318,17 +324,10 @@ impl Texts {
 
     /// Appends the texts of `known` that have these numbers, NULL where one is empty.
     fn extend_from(&mut self, known: &Self, numbers: impl Iterator<Item = usize>) {
-        /// A copy of so many bytes is one instruction, and one of any length a call.
-        const SHORT: usize = 16;
         for number in numbers {
             let [start, end] =
                 known.ends.get(number..).and_then(<[_]>::first_chunk).copied().unwrap_or_default();
-            let length = self.bytes.len() + end - start;
-            match known.bytes.get(start..).and_then(<[_]>::first_chunk::<SHORT>) {
-                Some(short) if end - start <= SHORT => self.bytes.extend_from_slice(short),
-                _ => self.bytes.extend_from_slice(known.get(number)),
-            }
-            self.bytes.truncate(length);
+            genomdb_kernels::append_range(&known.bytes, start..end, &mut self.bytes);
             self.end_row(start < end);
         }
     }
@@ -350,7 +349,8 @@ impl Texts {
 
     /// Ends the array; bytes that are not UTF-8 are shown as U+FFFD.
     pub(super) fn finish(self, reader: &BlockReader, column: Column) -> Result<StringArray, LayoutError> {
-        let nulls = nulls(self.valid.iter().copied());
+        let nulls = (!self.valid.iter().fold(true, |all, valid| all & valid))
+            .then(|| NullBuffer::from(&self.valid[..]));
         if !self.bytes.is_ascii() && str::from_utf8(&self.bytes).is_err() {
             let text = |row| String::from_utf8_lossy(self.get(row));
             let texts = self.valid.iter().enumerate().map(|(row, valid)| valid.then(|| text(row)));

@@ -77,6 +77,7 @@ impl TagLists {
     }
 
     /// Returns the list of a row; `None` for a row whose tags are raw.
+    #[inline]
     pub(super) fn list(&self, row: usize) -> Option<&[u16]> {
         self.rows.get(row).and_then(|&list| self.lists.get(list as usize)).map(Vec::as_slice)
     }
@@ -94,6 +95,7 @@ pub(crate) fn tag_column(cursor: &mut Cursor<'_>) -> Result<TagColumn, LayoutErr
 }
 
 impl TagValues {
+    #[inline]
     pub(super) fn get(&self, index: usize) -> Option<TagValue<'_>> {
         match self {
             Self::Numbers(numbers) => numbers.get(index).copied().map(TagValue::Number),
@@ -320,6 +322,7 @@ impl Sink {
     }
 
     /// Appends a value of the shape.
+    #[inline]
     fn push(&mut self, value: Option<(TagType, TagValue<'_>)>) {
         let number = || match value {
             Some((_, TagValue::Number(number))) => number,
@@ -341,7 +344,7 @@ impl Sink {
             }
             Self::Texts(texts) => {
                 match value {
-                    Some((_, TagValue::Text(text))) => texts.bytes.extend_from_slice(text),
+                    Some((_, TagValue::Text(text))) => genomdb_kernels::append(text, &mut texts.bytes),
                     Some((_, TagValue::Number(letter))) => texts.bytes.push(letter as u8),
                     Some((_, TagValue::Array(_))) | None => {}
                 }

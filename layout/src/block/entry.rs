@@ -88,7 +88,7 @@ impl Field {
             Self::MateStart => &[Column::Start, Column::MateContig, Column::MateStart],
             Self::Tlen => &[Column::MateContig, Column::MateStart, Column::Tlen],
             Self::Seq => &[Column::Start, Column::BaseCount, Column::Cigar, Column::Seq],
-            Self::Qual => &[Column::BaseCount, Column::Qual],
+            Self::Qual => &[Column::Flag, Column::BaseCount, Column::Qual],
             Self::Ordinal => &[Column::Ordinal],
             Self::Tag(_) | Self::Tags => &[Column::TagLists, Column::RawTags],
             Self::Value(_) | Self::Named(..) | Self::Alleles | Self::Calls => &[],
@@ -128,6 +128,11 @@ impl BlockEntry {
         columns.extend_from_slice(field.fixed_columns());
         if matches!(field, Field::Named(GT, _) | Field::Calls) {
             columns.extend([COUNTS, CODES]);
+        }
+        if let Field::Named(name, part) = field
+            && let Some((base, _)) = super::field_page::base_of(name)
+        {
+            self.add_columns(Field::Named(base, part), columns);
         }
         match field {
             Field::Value(place) => columns.push(Column::Value(place)),

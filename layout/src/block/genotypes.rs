@@ -187,6 +187,10 @@ fn texts_of_part(calls: &LargeBinaryArray, part: u16, rows: &RowRanges) -> Optio
         (rows.ranges().iter().flat_map(|rows| rows.start / width..rows.end.div_ceil(width)), None);
     for variant in variants.filter(|variant| last.replace(*variant) != Some(*variant)) {
         let (calls, numbers) = (Calls::of(calls.value(variant)), numbers.chunks_mut(width).nth(variant)?);
+        if let [only] = numbers {
+            *only = dictionary.number(Calls::texts_of(calls.palette()).nth(calls.code(own.start))?);
+            continue;
+        }
         of_codes.clear();
         of_codes.extend(calls.genotypes().map(|(text, _)| dictionary.number(text)));
         numbers.fill(*of_codes.first()?);

@@ -34,7 +34,7 @@ impl BlockReader {
         records: &mut Records,
         ordinals: &mut Vec<u64>,
     ) -> Result<(), LayoutError> {
-        let columns = Columns::read(self)?;
+        let (columns, first) = (Columns::read(self)?, ordinals.len());
         let (quality_offsets, scores) = self.quality_scores(rows)?;
         let base_offsets = self.base_offsets()?;
         self.with_bases(&columns.cigars, |packed| {
@@ -42,7 +42,7 @@ impl BlockReader {
             let (mut letters, mut bases) = (Vec::new(), Vec::new());
             let (mut name, mut tag_bytes) = (Vec::new(), Vec::new());
             let mut wanted = rows.iter().peekable();
-            for row in 0..self.rows() {
+            for row in 0..rows.ranges().last().map_or(0, |last| last.end) {
                 let is_wanted = wanted.next_if_eq(&row).is_some();
                 tag_bytes.clear();
                 tags.next_row(self, row, is_wanted.then_some(&mut tag_bytes))?;
@@ -63,6 +63,11 @@ impl BlockReader {
                     tags: &tag_bytes,
                     ..columns.record(row)
                 };
+                if ordinals.len() == first {
+                    // A vector that grows is copied.
+                    let bases = base_offsets.last().map_or(0, |end| *end as usize) / self.rows();
+                    records.reserve(rows.len() * (2 * bases + (name.len() + tag_bytes.len()).min(512) + 32));
+                }
                 records.push(&record);
                 ordinals.push(columns.ordinals.get(row).map_or(0, |ordinal| ordinal.cast_unsigned()));
             }
@@ -81,7 +86,7 @@ impl BlockReader {
         let mut tags = TagBytes::read(self)?;
         let (mut bytes, mut ends) = (Vec::new(), vec![0]);
         let mut wanted = rows.iter().peekable();
-        for row in 0..self.rows() {
+        for row in 0..rows.ranges().last().map_or(0, |last| last.end) {
             let is_wanted = wanted.next_if_eq(&row).is_some();
             tags.next_row(self, row, is_wanted.then_some(&mut bytes))?;
             if is_wanted {
@@ -191,43 +196,40 @@ impl TagBytes {
             let (Some(column), Some((values, next))) = (column, values) else {
                 return Err(reader.corrupt(Column::TagLists, "a list names no tag"));
             };
-            let value = values.get(*next);
-            let value = value
-                .ok_or_else(|| reader.corrupt(Column::Tag(column), "a tag has fewer values than rows"))?;
-            *next += 1;
-            if let Some(out) = out.as_deref_mut() {
-                out.extend_from_slice(&column.key.0);
-                put_value(column.kind, value, out);
+            let index = std::mem::replace(next, *next + 1);
+            if out.as_deref_mut().is_some_and(|out| put_tag(column, values, index, out).is_none()) {
+                return Err(reader.corrupt(Column::Tag(column), "a tag has fewer values than rows"));
             }
         }
         Ok(())
     }
 }
 
-/// Appends type and value as BAM stores them.
-fn put_value(kind: TagType, value: TagValue<'_>, out: &mut Vec<u8>) {
-    let put_number = |kind: u8, number: i64, out: &mut Vec<u8>| {
-        let end = out.len() + value_width(kind).unwrap_or(1);
-        out.extend_from_slice(&number.to_le_bytes());
+/// Appends a tag as BAM stores it; `None` if its column has no such value.
+#[inline(always)]
+fn put_tag(column: super::TagColumn, values: &TagValues, index: usize, out: &mut Vec<u8>) -> Option<()> {
+    let ([a, b], TagType::Single(kind) | TagType::Array(kind)) = (column.key.0, column.kind);
+    let put_word = |word: i64, before: usize, out: &mut Vec<u8>| {
+        let end = out.len() + before + value_width(kind).unwrap_or(1);
+        out.extend_from_slice(&word.to_le_bytes());
         out.truncate(end);
     };
-    match (kind, value) {
-        (TagType::Single(kind), TagValue::Text(text)) => {
-            out.push(kind);
-            out.extend_from_slice(text);
+    // `TagValues` are read by the type of their column.
+    match values {
+        TagValues::Numbers(numbers) => {
+            put_word(numbers.get(index)? << 24 | i64::from(u32::from_le_bytes([a, b, kind, 0])), 3, out)
+        }
+        TagValues::Texts(texts) if index < texts.rows() => {
+            out.extend_from_slice(&[a, b, kind]);
+            texts.put(index, out);
             out.push(0);
         }
-        (TagType::Single(kind), TagValue::Number(number)) => {
-            out.push(kind);
-            put_number(kind, number, out);
-        }
-        (TagType::Array(kind), TagValue::Array(elements)) => {
-            out.extend_from_slice(&[b'B', kind]);
+        _ => {
+            let TagValue::Array(elements) = values.get(index)? else { return None };
+            out.extend_from_slice(&[a, b, b'B', kind]);
             out.extend_from_slice(&(elements.len() as u32).to_le_bytes());
-            elements.iter().for_each(|&element| put_number(kind, element, out));
+            elements.iter().for_each(|element| put_word(*element, 0, out));
         }
-        // `TagValues` are read by the type of their column.
-        (TagType::Single(_), TagValue::Array(_))
-        | (TagType::Array(_), TagValue::Number(_) | TagValue::Text(_)) => {}
     }
+    Some(())
 }

@@ -59,6 +59,7 @@ impl RowRanges {
         rows
     }
 
+    #[inline]
     fn push(&mut self, range: Range<usize>) {
         self.selected += range.len();
         match self.ranges.last_mut() {
@@ -113,12 +114,15 @@ impl RowRanges {
     )]
     pub(crate) fn copy<T: Copy>(&self, values: &[T]) -> Vec<T> {
         assert_eq!(values.len(), self.total, "a column has a value for each row");
-        let mut selected = Vec::with_capacity(self.selected);
+        let mut selected = Vec::with_capacity(self.selected + 8);
         for range in &self.ranges {
-            match &values[range.clone()] {
-                [one] => selected.push(*one),
-                several => selected.extend_from_slice(several),
+            // The ranges that a filter leaves are mostly short, and of no length that a branch could predict.
+            let end = selected.len() + range.len();
+            match values[range.start..].first_chunk::<8>() {
+                Some(short) if range.len() <= 8 => selected.extend_from_slice(short),
+                _ => selected.extend_from_slice(&values[range.clone()]),
             }
+            selected.truncate(end);
         }
         selected
     }

@@ -2,11 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use genomdb_genome::alignment::tag::TagKey;
+
 use super::{Column, Field, NamedColumn, genotypes::GT};
 
 /// The columns that a builder encodes; by default all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Selection(Option<BTreeSet<Field>>);
+pub struct Selection {
+    fields: Option<BTreeSet<Field>>,
+    /// Whether every field of variants but GT is selected too.
+    has_all_fields: bool,
+}
 
 impl Selection {
     /// Whether a block of so many rows gets zones.
@@ -16,17 +22,54 @@ impl Selection {
 
     /// Selects the columns that reading `fields` takes.
     pub const fn of(fields: BTreeSet<Field>) -> Self {
-        Self(Some(fields))
+        Self { fields: Some(fields), has_all_fields: false }
+    }
+
+    /// Selects the fields of INFO and FORMAT, whatever their names; GT only if `has_genotypes`.
+    pub fn all_fields(has_genotypes: bool) -> Self {
+        Self {
+            fields: Some(BTreeSet::from_iter(has_genotypes.then_some(Field::Calls))),
+            has_all_fields: true,
+        }
+    }
+
+    /// Whether any field of INFO may be selected.
+    pub fn has_info(&self) -> bool {
+        self.has_all_fields
+            || self
+                .fields
+                .as_ref()
+                .is_none_or(|fields| fields.iter().any(|field| matches!(field, Field::Named(..))))
     }
 
     /// Tells whether the blocks are for one query, which reads them at once: packing them small is not worth its time.
-    pub(super) const fn is_for_one_query(&self) -> bool {
-        self.0.is_some()
+    pub const fn is_for_one_query(&self) -> bool {
+        self.fields.is_some()
+    }
+
+    /// Returns the keys of the selected tags, if these are so few that each is best sought in a record.
+    fn few_keys(&self) -> Option<Vec<TagKey>> {
+        let keys = self
+            .fields
+            .as_ref()?
+            .iter()
+            .filter_map(|field| if let Field::Tag(key) = field { Some(*key) } else { None });
+        Some(Vec::from_iter(keys)).filter(|keys| keys.len() <= 4)
+    }
+
+    /// Returns the keys of the only tags that a block needs, if these are few.
+    pub(super) fn few_tags(&self) -> Option<Vec<TagKey>> {
+        self.few_keys().filter(|_| !self.prefers_raw_tags())
+    }
+
+    /// Whether the tags are mostly read as BAM stores them, so that columns of them would not pay.
+    pub(super) fn prefers_raw_tags(&self) -> bool {
+        self.few_keys().is_some() && self.fields.iter().any(|fields| fields.contains(&Field::Tags))
     }
 
     /// Tells whether a column is selected.
     pub fn has(&self, column: Column) -> bool {
-        let Some(fields) = &self.0 else { return true };
+        let Some(fields) = &self.fields else { return true };
         match column {
             Column::Tag(_) => self.has(Column::TagLists),
             Column::Value(place) => fields.contains(&Field::Value(place)),
@@ -34,7 +77,7 @@ impl Selection {
                 let parts = Field::Named(name, None)..=Field::Named(name, Some(u16::MAX));
                 let is_counted =
                     name == GT && [Field::Alleles, Field::Calls].iter().any(|field| fields.contains(field));
-                is_counted || fields.range(parts).next().is_some()
+                is_counted || self.has_all_fields && name != GT || fields.range(parts).next().is_some()
             }
             fixed => fields.iter().any(|field| field.fixed_columns().contains(&fixed)),
         }

@@ -24,6 +24,9 @@ const LISTS_MAX: usize = 4_096;
 /// The most tags of a list; a longer one is stored as it is.
 pub(super) const LIST_LENGTH_MAX: usize = 1_024;
 
+/// The tags with a quality score for each base.
+const QUALITY_TAGS: [&[u8; 2]; 6] = [b"OQ", b"BD", b"BI", b"Q2", b"U2", b"CQ"];
+
 /// The tags of a block being built.
 #[derive(Debug, Default)]
 pub(super) struct Tags {
@@ -36,6 +39,8 @@ pub(super) struct Tags {
     seen: BTreeSet<(TagKey, TagType)>,
     current: Vec<(u16, Range<usize>)>,
     last: Option<u32>,
+    /// Whether the tags of all records stay as they are, and their types are not noted.
+    are_raw: bool,
 }
 
 /// The values of a tag, in row order.
@@ -57,8 +62,16 @@ impl Values {
 }
 
 impl Tags {
+    pub(super) fn new(are_raw: bool) -> Self {
+        Self { are_raw, ..Self::default() }
+    }
+
     /// Appends the tags of a record.
     pub(super) fn push(&mut self, bytes: &[u8]) {
+        if self.are_raw {
+            self.raw.push(bytes);
+            return self.rows.push(None);
+        }
         let mut current = std::mem::take(&mut self.current);
         let number = self.resolve(bytes, &mut current);
         match number {
@@ -147,7 +160,7 @@ impl Tags {
     pub(super) fn finish(
         &mut self,
         scratch: &mut Scratch,
-        level: i32,
+        (level, has_wide_codes): (i32, bool),
         mut page: impl FnMut(Column, Vec<u8>),
     ) {
         let mut out = Vec::new();
@@ -169,7 +182,10 @@ impl Tags {
                     integers::encode(numbers, Order::None, out);
                 }),
                 Values::Texts(strings) => page::write(&mut out, Encoding::Texts, strings.len(), |out| {
-                    texts::encode(strings, level, scratch, out);
+                    match has_wide_codes && QUALITY_TAGS.contains(&&column.key.0) {
+                        true => texts::encode_scores(strings, level, scratch, out),
+                        false => texts::encode(strings, level, scratch, out),
+                    }
                 }),
                 Values::Arrays { counts, elements } => {
                     page::write(&mut out, Encoding::Integers, counts.len(), |out| {
@@ -273,7 +289,7 @@ fn tag_at(bytes: &[u8]) -> Option<(TagAt, &[u8])> {
     let (&[a, b, kind], rest) = bytes.split_first_chunk::<3>()?;
     let (kind, value, end) = match kind {
         b'Z' | b'H' => {
-            let length = rest.iter().position(|&byte| byte == 0)?;
+            let length = genomdb_kernels::find(rest, 0)?;
             (TagType::Single(kind), 3..3 + length, 4 + length)
         }
         b'B' => {

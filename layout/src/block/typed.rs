@@ -3,9 +3,14 @@
 use std::sync::Arc;
 
 use arrow_array::{ArrayRef, BooleanArray, Float64Array, Int64Array, ListArray, StringArray, new_null_array};
+use arrow_array::{
+    ArrowPrimitiveType, PrimitiveArray,
+    types::{Float64Type, Int64Type},
+};
 use arrow_schema::{DataType, FieldRef};
 use genomdb_genome::variant::NO_VALUE;
 
+use super::field_page::{base_of, bases};
 use super::{
     BlockReader, Column, NamedColumn, RowRanges,
     decode::{Texts, arrow_offsets, nulls},
@@ -36,6 +41,7 @@ enum Value<'a> {
 }
 
 impl Value<'_> {
+    #[inline]
     fn integer(self) -> Option<i64> {
         match self {
             Self::Text(text) => std::str::from_utf8(text).ok()?.parse().ok(),
@@ -43,6 +49,7 @@ impl Value<'_> {
         }
     }
 
+    #[inline]
     fn float(self) -> Option<f64> {
         match self {
             Self::Text(text) => std::str::from_utf8(text).ok()?.parse().ok(),
@@ -51,6 +58,7 @@ impl Value<'_> {
     }
 
     /// Appends the value as a row of its own, NULL where it is missing.
+    #[inline]
     fn put(self, texts: &mut Texts) {
         let is_missing = match self {
             Self::Text(text) => text == b"." || text == NO_VALUE,
@@ -58,7 +66,7 @@ impl Value<'_> {
         };
         match self {
             _ if is_missing => {}
-            Self::Text(text) => texts.bytes.extend_from_slice(text),
+            Self::Text(text) => genomdb_kernels::append(text, &mut texts.bytes),
             Self::Number(number) => number.put(&mut texts.bytes),
         }
         texts.end_row(!is_missing);
@@ -88,7 +96,21 @@ impl Stored {
         }
     }
 
+    /// Returns an array for the texts of some rows.
+    fn room_for(&self, rows: &RowRanges) -> Texts {
+        Texts::with_capacity(
+            rows.len(),
+            match self {
+                Self::Texts(texts) => {
+                    rows.iter().map(|row| texts.get(row).len()).sum::<usize>().min(64 << 20)
+                }
+                Self::Decimals(_) => 12 * rows.len(),
+            },
+        )
+    }
+
     /// Returns the value of a row that has exactly one.
+    #[inline]
     fn only(&self, row: usize) -> Option<Value<'_>> {
         match self {
             Self::Texts(texts) => Some(texts.get(row)).filter(|text| !text.is_empty()).map(Value::Text),
@@ -102,15 +124,18 @@ impl Stored {
     fn each<'a>(&'a self, row: usize, take: impl FnMut(Value<'a>)) {
         match self {
             Self::Texts(texts) if texts.get(row).is_empty() => {}
-            Self::Texts(texts) => texts.get(row).split(|&byte| byte == b',').map(Value::Text).for_each(take),
+            Self::Texts(texts) => {
+                genomdb_kernels::split(texts.get(row), b',').map(Value::Text).for_each(take)
+            }
             Self::Decimals(numbers) => numbers.get(row).iter().copied().map(Value::Number).for_each(take),
         }
     }
 
     /// Appends the text of a row as it stood in the file.
+    #[inline(always)]
     fn put_text(&self, row: usize, out: &mut Vec<u8>) {
         match self {
-            Self::Texts(texts) => out.extend_from_slice(texts.get(row)),
+            Self::Texts(texts) => texts.put(row, out),
             Self::Decimals(numbers) => {
                 for (place, number) in numbers.get(row).iter().enumerate() {
                     if place > 0 {
@@ -131,7 +156,7 @@ impl BlockReader {
     /// If a piece is missing or damaged.
     pub fn texts(&self, column: Column, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         let Some(stored) = self.stored(column, rows)? else { return Ok(StringArray::new_null(rows.len())) };
-        let mut texts = Texts::with_capacity(rows.len(), rows.len() * 8);
+        let mut texts = stored.room_for(rows);
         for row in rows.iter() {
             let before = texts.bytes.len();
             stored.put_text(row, &mut texts.bytes);
@@ -159,13 +184,13 @@ impl BlockReader {
             return Ok(Arc::new(BooleanArray::from_iter(rows.iter().map(|row| Some(is_there(row))))));
         }
         let Some(stored) = stored else { return Ok(new_null_array(data_type, rows.len())) };
-        let only = || rows.iter().map(|row| stored.only(row));
+
         Ok(match data_type {
-            DataType::Int64 => Arc::new(only().map(|value| value?.integer()).collect::<Int64Array>()),
-            DataType::Float64 => Arc::new(only().map(|value| value?.float()).collect::<Float64Array>()),
+            DataType::Int64 => Arc::new(numbers::<Int64Type>(rows, |row| stored.only(row)?.integer())),
+            DataType::Float64 => Arc::new(numbers::<Float64Type>(rows, |row| stored.only(row)?.float())),
             DataType::List(item) => Arc::new(self.list(column, &stored, item, rows)?),
             _ => {
-                let mut texts = Texts::with_capacity(rows.len(), rows.len() * 8);
+                let mut texts = stored.room_for(rows);
                 for row in rows.iter() {
                     match &stored {
                         Stored::Texts(found) if found.get(row).is_empty() => texts.end_row(false),
@@ -196,7 +221,17 @@ impl BlockReader {
             if found != rows.total() {
                 return Err(cursor.corrupt("its row count differs from the block's"));
             }
-            Stored::decode(encoding, found, cursor)
+            match (encoding, column) {
+                (Encoding::Ranked, Column::Named(own)) if let Some((name, base)) = base_of(own.name) => {
+                    let numbers = match self.stored(Column::Named(NamedColumn { name, ..own }), rows)? {
+                        Some(Stored::Decimals(numbers)) => Some(numbers),
+                        _ => None,
+                    };
+                    crate::page::ranked::decode(cursor, (base, &bases(numbers.as_ref(), found)))
+                        .map(Stored::Decimals)
+                }
+                _ => Stored::decode(encoding, found, cursor),
+            }
         })
     }
 
@@ -213,7 +248,7 @@ impl BlockReader {
         let mut ends = Vec::with_capacity(rows.len() + 1);
         ends.push(0);
         let (mut integers, mut floats) = (Vec::new(), Vec::new());
-        let mut texts = Texts::with_capacity(rows.len(), rows.len() * 8);
+        let mut texts = stored.room_for(rows);
         let mut count = 0;
         for row in rows.iter() {
             if is_missing(row) {
@@ -241,4 +276,18 @@ impl BlockReader {
         ListArray::try_new(Arc::clone(item), offsets, values, nulls(valid.into_iter()))
             .map_err(|error| self.corrupt(column, error))
     }
+}
+
+/// Returns the `value` of each row.
+fn numbers<T: ArrowPrimitiveType>(
+    rows: &RowRanges,
+    value: impl Fn(usize) -> Option<T::Native>,
+) -> PrimitiveArray<T> {
+    let (mut values, mut valid) = (Vec::with_capacity(rows.len()), Vec::with_capacity(rows.len()));
+    rows.iter().map(value).for_each(|value| {
+        values.push(value.unwrap_or_default());
+        valid.push(value.is_some());
+    });
+    let valid = arrow_buffer::BooleanBuffer::collect_bool(valid.len(), |row| valid.get(row) == Some(&true));
+    PrimitiveArray::new(values.into(), (valid.count_set_bits() < valid.len()).then(|| valid.into()))
 }

@@ -162,6 +162,16 @@ impl IndexRoot {
 
     /// Returns the stored bytes; [`crate::block::cut`] makes values of them.
     pub fn to_bytes(&self) -> Vec<u8> {
+        envelope::seal_released(&self.payload())
+    }
+
+    /// Returns the stored bytes for blocks that may have the encodings of layout 15, so that earlier releases refuse the
+    /// source by its version, and do not take it for damaged.
+    pub fn to_bytes_of_layout_15(&self) -> Vec<u8> {
+        envelope::seal_as(15, &self.payload())
+    }
+
+    fn payload(&self) -> Vec<u8> {
         let mut out = Vec::new();
         put_varint(&mut out, self.lines.len() as u64);
         for line in &self.lines {
@@ -177,7 +187,7 @@ impl IndexRoot {
             put_varint(&mut out, line.flag_and.into());
             put_varint(&mut out, line.flag_or.into());
         }
-        envelope::seal_released(&out)
+        out
     }
 
     /// Reads a root back.

@@ -11,6 +11,7 @@ mod encode;
 pub(crate) use encode::BaseRows;
 
 use genomdb_genome::alignment::{Cigar, CigarKind};
+use genomdb_kernels::append_range;
 
 use super::{COLUMN_BYTES_MAX, blob, integers, texts::StringRows};
 use crate::{LayoutError, cursor::Cursor};
@@ -78,6 +79,7 @@ impl Window {
 }
 
 /// Walks over the bases of SEQ: those on the reference with their offset from the start, the others without.
+#[inline]
 fn walk(cigar: Cigar<'_>, mut visit: impl FnMut(Option<u64>, usize)) {
     let mut offset = 0_u64;
     for operation in cigar.operations() {
@@ -109,7 +111,7 @@ pub(crate) struct Bases<'a> {
     alignments: Alignments<'a>,
     /// The consensus, as letters.
     consensus: Vec<u8>,
-    /// Two bits of each base that is not predicted.
+    /// The letters of the bases that are not predicted.
     literals: Vec<u8>,
     rows: Vec<Row>,
     gaps: Vec<u32>,
@@ -125,6 +127,7 @@ struct Row {
     literal: u64,
     first_difference: usize,
     differences: usize,
+    has_runs: bool,
 }
 
 /// A run of one code that is none of A, C, G and T.
@@ -155,15 +158,21 @@ impl<'a> Bases<'a> {
         }
         let gaps: Vec<u32> = integers::decode(cursor, total as usize)?;
         let changes: Vec<u8> = integers::decode(cursor, total as usize)?;
-        let (rows, literal_count) = place_rows(cursor, window, alignments, &counts)?;
+        let (rows, literal_count) = place_rows(cursor, window, alignments, &counts, &runs)?;
         check_differences(cursor, alignments, &rows, &gaps)?;
         let literals = blob::decode(cursor, literal_count.div_ceil(4) as usize)?;
         if literals.len() as u64 != literal_count.div_ceil(4) {
             return Err(cursor.corrupt("its bases differ from their count"));
         }
-        let mut letters = Vec::with_capacity(consensus.len() * 4);
-        unpack(&consensus, 0, window.length as usize, &mut letters);
-        Ok(Self { alignments, consensus: letters, literals, rows, gaps, changes, runs })
+        Ok(Self {
+            alignments,
+            consensus: unpack(&consensus),
+            literals: unpack(&literals),
+            rows,
+            gaps,
+            changes,
+            runs,
+        })
     }
 
     /// Appends the letters of a row.
@@ -176,7 +185,7 @@ impl<'a> Bases<'a> {
         let from = out.len();
         let mut literal = places.literal as usize;
         match places.place {
-            None => unpack(&self.literals, literal, (end - start) as usize, out),
+            None => append_range(&self.literals, literal..literal + (end - start) as usize, out),
             Some(place) => {
                 walk(Cigar::from_bytes(self.alignments.cigars.get(row)), |offset, length| match offset {
                     Some(offset) => {
@@ -185,22 +194,26 @@ impl<'a> Bases<'a> {
                         out.extend_from_slice(self.consensus.get(first..first + length).unwrap_or_default());
                     }
                     None => {
-                        unpack(&self.literals, literal, length, out);
+                        append_range(&self.literals, literal..literal + length, out);
                         literal += length;
                     }
                 })
             }
         }
         let (_, bases) = out.split_at_mut(from);
-        self.change(places, bases);
-        self.put_runs(start, end, bases);
+        if places.differences > 0 {
+            self.change(places, bases);
+        }
+        if places.has_runs {
+            self.put_runs(start, end, bases);
+        }
     }
 
     /// Appends the 4-bit codes of a row, two a byte.
     pub(crate) fn codes(&self, row: usize, letters: &mut Vec<u8>, out: &mut Vec<u8>) {
         letters.clear();
         self.letters(row, letters);
-        pack_letters(letters, out);
+        genomdb_kernels::pack_bases(letters, out);
     }
 
     fn change(&self, row: &Row, bases: &mut [u8]) {
@@ -250,6 +263,7 @@ fn place_rows(
     window: Window,
     alignments: Alignments<'_>,
     counts: &[u32],
+    mut runs: &[Run],
 ) -> Result<(Vec<Row>, u64), LayoutError> {
     let lengths = |number| Lengths::of(Cigar::from_bytes(alignments.cigars.string(number)));
     let known: Vec<Lengths> = (0..alignments.cigars.distinct()).map(lengths).collect();
@@ -264,7 +278,19 @@ fn place_rows(
         if count > 0 && place.is_none() {
             return Err(cursor.corrupt("a row without a prediction differs from it"));
         }
-        rows.push(Row { place, literal, first_difference: difference, differences: count as usize });
+        while let [first, rest @ ..] = runs
+            && first.end <= from
+        {
+            runs = rest;
+        }
+        let has_runs = runs.first().is_some_and(|run| run.start < to);
+        rows.push(Row {
+            place,
+            literal,
+            first_difference: difference,
+            differences: count as usize,
+            has_runs,
+        });
         literal += if place.is_some() { lengths.inserted } else { to - from };
         difference += count as usize;
     }
@@ -277,46 +303,20 @@ fn check_differences(
     rows: &[Row],
     gaps: &[u32],
 ) -> Result<(), LayoutError> {
-    for (row, &[from, to]) in rows.iter().zip(alignments.base_offsets.array_windows::<2>()) {
+    for (row, &[from, to]) in
+        rows.iter().zip(alignments.base_offsets.array_windows::<2>()).filter(|(row, _)| row.differences > 0)
+    {
         let range = row.first_difference..row.first_difference + row.differences;
         let last: u64 = gaps.get(range).into_iter().flatten().map(|&gap| u64::from(gap)).sum();
-        if row.differences > 0 && last >= to - from {
+        if last >= to - from {
             return Err(cursor.corrupt("a difference is past the end of its row"));
         }
     }
     Ok(())
 }
 
-/// Appends the letters of `count` bases of two bits, from base `start` on.
-fn unpack(packed: &[u8], start: usize, count: usize, out: &mut Vec<u8>) {
-    let (from, skip) = (out.len(), start % 4);
-    let bytes = packed.get(start / 4..).unwrap_or_default();
+/// Returns the letters of bases of two bits.
+fn unpack(packed: &[u8]) -> Vec<u8> {
     #[expect(clippy::indexing_slicing, reason = "a byte indexes a table of 256")]
-    for &byte in bytes.iter().take((skip + count).div_ceil(4)) {
-        out.extend_from_slice(&FOUR_LETTERS[usize::from(byte)]);
-    }
-    if skip > 0 {
-        out.drain(from..(from + skip).min(out.len()));
-    }
-    out.truncate(from + count);
-}
-
-/// The 4-bit code of each letter of SEQ; N's for a byte that is none.
-#[expect(clippy::indexing_slicing, reason = "the compiler runs it")]
-const CODE_OF: [u8; 256] = {
-    let mut table = [15; 256];
-    let mut code = 0;
-    while code < 16 {
-        table[LETTERS[code] as usize] = code as u8;
-        code += 1;
-    }
-    table
-};
-
-/// Appends letters of SEQ as 4-bit codes, two a byte, the unused last nibble 0.
-#[expect(clippy::indexing_slicing, reason = "a byte indexes a table of 256")]
-pub(crate) fn pack_letters(letters: &[u8], out: &mut Vec<u8>) {
-    let (pairs, last) = letters.as_chunks::<2>();
-    out.extend(pairs.iter().map(|&[a, b]| CODE_OF[usize::from(a)] << 4 | CODE_OF[usize::from(b)]));
-    out.extend(last.iter().map(|&letter| CODE_OF[usize::from(letter)] << 4));
+    Vec::from_iter(packed.iter().map(|byte| FOUR_LETTERS[usize::from(*byte)])).into_flattened()
 }

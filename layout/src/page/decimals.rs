@@ -1,6 +1,6 @@
 //! Texts that are numbers or lists of them, as `0.25` or `12,.,7`: stored as digits, and read as the same texts.
 
-use std::io::Write as _;
+use genomdb_genome::{put_decimal, put_integer};
 
 use super::{
     integers::{self, Order},
@@ -15,24 +15,30 @@ pub(crate) struct Decimal {
     style: u8,
     /// All digits, with the sign.
     digits: i64,
-    exponent: i64,
+    exponent: i16,
 }
 
 /// The most digits of a number, which fit an `i64`.
 const DIGITS_MAX: usize = 18;
 /// The largest exponent, which has three digits.
-const EXPONENT_MAX: u64 = 999;
+const EXPONENT_MAX: u16 = 999;
 /// Added to the style of a number with an exponent.
 const EXPONENT: u8 = 32;
 /// The style of a dot, which stands for a value that is missing.
 const MISSING: u8 = u8::MAX;
 
 impl Decimal {
+    pub(crate) const DOT: Self = Self { style: MISSING, digits: 0, exponent: 0 };
+
+    pub(crate) const fn of(digits: i64) -> Self {
+        Self { style: 0, digits, exponent: 0 }
+    }
+
     /// Reads a number; `None` if it would not be written in the same way again.
     #[inline]
     pub(crate) fn parse(text: &[u8]) -> Option<Self> {
         if text == b"." {
-            return Some(Self { style: MISSING, digits: 0, exponent: 0 });
+            return Some(Self::DOT);
         }
         let unsigned = text.strip_prefix(b"-");
         let (is_negative, text) = (unsigned.is_some(), unsigned.unwrap_or(text));
@@ -70,16 +76,19 @@ impl Decimal {
         self.style % EXPONENT
     }
 
+    #[inline]
     pub(crate) fn is_missing(self) -> bool {
         self.style == MISSING
     }
 
     /// Returns the number if it was written without point and exponent.
+    #[inline]
     pub(crate) fn whole(self) -> Option<i64> {
         (self.style == 0).then_some(self.digits)
     }
 
     /// Returns the number that is nearest to what was written.
+    #[inline]
     pub(crate) fn float(self) -> Option<f64> {
         /// Every whole number up to here is an `f64`.
         const EXACT_MAX: u64 = 1 << 53;
@@ -91,7 +100,7 @@ impl Decimal {
         if self.is_missing() {
             return None;
         }
-        let power = self.exponent - i64::from(self.decimals());
+        let power = self.exponent - i16::from(self.decimals());
         let exact = POWERS.get(power.unsigned_abs() as usize);
         match exact.filter(|_| self.digits.unsigned_abs() <= EXACT_MAX) {
             // One operation on two exact numbers is rounded once.
@@ -106,36 +115,42 @@ impl Decimal {
     }
 
     /// Appends the number as it was written.
+    #[inline(always)]
     pub(crate) fn put(self, out: &mut Vec<u8>) {
-        if self.is_missing() {
-            return out.push(b'.');
+        match self.style {
+            0 => put_integer(self.digits, out),
+            MISSING => out.push(b'.'),
+            _ => self.put_fraction(out),
         }
+    }
+
+    fn put_fraction(self, out: &mut Vec<u8>) {
+        let (digits, unit) = (self.digits.unsigned_abs(), 10_u64.pow(self.decimals().into()));
         if self.digits < 0 {
             out.push(b'-');
         }
-        let decimals = usize::from(self.decimals());
-        let (start, mut rest, mut count) = (out.len(), self.digits.unsigned_abs(), 0);
-        while rest > 0 || count <= decimals {
-            if count == decimals && count > 0 {
-                out.push(b'.');
-            }
-            out.push(b'0' + (rest % 10) as u8);
-            (rest, count) = (rest / 10, count + 1);
+        put_decimal(digits / unit, out);
+        if unit > 1 {
+            // The leading 1 keeps the zeros after the point, and becomes the point.
+            let point = out.len();
+            put_decimal(unit + digits % unit, out);
+            out.get_mut(point).into_iter().for_each(|byte| *byte = b'.');
         }
-        out.split_at_mut(start).1.reverse();
         if self.has_exponent() {
-            // Writing to a vector cannot fail.
-            let _ = write!(out, "e{}{:02}", if self.exponent < 0 { '-' } else { '+' }, self.exponent.abs());
+            out.extend_from_slice(if self.exponent < 0 { b"e-" } else { b"e+" });
+            out.extend((self.exponent.abs() < 10).then_some(b'0'));
+            put_decimal(self.exponent.unsigned_abs().into(), out);
         }
     }
 }
 
 /// Reads `-05` and `+100`, as most programs write exponents.
-fn parse_exponent(text: &[u8]) -> Option<i64> {
+fn parse_exponent(text: &[u8]) -> Option<i16> {
     let (sign, digits) = text.split_first()?;
     let is_canonical =
         matches!(digits, [_, _] | [b'1'..=b'9', _, _]) && digits.iter().all(u8::is_ascii_digit);
-    let exponent: i64 = std::str::from_utf8(digits).ok().filter(|_| is_canonical)?.parse().ok()?;
+    let exponent =
+        is_canonical.then(|| digits.iter().fold(0, |number, digit| 10 * number + i16::from(digit - b'0')))?;
     match sign {
         b'+' => Some(exponent),
         b'-' if exponent > 0 => Some(-exponent),
@@ -143,38 +158,73 @@ fn parse_exponent(text: &[u8]) -> Option<i64> {
     }
 }
 
-/// Appends texts if all of them are lists of numbers; otherwise appends nothing and returns `None`.
-///
-/// Returns the numbers, and whether there is a list of several.
-pub(crate) fn encode(strings: &Strings, out: &mut Vec<u8>) -> Option<(Vec<Decimal>, bool)> {
-    let (mut counts, mut numbers) = (Vec::with_capacity(strings.len()), Vec::with_capacity(strings.len()));
-    for text in strings.iter() {
-        let before = numbers.len();
-        if !text.is_empty() {
-            for number in text.split(|&byte| byte == b',') {
-                numbers.push(Decimal::parse(number)?);
-            }
-        }
-        counts.push((numbers.len() - before) as i64);
+/// Reads the whole number of up to seven digits at the start of `bytes`, without a branch for each; returns its length too.
+#[inline(always)]
+fn short_integer(bytes: &[u8], length_max: usize) -> Option<(i64, usize)> {
+    const ONES: u64 = 0x0101_0101_0101_0101;
+    let word = u64::from_le_bytes(*bytes.first_chunk()?) ^ (u64::from(b'0') * ONES);
+    let length = ((word.wrapping_add(0x76 * ONES) | word) & (0x80 * ONES)).trailing_zeros() as usize / 8;
+    let length = length.min(length_max);
+    if !(1..8).contains(&length) || (length > 1) & (word as u8 == 0) {
+        return None;
     }
-    let column = |of: fn(&Decimal) -> i64| numbers.iter().map(of).collect::<Vec<_>>();
-    let exponents = numbers.iter().filter(|number| number.has_exponent()).map(|number| number.exponent);
-    integers::encode(&counts, Order::None, out);
-    integers::encode(&column(|number| number.style.into()), Order::None, out);
-    integers::encode(&column(|number| number.digits), Order::None, out);
-    integers::encode(&exponents.collect::<Vec<_>>(), Order::None, out);
-    Some((numbers, counts.iter().any(|&count| count > 1)))
+    let twos = ((word << (64 - 8 * length)).wrapping_mul(2561) >> 8) & 0x00ff_00ff_00ff_00ff;
+    let fours = (twos.wrapping_mul(6_553_601) >> 16) & 0x0000_ffff_0000_ffff;
+    Some(((fours.wrapping_mul(42_949_672_960_001) >> 32) as i64, length))
 }
 
-/// Lists of numbers read back.
+/// A list of numbers for each row.
 #[derive(Debug)]
 pub(crate) struct DecimalRows {
-    numbers: Vec<Decimal>,
+    pub(crate) numbers: Vec<Decimal>,
     /// The end of the list of each row, after a leading 0; `None` where each row has one number.
-    bounds: Option<Vec<usize>>,
+    pub(super) bounds: Option<Vec<usize>>,
 }
 
 impl DecimalRows {
+    /// Reads texts, if all of them are lists of numbers.
+    pub(crate) fn parse(strings: &Strings) -> Option<Self> {
+        let (mut numbers, mut bounds) =
+            (Vec::with_capacity(strings.len()), Vec::with_capacity(strings.len() + 1));
+        bounds.push(0);
+        let mut next = 0;
+        for &end in &strings.ends {
+            let mut has_more = next < end;
+            while has_more {
+                let (rest, left) = (strings.bytes.get(next..)?, end - next);
+                let (number, length) = match short_integer(rest, left) {
+                    Some((number, length)) if (length == left) | (rest.get(length) == Some(&b',')) => {
+                        (Decimal::of(number), length)
+                    }
+                    _ => {
+                        let text = rest.get(..left)?.split(|byte| *byte == b',').next()?;
+                        (Decimal::parse(text)?, text.len())
+                    }
+                };
+                numbers.push(number);
+                (has_more, next) = (length < left, next + length + 1);
+            }
+            next = end;
+            bounds.push(numbers.len());
+        }
+        Some(Self { numbers, bounds: Some(bounds) })
+    }
+
+    /// Iterates over the lists.
+    pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = &[Decimal]> {
+        (0..self.bounds.as_ref().map_or(self.numbers.len(), |bounds| bounds.len() - 1))
+            .map(|row| self.get(row))
+    }
+
+    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+        let numbers = || self.numbers.iter();
+        let mut put = |values: Vec<i64>| integers::encode(&values, Order::None, out);
+        put(self.iter().map(|list| list.len() as i64).collect());
+        put(numbers().map(|number| number.style.into()).collect());
+        put(numbers().map(|number| number.digits).collect());
+        put(numbers().filter(|number| number.has_exponent()).map(|number| number.exponent.into()).collect());
+    }
+
     pub(crate) fn decode(cursor: &mut Cursor<'_>, rows: usize) -> Result<Self, LayoutError> {
         let counts: Vec<u32> = integers::decode(cursor, rows)?;
         let total = cursor.elements(counts.iter().map(|&count| u64::from(count)).sum())?;
@@ -182,14 +232,16 @@ impl DecimalRows {
         let digits: Vec<i64> = integers::decode(cursor, total)?;
         let number = |(&style, &digits)| Decimal { style, digits, exponent: 0 };
         let mut numbers: Vec<Decimal> = styles.iter().zip(&digits).map(number).collect();
-        let with_exponent = numbers.iter().filter(|number| number.has_exponent()).count();
-        let exponents: Vec<i64> = integers::decode(cursor, with_exponent)?;
-        let places = numbers.iter_mut().filter(|number| number.has_exponent());
+        let has_fractions = styles.iter().fold(false, |any, style| any | !matches!(*style, 0 | MISSING));
+        let fractions = if has_fractions { &mut numbers[..] } else { &mut [] };
+        let exponents: Vec<i16> =
+            integers::decode(cursor, fractions.iter().filter(|number| number.has_exponent()).count())?;
+        let places = fractions.iter_mut().filter(|number| number.has_exponent());
         places.zip(exponents).for_each(|(number, exponent)| number.exponent = exponent);
         let is_possible = |number: &Decimal| {
             usize::from(number.decimals()) < DIGITS_MAX && number.exponent.unsigned_abs() <= EXPONENT_MAX
         };
-        if !numbers.iter().all(|number| number.is_missing() || is_possible(number)) {
+        if !fractions.iter().all(|number| number.is_missing() || is_possible(number)) {
             return Err(cursor.corrupt("a number has too many digits"));
         }
         let bounds = counts.iter().any(|&count| count != 1).then(|| {
@@ -204,6 +256,7 @@ impl DecimalRows {
     }
 
     /// Returns the numbers of a row.
+    #[inline]
     pub(crate) fn get(&self, row: usize) -> &[Decimal] {
         let (start, end) = match &self.bounds {
             None => (row, row + 1),
@@ -224,9 +277,8 @@ mod tests {
     fn encoded(texts: &[&str]) -> Option<Vec<u8>> {
         let (mut strings, mut out) = (Strings::default(), Vec::new());
         texts.iter().for_each(|text| strings.push(text.as_bytes()));
-        let found = encode(&strings, &mut out);
-        assert!(found.is_some() || out.is_empty());
-        found.map(|_| out)
+        DecimalRows::parse(&strings)?.encode(&mut out);
+        Some(out)
     }
 
     fn check(texts: &[&str]) {

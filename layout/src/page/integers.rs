@@ -17,6 +17,8 @@ const PCO_16: u8 = 4;
 const PCO_32: u8 = 5;
 const PCO_64: u8 = 6;
 const PALETTE: u8 = 7;
+/// Eight bytes for each value; only in blocks that are never stored.
+const WORDS: u8 = 8;
 
 /// The fewest values for `pco`: below, a varint for each is smaller than `pco`'s tables.
 const PCO_FROM: usize = 24;
@@ -55,7 +57,11 @@ pub(crate) fn encode(values: &[i64], order: Order, out: &mut Vec<u8>) {
         }
         return;
     }
-    if values.len() < PCO_FROM || super::Uncompressed::is_wanted() {
+    if super::Uncompressed::is_wanted() {
+        out.push(WORDS);
+        return out.extend(values.iter().flat_map(|value| value.to_le_bytes()));
+    }
+    if values.len() < PCO_FROM {
         return encode_fast(values, out);
     }
     let (min, max) =
@@ -143,7 +149,7 @@ macro_rules! whole {
     )*};
 }
 
-whole!(u8: u8::MAX as i64, u16: u16::MAX as i64, u32: u32::MAX as i64, u64: i64::MAX, i64: i64::MAX);
+whole!(i16: i16::MAX as i64, u8: u8::MAX as i64, u16: u16::MAX as i64, u32: u32::MAX as i64, u64: i64::MAX, i64: i64::MAX);
 
 /// Reads `count` values, each of which must fit `T`.
 pub(crate) fn decode<T: Whole>(cursor: &mut Cursor<'_>, count: usize) -> Result<Vec<T>, LayoutError> {
@@ -175,7 +181,10 @@ fn decode_plain<T: Whole>(cursor: &mut Cursor<'_>, count: usize) -> Result<Vec<T
             }
             Ok((0..count).map(|index| T::cast(first + step * index as i64)).collect())
         }
-        Stored::Signed(values) => values.into_iter().map(fit).collect(),
+        Stored::Signed(values) if values.iter().fold(true, |all, value| all & fits(*value)) => {
+            Ok(values.into_iter().map(T::cast).collect())
+        }
+        Stored::Signed(_) => Err(cursor.corrupt("a number is out of range")),
         Stored::Above16(min, values) => lift(cursor, min, values, i64::from),
         Stored::Above32(min, values) => lift(cursor, min, values, i64::from),
         Stored::Above64(min, values) => {
@@ -216,6 +225,15 @@ fn read(cursor: &mut Cursor<'_>, count: usize) -> Result<Stored, LayoutError> {
             }
             Stored::Signed(values)
         }
+        WORDS => Stored::Signed(
+            cursor
+                .take(count.saturating_mul(8))?
+                .as_chunks()
+                .0
+                .iter()
+                .map(|word| i64::from_le_bytes(*word))
+                .collect(),
+        ),
         PCO_16 => Stored::Above16(cursor.signed()?, read_pco(cursor, count)?),
         PCO_32 => Stored::Above32(cursor.signed()?, read_pco(cursor, count)?),
         PCO_64 => Stored::Above64(cursor.signed()?, read_pco(cursor, count)?),

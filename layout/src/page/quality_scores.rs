@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use super::rans::wide;
 use super::{
     blob,
     rans::{Decoder, Encoder, Frequencies, Shape, groups},
@@ -17,6 +18,9 @@ use crate::{
 const BLOB: u8 = 0;
 const RANS: u8 = 1;
 const GROUPS: u8 = 2;
+const WIDE: u8 = 3;
+/// The most distinct scores of binned qualities, for which longer contexts pay more than the cycle.
+const BINS_MAX: usize = 4;
 /// The scores of a chunk: small chunks cost bytes, large ones cost time where few rows are read.
 const CHUNK: usize = 1 << 16;
 /// The fewest scores for rANS: below, the frequencies cost more than they save.
@@ -41,6 +45,32 @@ pub(crate) fn encode(scores: &[u8], has_groups: bool, out: &mut Vec<u8>) {
     match grouped.then(|| groups::Encoder::new(scores, CHUNK, &numbers)).flatten() {
         Some(encoder) => put_chunks(GROUPS, &alphabet, encoder.table(), encoder.chunks(CHUNK), out),
         None => encode_rans(scores, &alphabet, &numbers, shape, out),
+    }
+}
+
+/// Appends the scores of reads in the order of their cycles; returns false if they are better left to [`encode`].
+pub(crate) fn encode_reads(scores: &[u8], offsets: &[u64], flags: &[i64], out: &mut Vec<u8>) -> bool {
+    if scores.get(..wide::SCORES_MIN).is_none_or(|first| number(first).iter().flatten().count() <= BINS_MAX) {
+        return false;
+    }
+    let mut scores = scores.to_vec();
+    reverse_reads(&mut scores, offsets, flags);
+    let Some(code) = wide::encode(&scores, offsets) else { return false };
+    out.push(WIDE);
+    out.extend(code);
+    true
+}
+
+/// Reverses the scores of the reads on the reverse strand.
+fn reverse_reads(scores: &mut [u8], offsets: &[u64], flags: &[i64]) {
+    for (word, flags) in flags.chunks(64).enumerate() {
+        // A branch on the strand of each read could not be predicted.
+        let reversed = flags.iter().rev().fold(0, |bits, flag| bits << 1 | u64::from(flag & 0x10 != 0));
+        genomdb_genome::variant::each_bit(word, reversed, |row| {
+            if let Some(&[start, end]) = offsets.get(row..row + 2) {
+                genomdb_kernels::reverse(scores.get_mut(start as usize..end as usize).unwrap_or_default());
+            }
+        });
     }
 }
 
@@ -100,6 +130,22 @@ pub(crate) struct QualityScores {
 }
 
 impl QualityScores {
+    /// As [`QualityScores::decode`], also for what [`encode_reads`] wrote.
+    pub(crate) fn decode_reads(
+        cursor: &mut Cursor<'_>,
+        offsets: &[u64],
+        flags: impl FnOnce() -> Result<Vec<i64>, LayoutError>,
+        wanted: impl Iterator<Item = Range<usize>>,
+    ) -> Result<Self, LayoutError> {
+        if cursor.clone().u8()? != WIDE {
+            return Self::decode(cursor, offsets.last().map_or(0, |end| *end as usize), wanted);
+        }
+        cursor.u8()?;
+        let mut scores = wide::decode(cursor, offsets, wanted)?;
+        reverse_reads(&mut scores, offsets, &flags()?);
+        Ok(Self { scores })
+    }
+
     /// Reads `count` scores: those of the `wanted` ranges, which ascend, and the others of their chunks.
     pub(crate) fn decode(
         cursor: &mut Cursor<'_>,

@@ -6,6 +6,7 @@
 
 mod few;
 pub(crate) mod groups;
+pub(crate) mod wide;
 
 use std::hint::select_unpredictable;
 
@@ -155,7 +156,7 @@ impl Encoder {
         for parts in frequencies.parts.chunks(1 << shape.bits) {
             let mut start = 0;
             for &part in parts {
-                steps.push(step(u32::from(part), start));
+                steps.push(step(u32::from(part), start, PRECISION));
                 start += u32::from(part);
             }
         }
@@ -173,21 +174,21 @@ impl Encoder {
                 place as u16
             }));
         }
-        put_chunk(&self.steps, &self.places, &mut self.words, out);
+        put_chunk::<LANES>(&self.steps, &self.places, &mut self.words, out);
     }
 }
 
 /// Appends the states and then the words of a chunk, given the place of each symbol's step; `words` is a buffer.
 #[expect(
     clippy::indexing_slicing,
-    reason = "a lane is below LANES, steps cover every place, and a symbol gives at most one word"
+    reason = "a lane is below N, steps cover every place, and a symbol gives at most one word"
 )]
-fn put_chunk(steps: &[Step], places: &[u16], words: &mut Vec<u16>, out: &mut Vec<u8>) {
-    let (length, mut states, mut count) = (places.len().div_ceil(LANES), [STATE_MIN; LANES], 0);
+fn put_chunk<const N: usize>(steps: &[Step], places: &[u16], words: &mut Vec<u16>, out: &mut Vec<u8>) {
+    let (length, mut states, mut count) = (places.len().div_ceil(N), [STATE_MIN; N], 0);
     words.resize(places.len(), 0);
     let words = words.as_mut_slice();
     for index in (0..length).rev() {
-        for lane in (0..LANES).rev() {
+        for lane in (0..N).rev() {
             // Only the last lanes may be short.
             let Some(&place) = places.get(lane * length + index) else {
                 continue;
@@ -225,23 +226,24 @@ fn read_chunk(
     }
 }
 
-/// Prepares `state / part * TOTAL + state % part + start` without a division.
-fn step(part: u32, start: u32) -> Step {
-    let limit = (STATE_MIN >> PRECISION << 16) * part;
+/// Prepares `state / part * total + state % part + start` without a division.
+fn step(part: u32, start: u32, precision: u32) -> Step {
+    let total = 1 << precision;
+    let limit = (STATE_MIN >> precision << 16) * part;
     if part < 2 {
-        // state * TOTAL + start, as: state - 1 is the high half of state * (2^32 - 1).
+        // state * total + start, as: state - 1 is the high half of state * (2^32 - 1).
         return Step {
             limit,
             reciprocal: u32::MAX,
             shift: 0,
-            bias: start + TOTAL - 1,
-            complement: TOTAL - 1,
+            bias: start + total - 1,
+            complement: total - 1,
         };
     }
     // Exact for states below 2^31: Alverson, "Integer division using reciprocals", 1991.
     let shift = u32::BITS - (part - 1).leading_zeros();
     let reciprocal = ((1_u64 << (shift + 31)).div_ceil(u64::from(part))) as u32;
-    Step { limit, reciprocal, shift: shift - 1, bias: start, complement: TOTAL - part }
+    Step { limit, reciprocal, shift: shift - 1, bias: start, complement: total - part }
 }
 
 /// Decodes chunks with one set of frequencies.

@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
+use genomdb_kernels::{append, append_range};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::rans::wide;
 use super::{
     COLUMN_BYTES_MAX, blob,
     integers::{self, Order},
@@ -13,6 +15,10 @@ use crate::{LayoutError, cursor::Cursor, cursor::put_varint};
 const PLAIN: u8 = 0;
 const DICTIONARY: u8 = 1;
 const SPARSE: u8 = 2;
+const SCORES: u8 = 3;
+
+/// Bytes after a dictionary, with which [`append_range`] copies its last strings as fast as the others.
+pub(crate) const PADDING: [u8; 32] = [0; 32];
 
 /// A column of byte strings being collected.
 #[derive(Clone, Debug, Default)]
@@ -22,15 +28,13 @@ pub(crate) struct Strings {
 }
 
 impl Strings {
+    #[inline]
     pub(crate) fn push(&mut self, bytes: &[u8]) {
-        match bytes {
-            // Most genotypes have three bytes, which are copied without a call.
-            [first, second, third] => self.bytes.extend_from_slice(&[*first, *second, *third]),
-            _ => self.bytes.extend_from_slice(bytes),
-        }
+        append(bytes, &mut self.bytes);
         self.ends.push(self.bytes.len());
     }
 
+    #[inline]
     pub(crate) fn len(&self) -> usize {
         self.ends.len()
     }
@@ -112,6 +116,17 @@ pub(crate) fn encode(strings: &Strings, level: i32, scratch: &mut Scratch, out: 
     }
 }
 
+/// Appends byte strings that are quality scores.
+pub(crate) fn encode_scores(strings: &Strings, level: i32, scratch: &mut Scratch, out: &mut Vec<u8>) {
+    let offsets = Vec::from_iter([0].iter().chain(&strings.ends).map(|end| *end as u64));
+    let Some(code) = wide::encode(&strings.bytes, &offsets) else {
+        return encode(strings, level, scratch, out);
+    };
+    out.push(SCORES);
+    integers::encode(&Vec::from_iter(strings.iter().map(|text| text.len() as i64)), Order::None, out);
+    out.extend(code);
+}
+
 /// Appends byte strings as [`encode`] does, but if most rows have the same one, only the others are stored.
 pub(crate) fn encode_sparse(strings: &Strings, level: i32, scratch: &mut Scratch, out: &mut Vec<u8>) {
     if !number_rows(strings, scratch) {
@@ -149,8 +164,9 @@ fn put_dictionary(strings: &Strings, level: i32, scratch: &Scratch, out: &mut Ve
     put_varint(out, ranges.len() as u64);
     let lengths: Vec<i64> = ranges.iter().map(|range| range.len() as i64).collect();
     integers::encode(&lengths, Order::None, out);
-    let entries = ranges.iter().flat_map(|range| strings.bytes.get(range.clone()).unwrap_or_default());
-    blob::encode(&entries.copied().collect::<Vec<u8>>(), level, out);
+    let mut entries = Vec::new();
+    ranges.iter().for_each(|range| append_range(&strings.bytes, range.clone(), &mut entries));
+    blob::encode(&entries, level, out);
 }
 
 fn put_plain(strings: &Strings, level: i32, scratch: &mut Scratch, out: &mut Vec<u8>) {
@@ -165,6 +181,10 @@ fn put_plain(strings: &Strings, level: i32, scratch: &mut Scratch, out: &mut Vec
 /// Numbers the rows; false where a dictionary would not pay.
 fn number_rows(strings: &Strings, scratch: &mut Scratch) -> bool {
     let rows = strings.len();
+    // For one query, only short strings are worth their hashes.
+    if super::Uncompressed::is_wanted() && strings.bytes.len() > 16 * rows {
+        return false;
+    }
     scratch.distinct.clear(rows);
     scratch.numbers.clear();
     let mut start = 0;
@@ -186,10 +206,19 @@ fn number_rows(strings: &Strings, scratch: &mut Scratch) -> bool {
     rows > 0 && scratch.distinct.ranges().len() <= rows.div_ceil(2)
 }
 
-/// Tells whether two strings are the same; three bytes, as most genotypes have, are compared without a call.
-fn is_same(one: &[u8], other: &[u8]) -> bool {
-    match (one, other) {
-        ([a, b, c], [d, e, f]) => [a, b, c] == [d, e, f],
+/// Tells whether two strings are the same; short ones are compared without a call.
+#[inline]
+pub(crate) fn is_same(one: &[u8], other: &[u8]) -> bool {
+    match one.len() {
+        length if length != other.len() => false,
+        length @ ..4 => {
+            (one.first(), one.get(length / 2), one.last())
+                == (other.first(), other.get(length / 2), other.last())
+        }
+        4..8 => (one.first_chunk::<4>(), one.last_chunk::<4>()) == (other.first_chunk(), other.last_chunk()),
+        8..=16 => {
+            (one.first_chunk::<8>(), one.last_chunk::<8>()) == (other.first_chunk(), other.last_chunk())
+        }
         _ => one == other,
     }
 }
@@ -222,7 +251,7 @@ impl StringRows {
     pub(crate) fn decode(cursor: &mut Cursor<'_>, rows: usize) -> Result<Self, LayoutError> {
         let mode = cursor.u8()?;
         let count = match mode {
-            PLAIN => rows,
+            PLAIN | SCORES => rows,
             DICTIONARY | SPARSE => cursor.number(rows)?,
             _ => return Err(cursor.corrupt("its mode of strings is unknown")),
         };
@@ -237,17 +266,31 @@ impl StringRows {
         if end > COLUMN_BYTES_MAX {
             return Err(cursor.corrupt("its strings are too long"));
         }
-        let bytes = blob::decode(cursor, end)?;
+        let mut bytes = match mode {
+            SCORES => wide::decode(
+                cursor,
+                &Vec::from_iter(bounds.iter().map(|end| *end as u64)),
+                std::iter::once(0..end),
+            )?,
+            _ => blob::decode(cursor, end)?,
+        };
         if bytes.len() != end {
             return Err(cursor.corrupt("its strings differ from their lengths"));
         }
         let numbers = match mode {
-            PLAIN => None,
+            PLAIN | SCORES => None,
             SPARSE => Some(decode_sparse(cursor, rows)?),
             _ => Some(integers::decode::<u32>(cursor, rows)?),
         };
-        if numbers.iter().flatten().max().is_some_and(|&number| number as usize >= count) {
+        if numbers
+            .as_ref()
+            .and_then(|numbers| numbers.iter().copied().max())
+            .is_some_and(|number| number as usize >= count)
+        {
             return Err(cursor.corrupt("a row names no string"));
+        }
+        if end < 64 * PADDING.len() {
+            bytes.extend(PADDING);
         }
         Ok(Self { bytes, bounds, numbers })
     }
@@ -256,6 +299,7 @@ impl StringRows {
     pub(crate) fn of_dictionary<'a>(strings: impl Iterator<Item = &'a [u8]>, numbers: Vec<u32>) -> Self {
         let mut all = Strings { ends: vec![0], bytes: Vec::new() };
         strings.for_each(|string| all.push(string));
+        all.bytes.extend(PADDING);
         Self { bytes: all.bytes, bounds: all.ends, numbers: Some(numbers) }
     }
 
@@ -269,6 +313,7 @@ impl StringRows {
     }
 
     /// Returns a string by its number; empty beyond the last.
+    #[inline]
     pub(crate) fn string(&self, number: usize) -> &[u8] {
         let bound = |index: usize| self.bounds.get(index).copied();
         match (bound(number), bound(number + 1)) {
@@ -278,11 +323,13 @@ impl StringRows {
     }
 
     /// Returns the number of rows.
+    #[inline]
     pub(crate) fn rows(&self) -> usize {
         self.numbers.as_ref().map_or(self.distinct(), Vec::len)
     }
 
     /// Returns the number of strings: of the dictionary, or of the rows.
+    #[inline]
     pub(crate) fn distinct(&self) -> usize {
         self.bounds.len() - 1
     }
@@ -293,7 +340,16 @@ impl StringRows {
     }
 
     /// Returns the string of a row.
+    #[inline]
     pub(crate) fn get(&self, row: usize) -> &[u8] {
         self.string(self.number(row))
+    }
+
+    /// Appends the string of a row.
+    #[inline(always)]
+    pub(crate) fn put(&self, row: usize, out: &mut Vec<u8>) {
+        if let Some(&[start, end]) = self.bounds.get(self.number(row)..).and_then(<[_]>::first_chunk) {
+            append_range(&self.bytes, start..end, out);
+        }
     }
 }

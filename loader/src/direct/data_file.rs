@@ -134,7 +134,7 @@ impl DirectKind for VariantCodec {
         fields: &BTreeSet<Field>,
         encoded: (&Self::Encoder, &[EncodedBlock]),
     ) -> Option<String> {
-        parts::wrong_field(&file.header, fields, encoded)
+        parts::wrong_field(&file.header, fields, (&encoded.0.builder, encoded.1))
     }
 }
 
@@ -220,7 +220,7 @@ impl DataFile {
             }
             TableKind::Features => file.header = FeatureCodec::header(&file)?,
             TableKind::Sequences | TableKind::Rows => {
-                let rows = Rows::open(&file.input(), format, &file.settings, table)?;
+                let rows = file.open_rows(table)?;
                 check_schema(rows.schema())?;
                 file.schema = Some(rows.widened_schema().clone());
                 file.opened = Mutex::new(Some(rows));
@@ -292,7 +292,7 @@ impl DataFile {
     pub(super) fn rows(&self) -> Result<Rows, LoadError> {
         match self.opened.lock().take().filter(|rows| Some(rows.schema()) == self.schema.as_ref()) {
             Some(rows) => Ok(rows),
-            None => Rows::open(&self.input(), self.format, &self.settings, self.schema.clone()),
+            None => self.open_rows(self.schema.clone()),
         }
     }
 
@@ -311,8 +311,21 @@ impl DataFile {
         self.source(Some(&RegionSet::default()))
     }
 
-    fn input(&self) -> Input {
-        Input::new(self.location.source(), &self.settings.config.spill_folder)
+    fn open_rows(&self, table: Option<SchemaRef>) -> Result<Rows, LoadError> {
+        if let (Place::There(file), Format::Parquet) = (self.location.clone(), self.format) {
+            let reader = genomdb_formats::BatchReader::of_remote_parquet(
+                (file.size(), Arc::new(move |range| file.fetch(range))),
+                &self.name(),
+                table,
+            )?;
+            return Ok(Rows::Batches(Box::new(reader)));
+        }
+        Rows::open(
+            &Input::new(self.location.source(), &self.settings.config.spill_folder),
+            self.format,
+            &self.settings,
+            table,
+        )
     }
 
     /// Returns the bytes of the records that may lie in `regions`, behind the header; all if there is no index.

@@ -220,13 +220,17 @@ pub(super) fn tags(
     stopped: &Stopped,
 ) -> Result<Vec<(TagKey, TagType)>, LoadError> {
     let mut reader = AlignmentCodec::reader(file, file.source_to_read_twice(regions)?)?;
+    reader.read_only(genomdb_formats::LongFields { name: false, bases: false, tags: true });
     let (mut records, mut seen) = (Arena::default(), Vec::new());
+    // The last tag with each hash of a key, which spares most tags a search.
+    let mut recent = [None; 1024];
     while reader.read_batch(&mut records, file.settings.config.batch_bytes)? {
-        for tag in records.iter().flat_map(|record| tags_of(record.tags)).flatten() {
-            if !seen.contains(&(tag.key, tag.kind)) {
-                seen.push((tag.key, tag.kind));
+        records.iter().flat_map(|record| tags_of(record.tags)).flatten().for_each(|tag| {
+            let (own, hash) = ((tag.key, tag.kind), usize::from(u16::from_le_bytes(tag.key.0)) % 1021);
+            if recent.get_mut(hash).and_then(|last| last.replace(own)) != Some(own) && !seen.contains(&own) {
+                seen.push(own);
             }
-        }
+        });
         records.clear();
         check(stopped)?;
     }
@@ -260,7 +264,7 @@ pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<FieldsSeen, L
         |section, id| section == Section::Info || is_defined(id) && !(skips_genotypes && id == "GT"),
         true,
     );
-    let form = form(file, Selection::default());
+    let form = form(file, Selection::all_fields(!skips_genotypes));
     let (mut workers, mut seen) =
         (genomdb_formats::Workers::new(file.settings.config.threads), FieldsSeen::new());
     let mut add = |blocks: Result<Vec<EncodedBlock>, LoadError>| {
@@ -273,7 +277,7 @@ pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<FieldsSeen, L
         let batch = Arc::new(in_order(Batch { records, ordinals: Ordinals::default() }));
         let (form, name) = (form.clone(), file.name());
         workers.push(move || {
-            encoded(&mut VariantBlockBuilder::new(variant::TEXTS, form.samples), &batch, (&form, &name))
+            encoded(&mut crate::load::kind::VariantEncoder::new(&form), &batch, (&form, &name))
         });
         if !workers.has_room() {
             workers.pop().map_or(Ok(()), &mut add)?;
@@ -311,5 +315,11 @@ pub(super) fn wrong_field(
 /// Returns the form of the blocks of a file.
 fn form(file: &DataFile, selection: Selection) -> BlockForm {
     let (format, samples) = (file.format, file.header.samples.len());
-    BlockForm { format, samples, config: file.settings.config.block, selection, is_held_back: false }
+    BlockForm {
+        format,
+        samples,
+        config: file.settings.config.block,
+        selection,
+        layout: crate::load::kind::Layout::Current,
+    }
 }

@@ -92,7 +92,7 @@ fn copy_without(
         storage,
         catalog,
         (dataset, table, &source.name),
-        (&Export::default(), true),
+        (&Export::default(), crate::Recipient::Table),
         (config, cancel),
         &mut copy,
     )

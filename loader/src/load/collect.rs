@@ -10,6 +10,7 @@ use genomdb_layout::{
     key::Key,
 };
 
+use super::kind::Layout;
 use crate::{
     journal::JournaledWriter,
     load::{
@@ -56,7 +57,7 @@ impl<'a> Collector<'a> {
         self.written.blocks += 1;
         self.written.tags_seen.extend(tags_seen);
         fields::add(&mut self.written.fields_seen, fields_seen);
-        if self.target.is_held_back {
+        if self.target.layout == Layout::Version8 {
             entry.directory.clear_zones();
         }
         if !self.page.accepts(&entry) {
@@ -73,7 +74,10 @@ impl<'a> Collector<'a> {
         let Target { table, source, .. } = *self.target;
         let entry = self.target.stored_entry();
         self.written.entry_bytes = entry.len();
-        let root = Bytes::from(self.written.index.to_bytes());
+        let root = Bytes::from(match self.target.layout {
+            Layout::Current => self.written.index.to_bytes_of_layout_15(),
+            _ => self.written.index.to_bytes(),
+        });
         self.written.index_root_bytes = root.len();
         let roots = (0..).zip(block::cut(root));
         self.writer.put_pieces(roots.map(|(piece, value)| (Key::IndexRoot { table, source, piece }, value)));

@@ -6,6 +6,7 @@ use genomdb_formats::{
     AlignmentCodec, AssemblyCodec, AssemblyReader, Codec, FeatureCodec, FeatureReader, Format, FormatError,
     Reader, Survey, VariantCodec, VariantReader, feature_texts, variant_contigs, variant_texts,
 };
+use genomdb_formats::{feature_values, packed_line, variant_values};
 use genomdb_genome::{
     Head, Line, LineHead,
     alignment::{Record, RecordHead},
@@ -40,8 +41,28 @@ pub(crate) struct BlockForm {
     pub(crate) samples: usize,
     pub(crate) config: BlockConfig,
     pub(crate) selection: Selection,
-    /// Whether a node of the previous release may have to read them.
-    pub(crate) is_held_back: bool,
+    pub(crate) layout: Layout,
+}
+
+/// The newest layout that every node reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Layout {
+    Version8,
+    Version13,
+    Current,
+}
+
+impl Layout {
+    /// Asks the nodes of a cluster. Blocks.
+    pub(crate) fn of(storage: &genomdb_storage::Storage) -> Result<Self, crate::LoadError> {
+        Ok(if crate::catalog::upgrade::is_held_back_now(storage)? {
+            Self::Version8
+        } else if storage.admin().is_none_or(|admin| admin.all_read_layout_15().unwrap_or(false)) {
+            Self::Current
+        } else {
+            Self::Version13
+        })
+    }
 }
 
 /// Makes blocks of records, on a thread of its own.
@@ -70,7 +91,11 @@ impl Encoder for AlignmentBlockBuilder {
 
     fn new(form: &BlockForm) -> Self {
         let builder = Self::with_selection(form.config, form.selection.clone());
-        if form.is_held_back { builder.without_fast_codes() } else { builder }
+        match form.layout {
+            Layout::Version8 => builder.without_fast_codes(),
+            Layout::Version13 => builder.for_layout_13(),
+            Layout::Current => builder,
+        }
     }
 
     fn push(&mut self, record: &Record<'_>, ordinal: u64) -> Result<(), LayoutError> {
@@ -95,6 +120,8 @@ impl Kind for FeatureCodec {
 /// Divides lines of features into their texts, and makes blocks of these.
 pub(crate) struct FeatureEncoder {
     format: FeatureFormat,
+    is_stored: bool,
+    has_texts: [bool; TEXTS],
     builder: TextBlockBuilder,
 }
 
@@ -104,12 +131,25 @@ impl Encoder for FeatureEncoder {
     fn new(form: &BlockForm) -> Self {
         // A reader of features has no other format.
         let format = form.format.features().unwrap_or(FeatureFormat::Bed);
-        Self { format, builder: TextBlockBuilder::with_selection(TEXTS, form.selection.clone()) }
+        Self {
+            format,
+            is_stored: !form.selection.is_for_one_query(),
+            has_texts: selected_texts(&form.selection),
+            builder: TextBlockBuilder::with_selection(TEXTS, form.selection.clone()),
+        }
     }
 
     fn push(&mut self, line: &Line<'_>, ordinal: u64) -> Result<(), LayoutError> {
         let locus = (line.contig, line.start, line.end);
-        self.builder.push(locus, ordinal, &feature_texts(self.format, line).all())
+        if self.has_texts == [false; TEXTS] {
+            return self.builder.push(locus, ordinal, &[]);
+        }
+        let mut texts =
+            if self.is_stored { feature_texts(self.format, line) } else { feature_values(self.format, line) };
+        if !self.is_stored {
+            texts.line = line.text;
+        }
+        self.builder.push(locus, ordinal, &only(texts.all(), self.has_texts))
     }
 
     fn finish(&mut self, number: u32) -> EncodedBlock {
@@ -118,7 +158,7 @@ impl Encoder for FeatureEncoder {
 }
 
 impl Kind for VariantCodec {
-    type Encoder = VariantBlockBuilder;
+    type Encoder = VariantEncoder;
     const TABLE: TableKind = TableKind::Variants;
 
     fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError> {
@@ -126,32 +166,81 @@ impl Kind for VariantCodec {
             true => Some(variant_contigs(input.source(false), &settings.options)?),
             false => None,
         };
-        VariantReader::open(input.source(last), &settings.options, settings.tolerance, contigs)
+        let mut reader =
+            VariantReader::open(input.source(last), &settings.options, settings.tolerance, contigs)?;
+        if matches!(input, Input::Temporary { .. }) {
+            reader.take_packed_lines();
+        }
+        Ok(reader)
     }
 }
 
-impl Encoder for VariantBlockBuilder {
+/// Divides lines of variants into their texts and fields, and makes blocks of these.
+pub(crate) struct VariantEncoder {
+    pub(crate) builder: VariantBlockBuilder,
+    samples: usize,
+    is_stored: bool,
+    has_info: bool,
+    has_texts: [bool; variant::TEXTS],
+}
+
+impl Encoder for VariantEncoder {
     type Head = LineHead;
 
-    fn new(form: &BlockForm) -> Self {
-        let builder = Self::with_selection((variant::TEXTS, form.samples), form.selection.clone());
-        if form.is_held_back { builder.without_packing() } else { builder }
+    fn new(&BlockForm { samples, ref selection, layout, .. }: &BlockForm) -> Self {
+        let builder = VariantBlockBuilder::with_selection((variant::TEXTS, samples), selection.clone());
+        let builder = match layout {
+            Layout::Version8 => builder.without_packing(),
+            Layout::Version13 => builder.for_layout_13(),
+            Layout::Current => builder,
+        };
+        Self {
+            builder,
+            samples,
+            is_stored: !selection.is_for_one_query(),
+            has_info: selection.has_info(),
+            has_texts: selected_texts(selection),
+        }
     }
 
     fn push(&mut self, line: &Line<'_>, ordinal: u64) -> Result<(), LayoutError> {
-        let texts = variant_texts(line);
-        Self::push(self, (line.contig, line.start, line.end), ordinal, &texts.all())?;
-        texts.info().for_each(|(id, value)| self.info(id, value));
-        self.format(texts.format(), texts.format_ids());
-        if !self.all_calls(texts.calls()) {
-            texts.each_call(|sample, field, value| self.call(sample, field, value));
+        let packed = packed_line::split(line.text, self.samples).filter(|_| self.is_stored);
+        let site = Line { text: packed.map_or(line.text, |(site, _)| site), ..*line };
+        let texts = if self.is_stored { variant_texts(&site) } else { variant_values(&site) };
+        // A line that is stored as a whole needs its columns.
+        if packed.is_some() && !matches!(texts.all(), [.., b""]) {
+            return self.push(
+                &Line { text: packed_line::unpacked(line.text, self.samples, &mut Vec::new()), ..*line },
+                ordinal,
+            );
+        }
+        let builder = &mut self.builder;
+        builder.push((line.contig, line.start, line.end), ordinal, &only(texts.all(), self.has_texts))?;
+        if self.has_info {
+            texts.info().for_each(|(id, value)| builder.info(id, value));
+        }
+        builder.format(texts.format(), texts.format_ids());
+        if let Some((_, letters)) = packed {
+            builder.packed_calls(&letters.bytes());
+        } else if !builder.all_calls(texts.calls()) {
+            texts.each_call(|sample, field, value| builder.call(sample, field, value));
         }
         Ok(())
     }
 
     fn finish(&mut self, number: u32) -> EncodedBlock {
-        Self::finish(self, number)
+        self.builder.finish(number)
     }
+}
+
+fn selected_texts<const N: usize>(selection: &Selection) -> [bool; N] {
+    std::array::from_fn(|index| selection.has(genomdb_layout::block::Column::Value(index as u16)))
+}
+
+/// Empties the texts that are not `selected`.
+fn only<const N: usize>(mut texts: [&[u8]; N], selected: [bool; N]) -> [&[u8]; N] {
+    texts.iter_mut().zip(selected).filter(|(_, is_selected)| !is_selected).for_each(|(text, _)| *text = b"");
+    texts
 }
 
 impl Kind for AssemblyCodec {

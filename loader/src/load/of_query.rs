@@ -88,6 +88,9 @@ fn load<K: Kind>(
         let input = Input::Temporary { name, file };
         let (mut job, reader) =
             Job::<K>::prepare(storage, (input, settings), Some(&planned), Reporter::new(&|_| ()), cancel)?;
+        // Packed lines are short; a block gets as many as would fill it with their columns.
+        let block = &mut job.settings.config.block;
+        block.records_max = block.records_max.min(block.bytes_max / (4 * job.target.samples).max(1) + 1);
         reserved.push((job.target.table, job.target.source));
         let (written, content, was_unsorted) = job.write(reader)?;
         if was_unsorted && records.mode != IngestMode::Append {

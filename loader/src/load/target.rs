@@ -11,6 +11,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
+use super::kind::Layout;
 use crate::{catalog::policy::StorageQuota, load::kind::BlockForm};
 
 /// The storage, the numbers of table and source, and the source's entry.
@@ -25,8 +26,7 @@ pub(crate) struct Target {
     pub(crate) table: TableId,
     pub(crate) source: SourceId,
     pub(crate) entry: SourceEntry,
-    /// Whether a node of the previous release may have to read the source.
-    pub(crate) is_held_back: bool,
+    pub(crate) layout: Layout,
     pub(crate) quota: Option<StorageQuota>,
     /// Set when the last record is read.
     pub(crate) line_ends: OnceLock<LineEnds>,
@@ -35,7 +35,7 @@ pub(crate) struct Target {
 impl Target {
     /// Keeps the line endings of the file, unless a node of the previous release would have to read them.
     pub(crate) fn note_line_ends(&self, line_ends: LineEnds) {
-        if !self.is_held_back {
+        if self.layout != Layout::Version8 {
             self.line_ends.get_or_init(|| line_ends);
         }
     }
@@ -47,7 +47,7 @@ impl Target {
 
     /// Returns the form of the blocks that are stored, with all of their columns.
     pub(crate) fn form(&self, config: BlockConfig) -> BlockForm {
-        let Self { format, samples, is_held_back, .. } = *self;
-        BlockForm { format, samples, config, selection: Selection::default(), is_held_back }
+        let Self { format, samples, layout, .. } = *self;
+        BlockForm { format, samples, config, selection: Selection::default(), layout }
     }
 }

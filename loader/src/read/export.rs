@@ -2,8 +2,9 @@
 
 mod lines;
 mod sequences;
+mod variants;
 
-pub use lines::{indexed, lines_of};
+pub use lines::{indexed, lines_of, packed_lines_of};
 
 use std::{
     borrow::Cow,
@@ -51,6 +52,18 @@ pub struct Export {
     pub tags: Option<Vec<TagKey>>,
     /// Whether the header of variants tells that this program chose some of their samples.
     pub has_program: bool,
+}
+
+/// The reader of a source that is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Recipient {
+    /// Gets the file as it came.
+    User,
+    /// Also gets the [notes](genomdb_genome::notes) of its header.
+    Table,
+    /// Gets the notes, and [packed lines](genomdb_formats::packed_line).
+    Plink,
 }
 
 /// The error of writing a source.
@@ -110,10 +123,10 @@ pub fn write_source(
     control: (&Config, &CancelToken),
     output: &mut dyn Write,
 ) -> Result<Written, ExportError> {
-    write_with_notes(storage, catalog, source, (export, false), control, output)
+    write_with_notes(storage, catalog, source, (export, Recipient::User), control, output)
 }
 
-/// As [`write_source`]; the header has its [notes](genomdb_genome::notes) if `has_notes`, for a table or a PLINK file.
+/// As [`write_source`], for a reader that may be a part of this program.
 ///
 /// # Errors
 ///
@@ -122,7 +135,7 @@ pub fn write_with_notes(
     storage: &Storage,
     catalog: &Catalog,
     (dataset, table, source): (&str, &str, &str),
-    (export, has_notes): (&Export, bool),
+    (export, recipient): (&Export, Recipient),
     (config, cancel): (&Config, &CancelToken),
     output: &mut dyn Write,
 ) -> Result<Written, ExportError> {
@@ -153,7 +166,7 @@ pub fn write_with_notes(
             index = writer.finish()?;
         }
         TableKind::Variants | TableKind::Features => {
-            index = lines::write(stored, (entry, summary), (export, has_notes), (config, cancel), output)?;
+            index = lines::write(stored, (entry, summary), (export, recipient), (config, cancel), output)?;
         }
         TableKind::Sequences => sequences::write_reference(&stored, entry, summary, output)?,
         TableKind::Rows

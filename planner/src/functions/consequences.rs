@@ -144,17 +144,49 @@ fn type_of(name: &str) -> DataType {
     }
 }
 
+/// One part of all entries; most are empty.
+#[derive(Clone, Default)]
+struct Parts {
+    starts: Vec<i32>,
+    bytes: Vec<u8>,
+}
+
+impl Parts {
+    #[inline]
+    fn set(&mut self, entry: usize, text: &[u8]) {
+        while self.starts.len() <= entry {
+            self.starts.push(self.bytes.len() as i32);
+        }
+        genomdb_kernels::append(text, &mut self.bytes);
+    }
+
+    /// Returns those of so many `entries`, NULL where one is empty.
+    fn finish(mut self, entries: usize) -> Result<StringArray> {
+        let Ok(end) = i32::try_from(self.bytes.len()) else {
+            return exec_err!("the annotations of a batch exceed 2 GiB");
+        };
+        if end == 0 {
+            return Ok(StringArray::new_null(entries));
+        }
+        self.starts.resize(entries + 1, end);
+        let valid = arrow::buffer::BooleanBuffer::collect_bool(entries, |entry| {
+            self.starts.get(entry) != self.starts.get(entry + 1)
+        });
+        Ok(StringArray::try_new(
+            OffsetBuffer::new(self.starts.into()),
+            self.bytes.into(),
+            Some(valid.into()),
+        )?)
+    }
+}
+
 /// Returns parts as values of their field. Of several numbers, joined by `&`, the largest counts.
-fn column<'a>(
-    field: &Field,
-    parts: impl Iterator<Item = Option<&'a str>>,
-    warnings: &Warnings,
-) -> Result<ArrayRef> {
+fn column(field: &Field, parts: StringArray, warnings: &Warnings) -> Result<ArrayRef> {
     if field.data_type().is_string() {
-        return Ok(Arc::new(parts.collect::<StringArray>()));
+        return Ok(Arc::new(parts));
     }
     let (is_integer, mut unread) = (field.data_type().is_integer(), None);
-    let numbers = parts.map(|part| {
+    let numbers = parts.iter().map(|part| {
         let numbers = part?.split('&').filter(|text| !matches!(*text, "" | "." | "-")).filter_map(|text| {
             let number = text.parse::<f64>().ok().filter(|number| !is_integer || number.fract() == 0.0);
             unread = unread.or(number.is_none().then_some(text));
@@ -196,7 +228,8 @@ impl ScalarUDFImpl for Consequences {
         let list = DataType::new_list(DataType::Utf8, true);
         let (entries, alternatives) = (cast(&entries, &list)?, cast(&alternatives, &list)?);
         let (references, sources) = (cast(&references, &DataType::Utf8)?, cast(&sources, &DataType::Utf8)?);
-        let (width, mut cells, mut lengths) = (self.fields.len(), Vec::new(), Vec::new());
+        let (mut columns, mut lengths, mut count) =
+            (vec![Parts::default(); self.fields.len()], Vec::new(), 0);
         for row in 0..entries.len() {
             let source = sources.as_string::<i32>().value(row);
             let texts: Vec<_> = strings(entries.as_list(), row).filter(|entry| *entry != ".").collect();
@@ -219,23 +252,28 @@ impl ScalarUDFImpl for Consequences {
                 .chain(strings(alternatives.as_list(), row));
             let alleles: Vec<_> = alleles.collect();
             for (text, allele) in texts.iter().zip(annotation.alleles_of(&texts, &alleles)) {
-                let mut entry = vec![None; width];
-                for (index, part) in indexes.iter().zip(text.split('|')) {
-                    entry
-                        .get_mut(*index)
-                        .into_iter()
-                        .for_each(|cell| *cell = Some(part).filter(|part| !part.is_empty()));
+                let allele = allele.and_then(|number| alleles.get(number));
+                columns
+                    .last_mut()
+                    .zip(allele)
+                    .into_iter()
+                    .for_each(|(column, allele)| column.set(count, allele.as_bytes()));
+                for (index, part) in indexes.iter().zip(genomdb_kernels::split(text.as_bytes(), b'|')) {
+                    if !part.is_empty()
+                        && let Some(column) = columns.get_mut(*index)
+                    {
+                        column.set(count, part);
+                    }
                 }
-                let allele = allele.and_then(|number| alleles.get(number).copied());
-                entry.last_mut().into_iter().for_each(|cell| *cell = allele);
-                cells.append(&mut entry);
+                count += 1;
             }
         }
         let warnings = Warnings::from_options(&args.config_options);
-        let columns =
-            self.fields.iter().enumerate().map(|(index, field)| {
-                column(field, cells.iter().copied().skip(index).step_by(width), &warnings)
-            });
+        let columns = self
+            .fields
+            .iter()
+            .zip(columns)
+            .map(|(field, parts)| column(field, parts.finish(count)?, &warnings));
         let values =
             Arc::new(StructArray::try_new(self.fields.clone(), columns.collect::<Result<_>>()?, None)?);
         let item = Arc::new(Field::new_list_field(DataType::Struct(self.fields.clone()), true));

@@ -145,14 +145,28 @@ fn gc_content(seq: &str) -> Option<f64> {
 ///
 /// If a letter is no base.
 pub fn reverse_complement(seq: &str) -> Result<String> {
-    let mut strand = String::with_capacity(seq.len());
-    for base in seq.chars().rev() {
-        let Some(other) = complement(base.to_ascii_uppercase()) else {
-            return exec_err!("invalid base: `{base}`");
-        };
-        strand.push(if base.is_ascii_lowercase() { other.to_ascii_lowercase() } else { other });
+    /// The complement of each byte, in its case; 0 for one that is no base.
+    static COMPLEMENTS: std::sync::LazyLock<[u8; 256]> = std::sync::LazyLock::new(|| {
+        std::array::from_fn(|byte| {
+            let base = char::from(byte as u8);
+            complement(base.to_ascii_uppercase()).map_or(0, |other| {
+                if base.is_ascii_lowercase() { other.to_ascii_lowercase() as u8 } else { other as u8 }
+            })
+        })
+    });
+    let (table, mut is_valid) = (&*COMPLEMENTS, true);
+    let strand = seq.bytes().rev().map(|base| {
+        let other = table.get(usize::from(base)).copied().unwrap_or(0);
+        is_valid &= other != 0;
+        other
+    });
+    match String::from_utf8(strand.collect()) {
+        Ok(strand) if is_valid => Ok(strand),
+        _ => exec_err!(
+            "invalid base: `{}`",
+            seq.chars().rfind(|base| complement(base.to_ascii_uppercase()).is_none()).unwrap_or_default()
+        ),
     }
-    Ok(strand)
 }
 
 /// The complement of an IUPAC code; `=` ("as the reference") is its own.

@@ -12,6 +12,8 @@ use super::{Arguments, TableFunction, list::table};
 use crate::bind::{FORMAT, SAMPLE, with_step};
 
 pub(crate) const CALLS: &str = "calls";
+/// The columns that its plan unnests.
+pub(crate) const UNNESTED_CALLS: [&str; 2] = ["__samples", "__formats"];
 
 pub(super) const FUNCTION: TableFunction = TableFunction {
     name: CALLS,
@@ -44,7 +46,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         value.alias_with_metadata(name, Some(FieldMetadata::from(&field)))
     };
     let genotypes = Expr::from(schema.qualified_field(index));
-    let [samples, formats] = ["__samples", "__formats"].map(Column::from_name);
+    let [samples, formats] = UNNESTED_CALLS.map(Column::from_name);
     LogicalPlanBuilder::from(rows)
         .project(in_place_of_genotypes([
             map_keys(genotypes.clone()).alias(&samples.name),

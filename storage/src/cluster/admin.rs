@@ -96,6 +96,12 @@ impl Admin {
         Ok(block_on(InRuntime::new(runtime, client.may_have_old_node())))
     }
 
+    /// Returns whether every node responds that it reads layout 15 of tables.
+    pub fn all_read_layout_15(&self) -> Result<bool, StorageError> {
+        let (client, runtime) = self.0.client()?;
+        Ok(block_on(InRuntime::new(runtime, client.all_read_layout_15())))
+    }
+
     /// Returns a channel to the [extension](super::ClusterNode::extend) of the node at an address. It connects when it is
     /// used, and does not block.
     pub fn channel(&self, address: &str) -> tonic::transport::Channel {

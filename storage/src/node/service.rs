@@ -114,8 +114,14 @@ impl Node {
                 let lock = crate::data_folder::lock_text(folder, disk);
                 let is_cluster_upgraded = crate::data_folder::allows_merges(folder, disk);
                 Ok(Answer::Bytes(
-                    crate::rpc::Version { text, is_cluster_upgraded, knows_read_replicas: true, lock }
-                        .encode(),
+                    crate::rpc::Version {
+                        text,
+                        is_cluster_upgraded,
+                        knows_read_replicas: true,
+                        lock,
+                        reads_layout_15: true,
+                    }
+                    .encode(),
                 ))
             }
             Request::Persist { range, version } => self.persist(range, version).await,

@@ -13,6 +13,7 @@ pub(crate) struct Version {
     pub(crate) knows_read_replicas: bool,
     /// The text of `LOCK` in its directory.
     pub(crate) lock: String,
+    pub(crate) reads_layout_15: bool,
 }
 
 impl Version {
@@ -23,6 +24,7 @@ impl Version {
             is_cluster_upgraded: false,
             knows_read_replicas: false,
             lock: String::new(),
+            reads_layout_15: false,
         }
     }
 
@@ -32,7 +34,8 @@ impl Version {
             .bytes(self.text.as_bytes())
             .flag(self.is_cluster_upgraded)
             .flag(self.knows_read_replicas)
-            .bytes(self.lock.as_bytes());
+            .bytes(self.lock.as_bytes())
+            .flag(self.reads_layout_15);
         writer.finish()
     }
 
@@ -44,6 +47,7 @@ impl Version {
             is_cluster_upgraded: reader.flag()?,
             knows_read_replicas: reader.flag().unwrap_or(false),
             lock: reader.text().unwrap_or_default(),
+            reads_layout_15: reader.flag().unwrap_or(false),
         })
     }
 }

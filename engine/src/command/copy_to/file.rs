@@ -99,7 +99,11 @@ impl OpenFile {
             let format = target.kind.and_then(|kind| kind.format.indexed());
             let (contigs, used, has_program) = (Some(contigs), used.clone(), options.has_program);
             let lines = LineFile { format, header, contigs, listed, used, samples, has_program, has_index };
-            Writer::Lines(Box::new(LineWriter::new(file.clone(), lines).map_err(failed)?))
+            Writer::Lines(Box::new(
+                LineWriter::new(file.clone(), lines)
+                    .map_err(failed)?
+                    .keeping_packed_lines(target.takes_notes()),
+            ))
         } else {
             let form = match target.ending.as_str() {
                 "bam" => AlignmentForm::Bam,

@@ -91,7 +91,9 @@ impl Records {
             RecordFormat::Variants => {
                 changes("chrom")
                     || changes("filter")
-                    || (seen.samples_by_source.is_some() && changes("genotypes"))
+                    || (seen.samples_by_source.is_some()
+                        && changes("genotypes")
+                        && !self.plan.is_selection_of_calls())
                     || (is_bcf && self.origins.has_unloaded_file())
             }
             RecordFormat::Features(FeatureFormat::Bed) => {

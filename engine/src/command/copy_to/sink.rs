@@ -301,8 +301,8 @@ impl Files<'_> {
             .map(|names| indexes_of(names, &layout.samples))
             .transpose()?;
         // The writer counts the alleles of chosen samples anew.
-        let lacks_calls =
-            matches!(&self.sink.content, Content::Records(records) if records.plan.lacks_calls());
+        let lacks_calls = matches!(&self.sink.content, Content::Records(records) if records.plan.lacks_calls())
+            && !self.sink.target.sources.as_ref().is_some_and(|sources| sources.is_copy);
         Ok(named.or_else(|| lacks_calls.then(|| (0..layout.samples.len()).collect())))
     }
 

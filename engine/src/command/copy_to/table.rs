@@ -6,6 +6,7 @@ use std::{fs, path::Path, sync::Arc};
 use arrow::datatypes::Schema;
 use genomdb_formats::{Format, RecordFormat};
 use genomdb_genome::{Contigs, feature::FeatureFormat};
+use genomdb_genome::{schema::variant::fields, variant::Section};
 use genomdb_grammar::ast::{Insert, Query};
 use genomdb_layout::{
     catalog::{TableEntry, TableKind},
@@ -24,10 +25,7 @@ use super::{
     target::Target,
 };
 use crate::{
-    Context, IngestMode, IngestRequest, QueryError,
-    catalog::Pin,
-    ingest::copied::is_copy,
-    output::{FileFormat, ResultFile},
+    Context, IngestMode, IngestRequest, QueryError, catalog::Pin, ingest::copied::is_copy, output::ResultFile,
 };
 
 /// The temporary files of a statement.
@@ -35,6 +33,8 @@ use crate::{
 pub(super) struct Sources {
     /// The contigs of the table, for rows that bring none.
     pub(super) contigs: Contigs,
+    /// Whether the table is a copy of the rows, whose counts of alleles stay as they are.
+    pub(super) is_copy: bool,
     files: Arc<Mutex<Vec<RecordsFile>>>,
 }
 
@@ -59,9 +59,17 @@ impl Sources {
             origin.filter(|_| !records.plan.changes("sample")).and_then(|own| own.samples.first().cloned());
         let file =
             fs::create_dir_all(directory).and_then(|()| TempFile::new_in(directory)).map_err(failed)?;
-        let output = Box::new(file.clone());
+        // Packed lines are short as they are.
+        let has_only_gt = records.origins.table.as_ref().is_some_and(
+            |table| matches!(&fields(&table.schema, Section::Format)[..], [only] if only.name() == "GT"),
+        );
+        let is_packed = has_only_gt
+            && layout.samples.len() >= genomdb_formats::packed_line::SAMPLES_MIN
+            && !records.origins.has_unloaded_file()
+            && (records.plan.is_selection_of_calls() || !records.plan.changes("genotypes"));
+        let output = ResultFile::temporary(file.clone(), !is_packed);
         self.files.lock().push(RecordsFile { name: name.map(str::to_owned), sample, format, file });
-        Ok(ResultFile::to_reader(output, FileFormat { format: None, is_compressed: true }))
+        Ok(output)
     }
 }
 
@@ -87,7 +95,7 @@ pub(in crate::command) async fn create(
     let text = Arc::clone(&context.statement.text);
     let plan = executor(context, kind)?.plan_records(pin.catalog(), (query, &text), kind, Ok)?;
     // A request that can be repeated is recognized by the name of its one source.
-    if !plan.is_selection() || context.session.source_name().is_some() {
+    if !(plan.is_selection() || plan.is_selection_of_calls()) || context.session.source_name().is_some() {
         return Ok(None);
     }
     let table = |records: &Records| {
@@ -149,7 +157,10 @@ async fn write(
         TableKind::Variants => ("vcf", RecordFormat::Variants),
         _ => ("gff3", RecordFormat::Features(FeatureFormat::Gff3)),
     };
-    let (sources, request) = (Sources { contigs, ..Sources::default() }, context.session.source_name());
+    let (sources, request) = (
+        Sources { contigs, is_copy: mode != IngestMode::Append, ..Sources::default() },
+        context.session.source_name(),
+    );
     let target = Target::of(Path::new(""), Some(ending))?.for_table(sources.clone());
     let partition =
         (request.is_none() && plan.schema().index_of("source").is_ok()).then(|| "source".to_owned());

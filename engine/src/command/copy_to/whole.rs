@@ -2,7 +2,7 @@
 
 use genomdb_grammar::{Span, ast::Name};
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
-use genomdb_loader::{CancelToken, Export, ExportError, SourceForm, write_with_notes};
+use genomdb_loader::{CancelToken, Export, ExportError, Recipient, SourceForm, write_with_notes};
 
 use super::{Options, Working, cram_options, failed, finish, indexes_of, target::Target};
 use crate::{
@@ -50,7 +50,8 @@ pub(super) async fn begin(
         file.index_sequences();
     }
     let (storage, config) = (context.node.storage().clone(), context.node.loader_config());
-    let (cancel, has_notes) = (CancelToken::new(), target.takes_notes());
+    let (cancel, recipient) =
+        (CancelToken::new(), if target.is_plink { Recipient::Plink } else { Recipient::User });
     file.stop_with(&cancel);
     let (watched, index, source) = (cancel.clone(), options.index, source.name.clone());
     let work = tokio::task::spawn_blocking(move || {
@@ -59,7 +60,7 @@ pub(super) async fn begin(
             &storage,
             pin.catalog(),
             place,
-            (&export, has_notes),
+            (&export, recipient),
             (&config, &watched),
             &mut file,
         );

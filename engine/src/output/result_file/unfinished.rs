@@ -128,10 +128,27 @@ impl Unfinished {
     }
 }
 
+/// Lets the disk work while the rest of a file is computed, and not only at its final sync. On Linux, this advice starts
+/// the writing of changed pages without waiting for it, and these stay cached.
+fn start_writeback(mut file: &File, written: u64) {
+    const STEP_BYTES: u64 = 8 << 20;
+    if let Ok(end @ STEP_BYTES..) = io::Seek::stream_position(&mut file)
+        && end % STEP_BYTES < written
+    {
+        #[cfg(target_os = "linux")]
+        let _only_advice = rustix::fs::fadvise(
+            file,
+            end - end % STEP_BYTES - STEP_BYTES,
+            std::num::NonZero::new(STEP_BYTES),
+            rustix::fs::Advice::DontNeed,
+        );
+    }
+}
+
 impl Write for Unfinished {
     fn write(&mut self, new: &[u8]) -> io::Result<usize> {
         match self {
-            Self::Here(file) => file.write(new),
+            Self::Here(file) => file.write(new).inspect(|written| start_writeback(file, *written as u64)),
             Self::There(upload) => upload.write(new),
             Self::WithReader(reader) => reader.write(new),
         }

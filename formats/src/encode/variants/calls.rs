@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use arrow_array::RecordBatch;
 
 use super::{Field, packed::Packed};
+use crate::packed_line;
 use crate::{
     Fault,
     encode::{RowLayout, cells::Maps},
@@ -16,6 +17,8 @@ pub(super) struct Columns {
     of_samples: Vec<Option<usize>>,
     /// Whether the source has exactly the samples of the file, in their order.
     are_same: bool,
+    /// The number of samples of the source.
+    count: usize,
 }
 
 impl Columns {
@@ -24,6 +27,7 @@ impl Columns {
         Self {
             of_samples: samples.iter().map(|name| columns.get(name).copied()).collect(),
             are_same: own == samples,
+            count: own.len(),
         }
     }
 }
@@ -48,7 +52,7 @@ pub(super) struct Spelled<'a> {
 
 impl<'a> Spelled<'a> {
     pub(super) fn of((text, columns): (&'a [u8], &Columns)) -> Self {
-        let mut texts = text.split(|byte| *byte == b'\t');
+        let mut texts = genomdb_kernels::split(text, b'\t');
         let (format, own) = (texts.next().unwrap_or_default(), texts.collect::<Vec<_>>());
         Self { format, calls: columns.of_samples.iter().map(|column| own.get((*column)?).copied()).collect() }
     }
@@ -76,6 +80,22 @@ impl<'a> Calls<'a> {
         let fields = genotypes.as_ref().map(|genotypes| Field::all("genotypes", genotypes.maps.values()));
         let are_spelled = layout.unchanged.contains("genotypes");
         Ok(Self { samples, are_spelled, fields: fields.transpose()?.unwrap_or_default(), genotypes, packed })
+    }
+
+    /// Returns a line as [`Calls::put`] needs it: a packed one is unpacked only if its calls are read one by one.
+    pub(super) fn readable<'l>(
+        &self,
+        line: &'l [u8],
+        columns: Option<&Columns>,
+        buffer: &'l mut Vec<u8>,
+    ) -> &'l [u8] {
+        match columns.filter(|columns| !(self.are_spelled && columns.are_same)) {
+            Some(columns) if self.packed.is_none() && !self.samples.is_empty() => {
+                packed_line::unpacked(line, columns.count, buffer)
+            }
+            Some(columns) => packed_line::split(line, columns.count).map_or(line, |(site, _)| site),
+            None => line,
+        }
     }
 
     /// Appends FORMAT and the calls, each after a tab; `line` has those of the row's line.
@@ -167,9 +187,10 @@ impl<'a> Calls<'a> {
     }
 }
 
+#[inline]
 pub(super) fn put_column(text: &[u8], out: &mut Vec<u8>) {
     out.push(b'\t');
-    out.extend_from_slice(text);
+    genomdb_kernels::append(text, out);
 }
 
 /// Notes the index that a sample has in a row, at its column among the `samples` of the file.

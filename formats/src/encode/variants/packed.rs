@@ -3,10 +3,12 @@
 use std::collections::HashMap;
 
 use arrow_array::{Array as _, ArrayRef, Int32Array, LargeBinaryArray, cast::AsArray as _, types::Int32Type};
+use genomdb_genome::variant::SampleSubset;
 use genomdb_genome::variant::{Calls, NO_VALUE, Roster};
 
 use super::calls::{Columns, Spelled, no_call, put_column};
 use crate::Fault;
+use crate::packed_line;
 
 /// The genotypes of a batch.
 pub(super) struct Packed {
@@ -14,6 +16,8 @@ pub(super) struct Packed {
     calls: LargeBinaryArray,
     /// For each roster that a row has, the position there of each sample of the file.
     positions: HashMap<i32, Vec<Option<usize>>>,
+    /// The same for the rosters that have all samples of the file, in their order.
+    subsets: foldhash::HashMap<i32, SampleSubset>,
 }
 
 impl Packed {
@@ -38,7 +42,14 @@ impl Packed {
             }
             positions.insert(key, own);
         }
-        Ok(Some(Self { keys, calls: calls.clone(), positions }))
+        let subset =
+            |own: &[Option<usize>]| SampleSubset::new(&own.iter().copied().collect::<Option<Vec<_>>>()?);
+        let subsets = positions
+            .iter()
+            .filter(|_| samples.len() >= packed_line::SAMPLES_MIN)
+            .filter_map(|(key, own)| Some((*key, subset(own)?)))
+            .collect();
+        Ok(Some(Self { keys, calls: calls.clone(), positions, subsets }))
     }
 
     /// Appends FORMAT and the calls of so many `samples`, each after a tab; `line` has those of the row's line.
@@ -48,12 +59,25 @@ impl Packed {
         line: Option<(&[u8], &Columns)>,
         out: &mut Vec<u8>,
     ) {
+        let (calls, has_only_gt) = (
+            Calls::of(self.calls.value(row)),
+            line.is_some_and(|(text, _)| text == b"GT" || text.starts_with(b"GT\t")),
+        );
+        if has_only_gt
+            && self.keys.is_valid(row)
+            && let Some(subset) = self.subsets.get(&self.keys.value(row))
+            && calls.genotypes().all(|(text, count)| count == 0 || !matches!(text, b"" | NO_VALUE))
+        {
+            let mut packed = Vec::with_capacity(self.calls.value(row).len());
+            subset.put(calls, &mut packed);
+            put_column(b"GT", out);
+            return packed_line::put(&packed, out);
+        }
         let positions = self
             .positions
             .get(&self.keys.value(row))
             .filter(|_| self.keys.is_valid(row))
             .map_or(&[][..], Vec::as_slice);
-        let calls = Calls::of(self.calls.value(row));
         let texts: Vec<&[u8]> = calls
             .genotypes()
             .map(|(text, _)| if matches!(text, b"" | NO_VALUE) { b"." } else { text })
@@ -61,7 +85,7 @@ impl Packed {
         let mut codes = vec![0_u32; calls.samples()];
         calls.each(|position, code| codes.get_mut(position).into_iter().for_each(|own| *own = code as u32));
         let genotype = |sample: usize| texts.get(*codes.get((*positions.get(sample)?)?)? as usize).copied();
-        if line.is_some_and(|(text, _)| text.starts_with(b"GT\t")) {
+        if has_only_gt {
             put_column(b"GT", out);
             for sample in 0..samples {
                 match genotype(sample).unwrap_or(b"./.") {
@@ -92,6 +116,6 @@ fn put_call(call: &[u8], genotype: &[u8], index: Option<usize>, out: &mut Vec<u8
         call.splitn(index + 2, |byte| *byte == b':').enumerate().filter(|(own, _)| *own != index)
     {
         out.push(b':');
-        out.extend_from_slice(fields);
+        genomdb_kernels::append(fields, out);
     }
 }

@@ -75,8 +75,9 @@ impl CallsBuilder {
             let (text, rest) = match columns {
                 [b'0'..=b'9', b'|' | b'/', b'0'..=b'9', b'\t', rest @ ..] => (columns.get(..3), Some(rest)),
                 _ => {
-                    let mut parts = columns.splitn(2, |byte| *byte == b'\t');
-                    (parts.next().and_then(|call| call.split(|byte| *byte == b':').next()), parts.next())
+                    let (call, rest) =
+                        columns.split_at(genomdb_kernels::find(columns, b'\t').unwrap_or(columns.len()));
+                    (call.split(|byte| *byte == b':').next(), rest.get(1..))
                 }
             };
             self.set(sample, text.unwrap_or_default());

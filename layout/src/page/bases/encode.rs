@@ -51,7 +51,7 @@ pub(crate) struct BaseRows {
     /// The lead of each base of the consensus over all others.
     leads: Vec<u8>,
     consensus: Vec<u8>,
-    literals: Packer,
+    literals: Vec<u8>,
     counts: Vec<i64>,
     gaps: Vec<i64>,
     changes: Vec<i64>,
@@ -115,14 +115,12 @@ impl BaseRows {
         self.vote(window, &rows, cigars);
         put_signed(out, window.start);
         put_varint(out, window.length);
-        let mut consensus = Packer::default();
-        consensus.push(&self.consensus);
-        consensus.put(out);
+        put_packed(&self.consensus, out);
         self.compare(window, &rows, cigars);
         integers::encode(&self.counts, Order::None, out);
         integers::encode(&self.gaps, Order::None, out);
         integers::encode(&self.changes, Order::None, out);
-        self.literals.put(out);
+        put_packed(&self.literals, out);
     }
 
     /// Finds the base that most reads have at each position of the window, by Boyer and Moore's majority vote.
@@ -168,13 +166,13 @@ impl BaseRows {
             base += row.base_count as usize;
             let before = gaps.len();
             match window.place(row.start, row.base_count, row.lengths) {
-                None => literals.push(bases),
+                None => literals.extend_from_slice(bases),
                 Some(place) => {
                     let (mut query, mut last) = (0, 0);
                     walk(Cigar::from_bytes(cigar), |offset, length| {
                         let found = bases.get(query..query + length).unwrap_or_default();
                         match offset {
-                            None => literals.push(found),
+                            None => literals.extend_from_slice(found),
                             Some(offset) => {
                                 let first = place + offset as usize;
                                 let expected = consensus.get(first..first + length).unwrap_or_default();
@@ -264,37 +262,16 @@ fn window(rows: &[RowLengths]) -> Window {
     Window { start: first.start, length: length.min(bases * WINDOW_PER_BASE + WINDOW_FROM).min(WINDOW_MAX) }
 }
 
-/// Packs codes into two bits each.
-#[derive(Debug, Default)]
-struct Packer {
-    packed: Vec<u8>,
-    bits: u64,
-    bit_count: u32,
-}
-
-impl Packer {
-    fn clear(&mut self) {
-        self.packed.clear();
-        (self.bits, self.bit_count) = (0, 0);
-    }
-
-    /// Appends codes; [`OTHER`] becomes 0.
-    fn push(&mut self, codes: &[u8]) {
-        for &code in codes {
-            self.bits |= u64::from(code & 3) << self.bit_count;
-            self.bit_count += 2;
-            if self.bit_count == 64 {
-                self.packed.extend_from_slice(&self.bits.to_le_bytes());
-                (self.bits, self.bit_count) = (0, 0);
-            }
-        }
-    }
-
-    /// Appends the packed codes to a page.
-    fn put(&mut self, out: &mut Vec<u8>) {
-        let tail = self.bits.to_le_bytes();
-        self.packed.extend(tail.iter().take(self.bit_count.div_ceil(8) as usize));
-        blob::encode(&self.packed, 1, out);
-        self.clear();
-    }
+/// Appends codes to a page, two bits of each; [`OTHER`] becomes 0.
+fn put_packed(codes: &[u8], out: &mut Vec<u8>) {
+    let byte = |four: &[u8; 4]| {
+        let four = u32::from_le_bytes(*four) & 0x0303_0303;
+        (four | four >> 6 | four >> 12 | four >> 18) as u8
+    };
+    let ((fours, rest), mut packed) = (codes.as_chunks(), Vec::with_capacity(codes.len().div_ceil(4)));
+    packed.extend(fours.iter().map(byte));
+    packed.extend(
+        rest.first().map(|_| byte(&std::array::from_fn(|index| rest.get(index).copied().unwrap_or(0)))),
+    );
+    blob::encode(&packed, 1, out);
 }

@@ -33,6 +33,7 @@ pub(crate) fn encode_counts(rows: &Strings, samples: usize, scratch: &mut Scratc
 /// Appends the codes of packed `rows`; `is_small` spends time to save bytes. Returns whether any code is not 0.
 pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) -> bool {
     let (mut numbers, mut codes, mut words, mut planes) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut unlinked = 0_usize;
     for calls in rows.iter().map(Calls::of) {
         let (has_choice, mut next) = (calls.genotypes().count() > 2, 0);
         for (sample, code) in calls.list() {
@@ -42,7 +43,15 @@ pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) ->
             }
         }
         for plane in calls.planes() {
-            match is_small.then(|| nearest(plane, &planes, calls.samples() / DIFFERING_ONE_IN)).flatten() {
+            // Without linkage, as on a sparse array, only some planes are compared with all earlier ones.
+            let is_compared = unlinked < COMPARED_MAX || unlinked.is_multiple_of(16);
+            let earlier = planes
+                .get(if is_compared { 0 } else { planes.len().saturating_sub(4) }..)
+                .unwrap_or_default();
+            let found =
+                is_small.then(|| nearest(plane, earlier, calls.samples() / DIFFERING_ONE_IN)).flatten();
+            unlinked = if found.is_some_and(|(_, back, _)| back > 4) { 0 } else { unlinked + 1 };
+            match found {
                 Some(found) => put_differences(plane, found, &mut numbers),
                 None => {
                     put_varint(&mut numbers, WORDS.into());
@@ -64,19 +73,22 @@ type Plane<'a> = &'a [[u8; 8]];
 type Nearest<'a> = (Plane<'a>, usize, usize);
 
 /// Finds the plane from which the fewest bits differ, unless these are more than `differing_max`.
-fn nearest<'a>(plane: Plane<'_>, earlier: &[Plane<'a>], differing_max: usize) -> Option<Nearest<'a>> {
+#[multiversion::multiversion(targets("x86_64+avx2+popcnt"))]
+fn nearest<'a>(plane: Plane<'a>, earlier: &[Plane<'a>], differing_max: usize) -> Option<Nearest<'a>> {
     let own: usize = plane.iter().map(|word| u64::from_le_bytes(*word).count_ones() as usize).sum();
     let (mut best, mut limit) = ((own <= differing_max).then_some((&[][..], 0, own)), own.min(differing_max));
     for (&other, back) in earlier.iter().rev().zip(1..=COMPARED_MAX) {
         // Most planes are unlike, which a part of them shows.
-        let differing = plane.chunks(16).zip(other.chunks(16)).try_fold(0, |sum, (own, other)| {
-            let bits = own
-                .iter()
-                .zip(other)
-                .map(|(own, other)| u64::from_le_bytes(*own) ^ u64::from_le_bytes(*other));
-            Some(sum + bits.map(|bits| bits.count_ones() as usize).sum::<usize>()).filter(|sum| *sum < limit)
-        });
-        if let Some(differing) = differing {
+        let mut differing = 0;
+        for (own, other) in plane.chunks(16).zip(other.chunks(16)) {
+            for (own, other) in own.iter().zip(other) {
+                differing += (u64::from_le_bytes(*own) ^ u64::from_le_bytes(*other)).count_ones() as usize;
+            }
+            if differing >= limit {
+                break;
+            }
+        }
+        if differing < limit {
             (best, limit) = (Some((other, back, differing)), differing);
         }
     }

@@ -66,7 +66,7 @@ impl Encoder {
                 put_varint(&mut table, part.into());
                 // From here on, the table has the place of each step.
                 counts[group] = steps.len() as u32;
-                steps.push(step(part.into(), start));
+                steps.push(step(part.into(), start, PRECISION));
                 start += u32::from(part);
             }
         }
@@ -84,7 +84,7 @@ impl Encoder {
         let mut words = Vec::new();
         self.places.chunks(chunk / SCORES).map(move |places| {
             let mut out = Vec::new();
-            put_chunk(&self.steps, places, &mut words, &mut out);
+            put_chunk::<LANES>(&self.steps, places, &mut words, &mut out);
             out
         })
     }

@@ -1,0 +1,72 @@
+//! Compares every kernel with its reference.
+
+use crate::{
+    append, append_range, bases, bits, extract_bits, find, pack_bases, positions,
+    rans::{LANES, Model},
+    reverse, split, unpack_bases,
+};
+
+/// Runs every kernel on arguments that are made of any bytes.
+///
+/// # Panics
+///
+/// If one differs from its scalar reference.
+pub fn compare_with_references(input: &[u8]) {
+    let [one, other, ref bytes @ ..] = *input else { return };
+    let range = usize::from(one)..usize::from(other);
+    append_equally(|out| append(bytes, out), |out| out.extend(bytes));
+    append_equally(
+        |out| append_range(bytes, range.clone(), out),
+        |out| out.extend(bytes.get(range.clone()).unwrap_or_default()),
+    );
+    append_equally(|out| unpack_bases(bytes, out), |out| bases::scalar_unpack(bytes, out));
+    append_equally(|out| pack_bases(bytes, out), |out| bases::scalar_pack(bytes, out));
+
+    let mut reversed = bytes.to_vec();
+    reverse(&mut reversed);
+    assert!(reversed.iter().eq(bytes.iter().rev()));
+
+    assert_eq!(find(bytes, one), bytes.iter().position(|byte| *byte == one));
+    assert!(split(bytes, one).eq(bytes.split(|byte| *byte == one)));
+    assert!(
+        positions(bytes, [one, other])
+            .eq((0..bytes.len()).filter(|index| [one, other].contains(&bytes[*index])))
+    );
+
+    let kept = Vec::from_iter(reversed.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word)));
+    let words = bytes.as_chunks().0;
+    append_equally(|out| extract_bits(words, &kept, out), |out| bits::scalar(words, &kept, out));
+
+    let entries =
+        Vec::from_iter(bytes.array_windows().map(|entry| u32::from_le_bytes(*entry) >> (other % 16)));
+    let Some(model) = Model::new(&entries, u32::from(one % 14), other) else { return };
+    let states: [u32; LANES] = std::array::from_fn(|lane| entries[lane % entries.len()] >> lane);
+    let words = bytes[..bytes.len() >> (one % 8)].as_chunks().0;
+    let [fast, scalar] = [Model::decode, Model::scalar].map(|decode| {
+        let (mut states, mut symbols) = (states, reversed.clone());
+        (decode(model, &mut states, words, &mut symbols), states, symbols)
+    });
+    assert_eq!(fast, scalar);
+}
+
+#[track_caller]
+fn append_equally(kernel: impl Fn(&mut Vec<u8>), reference: impl Fn(&mut Vec<u8>)) {
+    let (mut found, mut expected) = (vec![7; 3], vec![7; 3]);
+    kernel(&mut found);
+    reference(&mut expected);
+    assert_eq!(found, expected);
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::{collection::vec, prelude::*};
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(3000))]
+
+        #[test]
+        fn kernels_equal_their_references(input in prop_oneof![vec(any::<u8>(), 0..70), vec(0..5_u8, 0..200), vec(any::<u8>(), 0..900)]) {
+            super::compare_with_references(&input);
+        }
+    }
+}

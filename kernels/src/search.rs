@@ -1,0 +1,87 @@
+//! Separators that are a few bytes apart. `memchr` starts anew for each; here one comparison serves all in 64 bytes.
+
+/// Returns the offset of the first such byte, which is expected to be near.
+#[inline]
+pub fn find(bytes: &[u8], wanted: u8) -> Option<usize> {
+    let mut start = 0;
+    while start < bytes.len() {
+        match matches_from(bytes, start, [wanted]) {
+            0 => start += 16,
+            bits => return Some(start + bits.trailing_zeros() as usize),
+        }
+    }
+    None
+}
+
+/// Iterates over the offsets of the bytes that are among the `wanted`.
+#[inline]
+pub fn positions<const N: usize>(bytes: &[u8], wanted: [u8; N]) -> impl Iterator<Item = usize> + Clone {
+    let (mut end, mut bits) = (0, 0_u64);
+    std::iter::from_fn(
+        #[inline(always)]
+        move || {
+            while bits == 0 {
+                if end >= bytes.len() {
+                    return None;
+                }
+                for shift in [0, 16, 32, 48] {
+                    bits |= matches_from(bytes, end + shift, wanted) << shift;
+                }
+                end += 64;
+            }
+            let position = end - 64 + bits.trailing_zeros() as usize;
+            bits &= bits - 1;
+            Some(position)
+        },
+    )
+}
+
+/// Divides bytes at each `separator`, as [`slice::split`] does.
+#[inline]
+pub fn split(bytes: &[u8], separator: u8) -> impl Iterator<Item = &[u8]> + Clone {
+    let (mut ends, mut start) = (positions(bytes, [separator]), 0);
+    std::iter::from_fn(
+        #[inline(always)]
+        move || {
+            let end = ends.next().unwrap_or(bytes.len());
+            bytes.get(std::mem::replace(&mut start, end + 1)..end)
+        },
+    )
+}
+
+/// Returns a bit for each of up to 16 bytes from an offset on.
+#[inline(always)]
+fn matches_from<const N: usize>(bytes: &[u8], start: usize, wanted: [u8; N]) -> u64 {
+    let rest = bytes.get(start..).unwrap_or_default();
+    match (rest.first_chunk(), bytes.last_chunk()) {
+        (Some(chunk), _) => matches(chunk, wanted),
+        (None, Some(last)) => matches(last, wanted) >> (16 - rest.len()),
+        (None, None) => scalar_matches(rest, wanted),
+    }
+}
+
+#[inline]
+fn scalar_matches<const N: usize>(bytes: &[u8], wanted: [u8; N]) -> u64 {
+    let is_wanted = |byte: &u8| wanted.iter().fold(false, |any, wanted| any | (wanted == byte));
+    bytes.iter().rev().fold(0, |bits, byte| bits << 1 | u64::from(is_wanted(byte)))
+}
+
+#[cfg(not(target_arch = "x86_64"))]
+#[inline(always)]
+fn matches<const N: usize>(bytes: &[u8; 16], wanted: [u8; N]) -> u64 {
+    scalar_matches(bytes, wanted)
+}
+
+#[cfg(target_arch = "x86_64")]
+#[inline(always)]
+fn matches<const N: usize>(bytes: &[u8; 16], wanted: [u8; N]) -> u64 {
+    use std::arch::x86_64::*;
+    // SAFETY: every x86-64 has SSE2, and the load reads the 16 bytes of the array.
+    unsafe {
+        let (bytes, mut equal) = (_mm_loadu_si128(bytes.as_ptr().cast()), _mm_setzero_si128());
+        for byte in wanted {
+            equal = _mm_or_si128(equal, _mm_cmpeq_epi8(bytes, _mm_set1_epi8(byte.cast_signed())));
+        }
+        _mm_movemask_epi8(equal) as u64
+    }
+}
