@@ -15,6 +15,15 @@ pub const INTERRUPTED: u8 = 130;
 /// A closed pipe ended a script before its last statement: 128 plus the number of SIGPIPE.
 pub(crate) const OUTPUT_CLOSED: u8 = 141;
 
+/// Ends the process at once if it has succeeded. Otherwise, the allocator first returns its memory piece by piece, which
+/// takes a tenth of a short command.
+pub fn quickly(code: ExitCode) -> ExitCode {
+    if code == ExitCode::SUCCESS && std::io::Write::flush(&mut std::io::stdout()).is_ok() {
+        signal_hook::low_level::exit(0);
+    }
+    code
+}
+
 /// Prints an error with its causes on standard error, and returns the exit code.
 pub fn fail(code: u8, error: &dyn std::error::Error) -> ExitCode {
     eprintln!("error: {}", chain(error));

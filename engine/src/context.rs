@@ -141,7 +141,7 @@ impl<'a> Context<'a> {
         #[cfg(feature = "distributed")]
         if !pin.is_private()
             && let Some(job) = crate::distributed::Job::new(
-                self.node.peers(),
+                self.node.peers().map(|peers| (peers, self.session.files())),
                 (self.statement, &self.parameters, &self.registration),
                 (&executor, prepared, parameters.as_ref()),
                 &planned,

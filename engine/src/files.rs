@@ -7,6 +7,8 @@ mod listing;
 mod objects;
 mod remote_url;
 mod request;
+#[cfg(feature = "distributed")]
+pub(crate) mod sent;
 mod store;
 mod transport;
 mod upload;
@@ -53,6 +55,8 @@ pub(crate) struct DataFiles {
     storage: Storage,
     config: genomdb_loader::Config,
     allowed: AllowList,
+    /// On a worker: the files that came with its query.
+    sent: Arc<[Place]>,
     opened: Arc<Mutex<HashMap<Key, Arc<genomdb_loader::FileTable>>>>,
     /// Why the query was stopped for which files are opened, if it was.
     interruption: Arc<dyn Fn() -> Option<Interruption> + Send + Sync>,
@@ -91,7 +95,14 @@ impl Stamp {
 
 impl DataFiles {
     pub(crate) fn new(storage: Storage, config: genomdb_loader::Config) -> Self {
-        Self { storage, config, allowed: None, opened: Arc::default(), interruption: Arc::new(|| None) }
+        Self {
+            storage,
+            config,
+            allowed: None,
+            sent: Arc::default(),
+            opened: Arc::default(),
+            interruption: Arc::new(|| None),
+        }
     }
 
     /// The files of some folders.
@@ -118,6 +129,9 @@ impl DataFiles {
 
     /// Returns the files that an address names, in the order of their names. Blocks.
     fn find(&self, address: &str) -> Result<Vec<Place>> {
+        if let Some(file) = self.sent.iter().find(|file| file.address() == address) {
+            return Ok(vec![file.clone()]);
+        }
         let unreadable = |source| external(FormatError::Io { file: redacted(address).into(), source });
         if is_url(address) {
             if !self.allows_url(address) {

@@ -5,7 +5,7 @@
 mod by_sample;
 mod by_variant;
 pub(crate) mod cohort;
-mod kinship;
+pub(crate) mod kinship;
 mod linkage;
 mod rosters;
 mod sample_counts;

@@ -79,7 +79,7 @@ pub(crate) struct IntervalExec {
     needs_sort: bool,
     /// The regions under the second table, for the scan of the first, and the longest gap that is read with them.
     regions: Option<(DynamicRegions, i64)>,
-    /// The pieces of the genome whose sites a cohort merges, if other tasks have the rest.
+    /// The pieces of the genome that it computes, if other tasks have the rest.
     pieces: Option<Pieces>,
     /// The sheet by which calls are counted.
     classes: Option<Arc<SampleClasses>>,
@@ -138,9 +138,7 @@ async fn begin(
             let threads = context.session_config().target_partitions();
             Ok(Begun::Staged(Box::new(Score::new(schema, (*options, other), threads, (memory, warnings))?)))
         }
-        _ if descriptor.is_by_key => {
-            Ok(Begun::Sweep(Box::new(by_key::ByKey::new(descriptor, schema, other, memory)?)))
-        }
+
         Kernel::Operation(Operation::Nearest(options)) => {
             Ok(Begun::Each(Arc::new(nearest::Nearest::new(schema, options.clone(), other, memory).await?)))
         }
@@ -276,6 +274,7 @@ impl ExecutionPlan for IntervalExec {
         let rows = narrowed.as_ref().unwrap_or(first).execute(partition, Arc::clone(&context))?;
         let config = context.session_config();
         let limits = (config.batch_size(), config.target_partitions());
+        let (keys, is_by_contig) = (self.inputs.get(2).cloned(), self.pieces.is_some());
         let started = async move {
             let memory = MemoryConsumer::new(descriptor.name).register(context.memory_pool());
             let mut other: Vec<RecordBatch> = Vec::new();
@@ -294,7 +293,12 @@ impl ExecutionPlan for IntervalExec {
                 regions.set(score::positions(&other)?);
             }
             // An operation keeps less of the second table than its rows.
-            let begun = begin(&descriptor, schema, (&other, classes), (memory.new_empty(), &context)).await?;
+            let begun = if descriptor.is_by_key {
+                let groups = by_key::ByKey::new(&descriptor, schema, &other, memory.new_empty())?;
+                groups.begin(keys.map(|keys| keys.execute(0, context)).transpose()?, is_by_contig).await?
+            } else {
+                begin(&descriptor, schema, (&other, classes), (memory.new_empty(), &context)).await?
+            };
             drop((other, memory));
             Ok::<_, DataFusionError>(sweep::batches(begun, rows, limits, metrics))
         };

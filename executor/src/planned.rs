@@ -136,7 +136,12 @@ pub(crate) async fn operators(
     state: &SessionState,
 ) -> Result<Arc<dyn ExecutionPlan>> {
     // `SessionState::create_physical_plan` would optimize it again.
-    awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await
+    let plan = awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await?;
+    #[cfg(feature = "distributed")]
+    if let Some(share) = state.config().get_extension::<crate::distributed::ViewShare>() {
+        return share.apply(&plan);
+    }
+    Ok(plan)
 }
 
 pub(crate) fn task_context(

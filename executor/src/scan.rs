@@ -221,7 +221,11 @@ impl TableScanExec {
 
     fn set_partitions(&mut self) {
         let worthwhile = (self.block_count() / PARTITION_BLOCKS_MIN).max(self.partitions_min);
-        let partitions = if self.ordered { 1 } else { worthwhile.clamp(1, self.target_partitions.max(1)) };
+        let partitions = if self.ordered || self.dataset.files.is_some() {
+            1
+        } else {
+            worthwhile.clamp(1, self.target_partitions.max(1))
+        };
         self.properties = Arc::new(properties(self.properties.eq_properties.clone(), partitions));
     }
 
@@ -378,6 +382,10 @@ impl ExecutionPlan for TableScanExec {
     ) -> Result<Arc<Statistics>> {
         let mut statistics = Statistics::new_unknown(&self.schema());
         if self.dataset.files.is_some() {
+            // The files of a divided query are small, and a join must know that to send them to every task.
+            if self.partitions_min > 1 {
+                statistics.num_rows = Precision::Inexact(self.bytes()? as usize / 64);
+            }
             return Ok(Arc::new(statistics));
         }
         let rows = usize::try_from(self.survey.counts.records).unwrap_or(usize::MAX);

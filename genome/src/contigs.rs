@@ -31,11 +31,17 @@ pub struct Contig {
 /// assert_eq!(contigs.id("chr1"), Some(ContigId(0)));
 /// assert_eq!(contigs.get(ContigId(0)).unwrap().length, Some(1000));
 /// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, Eq)]
 pub struct Contigs {
     list: Vec<Contig>,
-    /// The number of each name; loads ask for it at every change of contig.
-    ids: HashMap<Arc<str>, ContigId, RandomState>,
+    /// The number of each name, from the first question on: a command uses few tables of its catalog.
+    ids: std::sync::OnceLock<HashMap<Arc<str>, ContigId, RandomState>>,
+}
+
+impl PartialEq for Contigs {
+    fn eq(&self, other: &Self) -> bool {
+        self.list == other.list
+    }
 }
 
 /// A name stands twice in a dictionary, or there are more than `u32::MAX - 1` contigs.
@@ -72,16 +78,26 @@ impl Contigs {
         // u32::MAX stands for "no contig" in block keys, so that unplaced reads come last.
         let id = u32::try_from(self.list.len()).ok().filter(|&id| id < u32::MAX).map(ContigId);
         let id = id.ok_or(ContigsError::TooMany)?;
-        if *self.ids.entry(contig.name.clone()).or_insert(id) != id {
+        if self.id(&contig.name).is_some() {
             return Err(ContigsError::Duplicate(contig.name));
         }
+        self.ids.get_mut().into_iter().for_each(|ids| _ = ids.insert(contig.name.clone(), id));
         self.list.push(contig);
         Ok(id)
     }
 
+    /// Appends the contigs of a stored dictionary, whose names are known to be distinct.
+    pub fn extend_distinct(&mut self, contigs: Vec<Contig>) {
+        self.list.extend(contigs);
+        self.ids.take();
+    }
+
     /// Returns the number of a contig by its exact name.
     pub fn id(&self, name: &str) -> Option<ContigId> {
-        self.ids.get(name).copied()
+        self.ids
+            .get_or_init(|| self.iter().map(|contig| contig.name.clone()).zip(self.ids()).collect())
+            .get(name)
+            .copied()
     }
 
     /// Returns the contig that an unlisted name is an alias of, if exactly one has the same [`alias_key`].

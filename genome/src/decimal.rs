@@ -13,7 +13,7 @@ static SHORT: [[u8; 4]; 1000] = {
 };
 
 /// Appends a number in decimal digits.
-#[inline]
+#[inline(always)]
 pub fn put_decimal(value: u64, out: &mut Vec<u8>) {
     if let Some(short @ [.., count]) = SHORT.get(value as usize) {
         let end = out.len() + usize::from(*count);
@@ -47,7 +47,7 @@ fn put_long(value: u64, out: &mut Vec<u8>) {
 }
 
 /// Appends a number in decimal digits, after a minus sign if it is negative.
-#[inline]
+#[inline(always)]
 pub fn put_integer(value: i64, out: &mut Vec<u8>) {
     if value < 0 {
         out.push(b'-');

@@ -30,6 +30,7 @@ use genomdb_genome::{
 
 mod access;
 mod lifecycle;
+mod modelled;
 mod qualities;
 mod sequences;
 mod variants;
@@ -172,6 +173,7 @@ fn write() -> Values {
     variants::write(&mut catalog, &mut put);
     sequences::write(&mut catalog, &mut put);
     qualities::write(&mut catalog, &mut put);
+    modelled::write(&mut catalog, &mut put);
     access::write(&mut catalog, &mut values);
     lifecycle::write(&mut catalog, &mut values);
     let change = StoredCatalog::default().replaced_by(catalog);
@@ -432,6 +434,9 @@ fn every_version_stays_readable() {
         }
         if version >= 14 {
             lifecycle::check_owners(&values);
+        }
+        if version >= 15 {
+            modelled::check(&values);
         }
     }
 }

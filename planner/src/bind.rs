@@ -8,6 +8,7 @@ mod annotation;
 pub(crate) mod attribute;
 mod calls;
 mod circular;
+mod collecting;
 mod column_case;
 pub(crate) mod comparison;
 pub(crate) mod data_types;
@@ -20,7 +21,6 @@ mod order;
 mod planned;
 pub(crate) mod result_names;
 mod sources;
-mod string_agg;
 pub(crate) mod tag_views;
 mod times;
 mod twins;
@@ -322,7 +322,7 @@ impl ExprPlanner for Binder {
     }
 
     fn plan_aggregate(&self, call: RawAggregateExpr) -> Result<PlannerResult<RawAggregateExpr>> {
-        Ok(PlannerResult::Original(self.distinguish_aggregate(string_agg::overload(call))))
+        Ok(PlannerResult::Original(self.distinguish_aggregate(collecting::overload(call))))
     }
 
     fn plan_window(&self, call: RawWindowExpr) -> Result<PlannerResult<RawWindowExpr>> {

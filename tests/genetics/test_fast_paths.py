@@ -112,5 +112,68 @@ def test_row_groups_and_ranks(here):
     assert here.values(f"SELECT id FROM {table}") == list(range(30_000))
     for window in ["PARTITION BY few ORDER BY id // 20", "PARTITION BY many ORDER BY few"]:
         ranks = f"rank() OVER ({window}), dense_rank() OVER ({window}), row_number() OVER ({window}, id)"
-        query = f"SELECT {ranks} FROM {table} ORDER BY id"
-        assert here.rows(query) == list(map(list, duckdb.execute(query).fetchall()))
+        lags = [
+            f"lag({arguments}) OVER ({window}, id)"
+            for arguments in ["few", "many, 3", "few, -1", "few IGNORE NULLS"]
+        ]
+        for columns in [ranks, *lags]:
+            query = f"SELECT {columns} FROM {table} ORDER BY id"
+            assert here.rows(query) == list(map(list, duckdb.execute(query).fetchall()))
+
+
+@pytest.mark.parametrize("has_fields", [False, True])
+def test_a_table_of_changed_calls_has_the_rows_of_its_query(here, seed, has_fields):
+    cohort(here, seed, has_fields)
+    for query in [
+        f"FROM v SAMPLES {tuple(SAMPLES[::2])}",
+        "FROM v SAMPLES ('s300', 's3') WHERE pos > 3",
+        "SELECT * REPLACE (mask_calls(is_het(GT)) AS genotypes) FROM v",
+    ]:
+        here.rows(f"CREATE OR REPLACE TABLE t AS {query}")
+        columns = "SELECT * EXCLUDE (source)"
+        assert here.rows(f"{columns} FROM t") == here.rows(f"{columns} FROM ({query})")
+        assert here.values("SELECT count(*) > 70 FROM t_calls") == [True]
+    here.refusal("UPDATE t SET pos = 1 // (pos - 9)")
+    assert here.values("SELECT count(*) FROM t_calls") == [40 * 301]
+    assert here.rows("DELETE FROM t WHERE pos > 2; FROM t") == here.rows(f"{query} LIMIT 2")
+
+
+def test_depths_and_likelihoods_come_back_whatever_they_are(here, seed):
+    rng = Random(seed)
+
+    def numbers(counts):
+        values = [".", "0", "0", "3", "99", "-1", "2147483647", str(rng.randrange(500))]
+        return ",".join(rng.choices(values, k=rng.choice(counts)))
+
+    def call():
+        fields = ["0/1", numbers([1, 2, 2, 3]), numbers([1]), numbers([1]), numbers([1, 3, 3, 6])]
+        return ":".join(fields[: rng.choice([1, 2, 5, 5, 5])])
+
+    records = [" ".join([f"1 {pos} A C . GT:AD:DP:GQ:PL", *(call() for _ in SAMPLES)]) for pos in range(1, 9)]
+    fields = "FORMAT/AD,.,Integer FORMAT/DP,1,Integer FORMAT/GQ,1,Integer FORMAT/PL,.,Integer"
+    here.vcf("v.vcf", " ".join(SAMPLES), *records, fields=fields)
+    here.rows("COPY v FROM 'v.vcf'; COPY v TO 'same.vcf'; COPY v TO 'same.bcf'")
+    assert here.text("same.vcf") == here.text("v.vcf")
+    assert here.shell("bcftools view -H same.bcf") == here.shell("bcftools view -H v.vcf")
+    query = "SELECT genotypes['s300'].AD, genotypes['s7'].PL FROM {} WHERE pos % 3 = 0"
+    assert here.rows(query.format("v")) == here.rows(query.format("'v.vcf'"))
+
+
+def test_an_export_of_many_batches_keeps_its_order(here, seed):
+    names = [f"r{number}" for number in Random(seed).sample(range(10**6), 20_000)]
+    here.write("r.sam", "@SQ SN:1 LN:9", *(f"{name} 0 1 1 9 1M * 0 0 A I NM:i:0" for name in names))
+    here.rows("SET datafusion.execution.batch_size = 128; COPY (FROM 'r.sam' ORDER BY qname) TO 'o.sam'")
+    assert [line.split()[0] for line in here.records("o.sam")] == sorted(names)
+
+
+@pytest.mark.parametrize("groups", [7, 20_000])
+def test_ordered_lists_of_groups(here, groups):
+    rows = f"SELECT n % {groups} AS g, n * 7919 % 50021 AS k, nullif(n % 13, 0)::TEXT AS s FROM range(50000) t (n)"
+    calls = [
+        "string_agg(s, ', ' ORDER BY k DESC)",
+        "string_agg(DISTINCT s, '' ORDER BY s DESC)",
+        "length(string_agg(DISTINCT s, '-'))",
+        "array_agg(k ORDER BY s NULLS FIRST, k) FILTER (WHERE k % 3 = 0)",
+    ]
+    query = f"SELECT {', '.join(calls)} FROM ({rows}) GROUP BY g ORDER BY g"
+    assert here.rows(query) == list(map(list, duckdb.execute(query).fetchall()))

@@ -185,3 +185,23 @@ async fn a_truncated_file_with_an_intact_index_is_an_error() {
     let error = lab.try_ask(&query).await.unwrap_err().to_string();
     assert!(error.ends_with("it is truncated: its index cut.bam.bai points after its end"), "{error}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_named_columns_of_a_parquet_file_are_fetched() {
+    let lab = Lab::new();
+    lab.write("(SELECT n % 7 AS n, md5(n::TEXT) AS digest FROM range(100000) AS numbers (n))", "t.parquet")
+        .await;
+    let file = fs::read(lab.path("t.parquet")).unwrap();
+    let (size, files) = (file.len(), HashMap::from([("/t.parquet", file)]));
+    let ranged = serve(files.clone(), ordinary);
+    let whole = serve(files, |_, file| Response::new(200, file.unwrap_or_default()));
+    for server in [&ranged, &whole] {
+        assert_eq!(lab.ask(&format!("SELECT sum(n) FROM '{}/t.parquet'", server.url)).await, ["299995"]);
+    }
+    let read: usize = ranged.take_log().iter().map(|(_, bytes)| bytes).sum();
+    assert!(read < size / 4, "{read} bytes were read of {size}");
+    assert_eq!(
+        lab.ask(&format!("SELECT count(DISTINCT digest) FROM '{}/t.parquet'", ranged.url)).await,
+        ["100000"]
+    );
+}

@@ -2,7 +2,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use genomdb_engine::{Node, Principal};
+use genomdb_engine::{Node, Principal, Role};
 use sqllogictest::{DBOutput, DefaultColumnType, Record, parse_file};
 
 use crate::five_nodes::{FiveNodes, small_blocks};
@@ -58,6 +58,44 @@ const DIVIDED: &[(&str, &str)] = &[
         "CoverageExec",
     ),
     ("SELECT * FROM flagstat(reads)", "FlagstatSumExec"),
+    ("FROM flagstat(reads, by => mapq / 20)", "FlagstatSumExec"),
+    ("FROM flagstat(reads, by => lower(chrom))", "FlagstatSumExec"),
+    ("FROM coverage(genes, reads, by => nullif(start / 1000000, 5))", "DistinctKeysExec"),
+    ("FROM depth_by(reads, genes, by => lower(chrom))", "DistinctKeysExec"),
+    ("FROM depth(reads, by => mapq / 30) ORDER BY 1, 2, 3", "share=contigs"),
+    ("FROM merge(reads, strand => 'same')", "share=contigs"),
+    (
+        "SELECT key, count(*), sum(count) FROM merge(reads, by => flag) AS m (key, chrom, start, stop, count) GROUP BY 1 ORDER BY 1",
+        "share=contigs",
+    ),
+    ("FROM cover(reads, min => 3)", "share=contigs"),
+    ("SELECT count(*) FROM disjoin(reads)", "share=contigs"),
+    ("FROM pileup(reads) WHERE deletions + insertions > 0 OR a * c > 0", "OwnRowsExec"),
+    ("SELECT count(*), sum(depth * start), sum(insertions) FROM pileup(reads)", "OwnRowsExec"),
+    ("FROM kinship((FROM family SAMPLES (FROM people)))", "KinshipSumExec"),
+    ("FROM ld(family, distance => 700)", "OwnRowsExec"),
+    ("FROM variant_qc(family)", "OwnRowsExec"),
+    ("SELECT pos, allele_count(genotypes) FROM family", "OwnRowsExec"),
+    (
+        "FROM mendel_errors(family, (SELECT 'HG00096' AS sample, 'HG00097' AS father, 'HG00099' AS mother))",
+        "OwnRowsExec",
+    ),
+    (
+        "SELECT g.name, count(*), count(r.qname) FROM genes g LEFT JOIN reads r ON r.start = g.start GROUP BY 1 ORDER BY 1",
+        "FirstTaskExec",
+    ),
+    (
+        "SELECT name FROM genes g WHERE NOT EXISTS (FROM reads r WHERE r.start = g.start) ORDER BY 1",
+        "FirstTaskExec",
+    ),
+    ("SELECT count(*) FROM genes WHERE start IN (SELECT start FROM reads)", "FirstTaskExec"),
+    ("SELECT max(cluster) FROM cluster((FROM reads WHERE mapq > 9))", "on one node: ClusterExec"),
+    ("SELECT sequence('yeast', 'I', 0, pos % 9), count(*) FROM reads GROUP BY 1 ORDER BY 1", "share=blocks"),
+    (
+        "SELECT e.name, count(*) FROM '../examples/data/exons.bed' e JOIN reads r ON r.interval INTERSECTS e.interval GROUP BY 1 ORDER BY 1",
+        "NetworkBroadcastExec",
+    ),
+    ("SELECT count(*), sum(pos) FROM reads WHERE tags.MD = '0A100'", "reads_md_idx"),
     ("SELECT * FROM cohort(gvcfs, min_gq => 20)", "OwnRowsExec"),
     ("SELECT * FROM sample_qc(gvcfs) ORDER BY sample", "share=blocks"),
     (
@@ -136,9 +174,17 @@ async fn every_kind_of_stage_gives_the_rows_of_one_directory() {
     let (cluster, mut wrong) =
         (tokio::task::block_in_place(|| FiveNodes::start(directory.path())), Vec::new());
     let (one, five) = (embedded(&directory.path().join("stages")).await, connect(cluster.node()).await);
-    for text in
-        [GENES, "COPY gvcfs FROM '../examples/data/family/kid.g.vcf', '../examples/data/family/dad.g.vcf'"]
-    {
+    for text in [
+        GENES,
+        "COPY gvcfs FROM '../examples/data/family/kid.g.vcf', '../examples/data/family/dad.g.vcf'",
+        "COPY family FROM '../examples/data/1000G.CYP2D6.vcf.gz'",
+        "CREATE TABLE people AS SELECT sample FROM sample_qc(family) ORDER BY 1 LIMIT 9",
+        "CREATE REFERENCE yeast FROM 'sql/data/yeast.fa'",
+        "CREATE INDEX ON reads (tags.MD)",
+        "CREATE VIEW shared AS SELECT chrom, pos, flag FROM reads WHERE mapq > 9 AND start // 700 * 700 IN (SELECT start FROM genes)",
+        "CREATE USER guest",
+        "GRANT SELECT ON shared TO guest",
+    ] {
         assert_eq!((rows(&one, text).await.map(drop), rows(&five, text).await.map(drop)), (Ok(()), Ok(())));
     }
     for (text, operator) in DIVIDED {
@@ -161,7 +207,15 @@ async fn every_kind_of_stage_gives_the_rows_of_one_directory() {
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     let plan = cluster_plan(&five, "SELECT max(sequence(qname, chrom, 0, 1)) FROM reads").await;
-    assert_eq!(plan, "local: it reads a reference");
+    assert_eq!(plan, "local: it reads a reference that may be a file");
+    let guest = Connection {
+        session: five.node.session(Principal { name: "guest".into(), role: Role::Reader }),
+        ..five
+    };
+    let (text, divided) =
+        ("SELECT flag, count(*), sum(pos) FROM shared GROUP BY 1 ORDER BY 1", cluster.divided());
+    assert_eq!(rows(&guest, text).await.unwrap(), rows(&one, text).await.unwrap());
+    assert_eq!(cluster.divided(), divided + 1);
     tokio::task::block_in_place(|| drop(cluster));
 }
 

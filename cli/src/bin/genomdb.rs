@@ -6,5 +6,5 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    genomdb_cli::program::run(std::env::args_os().collect())
+    genomdb_cli::exit::quickly(genomdb_cli::program::run(std::env::args_os().collect()))
 }

@@ -17,6 +17,7 @@ use tokio::sync::mpsc;
 
 use self::edit::Edit;
 use super::names::{full_name, table};
+use crate::ingest::copied::{CopiedTable, is_copy};
 use crate::{
     Answer, Context, Node, QueryError, QueryErrorKind, catalog::retain, queries::Started, random,
     transaction::Transaction,
@@ -42,9 +43,17 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
     let waiting = async { Ok::<_, QueryError>(turn::take(storage, &name).await) };
     let _turn = context.registration.unless_stopped(waiting).await?;
     let (mut conflicts, parameters) = (0, context.parameters.clone());
+    // A copy of some samples was a plain table in 089b5a2c, and so takes changes.
+    let becomes_plain = !context.session.temporary().has(&name)
+        && context
+            .node
+            .catalog()
+            .await?
+            .table(&name.dataset, &name.name)
+            .is_some_and(|table| table.kind == TableKind::Variants && is_copy(table));
     let count = loop {
         let began = Instant::now();
-        match attempt_runs(context, change, &parameters).await {
+        match attempt_runs(context, (change, becomes_plain), &parameters).await {
             Err(error) if is_conflict(&error) && Draft::of(storage).is_none() => {
                 conflicts = PAUSE_ATTEMPTS_MAX.min(conflicts + 1)
             }
@@ -59,14 +68,15 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
         context.registration.unless_stopped(paused).await?;
     };
     context.registration.query().count_written(count);
-    Ok(match change.kind {
+    let answer = match change.kind {
         ChangeKind::Update(_) | ChangeKind::Delete => Answer::wrote(done(&change.kind), count),
-        ChangeKind::AddColumn { default: Some(_), .. } => {
-            let warning = "DEFAULT fills the existing rows; a later INSERT without the column stores NULL";
-            Answer::done(done(&change.kind)).with_warnings([warning.to_owned()])
-        }
         _ => Answer::done(done(&change.kind)),
-    })
+    };
+    let default = matches!(change.kind, ChangeKind::AddColumn { default: Some(_), .. })
+        .then(|| "DEFAULT fills the existing rows; a later INSERT without the column stores NULL".to_owned());
+    let converted = becomes_plain
+        .then(|| format!("`{}` is now a plain table, not one of variants, and takes more space", name.name));
+    Ok(answer.with_warnings(default.into_iter().chain(converted)))
 }
 
 /// Whether another client came first, and nothing was changed.
@@ -81,11 +91,12 @@ fn is_conflict(error: &QueryError) -> bool {
 /// Runs the statement once for each row of parameters, in one transaction; returns the number of chosen rows.
 async fn attempt_runs(
     context: &mut Context<'_>,
-    change: &Change,
+    (change, becomes_plain): (&Change, bool),
     parameters: &Parameters,
 ) -> Result<u64, QueryError> {
     let (node, session) = (context.node, context.session);
-    if !parameters.are_bound() || parameters.is_single_run() {
+    let is_single = !parameters.are_bound() || parameters.is_single_run();
+    if is_single && !becomes_plain {
         return attempt(context, node, change).await;
     }
     let before = Some(session.temporary()).filter(|own| context.bound.changes_only(own));
@@ -93,10 +104,13 @@ async fn attempt_runs(
     if before.is_none() && Draft::of(node.storage()).is_none() {
         own = Some(Transaction::begin(node).await?);
     }
-    let mut count = 0;
-    for run in parameters.each_run() {
+    let (node, mut count) = (own.as_ref().map_or(node, |own| &own.node), 0);
+    if becomes_plain && let Some(copy) = CopiedTable::find(node, &full_name(&change.table)?).await? {
+        context.registration.unless_stopped(copy.make_plain(node, session)).await?;
+    }
+    for run in if is_single { vec![parameters.clone()] } else { parameters.each_run().collect() } {
         context.parameters = run;
-        let chosen = attempt(context, own.as_ref().map_or(node, |own| &own.node), change).await;
+        let chosen = attempt(context, node, change).await;
         count +=
             chosen.inspect_err(|_| before.iter().for_each(|before| session.restore_temporary(before)))?;
     }

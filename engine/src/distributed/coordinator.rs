@@ -19,6 +19,7 @@ use genomdb_executor::{
 };
 use genomdb_layout::catalog::TableEntry;
 use genomdb_planner::Parameters;
+use genomdb_planner::{FILES, TableName};
 use genomdb_storage::{Space, placement::Status};
 
 use super::{
@@ -27,6 +28,10 @@ use super::{
     run::Run,
 };
 use crate::{ErrorClass, Registration, Statement, heavy::HeavyThreads, random};
+use crate::{
+    bind::BoundStatement,
+    files::{DataFiles, sent},
+};
 
 /// Below this many bytes, starting tasks costs more than they save.
 const BYTES_MIN: ByteCount = ByteCount(16 << 20);
@@ -42,6 +47,8 @@ pub(crate) struct Job {
     open: Open,
     usage: Arc<Usage>,
     planned: Planned,
+    /// The files of the session, and the names of those that the query reads.
+    files: (DataFiles, Vec<String>),
     heavy: Option<Arc<HeavyThreads>>,
 }
 
@@ -70,13 +77,13 @@ fn tables(planned: &Planned, distribution: Distribution) -> Result<Vec<Arc<Table
 impl Job {
     /// Returns the job of a statement's query; `None` if it is plain that it runs here.
     pub(crate) fn new(
-        peers: Option<&Arc<Peers>>,
+        cluster: Option<(&Arc<Peers>, &DataFiles)>,
         (statement, parameters, registration): (&Statement, &Parameters, &Registration),
         (executor, prepared, values): (&Executor, &Prepared, Option<&ParamValues>),
         planned: &Planned,
         heavy: Option<Arc<HeavyThreads>>,
     ) -> Result<Option<Self>> {
-        let Some(peers) = peers.cloned() else { return Ok(None) };
+        let Some((peers, files)) = cluster else { return Ok(None) };
         if planned.explanation().is_none() && tables(planned, executor.query_options().distributed).is_err() {
             return Ok(None);
         }
@@ -104,7 +111,15 @@ impl Job {
             ..Open::default()
         };
         let (executor, usage, planned) = (executor.clone(), registration.usage(), planned.clone());
-        Ok(Some(Self { peers, executor, statement, open, usage, planned, heavy }))
+        let read = BoundStatement::new(&statement)
+            .query
+            .map(|query| TableName::read_by(prepared.catalog(), &query, &statement.text));
+        let names = read
+            .into_iter()
+            .flatten()
+            .filter(|table| table.dataset == FILES && open.restricted_user.is_none());
+        let files = (files.clone(), names.map(|table| table.name).collect());
+        Ok(Some(Self { peers: Arc::clone(peers), files, executor, statement, open, usage, planned, heavy }))
     }
 
     /// Returns the rows of the query; it starts when they are first polled.
@@ -130,7 +145,12 @@ impl Job {
                     break;
                 }
             };
-            let nodes = format!("on nodes {nodes}{}", notes.concat());
+            let alone = staged.undivided().join(", ");
+            let nodes = format!(
+                "on nodes {nodes}{}{}{alone}",
+                notes.concat(),
+                if alone.is_empty() { "" } else { "; on one node: " }
+            );
             if self.planned.explanation() == Some(Explanation::Plan) {
                 return self.explained(
                     self.here(self.planned.clone())?,
@@ -187,6 +207,14 @@ impl Job {
             return Ok(Attempt::Local("none of its operators can be divided".to_owned()));
         };
         open.fingerprint = staged.fingerprint();
+        let (files, names) = self.files.clone();
+        let Ok(Some(files)) = tokio::task::spawn_blocking(move || files.to_send(&names)).await else {
+            return Ok(Attempt::Local(format!(
+                "it reads files by a pattern, or more than {} of them",
+                ByteCount(sent::BYTES_MAX)
+            )));
+        };
+        open.files = files;
         let refusals = match Run::open(&self.peers, &open, &self.usage).await {
             Ok(run) => {
                 let nodes: Vec<_> = open.team.iter().map(|member| member.node.to_string()).collect();

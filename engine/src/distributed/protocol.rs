@@ -78,6 +78,9 @@ pub(super) struct Open {
     /// The headers that name the coordinator's span.
     #[prost(map = "string, string", tag = "15")]
     pub(super) trace: HashMap<String, String>,
+    /// The files that the query reads, by their addresses.
+    #[prost(map = "string, bytes", tag = "16")]
+    pub(super) files: HashMap<String, bytes::Bytes>,
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -217,6 +217,7 @@ async fn plan(
         .executor()
         .with_settings(&open.settings)?
         .with_origin(origin)
+        .with_files(Arc::new(node.files().of_sent(&open.files)))
         .with_purpose(bound.purpose())
         .with_warnings(usage.warnings().clone())
         .with_parameters(parameters.clone());

@@ -10,6 +10,7 @@ use genomdb_loader::{Conversion, LoadError};
 use genomdb_planner::TableName;
 use tokio::runtime::Handle;
 
+use super::{IngestMode, IngestRequest};
 use crate::{
     Node, QueryError, Statement,
     bind::BoundStatement,
@@ -63,14 +64,29 @@ impl CopiedTable {
         Ok(TableEntry { schema, ..TableEntry::new(*id, dataset, name, TableKind::Rows) })
     }
 
+    async fn rows(self, node: &Node) -> Result<SendableRecordBatchStream, QueryError> {
+        let rows = node.executor().run(&self.prepared, None).await?.stream;
+        Ok(nullable(self.pin.until_the_end_of(rows), self.prepared.stored_metadata()?))
+    }
+
+    /// Makes it a plain table, within a transaction.
+    pub(crate) async fn make_plain(self, node: &Node, session: &crate::Session) -> Result<(), QueryError> {
+        let request = IngestRequest {
+            dataset: self.entry.dataset.clone(),
+            table: self.entry.name.clone(),
+            mode: IngestMode::Replace,
+        };
+        node.write_rows(session, request, self.rows(node).await?, &genomdb_loader::CancelToken::new())
+            .await
+            .map(drop)
+    }
+
     /// Starts to read the rows; returns a function that makes the conversion on a thread that may block.
     pub(super) async fn start(
         self,
         node: &Node,
     ) -> Result<impl FnOnce() -> Conversion<'static> + Send + use<>, QueryError> {
-        let rows: SendableRecordBatchStream = node.executor().run(&self.prepared, None).await?.stream;
-        let rows = nullable(self.pin.until_the_end_of(rows), self.prepared.stored_metadata()?);
-        let (entry, runtime, mut rows) = (self.entry, Handle::current(), rows);
+        let (entry, runtime, mut rows) = (self.entry.clone(), Handle::current(), self.rows(node).await?);
         Ok(move || {
             Conversion::new(entry, rows.schema(), move || {
                 runtime

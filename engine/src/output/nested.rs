@@ -2,11 +2,16 @@
 
 use std::sync::Arc;
 
+use arrow::array::Array as _;
 use arrow::{
     array::{ArrayRef, RecordBatch, StringBuilder},
     datatypes::{DataType, Field, Schema, SchemaRef},
     error::ArrowError,
     json::{LineDelimitedWriter, WriterBuilder, writer::LineDelimited},
+};
+use arrow::{
+    array::{AsArray as _, BinaryBuilder, ListArray, StringArray},
+    datatypes::{ArrowPrimitiveType, Int8Type, Int64Type},
 };
 
 use super::portable::Limits;
@@ -37,9 +42,40 @@ pub(super) fn flatten(batch: &RecordBatch, schema: &SchemaRef) -> Result<RecordB
     RecordBatch::try_new(schema.clone(), columns.collect::<Result<_, _>>()?)
 }
 
+/// As [`json_text`], for dosages, depths and likelihoods, of which results have the most.
+fn integer_lists<T: ArrowPrimitiveType<Native: Into<i64>>>(
+    lists: &ListArray,
+) -> Result<ArrayRef, ArrowError> {
+    let (numbers, mut text, mut texts) =
+        (lists.values().as_primitive::<T>(), Vec::new(), BinaryBuilder::new());
+    for (row, &[start, end]) in lists.offsets().array_windows().enumerate() {
+        text.clear();
+        text.push(b'[');
+        for index in start as usize..end as usize {
+            if numbers.is_valid(index) {
+                genomdb_genome::put_integer(numbers.value(index).into(), &mut text)
+            } else {
+                text.extend_from_slice(b"null")
+            }
+            text.push(b',');
+        }
+        text.pop_if(|last| *last == b',');
+        text.push(b']');
+        texts.append_option(lists.is_valid(row).then_some(&text));
+    }
+    Ok(Arc::new(StringArray::try_from_binary(texts.finish())?))
+}
+
 /// Writes each value of a nested column as JSON; NULL fields of a struct are left out.
 fn json_text(column: &ArrayRef) -> Result<ArrayRef, ArrowError> {
     const NAME: &str = "v";
+    if let Some(lists) = column.as_list_opt() {
+        match lists.value_type() {
+            DataType::Int8 => return integer_lists::<Int8Type>(lists),
+            DataType::Int64 => return integer_lists::<Int64Type>(lists),
+            _ => {}
+        }
+    }
     let field = Field::new(NAME, column.data_type().clone(), true);
     let batch = RecordBatch::try_new(Arc::new(Schema::new(vec![field])), vec![column.clone()])?;
     let mut lines = Vec::new();

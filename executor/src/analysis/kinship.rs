@@ -4,6 +4,7 @@
 //! Genotypes are kept until all are known. When they take more memory than the counts of all pairs would, they are added to
 //! these instead.
 
+pub(crate) mod partial;
 mod planes;
 mod rare;
 
@@ -59,6 +60,16 @@ struct Band {
 }
 
 impl Band {
+    /// Returns the bands of so many samples, without their pairs.
+    fn all(count: usize) -> impl Iterator<Item = Self> {
+        let height = (BAND_PAIRS_MAX / count.max(1)).clamp(1, BAND_SAMPLES_MAX);
+        (0..count).step_by(height).map(move |first| Self {
+            firsts: first..count.min(first + height),
+            width: count - first,
+            pairs: Vec::new(),
+        })
+    }
+
     /// Returns the pairs of a first sample with the later ones.
     fn row(&mut self, first: usize) -> &mut [Pair] {
         let row = first - self.firsts.start;
@@ -93,13 +104,7 @@ impl Kinship {
         (memory, warnings): (MemoryReservation, Warnings),
     ) -> Self {
         let (count, samples) = (samples.len(), Arc::clone(samples));
-        let height = (BAND_PAIRS_MAX / count.max(1)).clamp(1, BAND_SAMPLES_MAX);
-        let band = |first: usize| Band {
-            firsts: first..count.min(first + height),
-            width: count - first,
-            pairs: Vec::new(),
-        };
-        let bands = (0..count).step_by(height).map(|first| Arc::new(Mutex::new(band(first)))).collect();
+        let bands = Band::all(count).map(|band| Arc::new(Mutex::new(band))).collect();
         let (common, singles) =
             ([false, true].map(|has_missing| CommonVariants::new(count, has_missing)), vec![[0; 3]; count]);
         let (rosters, indexes, variants, rare, has_pairs) = Default::default();
@@ -140,11 +145,12 @@ impl Kinship {
             }
             let dosages: Vec<Dosage> = calls.genotypes().map(|(text, _)| Dosage::of(text)).collect();
             let usual = if dosages.first() == Some(&Dosage::All) { Dosage::All } else { Dosage::None };
-            let call = |code: usize| match *dosages.get(code)? {
+            let of_codes = Vec::from_iter(dosages.into_iter().map(|dosage| match dosage {
                 Dosage::Some => Some(Call::Het),
                 Dosage::Missing => Some(Call::Missing),
                 own => (own != usual).then_some(Call::Opposite),
-            };
+            }));
+            let call = |code: usize| *of_codes.get(code)?;
             let indexes = self.indexes.get(roster).map_or(&[][..], Vec::as_slice);
             let called: usize = calls.genotypes().map(|(_, count)| count as usize).sum();
             if sizes.get(roster) != Some(&called) {
@@ -153,7 +159,9 @@ impl Kinship {
             others.clear();
             if call(0).is_none() && called == count {
                 calls.each(|position, code| {
-                    others.extend(indexes.get(position).copied().flatten().zip(call(code)))
+                    if let Some(other) = indexes.get(position).copied().flatten().zip(call(code)) {
+                        others.push(other);
+                    }
                 });
             } else {
                 all.clear();
@@ -183,10 +191,10 @@ impl Kinship {
     fn add_variant(&mut self, others: &mut [(u32, Call)]) {
         let (is_rare, mut has_missing) = (others.len() <= self.samples.len() / RARE_ONE_IN, false);
         self.variants += 1;
-        for (sample, call) in others.iter().filter(|(_, call)| is_rare || *call != Call::Opposite) {
+        for (sample, call) in &*others {
             let single =
                 self.singles.get_mut(*sample as usize).and_then(|single| single.get_mut(*call as usize));
-            single.into_iter().for_each(|count| *count += 1);
+            single.into_iter().for_each(|count| *count += i32::from(is_rare | (*call != Call::Opposite)));
             has_missing |= *call == Call::Missing;
         }
         match (is_rare, &mut self.common) {
@@ -211,7 +219,13 @@ impl Kinship {
                 band.firsts.clone().for_each(|first| rare.count(first, band.row(first)));
                 totals.map_or_else(
                     || Ok(RecordBatch::new_empty(Arc::clone(&schema))),
-                    |totals| totals.rows(&schema, band),
+                    |totals| {
+                        if schema == partial::schema() {
+                            partial::rows(&totals, band)
+                        } else {
+                            totals.rows(&schema, band)
+                        }
+                    },
                 )
             })
         };
@@ -220,6 +234,7 @@ impl Kinship {
 }
 
 /// The totals that rows need beside the counts of their pairs.
+#[derive(Clone)]
 struct Totals {
     samples: Arc<[String]>,
     singles: Vec<Single>,

@@ -17,7 +17,7 @@ use super::{Dosage, columns, rosters::Rosters};
 use crate::interval_operator::{Places, Staged, Task};
 
 /// The pairs that one task compares, about.
-const TASK_PAIRS: usize = 1 << 17;
+const TASK_PAIRS: usize = 1 << 14;
 
 pub(super) struct Linkage {
     schema: SchemaRef,
@@ -60,14 +60,14 @@ impl Variant {
         let usual = of_codes.first().copied().unwrap_or_default();
         let mut words: Vec<_> =
             roster.present().iter().map(|present| usual.map(|bit| bit * present)).collect();
-        calls.each(|sample, code| {
-            if let Some((word, own)) = words.get_mut(sample / 64).zip(of_codes.get(code)) {
-                word.iter_mut()
-                    .zip(own)
-                    .zip(usual)
-                    .for_each(|((word, own), usual)| *word ^= (own ^ usual) << (sample % 64));
+        let mut samples = Vec::new();
+        for (code, own) in of_codes.iter().enumerate().filter(|(_, own)| **own != usual) {
+            calls.samples_with(code, &mut samples);
+            let changed = [own[0] ^ usual[0], own[1] ^ usual[1], own[2] ^ usual[2]].map(u64::wrapping_neg);
+            for (word, samples) in words.iter_mut().zip(&samples) {
+                word.iter_mut().zip(changed).for_each(|(word, changed)| *word ^= changed & samples);
             }
-        });
+        }
         words
     }
 
@@ -113,17 +113,8 @@ impl Variant {
         if !(self.shares.is_empty() && other.shares.is_empty()) {
             return self.correlation_of_polyploids(other);
         }
-        let mut both = [[0_i64; 3]; 3];
-        for index in if self.used.len() < other.used.len() { &self.used } else { &other.used } {
-            let (own, others) = (self.words.get(*index as usize)?, other.words.get(*index as usize)?);
-            for (counts, own) in both.iter_mut().zip(own).filter(|(_, own)| **own != 0) {
-                counts
-                    .iter_mut()
-                    .zip(others)
-                    .for_each(|(count, other)| *count += i64::from((own & other).count_ones()));
-            }
-        }
-        let [[a, b, some_lost], [c, d, two_lost], [other_some_lost, other_two_lost, none]] = both;
+        let [[a, b, some_lost], [c, d, two_lost], [other_some_lost, other_two_lost, none]] =
+            shared_bits(self, other);
         let samples = self.samples - self.totals[2] - other.totals[2] + none;
         let moments = |some: i64, two: i64| {
             ((some + two) as f64, (samples * (some + 3 * two) - (some + two).pow(2)) as f64)
@@ -135,6 +126,29 @@ impl Variant {
         (variance > 0.0 && other_variance > 0.0)
             .then(|| (samples, covariance * covariance / (variance * other_variance)))
     }
+}
+
+/// Counts the samples in each plane of one variant that are in each plane of the other.
+#[multiversion::multiversion(targets("x86_64+popcnt"))]
+fn shared_bits(one: &Variant, other: &Variant) -> [[i64; 3]; 3] {
+    #[inline(always)]
+    fn count<const PLANES: usize>(one: &Variant, other: &Variant) -> [[i64; 3]; 3] {
+        let mut both = [[0; 3]; 3];
+        for index in if one.used.len() < other.used.len() { &one.used } else { &other.used } {
+            let (Some(own), Some(others)) =
+                (one.words.get(*index as usize), other.words.get(*index as usize))
+            else {
+                break;
+            };
+            for (counts, own) in both.iter_mut().zip(own).take(PLANES) {
+                for (count, other) in counts.iter_mut().zip(others).take(PLANES) {
+                    *count += i64::from((own & other).count_ones());
+                }
+            }
+        }
+        both
+    }
+    if one.totals[2] + other.totals[2] == 0 { count::<2>(one, other) } else { count::<3>(one, other) }
 }
 
 impl Linkage {

@@ -72,8 +72,10 @@ impl SampleQc {
             );
             carriers.clear();
             carriers.resize(kinds.len(), 0);
-            for (text, count) in
-                calls.genotypes().filter(|(text, _)| GenotypeClass::of(text) != GenotypeClass::Missing)
+            let may_have_singleton = calls.genotypes().any(|(_, count)| count == 1);
+            for (text, count) in calls
+                .genotypes()
+                .filter(|(text, _)| may_have_singleton && GenotypeClass::of(text) != GenotypeClass::Missing)
             {
                 let own = carriers
                     .iter_mut()

@@ -26,6 +26,10 @@ pub(crate) struct Pieces {
     /// The bases of a piece.
     length: i64,
     task: usize,
+    /// The distance from a piece up to which its task reads rows.
+    margin: i64,
+    /// The task of each contig, if the pieces are whole contigs.
+    of_contigs: Option<Arc<[usize]>>,
 }
 
 /// A piece: the number of its contig in the high half, and its index on that contig in the low half.
@@ -34,7 +38,31 @@ pub(crate) type Piece = u64;
 impl Pieces {
     /// Creates pieces so long that few blocks, of `block_bases` each, reach into two.
     pub(crate) fn new(table: Arc<TableEntry>, spans: Arc<Spans>, block_bases: i64, task: usize) -> Self {
-        Self { table, spans, length: block_bases.max(1).saturating_mul(BLOCKS_PER_PIECE), task }
+        Self {
+            table,
+            spans,
+            length: block_bases.max(1).saturating_mul(BLOCKS_PER_PIECE),
+            task,
+            margin: 0,
+            of_contigs: None,
+        }
+    }
+
+    pub(crate) fn with_margin(self, margin: i64) -> Self {
+        Self { margin, length: self.length.max(margin.saturating_mul(BLOCKS_PER_PIECE)), ..self }
+    }
+
+    /// Gives each contig, the heaviest first, to the task that has least so far; `None` unless two have a weight.
+    pub(crate) fn whole_contigs(self, weights: &[u64], tasks: usize) -> Option<Self> {
+        let mut order = Vec::from_iter(weights.iter().enumerate().filter(|(_, weight)| **weight > 0));
+        order.sort_by_key(|(_, weight)| std::cmp::Reverse(**weight));
+        order.get(1)?;
+        let (mut of_contigs, mut loads) = (vec![0; weights.len()], vec![0_u64; tasks]);
+        for (contig, weight) in order {
+            let (task, load) = loads.iter_mut().enumerate().min_by_key(|(_, load)| **load)?;
+            (*of_contigs.get_mut(contig)?, *load) = (task, load.saturating_add(*weight));
+        }
+        Some(Self { length: i64::MAX, of_contigs: Some(of_contigs.into()), ..self })
     }
 
     pub(crate) const fn length(&self) -> i64 {
@@ -66,13 +94,19 @@ impl Pieces {
 
     pub(crate) fn is_own(&self, piece: Piece) -> bool {
         let (contig, index) = ((piece >> 32) as u32, u64::from(piece as u32));
+        if let Some(tasks) = &self.of_contigs {
+            return tasks.get(contig as usize).copied().unwrap_or(0) == self.task;
+        }
         self.spans.task((contig, index.saturating_mul(self.length as u64)), u64::from(contig) + index)
             == self.task
     }
 
     /// Whether a position from `start` to `end`, both included, lies in a piece of this task.
     pub(crate) fn has_any(&self, contig: Option<ContigId>, start: i64, end: i64) -> bool {
-        let (first, last) = (self.of(contig, start), self.of(contig, end.max(start)));
+        let (first, last) = (
+            self.of(contig, start.saturating_sub(self.margin)),
+            self.of(contig, end.max(start).saturating_add(self.margin)),
+        );
         last - first > TESTED_MAX || (first..=last).any(|piece| self.is_own(piece))
     }
 
@@ -116,6 +150,14 @@ impl Pieces {
 
 impl fmt::Display for Pieces {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "pieces of {} bases", self.length)
+        match &self.of_contigs {
+            // The nodes compare their plans as text.
+            Some(tasks) => write!(
+                f,
+                "contigs ({:08x})",
+                xxhash_rust::xxh3::xxh3_64(format!("{tasks:?}").as_bytes()) as u32
+            ),
+            None => write!(f, "pieces of {} bases", self.length),
+        }
     }
 }

@@ -20,16 +20,20 @@ use datafusion_distributed::{
     RouteTasksEventResponse, SessionStateBuilderExt as _, Worker, WorkerQueryContext, display_plan_ascii,
 };
 use genomdb_layout::{catalog::TableEntry, key::TableId};
-use genomdb_planner::reads_reference;
+use genomdb_planner::may_read_fasta;
 use url::Url;
 
+use super::ViewShare;
 use super::{Dividing, Spans, stages, task};
+use crate::relations::shared_view::SharedView;
 use crate::{
     Planned, SystemTable, TableScanExec,
-    relations::table::StoredTable,
     resources::{large_values::Bounds, reactor::awaited_off_the_reactor},
     rules::genome_order::with_input,
 };
+
+/// The size from which a table behind a shared view is worth dividing.
+const LARGE_TABLE_BYTES: u64 = 64 << 20;
 
 /// The nodes that run the tasks of a query; task `i` of each stage runs on the node at index `i`.
 #[derive(Clone)]
@@ -58,6 +62,11 @@ impl Team {
         url.host_str()?.parse().ok()
     }
 
+    /// Returns the division of the table of a scan; a file has none.
+    pub(super) fn spans_of(&self, scan: &TableScanExec) -> Option<Arc<Spans>> {
+        self.spans.get(&scan.table().id).filter(|_| scan.is_stored()).cloned()
+    }
+
     fn url(index: usize) -> Result<Url> {
         Url::parse(&format!("node://{index}")).map_err(|error| internal_datafusion_err!("{error}"))
     }
@@ -80,6 +89,9 @@ pub struct Staged {
     /// The root of each stage, by its number.
     stages: BTreeMap<u32, Arc<dyn ExecutionPlan>>,
     description: String,
+    undivided: Vec<String>,
+    /// A hash of the scans behind shared views, which the stages do not show.
+    of_views: u64,
     restart: Option<Restart>,
 }
 
@@ -103,13 +115,22 @@ impl Planned {
     pub fn scans(&self) -> Result<(Vec<Arc<TableEntry>>, u64), &'static str> {
         let mut reason =
             (self.plan.is::<AnalyzeExec>() && self.explanation().is_none()).then_some("of its format");
+        let (mut tables, mut bytes) = (BTreeMap::new(), 0_u64);
         let _complete = self.query().apply_with_subqueries(|node| {
             reason = reason.or_else(|| reason_to_stay_local(node));
+            let hidden = SharedView::tables_behind(node);
+            reason = reason.or(hidden.is_none().then_some("it reads a shared view"));
+            for (table, is_whole) in hidden.into_iter().flatten() {
+                // The reader of a view does not learn the size of its tables.
+                let is_large =
+                    table.sources.iter().map(|source| source.bytes).sum::<u64>() >= LARGE_TABLE_BYTES;
+                bytes = if is_whole && is_large { u64::MAX } else { bytes };
+                tables.insert(table.id, table);
+            }
             Ok(TreeNodeRecursion::Continue)
         });
-        let (mut tables, mut bytes) = (BTreeMap::new(), 0_u64);
         let _complete = self.plan.apply(|node| {
-            if let Some(scan) = node.downcast_ref::<TableScanExec>() {
+            if let Some(scan) = node.downcast_ref::<TableScanExec>().filter(|scan| scan.is_stored()) {
                 tables.insert(scan.table().id, Arc::clone(scan.table()));
                 bytes = bytes.saturating_add(scan.work_bytes().unwrap_or_default());
             }
@@ -163,15 +184,26 @@ impl Planned {
         // With one partition, DataFusion plans no partial aggregates and no repartitions.
         let partitions = state.config().target_partitions().max(2);
         state.config_mut().options_mut().execution.target_partitions = partitions;
-        state.config_mut().set_extension(Arc::new(Dividing));
+        let dividing = Arc::new(Dividing::default());
+        state.config_mut().set_extension(Arc::clone(&dividing));
         let plan =
             awaited_off_the_reactor(state.query_planner().create_physical_plan(self.query(), &state)).await?;
+        let (scans, mut views) = (std::mem::take(&mut *dividing.views.lock()), Vec::new());
+        for rows in scans {
+            // If its query cannot be planned, the scan reports that when it runs.
+            let share =
+                rows.operators(&self.context).await.ok().and_then(|plan| ViewShare::of(&plan, team).ok()?);
+            views.extend(share.map(|share| (rows, share)));
+        }
+        let of_views = views.iter().fold(0_u64, |sum, (_, share)| sum.wrapping_add(share.fingerprint));
         let bounds = Bounds::of(&self.context);
-        let Transformed { data: plan, transformed, .. } = bounds.apply(stages::divide(&plan, team)?)?;
+        let Transformed { data: plan, transformed, .. } =
+            bounds.apply(stages::divide(&plan, team, views)?)?;
         let stages = stages::roots(&plan)?;
         if stages.is_empty() {
             return Ok(None);
         }
+        let undivided = stages::undivided(&plan);
         let is_analyzed = self.plan.is::<AnalyzeExec>();
         let codec = task::StageCodec { stages: stages.clone(), watches_nulls: self.watches_nulls() };
         let config = self.context.session_config().clone().with_target_partitions(partitions);
@@ -187,29 +219,23 @@ impl Planned {
             head: Self { plan, context: Arc::new(context), ..self.clone() },
             stages,
             description,
+            undivided,
+            of_views,
             restart: transformed.then_some(Restart(bounds)),
         }))
     }
 }
 
-fn reason_to_stay_local(node: &LogicalPlan) -> Option<&'static str> {
+pub(crate) fn reason_to_stay_local(node: &LogicalPlan) -> Option<&'static str> {
     match node {
         LogicalPlan::RecursiveQuery(_) => Some("it is recursive"),
         LogicalPlan::MaterializedCte(_) => Some("it has a materialized subquery"),
         LogicalPlan::TableScan(scan) => {
-            let table = source_as_provider(&scan.source).ok()?;
-            let is_file = table.downcast_ref::<StoredTable>().is_some_and(|table| table.files().is_some());
-            is_file
-                .then_some("it reads a file")
-                .or(table.is::<SystemTable>().then_some("it reads a system table"))
-                .or(table
-                    .is::<crate::relations::shared_view::SharedView>()
-                    .then_some("it reads a shared view"))
+            source_as_provider(&scan.source).ok()?.is::<SystemTable>().then_some("it reads a system table")
         }
-        // Its name is known only while the query runs, and may be that of a file.
         _ => {
-            let reads = |root: &Expr| root.exists(|expr| Ok(reads_reference(expr))).unwrap_or(true);
-            node.expressions().iter().any(reads).then_some("it reads a reference")
+            let reads = |root: &Expr| root.exists(|expr| Ok(may_read_fasta(expr))).unwrap_or(true);
+            node.expressions().iter().any(reads).then_some("it reads a reference that may be a file")
         }
     }
 }
@@ -266,6 +292,11 @@ impl Staged {
         &self.description
     }
 
+    /// Names the scans, joins, windows and table functions that one node runs alone.
+    pub fn undivided(&self) -> &[String] {
+        &self.undivided
+    }
+
     /// Returns the right to start again; `None` if no operator repeats values.
     pub fn restart(&self) -> Option<Restart> {
         self.restart.clone()
@@ -277,6 +308,7 @@ impl Staged {
             format!("{number}\n{}", displayable(plan.as_ref()).set_show_schema(true).indent(true))
         };
         xxhash_rust::xxh3::xxh3_64(self.stages.iter().map(stage).collect::<String>().as_bytes())
+            ^ self.of_views
     }
 
     /// Returns the part of the query that runs on the coordinator.

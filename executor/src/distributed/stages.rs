@@ -6,7 +6,6 @@
 
 use std::{cell::Cell, collections::BTreeMap, sync::Arc};
 
-use arrow::datatypes::Schema;
 use datafusion::{
     common::{
         JoinType, Result,
@@ -26,7 +25,7 @@ use datafusion::{
         filter::FilterExec,
         joins::{CrossJoinExec, HashJoinExec, NestedLoopJoinExec, PartitionMode, SortMergeJoinExec},
         limit::LocalLimitExec,
-        projection::{ProjectionExec, ProjectionExpr},
+        projection::ProjectionExec,
         repartition::RepartitionExec,
         sorts::{sort::SortExec, sort_preserving_merge::SortPreservingMergeExec},
         union::{InterleaveExec, UnionExec},
@@ -36,7 +35,9 @@ use datafusion::{
 };
 use datafusion_distributed::{BroadcastExec, NetworkBroadcastExec, NetworkCoalesceExec, NetworkShuffleExec};
 
+use super::{Keyed, ViewShare, keyed::columns, left_join};
 use super::{Pieces, Share, Team, task::TaskExec};
+use crate::relations::shared_view::Rows;
 use crate::{
     IntervalJoinExec, TableScanExec,
     interval_operator::IntervalExec,
@@ -50,6 +51,8 @@ struct Ways {
     /// In one process, which may gather rows from stages. It has the partitions and the order of the original.
     whole: Plan,
     divided: Option<Divided>,
+    /// For a plan of one partition.
+    keyed: Option<Keyed>,
     /// Whether it uses the value of a scalar subquery, which only the coordinator has.
     needs_head: bool,
 }
@@ -65,8 +68,8 @@ struct Divided {
 }
 
 /// Returns a plan of one partition with its boundaries.
-pub(super) fn divide(plan: &Plan, team: &Team) -> Result<Plan> {
-    let stages = Stages { team: Arc::new(team.clone()), next: Cell::new(0) };
+pub(super) fn divide(plan: &Plan, team: &Team, views: Vec<(Arc<Rows>, ViewShare)>) -> Result<Plan> {
+    let stages = Stages { team: Arc::new(team.clone()), next: Cell::new(0), views };
     Ok(stages.ways(&coalesced(Arc::clone(plan)))?.whole)
 }
 
@@ -80,38 +83,95 @@ pub(super) fn roots(plan: &Plan) -> Result<BTreeMap<u32, Plan>> {
     Ok(roots)
 }
 
+/// Names the scans, joins, windows and table functions of a divided plan that one node runs alone.
+pub(super) fn undivided(plan: &Plan) -> Vec<String> {
+    fn add(node: &Plan, is_alone: bool, names: &mut Vec<String>) {
+        let is_alone = node.downcast_ref::<TaskExec>().map_or(is_alone, |task| task.is_broadcast);
+        let is_named = node.is::<IntervalExec>()
+            || node.is::<WindowAggExec>()
+            || node.is::<BoundedWindowAggExec>()
+            || node.is::<IntervalJoinExec>()
+            || node.is::<HashJoinExec>()
+            || node.is::<NestedLoopJoinExec>()
+            || node.is::<CrossJoinExec>()
+            || node.is::<datafusion::physical_plan::streaming::StreamingTableExec>();
+        if let Some(scan) = node.downcast_ref::<TableScanExec>().filter(|_| is_alone) {
+            names.push(format!("the scan of {}", scan.table().name));
+        } else if is_alone && is_named {
+            let line = datafusion::physical_plan::displayable(node.as_ref()).one_line().to_string();
+            names.extend(line.split([':', '\n']).next().map(str::to_owned));
+        }
+        node.children().into_iter().for_each(|input| add(input, is_alone, names));
+    }
+    let mut names = Vec::new();
+    add(plan, true, &mut names);
+    names.sort_unstable();
+    names.dedup();
+    names
+}
+
 /// Makes the boundaries of one query.
 pub(crate) struct Stages {
     team: Arc<Team>,
     next: Cell<u32>,
+    /// The scans of shared views that can be divided.
+    views: Vec<(Arc<Rows>, ViewShare)>,
 }
 
 impl Stages {
     fn ways(&self, plan: &Plan) -> Result<Ways> {
         let inputs = plan.children().into_iter().map(|input| self.ways(input)).collect::<Result<Vec<_>>>()?;
         let needs_head = inputs.iter().any(|input| input.needs_head) || uses_subquery(plan)?;
+        let keyed = if needs_head { None } else { self.keyed(plan, &inputs)? };
         let (gathered, divided) = match needs_head {
             true => (None, None),
+            false if let Some(keyed) = keyed.as_ref().filter(|keyed| keyed.computes && can_be_sent(plan)) => {
+                (Some(columns(self.merge(Arc::clone(&keyed.plan), &[keyed.key()])?, 0..keyed.key())?), None)
+            }
             false => (self.gathered(plan, &inputs)?, self.divided(plan, &inputs)?),
         };
         let whole = match gathered {
             Some(gathered) => gathered,
             None => with_inputs(plan, inputs.into_iter().map(|input| input.whole).collect())?,
         };
-        Ok(Ways { whole, divided, needs_head })
+        Ok(Ways { whole, divided, keyed, needs_head })
+    }
+
+    fn keyed(&self, plan: &Plan, inputs: &[Ways]) -> Result<Option<Keyed>> {
+        let first = inputs.first().and_then(|first| first.keyed.as_ref());
+        if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
+            scan.in_pieces(self)
+        } else if let Some(operator) = plan.downcast_ref::<IntervalExec>() {
+            operator.keyed(self, first)
+        } else {
+            first.map_or(Ok(None), |first| first.through(plan))
+        }
+    }
+
+    /// Returns a task's share of a plan of one partition, for a reader that takes its rows in any order.
+    fn dealt(&self, plan: &Plan, ways: &Ways) -> Result<Option<Divided>> {
+        let (plan, computes) = match (&ways.keyed, self.views.iter().find(|(rows, _)| rows.is_read_by(plan)))
+        {
+            (Some(keyed), _) => (columns(Arc::clone(&keyed.plan), 0..keyed.key())?, keyed.computes),
+            (None, Some((rows, share))) => (rows.with_share(plan, share.clone())?, true),
+            (None, None) => return Ok(None),
+        };
+        Ok(Some(Divided { plan, computes, is_narrowed: false }))
     }
 
     /// Returns the operator over the rows of all tasks, if it is one at which partitions meet.
     fn gathered(&self, plan: &Plan, inputs: &[Ways]) -> Result<Option<Plan>> {
-        if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
-            return scan.in_pieces(self);
-        }
         let first =
             inputs.first().and_then(|input| input.divided.as_ref()).filter(|first| !first.is_narrowed);
         if let Some(operator) = plan.downcast_ref::<IntervalExec>() {
             let rows = plan.children().first().copied().and_then(uncoalesced);
             let rows = rows.map(|rows| self.ways(rows)).transpose()?.and_then(|rows| rows.divided);
-            let rows = rows.filter(|rows| !rows.is_narrowed).map(|rows| coalesced(rows.plan));
+            let dealt =
+                plan.children().first().zip(inputs.first()).map(|(rows, ways)| self.dealt(rows, ways));
+            let rows = rows
+                .or(dealt.transpose()?.flatten())
+                .filter(|rows| !rows.is_narrowed)
+                .map(|rows| coalesced(rows.plan));
             return operator.divided(self, rows, inputs.get(1).map(|second| &second.whole));
         }
         let Some(first) = first.filter(|first| first.computes && can_be_sent(&first.plan)) else {
@@ -133,9 +193,8 @@ impl Stages {
             return Ok(None);
         }
         if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
-            let Some(spans) = self.team.spans.get(&scan.table().id) else { return Ok(None) };
-            let plan = Arc::new(scan.with_share(Share::Blocks(Arc::clone(spans), self.team.own)));
-            return Ok(Some(Divided { plan, computes: scan.has_filters(), is_narrowed: scan.is_dynamic() }));
+            let Some(plan) = self.blocks(scan).map(Arc::new) else { return Ok(None) };
+            return Ok(Some(Divided { plan, computes: scan.computes(), is_narrowed: scan.is_dynamic() }));
         }
         if let Some(join) = plan.downcast_ref::<IntervalJoinExec>() {
             let (Some(build), Some(probe)) =
@@ -146,24 +205,19 @@ impl Stages {
             let plan = join.divided(self, &build.whole, probe.divided.as_ref().map(|probe| &probe.plan))?;
             return Ok(plan.map(|plan| Divided { plan, computes: true, is_narrowed: false }));
         }
-        if let ([build, Ways { divided: Some(probe), .. }], true) = (inputs, decides_by_probe_rows(plan)) {
-            // Each task collects the names for its own scan.
-            let names =
-                Some(uncoalesced(&build.whole).unwrap_or(&build.whole)).filter(|rows| rows.is::<NamesExec>());
-            let rows = names.and_then(|names| names.children().first().copied()).unwrap_or(&build.whole);
-            let Some(mut rows) = self.broadcast(rows)? else { return Ok(None) };
-            match names {
-                Some(names) => rows = with_inputs(names, vec![rows])?,
-                None if probe.is_narrowed => return Ok(None),
-                None => {}
-            }
-            let plan = with_inputs(plan, vec![rows, Arc::clone(&probe.plan)])?;
+        if let [build, Ways { divided: Some(probe), .. }] = inputs
+            && (!probe.is_narrowed || without_names(&build.whole).1.is_some())
+            && let Some(plan) = self.joined(plan, &build.whole, &probe.plan)?
+        {
             return Ok(Some(Divided { plan, computes: true, is_narrowed: false }));
         }
-        let Some(inputs) = inputs.iter().map(|input| input.divided.clone()).collect::<Option<Vec<_>>>()
-        else {
-            return Ok(None);
+        let inputs: Option<Vec<_>> = match (plan.downcast_ref::<RepartitionExec>(), inputs) {
+            (Some(dealer), [only @ Ways { divided: None, .. }]) => {
+                self.dealt(dealer.input(), only)?.map(|only| vec![only])
+            }
+            _ => inputs.iter().map(|input| input.divided.clone()).collect(),
         };
+        let Some(inputs) = inputs else { return Ok(None) };
         let is_narrowed = inputs.iter().any(|input| input.is_narrowed);
         let computed = inputs.iter().any(|input| input.computes);
         let inputs: Vec<Plan> = inputs.into_iter().map(|input| input.plan).collect();
@@ -186,6 +240,21 @@ impl Stages {
         Ok(Some(Divided { plan: with_inputs(plan, inputs)?, computes: computed || computes, is_narrowed }))
     }
 
+    /// Returns a join that collects its left side, given the task's share of the other.
+    fn joined(&self, plan: &Plan, build: &Plan, share: &Plan) -> Result<Option<Plan>> {
+        if decides_by_probe_rows(plan) {
+            return self
+                .broadcast_with_names(build)?
+                .map(|rows| with_inputs(plan, vec![rows, Arc::clone(share)]))
+                .transpose();
+        }
+        plan.downcast_ref::<HashJoinExec>().map_or(Ok(None), |join| left_join::divided(self, join, share))
+    }
+
+    pub(super) fn task_index(&self) -> usize {
+        self.team.own
+    }
+
     fn task(&self, input: Plan, is_broadcast: bool) -> Plan {
         let (number, properties) = (self.next.replace(self.next.get() + 1), Arc::clone(input.properties()));
         Arc::new(TaskExec {
@@ -202,21 +271,21 @@ impl Stages {
         Ok(Arc::new(NetworkCoalesceExec::try_new(self.task(in_task, false), self.team.size, 1)?))
     }
 
-    /// Returns the rows of all tasks in the order of a column, in which each task has them.
-    pub(crate) fn merge(&self, in_task: Plan, key: usize) -> Result<Plan> {
-        let key = PhysicalSortExpr::new_default(Arc::new(Column::new("__key", key)));
-        Ok(Arc::new(SortPreservingMergeExec::new(LexOrdering::from([key]), self.gather(in_task)?)))
+    /// Returns the rows of all tasks in the order of some columns, in which each task has them.
+    pub(crate) fn merge(&self, in_task: Plan, keys: &[usize]) -> Result<Plan> {
+        let keys = keys
+            .iter()
+            .map(|key| PhysicalSortExpr::new_default(Arc::new(Column::new("__key", *key))).nulls_last());
+        let Some(order) = LexOrdering::new(keys) else {
+            return datafusion::common::internal_err!("a merge has a key");
+        };
+        Ok(Arc::new(SortPreservingMergeExec::new(order, self.gather(in_task)?)))
     }
 
-    /// As [`Stages::merge`], with only the other columns, those of `schema`.
-    pub(crate) fn merge_without_key(&self, in_task: Plan, schema: &Schema, key: usize) -> Result<Plan> {
-        let shown = schema.fields().iter().enumerate().map(|(index, field)| {
-            ProjectionExpr::new(
-                Arc::new(Column::new(field.name(), index + usize::from(index >= key))),
-                field.name(),
-            )
-        });
-        Ok(Arc::new(ProjectionExec::try_new(shown, self.merge(in_task, key)?)?))
+    /// As [`Stages::merge`], without the last of the `keys`.
+    pub(crate) fn merge_without_key(&self, in_task: Plan, keys: &[usize]) -> Result<Plan> {
+        let shown = (0..in_task.schema().fields().len()).filter(|index| keys.last() != Some(index));
+        columns(self.merge(in_task, keys)?, shown)
     }
 
     /// Returns rows that one task computes, as every task receives them.
@@ -229,10 +298,28 @@ impl Stages {
         Ok(Some(Arc::new(NetworkBroadcastExec::try_new(Arc::new(sent), 1)?)))
     }
 
+    /// As [`Stages::broadcast`] for the collected side of a join: each task collects the names for its own scan.
+    pub(super) fn broadcast_with_names(&self, rows: &Plan) -> Result<Option<Plan>> {
+        let (rows, names) = without_names(rows);
+        self.broadcast(rows)?
+            .map(|rows| names.into_iter().try_fold(rows, |rows, names| with_inputs(names, vec![rows])))
+            .transpose()
+    }
+
+    /// Returns the scan of the blocks that this task takes.
+    pub(crate) fn blocks(&self, scan: &TableScanExec) -> Option<TableScanExec> {
+        Some(scan.with_share(Share::Blocks(self.team.spans_of(scan)?, self.team.own)))
+    }
+
+    /// Returns whole contigs as the pieces for a scan, if it reads several.
+    pub(crate) fn contigs(&self, scan: &TableScanExec) -> Option<Pieces> {
+        self.pieces(scan)?.whole_contigs(&scan.contig_weights(), self.team.size)
+    }
+
     /// Returns the pieces of the genome for a scan.
     pub(crate) fn pieces(&self, scan: &TableScanExec) -> Option<Pieces> {
-        let spans = self.team.spans.get(&scan.table().id).filter(|_| scan.has_coordinates())?;
-        Some(Pieces::new(Arc::clone(scan.table()), Arc::clone(spans), scan.block_bases(), self.team.own))
+        let spans = self.team.spans_of(scan).filter(|_| scan.has_coordinates())?;
+        Some(Pieces::new(Arc::clone(scan.table()), spans, scan.block_bases(), self.team.own))
     }
 }
 
@@ -263,7 +350,7 @@ fn by_partition(plan: &Plan) -> Option<bool> {
 }
 
 /// Whether a join collects its whole left side, and each row of its right side alone decides what is shown.
-fn decides_by_probe_rows(plan: &Plan) -> bool {
+pub(super) fn decides_by_probe_rows(plan: &Plan) -> bool {
     let collects =
         |join: &&HashJoinExec| *join.partition_mode() == PartitionMode::CollectLeft && !join.null_aware;
     let join_type = plan.downcast_ref::<HashJoinExec>().filter(collects).map(HashJoinExec::join_type);
@@ -305,7 +392,13 @@ fn uncoalesced(plan: &Plan) -> Option<&Plan> {
         .map(CoalescePartitionsExec::input)
 }
 
-fn with_inputs(plan: &Plan, inputs: Vec<Plan>) -> Result<Plan> {
+/// Returns the rows of a join's collected side, and the operator that collects their names, if there is one.
+pub(super) fn without_names(side: &Plan) -> (&Plan, Option<&Plan>) {
+    let names = Some(uncoalesced(side).unwrap_or(side)).filter(|rows| rows.is::<NamesExec>());
+    (names.and_then(|names| names.children().first().copied()).unwrap_or(side), names)
+}
+
+pub(super) fn with_inputs(plan: &Plan, inputs: Vec<Plan>) -> Result<Plan> {
     if plan.children().into_iter().zip(&inputs).all(|(old, new)| Arc::ptr_eq(old, new)) {
         return Ok(Arc::clone(plan));
     }

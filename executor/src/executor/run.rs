@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use datafusion::{
     common::{ParamValues, Result},
-    execution::{SendableRecordBatchStream, SessionState, TaskContext},
+    execution::{SessionState, TaskContext},
 };
 use genomdb_planner::Warnings;
 
@@ -51,21 +51,15 @@ impl Executor {
         Ok(Planned { plan, context, memory: Some(memory), logical, state: Arc::new(state), is_staged: false })
     }
 
-    /// Runs a query with the memory and the usage of another one, which does not get its warnings.
-    pub(crate) async fn run_within(
-        &self,
-        prepared: Prepared,
-        outer: &TaskContext,
-    ) -> Result<SendableRecordBatchStream> {
+    /// Plans a query with the memory and the usage of another one, which does not get its warnings.
+    pub(crate) async fn plan_within(&self, prepared: Prepared, outer: &TaskContext) -> Result<Planned> {
         let (usage, warnings) = (Usage::of(outer), Warnings::default());
         let state =
             self.state_of_run(&usage, &warnings, &QueryOptions::of(outer.session_config().options()))?;
         let logical = Arc::new(with_contigs(prepared.plan, warnings).await?);
         let (plan, context) =
             (operators(&logical, &state).await?, task_context(&state, outer.runtime_env(), usage));
-        Ok(Planned { plan, context, memory: None, logical, state: Arc::new(state), is_staged: false }
-            .start()?
-            .stream)
+        Ok(Planned { plan, context, memory: None, logical, state: Arc::new(state), is_staged: false })
     }
 
     fn state_of_run(

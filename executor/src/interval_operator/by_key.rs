@@ -8,10 +8,12 @@ use arrow::{
     datatypes::SchemaRef,
     row::{RowConverter, SortField},
 };
+use datafusion::execution::SendableRecordBatchStream;
 use datafusion::{
     common::{HashMap, Result, internal_err},
     execution::memory_pool::MemoryReservation,
 };
+use futures::TryStreamExt;
 use genomdb_planner::table_functions::{Descriptor, Kernel, Operation};
 
 use super::{
@@ -68,6 +70,25 @@ impl ByKey {
             groups: Vec::new(),
             indexes: HashMap::default(),
         })
+    }
+
+    /// Begins with a group for each of some `keys`. If `is_by_contig`, all rows of a contig leave before those of the next.
+    pub(super) async fn begin(
+        mut self,
+        mut keys: Option<SendableRecordBatchStream>,
+        is_by_contig: bool,
+    ) -> Result<Begun> {
+        while let Some(keys) = &mut keys
+            && let Some(batch) = keys.try_next().await?
+        {
+            self.divide(batch.column(0))?;
+            self.groups.iter_mut().for_each(|group| group.rows.clear());
+        }
+        Ok(Begun::Sweep(if is_by_contig {
+            Box::new(ByContig { groups: self, contig: None })
+        } else {
+            Box::new(self)
+        }))
     }
 
     /// Gives each row to its group; returns the groups that have one.
@@ -138,4 +159,42 @@ impl Sweep for ByKey {
         }
         Ok(Box::new(finished.into_iter().map(Ok)))
     }
+}
+
+/// Ends all groups with each contig.
+struct ByContig {
+    groups: ByKey,
+    contig: Option<String>,
+}
+
+impl Sweep for ByContig {
+    fn take(&mut self, batch: Option<RecordBatch>) -> Result<Finished> {
+        let Some(batch) = batch else { return self.groups.take(None) };
+        let mut finished = Vec::new();
+        for (contig, rows) in super::Places::of(&batch)?.contigs() {
+            if self.contig.as_deref() != contig {
+                self.contig = contig.map(str::to_owned);
+                finished.extend(self.groups.take(None)?);
+                self.groups.memory.free();
+            }
+            finished.extend(self.groups.take(Some(batch.slice(rows.start, rows.len())))?);
+        }
+        Ok(Box::new(finished.into_iter()))
+    }
+}
+
+/// Returns the keys that are not yet `known`, each once.
+#[cfg(feature = "distributed")]
+pub(super) fn new_keys(keys: &ArrayRef, known: &mut foldhash::HashSet<Vec<u8>>) -> Result<ArrayRef> {
+    use arrow::array::AsArray;
+    let numbers = keys
+        .as_any_dictionary_opt()
+        .map_or_else(|| Arc::clone(keys), |names| names.keys().slice(0, keys.len()));
+    let runs = arrow::compute::partition(&[numbers])?.ranges();
+    let keys = take(keys, &UInt32Array::from_iter_values(runs.iter().map(|run| run.start as u32)), None)?;
+    let rows = RowConverter::new(vec![SortField::new(keys.data_type().clone())])?
+        .convert_columns(&[Arc::clone(&keys)])?;
+    let new =
+        (0..).zip(&rows).filter(|(_, key)| !known.contains(key.data()) && known.insert(key.data().to_vec()));
+    Ok(take(&keys, &UInt32Array::from_iter_values(new.map(|(row, _)| row)), None)?)
 }

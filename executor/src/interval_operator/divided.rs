@@ -1,20 +1,26 @@
-//! Counts, cohorts, coverage and depth as several tasks compute them.
+//! Table functions as several tasks compute them.
 
 use std::{collections::HashMap, sync::Arc};
 
+use arrow::compute::{concat_batches, partition, take};
 use arrow::{
-    array::{ArrayRef, AsArray as _, Int64Array, RecordBatch, StringArray, UInt64Array},
+    array::{ArrayRef, AsArray as _, Int64Array, RecordBatch, UInt64Array},
     datatypes::{Int64Type, Schema},
 };
 use datafusion::{
-    common::{Result, internal_err},
+    common::Result,
     physical_expr::{PhysicalExpr, expressions::Column},
     physical_plan::ExecutionPlan as _,
 };
 use genomdb_layout::block::Field;
 use genomdb_planner::table_functions::{Analysis, DepthOptions, Division, Kernel, Operation, PLACE_COLUMNS};
 
+use super::by_key;
 use super::{IntervalExec, coverage, depth_pieces, places::Places};
+use crate::{
+    analysis::kinship,
+    distributed::{Keyed, projected},
+};
 use crate::{
     columns::Origin,
     distributed::{Pieces, Plan, Share, Stages, StepExec, coalesced},
@@ -30,23 +36,107 @@ impl IntervalExec {
         share: Option<Plan>,
         second: Option<&Plan>,
     ) -> Result<Option<Plan>> {
-        match (self.descriptor.division, &self.descriptor.kernel, share) {
-            (Division::Summed, _, Some(share)) => {
-                let counts = stages.gather(Arc::new(self.over(vec![share], &self.schema())))?;
-                Ok(Some(summed(self.descriptor.name, coalesced(counts))))
+        match (&self.descriptor.kernel, share, second) {
+            (_, Some(share), _) if self.descriptor.division == Division::Summed => {
+                let counts = Arc::new(self.over(vec![share], &self.schema()));
+                let key = self.descriptor.is_by_key.then(|| self.schema().fields().len() - 1);
+                let counts = match key {
+                    Some(key) => stages.merge(counts, &[key])?,
+                    None => coalesced(stages.gather(counts)?),
+                };
+                Ok(Some(summed(self.descriptor.name, counts, key)))
             }
-            (Division::ByRegion, Kernel::Operation(operation), _) => match (operation, second) {
-                (Operation::Genotypes(Analysis::Cohort(options)), _) if !options.has_blocks => {
-                    self.cohort(stages)
-                }
-                (Operation::Depth(options), _) => self.depth(stages, options),
-                (Operation::Coverage { depth, thresholds }, Some(targets)) => {
-                    self.coverage(stages, (depth, thresholds.len()), targets)
-                }
-                _ => Ok(None),
-            },
+            (Kernel::Operation(Operation::Genotypes(Analysis::Kinship { samples, min })), Some(share), _) => {
+                let counts =
+                    stages.merge(Arc::new(self.over(vec![share], &kinship::partial::schema())), &[0])?;
+                let mut sums = kinship::partial::Sums::new(self.schema(), samples, min.map(f64::from_bits));
+                Ok(Some(StepExec::plan("KinshipSumExec", (counts, self.schema()), move |batch| {
+                    sums.take(batch.as_ref()).map(Some)
+                })))
+            }
+            (Kernel::Operation(Operation::Depth(options)), ..) if !self.descriptor.is_by_key => {
+                self.depth(stages, options)
+            }
+            (Kernel::Operation(Operation::Coverage { depth, thresholds }), _, Some(targets)) => {
+                self.coverage(stages, (depth, thresholds.len()), targets)
+            }
             _ => Ok(None),
         }
+    }
+
+    /// Returns a task's share of the result, if each row is computed by one task; `first` is its share of the first table.
+    pub(crate) fn keyed(&self, stages: &Stages, first: Option<&Keyed>) -> Result<Option<Keyed>> {
+        let (Kernel::Operation(operation), [rows], false) =
+            (&self.descriptor.kernel, &self.inputs[..], self.needs_sort)
+        else {
+            return Ok(None);
+        };
+        let (margin, position, has_cigar) = match (operation, first) {
+            (Operation::Genotypes(Analysis::Trios(..)), Some(first)) => {
+                let key = first.key() - self.descriptor.own_columns[0];
+                return Keyed::with_key_at(
+                    Arc::new(
+                        self.over(vec![Arc::clone(&first.plan)], &StepExec::with_key(&self.schema(), key)),
+                    ),
+                    key,
+                )
+                .map(Some);
+            }
+            (Operation::Merge { .. } | Operation::Cover { .. } | Operation::Disjoin, _) => {
+                return self.by_contig(stages, rows);
+            }
+            (Operation::Depth(options), _) if self.descriptor.is_by_key && !options.zeros => {
+                return self.by_contig(stages, rows);
+            }
+            (Operation::Genotypes(Analysis::Cohort(options)), _) if !options.has_blocks => {
+                (0, "start", false)
+            }
+            (Operation::Genotypes(Analysis::Linkage { window, .. }), _) => {
+                (window.saturating_add(1), "pos2", false)
+            }
+            // An insertion counts at the base before it.
+            (Operation::Pileup { .. }, _) => (1, "start", true),
+            _ => return Ok(None),
+        };
+        let share = |scan: &TableScanExec, pieces: &Pieces| {
+            scan.with_share(Share::Pieces(pieces.clone().with_margin(margin)))
+        };
+        let found = self.with_scan(stages, &DepthOptions { has_cigar, ..DepthOptions::default() }, share)?;
+        found.map(|(rows, pieces)| self.in_pieces(rows, position, pieces.with_margin(margin))).transpose()
+    }
+
+    /// Each task takes whole contigs, for results whose rows may be of any length.
+    fn by_contig(&self, stages: &Stages, rows: &Plan) -> Result<Option<Keyed>> {
+        let Some(contigs) = scan_below(rows).and_then(|scan| stages.contigs(scan)) else { return Ok(None) };
+        let share = |scan: &TableScanExec, origins: [&Origin; 1]| {
+            (origins == [&Origin::Contig]).then(|| scan.with_share(Share::Pieces(contigs.clone())))
+        };
+        let rows =
+            narrowed_below(rows, [1], |expr| expr.downcast_ref::<Column>().map(Column::index), &share)?;
+        rows.map(|rows| self.in_pieces(rows, "start", contigs)).transpose()
+    }
+
+    fn in_pieces(&self, rows: Plan, position: &str, pieces: Pieces) -> Result<Keyed> {
+        Keyed::own_rows(
+            Arc::new(Self { pieces: Some(pieces.clone()), ..self.over(vec![rows], &self.schema()) }),
+            position,
+            pieces,
+        )
+    }
+
+    /// Returns the keys of all rows, as every task receives them.
+    fn all_keys(&self, stages: &Stages, options: &DepthOptions) -> Result<Option<Plan>> {
+        let share = |scan: &TableScanExec, _: &Pieces| stages.blocks(scan).unwrap_or_else(|| scan.clone());
+        let Some((rows, _)) = self.with_scan(stages, options, share)? else { return Ok(None) };
+        let keys = projected(
+            rows,
+            std::iter::once(Arc::new(Column::new("__key", self.descriptor.own_columns[0] - 1)) as _),
+        )?;
+        let (schema, mut known) = (keys.schema(), Default::default());
+        let keys = StepExec::plan("DistinctKeysExec", (keys, schema), move |batch| {
+            batch.map(|batch| Ok(vec![by_key::new_keys(batch.column(0), &mut known)?])).transpose()
+        });
+        stages.broadcast(&stages.gather(keys)?)
     }
 
     fn over(&self, inputs: Vec<Plan>, schema: &Arc<Schema>) -> Self {
@@ -75,28 +165,6 @@ impl IntervalExec {
         Ok(narrowed_below(rows, [1, 2, 3, last.0], column, &narrow)?.map(|rows| (rows, pieces.clone())))
     }
 
-    /// Each task merges the sites that start in its pieces of the genome.
-    fn cohort(&self, stages: &Stages) -> Result<Option<Plan>> {
-        let share = |scan: &TableScanExec, pieces: &Pieces| scan.with_share(Share::Pieces(pieces.clone()));
-        let Some((rows, pieces)) = self.with_scan(stages, &DepthOptions::default(), share)? else {
-            return Ok(None);
-        };
-        let (schema, width) = (self.schema(), self.schema().fields().len());
-        let own = Arc::new(Self { pieces: Some(pieces.clone()), ..self.over(vec![rows], &schema) });
-        let (chrom, start) = (schema.index_of("chrom")?, schema.index_of("start")?);
-        let keyed = StepExec::plan(
-            format!("OwnRowsExec: {pieces}"),
-            (own, StepExec::with_key(&schema, width)),
-            move |batch| {
-                let own = batch
-                    .map(|batch| pieces.own_rows(&batch, batch.column(chrom), batch.column(start)))
-                    .transpose()?;
-                Ok(own.map(|(rows, keys)| rows.columns().iter().cloned().chain([keys]).collect()))
-            },
-        );
-        stages.merge_without_key(keyed, &schema, width).map(Some)
-    }
-
     /// Each task counts the depth in its pieces of the genome.
     fn depth(&self, stages: &Stages, options: &DepthOptions) -> Result<Option<Plan>> {
         let share = |scan: &TableScanExec, pieces: &Pieces| scan.with_share(Share::Pieces(pieces.clone()));
@@ -107,7 +175,7 @@ impl IntervalExec {
             return Ok(None);
         }
         let own = depth_pieces::clipped(Arc::new(self.over(vec![rows], &self.schema())), pieces);
-        Ok(Some(depth_pieces::stitched(stages.merge(own, self.schema().fields().len())?, self.schema())))
+        Ok(Some(depth_pieces::stitched(stages.merge(own, &[self.schema().fields().len()])?, self.schema())))
     }
 
     /// Each task takes the targets that start in its pieces, and reads what lies under them.
@@ -127,7 +195,10 @@ impl IntervalExec {
         // A shorter gap would skip few blocks, and only blocks that lie within a stretch need no test of each row.
         let (schema, gap) = (self.schema(), 2 * pieces.block_bases());
         // The number of a target is one more of its columns, and restores the order of the targets.
-        let key = schema.fields().len() - coverage::ADDED_COLUMNS - thresholds;
+        let key = schema.fields().len()
+            - coverage::ADDED_COLUMNS
+            - thresholds
+            - usize::from(self.descriptor.is_by_key);
         let (keyed, mut next) = (StepExec::with_key(&targets.schema(), PLACE_COLUMNS.len() + key), 0);
         let (description, numbered) = (format!("OwnRowsExec: {pieces}"), Arc::clone(&keyed));
         let targets = StepExec::plan(description, (targets, keyed), move |batch| {
@@ -138,11 +209,17 @@ impl IntervalExec {
             let batch = RecordBatch::try_new(Arc::clone(&numbered), columns)?;
             Ok(Some(pieces.own_rows(&batch, batch.column(1), batch.column(2))?.0.columns().to_vec()))
         });
+        // A key gets a row for each target, also in a task that has none of its reads.
+        let all_keys = if self.descriptor.is_by_key { self.all_keys(stages, options)? } else { None };
+        let order = Vec::from_iter(all_keys.iter().map(|_| schema.fields().len()).chain([key]));
         let own = Self {
             regions: Some((regions, gap)),
-            ..self.over(vec![rows, targets], &StepExec::with_key(&schema, key))
+            ..self.over(
+                [rows, targets].into_iter().chain(all_keys).collect(),
+                &StepExec::with_key(&schema, key),
+            )
         };
-        stages.merge_without_key(Arc::new(own), &schema, key).map(Some)
+        stages.merge_without_key(Arc::new(own), &order).map(Some)
     }
 }
 
@@ -165,27 +242,41 @@ pub(super) fn stretches(targets: &[RecordBatch], gap: i64) -> Result<HashMap<Str
     Ok(contigs)
 }
 
-/// Adds up the counts of the rows that begin with the same string.
-fn summed(name: &str, counts: Plan) -> Plan {
-    let (schema, mut sums) = (counts.schema(), Vec::<(String, Vec<i64>)>::new());
-    let width = schema.fields().len() - 1;
+/// Adds up the counts of the rows that begin with the same string; with a `key`, among the adjacent rows that have the same.
+fn summed(name: &str, counts: Plan, key: Option<usize>) -> Plan {
+    let (schema, mut waiting) = (counts.schema(), RecordBatch::new_empty(counts.schema()));
     StepExec::plan(format!("{name}SumExec"), (counts, schema), move |batch| {
-        let Some(batch) = batch else {
-            let keys = Arc::new(StringArray::from_iter_values(sums.iter().map(|(key, _)| key))) as ArrayRef;
-            let column = |index| {
-                Arc::new(Int64Array::from_iter(sums.iter().map(|(_, row)| row.get(index).copied())))
-                    as ArrayRef
-            };
-            return Ok(Some([keys].into_iter().chain((0..width).map(column)).collect()));
-        };
-        let [keys, counts @ ..] = batch.columns() else { return internal_err!("counts have a key") };
-        for (row, key) in keys.as_string::<i32>().iter().flatten().enumerate() {
-            let counts = counts.iter().map(|column| column.as_primitive::<Int64Type>().value(row));
-            match sums.iter_mut().find(|(known, _)| known == key) {
-                Some((_, sums)) => sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count),
-                None => sums.push((key.to_owned(), counts.collect())),
+        let all = concat_batches(&waiting.schema(), [&waiting].into_iter().chain(&batch))?;
+        let keys = key.map_or_else(
+            || arrow::array::new_null_array(&arrow::datatypes::DataType::Int8, all.num_rows()),
+            |key| Arc::clone(all.column(key)),
+        );
+        let mut groups = partition(&[keys])?.ranges();
+        let last = groups.pop_if(|_| batch.is_some()).unwrap_or_default();
+        waiting = all.slice(last.start, last.len());
+        let mut alike = Vec::<Vec<usize>>::new();
+        for group in groups {
+            let (names, before) = (all.column(0).as_string::<i32>(), alike.len());
+            for row in group {
+                match alike
+                    .iter_mut()
+                    .skip(before)
+                    .find(|rows| rows.first().map(|first| names.value(*first)) == Some(names.value(row)))
+                {
+                    Some(rows) => rows.push(row),
+                    None => alike.push(vec![row]),
+                }
             }
         }
-        Ok(None)
+        let firsts = UInt64Array::from_iter(alike.iter().map(|rows| Some(*rows.first()? as u64)));
+        let columns = all.columns().iter().enumerate().map(|(index, column)| {
+            match column.as_primitive_opt::<Int64Type>().filter(|_| Some(index) != key) {
+                Some(counts) => Ok(Arc::new(Int64Array::from_iter_values(
+                    alike.iter().map(|rows| rows.iter().map(|row| counts.value(*row)).sum()),
+                )) as ArrayRef),
+                None => take(column, &firsts, None),
+            }
+        });
+        Ok(Some(columns.collect::<Result<_, _>>()?))
     })
 }

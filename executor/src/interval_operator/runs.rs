@@ -117,6 +117,12 @@ impl Runs {
             let first = self.at & !(GROUP - 1);
             let end = to.min(first + GROUP);
             let place = (first & (REACH - 1)) as usize;
+            let empty =
+                self.has_events.iter().skip(place / GROUP as usize).take_while(|bits| **bits == 0).count();
+            if empty > 0 {
+                self.at = to.min(first.saturating_add(empty as i64 * GROUP));
+                continue;
+            }
             let events = self.near.get_mut(place..place + GROUP as usize).unwrap_or_default();
             let Some(has_events) = self.has_events.get_mut(place / GROUP as usize) else { return };
             let mut left = *has_events & (u64::MAX >> (first + GROUP - end));

@@ -129,7 +129,7 @@ impl Dataset {
 
     /// Whether the blocks, one after the other, have their rows in order of their coordinates.
     pub(crate) fn is_in_order(&self) -> bool {
-        let has_parts = || self.entry.sources.iter().any(|source| parts(source).count() > 1);
+        let has_parts = || self.entry.sources.iter().any(|source| source.samples.len() > 1);
         self.entry.sources.len() <= 1 && !(self.has_calls() && has_parts())
     }
 
@@ -146,9 +146,19 @@ impl Dataset {
         })
     }
 
+    /// Returns the parts into which a block divides its samples.
+    fn parts(&self, block: &BlockGet) -> SampleParts {
+        let samples = self.source(block.source).map_or(0, |source| source.samples.len());
+        block
+            .page
+            .directories()
+            .get(block.index)
+            .map_or(SampleParts::new(samples), |own| SampleParts::of_block(samples, own))
+    }
+
     /// Divides a block of variants into the parts of its samples.
     pub(crate) fn calls(&self, block: BlockGet) -> impl Iterator<Item = BlockGet> + use<> {
-        let parts = self.source(block.source).map_or(SampleParts::new(0), parts);
+        let parts = self.parts(&block);
         (0..parts.count()).map(move |part| BlockGet {
             part: Some(part as u16),
             records: block.records.saturating_mul(parts.samples(part).len() as u32),
@@ -158,9 +168,10 @@ impl Dataset {
 
     /// Returns the samples whose calls are the rows of a block; of another block, none.
     pub(crate) fn samples_of(&self, block: &BlockGet) -> &[String] {
-        let samples = |source: &'_ SourceSummary, part: u16| parts(source).samples(usize::from(part));
         let found = self.source(block.source).zip(block.part);
-        found.and_then(|(source, part)| source.samples.get(samples(source, part))).unwrap_or_default()
+        found
+            .and_then(|(source, part)| source.samples.get(self.parts(block).samples(part.into())))
+            .unwrap_or_default()
     }
 
     /// Returns the fields that are read of a block: of those that are divided by sample, the parts with the
@@ -177,7 +188,8 @@ impl Dataset {
             (None, Wanted::All) => None,
             (None, samples) => self.source(block.source).map(|source| {
                 let found = source.samples.iter().enumerate().filter(|(_, name)| samples.has(name));
-                found.map(|(sample, _)| parts(source).of(sample).0 as u16).collect()
+                let parts = self.parts(block);
+                found.map(|(sample, _)| parts.of(sample).0 as u16).collect()
             }),
         };
         let mut found = Vec::with_capacity(fields.len());
@@ -264,7 +276,7 @@ impl Dataset {
                 let parts = self
                     .source(source)
                     .filter(|_| self.has_calls())
-                    .map_or(1, |source| parts(source).count());
+                    .map_or(1, |source| SampleParts::wide(source.samples.len()).count());
                 counts.index_pages_known += index.pages as usize;
                 counts.blocks_known += u64::from(index.blocks);
                 counts.blocks += index.blocks as usize * parts;
@@ -272,9 +284,4 @@ impl Dataset {
         }
         counts
     }
-}
-
-/// The parts into which the calls of a source are divided.
-fn parts(source: &SourceSummary) -> SampleParts {
-    SampleParts::new(source.samples.len())
 }

@@ -75,8 +75,40 @@ impl SharedView {
         self.executor.optimize(&self.catalog, rows.project(columns)?.limit(0, limit)?.build()?)
     }
 
+    /// Returns the tables behind the view that a node scans, each with whether all of its genome is read; `None` if only
+    /// this process can run the view.
+    #[cfg(feature = "distributed")]
+    pub(crate) fn tables_behind(
+        node: &LogicalPlan,
+    ) -> Option<Vec<(Arc<genomdb_layout::catalog::TableEntry>, bool)>> {
+        let (mut tables, mut is_local) = (Vec::new(), false);
+        if let LogicalPlan::TableScan(scan) = node
+            && let Ok(table) = source_as_provider(&scan.source)
+            && let Some(view) = table.downcast_ref::<Self>()
+        {
+            let filters =
+                datafusion::logical_expr::expr_rewriter::unnormalize_cols(scan.filters.iter().cloned());
+            view.prepare(&view.schema, &filters, None)
+                .ok()?
+                .plan
+                .apply_with_subqueries(|node| {
+                    is_local |= crate::distributed::reason_to_stay_local(node).is_some();
+                    if let LogicalPlan::TableScan(scan) = node
+                        && let Some(table) =
+                            source_as_provider(&scan.source)?.downcast_ref::<super::table::StoredTable>()
+                    {
+                        tables.push(table.extent(&scan.filters));
+                    }
+                    Ok(TreeNodeRecursion::Continue)
+                })
+                .ok()?;
+        }
+        tables.into_iter().collect::<Option<_>>().filter(|_| !is_local)
+    }
+
     fn plan_scan(
         &self,
+        session: &dyn Session,
         projection: Option<&[usize]>,
         filters: &[Expr],
         limit: Option<usize>,
@@ -87,8 +119,18 @@ impl SharedView {
         };
         let prepared = self.prepare(&schema, filters, limit).map_err(|error| masked(&self.name, error))?;
         let (name, executor) = (self.name.clone(), self.executor.clone());
-        let rows = Rows { name, executor, prepared, schema: Arc::clone(&schema) };
-        Ok(Arc::new(StreamingTableExec::try_new(schema, vec![Arc::new(rows)], None, [], false, None)?))
+        let rows = Arc::new(Rows { name, executor, prepared, schema });
+        if let Some(dividing) = session.config().get_extension::<crate::distributed::Dividing>() {
+            dividing.views.lock().push(Arc::clone(&rows));
+        }
+        Ok(Arc::new(StreamingTableExec::try_new(
+            Arc::clone(&rows.schema),
+            vec![rows],
+            None,
+            [],
+            false,
+            None,
+        )?))
     }
 }
 
@@ -113,17 +155,18 @@ impl TableProvider for SharedView {
     /// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
     fn scan<'view: 'plan, 'session: 'plan, 'projection: 'plan, 'filters: 'plan, 'plan>(
         &'view self,
-        _: &'session dyn Session,
+        session: &'session dyn Session,
         projection: Option<&'projection [usize]>,
         filters: &'filters [Expr],
         limit: Option<usize>,
     ) -> BoxFuture<'plan, Result<Arc<dyn ExecutionPlan>>> {
-        Box::pin(ready(self.plan_scan(projection, filters, limit)))
+        Box::pin(ready(self.plan_scan(session, projection, filters, limit)))
     }
 }
 
+/// One scan of a view.
 #[derive(Clone)]
-struct Rows {
+pub(crate) struct Rows {
     name: TableName,
     executor: Executor,
     prepared: Prepared,
@@ -136,6 +179,38 @@ impl std::fmt::Debug for Rows {
     }
 }
 
+#[cfg(feature = "distributed")]
+impl Rows {
+    /// Whether a plan is the scan of all these rows.
+    pub(crate) fn is_read_by(&self, plan: &Arc<dyn ExecutionPlan>) -> bool {
+        let scan = plan.downcast_ref::<StreamingTableExec>().filter(|scan| scan.limit().is_none());
+        scan.is_some_and(|scan| scan.partitions().iter().any(|own| std::ptr::addr_eq(Arc::as_ptr(own), self)))
+    }
+
+    pub(crate) async fn operators(&self, outer: &TaskContext) -> Result<Arc<dyn ExecutionPlan>> {
+        Ok(self.executor.plan_within(self.prepared.clone(), outer).await?.plan)
+    }
+
+    /// Returns a `scan` of these rows for only the share of a task.
+    pub(crate) fn with_share(
+        &self,
+        scan: &Arc<dyn ExecutionPlan>,
+        share: crate::distributed::ViewShare,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let mut rows = self.clone();
+        Arc::make_mut(&mut rows.executor.state).config_mut().set_extension(Arc::new(share));
+        let columns = scan.downcast_ref::<StreamingTableExec>().and_then(|scan| scan.projection().as_deref());
+        Ok(Arc::new(StreamingTableExec::try_new(
+            Arc::clone(&self.schema),
+            vec![Arc::new(rows)],
+            columns,
+            [],
+            false,
+            None,
+        )?))
+    }
+}
+
 impl PartitionStream for Rows {
     fn schema(&self) -> &SchemaRef {
         &self.schema
@@ -143,7 +218,10 @@ impl PartitionStream for Rows {
 
     fn execute(&self, context: Arc<TaskContext>) -> SendableRecordBatchStream {
         let Self { name, executor, prepared, schema } = self.clone();
-        let rows = stream::once(async move { executor.run_within(prepared, &context).await }).try_flatten();
+        let rows = stream::once(async move {
+            executor.plan_within(prepared, &context).await?.start().map(|running| running.stream)
+        })
+        .try_flatten();
         let rows = rows.map(move |batch| {
             batch.and_then(|batch| Ok(compact::batch(&batch, &schema)?)).map_err(|error| masked(&name, error))
         });

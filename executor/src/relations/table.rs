@@ -19,7 +19,6 @@ use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, T
 
 use crate::{
     columns::View,
-    distributed::Dividing,
     relations::dataset::Dataset,
     scan::{TableScanExec, indexed_values, reading_less},
     selection::{Lookup, Selection},
@@ -82,6 +81,20 @@ impl StoredTable {
 
     pub(crate) fn metadata(&self) -> TableMetadata {
         Arc::clone(self.dataset.metadata())
+    }
+
+    #[cfg(feature = "distributed")]
+    /// Returns the stored table, and whether some filters leave all of its genome.
+    pub(crate) fn extent(
+        &self,
+        filters: &[Expr],
+    ) -> Option<(Arc<genomdb_layout::catalog::TableEntry>, bool)> {
+        self.dataset.files.is_none().then(|| {
+            (
+                Arc::clone(&self.dataset.entry),
+                self.pruning(filters).is_ok_and(|pruning| pruning.regions.is_none()),
+            )
+        })
     }
 
     /// Reads from filters what need not be read.
@@ -167,14 +180,10 @@ impl StoredTable {
         let filters = filters.collect::<Result<Vec<_>>>()?;
         let mut selection =
             Selection::new(Arc::clone(&self.dataset), pruning).filtered(&filters, safe.len())?;
-        // The nodes of a distributed query must make the same plan, also while an index is built or dropped.
-        if state.config().get_extension::<Dividing>().is_none() {
-            let indexes = self.dataset.value_indexes.iter();
-            selection.indexes = indexes
-                .filter(|index| indexed_values(&self.dataset.columns, index).is_ok())
-                .cloned()
-                .collect();
-        }
+
+        let indexes = self.dataset.value_indexes.iter();
+        selection.indexes =
+            indexes.filter(|index| indexed_values(&self.dataset.columns, index).is_ok()).cloned().collect();
         let lookups = Lookup::all_of(&selection.indexes, conditions);
         // The first query of a table reads index pages.
         let surveyed = SpawnedTask::spawn_blocking(move || {

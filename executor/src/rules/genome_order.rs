@@ -40,7 +40,7 @@ impl PhysicalOptimizerRule for GenomeOrderRule {
         plan: Arc<dyn ExecutionPlan>,
         config: &ConfigOptions,
     ) -> Result<Arc<dyn ExecutionPlan>> {
-        let plan = ordered(&plan)?.unwrap_or(plan);
+        let plan = one_stream(&plan, true)?.unwrap_or(plan);
         if crate::session::pushdown(config) { in_genome_order(plan, ordered) } else { Ok(plan) }
     }
 
@@ -55,6 +55,12 @@ impl PhysicalOptimizerRule for GenomeOrderRule {
 
 /// Returns the plan as one ordered stream; `None` where something in it makes its own order.
 fn ordered(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan>>> {
+    one_stream(plan, false)
+}
+
+/// As [`ordered`]. If it `keeps_sorts`, a sort ends the search: DataFusion deals out sorted rows to a projection above
+/// it, such as that for a writer, and so loses their order.
+fn one_stream(plan: &Arc<dyn ExecutionPlan>, keeps_sorts: bool) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
         return Ok(Some(Arc::new(scan.ordered())));
     }
@@ -65,10 +71,12 @@ fn ordered(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan
     if let Some(operator) = plan.downcast_ref::<IntervalExec>() {
         return Ok((!operator.is_by_partition()).then(|| Arc::clone(plan)));
     }
+    let sorted = (keeps_sorts
+        && plan.properties().partitioning.partition_count() == 1
+        && plan.properties().output_ordering().is_some())
+    .then(|| Arc::clone(plan));
     let children = plan.children();
-    let [input] = children.as_slice() else {
-        return Ok(None);
-    };
+    let [input] = children.as_slice() else { return Ok(sorted) };
     // EXPLAIN ANALYZE shows the plan that the query has on its own.
     let keeps = plan.is::<AnalyzeExec>()
         || plan.is::<FilterExec>()
@@ -81,9 +89,9 @@ fn ordered(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan
         .is_some_and(|repartition| matches!(repartition.partitioning(), Partitioning::RoundRobinBatch(_)));
     let coalesce = plan.downcast_ref::<CoalescePartitionsExec>();
     if !keeps && !round_robin && coalesce.is_none() {
-        return Ok(None);
+        return Ok(sorted);
     }
-    let Some(input) = ordered(input)? else { return Ok(None) };
+    let Some(input) = one_stream(input, keeps_sorts)? else { return Ok(None) };
     Ok(Some(match coalesce.map(ExecutionPlan::fetch) {
         Some(Some(fetch)) => Arc::new(GlobalLimitExec::new(input, 0, Some(fetch))),
         Some(None) => input,

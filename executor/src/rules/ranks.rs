@@ -1,4 +1,4 @@
-//! `row_number`, `rank` and `dense_rank` of sorted rows, a batch at a time. DataFusion's operator keeps a state for
+//! `row_number`, `rank`, `dense_rank` and `lag` of sorted rows, a batch at a time. DataFusion's operator keeps a state for
 //! each partition, which takes most of the time if these are small.
 
 use std::sync::Arc;
@@ -8,6 +8,11 @@ use arrow::{
     compute::{concat, partition},
     datatypes::{DataType, SchemaRef},
 };
+use arrow::{
+    array::{BooleanArray, new_null_array},
+    compute::nullif,
+};
+use datafusion::physical_expr::window::StandardWindowFunctionExpr as _;
 use datafusion::{
     common::{
         Result,
@@ -64,15 +69,19 @@ fn ranks(window: &BoundedWindowAggExec) -> Option<Arc<dyn ExecutionPlan>> {
     let keys = |exprs: Vec<_>| exprs.iter().all(is_plain).then(|| Keys { exprs, last: Vec::new() });
     let counters = window.window_expr().iter().map(|expr| {
         let function = expr.as_any().downcast_ref::<StandardWindowExpr>()?.get_standard_func_expr();
-        let name = function.as_any().downcast_ref::<WindowUDFExpr>()?.fun().name();
-        let function = FUNCTIONS.iter().position(|known| *known == name)?;
+        let call = function.as_any().downcast_ref::<WindowUDFExpr>()?;
+        let lag = Lag::of(call);
+        let function =
+            if lag.is_some() { 0 } else { FUNCTIONS.iter().position(|known| *known == call.fun().name())? };
         let order = expr.order_by().iter().filter(|_| function > 0).map(|key| Arc::clone(&key.expr));
-        let is_known = !expr.partition_by().is_empty() && *expr.field().ok()?.data_type() == DataType::UInt64;
+        let is_known = !expr.partition_by().is_empty()
+            && (lag.is_some() || *expr.field().ok()?.data_type() == DataType::UInt64);
         is_known.then_some(Counter {
             function,
             partition: keys(expr.partition_by().to_vec())?,
             order: keys(order.collect())?,
             last: [0; 3],
+            lag,
         })
     });
     let counters =
@@ -127,12 +136,46 @@ struct Counter {
     order: Keys,
     /// The value of each function in the last row so far.
     last: [u64; 3],
+    lag: Option<Lag>,
+}
+
+/// The argument of `lag`, and its values in as many last rows as it looks back.
+#[derive(Clone)]
+struct Lag {
+    argument: Arc<dyn PhysicalExpr>,
+    last: ArrayRef,
+}
+
+impl Lag {
+    fn of(call: &WindowUDFExpr) -> Option<Self> {
+        const FAR: usize = 1024;
+        let ("lag", [argument] | [argument, _]) = (call.fun().name(), call.args()) else { return None };
+        // With IGNORE NULLS, it needs all earlier rows; with a negative offset, later ones.
+        let (rows, field) = (call.create_evaluator().ok()?.get_range(FAR, 2 * FAR).ok()?, call.field().ok()?);
+        let is_plain = (1..FAR).contains(&rows.start)
+            && (field.data_type().is_primitive() || field.data_type().is_string());
+        is_plain.then(|| Self {
+            argument: Arc::clone(argument),
+            last: new_null_array(field.data_type(), FAR - rows.start),
+        })
+    }
+
+    /// Returns the values of rows with these `numbers` in their partitions.
+    fn values(&mut self, batch: &RecordBatch, numbers: &UInt64Array) -> Result<ArrayRef> {
+        let (rows, offset) = (batch.num_rows(), self.last.len());
+        let values = concat(&[&self.last, &self.argument.evaluate(batch)?.into_array(rows)?])?;
+        self.last = values.slice(rows, offset);
+        Ok(nullif(
+            &values.slice(0, rows),
+            &BooleanArray::from_unary(numbers, |number| number <= offset as u64),
+        )?)
+    }
 }
 
 impl Counter {
     fn count(&mut self, batch: &RecordBatch) -> Result<ArrayRef> {
         let changes = self.partition.changes(batch)?.into_iter().zip(self.order.changes(batch)?);
-        Ok(Arc::new(UInt64Array::from_iter_values(changes.map(|changes| {
+        let numbers = UInt64Array::from_iter_values(changes.map(|changes| {
             let [number, rank, dense_rank] = self.last;
             self.last = match changes {
                 (true, _) => [1; 3],
@@ -140,6 +183,10 @@ impl Counter {
                 (false, false) => [number + 1, rank, dense_rank],
             };
             self.last.get(self.function).copied().unwrap_or_default()
-        }))))
+        }));
+        match &mut self.lag {
+            Some(lag) => lag.values(batch, &numbers),
+            None => Ok(Arc::new(numbers)),
+        }
     }
 }

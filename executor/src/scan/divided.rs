@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use arrow::datatypes::DataType;
 use arrow::datatypes::Schema;
 use datafusion::{
     common::{Result, internal_err},
@@ -11,6 +12,7 @@ use datafusion::{
 use genomdb_layout::{block::Field, catalog::TableEntry};
 
 use super::{TableScanExec, properties};
+use crate::distributed::Keyed;
 use crate::{
     columns::Origin,
     distributed::{Plan, Share, Stages, StepExec},
@@ -21,8 +23,47 @@ impl TableScanExec {
         &self.dataset.entry
     }
 
-    pub(crate) const fn has_filters(&self) -> bool {
+    pub(crate) fn is_stored(&self) -> bool {
+        self.dataset.files.is_none()
+    }
+
+    /// Whether it does more than decode: it leaves out rows, or sums up genotypes.
+    pub(crate) fn computes(&self) -> bool {
+        let shows_genotypes = self
+            .schema()
+            .fields()
+            .iter()
+            .any(|field| matches!(field.data_type(), DataType::Struct(_) | DataType::Map(..)));
         !self.filters.is_empty()
+            || !shows_genotypes && self.read_columns().is_ok_and(|columns| !columns.counts.is_empty())
+    }
+
+    /// Returns the share of each contig in the work: its rows if all blocks are listed, and otherwise its length.
+    pub(crate) fn contig_weights(&self) -> Vec<u64> {
+        let contigs = &self.table().contigs;
+        let is_read = |id| {
+            !self.is_listed()
+                && self
+                    .selection
+                    .pruning
+                    .regions
+                    .as_ref()
+                    .is_none_or(|regions| !regions.intervals(id).is_empty())
+        };
+        let mut weights = Vec::from_iter(
+            contigs
+                .ids()
+                .zip(contigs.iter())
+                .map(|(id, contig)| contig.length.unwrap_or(1) * u64::from(is_read(id))),
+        );
+        for block in self.survey.blocks.iter().filter(|_| self.is_listed()) {
+            block
+                .contig
+                .and_then(|id| weights.get_mut(id.0 as usize))
+                .into_iter()
+                .for_each(|weight| *weight += u64::from(block.records));
+        }
+        weights
     }
 
     /// The same scan of only the blocks of a share.
@@ -40,9 +81,9 @@ impl TableScanExec {
         bases.get(bases.len() / 2).copied().unwrap_or_default()
     }
 
-    /// Divides a scan in genome order whose filters leave out rows: each task scans its pieces, and these are merged.
-    pub(crate) fn in_pieces(&self, stages: &Stages) -> Result<Option<Plan>> {
-        let is_divisible = self.ordered && self.has_filters() && self.limit.is_none() && !self.is_dynamic();
+    /// Divides a scan in genome order: each task scans its pieces.
+    pub(crate) fn in_pieces(&self, stages: &Stages) -> Result<Option<Keyed>> {
+        let is_divisible = self.ordered && self.limit.is_none() && !self.is_dynamic();
         let (table, width) = (&self.dataset.columns, self.output.len());
         let find =
             |origin| (0..table.schema.fields().len()).find(|index| table.origin(*index) == Some(&origin));
@@ -73,6 +114,6 @@ impl TableScanExec {
             let (rows, keys) = pieces.own_rows(&batch, names, starts)?;
             Ok(Some(rows.columns().iter().take(width).cloned().chain([keys]).collect()))
         });
-        stages.merge_without_key(own, &self.schema(), width).map(Some)
+        Ok(Some(Keyed { plan: own, computes: self.computes() }))
     }
 }

@@ -144,14 +144,14 @@ pub(super) fn genotypes(
     data_type: &DataType,
     rows: &RowRanges,
 ) -> Result<ArrayRef, ColumnError> {
-    let parts = SampleParts::new(names.len());
+    let parts = reader.parts(names.len());
     let wanted: Vec<usize> =
         (0..).zip(names).filter(|(_, name)| samples.has(name)).map(|(at, _)| at).collect();
     if let DataType::Struct(fields) = data_type {
         let sample = wanted.first().map(|&sample| parts.of(sample));
         return calls_of_one(reader, (parts, sample), fields, rows);
     }
-    let read = parts_of_samples(names, samples);
+    let read = parts_of_samples(parts, names, samples);
     let DataType::Map(entries, _) = data_type else { return Err(no_map()) };
     let Some((_, fields)) = parts_of(data_type) else { return Err(no_map()) };
     let mut values: Vec<ArrayRef> = Vec::with_capacity(fields.len());
@@ -181,8 +181,11 @@ pub(super) fn genotypes(
 }
 
 /// Returns the parts in which wanted samples lie, with their places there.
-pub(super) fn parts_of_samples(names: &[String], samples: &Wanted) -> Vec<(usize, Vec<usize>)> {
-    let parts = SampleParts::new(names.len());
+pub(super) fn parts_of_samples(
+    parts: SampleParts,
+    names: &[String],
+    samples: &Wanted,
+) -> Vec<(usize, Vec<usize>)> {
     let mut found: Vec<(usize, Vec<usize>)> = Vec::new();
     for (sample, _) in names.iter().enumerate().filter(|(_, name)| samples.has(name)) {
         let (part, place) = parts.of(sample);

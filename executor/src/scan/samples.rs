@@ -21,7 +21,7 @@ use datafusion::{
     },
 };
 use genomdb_genome::{schema::variant::field_id, variant::Section};
-use genomdb_layout::block::{BlockReader, Field, NamedColumn, RowRanges, SampleParts};
+use genomdb_layout::block::{BlockReader, Field, NamedColumn, RowRanges};
 use genomdb_planner::{
     CountSamples, PickSamples,
     genotypes::{PackCalls, SampleSet},
@@ -95,8 +95,8 @@ impl<'e> Counting<'e> {
         BlockCalls { reader, names, rows, .. }: BlockCalls<'_>,
         mut take_part: impl FnMut(&[usize], BooleanBuffer),
     ) -> Result<(), ColumnError> {
-        let (Some(condition), parts) = (self.condition, SampleParts::new(names.len())) else { return Ok(()) };
-        for (part, places) in parts_of_samples(names, &self.samples) {
+        let (Some(condition), parts) = (self.condition, reader.parts(names.len())) else { return Ok(()) };
+        for (part, places) in parts_of_samples(parts, names, &self.samples) {
             let all = parts.samples(part);
             let mut columns: Vec<ArrayRef> = Vec::with_capacity(condition.fields().len() + outer.len() + 1);
             let mut calls = None;

@@ -48,6 +48,14 @@ impl AlignmentEncoder {
     pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Records, FormatError> {
         let columns = Columns::of(&self.layout, batch).map_err(|fault| of_row(number, None, fault))?;
         let (mut parser, mut records, mut tags) = (Parser::default(), Records::default(), Vec::new());
+        let long = ["qname", "seq", "qual"]
+            .into_iter()
+            .filter_map(|name| Some(batch.column_by_name(name)?.as_string_opt::<i32>()?.offsets()));
+        records.reserve(
+            long.chain(columns.raw.iter().map(BinaryArray::offsets))
+                .flat_map(|offsets| offsets.lengths())
+                .sum(),
+        );
         for (row, number) in (0..batch.num_rows()).zip(number..) {
             let mut strings = columns.strings.iter().map(|column| column.get(row));
             let strings = STRINGS.map(|_| strings.next().flatten().filter(|text| !text.is_empty()));

@@ -40,7 +40,7 @@ const MISSING: [&str; 11] = ["NA", "N/A", "n/a", "#N/A", "NaN", "nan", "NULL", "
 
 /// Tells whether a text may stand for no value.
 pub(super) fn is_missing(cell: &str) -> bool {
-    MISSING.contains(&cell)
+    !cell.as_bytes().last().is_some_and(u8::is_ascii_digit) && MISSING.contains(&cell)
 }
 
 /// Returns whether a text can be read as something else than text.
@@ -216,6 +216,9 @@ impl Column {
 
     /// Whether a cell cannot change the meaning of the column, as most cannot after the first rows.
     fn is_usual(&self, cell: &[u8]) -> bool {
+        if self.has_value && self.fits == [false; 5] && !self.thousands.0 && cell.first() != Some(&b'0') {
+            return true;
+        }
         let digits = |text: &[u8]| text.iter().all(u8::is_ascii_digit);
         let number = cell.strip_prefix(b"-").unwrap_or(cell);
         let (whole, rest) = number.split_at(number.iter().take_while(|byte| byte.is_ascii_digit()).count());
@@ -240,7 +243,7 @@ impl Column {
         match &mut self.sought {
             None if self.shapes.len() < SHAPES_MAX => _ = self.shapes.insert(shape(cell)),
             Some(sought) => {
-                if let Some(index) = sought.iter().position(|shape| kinds(cell).eq(shape.chars())) {
+                if let Some(index) = sought.iter().position(|shape| has_shape(cell, shape)) {
                     self.shapes.insert(sought.swap_remove(index));
                 }
             }
@@ -326,6 +329,18 @@ impl Column {
 /// Returns the shape of a text: `Aa9` for `Sample12`.
 fn shape(cell: &str) -> String {
     kinds(cell).collect()
+}
+
+#[inline]
+fn has_shape(cell: &str, shape: &str) -> bool {
+    let differ = |byte: Option<&u8>, kind: Option<&u8>| {
+        byte.zip(kind).is_some_and(|(byte, kind)| {
+            (byte.is_ascii_digit() != (*kind == b'9')) | byte.is_ascii_uppercase() & (*kind != b'A')
+        })
+    };
+    !(differ(cell.as_bytes().first(), shape.as_bytes().first())
+        | differ(cell.as_bytes().last(), shape.as_bytes().last()))
+        && kinds(cell).eq(shape.chars())
 }
 
 fn kinds(cell: &str) -> impl Iterator<Item = char> {

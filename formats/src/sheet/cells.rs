@@ -43,12 +43,36 @@ impl Cells {
     }
 }
 
+/// Whether no cell of some lines has quotes, white space, or a hyphen as in `1-Mar` and `Mar-1`.
+#[multiversion::multiversion(targets("x86_64+avx2"))]
+fn is_bare(bytes: &[u8], delimiter: u8) -> bool {
+    let mut is_bare = true;
+    for (&byte, &next) in bytes.iter().zip(bytes.get(1..).unwrap_or_default()) {
+        let is_date = (byte == b'-') & next.is_ascii_uppercase() | byte.is_ascii_lowercase() & (next == b'-');
+        is_bare &=
+            (byte.is_ascii_graphic() | (byte == delimiter) | (byte == b'\n')) & (byte != b'"') & !is_date;
+    }
+    is_bare
+}
+
 fn plain_bounds(
     text: &str,
     Dialect { delimiter, line_end, columns, .. }: Dialect,
 ) -> Option<Vec<[usize; 2]>> {
     let bytes = Some(text.as_bytes()).filter(|bytes| line_end == b'\n' && bytes.ends_with(b"\n"))?;
     let (mut bounds, mut next) = (Vec::with_capacity(bytes.len() / 8), 0);
+    if is_bare(bytes, delimiter) {
+        genomdb_kernels::positions(bytes, [delimiter, line_end])
+            .for_each(|end| bounds.push([std::mem::replace(&mut next, end + 1), end]));
+        let is_row = |cells: &[[usize; 2]]| {
+            cells.first().zip(cells.last()).is_some_and(|([start, _], [_, end])| {
+                bytes.get(*end) == Some(&line_end) && end - start >= columns
+            })
+        };
+        let are_rows = memchr::memchr_iter(line_end, bytes).count() * columns == bounds.len()
+            && bounds.chunks(columns).all(is_row);
+        return are_rows.then_some(bounds);
+    }
     let (mut cells_of_row, mut has_value, mut quotes) = (0, false, 0);
     for mut end in genomdb_kernels::positions(bytes, [delimiter, line_end]) {
         let mut start = std::mem::replace(&mut next, end + 1);

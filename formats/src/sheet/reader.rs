@@ -179,7 +179,12 @@ impl Rows {
 
 impl SheetColumn {
     fn texts(&self, cells: &Cells) -> StringArray {
-        let mut texts = StringBuilder::with_capacity(cells.lines.len(), 8 * cells.lines.len());
+        let mut texts = StringBuilder::with_capacity(
+            cells.lines.len(),
+            cells.column(self.place.unwrap_or(usize::MAX)).take(16).map(str::len).sum::<usize>().min(4096)
+                * cells.lines.len()
+                / 12,
+        );
         for cell in cells.column(self.place.unwrap_or(usize::MAX)) {
             match self.meaning {
                 _ if !self.has_value(cell) => texts.append_null(),

@@ -1,6 +1,6 @@
 //! One line of a VCF: its place, its texts, and the same line again.
 
-use std::{borrow::Cow, io::Write as _};
+use std::borrow::Cow;
 
 use genomdb_genome::{
     Line,
@@ -156,9 +156,9 @@ fn is_utf8(text: &[u8]) -> bool {
 
 /// Returns the value of a key of INFO.
 fn value<'a>(info: &'a [u8], key: &[u8]) -> Option<&'a [u8]> {
-    let at = memchr::memmem::find_iter(info, key).find(|&at| {
+    let at = genomdb_kernels::positions(info, [*key.first()?]).find(|&at| {
         let starts = at == 0 || info.get(at - 1) == Some(&b';');
-        starts && info.get(at + key.len()) == Some(&b'=')
+        starts && info.get(at..at + key.len()) == Some(key) && info.get(at + key.len()) == Some(&b'=')
     })?;
     Some(split(info.get(at + key.len() + 1..)?, b';').0)
 }

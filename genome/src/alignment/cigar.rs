@@ -54,6 +54,7 @@ impl CigarKind {
     ];
 
     /// Returns the kind of a BAM code; `None` for 9 and above.
+    #[inline]
     pub const fn from_code(code: u8) -> Option<Self> {
         Some(match code {
             0 => Self::Match,
@@ -85,6 +86,7 @@ impl CigarKind {
     }
 
     /// Tells whether the operation covers bases of the reference.
+    #[inline]
     pub const fn consumes_reference(self) -> bool {
         matches!(
             self,

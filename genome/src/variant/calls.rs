@@ -190,21 +190,41 @@ impl<'a> Calls<'a> {
         };
         let listed = entries.iter().skip(before).map(entry).take_while(|(sample, _)| *sample < samples.end);
         listed.for_each(|(sample, code)| take(sample, code));
-        let (first, end) = (samples.start / 64, samples.end.div_ceil(64));
-        self.each_word(first..end, |index, code, word| {
-            each_bit(index, word, |sample| {
-                if samples.contains(&sample) {
-                    take(sample, code);
-                }
-            });
-        });
+        self.each_in_planes(samples, take);
     }
 
     /// Calls `take` with each sample whose code is not 0, and that code.
     #[inline]
     pub fn each(&self, mut take: impl FnMut(usize, usize)) {
         self.list().for_each(|(sample, code)| take(sample, code));
-        self.each_word(0..usize::MAX, |index, code, word| each_bit(index, word, |sample| take(sample, code)));
+        self.each_in_planes(0..self.samples, take);
+    }
+
+    #[inline]
+    fn each_in_planes(&self, samples: std::ops::Range<usize>, mut take: impl FnMut(usize, usize)) {
+        if self.form != CallsForm::Planes {
+            return;
+        }
+        let words = samples.start / 64..samples.end.div_ceil(64);
+        let within = |index: usize| {
+            (u64::MAX << samples.start.saturating_sub(64 * index))
+                & (u64::MAX >> (64 * index + 64).saturating_sub(samples.end))
+        };
+        let mut planes = self.planes();
+        // Most variants have at most four genotypes, whose codes need no search.
+        let (Some(low), high, None) = (planes.next(), planes.next().unwrap_or_default(), planes.next())
+        else {
+            return self.each_word(words, |index, code, word| {
+                each_bit(index, word & within(index), |sample| take(sample, code))
+            });
+        };
+        for index in words.start..words.end.min(low.len()) {
+            let word = |plane: &[[u8; 8]]| plane.get(index).map_or(0, |bits| u64::from_le_bytes(*bits));
+            let (low, high) = (word(low), word(high));
+            each_bit(index, (low | high) & within(index), |sample| {
+                take(sample, (low >> (sample % 64) & 1 | (high >> (sample % 64) & 1) << 1) as usize)
+            });
+        }
     }
 
     /// Calls `take` with the index of a word of the planes, a code but 0, and the samples in that word that have it.

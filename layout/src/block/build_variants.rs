@@ -10,6 +10,7 @@ use genomdb_genome::{
 };
 
 use super::field_page::{FieldPage, base_of};
+use super::genotypes::WIDE_PARTS;
 use super::{
     Column, ColumnGroup, EncodedBlock, NamedColumn, Selection, build::assembled,
     build_genotypes::GenotypesBuilder, pieces, places::Places,
@@ -26,6 +27,8 @@ use crate::{
 const GROUP_BYTES_MAX: usize = (4 << 12) - pieces::FRAMING;
 /// The most parts into which the samples of a source are divided.
 const PARTS_MAX: usize = 256;
+/// A wide part has at least 16 samples.
+const WIDE_SHIFT: u32 = 4;
 
 /// The samples of a source in parts of equal size: a block has a page for each part and field of FORMAT, so that
 /// the calls of one sample are read without those of most others.
@@ -51,6 +54,21 @@ impl SampleParts {
     /// ```
     pub const fn new(samples: usize) -> Self {
         Self { samples, shift: samples.div_ceil(PARTS_MAX).next_power_of_two().trailing_zeros() }
+    }
+
+    /// Divides the samples as the block with this `directory` does. From layout 15 on, its parts may be wider.
+    pub fn of_block(samples: usize, directory: &super::PageDirectory) -> Self {
+        let (narrow, wide) = (Self::new(samples), Self::wide(samples));
+        if narrow != wide && directory.page(WIDE_PARTS).is_some() { wide } else { narrow }
+    }
+
+    /// Divides the samples as a load does. A block of many samples has few variants, and a page of one sample would
+    /// consist largely of its tables.
+    pub fn wide(samples: usize) -> Self {
+        Self {
+            samples,
+            shift: Self::new(samples).shift.max(if samples > 1 << WIDE_SHIFT { WIDE_SHIFT } else { 0 }),
+        }
     }
 
     /// Returns the number of parts.
@@ -138,6 +156,12 @@ impl VariantBlockBuilder {
     #[must_use]
     pub fn without_packing(self) -> Self {
         Self { genotypes: None, ..self.for_layout_13() }
+    }
+
+    /// Makes wide parts, which a reader finds by [`SampleParts::of_block`].
+    #[must_use]
+    pub fn with_wide_parts(self) -> Self {
+        Self { parts: SampleParts::wide(self.parts.samples), ..self }
     }
 
     /// Uses only the encodings of layout 13.
@@ -266,6 +290,11 @@ impl VariantBlockBuilder {
         let _uncompressed = self.selection.is_for_one_query().then(page::Uncompressed::begin);
         let rows = self.places.rows();
         let mut pages = self.places.pages();
+        if self.parts != SampleParts::new(self.parts.samples) {
+            let mut mark = Vec::new();
+            page::write(&mut mark, page::Encoding::Texts, 0, |_| ());
+            pages.push((WIDE_PARTS, ColumnGroup::TEXTS, mark));
+        }
         // The texts and INFO lie in one group, and each field of FORMAT in others, which one value holds: the calls of
         // one sample are read with few others.
         let mut last = ColumnGroup::TEXTS;

@@ -31,11 +31,18 @@ const PACKED: u64 = 0x0e0d_6b25_db20_5df9;
 /// The pages of packed genotypes.
 pub(super) const COUNTS: Column = Column::Named(NamedColumn { name: PACKED, part: 0 });
 pub(super) const CODES: Column = Column::Named(NamedColumn { name: PACKED, part: 1 });
+/// An empty page that marks a block with wide parts.
+pub(super) const WIDE_PARTS: Column = Column::Named(NamedColumn { name: PACKED, part: 2 });
 
 /// The packed genotypes of a block, which the first of several readers of that block decodes for all.
 pub type SharedCalls = Arc<OnceLock<LargeBinaryArray>>;
 
 impl BlockReader {
+    /// Returns the parts into which the block divides so many samples.
+    pub fn parts(&self, samples: usize) -> SampleParts {
+        SampleParts::of_block(samples, &self.entry.directory)
+    }
+
     /// Shares the packed genotypes with other readers of the same block.
     pub fn share_calls(&mut self, calls: SharedCalls) {
         self.calls = calls;
@@ -97,11 +104,11 @@ impl BlockReader {
         // The blocks of a single sample have no codes.
         let texts = if self.calls.get().is_none() && self.entry.directory.page(CODES).is_none() {
             self.counts()?.map(|counts| {
-                let samples = SampleParts::new(counts.samples).samples(part.into()).len();
+                let samples = self.parts(counts.samples).samples(part.into()).len();
                 (self.rows() * samples == rows.total()).then(|| counts.usual(samples, rows.iter()))
             })
         } else {
-            self.stored_calls()?.map(|calls| texts_of_part(calls, part, rows))
+            self.stored_calls()?.map(|calls| texts_of_part(calls, (self, part), rows))
         };
         texts
             .map(|texts| texts.ok_or_else(|| self.corrupt(COUNTS, "its samples differ from the source's")))
@@ -124,7 +131,7 @@ impl BlockReader {
     }
 
     fn calls_of_texts(&self, samples: usize) -> Result<LargeBinaryArray, LayoutError> {
-        let (parts, mut texts) = (SampleParts::new(samples), Vec::new());
+        let (parts, mut texts) = (self.parts(samples), Vec::new());
         for column in self.entry.directory.parts(GT) {
             let own = parts.samples(column.part.into());
             texts.push((self.texts(Column::Named(column), &RowRanges::all(self.rows() * own.len()))?, own));
@@ -174,9 +181,13 @@ impl BlockReader {
 }
 
 /// Unpacks the `rows` of one part of the samples; `None` if the part has another number of calls.
-fn texts_of_part(calls: &LargeBinaryArray, part: u16, rows: &RowRanges) -> Option<StringRows> {
+fn texts_of_part(
+    calls: &LargeBinaryArray,
+    (block, part): (&BlockReader, u16),
+    rows: &RowRanges,
+) -> Option<StringRows> {
     let samples = Calls::of(calls.iter().flatten().next()?).samples();
-    let own: Range<usize> = SampleParts::new(samples).samples(part.into());
+    let own: Range<usize> = block.parts(samples).samples(part.into());
     let (count, width) = (rows.total(), own.len().max(1));
     if calls.len() * own.len() != count {
         return None;
@@ -185,14 +196,17 @@ fn texts_of_part(calls: &LargeBinaryArray, part: u16, rows: &RowRanges) -> Optio
         (GenotypeDictionary::default(), vec![0; count], Vec::new());
     let (variants, mut last) =
         (rows.ranges().iter().flat_map(|rows| rows.start / width..rows.end.div_ceil(width)), None);
+    let mut palette: &[u8] = &[];
     for variant in variants.filter(|variant| last.replace(*variant) != Some(*variant)) {
         let (calls, numbers) = (Calls::of(calls.value(variant)), numbers.chunks_mut(width).nth(variant)?);
         if let [only] = numbers {
             *only = dictionary.number(Calls::texts_of(calls.palette()).nth(calls.code(own.start))?);
             continue;
         }
-        of_codes.clear();
-        of_codes.extend(calls.genotypes().map(|(text, _)| dictionary.number(text)));
+        if std::mem::replace(&mut palette, calls.palette()) != palette {
+            of_codes.clear();
+            of_codes.extend(calls.genotypes().map(|(text, _)| dictionary.number(text)));
+        }
         numbers.fill(*of_codes.first()?);
         calls.each_in(own.clone(), |sample, code| {
             if let Some((number, of_code)) = numbers.get_mut(sample - own.start).zip(of_codes.get(code)) {

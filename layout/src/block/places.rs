@@ -32,6 +32,7 @@ impl Default for Places {
 }
 
 impl Places {
+    #[inline]
     pub(super) fn rows(&self) -> usize {
         self.starts.len()
     }

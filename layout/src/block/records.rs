@@ -66,7 +66,7 @@ impl BlockReader {
                 if ordinals.len() == first {
                     // A vector that grows is copied.
                     let bases = base_offsets.last().map_or(0, |end| *end as usize) / self.rows();
-                    records.reserve(rows.len() * (2 * bases + (name.len() + tag_bytes.len()).min(512) + 32));
+                    records.reserve(rows.len() * (2 * bases + (name.len() + tag_bytes.len()).min(512) + 128));
                 }
                 records.push(&record);
                 ordinals.push(columns.ordinals.get(row).map_or(0, |ordinal| ordinal.cast_unsigned()));
@@ -91,6 +91,9 @@ impl BlockReader {
             tags.next_row(self, row, is_wanted.then_some(&mut bytes))?;
             if is_wanted {
                 ends.push(bytes.len());
+                if ends.len() == 64 {
+                    bytes.reserve(rows.len() * (bytes.len() / 48).min(1024));
+                }
             }
         }
         let offsets = arrow_offsets(&ends)

@@ -80,9 +80,7 @@ fn read_part(cursor: &mut Cursor<'_>, catalog: &mut Catalog) -> Result<(), Layou
         TABLE => catalog.tables.push(Arc::new(read_table(cursor)?)),
         CONTIGS => {
             let table = Arc::make_mut(catalog.tables.last_mut().ok_or(lost)?);
-            for contig in read_list(cursor, read_contig)? {
-                table.contigs.push(contig).map_err(|_| cursor.corrupt("a contig appears twice"))?;
-            }
+            table.contigs.extend_distinct(read_list(cursor, read_contig)?);
         }
         SOURCE => {
             let table = catalog.tables.last_mut().ok_or(lost)?;

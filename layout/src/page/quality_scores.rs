@@ -20,7 +20,7 @@ const RANS: u8 = 1;
 const GROUPS: u8 = 2;
 const WIDE: u8 = 3;
 /// The most distinct scores of binned qualities, for which longer contexts pay more than the cycle.
-const BINS_MAX: usize = 4;
+const BINS_MAX: usize = 8;
 /// The scores of a chunk: small chunks cost bytes, large ones cost time where few rows are read.
 const CHUNK: usize = 1 << 16;
 /// The fewest scores for rANS: below, the frequencies cost more than they save.

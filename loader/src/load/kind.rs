@@ -192,7 +192,7 @@ impl Encoder for VariantEncoder {
         let builder = match layout {
             Layout::Version8 => builder.without_packing(),
             Layout::Version13 => builder.for_layout_13(),
-            Layout::Current => builder,
+            Layout::Current => builder.with_wide_parts(),
         };
         Self {
             builder,

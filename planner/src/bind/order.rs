@@ -16,7 +16,7 @@ use datafusion::{
     },
 };
 
-use super::string_agg;
+use super::collecting;
 use crate::{expressions::column_named, genotypes::with_input, stack::with_stack, traversal::has_node};
 
 /// Aggregates and window functions whose result depends on the order of their rows.
@@ -249,7 +249,7 @@ fn with_order(call: Expr, order: &[SortExpr]) -> Expr {
     match &mut call {
         Expr::AggregateFunction(call) => {
             call.params.order_by = order.to_vec();
-            string_agg::make_ordered(&mut call.func);
+            collecting::make_ordered(&mut call.func);
         }
         Expr::WindowFunction(call) => call.params.order_by = order.to_vec(),
         _ => {}

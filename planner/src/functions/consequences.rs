@@ -25,6 +25,8 @@ use crate::{
     expressions::string_literal,
 };
 
+pub(crate) mod narrow;
+
 pub(crate) const CONSEQUENCES: &str = "consequences";
 /// The field with the allele of ALT that an entry describes.
 const ALT: &str = "alt";

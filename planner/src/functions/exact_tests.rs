@@ -73,34 +73,28 @@ fn hardy_weinberg([none, one, two]: [f64; 3]) -> f64 {
     let fewer = |step: f64| {
         (one - 2.0 * step) * (one - 2.0 * step - 1.0) / (4.0 * (none + step + 1.0) * (two + step + 1.0))
     };
-    two_sided([&more, &fewer])
+    two_sided(more, fewer)
 }
 
 fn fisher([a, b, c, d]: [f64; 4]) -> f64 {
     let more = |step: f64| (b - step) * (c - step) / ((a + step + 1.0) * (d + step + 1.0));
     let fewer = |step: f64| (a - step) * (d - step) / ((b + step + 1.0) * (c + step + 1.0));
-    two_sided([&more, &fewer])
+    two_sided(more, fewer)
 }
 
-/// Returns the probability of the outcomes that are no likelier than the observed one, in a distribution with one peak.
-///
-/// For each direction, a function gives the ratio of an outcome's probability to that of the one before it, by the steps
-/// from the observed one so far.
-fn two_sided(directions: [&dyn Fn(f64) -> f64; 2]) -> f64 {
-    /// Equal probabilities may differ by their rounding.
-    const TIE: f64 = 1.0 + 1e-10;
-    let (mut tail, mut likelier) = (1.0, 0.0);
-    for ratio in directions {
+fn two_sided(up: impl Fn(f64) -> f64, down: impl Fn(f64) -> f64) -> f64 {
+    fn add(ratio: impl Fn(f64) -> f64, (mut tail, mut likelier): (f64, f64)) -> (f64, f64) {
+        /// Equal probabilities may differ by their rounding.
+        const TIE: f64 = 1.0 + 1e-10;
         let (mut relative, mut step) = (1.0_f64, 0.0);
-        while relative > f64::EPSILON / 1024.0 {
+        while relative > f64::EPSILON / 1024.0 && relative < f64::INFINITY {
             relative *= ratio(step);
             step += 1.0;
-            *(if relative > TIE { &mut likelier } else { &mut tail }) += relative;
-            if relative.is_infinite() {
-                return 0.0;
-            }
+            if relative > TIE { likelier += relative } else { tail += relative }
         }
+        (tail, likelier)
     }
+    let (tail, likelier) = add(down, add(up, (1.0, 0.0)));
     tail / (tail + likelier)
 }
 

@@ -43,3 +43,11 @@ pub fn reads_reference(expr: &Expr) -> bool {
     // By name, since the executor wraps functions.
     matches!(expr, Expr::ScalarFunction(call) if READERS.contains(&call.name()))
 }
+
+/// Whether a call reads a reference that no plain name shows to be a stored one.
+pub fn may_read_fasta(expr: &Expr) -> bool {
+    let Expr::ScalarFunction(call) = expr else { return false };
+    let name = call.args.first().and_then(|name| name.as_literal()?.try_as_str()?);
+    reads_reference(expr)
+        && (call.name() == WITH_REFERENCE || name.is_none_or(|name| name.contains(['/', '.'])))
+}

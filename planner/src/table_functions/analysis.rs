@@ -182,6 +182,7 @@ impl Analysis {
         let (count, what) = match self {
             Self::Cohort(options) => (options.samples.len(), "samples"),
             Self::Trios(_, trios) => (trios.len(), "trios"),
+            Self::Kinship { samples, .. } => (samples.len(), "samples"),
             Self::CountBySample { condition, .. } => return condition.as_deref().map(CountSamples::text),
             _ => return None,
         };

@@ -86,7 +86,7 @@ impl Descriptor {
     /// Returns the same operator for each value of a key.
     pub(super) fn by_key(self) -> Self {
         let [first, second] = self.own_columns;
-        Self { own_columns: [first + 1, second], division: Division::Undivided, is_by_key: true, ..self }
+        Self { own_columns: [first + 1, second], is_by_key: true, ..self }
     }
 
     pub(super) fn own_columns_of(&self, input: usize) -> usize {

@@ -57,9 +57,13 @@ pub(super) async fn rows(
         vec![Field::new("file", DataType::Binary, false), Field::new("records", DataType::UInt64, true)];
     let schema: SchemaRef = Arc::new(Schema::new(columns));
     let known = Arc::clone(&schema);
-    let row = move |bytes: &[u8], records: Option<u64>| {
+    let row = move |bytes: Vec<u8>, records: Option<u64>| {
         *query.exported.lock() = Some(records.unwrap_or_default());
-        let bytes = Arc::new(BinaryArray::from_vec(vec![bytes]));
+        let bytes = Arc::new(BinaryArray::new(
+            arrow::buffer::OffsetBuffer::from_lengths([bytes.len()]),
+            bytes.into(),
+            None,
+        ));
         let records = Arc::new(UInt64Array::from(vec![records]));
         RecordBatch::try_new(Arc::clone(&known), vec![bytes, records]).map_err(DataFusionError::from)
     };
@@ -67,10 +71,10 @@ pub(super) async fn rows(
     // A writer that fails still sends what it has buffered, so one chunk does not show that the work goes on.
     while first.len() < 2 {
         let Some(bytes) = chunks.recv().await else {
-            first.push(row(b"", Some(joined(work).await?)));
+            first.push(row(Vec::new(), Some(joined(work).await?)));
             return Ok(Box::pin(RecordBatchStreamAdapter::new(schema, stream::iter(first))));
         };
-        first.push(row(&bytes, None));
+        first.push(row(bytes, None));
     }
     let first = stream::iter(first);
     let rest = stream::unfold(Some((chunks, work, stopping)), move |state| {
@@ -78,10 +82,10 @@ pub(super) async fn rows(
         async move {
             let (mut chunks, work, stopping) = state?;
             if let Some(bytes) = chunks.recv().await {
-                return Some((row(&bytes, None), Some((chunks, work, stopping))));
+                return Some((row(bytes, None), Some((chunks, work, stopping))));
             }
             let last = match joined(work).await {
-                Ok(records) => row(b"", Some(records)),
+                Ok(records) => row(Vec::new(), Some(records)),
                 Err(failed) => Err(DataFusionError::External(Box::new(failed))),
             };
             Some((last, None))

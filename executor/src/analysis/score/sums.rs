@@ -143,8 +143,9 @@ impl Sums {
         let Some(&usual) = self.of_codes.first() else { return };
         self.of_codes.iter_mut().for_each(|own| add(own, &usual.map(|part| -part)));
         add(&mut self.usual, &usual);
+        let (beyond, of_codes) = (&mut self.beyond[..], &self.of_codes[..]);
         calls.each(|sample, code| {
-            if let Some((sums, own)) = self.beyond.get_mut(sample).zip(self.of_codes.get(code)) {
+            if let Some((sums, own)) = beyond.get_mut(sample).zip(of_codes.get(code)) {
                 add(sums, own);
             }
         });

@@ -104,6 +104,24 @@ fn hash(id: &str) -> i64 {
     xxh3_64(id.as_bytes()) as i64
 }
 
+/// Returns the number of smaller hashes. They are evenly spread, so that a few estimates come near it.
+fn first_of_hash(keys: &[(i64, u32)], hash: i64) -> usize {
+    let (mut near, mut found) = (0_usize, i64::MIN);
+    for _ in 0..3 {
+        near = near
+            .saturating_add_signed(
+                (((i128::from(hash) - i128::from(found)) * keys.len() as i128) >> 64) as isize,
+            )
+            .min(keys.len());
+        found = keys.get(near).map_or(i64::MAX, |(key, _)| *key);
+    }
+    let is_smaller = |(key, _): &(i64, u32)| *key < hash;
+    let within = keys.get(near.wrapping_sub(16)..near + 16).map(|keys| keys.partition_point(is_smaller));
+    within
+        .filter(|within| (1..32).contains(within))
+        .map_or_else(|| keys.partition_point(is_smaller), |within| near - 16 + within)
+}
+
 impl Weights {
     pub(super) fn of(
         batches: &[RecordBatch],
@@ -173,7 +191,7 @@ impl Weights {
         for (id, hash) in id.into_iter().chain(parts).map(|id| (id, hash(id))) {
             let is_equal =
                 |row: &usize| self.columns.as_ref().is_some_and(|own| own.texts[1].value(*row) == id);
-            found.extend(rows(keys.partition_point(|(key, _)| *key < hash), hash).filter(is_equal));
+            found.extend(rows(first_of_hash(keys, hash), hash).filter(is_equal));
         }
     }
 

@@ -8,7 +8,7 @@ use arrow::{
     datatypes::DataType,
 };
 use genomdb_genome::variant::{Calls, GenotypeDictionary};
-use genomdb_layout::block::{RowRanges, SampleParts};
+use genomdb_layout::block::RowRanges;
 use genomdb_planner::genotypes::gt_array;
 
 use super::{Block, ReadPlan, Stage};
@@ -72,7 +72,7 @@ impl ReadPlan {
         if 3 * counts.map(|(_, count)| count as usize).sum::<usize>() > kept.len() * samples {
             return None;
         }
-        let parts = SampleParts::new(samples);
+        let parts = block.reader.parts(samples);
         let mut rows = vec![Vec::new(); parts.count()];
         for (variant, calls) in variants() {
             let of_codes: Vec<_> = calls.genotypes().map(|(text, _)| passes(text)).collect();

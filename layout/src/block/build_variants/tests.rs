@@ -6,6 +6,7 @@ use arrow_array::{Array, cast::AsArray, types::Int64Type};
 use arrow_schema::DataType;
 use bytes::Bytes;
 use genomdb_genome::variant::alleles;
+use genomdb_genome::variant::{NO_VALUE, ValueKind};
 use proptest::prelude::*;
 
 use super::*;

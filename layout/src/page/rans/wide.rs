@@ -203,7 +203,8 @@ fn entries(table: &[u8], contexts: Contexts, precision: u8) -> Result<Vec<u32>, 
         let mut left = 1_u32 << precision;
         for symbol in 0..contexts.width {
             let (parts, score) = (table.number(left)?, contexts.least.wrapping_add(symbol));
-            entries.extend((0..parts).map(|index| entry(score, parts, index)));
+            let first = entry(score, parts, 0);
+            entries.extend((0..parts).map(move |index| first | entry(0, 1, index)));
             left -= parts;
         }
         entries.resize(context << precision, 0);

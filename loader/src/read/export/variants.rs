@@ -26,7 +26,7 @@ pub(super) fn put_variants(
     let fixed = [texts(0)?, texts(1)?, texts(2)?, texts(3)?, texts(4)?, texts(5)?, texts(6)?, texts(7)?];
     let (starts, ends, contig) = (block.start(rows)?, block.end(rows)?, block.entry().contig);
     let name = contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
-    let [.., keys, formats, _] = &fixed;
+    let ([.., keys, formats, _], parts) = (&fixed, block.parts(samples));
     let info = Fields::read((block, rows), keys, Section::Info, 1)?;
     let calls = Fields::read((block, rows), formats, Section::Format, samples)?;
     let genotypes = formats
@@ -65,7 +65,7 @@ pub(super) fn put_variants(
                 (b"GT", b"") if is_packed => packed_line::put(packed, out),
                 (b"GT", b"") => Calls::of(packed).put_columns(out),
                 ([_, ..], b"") => {
-                    put_calls((calls.of(format), &call_pages), (Calls::of(packed), samples), row, out)
+                    put_calls((calls.of(format), &call_pages), (Calls::of(packed), parts), row, out)
                 }
                 _ => {}
             }
@@ -94,7 +94,7 @@ impl<'a> Fields<'a> {
     ) -> Result<Self, LoadError> {
         let (mut fields, mut firsts) =
             (Self { pages: Vec::new(), lists: HashMap::default() }, HashMap::default());
-        let (parts, is_info) = (SampleParts::new(samples), section == Section::Info);
+        let (parts, is_info) = (block.parts(samples), section == Section::Info);
         for list in lists.iter().flatten() {
             let Entry::Vacant(entry) = fields.lists.entry(list.as_bytes()) else { continue };
             let keys = entry.insert(Vec::new());
@@ -156,32 +156,33 @@ fn put_info(keys: &[Key<'_>], pages: &[Page<'_>], row: usize, out: &mut Vec<u8>)
     }
 }
 
-/// Appends the call of each sample, after a tab.
 fn put_calls(
     (keys, pages): (&[Key<'_>], &[Page<'_>]),
-    (genotypes, samples): (Calls<'_>, usize),
+    (genotypes, parts): (Calls<'_>, SampleParts),
     row: usize,
     out: &mut Vec<u8>,
 ) {
-    let (parts, texts) = (SampleParts::new(samples), Vec::from_iter(Calls::texts_of(genotypes.palette())));
+    let texts = Vec::from_iter(Calls::texts_of(genotypes.palette()));
     let text = |code: usize| texts.get(code).copied().unwrap_or_default();
-    let mut of_samples = vec![text(0); samples];
+    let (mut of_samples, mut fields) = (vec![text(0); parts.samples(parts.count()).end], Vec::new());
     genotypes.each(|sample, code| of_samples.get_mut(sample).into_iter().for_each(|own| *own = text(code)));
-    for (sample, genotype) in of_samples.into_iter().enumerate() {
-        let (part, position) = parts.of(sample);
-        let call = row * parts.samples(part).len() + position;
-        out.push(b'\t');
-        let mut end = out.len();
-        for (_, first) in keys {
-            let start = out.len();
-            match first.and_then(|first| pages.get(first + part)) {
-                Some(page) => page.put(call, out),
-                None => append(genotype, out),
+    for (part, of_samples) in of_samples.chunks(parts.samples(0).len().max(1)).enumerate() {
+        fields.clear();
+        fields.extend(keys.iter().map(|(_, first)| pages.get((*first)? + part)));
+        for (genotype, call) in of_samples.iter().zip(row * of_samples.len()..) {
+            out.push(b'\t');
+            let mut end = out.len();
+            for field in &fields {
+                let start = out.len();
+                match field {
+                    Some(page) => page.put(call, out),
+                    None => append(genotype, out),
+                }
+                // Fields that are left out at the end have no colon either.
+                end = if out.len() == start { end } else { out.len() };
+                out.push(b':');
             }
-            // Fields that are left out at the end have no colon either.
-            end = if out.len() == start { end } else { out.len() };
-            out.push(b':');
+            out.truncate(end);
         }
-        out.truncate(end);
     }
 }
