@@ -4,21 +4,21 @@ from collections.abc import Callable
 from itertools import groupby
 from pathlib import Path
 
-# The real file of each input, and the number of its copies.
+# The real file of each input, and the number of its copies, with which a typical peer needs about a second.
 REPEATED = {
     "human.bam": ("htsnexus_test_NA12878.bam", 40),
-    "yeast.bam": ("yeast_300k_SRR1822137.bam", 8),
+    "yeast.bam": ("yeast_300k_SRR1822137.bam", 24),
     "cells.bam": ("10X_RNA_chr1_3073253_4526737.bam", 4),
-    "hifi.bam": ("NA12878_hifi.bam", 30),
-    "joint.vcf.gz": ("1kg_100_samples.vcf.gz", 40),
-    "phased.vcf.gz": ("1kg-phaseIII-v5a.20130502.genotypes.chr22-16-16.5mb.vcf.gz", 8),
+    "hifi.bam": ("NA12878_hifi.bam", 90),
+    "joint.vcf.gz": ("1kg_100_samples.vcf.gz", 80),
+    "phased.vcf.gz": ("1kg-phaseIII-v5a.20130502.genotypes.chr22-16-16.5mb.vcf.gz", 16),
     "trio.vcf.gz": ("ashk-trio.vcf.gz", 40),
     "vep.vcf.gz": ("vep115.vcf.gz", 20),
     "sites.vcf.gz": ("annotated.vcf", 20),
     "exons.bed": ("refseq.chr1.exons.bed.gz", 20),
     "repeats.bed": ("simpleRepeats.chr1.bed.gz", 20),
 }
-CHIP_COPIES = 30
+CHIP_COPIES = 100
 
 # A VCF of sites with 84 INFO fields: the counts of 12 groups of real samples.
 ANNOTATE = """

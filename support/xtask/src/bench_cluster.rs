@@ -23,6 +23,9 @@ pub(crate) struct BenchClusterArgs {
     /// A BAM to use instead of simulated reads.
     #[arg(long)]
     bam: Option<PathBuf>,
+    /// A VCF or PLINK file of a cohort; without it, the queries of variants are left out.
+    #[arg(long)]
+    variants: Option<PathBuf>,
     /// Runs of each query, of which the median is reported.
     #[arg(long, default_value_t = 3)]
     runs: usize,
@@ -31,7 +34,8 @@ pub(crate) struct BenchClusterArgs {
     binary: Option<PathBuf>,
 }
 
-const QUERIES: [(&str, &str); 4] = [
+/// `{folder}` is the directory of the run. The guest runs the query of `shared`.
+const QUERIES: &[(&str, &str)] = &[
     ("filter on seq", "SELECT count(*) FROM reads WHERE seq LIKE '%GATTACAGATT%'"),
     (
         "group by",
@@ -42,15 +46,47 @@ const QUERIES: [(&str, &str); 4] = [
         "SELECT g.name, count(*) FROM genes g JOIN reads r ON r.interval INTERSECTS g.interval GROUP BY 1 ORDER BY 1",
     ),
     ("coverage", "SELECT * FROM coverage(genes, reads)"),
+    ("coverage, by", "SELECT sum(count), sum(covered) FROM coverage(genes, reads, by => flag & 16)"),
+    ("depth, by", "SELECT count(*), sum(depth) FROM depth(reads, by => flag & 16)"),
+    ("merge, by", "SELECT count(*) FROM merge(reads, by => flag & 16)"),
+    ("flagstat, by", "FROM flagstat(reads, by => tags.NM)"),
+    ("pileup", "SELECT count(*), sum(depth) FROM pileup(reads) WHERE a * c > 0"),
+    (
+        "LEFT JOIN",
+        "SELECT g.name, max(r.qname) FROM genes g LEFT JOIN reads r ON r.start = g.start GROUP BY 1 ORDER BY 1",
+    ),
+    ("granted view", "SELECT count(*) FROM shared WHERE seq LIKE '%GATTACAGATT%'"),
+    (
+        "reference",
+        "SELECT count(*) FROM reads WHERE left(seq, 4) = sequence('adapters', 'first', pos % 9, pos % 9 + 4)",
+    ),
+    (
+        "small file",
+        "SELECT g.name, max(r.qname) FROM '{folder}/genes.bed' g JOIN reads r ON r.interval INTERSECTS g.interval GROUP BY 1 ORDER BY 1",
+    ),
+    (
+        "variant_qc",
+        "SELECT count(*) FROM variant_qc((FROM variants SAMPLES (FROM people))) WHERE hwe < 0.001",
+    ),
+    ("ld", "SELECT count(*) FROM ld(variants, distance => 10000)"),
+    ("kinship", "FROM kinship((FROM variants SAMPLES (FROM people)), min => 0.1)"),
 ];
 /// Genes of 30 kb, one in every 50 kb that has reads.
 const GENES: &str = "CREATE TABLE genes AS SELECT CAST(chrom AS TEXT) AS chrom, bin * 50000 AS start, bin * 50000 + 30000 AS \"end\", \
                      concat(chrom, '_', bin) AS name \
                      FROM (SELECT DISTINCT chrom, start / 50000 AS bin FROM reads WHERE start IS NOT NULL) ORDER BY 1, 2";
+const OTHER_INPUTS: &str = "COPY genes TO '{folder}/genes.bed'; CREATE REFERENCE adapters FROM '{folder}/adapters.fa'; \
+                            CREATE VIEW shared AS FROM reads WHERE mapq > 0; CREATE USER guest; GRANT SELECT ON shared TO guest";
+const PEOPLE: &str =
+    "CREATE TABLE people AS SELECT sample FROM sample_qc(variants) ORDER BY md5(sample) LIMIT 1000";
 /// Small ranges, so that a table of a gigabyte lies as evenly as one of terabytes does in large ones. The caches of decoded
 /// columns stay on, as users have them.
-const SETTINGS: &str =
-    "http: 127.0.0.1:0\nreplicas: 1\nplacement: {range_bytes_max: 16777216, disk_used_percent_max: 99}\n";
+const SETTINGS: &str = "http: 127.0.0.1:0\nauth: on\nallow_load_from: ['{folder}']\nreplicas: 1\nplacement: {range_bytes_max: 16777216, disk_used_percent_max: 99}\n";
+
+struct Client {
+    address: String,
+    token: String,
+}
 
 /// One run of a query.
 struct Measured {
@@ -63,19 +99,31 @@ struct Measured {
 
 /// Runs the task.
 pub(crate) fn run(args: &BenchClusterArgs) -> Result<(), TaskError> {
-    let binary = args.binary.clone().map_or_else(bench::build, Ok)?;
+    let binary = args.binary.clone().map_or_else(|| bench::build("genomdb"), Ok)?;
     let folder = tempfile::tempdir().map_err(TaskError::file("a temporary directory"))?;
     let (folder, bam) = (folder.path(), args.bam.clone().unwrap_or_else(|| folder.path().join("reads.bam")));
     if args.bam.is_none() {
         simulate::write(args.reads, false, &bam)?;
     }
-    fs::write(folder.join("cluster.yaml"), SETTINGS).map_err(TaskError::file(folder))?;
+    let in_folder = |text: &str| text.replace("{folder}", &folder.to_string_lossy());
+    fs::write(folder.join("adapters.fa"), ">first\nAGATCGGAAGAGC\n").map_err(TaskError::file(folder))?;
+    fs::write(folder.join("cluster.yaml"), in_folder(SETTINGS)).map_err(TaskError::file(folder))?;
     let first = Node::start_on(Some(0), &binary, folder, 1, &[])?;
     let (address, http) = (first.address.clone(), first.http.clone());
     let genomdb = |arguments: &[&str]| succeed(&binary, &[arguments, &["--connect", &address]].concat());
     genomdb(&["cluster", "settings", "--moves-per-minute", "10000"])?;
     genomdb(&["load", &bam.to_string_lossy()])?;
-    ask(&http, GENES, "auto")?;
+    genomdb(&["query", &format!("{GENES}; {}", in_folder(OTHER_INPUTS))])?;
+    if let Some(variants) = &args.variants {
+        genomdb(&["load", &variants.to_string_lossy()])?;
+        genomdb(&["query", PEOPLE])?;
+    }
+    let client = |name, role| {
+        genomdb(&["token", "create", name, "--role", role])
+            .map(|token| Client { address: http.clone(), token })
+    };
+    let (admin, guest) = (client("bench", "admin")?, client("guest", "reader")?);
+    let queries = QUERIES.iter().filter(|(_, query)| args.variants.is_some() || !query.contains("variants"));
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     say(&format!(
         "{cores} cores; node n runs on core (n - 1) mod {cores}, so that only {cores} nodes have their own"
@@ -84,7 +132,7 @@ pub(crate) fn run(args: &BenchClusterArgs) -> Result<(), TaskError> {
         "| nodes | query | time | speed-up | busiest node's CPU | of one node's | moved of scanned |\n|---|---|---|---|---|---|---|",
     )?;
     let (mut nodes, mut single) = (vec![first], Vec::new());
-    for (count, replicas) in [(1, "1"), (2, "1"), (3, "3"), (5, "3")] {
+    for (count, replicas) in [(1, "1"), (2, "1"), (5, "3")] {
         while nodes.len() < count {
             let id = nodes.len() as u64 + 1;
             nodes.push(Node::start_on(
@@ -98,8 +146,9 @@ pub(crate) fn run(args: &BenchClusterArgs) -> Result<(), TaskError> {
         }
         genomdb(&["cluster", "settings", "--replicas", replicas])?;
         genomdb(&["cluster", "status", "--wait", "3600"])?;
-        for (index, (name, query)) in QUERIES.into_iter().enumerate() {
-            let now = median(args.runs, || measure(&nodes, &http, (query, "auto")))?;
+        for (index, (name, query)) in queries.clone().enumerate() {
+            let client = if query.contains("shared") { &guest } else { &admin };
+            let now = median(args.runs, || measure(&nodes, client, (&in_folder(query), "auto")))?;
             if count == 1 {
                 single.push((now.seconds, now.busiest_cpu_seconds, now.rows.clone()));
             }
@@ -114,12 +163,12 @@ pub(crate) fn run(args: &BenchClusterArgs) -> Result<(), TaskError> {
             ))?;
         }
     }
-    region(&nodes, &http)
+    region(&nodes, &admin)
 }
 
 /// Compares a region of 10 kb with the same query kept on its node.
-fn region(nodes: &[Node], http: &str) -> Result<(), TaskError> {
-    let contig = ask(http, "SELECT chrom FROM reads LIMIT 1", "never")?;
+fn region(nodes: &[Node], client: &Client) -> Result<(), TaskError> {
+    let contig = ask(client, "SELECT chrom FROM reads LIMIT 1", "never")?;
     let contig = contig.pointer("/rows/0/chrom").and_then(Value::as_str).unwrap_or_default();
     let query =
         format!("SELECT qname, pos, cigar FROM reads WHERE interval INTERSECTS '{contig}:100001-110000'");
@@ -127,7 +176,7 @@ fn region(nodes: &[Node], http: &str) -> Result<(), TaskError> {
     let mut times = [("auto", Vec::new()), ("never", Vec::new())];
     for _ in 0..201 {
         for (distributed, times) in &mut times {
-            times.push(measure(nodes, http, (&query, distributed))?.seconds * 1000.0);
+            times.push(measure(nodes, client, (&query, distributed))?.seconds * 1000.0);
         }
     }
     let [auto, never] = times.map(|(_, mut times)| *times.select_nth_unstable_by(100, f64::total_cmp).1);
@@ -142,14 +191,18 @@ fn median(runs: usize, run: impl Fn() -> Result<Measured, TaskError>) -> Result<
     Ok(all.swap_remove(all.len() / 2))
 }
 
-fn measure(nodes: &[Node], http: &str, (query, distributed): (&str, &str)) -> Result<Measured, TaskError> {
+fn measure(
+    nodes: &[Node],
+    client: &Client,
+    (query, distributed): (&str, &str),
+) -> Result<Measured, TaskError> {
     let cpu = || nodes.iter().map(Node::cpu_seconds).collect::<Result<Vec<_>, _>>();
     let (cpu_before, bytes_before, began) = (cpu()?, loopback_bytes()?, Instant::now());
-    let mut answer = ask(http, query, distributed)?;
+    let mut answer = ask(client, query, distributed)?;
     let (seconds, bytes) = (began.elapsed().as_secs_f64(), loopback_bytes()? - bytes_before);
     let busiest_cpu_seconds =
         cpu()?.iter().zip(cpu_before).map(|(after, before)| after - before).fold(0.0, f64::max);
-    let log = ask(http, "SELECT bytes_read FROM system.query_log ORDER BY began DESC LIMIT 1", "never")?;
+    let log = ask(client, "SELECT bytes_read FROM system.query_log ORDER BY began DESC LIMIT 1", "never")?;
     let scanned = log.pointer("/rows/0/bytes_read").and_then(Value::as_f64).unwrap_or(f64::NAN);
     let rows = answer.get_mut("rows").map(Value::take).unwrap_or_default();
     Ok(Measured { seconds, busiest_cpu_seconds, moved: bytes / scanned, rows })
@@ -160,12 +213,14 @@ fn loopback_bytes() -> Result<f64, TaskError> {
     Ok(fs::read_to_string(PATH).map_err(TaskError::file(PATH))?.trim().parse().unwrap_or(f64::NAN))
 }
 
-fn ask(http: &str, query: &str, distributed: &str) -> Result<Value, TaskError> {
+fn ask(Client { address: http, token }: &Client, query: &str, distributed: &str) -> Result<Value, TaskError> {
     let body = json!({ "query": query, "settings": { "query.distributed": distributed } }).to_string();
     let exchange = || {
         let (mut stream, mut answer) = (TcpStream::connect(http)?, String::new());
-        let head =
-            format!("Host: {http}\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
+        let head = format!(
+            "Host: {http}\r\nAuthorization: Bearer {token}\r\nContent-Type: application/json\r\nContent-Length: {}",
+            body.len()
+        );
         stream.write_all(format!("POST /v1/query HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes())?;
         stream.read_to_string(&mut answer).map(|_| answer)
     };
@@ -177,11 +232,15 @@ fn ask(http: &str, query: &str, distributed: &str) -> Result<Value, TaskError> {
     rows.ok_or_else(|| TaskError::Input(format!("{query}: {answer}")))
 }
 
-fn succeed(binary: &Path, arguments: &[&str]) -> Result<(), TaskError> {
+fn succeed(binary: &Path, arguments: &[&str]) -> Result<String, TaskError> {
     let output = Command::new(binary).args(arguments).output();
     let output =
         output.map_err(|source| TaskError::Start { program: binary.display().to_string(), source })?;
     let failed =
         || TaskError::Input(format!("{}: {}", arguments.join(" "), String::from_utf8_lossy(&output.stderr)));
-    output.status.success().then_some(()).ok_or_else(failed)
+    output
+        .status
+        .success()
+        .then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+        .ok_or_else(failed)
 }

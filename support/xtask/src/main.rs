@@ -6,7 +6,6 @@
 
 mod bench;
 mod bench_cluster;
-mod bench_files;
 mod bench_kv;
 mod bench_serve;
 mod check_api;
@@ -74,10 +73,8 @@ enum Task {
     SimulateCluster(simulate_cluster::SimulateClusterArgs),
     /// Measure GenomDB against the tools found on this machine, side by side.
     Bench(bench::BenchArgs),
-    /// Measure queries on one, two, three and five nodes.
+    /// Measure queries on one, two and five nodes.
     BenchCluster(bench_cluster::BenchClusterArgs),
-    /// Measure variants against bcftools, features against polars, and many files in one table.
-    BenchFiles(bench_files::BenchFilesArgs),
     /// Run a cluster of processes on this machine until Ctrl-C.
     Cluster(cluster::ClusterArgs),
     /// Measure the replicated store against etcd, and the cost of idle ranges.
@@ -131,7 +128,6 @@ fn main() -> ExitCode {
         Task::SimulateCluster(args) => simulate_cluster::run(&args),
         Task::Bench(args) => bench::run(&args),
         Task::BenchCluster(args) => bench_cluster::run(&args),
-        Task::BenchFiles(args) => bench_files::run(&args),
         Task::Cluster(args) => cluster::run(&args),
         Task::BenchKv(args) => bench_kv::run(&args),
         Task::BenchServe(args) => bench_serve::run(&args),

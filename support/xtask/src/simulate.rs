@@ -21,7 +21,6 @@ use std::{
 
 use clap::Args;
 
-pub(crate) use self::random::Random;
 use self::{fragments::Fragments, genome::Genome, output::Order, template::Library, variants::Variants};
 use crate::{TaskError, say};
 
