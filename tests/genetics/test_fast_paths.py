@@ -177,3 +177,23 @@ def test_ordered_lists_of_groups(here, groups):
     ]
     query = f"SELECT {', '.join(calls)} FROM ({rows}) GROUP BY g ORDER BY g"
     assert here.rows(query) == list(map(list, duckdb.execute(query).fetchall()))
+
+
+def test_both_zeros_are_one_key(here):
+    rows = "(SELECT n, round((n - 1.5)::DOUBLE / -9) AS f FROM range(4) t (n))"
+    for query in [
+        f"SELECT n FROM {rows} ORDER BY f, n",
+        f"SELECT count(DISTINCT f), list(n ORDER BY f, n), len(list(DISTINCT f ORDER BY f)) FROM {rows}",
+        f"SELECT count(*) OVER (PARTITION BY f), rank() OVER (ORDER BY f) FROM {rows}",
+    ]:
+        assert here.rows(query) == list(map(list, duckdb.execute(query).fetchall()))
+
+
+def test_a_subset_does_not_name_the_other_samples(here):
+    here.vcf("v.vcf", "ann bob", "2 1 A C . GT 0/1 1/1", "1 1 A C . GT 0/1 1/1", contigs="")
+    here.shell("sed -i '1a ##SAMPLE=<ID=ann>\\n##SAMPLE=<ID=bob>' v.vcf")
+    here.rows("COPY v FROM 'v.vcf'; CREATE TABLE t AS FROM v SAMPLES ('ann'); DROP SAMPLE 'bob' FROM v")
+    for table in "tv":
+        here.rows(f"COPY {table} TO 'out.vcf'")
+        assert "<ID=ann>" in here.text("out.vcf") and "bob" not in here.text("out.vcf")
+        assert here.values(f"SELECT string_agg(DISTINCT chrom, ',' ORDER BY chrom) FROM {table}") == ["1,2"]

@@ -59,7 +59,7 @@ const DIVIDED: &[(&str, &str)] = &[
     ),
     ("SELECT * FROM flagstat(reads)", "FlagstatSumExec"),
     ("FROM flagstat(reads, by => mapq / 20)", "FlagstatSumExec"),
-    ("FROM flagstat(reads, by => lower(chrom))", "FlagstatSumExec"),
+    ("FROM flagstat(reads, by => chrom)", "FlagstatSumExec"),
     ("FROM coverage(genes, reads, by => nullif(start / 1000000, 5))", "DistinctKeysExec"),
     ("FROM depth_by(reads, genes, by => lower(chrom))", "DistinctKeysExec"),
     ("FROM depth(reads, by => mapq / 30) ORDER BY 1, 2, 3", "share=contigs"),

@@ -51,7 +51,17 @@ fn integer_lists<T: ArrowPrimitiveType<Native: Into<i64>>>(
     for (row, &[start, end]) in lists.offsets().array_windows().enumerate() {
         text.clear();
         text.push(b'[');
-        for index in start as usize..end as usize {
+        let (start, end) = (start as usize, end as usize);
+        let digits = numbers
+            .values()
+            .get(start..end)
+            .filter(|own| {
+                numbers.nulls().is_none_or(|nulls| nulls.slice(start, own.len()).null_count() == 0)
+                    && own.iter().fold(true, |all, &number| all & (0..10).contains(&number.into()))
+            })
+            .unwrap_or_default();
+        text.extend(digits.iter().flat_map(|&digit| [b'0' + digit.into() as u8, b',']));
+        for index in start + digits.len()..end {
             if numbers.is_valid(index) {
                 genomdb_genome::put_integer(numbers.value(index).into(), &mut text)
             } else {

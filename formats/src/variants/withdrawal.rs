@@ -18,7 +18,7 @@ const DEFINITIONS: [&str; 6] = ["fileformat", "contig", "INFO", "FORMAT", "FILTE
 pub struct Withdrawal {
     /// The columns of the other samples, from 0.
     kept: Vec<usize>,
-    names: Vec<String>,
+    names: std::collections::HashSet<String>,
     keeps_alleles: bool,
     rules: HashMap<(Section, Vec<u8>), FieldRule>,
     line: Vec<u8>,
@@ -37,7 +37,7 @@ impl Withdrawal {
             (0..).zip(samples).filter(|(_, name)| !names.contains(name)).map(|(column, _)| column).collect();
         Self {
             kept,
-            names: names.to_vec(),
+            names: names.iter().cloned().collect(),
             keeps_alleles,
             rules: HashMap::new(),
             line: Vec::new(),
@@ -50,7 +50,7 @@ impl Withdrawal {
         let start = out.len();
         match line.strip_prefix(b"##") {
             Some(_) if Note::Family.of(line).is_some() => {
-                let kept = with_names(line, |name| self.names.iter().all(|own| own != name).then_some(name));
+                let kept = with_names(line, |name| (!self.names.contains(name)).then_some(name));
                 return out.extend(kept.unwrap_or_default());
             }
             Some(text) => {

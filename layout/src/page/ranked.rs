@@ -52,8 +52,8 @@ impl Model {
             }
             (Base::Sum, []) => (1, 0),
             (Base::LeastPositive, []) => (usize::from(base >= QUALITY_MAX), base),
-            (Base::LeastPositive, &[least]) if is_homozygous(pattern) => {
-                (2 + usize::from(least > 30), least.wrapping_mul(self.ratio) >> 4)
+            (Base::LeastPositive, &[least]) if count == 2 && is_homozygous(pattern) => {
+                (2 + usize::from(least > 15), least.wrapping_mul(self.ratio) >> 4)
             }
             (_, &[least]) => (4, least),
             (_, &[.., last]) => (5, last),
@@ -87,7 +87,7 @@ pub(crate) fn encode(
             let rank = |number| usize::from(ZERO) + distinct.iter().filter(|own| **own <= number).count();
             patterns.bytes.push(number.whole().map_or(DOT.into(), rank).try_into().ok()?);
         }
-        if let [least, next, ..] = distinct[..]
+        if let [least, next] = distinct[..]
             && is_homozygous(patterns.bytes.get(start..)?)
         {
             sums = [sums[0] + least, sums[1] + next];

@@ -133,10 +133,7 @@ where
     let (mut reader, mut read) = (Some(reader), 0);
     Ok(Box::new(std::iter::from_fn(move || {
         let mut records = maker.pool.take();
-        let is_more = reader.as_mut()?.read_batch(
-            &mut records,
-            std::env::var("GDB_X").map_or(maker.file.settings.config.batch_bytes, |x| x.parse().unwrap_or(1)),
-        );
+        let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.settings.config.batch_bytes);
         warn.report(reader.as_ref()?.slips());
         match is_more {
             Ok(true) => {}

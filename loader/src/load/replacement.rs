@@ -45,6 +45,7 @@ fn replace(
                 dataset: table.dataset.clone(),
                 table: table.name.clone(),
                 force: true,
+                finds_contigs: true,
                 ..settings
             };
             let input = Input::Temporary { name: old.name.clone(), file };

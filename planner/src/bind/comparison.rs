@@ -125,6 +125,15 @@ pub(crate) fn sort_call_by_length(mut expr: Expr, schema: &DFSchema) -> Transfor
         Expr::AggregateFunction(call) if !call.params.distinct => {
             sort_by_length(&mut call.params.order_by, schema)
         }
+        Expr::AggregateFunction(call)
+            if let ([argument @ Expr::Cast(cast), ..], [key]) =
+                (&call.params.args[..], &call.params.order_by[..])
+                && *cast.expr == key.expr
+                && [argument, &key.expr].iter().all(|own| value_type(own, schema).is_string()) =>
+        {
+            call.params.order_by = vec![key.with_expr(argument.clone())];
+            true
+        }
         Expr::WindowFunction(call) => sort_by_length(&mut call.params.order_by, schema),
         _ => false,
     };

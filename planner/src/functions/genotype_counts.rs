@@ -54,11 +54,18 @@ fn counts(arguments: &Arguments<'_>) -> Result<ArrayRef> {
         }
         Some(counts)
     })?;
+    let nulls = Some(arrow::buffer::NullBuffer::from_iter(rows.iter().map(Option::is_some)))
+        .filter(|nulls| nulls.null_count() > 0);
     let column = |class: usize| -> ArrayRef {
-        Arc::new(rows.iter().map(|row| row.as_ref()?.get(class).copied()).collect::<Int64Array>())
+        let counts =
+            rows.iter().map(|row| row.as_ref().and_then(|counts| counts.get(class)).copied().unwrap_or(0));
+        Arc::new(Int64Array::new(counts.collect(), nulls.clone()))
     };
-    let (columns, nulls) = ((0..GenotypeClass::NAMES.len()).map(column), rows.iter().map(Option::is_some));
-    Ok(Arc::new(StructArray::try_new(fields(), columns.collect(), Some(nulls.collect()))?))
+    Ok(Arc::new(StructArray::try_new(
+        fields(),
+        (0..GenotypeClass::NAMES.len()).map(column).collect(),
+        nulls.clone(),
+    )?))
 }
 
 fn carriers(arguments: &Arguments<'_>) -> Result<ArrayRef> {

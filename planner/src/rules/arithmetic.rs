@@ -46,6 +46,7 @@ impl AnalyzerRule for ArithmeticRule {
             let rewrite =
                 |expr| sort_call_by_length(expr, &schema).transform_data(|expr| Ok(rewrite(expr, &schema)));
             sort_node_by_length(node, &schema)
+                .transform_data(|node| Ok(floats::guard_sort(node, &schema)))?
                 .transform_data(|node| rewrite_expressions(node, &|expr| expr.rewrite_down(rewrite)))
         })?;
         Ok(checked.data)
@@ -53,6 +54,7 @@ impl AnalyzerRule for ArithmeticRule {
 }
 
 fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
+    let has_new_keys = floats::guard_keys(&mut expr, schema);
     let is_changed = match &mut expr {
         Expr::BinaryExpr(BinaryExpr { left, op, right }) if is_ordering(*op) => {
             FloatGuard::NanToNull.wrap([&mut **left, right], schema)
@@ -76,7 +78,7 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
         },
         _ => false,
     };
-    Transformed::new_transformed(expr, is_changed)
+    Transformed::new_transformed(expr, is_changed || has_new_keys)
 }
 
 fn aggregate(function: &mut Arc<AggregateUDF>, arguments: &mut [Expr], schema: &DFSchema) -> bool {

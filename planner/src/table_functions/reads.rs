@@ -37,7 +37,7 @@ pub(super) fn by_key(
         _ => "key".to_owned(),
     };
     let is_computed = descriptor.computed.iter().any(|field| *field.name() == name);
-    if is_computed || ["chrom", "start", "end"].contains(&name.as_str()) {
+    if is_computed || function != "flagstat" && ["chrom", "start", "end"].contains(&name.as_str()) {
         return plan_err!(
             "the result of `{function}` has a column `{name}`: rename the key, as in (SELECT *, {name} AS k FROM …)"
         );

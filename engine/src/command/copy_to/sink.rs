@@ -313,7 +313,7 @@ impl Files<'_> {
             Content::Rows(format) => *format,
             Content::Records(records) if records.are_rows(&self.seen) => Format::Bed,
             Content::Records(records) => {
-                let layout = records.layout((&self.schema, &self.seen), options, value)?;
+                let mut layout = records.layout((&self.schema, &self.seen), options, value)?;
                 let samples = self.chosen(&layout)?;
                 if records.moves_names(&layout, &self.seen) {
                     let message =
@@ -321,7 +321,7 @@ impl Files<'_> {
                     self.sink.warnings.report(Warning::new(WarningCode::NotWritten, message))?;
                 }
                 let file = match &target.sources {
-                    Some(sources) => sources.add(value, (records, &layout), &self.sink.spill_folder)?,
+                    Some(sources) => sources.add(value, (records, &mut layout), &self.sink.spill_folder)?,
                     None => target.open(&path, None)?,
                 };
                 return self.open_records(file, (records, Arc::new(layout)), samples);

@@ -43,7 +43,7 @@ impl Sources {
     pub(super) fn add(
         &self,
         name: Option<&str>,
-        (records, layout): (&Records, &Layout),
+        (records, layout): (&Records, &mut Layout),
         directory: &Path,
     ) -> Result<ResultFile, QueryError> {
         let format = match &layout.encoder {
@@ -51,6 +51,9 @@ impl Sources {
             Encoder::Variants(_) => Format::Vcf,
             Encoder::Features(encoder, _) => Format::Features(encoder.format),
         };
+        if self.is_copy && records.plan.is_selection_of_calls() {
+            layout.header = without_other_samples(records, layout);
+        }
         // Without read groups, no header holds the sample that was named at the load.
         let origin =
             records.origins.files.iter().map(|file| &file.summary).find(|own| Some(&*own.name) == name);
@@ -71,6 +74,27 @@ impl Sources {
         self.files.lock().push(RecordsFile { name: name.map(str::to_owned), sample, format, file });
         Ok(output)
     }
+}
+
+/// Returns the header of a copy without the lines that name the samples which it lacks.
+fn without_other_samples(records: &Records, layout: &Layout) -> Vec<u8> {
+    let kept: std::collections::HashSet<_> = layout.samples.iter().collect();
+    let others = records
+        .origins
+        .files
+        .iter()
+        .flat_map(|file| &file.summary.samples)
+        .filter(|name| !kept.contains(name));
+    let (mut withdrawal, mut header) =
+        (genomdb_formats::Withdrawal::new(&[], &Vec::from_iter(others.cloned()), true), Vec::new());
+    for line in layout.header.split_inclusive(|byte| *byte == b'\n') {
+        if line.starts_with(b"##") {
+            withdrawal.put(line.strip_suffix(b"\n").unwrap_or(line), &mut header)
+        } else {
+            header.extend_from_slice(line)
+        }
+    }
+    header
 }
 
 /// Returns the kind of tables whose `SELECT *` has the columns of a schema.

@@ -48,8 +48,10 @@ pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) ->
             let earlier = planes
                 .get(if is_compared { 0 } else { planes.len().saturating_sub(4) }..)
                 .unwrap_or_default();
-            let found =
-                is_small.then(|| nearest(plane, earlier, calls.samples() / DIFFERING_ONE_IN)).flatten();
+            let bits = if is_small { count_bits(plane) } else { 0 };
+            let found = is_small
+                .then(|| nearest((plane, bits), earlier, calls.samples() / DIFFERING_ONE_IN))
+                .flatten();
             unlinked = if found.is_some_and(|(_, back, _)| back > 4) { 0 } else { unlinked + 1 };
             match found {
                 Some(found) => put_differences(plane, found, &mut numbers),
@@ -58,7 +60,7 @@ pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) ->
                     words.extend_from_slice(plane.as_flattened());
                 }
             }
-            planes.push(plane);
+            planes.push((plane, bits));
         }
     }
     for stream in [&numbers, &codes, &words] {
@@ -72,12 +74,24 @@ type Plane<'a> = &'a [[u8; 8]];
 /// An earlier plane, the number of planes back to it, and the bits that differ from it. The empty plane is 0 back.
 type Nearest<'a> = (Plane<'a>, usize, usize);
 
-/// Finds the plane from which the fewest bits differ, unless these are more than `differing_max`.
 #[multiversion::multiversion(targets("x86_64+avx2+popcnt"))]
-fn nearest<'a>(plane: Plane<'a>, earlier: &[Plane<'a>], differing_max: usize) -> Option<Nearest<'a>> {
-    let own: usize = plane.iter().map(|word| u64::from_le_bytes(*word).count_ones() as usize).sum();
+fn count_bits(plane: &[[u8; 8]]) -> usize {
+    plane.iter().map(|word| u64::from_le_bytes(*word).count_ones() as usize).sum()
+}
+
+/// Finds the plane from which the fewest bits differ, unless these are more than `differing_max`. Each plane comes with
+/// the number of its bits.
+#[multiversion::multiversion(targets("x86_64+avx2+popcnt"))]
+fn nearest<'a>(
+    (plane, own): (Plane<'a>, usize),
+    earlier: &[(Plane<'a>, usize)],
+    differing_max: usize,
+) -> Option<Nearest<'a>> {
     let (mut best, mut limit) = ((own <= differing_max).then_some((&[][..], 0, own)), own.min(differing_max));
-    for (&other, back) in earlier.iter().rev().zip(1..=COMPARED_MAX) {
+    for (&(other, bits), back) in earlier.iter().rev().zip(1..=COMPARED_MAX) {
+        if own.abs_diff(bits) >= limit {
+            continue;
+        }
         // Most planes are unlike, which a part of them shows.
         let mut differing = 0;
         for (own, other) in plane.chunks(16).zip(other.chunks(16)) {

@@ -1,7 +1,7 @@
 //! The two floats that DataFusion compares by their bits.
 //!
 //! NaN is neither less nor greater than a number: comparisons of order, `min`, `max` and quantiles read it as NULL.
-//! -0.0 equals 0.0, also in `nullif`.
+//! -0.0 equals 0.0, also in `nullif` and in keys.
 
 use std::sync::LazyLock;
 
@@ -10,6 +10,7 @@ use arrow::{
     compute::{cast, kernels::numeric::add, nullif},
     datatypes::{DataType, Float64Type},
 };
+use datafusion::{common::tree_node::Transformed, logical_expr::LogicalPlan};
 use datafusion::{
     common::{DFSchema, Result, ScalarValue, utils::take_function_args},
     logical_expr::{
@@ -95,4 +96,33 @@ impl ScalarUDFImpl for FloatGuard {
             Self::UnsignedZero => add(&values, &ScalarValue::new_zero(values.data_type())?.to_scalar()?)?,
         }))
     }
+}
+
+/// Makes both zeros one value in the keys of a sort. In the last key, equal values may have any order.
+pub(super) fn guard_sort(mut node: LogicalPlan, schema: &DFSchema) -> Transformed<LogicalPlan> {
+    let keys = match &mut node {
+        LogicalPlan::Sort(sort) => &mut sort.expr[..],
+        _ => &mut [],
+    };
+    let is_changed =
+        FloatGuard::UnsignedZero.wrap(keys.iter_mut().rev().skip(1).map(|key| &mut key.expr), schema);
+    Transformed::new_transformed(node, is_changed)
+}
+
+/// Makes both zeros one value in the keys and the distinct arguments of an aggregate or a window.
+pub(super) fn guard_keys(expr: &mut Expr, schema: &DFSchema) -> bool {
+    let (arguments, is_distinct, order, partition) = match expr {
+        Expr::AggregateFunction(call) if !call.func.supports_within_group_clause() => {
+            (&mut call.params.args, call.params.distinct, &mut call.params.order_by, &mut [][..])
+        }
+        Expr::WindowFunction(call) => (
+            &mut call.params.args,
+            call.params.distinct,
+            &mut call.params.order_by,
+            &mut call.params.partition_by[..],
+        ),
+        _ => return false,
+    };
+    let keys = order.iter_mut().map(|key| &mut key.expr).chain(partition);
+    FloatGuard::UnsignedZero.wrap(keys.chain(arguments.first_mut().filter(|_| is_distinct)), schema)
 }
