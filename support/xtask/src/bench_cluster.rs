@@ -81,7 +81,7 @@ const PEOPLE: &str =
     "CREATE TABLE people AS SELECT sample FROM sample_qc(variants) ORDER BY md5(sample) LIMIT 1000";
 /// Small ranges, so that a table of 200 MB lies as evenly as one of terabytes does in large ones. The caches of decoded
 /// columns stay on, as users have them.
-const SETTINGS: &str = "http: 127.0.0.1:0\nauth: on\nallow_load_from: ['{folder}']\nreplicas: 1\nplacement: {range_bytes_max: 2097152, disk_used_percent_max: 99}\n";
+const SETTINGS: &str = "http: 127.0.0.1:0\nauth: on\nallow_load_from: ['{folder}']\nreplicas: 1\nplacement: {range_bytes_max: 8388608, disk_used_percent_max: 99}\n";
 
 struct Client {
     address: String,
