@@ -153,7 +153,8 @@ impl RecordPlan {
         bound.plan = with_lower_case(bound.plan)?;
         let is_of_calls = calls::group_calls(&mut bound)?;
         let mut plan = Self { is_of_calls, ..Self::new(bound, for_file)? };
-        plan.carry_lengths().map(|()| plan)
+        plan.carry_lengths()?;
+        plan.follow_joined_columns().map(|()| plan)
     }
 
     /// Whether the contigs are those of another assembly than the tables have.

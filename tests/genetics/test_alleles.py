@@ -229,3 +229,23 @@ def test_a_consequence_without_parts_stays(here):
         ["missense"],
         *[["C", "x"]] * 2,
     ]
+
+
+@pytest.mark.parametrize(
+    "columns",
+    [
+        "v.* REPLACE (k.info AS info, k.genotypes AS genotypes)",
+        "k.* REPLACE (v.alt AS alt)",
+        "v.chrom, v.pos, v.ref, v.alt, k.info, k.genotypes",
+    ],
+)
+@pytest.mark.parametrize("around", ["{}", "WITH j AS ({}) FROM j WHERE pos > 1"])
+def test_joined_info_and_genotypes_are_written_for_the_alleles_of_their_row(here, columns, around):
+    fields = "INFO/X,A,Float FORMAT/Y,R,Integer"
+    records = ["1 9 C G,T X=0.9,0.1 GT:Y 1/1:1,2,3", "1 20 C G,A X=0.2,0.3 GT:Y 1/2:4,5,6"]
+    here.vcf("k.vcf", "s", *records, fields=fields)
+    here.vcf("v.vcf", "s", "1 9 C T,G . GT 0/0", "1 20 C A . GT 0/0", fields=fields)
+    query = around.format(f"SELECT {columns} FROM 'v.vcf' v JOIN 'k.vcf' k ON v.variant MATCHES k.variant")
+    here.export(query, "o.vcf")
+    written = here.shell(r"bcftools query -f '%ALT %X[ %GT %Y]\n' o.vcf").splitlines()
+    assert written == ["T,G 0.1,0.9 2/2 1,3,2", "A 0.3 ./1 4,6"]

@@ -102,6 +102,7 @@ def test_gff3_becomes_gtf_by_its_parents(here):
     )
     assert found == ["exon G A", "exon G b", "gene G", "mRNA G A", "mRNA G b", "gene h", "CDS h h"]
     assert 'Note "%22x%22";' in here.text("o.gtf")
+    assert 'Note="x"' in " ".join(here.export("FROM 'o.gtf'", "o.gff3"))
     assert "no row is the parent `a`" in here.refusal("COPY (FROM 'a.gff3' WHERE type = 'exon') TO 'o.gtf'")
 
 

@@ -169,7 +169,7 @@ impl<'a> Rows<'a> {
         let features = match own.is_none() && format.is_gff() {
             true => genes.converted(
                 feature,
-                (format, number),
+                (source, format, number),
                 (self.contigs.get(row).unwrap_or_default(), interval),
             )?,
             false => vec![(feature, interval)],

@@ -30,6 +30,11 @@ fn split(text: &[u8], separator: u8) -> impl Iterator<Item = &[u8]> {
     text.split(move |byte| *byte == separator)
 }
 
+/// Returns the value of a field of INFO.
+fn field<'a>(info: &'a [u8], id: &[u8]) -> Option<&'a [u8]> {
+    split(info, b';').find_map(|field| field.strip_prefix(id)?.strip_prefix(b"="))
+}
+
 impl Withdrawal {
     /// Prepares to take `names` out of a file with these `samples`. Their own alleles go too, unless it `keeps_alleles`.
     pub fn new(samples: &[String], names: &[String], keeps_alleles: bool) -> Self {
@@ -111,7 +116,12 @@ impl Withdrawal {
         let text = |allele: &&[u8]| String::from_utf8_lossy(allele).into_owned();
         let kept = left.iter().filter_map(|allele| alleles.get(*allele)).map(text).collect();
         let renumbering = renumbering.with_alleles(alleles.iter().map(text).collect(), kept);
-        let record = Record { renumbering, rules: &self.rules, counts: [before, after] };
+        let number = old
+            .get(7)
+            .and_then(|info| field(info, b"AN"))
+            .and_then(|own| str::from_utf8(own).ok()?.parse().ok());
+        let is_of_more_samples = number.is_some_and(|number: usize| number > before.iter().sum());
+        let record = Record { renumbering, rules: &self.rules, counts: [before, after], is_of_more_samples };
         let alternatives = if names.is_empty() { b".".to_vec() } else { names.join(&b',') };
         let middle = new.get(5..7).unwrap_or_default();
         out.extend(
@@ -145,13 +155,13 @@ struct Record<'a> {
     rules: &'a HashMap<(Section, Vec<u8>), FieldRule>,
     /// The calls of each allele with the samples, and without them.
     counts: [Vec<usize>; 2],
+    /// Whether AN showed that INFO describes a larger cohort, whose AF may equal that of the calls by chance.
+    is_of_more_samples: bool,
 }
 
 impl Record<'_> {
     fn info(&self, info: &[u8], pos: &[u8]) -> Vec<u8> {
-        let other =
-            |id: &[u8]| split(info, b';').find_map(|field| field.strip_prefix(id)?.strip_prefix(b"="));
-
+        let other = |id: &[u8]| field(info, id);
         let fields = split(info, b';').map(|field| {
             let Some((id, values)) =
                 memchr::memchr(b'=', field).and_then(|at| Some((field.get(..at)?, field.get(at + 1..)?)))
@@ -198,7 +208,8 @@ impl Record<'_> {
             .map(|value| str::from_utf8(value).ok()?.parse::<f64>().ok())
             .collect::<Option<Vec<_>>>()?;
         // Callers round to three digits.
-        let are_of_calls = old.len() == before.len()
+        let are_of_calls = !self.is_of_more_samples
+            && old.len() == before.len()
             && old.iter().zip(before).all(|(old, counted)| (old - counted).abs() <= counted / 100.0);
         let new = after.map(|value| if value.is_nan() { ".".to_owned() } else { (value as f32).to_string() });
         are_of_calls.then(|| new.collect::<Vec<_>>().join(",").into_bytes())
@@ -289,6 +300,8 @@ mod tests {
             "1 8 . A C 9 . . GT 0/0 0/0",
         ];
         assert_eq!(without_b(&[&definitions[..], &lines].concat(), false), [definitions, expected].concat());
+        let of_more = ["1 9 . A C 9 . AC=500;AN=1000;AF=0.5 GT 0/1 1/1 0/0"];
+        assert_eq!(without_b(&of_more, false), ["1 9 . A C 9 . AC=1;AN=4;AF=0.5 GT 0/1 0/0"]);
         assert_eq!(without_b(&lines[4..5], true), ["1 7 . A C,<NON_REF> 9 . . GT 0/0 ./."]);
     }
 }

@@ -72,6 +72,22 @@ fn own_variant(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
     variant_beside(input, &input.schema().qualified_field(shown(node, index)?.1).into())
 }
 
+/// Whether two columns of a plan come from different sides of a join.
+fn are_joined(node: &LogicalPlan, [one, other]: [usize; 2]) -> bool {
+    let Some(((side, one), (other_side, other))) = shown(node, one).zip(shown(node, other)) else {
+        return false;
+    };
+    side != other_side || node.inputs().get(side).is_some_and(|input| are_joined(input, [one, other]))
+}
+
+/// Returns the variant whose `info` or `genotypes` a projection shows.
+fn variant_of_column(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
+    let (input, from) = (*node.inputs().first()?, shown(node, index)?.1);
+    let own = Column::from(input.schema().qualified_field(from));
+    let alt = input.schema().maybe_index_of_column(&Column::new(own.relation.clone(), "alt"))?;
+    variant_beside(input, &own).filter(|_| !are_joined(input, [alt, from]))
+}
+
 /// Returns the variant of whose INFO a projection shows a field.
 fn variant_of_field(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
     let ("get_field", [Expr::Column(info), _]) = call_of(node, index)? else { return None };
@@ -119,6 +135,30 @@ impl RecordPlan {
         Ok(())
     }
 
+    /// Reorders an `info` or `genotypes` that a join takes from another record than ALT, for the alleles of each row.
+    pub(super) fn follow_joined_columns(&mut self) -> Result<()> {
+        for (name, section) in [("info", Section::Info), ("genotypes", Section::Format)] {
+            let [Ok(alt), Ok(index)] = ["alt", name].map(|name| self.schema().index_of(name)) else {
+                continue;
+            };
+            if !are_joined(&self.query, [alt, index]) {
+                continue;
+            }
+            let names = |side: &str| READ.map(|read| format!("__{read}_{side}_{name}"));
+            let Some(old) = self.carry(name, &names("of"), &variant_of_column)? else { continue };
+            let Some(new) = self.carry("alt", &names("for"), &own_variant)? else { continue };
+            let definitions = self.metadata(name).and_then(|metadata| metadata.definitions.as_ref());
+            let declared = definitions.map(|own| own.numbers()).transpose()?.unwrap_or_default();
+            let values = column(&self.query, name)?;
+            let function = follow::function(FieldRules { declared, section });
+            let followed = function.call([values.clone(), mapping().call([old, new].concat())]);
+            self.replace(&[(values, followed)])?;
+            self.unchanged.remove(name);
+            self.is_packed &= section == Section::Info;
+        }
+        Ok(())
+    }
+
     /// Reorders the INFO fields that a join takes from other records, for the alleles of each row. `definitions` are
     /// their header lines, under the names of their columns.
     ///
@@ -151,6 +191,11 @@ impl RecordPlan {
             ]);
             new.push((old, get_field(followed, id)));
         }
+        self.replace(&new)
+    }
+
+    /// Gives some columns of the query new values.
+    fn replace(&mut self, new: &[(Expr, Expr)]) -> Result<()> {
         let columns = self.carrying.schema().columns().into_iter().map(|own| {
             match new.iter().find(|(old, _)| old.try_as_col() == Some(&own)) {
                 Some((_, value)) => value.clone().alias_qualified(own.relation, own.name),

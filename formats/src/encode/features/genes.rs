@@ -26,15 +26,19 @@ fn key(contig: &str, attributes: &[(String, String)]) -> [String; 3] {
 }
 
 /// GTF has no escapes, so the characters that would end a value keep those of GFF3.
-fn for_gtf((key, value): (String, String)) -> (String, String) {
-    let escapes = [('"', "%22"), ('\t', "%09"), ('\n', "%0A"), ('\r', "%0D")].into_iter();
-    (
-        key,
-        escapes.fold(
-            value,
-            |value, (own, escape)| if value.contains(own) { value.replace(own, escape) } else { value },
-        ),
-    )
+const ESCAPES: [[&str; 2]; 4] = [["\"", "%22"], ["\t", "%09"], ["\n", "%0A"], ["\r", "%0D"]];
+
+/// Returns attributes with these escapes for a GTF, and without them for a GFF3.
+fn escaped_for(format: FeatureFormat, mut attributes: Vec<(String, String)>) -> Vec<(String, String)> {
+    for (_, value) in &mut attributes {
+        for [plain, escape] in ESCAPES {
+            let (from, to) = if format == FeatureFormat::Gtf { (plain, escape) } else { (escape, plain) };
+            if value.contains(from) {
+                *value = value.replace(from, to);
+            }
+        }
+    }
+    attributes
 }
 
 impl Genes {
@@ -70,17 +74,18 @@ impl Genes {
         Ok(())
     }
 
-    /// Returns the lines in a format of the row with a `number`.
+    /// Returns the lines in a format of the row with a `number`, which was `loaded` from another one.
     pub(super) fn converted(
         &self,
         own: Feature,
-        (format, number): (FeatureFormat, u64),
+        (loaded, format, number): (Option<FeatureFormat>, FeatureFormat, u64),
         (contig, interval): (&str, (i64, i64)),
     ) -> Result<Features, Fault> {
         let [_, _, strand, kind, source, _] = &own.fields;
+        let is_via_gtf = [loaded, Some(format)].contains(&Some(FeatureFormat::Gtf));
         let (kind, feature) = (String::from_utf8_lossy(kind), |fields, attributes| Feature {
             fields,
-            attributes,
+            attributes: if is_via_gtf { escaped_for(format, attributes) } else { attributes },
             spelled: Default::default(),
         });
         if format == FeatureFormat::Gtf {
@@ -90,9 +95,7 @@ impl Genes {
                 .map_err(|reason| Fault::new("attributes", reason))?;
             return Ok(all
                 .into_iter()
-                .map(|attributes| {
-                    (feature(own.fields.clone(), attributes.into_iter().map(for_gtf).collect()), interval)
-                })
+                .map(|attributes| (feature(own.fields.clone(), attributes), interval))
                 .collect());
         }
         let parents = self.extents.iter().flat_map(|_| self.model.missing_parents(&own.attributes));
