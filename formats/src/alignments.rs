@@ -36,6 +36,13 @@ impl Reader<AlignmentCodec> {
             Inner::Sam(_) => {}
         }
     }
+
+    /// Tells that nobody needs CIGAR, the ends of alignments, or TLEN. Those of a CRAM may then be wrong.
+    pub fn skip_cigars(&mut self) {
+        if let Inner::Cram(reader) = &mut self.codec_mut().0 {
+            reader.skip_cigars();
+        }
+    }
 }
 
 impl Codec for AlignmentCodec {

@@ -94,6 +94,7 @@ struct Shared {
     /// The beginning of names for reads without one: the file's own name, without its folder.
     name_prefix: String,
     wanted: LongFields,
+    wants_cigars: bool,
 }
 
 impl Shared {
@@ -127,6 +128,7 @@ impl Reader {
                 references: References::default(),
                 name_prefix: name_prefix(&file),
                 wanted: LongFields::ALL,
+                wants_cigars: true,
             },
             threads: options.threads.clamp(1, 64),
             offset: DEFINITION_BYTES,
@@ -156,6 +158,11 @@ impl Reader {
         self.shared.wanted = fields;
     }
 
+    /// Leaves out CIGARs, unless bases or tags are read.
+    pub(crate) const fn skip_cigars(&mut self) {
+        self.shared.wants_cigars = false;
+    }
+
     /// Reads the records of some containers; returns false at the end.
     pub(crate) fn read(
         &mut self,
@@ -180,7 +187,7 @@ impl Reader {
             self.records += count;
             match records.is_empty() {
                 true => *records = decoded,
-                false => decoded.iter().for_each(|record| records.push(&record)),
+                false => records.append(&decoded),
             }
         }
         Ok(true)

@@ -198,8 +198,8 @@ fn widened_by(
 fn survey(parts: &mut Parts, first: &Row, threads: usize) -> Result<Vec<Column>, FormatError> {
     let read = |mut rows: Rows, mut columns: Vec<Column>| {
         let cells = rows.cells()?;
-        for (index, column) in columns.iter_mut().enumerate() {
-            cells.column(index).filter(|cell| !cell.is_empty()).for_each(|cell| column.add(cell));
+        for row in cells.rows() {
+            row.zip(&mut columns).for_each(|(cell, column)| column.add(cell));
         }
         cells
             .strings
@@ -226,8 +226,7 @@ fn survey(parts: &mut Parts, first: &Row, threads: usize) -> Result<Vec<Column>,
 
 /// Adds a row to what is known of the columns.
 fn add(row: &Row, columns: &mut [Column]) {
-    let cells = row.cells.iter().zip(&mut *columns).filter(|(cell, _)| !cell.is_empty());
-    cells.for_each(|(cell, column)| column.add(cell));
+    row.cells.iter().zip(&mut *columns).for_each(|(cell, column)| column.add(cell));
     for index in &row.strings {
         columns.get_mut(*index).into_iter().for_each(Column::make_text);
     }

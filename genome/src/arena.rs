@@ -83,6 +83,13 @@ impl<H: Head> Arena<H> {
         self.heads.push((H::push(record, &mut self.bytes), offset));
     }
 
+    /// Appends copies of all records of another arena.
+    pub fn append(&mut self, other: &Self) {
+        let shift = self.bytes.len();
+        self.heads.extend(other.heads.iter().map(|(head, offset)| (*head, offset + shift)));
+        self.bytes.extend_from_slice(&other.bytes);
+    }
+
     /// Returns the record at `index`, in push order.
     ///
     /// # Panics

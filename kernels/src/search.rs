@@ -16,24 +16,45 @@ pub fn find(bytes: &[u8], wanted: u8) -> Option<usize> {
 /// Iterates over the offsets of the bytes that are among the `wanted`.
 #[inline]
 pub fn positions<const N: usize>(bytes: &[u8], wanted: [u8; N]) -> impl Iterator<Item = usize> + Clone {
-    let (mut end, mut bits) = (0, 0_u64);
-    std::iter::from_fn(
-        #[inline(always)]
-        move || {
-            while bits == 0 {
-                if end >= bytes.len() {
-                    return None;
+    Positions { bytes, wanted, end: 0, bits: 0 }
+}
+
+#[derive(Clone)]
+struct Positions<'a, const N: usize> {
+    bytes: &'a [u8],
+    wanted: [u8; N],
+    /// The end of the 64 bytes that were compared last, and their matches that are left.
+    end: usize,
+    bits: u64,
+}
+
+impl<const N: usize> Iterator for Positions<'_, N> {
+    type Item = usize;
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<usize> {
+        while self.bits == 0 {
+            let rest = self.bytes.get(self.end..).filter(|rest| !rest.is_empty())?;
+            self.bits = match rest.first_chunk::<64>() {
+                Some(whole) => {
+                    whole.as_chunks().0.iter().rfold(0, |bits, own| bits << 16 | matches(own, self.wanted))
                 }
-                for shift in [0, 16, 32, 48] {
-                    bits |= matches_from(bytes, end + shift, wanted) << shift;
-                }
-                end += 64;
-            }
-            let position = end - 64 + bits.trailing_zeros() as usize;
-            bits &= bits - 1;
-            Some(position)
-        },
-    )
+                None => last_matches(self.bytes, self.end, self.wanted),
+            };
+            self.end += 64;
+        }
+        let position = self.end - 64 + self.bits.trailing_zeros() as usize;
+        self.bits &= self.bits - 1;
+        Some(position)
+    }
+}
+
+/// Returns a bit for each of the fewer than 64 bytes from an offset on.
+#[inline]
+fn last_matches<const N: usize>(bytes: &[u8], start: usize, wanted: [u8; N]) -> u64 {
+    [0, 16, 32, 48]
+        .into_iter()
+        .fold(0, |bits, shift| bits | matches_from(bytes, start + shift, wanted) << shift)
 }
 
 /// Divides bytes at each `separator`, as [`slice::split`] does.

@@ -81,9 +81,7 @@ impl RecordReader<'_> {
         }
         self.walk(&mut walk, parts.cram_flags)?;
         parts.end = walk.reference_position.max(parts.start);
-        let mapping_quality = self.number(Number::MappingQuality)?;
-        parts.mapping_quality =
-            u8::try_from(mapping_quality).map_err(|_| Corrupt::from(format!("MAPQ is {mapping_quality}")))?;
+        self.read_mapping_quality(parts)?;
         self.read_stored_qualities(parts, walk.qualities)?;
         self.append_md_and_nm(&mut walk)
     }

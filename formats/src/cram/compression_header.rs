@@ -26,6 +26,8 @@ pub(super) struct CompressionHeader {
     pub(super) slots: Slots,
     /// The fields that the series still give after [`CompressionHeader::narrow`].
     pub(super) wanted: LongFields,
+    /// Whether they give CIGARs, on which ends and TLEN depend.
+    pub(super) reads_cigars: bool,
     /// The external blocks of the other fields, ascending.
     pub(super) unread: Vec<Slot>,
 }
@@ -93,9 +95,10 @@ pub(super) struct Series {
 
 impl Series {
     /// Returns a series of numbers or single bytes.
+    #[inline]
     pub(super) fn number(&self, series: Number) -> Result<&Encoding, Corrupt> {
         let encoding = self.numbers.get(series as usize).and_then(Option::as_ref);
-        encoding.ok_or_else(|| format!("the data series of {series:?} is missing").into())
+        encoding.ok_or_else(|| missing(series))
     }
 
     pub(super) fn number_mut(&mut self, series: Number) -> Option<&mut Encoding> {
@@ -110,6 +113,11 @@ impl Series {
     pub(super) fn array(&self, series: Array) -> Option<&ArrayEncoding> {
         self.arrays.get(series as usize).and_then(Option::as_ref)
     }
+}
+
+#[cold]
+fn missing(series: Number) -> Corrupt {
+    format!("the data series of {series:?} is missing").into()
 }
 
 /// The bases that the substitution codes stand for, by the reference's base.
@@ -170,6 +178,7 @@ impl CompressionHeader {
             series: Series::default(),
             slots: Slots::default(),
             wanted: LongFields::ALL,
+            reads_cigars: true,
             unread: Vec::new(),
         };
         let tag_lists = header.parse_preservation(&mut map(cursor)?)?;

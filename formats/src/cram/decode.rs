@@ -32,7 +32,7 @@ pub(super) fn decode_container(
     let mut record_budget = Budget::of_records();
     let mut cursor = Cursor(&container.bytes);
     let mut header = CompressionHeader::read(&mut cursor, shared.version, &mut block_budget)?;
-    header.narrow(shared.wanted);
+    header.narrow(shared.wanted, shared.wants_cigars);
     let (mut records, mut buffers) = (Records::default(), Buffers::default());
     for _ in 0..container.slices {
         let slice = Slice::read(&mut cursor, (shared, &header), &mut block_budget)?;

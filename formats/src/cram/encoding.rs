@@ -74,6 +74,7 @@ pub(super) struct Streams<'a> {
 }
 
 impl<'a> Streams<'a> {
+    #[inline]
     fn external(&mut self, slot: Slot) -> Result<&mut Cursor<'a>, Corrupt> {
         let cursor = self.external.get_mut(slot.0).and_then(Option::as_mut);
         cursor.ok_or_else(|| "an external block that a data series names is not in the slice".into())
@@ -100,9 +101,11 @@ impl Encoding {
     }
 
     /// Reads a number.
-    #[inline]
+    #[inline(always)]
     pub(super) fn number(&self, streams: &mut Streams<'_>) -> Result<i32, Corrupt> {
         match self {
+            Self::Unread => Ok(0),
+            Self::Huffman(Huffman { constant: Some(value), .. }) => Ok(*value),
             Self::External(slot) => streams.external(*slot)?.itf8(),
             _ => self.coded_number(streams),
         }
@@ -232,6 +235,8 @@ pub(super) struct Huffman {
     symbols: Vec<i32>,
     /// For each code length present: the length, its first code, and where its symbols start.
     lengths: Vec<CodeLength>,
+    /// The only symbol, if its code has no bits.
+    constant: Option<i32>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -279,12 +284,13 @@ impl Huffman {
                 return Err("a Huffman code has more symbols than its lengths allow".into());
             }
         }
-        Ok(Self { symbols: codes.into_iter().map(|(_, symbol)| symbol).collect(), lengths })
+        let constant = codes.first().filter(|(bits, _)| *bits == 0).map(|(_, symbol)| *symbol);
+        Ok(Self { constant, symbols: codes.into_iter().map(|(_, symbol)| symbol).collect(), lengths })
     }
 
     /// Whether its only code has no bits.
-    pub(super) fn is_constant(&self) -> bool {
-        self.lengths.first().is_some_and(|length| length.bits == 0)
+    pub(super) const fn is_constant(&self) -> bool {
+        self.constant.is_some()
     }
 
     fn decode(&self, bits: &mut Bits<'_>) -> Result<i32, Corrupt> {

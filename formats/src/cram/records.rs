@@ -137,6 +137,7 @@ impl RecordReader<'_> {
         }
     }
 
+    #[inline(always)]
     pub(super) fn number(&mut self, series: Number) -> Result<i32, Corrupt> {
         self.header.series.number(series)?.number(&mut self.streams)
     }
@@ -160,7 +161,15 @@ impl RecordReader<'_> {
         self.read_mate(parts)?;
         let tags = self.decoded.tags.len();
         let verbatim = self.read_tags()?;
-        self.read_alignment(parts, verbatim)?;
+        let is_mapped = parts.flag & UNMAPPED == 0;
+        if is_mapped && parts.start == 0 {
+            return Err("the read is mapped, yet has no position".into());
+        }
+        if self.header.reads_cigars {
+            self.read_alignment(parts, verbatim)?;
+        } else if is_mapped {
+            self.read_mapping_quality(parts)?;
+        }
         parts.tags = tags..self.decoded.tags.len();
         Ok(())
     }
@@ -271,9 +280,6 @@ impl RecordReader<'_> {
         let (sequences, qualities) = (self.decoded.sequences.len(), self.decoded.qualities.len());
         let cigars = self.decoded.cigars.len();
         if parts.flag & UNMAPPED == 0 {
-            if parts.start == 0 {
-                return Err("the read is mapped, yet has no position".into());
-            }
             if self.slice_contig == SEVERAL_CONTIGS && parts.contig >= 0 && self.header.reads_bases() {
                 self.reference.turn_to(self.shared, parts.contig)?;
             }
@@ -297,6 +303,12 @@ impl RecordReader<'_> {
         if reversed && let Some(qualities) = self.decoded.qualities.get_mut(parts.qualities.clone()) {
             qualities.reverse();
         }
+        Ok(())
+    }
+
+    pub(super) fn read_mapping_quality(&mut self, parts: &mut Parts) -> Result<(), Corrupt> {
+        let value = self.number(Number::MappingQuality)?;
+        parts.mapping_quality = u8::try_from(value).map_err(|_| format!("MAPQ is {value}"))?;
         Ok(())
     }
 

@@ -9,12 +9,28 @@ use crate::LongFields;
 impl CompressionHeader {
     /// Replaces the encodings that only unwanted fields need. Series in the core block are still read, and so are all if
     /// a needed one shares a block with one that is not.
-    pub(super) fn narrow(&mut self, wanted: LongFields) {
+    pub(super) fn narrow(&mut self, wanted: LongFields, wants_cigars: bool) {
         // The CIGAR of a long read may be in a tag, beside a placeholder with the length of SEQ.
         let has_long_cigar = self.tag_lists.iter().flatten().any(|tag| tag.key.starts_with(b"CG"));
         if wanted == LongFields::ALL || has_long_cigar {
             return;
         }
+        let narrowed = self.with_only(wanted);
+        let without_cigars = (!wants_cigars && !narrowed.reads_bases()).then(|| narrowed.without_cigars());
+        let all = self.slots_read();
+        let uses = |slots: &[Slot], slot: &Slot| {
+            slots.partition_point(|own| own <= slot) - slots.partition_point(|own| own < slot)
+        };
+        for mut narrowed in without_cigars.flatten().into_iter().chain([narrowed]) {
+            let read = narrowed.slots_read();
+            if read.iter().all(|slot| uses(&read, slot) == uses(&all, slot)) {
+                narrowed.unread = all.iter().filter(|slot| uses(&read, slot) == 0).copied().collect();
+                return *self = narrowed;
+            }
+        }
+    }
+
+    fn with_only(&self, wanted: LongFields) -> Self {
         let mut narrowed = Self { wanted, ..self.clone() };
         let mut numbers = Vec::from_iter((!wanted.bases).then_some(Number::Quality));
         let mut arrays = Vec::from_iter((!wanted.bases).then_some(Array::Qualities));
@@ -45,14 +61,40 @@ impl CompressionHeader {
         if !wanted.tags {
             narrowed.tag_lists.iter_mut().for_each(|tags| tags.retain(|tag| tag.encoding.reads_core()));
         }
-        let (all, read) = (self.slots_read(), narrowed.slots_read());
-        let uses = |slots: &[Slot], slot: &Slot| {
-            slots.partition_point(|own| own <= slot) - slots.partition_point(|own| own < slot)
+        narrowed
+    }
+
+    /// Returns the header without the series that describe a read's bases; `None` if one of them is in the core block.
+    fn without_cigars(&self) -> Option<Self> {
+        use Number::{
+            Base, Deletion, FeatureCode, FeatureCount, FeatureStep, HardClip, Length, Padding, Quality, Skip,
+            Substitution,
         };
-        if read.iter().all(|slot| uses(&read, slot) == uses(&all, slot)) {
-            narrowed.unread = all.iter().filter(|slot| uses(&read, slot) == 0).copied().collect();
-            *self = narrowed;
+        let mut narrowed = Self { reads_cigars: false, ..self.clone() };
+        let numbers = [
+            Length,
+            FeatureCount,
+            FeatureCode,
+            FeatureStep,
+            Substitution,
+            Deletion,
+            Base,
+            Skip,
+            Padding,
+            HardClip,
+            Quality,
+        ];
+        for series in numbers {
+            if let Some(encoding) = narrowed.series.number_mut(series) {
+                *encoding = (!encoding.reads_core()).then_some(Encoding::Unread)?;
+            }
         }
+        for series in [Array::Insertion, Array::SoftClip, Array::Bases, Array::Qualities] {
+            if let Some(encoding) = narrowed.series.array_mut(series) {
+                *encoding = (!encoding.reads_core()).then_some(ArrayEncoding::Single(Encoding::Unread))?;
+            }
+        }
+        Some(narrowed)
     }
 
     /// Whether the bases of reads are put together: MD and NM are made along with them.

@@ -165,6 +165,24 @@ pub(super) struct Column {
     shapes: HashSet<String>,
     /// The only shapes that are still looked for, if not all are.
     sought: Option<Vec<String>>,
+    /// The cells that cannot change any of this.
+    expected: Expected,
+}
+
+/// The cells of a column that need no closer look, as most do not after the first rows.
+#[derive(Clone, Copy, Debug)]
+enum Expected {
+    Nothing,
+    Integers,
+    /// Texts that begin with no zero. The bits are the [`ends`] of those that may have a shape that is sought.
+    Texts(u16),
+}
+
+/// Numbers the kinds of the first and the last byte of a text: digit, capital letter, or other.
+#[inline]
+fn ends(first: u8, last: u8) -> u8 {
+    let kind = |byte: u8| u8::from(byte.is_ascii_digit()) + 2 * u8::from(byte.is_ascii_uppercase());
+    3 * kind(first) + kind(last)
 }
 
 impl Default for Column {
@@ -180,6 +198,7 @@ impl Default for Column {
             thousands: (true, None),
             shapes: HashSet::new(),
             sought: None,
+            expected: Expected::Nothing,
         }
     }
 }
@@ -196,7 +215,12 @@ impl Column {
             .iter()
             .map(|name| shape(name))
             .filter(|shape| self.shapes.len() < SHAPES_MAX && !self.shapes.contains(shape));
-        Self { shapes: HashSet::new(), sought: Some(sought.collect()), ..self.clone() }
+        Self {
+            shapes: HashSet::new(),
+            sought: Some(sought.collect()),
+            expected: Expected::Nothing,
+            ..self.clone()
+        }
     }
 
     /// Adds the texts of a later part.
@@ -214,7 +238,30 @@ impl Column {
         self.shapes.extend(later.shapes);
     }
 
-    /// Whether a cell cannot change the meaning of the column, as most cannot after the first rows.
+    /// Returns the cells that would change nothing now.
+    fn expected(&self) -> Expected {
+        let sought = match &self.sought {
+            Some(sought) if self.has_value => sought.as_slice(),
+            None if self.has_value && self.shapes.len() >= SHAPES_MAX => &[],
+            _ => return Expected::Nothing,
+        };
+        match self.fits {
+            [false, false, false, false, false] if !self.thousands.0 => {
+                let bounds =
+                    sought.iter().filter_map(|shape| shape.bytes().next().zip(shape.bytes().next_back()));
+                // A capital letter outside of ASCII has the same shape as one within.
+                let bytes = |kind: u8| [kind, if kind == b'A' { 0x80 } else { kind }];
+                let all = bounds.flat_map(|(first, last)| {
+                    bytes(first).map(|first| bytes(last).map(|last| ends(first, last)))
+                });
+                Expected::Texts(all.flatten().fold(0, |bits, ends| bits | 1 << ends))
+            }
+            [false, .., false] if !sought.iter().any(|shape| shape.ends_with('9')) => Expected::Integers,
+            _ => Expected::Nothing,
+        }
+    }
+
+    /// Whether a cell cannot change the meaning of the column.
     fn is_usual(&self, cell: &[u8]) -> bool {
         if self.has_value && self.fits == [false; 5] && !self.thousands.0 && cell.first() != Some(&b'0') {
             return true;
@@ -222,13 +269,12 @@ impl Column {
         let digits = |text: &[u8]| text.iter().all(u8::is_ascii_digit);
         let number = cell.strip_prefix(b"-").unwrap_or(cell);
         let (whole, rest) = number.split_at(number.iter().take_while(|byte| byte.is_ascii_digit()).count());
-        let is_plain = matches!(whole, [b'0'] | [b'1'..=b'9', ..]) && whole.len() < 19;
         self.has_value
             && match (self.fits, rest) {
                 ([false, false, false, false, false], [_, ..]) if !self.thousands.0 => true,
-                ([false, .., false], []) => is_plain,
+                ([false, .., false], []) => is_plain(whole),
                 ([false, false, true, false, false], [b'.', fraction @ ..]) => {
-                    is_plain
+                    is_plain(whole)
                         && self.has_decimal_point
                         && !fraction.is_empty()
                         && digits(fraction)
@@ -238,8 +284,24 @@ impl Column {
             }
     }
 
-    /// Adds the text of a cell that is not empty.
+    /// Adds the text of a cell, unless it is empty.
+    #[inline]
     pub(super) fn add(&mut self, cell: &str) {
+        let Some((first, last)) = cell.bytes().next().zip(cell.bytes().next_back()) else { return };
+        let is_expected = match self.expected {
+            Expected::Nothing => false,
+            Expected::Integers => {
+                let number = cell.as_bytes().split_at(usize::from(first == b'-')).1;
+                is_plain(number) && number.iter().all(u8::is_ascii_digit)
+            }
+            Expected::Texts(sought) => first != b'0' && sought >> ends(first, last) & 1 == 0,
+        };
+        if !is_expected {
+            self.add_unexpected(cell);
+        }
+    }
+
+    fn add_unexpected(&mut self, cell: &str) {
         match &mut self.sought {
             None if self.shapes.len() < SHAPES_MAX => _ = self.shapes.insert(shape(cell)),
             Some(sought) => {
@@ -249,9 +311,13 @@ impl Column {
             }
             None => {}
         }
-        if self.is_usual(cell.as_bytes()) {
-            return;
+        if !self.is_usual(cell.as_bytes()) {
+            self.add_meanings(cell);
         }
+        self.expected = self.expected();
+    }
+
+    fn add_meanings(&mut self, cell: &str) {
         if is_missing(cell) {
             self.missing.get_or_insert_with(|| cell.to_owned());
             return;
@@ -326,6 +392,12 @@ impl Column {
     }
 }
 
+/// Whether digits are an integer without leading zeros that 64 bits hold.
+#[inline]
+fn is_plain(digits: &[u8]) -> bool {
+    matches!(digits, [b'0'] | [b'1'..=b'9', ..]) && digits.len() < 19
+}
+
 /// Returns the shape of a text: `Aa9` for `Sample12`.
 fn shape(cell: &str) -> String {
     kinds(cell).collect()
@@ -386,6 +458,23 @@ mod tests {
             let mut column = Column::default();
             cells.split_whitespace().for_each(|cell| column.add(cell));
             assert_eq!(column.meaning(), expected, "{cells}");
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn expected_cells_change_nothing(
+            cells in proptest::collection::vec("-?[019]{1,3}|[aÄB01.,-]{1,3}|NA|9{19}", 2..20),
+            name in "[aÄB1-]{1,2}",
+        ) {
+            let mut quick = Column::default().for_later_part(&[name]);
+            let mut thorough = quick.clone();
+            for cell in &cells {
+                quick.add(cell);
+                thorough.add_unexpected(cell);
+                let shown = |own: &Column| format!("{:?}", Column { shapes: HashSet::new(), ..own.clone() });
+                proptest::prop_assert_eq!((shown(&quick), &quick.shapes), (shown(&thorough), &thorough.shapes));
+            }
         }
     }
 

@@ -33,13 +33,23 @@ impl Cells {
         self.strings.extend(&row.strings);
     }
 
+    /// Returns the cells of each row.
+    pub(super) fn rows(&self) -> impl Iterator<Item = impl Iterator<Item = &str>> {
+        self.bounds_of_rows().map(|row| row.iter().map(|bounds| self.cell(bounds)))
+    }
+
     /// Returns the cell of each row in a column; empty ones for a column that the rows lack.
     pub(super) fn column(&self, index: usize) -> impl Iterator<Item = &str> {
-        let rows =
-            self.bounds.chunks_exact(self.bounds.len().checked_div(self.lines.len()).unwrap_or(0).max(1));
-        rows.map(move |row| {
-            row.get(index).and_then(|[start, end]| self.text.get(*start..*end)).unwrap_or_default()
-        })
+        self.bounds_of_rows().map(move |row| row.get(index).map_or("", |bounds| self.cell(bounds)))
+    }
+
+    fn bounds_of_rows(&self) -> impl Iterator<Item = &[[usize; 2]]> {
+        self.bounds.chunks_exact(self.bounds.len().checked_div(self.lines.len()).unwrap_or(0).max(1))
+    }
+
+    #[inline]
+    fn cell(&self, [start, end]: &[usize; 2]) -> &str {
+        self.text.get(*start..*end).unwrap_or_default()
     }
 }
 
@@ -62,8 +72,9 @@ fn plain_bounds(
     let bytes = Some(text.as_bytes()).filter(|bytes| line_end == b'\n' && bytes.ends_with(b"\n"))?;
     let (mut bounds, mut next) = (Vec::with_capacity(bytes.len() / 8), 0);
     if is_bare(bytes, delimiter) {
-        genomdb_kernels::positions(bytes, [delimiter, line_end])
-            .for_each(|end| bounds.push([std::mem::replace(&mut next, end + 1), end]));
+        for end in genomdb_kernels::positions(bytes, [delimiter, line_end]) {
+            bounds.push([std::mem::replace(&mut next, end + 1), end]);
+        }
         let is_row = |cells: &[[usize; 2]]| {
             cells.first().zip(cells.last()).is_some_and(|([start, _], [_, end])| {
                 bytes.get(*end) == Some(&line_end) && end - start >= columns

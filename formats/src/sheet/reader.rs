@@ -3,10 +3,11 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use arrow_array::{
-    Array, ArrayRef, BooleanArray, NullArray, RecordBatch, StringArray, builder::StringBuilder,
+    Array, ArrayRef, BooleanArray, Int64Array, NullArray, RecordBatch, StringArray,
+    builder::{Int64Builder, StringBuilder},
 };
 use arrow_cast::{CastOptions, cast_with_options};
-use arrow_schema::{ArrowError, Field, SchemaRef};
+use arrow_schema::{ArrowError, DataType, Field, SchemaRef};
 use arrow_select::filter::filter;
 
 use super::{
@@ -109,24 +110,25 @@ impl Rows {
         columns: &[Option<SheetColumn>],
     ) -> Result<RecordBatch, FormatError> {
         let cells = self.cells()?;
-        let texts: Vec<_> = columns.iter().map(|column| Some(column.as_ref()?.texts(&cells))).collect();
-        let lines = cells.lines;
-        let (mut columns, mut wrong) = (Vec::with_capacity(texts.len()), BTreeMap::new());
-        for (field, texts) in schema.fields().iter().zip(&texts) {
-            columns.push(match texts {
-                Some(texts) => self.typed(field, texts, &mut wrong)?,
-                None => Arc::new(NullArray::new(lines.len())),
+        let (mut arrays, mut wrong) = (Vec::with_capacity(columns.len()), BTreeMap::new());
+        for (field, column) in schema.fields().iter().zip(columns) {
+            arrays.push(match column {
+                Some(column) if let Some(integers) = column.integers(field, &cells) => Arc::new(integers),
+                Some(column) => self.typed(field, &column.texts(&cells), &mut wrong)?,
+                None => Arc::new(NullArray::new(cells.lines.len())),
             });
         }
         if !wrong.is_empty() {
+            let texts: Vec<_> = columns.iter().flatten().map(|column| column.texts(&cells)).collect();
+            let lines = cells.lines;
             self.set_aside(&texts, &lines, &wrong)?;
             let is_right =
                 BooleanArray::from_iter((0..lines.len()).map(|row| Some(!wrong.contains_key(&row))));
-            for column in &mut columns {
+            for column in &mut arrays {
                 *column = filter(column, &is_right).map_err(|error| self.failed(&error))?;
             }
         }
-        RecordBatch::try_new(schema, columns).map_err(|error| self.failed(&error))
+        RecordBatch::try_new(schema, arrays).map_err(|error| self.failed(&error))
     }
 
     fn failed(&self, error: &ArrowError) -> FormatError {
@@ -158,7 +160,7 @@ impl Rows {
     /// Sets rows aside whose values do not fit their columns; the first is an error if none may be.
     fn set_aside(
         &mut self,
-        texts: &[Option<StringArray>],
+        texts: &[StringArray],
         lines: &[u64],
         wrong: &BTreeMap<usize, String>,
     ) -> Result<(), FormatError> {
@@ -168,8 +170,7 @@ impl Rows {
                 self.findings.at(line);
                 return Err(self.findings.wrong(reason.clone()));
             };
-            let cells =
-                texts.iter().flatten().map(|texts| if texts.is_null(*row) { "" } else { texts.value(*row) });
+            let cells = texts.iter().map(|texts| if texts.is_null(*row) { "" } else { texts.value(*row) });
             let text = cells.collect::<Vec<_>>().join("\t");
             set_aside.push(SetAside::of_row(line, reason.clone(), text));
         }
@@ -178,6 +179,22 @@ impl Rows {
 }
 
 impl SheetColumn {
+    /// Returns the values of a column of BIGINT, if every cell is an integer or has no value.
+    fn integers(&self, field: &Field, cells: &Cells) -> Option<Int64Array> {
+        if *field.data_type() != DataType::Int64 || !field.is_nullable() {
+            return None;
+        }
+        let mut values = Int64Builder::with_capacity(cells.lines.len());
+        for cell in cells.column(self.place?) {
+            match cell.parse() {
+                Ok(value) => values.append_value(value),
+                Err(_) if self.has_value(cell) => return None,
+                Err(_) => values.append_null(),
+            }
+        }
+        Some(values.finish())
+    }
+
     fn texts(&self, cells: &Cells) -> StringArray {
         let mut texts = StringBuilder::with_capacity(
             cells.lines.len(),

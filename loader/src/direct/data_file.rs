@@ -102,6 +102,9 @@ impl DirectKind for AlignmentCodec {
             bases: fields.contains(&Field::Seq) || fields.contains(&Field::Qual),
             tags: fields.iter().any(|field| matches!(field, Field::Tag(_) | Field::Tags)),
         });
+        if ![Field::Cigar, Field::End, Field::Tlen].iter().any(|field| fields.contains(field)) {
+            reader.skip_cigars();
+        }
     }
 }
 
