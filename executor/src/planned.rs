@@ -20,7 +20,8 @@ use datafusion::{
 use crate::{
     TableScanExec, Usage, explain,
     resources::{large_values::Bounds, memory::QueryMemory, reactor::awaited_off_the_reactor},
-    rules::nulls_first,
+    rules::{few_groups, nulls_first},
+    session,
 };
 
 /// A query with its physical plan, ready to start.
@@ -73,6 +74,9 @@ impl Planned {
     pub fn start(mut self) -> Result<Running> {
         if self.watches_nulls() {
             self.plan = nulls_first::watched(self.plan)?;
+        }
+        if !self.is_staged && session::pushdown(self.context.session_config().options()) {
+            self.plan = few_groups::apply(self.plan)?;
         }
         let Self { plan, context, memory, logical, state, is_staged } = self;
         let bounds = Bounds::of(&context);

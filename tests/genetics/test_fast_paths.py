@@ -1,5 +1,6 @@
 """Each shortcut of a reader, a writer or a scan gives the result of the general way, or that of a peer."""
 
+from pathlib import Path
 from random import Random
 
 import duckdb
@@ -197,3 +198,22 @@ def test_a_subset_does_not_name_the_other_samples(here):
         here.rows(f"COPY {table} TO 'out.vcf'")
         assert "<ID=ann>" in here.text("out.vcf") and "bob" not in here.text("out.vcf")
         assert here.values(f"SELECT string_agg(DISTINCT chrom, ',' ORDER BY chrom) FROM {table}") == ["1,2"]
+
+
+def test_batches_with_few_keys_and_with_many_are_aggregated_together(here):
+    # The middle batches have too many keys, some of which the others have too.
+    spread = "CASE WHEN n // 20000 = 1 THEN n * 7919 % 90001 ELSE n // 3000 END"
+    rows = f"SELECT n, nullif({spread}, 2) AS k, 'c' || k AS s, n % 3 = 0 AS b FROM range(70000) t (n)"
+    calls = "count(*), count(k), sum(n), avg(n), min(n), max(-n) FILTER (WHERE n % 5 > 0)"
+    for keys in ["k", "s", "b", "s, b", "b, k % 4"]:
+        query = f"SELECT {keys}, {calls} FROM ({rows}) GROUP BY {keys} ORDER BY ALL"
+        assert here.rows(query) == list(map(list, duckdb.execute(query).fetchall()))
+    assert "FewGroupsExec" in here.run("genomdb", "query", f"EXPLAIN ANALYZE {query}")
+
+
+@pytest.mark.parametrize("options", ["version=2.1,no_ref", "version=3.0,embed_ref=2", "version=3.1,no_ref"])
+def test_a_cram_gives_the_fields_that_a_query_names(here, options):
+    reads = Path(__file__).parents[2] / "examples/data/NA12878.chr11_chr20.bam"
+    here.shell(f"samtools view -O cram,{options} -o r.cram '{reads}'; samtools view -o r.bam r.cram")
+    for columns in ["flag, mapq", "chrom, pos, mate_chrom, mate_pos, qname", '"end"', "tlen", "cigar"]:
+        assert here.rows(f"SELECT {columns} FROM 'r.cram'") == here.rows(f"SELECT {columns} FROM 'r.bam'")

@@ -14,8 +14,8 @@ use datafusion::{
 };
 use futures::stream::BoxStream;
 
-type Batches = BoxStream<'static, Result<RecordBatch>>;
-type Adapt = dyn Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync;
+pub(crate) type Batches = BoxStream<'static, Result<RecordBatch>>;
+type Adapt = dyn Fn(SendableRecordBatchStream, usize, &TaskContext) -> Batches + Send + Sync;
 
 #[derive(Clone)]
 pub(crate) struct AdapterExec {
@@ -32,6 +32,15 @@ pub(crate) fn adapted(
     input: Arc<dyn ExecutionPlan>,
     adapt: impl Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync + 'static,
 ) -> Arc<dyn ExecutionPlan> {
+    adapted_by_partition(name, input, move |rows, _, context| adapt(rows, context))
+}
+
+/// As [`adapted`], for a function that also takes the number of the partition.
+pub(crate) fn adapted_by_partition(
+    name: &'static str,
+    input: Arc<dyn ExecutionPlan>,
+    adapt: impl Fn(SendableRecordBatchStream, usize, &TaskContext) -> Batches + Send + Sync + 'static,
+) -> Arc<dyn ExecutionPlan> {
     Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: None })
 }
 
@@ -41,6 +50,7 @@ pub(crate) fn replacing(
     input: Arc<dyn ExecutionPlan>,
     adapt: impl Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync + 'static,
 ) -> Arc<dyn ExecutionPlan> {
+    let adapt = move |rows, _, context: &TaskContext| adapt(rows, context);
     Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: Some(Arc::clone(properties)) })
 }
 
@@ -101,7 +111,7 @@ impl ExecutionPlan for AdapterExec {
     }
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
-        let rows = (self.adapt)(self.input.execute(partition, Arc::clone(&context))?, &context);
+        let rows = (self.adapt)(self.input.execute(partition, Arc::clone(&context))?, partition, &context);
         Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), rows)))
     }
 }
