@@ -214,6 +214,13 @@ def test_batches_with_few_keys_and_with_many_are_aggregated_together(here):
 @pytest.mark.parametrize("options", ["version=2.1,no_ref", "version=3.0,embed_ref=2", "version=3.1,no_ref"])
 def test_a_cram_gives_the_fields_that_a_query_names(here, options):
     reads = Path(__file__).parents[2] / "examples/data/NA12878.chr11_chr20.bam"
-    here.shell(f"samtools view -O cram,{options} -o r.cram '{reads}'; samtools view -o r.bam r.cram")
+    # CRAM stores the TLEN of the real pairs, and computes that of this one from the ends of its reads.
+    here.write(
+        "pair",
+        "p 99 11 5011900 9 2M3D2M = 5011910 15 ACGT IIII",
+        "p 147 11 5011910 9 1S1M2D2M = 5011900 -15 ACGT IIII",
+    )
+    here.shell(f"samtools view -h '{reads}' | cat - pair | samtools sort -o all.bam")
+    here.shell(f"samtools view -O cram,{options} -o r.cram all.bam; samtools view -o r.bam r.cram")
     for columns in ["flag, mapq", "chrom, pos, mate_chrom, mate_pos, qname", '"end"', "tlen", "cigar"]:
         assert here.rows(f"SELECT {columns} FROM 'r.cram'") == here.rows(f"SELECT {columns} FROM 'r.bam'")
