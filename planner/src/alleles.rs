@@ -6,6 +6,7 @@
 pub(crate) mod describe;
 mod fields;
 pub(crate) mod follow;
+pub(crate) mod joined;
 pub(crate) mod normalize;
 pub(crate) mod records;
 pub(crate) mod split;

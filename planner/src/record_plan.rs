@@ -152,9 +152,9 @@ impl RecordPlan {
     ) -> Result<Self> {
         bound.plan = with_lower_case(bound.plan)?;
         let is_of_calls = calls::group_calls(&mut bound)?;
+        alleles::follow_joined_columns(&mut bound)?;
         let mut plan = Self { is_of_calls, ..Self::new(bound, for_file)? };
-        plan.carry_lengths()?;
-        plan.follow_joined_columns().map(|()| plan)
+        plan.carry_lengths().map(|()| plan)
     }
 
     /// Whether the contigs are those of another assembly than the tables have.

@@ -231,21 +231,82 @@ def test_a_consequence_without_parts_stays(here):
     ]
 
 
-@pytest.mark.parametrize(
-    "columns",
-    [
-        "v.* REPLACE (k.info AS info, k.genotypes AS genotypes)",
-        "k.* REPLACE (v.alt AS alt)",
-        "v.chrom, v.pos, v.ref, v.alt, k.info, k.genotypes",
-    ],
-)
-@pytest.mark.parametrize("around", ["{}", "WITH j AS ({}) FROM j WHERE pos > 1"])
-def test_joined_info_and_genotypes_are_written_for_the_alleles_of_their_row(here, columns, around):
+@pytest.fixture
+def joined(here):
+    """Writes two files whose records have other ALTs, and returns the clause that joins them."""
     fields = "INFO/X,A,Float FORMAT/Y,R,Integer"
     records = ["1 9 C G,T X=0.9,0.1 GT:Y 1/1:1,2,3", "1 20 C G,A X=0.2,0.3 GT:Y 1/2:4,5,6"]
     here.vcf("k.vcf", "s", *records, fields=fields)
-    here.vcf("v.vcf", "s", "1 9 C T,G . GT 0/0", "1 20 C A . GT 0/0", fields=fields)
-    query = around.format(f"SELECT {columns} FROM 'v.vcf' v JOIN 'k.vcf' k ON v.variant MATCHES k.variant")
+    here.vcf("v.vcf", "s", "1 9 C T,G . GT:Y 0/0:.", "1 20 C A . GT:Y 0/0:.", fields=fields)
+    return "FROM 'v.vcf' v JOIN 'k.vcf' k ON v.variant MATCHES k.variant"
+
+
+REPLACED = "v.* REPLACE (k.info AS info, k.genotypes AS genotypes)"
+REORDERED = ["T,G 0.1,0.9 2/2 1,3,2", "A 0.3 ./1 4,6"]
+
+
+def joined_records(here, query):
     here.export(query, "o.vcf")
-    written = here.shell(r"bcftools query -f '%ALT %X[ %GT %Y]\n' o.vcf").splitlines()
-    assert written == ["T,G 0.1,0.9 2/2 1,3,2", "A 0.3 ./1 4,6"]
+    return here.shell(r"bcftools query -f '%ALT %X[ %GT %Y]\n' o.vcf").splitlines()
+
+
+@pytest.mark.parametrize(
+    "columns",
+    [
+        REPLACED,
+        f"DISTINCT ON (v.pos) {REPLACED}",
+        "k.* REPLACE (v.alt AS alt)",
+        "k.* REPLACE (coalesce(v.alt, k.alt) AS alt)",
+        "v.* REPLACE (coalesce(k.info, v.info) AS info, k.genotypes AS genotypes)",
+        "v.chrom, v.pos, v.ref, v.alt, k.info, k.genotypes",
+    ],
+)
+@pytest.mark.parametrize(
+    "around",
+    [
+        "{0}",
+        "WITH j AS ({0}) FROM j WHERE pos > 1",
+        "WITH j AS MATERIALIZED ({0}) FROM j",
+        "FROM ({0}) WHERE pos = 9 UNION ALL FROM ({0}) WHERE pos = 20",
+    ],
+)
+def test_joined_info_and_genotypes_follow_the_alleles_of_their_row(here, joined, columns, around):
+    assert joined_records(here, around.format(f"SELECT {columns} {joined}")) == REORDERED
+
+
+def test_joined_values_are_reordered_once_in_a_table_a_view_and_a_split(here, joined):
+    query = f"SELECT {REPLACED} {joined}"
+    here.rows(f"CREATE TABLE c AS {query}; CREATE VIEW w AS {query}")
+    for table in "cw":
+        assert joined_records(here, f"FROM {table}") == REORDERED
+        split = f"SELECT alt[1], info.X[1], genotypes['s'].GT FROM split_multiallelic({table}) ORDER BY 1"
+        assert here.rows(split) == [["A", 0.3, "./1"], ["G", 0.9, "1/1"], ["T", 0.1, "0/0"]]
+    materialized = "WITH k AS MATERIALIZED (FROM 'k.vcf') " + query.replace("'k.vcf' k", "k")
+    assert joined_records(here, materialized) == REORDERED
+    renamed = f"SELECT v.chrom, v.pos, v.ref, v.alt, k.info AS i, k.genotypes AS g {joined}"
+    here.rows(f"CREATE TABLE d AS SELECT chrom, pos, ref, alt, i AS info, g AS genotypes FROM ({renamed})")
+    assert joined_records(here, "FROM d") == REORDERED
+
+
+def test_joined_values_beside_their_own_alt_keep_their_order_until_they_are_written(here, joined):
+    query = f"SELECT {REPLACED}, k.alt AS known {joined}"
+    assert here.rows(f"SELECT known, info.X FROM (FROM ({query} ORDER BY k.qual)) WHERE pos = 9") == [
+        [["G", "T"], [0.9, 0.1]]
+    ]
+    assert joined_records(here, query) == REORDERED
+
+
+@pytest.mark.parametrize(
+    ("columns", "warns"),
+    [
+        ("v.*", False),
+        (REPLACED, False),
+        ("v.alt, k.alt AS known, k.info", False),
+        ("v.alt, k.info", True),
+        ("v.*, k.genotypes AS known", True),
+        ("v.alt, any_value(k.info) AS info", True),
+    ],
+)
+def test_joined_values_that_are_parted_from_their_alt_get_a_warning(here, joined, columns, warns):
+    here.rows(f"SELECT {columns} {joined}" + (" GROUP BY ALL" if "any_value" in columns else ""))
+    assert ("[other_allele]" in here.warnings) == warns

@@ -184,10 +184,10 @@ impl Binder {
         Ok((findings != self.known).then_some(findings))
     }
 
-    /// Places the sorts of a plan, and removes the annotations from its leaves; type coercion derives all other schemas
-    /// from these.
+    /// Places the sorts of a plan, reorders joined values for their alleles, and removes the annotations from its
+    /// leaves; type coercion derives all other schemas from these.
     pub(crate) fn finish(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
-        let plan = super::order::place_sorts(plan)?;
+        let plan = crate::alleles::joined::follow_joins(super::order::place_sorts(plan)?, self)?;
         self.watch_ordered_attributes(&plan)?;
         let plain = plan.rewrite_up(|mut node| {
             match &mut node {

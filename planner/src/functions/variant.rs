@@ -215,7 +215,7 @@ fn matches(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let matched: BooleanArray = matched.collect();
     if has_others && arguments.warnings.watches(WarningCode::OtherAllele) {
         let message = "MATCHES joined records with several ALTs, so a value or consequence may be that of another allele";
-        let hint = "join split_multiallelic(…) of both tables; only whole fields that are written to a VCF are reordered";
+        let hint = "join split_multiallelic(…) of both tables";
         arguments.warnings.report(Warning::new(WarningCode::OtherAllele, message).with_hint(hint))?;
     }
     Ok(Arc::new(matched))

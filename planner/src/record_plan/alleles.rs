@@ -1,92 +1,25 @@
 //! The values that a VCF needs beside the columns of its query, so that no allele changes its meaning.
 
+use std::sync::Arc;
+
+use arrow::datatypes::Field;
 use datafusion::{
-    common::{Column, Result, tree_node::TreeNode as _},
+    common::{Result, tree_node::TreeNode as _},
     logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, lit, when},
     prelude::{character_length, get_field, named_struct},
 };
-use genomdb_genome::{
-    schema::ROW_LENGTH,
-    variant::{Renumbering, Section},
-};
+use genomdb_genome::{schema::ROW_LENGTH, variant::Section};
 
-use super::{RecordPlan, column, lineage::call_of, shown};
+use super::{RecordPlan, column, lineage::call_of};
 use crate::{
+    Bound,
     alleles::{
-        FieldRules,
-        describe::described,
-        follow,
-        records::{NewRecord, OldRecords, READ, record_type},
+        FieldRules, follow,
+        joined::{Values, carry, follow_in_result, mapping, own_variant, variant_beside},
+        records::READ,
     },
     column_metadata::field_numbers::FieldNumbers,
-    functions::internal::Internal,
-    genotypes::with_input,
 };
-
-/// Returns values of the input of a projection, given the index of one of its columns.
-type Values<'a> = dyn Fn(&LogicalPlan, usize) -> Option<Vec<Expr>> + 'a;
-
-/// Returns a plan with more columns of some `names`: the `values` at the last projection on the way of a column that
-/// has them.
-fn carry(
-    node: &LogicalPlan,
-    index: usize,
-    names: &[String],
-    values: &Values<'_>,
-) -> Result<Option<LogicalPlan>> {
-    let project = |own: &[Expr], input, more: Vec<Expr>| {
-        LogicalPlanBuilder::new(input).project([own, &more].concat())?.build().map(Some)
-    };
-    if let LogicalPlan::Projection(own) = node
-        && let Some(values) = values(node, index)
-    {
-        return project(
-            &own.expr,
-            LogicalPlan::clone(&own.input),
-            values.into_iter().zip(names).map(|(value, name)| value.alias(name)).collect(),
-        );
-    }
-    let Some((side, from)) = shown(node, index) else { return Ok(None) };
-    let Some(below) = node.inputs().get(side).map_or(Ok(None), |input| carry(input, from, names, values))?
-    else {
-        return Ok(None);
-    };
-    let LogicalPlan::Projection(own) = node else { return with_input(node.clone(), side, below).map(Some) };
-    let more = names.iter().map(|name| column(&below, name)).collect::<Result<_>>()?;
-    project(&own.expr, below, more)
-}
-
-/// Returns the start, the end, REF and the described ALT of the table that a column of some rows belongs to.
-fn variant_beside(rows: &LogicalPlan, own: &Column) -> Option<Vec<Expr>> {
-    let of = |name: &str| {
-        let column = Column::new(own.relation.clone(), name);
-        rows.schema().has_column(&column).then(|| Expr::Column(column))
-    };
-    let [start, end, reference, alt] = READ.map(of);
-    Some(vec![start?, end?, reference?, described(alt?, of("info"), rows.schema())])
-}
-
-/// Returns the variant whose ALT a projection shows.
-fn own_variant(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
-    let input = *node.inputs().first()?;
-    variant_beside(input, &input.schema().qualified_field(shown(node, index)?.1).into())
-}
-
-/// Whether two columns of a plan come from different sides of a join.
-fn are_joined(node: &LogicalPlan, [one, other]: [usize; 2]) -> bool {
-    let Some(((side, one), (other_side, other))) = shown(node, one).zip(shown(node, other)) else {
-        return false;
-    };
-    side != other_side || node.inputs().get(side).is_some_and(|input| are_joined(input, [one, other]))
-}
-
-/// Returns the variant whose `info` or `genotypes` a projection shows.
-fn variant_of_column(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
-    let (input, from) = (*node.inputs().first()?, shown(node, index)?.1);
-    let own = Column::from(input.schema().qualified_field(from));
-    let alt = input.schema().maybe_index_of_column(&Column::new(own.relation.clone(), "alt"))?;
-    variant_beside(input, &own).filter(|_| !are_joined(input, [alt, from]))
-}
 
 /// Returns the variant of whose INFO a projection shows a field.
 fn variant_of_field(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
@@ -94,20 +27,20 @@ fn variant_of_field(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
     variant_beside(node.inputs().first()?, info)
 }
 
-/// Returns the function that maps the alleles of one variant to those of another. Variants without a common allele
-/// were not joined by it, and their values stay.
-fn mapping() -> Internal {
-    let function = Internal::new("matching_alleles", |batch| {
-        let (old, new) = (OldRecords::of(batch, 0)?, OldRecords::of(batch, READ.len())?);
-        let records = (0..batch.rows).map(|row| {
-            let (old, new) = (old.get(row), new.get(row));
-            let numbers = Renumbering::between(&old.alleles, &new.alleles).numbers().to_vec();
-            let differs = numbers.iter().flatten().count() > 1 && old.texts() != new.texts();
-            differs.then(|| old.rewritten((old.site.start, old.site.end), new.texts(), numbers))
-        });
-        NewRecord::column(&Vec::from_iter(records))
-    });
-    function.returning(record_type())
+/// Reorders an `info` or `genotypes` that a join takes from another record than ALT, for the alleles of each row.
+pub(super) fn follow_joined_columns(bound: &mut Bound) -> Result<()> {
+    let schema = Arc::clone(bound.plan.schema());
+    let rules = |name: &str, _: &Field| {
+        let metadata = schema.index_of_column_by_name(None, name).and_then(|index| bound.metadata.get(index));
+        let definitions = metadata.and_then(|metadata| metadata.as_ref()?.definitions.as_ref());
+        let declared = definitions.map(|own| own.numbers()).transpose()?.unwrap_or_default();
+        Ok(Some(FieldRules {
+            declared,
+            section: if name == "info" { Section::Info } else { Section::Format },
+        }))
+    };
+    bound.plan = follow_in_result(std::mem::take(&mut bound.plan), &rules)?;
+    Ok(())
 }
 
 impl RecordPlan {
@@ -131,30 +64,6 @@ impl RecordPlan {
         };
         if self.schema().index_of("info").is_err() {
             self.carry("alt", &[ROW_LENGTH.to_owned()], &length)?;
-        }
-        Ok(())
-    }
-
-    /// Reorders an `info` or `genotypes` that a join takes from another record than ALT, for the alleles of each row.
-    pub(super) fn follow_joined_columns(&mut self) -> Result<()> {
-        for (name, section) in [("info", Section::Info), ("genotypes", Section::Format)] {
-            let [Ok(alt), Ok(index)] = ["alt", name].map(|name| self.schema().index_of(name)) else {
-                continue;
-            };
-            if !are_joined(&self.query, [alt, index]) {
-                continue;
-            }
-            let names = |side: &str| READ.map(|read| format!("__{read}_{side}_{name}"));
-            let Some(old) = self.carry(name, &names("of"), &variant_of_column)? else { continue };
-            let Some(new) = self.carry("alt", &names("for"), &own_variant)? else { continue };
-            let definitions = self.metadata(name).and_then(|metadata| metadata.definitions.as_ref());
-            let declared = definitions.map(|own| own.numbers()).transpose()?.unwrap_or_default();
-            let values = column(&self.query, name)?;
-            let function = follow::function(FieldRules { declared, section });
-            let followed = function.call([values.clone(), mapping().call([old, new].concat())]);
-            self.replace(&[(values, followed)])?;
-            self.unchanged.remove(name);
-            self.is_packed &= section == Section::Info;
         }
         Ok(())
     }
