@@ -304,9 +304,29 @@ def test_joined_values_beside_their_own_alt_keep_their_order_until_they_are_writ
         ("v.alt, k.alt AS known, k.info", False),
         ("v.alt, k.info", True),
         ("v.*, k.genotypes AS known", True),
+        ("v.alt, allele_count(k.genotypes, 1)", True),
         ("v.alt, any_value(k.info) AS info", True),
     ],
 )
 def test_joined_values_that_are_parted_from_their_alt_get_a_warning(here, joined, columns, warns):
     here.rows(f"SELECT {columns} {joined}" + (" GROUP BY ALL" if "any_value" in columns else ""))
     assert ("[other_allele]" in here.warnings) == warns
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "WITH k AS MATERIALIZED (SELECT pos, info FROM 'k.vcf') SELECT {}, k.info FROM 'v.vcf' v JOIN k USING (pos)",
+        "SELECT {}, k.info FROM 'v.vcf' v, LATERAL (SELECT info FROM 'k.vcf' k WHERE k.pos = v.pos) k",
+        "SELECT {}, (SELECT any_value(info) FROM 'k.vcf' k WHERE k.pos = v.pos) AS info FROM 'v.vcf' v",
+    ],
+)
+def test_joined_values_without_their_alleles_get_a_warning(here, joined, query):
+    here.rows(query.format("v.chrom, v.pos, v.ref, v.alt"))
+    assert "does not show its alleles" in here.warnings
+
+
+def test_a_join_on_positions_gives_no_values_of_another_alt(here, joined):
+    here.vcf("v.vcf", "s", "1 9 C A . GT:Y 0/0:.", fields="INFO/X,A,Float FORMAT/Y,R,Integer")
+    query = f"SELECT {REPLACED} FROM 'v.vcf' v JOIN 'k.vcf' k ON v.pos = k.pos"
+    assert joined_records(here, query) == ["A . ./. 1,."]

@@ -20,13 +20,8 @@ use super::{
     records::{NewRecord, OldRecords, READ, record_type},
 };
 use crate::{
-    WarningCode,
-    bind::Binder,
-    expressions::column_named as column,
-    functions::internal::Internal,
-    genotypes::with_input,
-    record_plan::shown,
-    traversal::{Traversal as _, has_node},
+    Warning, WarningCode, bind::Binder, expressions::column_named as column, functions::internal::Internal,
+    genotypes::with_input, record_plan::shown, traversal::Traversal as _,
 };
 
 /// The columns of a variant whose values depend on its alleles.
@@ -37,6 +32,9 @@ pub(crate) type Values<'a> = dyn Fn(&LogicalPlan, usize) -> Option<Vec<Expr>> + 
 
 /// Returns the rules of one of [`DEPENDENTS`], given its name and its field in the input.
 type Rules<'a> = dyn Fn(&str, &Field) -> Result<Option<FieldRules>> + 'a;
+
+/// Tells whether to reorder a column, given the ALT of its row and the column.
+type Wanted<'a> = dyn Fn(&Column, &Column) -> bool + 'a;
 
 /// Returns a plan with more columns of some `names`: the `values` at the last projection on the way of a column that
 /// has them.
@@ -116,15 +114,17 @@ fn are_joined(rows: &LogicalPlan, one: &Column, other: &Column) -> bool {
     one.zip(other).is_some_and(|(one, other)| by_index(rows, one, other))
 }
 
-/// Returns the function that maps the alleles of one variant to those of another. Variants without a common allele
-/// were not joined by it, and their values stay.
+/// Returns the function that maps the alleles of one variant to those of another. Variants that have neither an
+/// ALT nor their start and REF in common were not joined by their alleles, and their values stay.
 pub(crate) fn mapping() -> Internal {
     let function = Internal::new("matching_alleles", |batch| {
         let (old, new) = (OldRecords::of(batch, 0)?, OldRecords::of(batch, READ.len())?);
         let records = (0..batch.rows).map(|row| {
             let (old, new) = (old.get(row), new.get(row));
             let numbers = Renumbering::between(&old.alleles, &new.alleles).numbers().to_vec();
-            let differs = numbers.iter().flatten().count() > 1 && old.texts() != new.texts();
+            let is_same_site = (old.site.start, old.site.reference) == (new.site.start, new.site.reference);
+            let differs =
+                (is_same_site || numbers.iter().flatten().count() > 1) && old.texts() != new.texts();
             differs.then(|| old.rewritten((old.site.start, old.site.end), new.texts(), numbers))
         });
         NewRecord::column(&Vec::from_iter(records))
@@ -164,6 +164,11 @@ impl<'a> Selection<'a> {
         Some((index, self.exprs.get(index)?.clone().unalias_nested().data))
     }
 
+    /// Returns the variant of each row, if the rows are records.
+    fn variant(&self) -> Option<[Expr; 4]> {
+        variant_of(&|name| Some(self.named(name)?.1))
+    }
+
     /// Gives the input the variant that one of its columns belongs to, and returns it.
     fn carry_variant(&mut self, own: &Column, values: &Values<'_>) -> Result<Option<Vec<Expr>>> {
         let names = READ.map(|name| format!("__{name}_{}", self.input.schema().fields().len()));
@@ -176,10 +181,9 @@ impl<'a> Selection<'a> {
         names.iter().map(|name| column(self.input, name).map(Some)).collect()
     }
 
-    /// Reorders those joined columns of the input that are `wanted`, given an ALT and the column, within the values of
-    /// `info` and `genotypes`. Returns whether there were any.
-    fn follow(&mut self, is_wanted: &dyn Fn(&Column, &Column) -> bool, rules: &Rules<'_>) -> Result<bool> {
-        let Some(row) = variant_of(&|name| Some(self.named(name)?.1)) else { return Ok(false) };
+    /// Reorders the joined columns within the values of `info` and `genotypes`; returns whether there were any.
+    fn follow(&mut self, is_wanted: &Wanted<'_>, rules: &Rules<'_>) -> Result<bool> {
+        let Some(row) = self.variant() else { return Ok(false) };
         let [.., alt] = &row;
         let alts = Vec::from_iter(
             alt.column_refs().into_iter().filter(|own| own.name == "alt" || alt.try_as_col().is_some()),
@@ -217,6 +221,20 @@ fn is_join(rows: &LogicalPlan) -> bool {
     }
 }
 
+/// Whether a select list makes a record of values whose own alleles are out of reach, after all others are followed.
+fn has_unknown_alleles(selection: &Selection<'_>, is_wanted: &Wanted<'_>) -> bool {
+    let Some([.., alt]) = selection.variant() else { return false };
+    DEPENDENTS.into_iter().filter_map(|name| selection.named(name)).any(|(index, value)| {
+        selection.schema.field(index).data_type().is_nested()
+            && match (&alt, &value) {
+                (Expr::Column(alt), Expr::Column(own)) => {
+                    is_wanted(alt, own) && are_joined(selection.input, alt, own)
+                }
+                (_, value) => matches!(value, Expr::ScalarSubquery(_)),
+            }
+    })
+}
+
 /// Returns the columns that a node reads.
 fn read_columns(exprs: &[Expr]) -> HashSet<Column> {
     exprs.iter().flat_map(Expr::column_refs).cloned().collect()
@@ -227,7 +245,7 @@ fn has_alt_of(read: &HashSet<Column>, own: &Column) -> bool {
     read.contains(&Column::new(own.relation.clone(), "alt"))
 }
 
-/// Whether a node passes on a whole `info` or `genotypes` beside the ALT of another record alone.
+/// Whether a node reads `genotypes`, or passes on a whole `info`, beside the ALT of another record alone.
 fn parts_values_from_alleles(node: &LogicalPlan) -> bool {
     let ([input], LogicalPlan::Projection(_) | LogicalPlan::Aggregate(_) | LogicalPlan::Distinct(_)) =
         (&node.inputs()[..], node)
@@ -242,32 +260,39 @@ fn parts_values_from_alleles(node: &LogicalPlan) -> bool {
     let mut dependents =
         read.iter().filter(|own| DEPENDENTS.contains(&&*own.name) && !has_alt_of(&read, own));
     dependents.any(|own| {
-        is_passed_on(own) && read.iter().any(|alt| alt.name == "alt" && are_joined(input, alt, own))
+        (own.name == "genotypes" || is_passed_on(own))
+            && read.iter().any(|alt| alt.name == "alt" && are_joined(input, alt, own))
     })
 }
 
-/// Makes the joined values of every record that a query puts together follow its alleles.
+/// Reorders the joined values of a select list of records, or warns that it cannot; returns whether it has changed.
 ///
-/// A select list that also shows the ALT of those values keeps their order, since the query may rely on it.
-pub(crate) fn follow_joins(plan: LogicalPlan, binder: &Binder) -> Result<LogicalPlan> {
-    if !has_node(&plan, |node| matches!(node, LogicalPlan::Join(_)))? {
-        return Ok(plan);
-    }
-    let rules = |name: &str, field: &Field| {
-        follow::rules_of((name, field.data_type()), binder.metadata_of_field(field).as_ref(), binder)
+/// One that also shows the ALT of those values keeps their order, since the query may rely on it.
+fn follow_selection(mut selection: Selection<'_>, binder: &Binder) -> Result<bool> {
+    let alt = selection.named("alt").map(|(index, _)| index);
+    let others = selection.exprs.iter().enumerate().filter(|(index, _)| Some(*index) != alt);
+    let read = read_columns(&Vec::from_iter(others.map(|(_, expr)| expr.clone())));
+    // Columns that an earlier select list has put together under these names stay as they are.
+    let is_first = is_join(selection.input);
+    let is_wanted = |alt: &Column, own: &Column| {
+        (is_first || alt.name != "alt" || !DEPENDENTS.contains(&&*own.name)) && !has_alt_of(&read, own)
     };
+    let is_changed = selection.follow(&is_wanted, &|name, field| {
+        follow::rules_of((name, field.data_type()), binder.metadata_of_field(field).as_ref(), binder)
+    })?;
+    if has_unknown_alleles(&selection, &is_wanted) {
+        let message = "`info` or `genotypes` comes from a query that does not show its alleles, so it is not reordered for this ALT";
+        let hint = "join a table or query that also has `pos`, `ref` and `alt`";
+        binder.warnings.report(Warning::new(WarningCode::OtherAllele, message).with_hint(hint))?;
+    }
+    Ok(is_changed)
+}
+
+/// Makes the joined values of every record that a query puts together follow its alleles.
+pub(crate) fn follow_joins(plan: LogicalPlan, binder: &Binder) -> Result<LogicalPlan> {
     let followed = plan.rewrite_up(|mut node| {
-        let is_changed = Selection::of(&mut node).map_or(Ok(false), |mut selection| {
-            let alt = selection.named("alt").map(|(index, _)| index);
-            let others = selection.exprs.iter().enumerate().filter(|(index, _)| Some(*index) != alt);
-            let read = read_columns(&Vec::from_iter(others.map(|(_, expr)| expr.clone())));
-            // Columns that an earlier select list has put together under these names stay as they are.
-            let is_first = is_join(selection.input);
-            let is_new = |alt: &Column, own: &Column| {
-                is_first || alt.name != "alt" || !DEPENDENTS.contains(&&*own.name)
-            };
-            selection.follow(&|alt, own| is_new(alt, own) && !has_alt_of(&read, own), &rules)
-        })?;
+        let selection = Selection::of(&mut node).filter(|selection| selection.variant().is_some());
+        let is_changed = selection.map_or(Ok(false), |selection| follow_selection(selection, binder))?;
         if !is_changed && parts_values_from_alleles(&node) {
             binder.warnings.watch(WarningCode::OtherAllele, "", None);
         }
