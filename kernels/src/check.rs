@@ -3,7 +3,7 @@
 use crate::{
     append, append_range, bases, bits, extract_bits, find, pack_bases, positions,
     rans::{LANES, Model},
-    reverse, split, unpack_bases,
+    reverse, small_varints, split, unpack_bases, varints,
 };
 
 /// Runs every kernel on arguments that are made of any bytes.
@@ -32,6 +32,16 @@ pub fn compare_with_references(input: &[u8]) {
         positions(bytes, [one, other])
             .eq((0..bytes.len()).filter(|index| [one, other].contains(&bytes[*index])))
     );
+
+    // Few inputs have no four high bits in a row.
+    let shortened =
+        bytes.iter().zip(0_usize..).map(|(byte, index)| match index % 4 == usize::from(one % 4) {
+            true => byte & 0x7f,
+            false => *byte,
+        });
+    for numbers in [bytes, &Vec::from_iter(shortened)] {
+        assert_eq!(small_varints(numbers), varints::scalar(numbers));
+    }
 
     let kept = Vec::from_iter(reversed.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word)));
     let words = bytes.as_chunks().0;

@@ -9,9 +9,11 @@ mod check;
 mod copy;
 pub mod rans;
 mod search;
+mod varints;
 
 pub use bases::{pack_bases, unpack_bases};
 pub use bits::extract_bits;
 pub use check::compare_with_references;
 pub use copy::{append, append_range, reverse};
 pub use search::{find, positions, split};
+pub use varints::small_varints;

@@ -116,16 +116,26 @@ mod vector {
             }
             let mut bytes = vectors(bytes);
             for _ in 0..4 {
+                let mut slots = [slot_max; 4];
                 for group in 0..4 {
                     let context = _mm256_and_si256(_mm256_add_epi32(entries[group], bytes[group]), each(255));
                     let slot = _mm256_or_si256(
                         _mm256_sllv_epi32(context, precision),
                         _mm256_and_si256(states[group], part),
                     );
-                    let slot = _mm256_min_epu32(slot, slot_max);
-                    // SAFETY: no slot is beyond the last entry, and `Model::new` allows 1 to 2^20 of them.
-                    entries[group] =
-                        unsafe { _mm256_i32gather_epi32::<4>(model.entries.as_ptr().cast(), slot) };
+                    slots[group] = _mm256_min_epu32(slot, slot_max);
+                }
+                // On many Intel processors, the microcode against Downfall makes a gather twice as slow as single loads.
+                // Indexes that pass through memory leave the vector units free.
+                let slots = lanes(slots);
+                for (entries, slots) in
+                    entries.iter_mut().zip(std::hint::black_box(&slots).as_chunks::<8>().0)
+                {
+                    let [a, b, c, d, e, f, g, h] = slots.map(|slot| {
+                        // SAFETY: no slot is beyond the last entry, and `Model::new` allows 1 to 2^20 of them.
+                        unsafe { model.entries.get_unchecked(slot as usize) }.cast_signed()
+                    });
+                    *entries = _mm256_setr_epi32(a, b, c, d, e, f, g, h);
                 }
                 for group in 0..4 {
                     let (entry, high) = (entries[group], _mm256_srlv_epi32(states[group], precision));

@@ -83,32 +83,9 @@ impl<'a> Cursor<'a> {
         Err(self.corrupt("a number is too long"))
     }
 
-    /// Reads all bytes as numbers below 2^28. No branch depends on the length of one, which a processor cannot predict.
+    /// Reads all bytes as numbers below 2^28.
     pub(crate) fn small_varints(self) -> Result<Vec<u32>, LayoutError> {
-        let mut numbers = vec![0; self.bytes.len()];
-        let (mut count, mut value, mut shift, mut longest) = (0, 0_u32, 0_u32, 0);
-        for bytes in self.bytes.chunks(8) {
-            if let Some((bytes, numbers)) = bytes.first_chunk::<8>().zip(numbers.get_mut(count..count + 8))
-                && u64::from_le_bytes(*bytes) & 0x8080_8080_8080_8080 | u64::from(shift) == 0
-            {
-                numbers.copy_from_slice(&bytes.map(u32::from));
-                count += 8;
-                continue;
-            }
-            for byte in bytes {
-                value |= u32::from(byte & 0x7f).wrapping_shl(shift);
-                numbers.get_mut(count).into_iter().for_each(|number| *number = value);
-                let goes_on = (i32::from(byte.cast_signed()) >> 7).cast_unsigned();
-                count += usize::from(*byte < 0x80);
-                (value, shift) = (value & goes_on, shift.wrapping_add(7) & goes_on);
-                longest = longest.max(shift);
-            }
-        }
-        if longest > 21 || shift != 0 {
-            return Err(self.corrupt("a number is too long"));
-        }
-        numbers.truncate(count);
-        Ok(numbers)
+        genomdb_kernels::small_varints(self.bytes).ok_or_else(|| self.corrupt("a number is too long"))
     }
 
     #[inline]
