@@ -88,14 +88,33 @@ pub const NO_VALUE: &[u8] = b"\x01";
 /// assert!(alleles(b"./2").eq([2]));
 /// // From VCF 4.4 on, a phase may come first.
 /// assert!(alleles(b"|1").eq([1]));
+/// assert!(alleles(b"12/./3|10").eq([12, 3, 10]));
 /// ```
 #[inline]
 pub fn alleles(genotype: &[u8]) -> impl Iterator<Item = i64> {
-    let numbers = genotype.split(|byte| matches!(byte, b'/' | b'|'));
-    numbers.filter_map(|number| match number {
-        [digit @ b'0'..=b'9'] => Some(i64::from(digit - b'0')),
-        _ => std::str::from_utf8(number).ok()?.parse().ok(),
+    let mut rest = genotype;
+    std::iter::from_fn(move || match *rest {
+        [] => None,
+        [digit @ b'0'..=b'9', ref tail @ ..] if matches!(tail, [] | [b'/' | b'|', ..]) => {
+            rest = tail.get(1..).unwrap_or_default();
+            Some(i64::from(digit - b'0'))
+        }
+        _ => next_allele(&mut rest),
     })
+}
+
+/// Takes the alleles up to the next one that is called, and returns its number.
+#[inline(never)]
+fn next_allele(genotype: &mut &[u8]) -> Option<i64> {
+    while !genotype.is_empty() {
+        let mut parts = genotype.splitn(2, |byte| matches!(byte, b'/' | b'|'));
+        let first = parts.next().filter(|first| *first != b".");
+        *genotype = parts.next().unwrap_or_default();
+        if let Some(number) = first.and_then(|first| std::str::from_utf8(first).ok()?.parse().ok()) {
+            return Some(number);
+        }
+    }
+    None
 }
 
 impl Shape {

@@ -21,7 +21,7 @@ pub(super) const HWE: Function = Function {
         let mut skipped = 0;
         let tests = each_variant(arguments, |calls, allele| {
             let mut by_copies = [0; 3];
-            for (text, count) in calls {
+            for &(text, count) in calls {
                 let Genotype { ploidy, missing, .. } = Genotype::of(text);
                 skipped += count * i64::from(ploidy != 2 && missing == 0);
                 if (ploidy, missing) == (2, 0) {

@@ -69,7 +69,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
 fn counts(arguments: &Arguments<'_>) -> Result<Vec<Option<(i64, i64)>>> {
     each_variant(arguments, |genotypes, wanted| {
         let (mut own, mut all) = (0, 0);
-        for (text, count) in genotypes {
+        for &(text, count) in genotypes {
             for allele in alleles(text) {
                 own += count * i64::from(wanted.map_or(allele > 0, |wanted| wanted == allele));
                 all += count;
@@ -83,7 +83,7 @@ fn counts(arguments: &Arguments<'_>) -> Result<Vec<Option<(i64, i64)>>> {
 /// argument, if there is one. A row with a NULL argument has no value.
 pub(super) fn each_variant<T>(
     arguments: &Arguments<'_>,
-    mut value: impl FnMut(&mut dyn Iterator<Item = (&[u8], i64)>, Option<i64>) -> Option<T>,
+    mut value: impl FnMut(&[(&[u8], i64)], Option<i64>) -> Option<T>,
 ) -> Result<Vec<Option<T>>> {
     let genotypes = arguments.array(0)?;
     let alleles = (arguments.count() > 1).then(|| arguments.integers(1)).transpose()?;
@@ -92,14 +92,16 @@ pub(super) fn each_variant<T>(
     };
     if let Some(texts) = genotypes.as_string_opt::<i32>() {
         let rows = texts.iter().enumerate();
-        return Ok(rows
-            .map(|(row, text)| value(&mut std::iter::once((text?.as_bytes(), 1)), allele(row)?))
-            .collect());
+        return Ok(rows.map(|(row, text)| value(&[(text?.as_bytes(), 1)], allele(row)?)).collect());
     }
     let packed = counts_of(&genotypes)?;
+    let mut found = Vec::new();
     let rows = packed.iter().enumerate().map(|(row, calls)| {
-        let found = Calls::of(calls?).genotypes().filter(|(_, count)| *count > 0);
-        value(&mut found.map(|(text, count)| (text, i64::from(count))), allele(row)?)
+        found.clear();
+        for (text, count) in Calls::of(calls?).genotypes().filter(|(_, count)| *count > 0) {
+            found.push((text, i64::from(count)));
+        }
+        value(&found, allele(row)?)
     });
     Ok(rows.collect())
 }

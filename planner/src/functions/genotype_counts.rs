@@ -49,7 +49,7 @@ fn fields() -> Fields {
 fn counts(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let rows = each_variant(arguments, |calls, _| {
         let mut counts = [0; GenotypeClass::NAMES.len()];
-        for (text, count) in calls {
+        for &(text, count) in calls {
             counts.get_mut(GenotypeClass::of(text) as usize).into_iter().for_each(|total| *total += count);
         }
         Some(counts)
