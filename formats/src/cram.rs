@@ -25,6 +25,7 @@ pub(crate) use self::writer::FILE_END;
 pub use self::writer::{CramOptions, CramVersion, CramWriter};
 
 use std::{
+    collections::VecDeque,
     io::{BufReader, Read},
     sync::Arc,
 };
@@ -40,7 +41,7 @@ use self::{
     decode::decode_container,
 };
 use crate::{
-    FormatError, Header, KnownSequences, LongFields, OpenOptions, Tolerance,
+    FormatError, Header, KnownSequences, LongFields, OpenOptions, Tolerance, Workers,
     reference::{References, SearchPath},
     set_aside::Findings,
     slip::Slips,
@@ -51,8 +52,12 @@ use crate::{
 pub(crate) struct Reader {
     file: Arc<str>,
     input: BufReader<Input>,
-    shared: Shared,
-    threads: usize,
+    shared: Arc<Shared>,
+    /// The long fields that are needed, and whether CIGARs are.
+    wanted: (LongFields, bool),
+    workers: Workers<Decoded>,
+    /// The offset and the bases of each container that the workers have.
+    pending: VecDeque<(u64, u64)>,
     /// Bytes of the file before the next container.
     offset: u64,
     /// Records before the next container.
@@ -93,8 +98,6 @@ struct Shared {
     references: References,
     /// The beginning of names for reads without one: the file's own name, without its folder.
     name_prefix: String,
-    wanted: LongFields,
-    wants_cigars: bool,
 }
 
 impl Shared {
@@ -120,17 +123,18 @@ impl Reader {
         let (file, is_local) = (input.name.clone(), input.is_local);
         let mut input = BufReader::with_capacity(1 << 17, input);
         let version = read_definition(&mut input, &file)?;
+        let shared = |header: &Header, references| Shared {
+            version,
+            contigs: header.contigs.clone(),
+            read_groups: header.read_groups.iter().map(|group| group.id.clone()).collect(),
+            references,
+            name_prefix: name_prefix(&file),
+        };
         let mut reader = Self {
-            shared: Shared {
-                version,
-                contigs: Contigs::default(),
-                read_groups: Vec::new(),
-                references: References::default(),
-                name_prefix: name_prefix(&file),
-                wanted: LongFields::ALL,
-                wants_cigars: true,
-            },
-            threads: options.threads.clamp(1, 64),
+            shared: Arc::new(shared(&Header::default(), References::default())),
+            wanted: (LongFields::ALL, true),
+            workers: Workers::with_threads(options.threads.clamp(1, 64)),
+            pending: VecDeque::new(),
             offset: DEFINITION_BYTES,
             records: 0,
             ended: false,
@@ -144,83 +148,65 @@ impl Reader {
         let text = header_text(&container, version)
             .map_err(|Corrupt(reason)| reader.corrupt(container.offset, reason.into()))?;
         let header = Header::parse(&file, text, slips)?;
-        reader.shared.contigs = header.contigs.clone();
-        reader.shared.read_groups = header.read_groups.iter().map(|group| group.id.clone()).collect();
         let search = SearchPath::of_environment();
         let references = References::open(options.reference.as_deref(), &header, search, is_local);
-        let references = references.map_err(|reason| FormatError::Reference { file, reason })?;
-        reader.shared.references = references.with_known(known);
+        let references =
+            references.map_err(|reason| FormatError::Reference { file: file.clone(), reason })?;
+        reader.shared = Arc::new(shared(&header, references.with_known(known)));
         Ok((header, reader))
     }
 
     /// Leaves out the other long fields where that saves time.
     pub(crate) const fn read_only(&mut self, fields: LongFields) {
-        self.shared.wanted = fields;
+        self.wanted.0 = fields;
     }
 
     /// Leaves out CIGARs, unless bases or tags are read.
     pub(crate) const fn skip_cigars(&mut self) {
-        self.shared.wants_cigars = false;
+        self.wanted.1 = false;
     }
 
-    /// Reads the records of some containers; returns false at the end.
+    /// Reads the records of a container; returns false at the end.
     pub(crate) fn read(
         &mut self,
         records: &mut Records,
         findings: &mut Findings,
     ) -> Result<bool, FormatError> {
-        let containers = match self.next_containers() {
-            Ok(containers) if containers.is_empty() => return Ok(false),
-            Ok(containers) => containers,
-            Err(error) => return findings.cut(error, self.records + 1).map(|()| true),
+        self.read_ahead(findings.tolerance());
+        let Some(((offset, _), decoded)) = self.pending.pop_front().zip(self.workers.pop()) else {
+            let Some(fault) = self.fault.take() else { return Ok(false) };
+            return findings.cut(fault, self.records + 1).map(|()| true);
         };
-        for (offset, decoded) in self.decode(containers, findings.tolerance()) {
-            let (decoded, found) = match decoded {
-                Ok(decoded) => decoded,
-                Err(broken) => {
-                    findings.cut(self.place(broken, offset), self.records + 1)?;
-                    break;
-                }
-            };
-            let count = decoded.len() as u64 + found.waiting();
-            findings.add(found, self.records);
-            self.records += count;
-            match records.is_empty() {
-                true => *records = decoded,
-                false => records.append(&decoded),
-            }
+        let (decoded, found) = match decoded {
+            Ok(decoded) => decoded,
+            Err(broken) => return findings.cut(self.place(broken, offset), self.records + 1).map(|()| true),
+        };
+        let count = decoded.len() as u64 + found.waiting();
+        findings.add(found, self.records);
+        self.records += count;
+        match records.is_empty() {
+            true => *records = decoded,
+            false => records.append(&decoded),
         }
         Ok(true)
     }
 
-    /// Reads as many containers with records as there are threads, but fewer long ones; none at the end of the
-    /// file.
-    fn next_containers(&mut self) -> Result<Vec<Container>, FormatError> {
+    /// Gives the workers enough containers to keep them busy, but fewer long ones.
+    fn read_ahead(&mut self, tolerance: Tolerance) {
         // Some ten thousand long reads: each base takes about four bytes while it is decoded.
         const BASES_AT_ONCE: u64 = 1 << 28;
-        let (mut containers, mut bases) = (Vec::new(), 0_u64);
-        while containers.len() < self.threads && bases < BASES_AT_ONCE {
-            let container = match self.fault.take().map_or_else(|| self.next_container(), Err) {
-                Ok(Some(container)) => container,
+        while self.fault.is_none()
+            && self.workers.has_room()
+            && self.pending.iter().fold(0_u64, |sum, (_, bases)| sum.saturating_add(*bases)) < BASES_AT_ONCE
+        {
+            match self.next_container() {
+                Ok(Some(container)) => self.decode(container, tolerance),
                 Ok(None) if !self.ended && self.shared.version.has_end_marker() => {
                     self.fault = Some(self.truncated("it lacks the container that ends a file"));
-                    break;
                 }
-                Ok(None) => break,
-                Err(fault) => {
-                    self.fault = Some(fault);
-                    break;
-                }
-            };
-            self.ended = container.ends_file;
-            if container.records > 0 {
-                bases = bases.saturating_add(container.bases);
-                containers.push(container);
+                Ok(None) => return,
+                Err(fault) => self.fault = Some(fault),
             }
-        }
-        match self.fault.take_if(|_| containers.is_empty()) {
-            Some(fault) => Err(fault),
-            None => Ok(containers),
         }
     }
 
@@ -253,28 +239,18 @@ impl Reader {
         Ok(())
     }
 
-    /// Decodes containers, one on each thread, in their order.
-    fn decode(&self, containers: Vec<Container>, tolerance: Tolerance) -> Vec<(u64, Decoded)> {
-        let shared = &self.shared;
-        let decode = |container: &Container| {
-            let mut findings = Findings::new(tolerance);
-            let records = decode_container(container, shared, &mut findings);
-            (container.offset, records.map(|records| (records, findings)))
-        };
-        if let [container] = containers.as_slice() {
-            return vec![decode(container)];
+    /// Begins to decode a container, if it has records.
+    fn decode(&mut self, container: Container, tolerance: Tolerance) {
+        self.ended = container.ends_file;
+        if container.records > 0 {
+            let (shared, wanted) = (Arc::clone(&self.shared), self.wanted);
+            self.pending.push_back((container.offset, container.bases));
+            self.workers.push(move || {
+                let mut findings = Findings::new(tolerance);
+                decode_container(&container, (&shared, wanted), &mut findings)
+                    .map(|records| (records, findings))
+            });
         }
-        std::thread::scope(|scope| {
-            let threads: Vec<_> =
-                containers.iter().map(|container| scope.spawn(move || decode(container))).collect();
-            threads
-                .into_iter()
-                .map(|thread| match thread.join() {
-                    Ok(decoded) => decoded,
-                    Err(panic) => std::panic::resume_unwind(panic),
-                })
-                .collect()
-        })
     }
 
     fn corrupt(&self, offset: u64, reason: String) -> FormatError {

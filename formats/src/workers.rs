@@ -33,14 +33,13 @@ pub struct Workers<T> {
 impl<T: Send + 'static> Workers<T> {
     /// Allows so many threads, but at most 8: the caller's own thread feeds them, and each job holds memory.
     pub fn new(threads: usize) -> Self {
+        Self::with_threads(threads.clamp(1, 8))
+    }
+
+    /// Allows so many threads, for a caller that limits the memory of its jobs itself.
+    pub(crate) fn with_threads(threads_max: usize) -> Self {
         let (jobs, queue) = mpsc::channel();
-        Self {
-            threads_max: threads.clamp(1, 8),
-            threads: 0,
-            jobs,
-            queue: Arc::new(Mutex::new(queue)),
-            pending: VecDeque::new(),
-        }
+        Self { threads_max, threads: 0, jobs, queue: Arc::new(Mutex::new(queue)), pending: VecDeque::new() }
     }
 
     /// Whether another job would keep a thread from waiting.

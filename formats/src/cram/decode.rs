@@ -25,14 +25,14 @@ use crate::{
 /// Decodes the slices of a container; `findings` counts its records from 1.
 pub(super) fn decode_container(
     container: &Container,
-    shared: &Shared,
+    (shared, (wanted, wants_cigars)): (&Shared, (LongFields, bool)),
     findings: &mut Findings,
 ) -> Result<Records, Broken> {
     let mut block_budget = Budget::of_blocks(container.bytes.len());
     let mut record_budget = Budget::of_records();
     let mut cursor = Cursor(&container.bytes);
     let mut header = CompressionHeader::read(&mut cursor, shared.version, &mut block_budget)?;
-    header.narrow(shared.wanted, shared.wants_cigars);
+    header.narrow(wanted, wants_cigars);
     let (mut records, mut buffers) = (Records::default(), Buffers::default());
     for _ in 0..container.slices {
         let slice = Slice::read(&mut cursor, (shared, &header), &mut block_budget)?;

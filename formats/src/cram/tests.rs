@@ -21,7 +21,7 @@ use crate::{
 /// Decodes a container to a reader that forgives nothing.
 fn decode(container: &Container, shared: &Shared) -> Result<Records, Broken> {
     let tolerance = Tolerance { strict: true, ..Tolerance::default() };
-    decode_container(container, shared, &mut Findings::new(tolerance))
+    decode_container(container, (shared, (crate::LongFields::ALL, true)), &mut Findings::new(tolerance))
 }
 
 const FIXTURES: [&str; 7] = [
@@ -269,7 +269,7 @@ fn a_slice_of_another_reference_is_refused_by_its_own_md5() {
     let without_md5 = reader.shared.contigs.iter().cloned().map(|contig| Contig { md5: None, ..contig });
     let header = Header { contigs: Contigs::new(without_md5).unwrap(), ..Header::default() };
     let references = References::open(Some(&path), &header, SearchPath::default(), false);
-    reader.shared.references = references.unwrap();
+    std::sync::Arc::get_mut(&mut reader.shared).unwrap().references = references.unwrap();
     let container = reader.next_container().unwrap().unwrap();
     let Err(Broken::Reference(reason)) = decode(&container, &reader.shared) else {
         panic!("another reference is taken");
