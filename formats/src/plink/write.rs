@@ -19,6 +19,8 @@ pub struct PlinkEncoder {
     /// The beginning of the next line.
     line: Vec<u8>,
     codes: Vec<u8>,
+    /// The line of the `.bim`.
+    variant: Vec<u8>,
     samples: usize,
     /// The line of the `.fam` that each sample was loaded with.
     families: HashMap<Vec<u8>, String>,
@@ -92,10 +94,13 @@ impl PlinkEncoder {
         }
         let distance = info.split(|byte| *byte == b';').find_map(|field| field.strip_prefix(b"CM="));
         let distance = distance.filter(|text| String::from_utf8_lossy(text).parse::<f64>().is_ok());
-        bim.write_all(
-            &[contig, id, distance.unwrap_or(b"0"), position, alternative, reference].join(&b'\t'),
-        )?;
-        bim.write_all(b"\n")?;
+        self.variant.clear();
+        for column in [contig, id, distance.unwrap_or(b"0"), position, alternative, reference] {
+            genomdb_kernels::append(column, &mut self.variant);
+            self.variant.push(b'\t');
+        }
+        self.variant.last_mut().into_iter().for_each(|last| *last = b'\n');
+        bim.write_all(&self.variant)?;
         let place = format.split(|byte| *byte == b':').position(|field| field == b"GT");
         if let Some((_, letters)) = packed {
             put_packed(&letters.bytes(), &mut self.codes).map_err(|what| cannot(&what))?;
@@ -166,42 +171,47 @@ fn code(genotype: &[u8]) -> Result<u8, String> {
 }
 
 /// Replaces `codes` by those of packed genotypes.
-#[multiversion::multiversion(targets("x86_64+avx2"))]
 fn put_packed(packed: &[u8], codes: &mut Vec<u8>) -> Result<(), String> {
     let calls = Calls::of(packed);
-
-    // The two bits of all codes, each in a plane.
-    let (mut planes, mut samples, mut usual) = ([Vec::new(), Vec::new()], Vec::new(), 0);
-    for (index, (genotype, count)) in calls.genotypes().enumerate() {
-        let own = if count > 0 { code(genotype)? } else { usual };
-        if index == 0 {
-            (usual, planes) = (
-                own,
-                [own & 1, own >> 1].map(|bit| vec![u64::MAX * u64::from(bit); calls.samples().div_ceil(64)]),
-            );
-        } else if own != usual {
-            calls.samples_with(index, &mut samples);
-            for (plane, _) in planes.iter_mut().zip([1, 2]).filter(|(_, bit)| (own ^ usual) & bit != 0) {
-                plane.iter_mut().zip(&samples).for_each(|(word, samples)| *word ^= samples);
+    let of_genotypes =
+        calls.genotypes().map(|(genotype, count)| if count > 0 { code(genotype) } else { Ok(0) });
+    let of_genotypes = of_genotypes.collect::<Result<Vec<_>, _>>()?;
+    let mut planes = calls.planes();
+    codes.clear();
+    if let (&[a, b, c, d], Some(low), Some(high)) = (&of_genotypes[..], planes.next(), planes.next()) {
+        put_planes([a, b, c, d], [low, high], codes);
+    } else {
+        let usual = of_genotypes.first().copied().unwrap_or_default();
+        codes.resize(calls.samples().div_ceil(4), usual * 0x55);
+        calls.each(|sample, index| {
+            if let Some((byte, own)) = codes.get_mut(sample / 4).zip(of_genotypes.get(index)) {
+                *byte ^= (own ^ usual) << (sample % 4 * 2);
             }
-        }
-    }
-    let spread = |bits: u64| {
-        let bits = bits & 0xffff | (bits & 0xffff_0000) << 16;
-        let bits = (bits | bits << 8) & 0x00ff_00ff_00ff_00ff;
-        let bits = (bits | bits << 4) & 0x0f0f_0f0f_0f0f_0f0f;
-        let bits = (bits | bits << 2) & 0x3333_3333_3333_3333;
-        (bits | bits << 1) & 0x5555_5555_5555_5555
-    };
-    let [low, high] = planes;
-    codes.resize(16 * low.len(), 0);
-    for (([first, second], low), high) in
-        codes.as_chunks_mut::<8>().0.as_chunks_mut().0.iter_mut().zip(low).zip(high)
-    {
-        *first = (spread(low) | spread(high) << 1).to_le_bytes();
-        *second = (spread(low >> 32) | spread(high >> 32) << 1).to_le_bytes();
+        });
     }
     codes.truncate(calls.samples().div_ceil(4));
     codes.last_mut().into_iter().for_each(|last| *last &= 0xff >> (calls.samples().wrapping_neg() % 4 * 2));
     Ok(())
+}
+
+/// Appends the codes of the samples in two planes, given the code of each of their four genotypes.
+#[multiversion::multiversion(targets("x86_64+avx2"))]
+fn put_planes(of_genotypes: [u8; 4], planes: [&[[u8; 8]]; 2], codes: &mut Vec<u8>) {
+    const ONES: u32 = 0x5555_5555;
+    let [a, b, c, d] = of_genotypes.map(|code| u32::from(code) * ONES);
+    // Gives each of 16 samples its bit twice.
+    let doubled = |bits: &[u8; 2]| {
+        let bits = u32::from(u16::from_le_bytes(*bits));
+        let bits = (bits | bits << 8) & 0x00ff_00ff;
+        let bits = (bits | bits << 4) & 0x0f0f_0f0f;
+        let bits = (bits | bits << 2) & 0x3333_3333;
+        let bits = (bits | bits << 1) & ONES;
+        bits | bits << 1
+    };
+    let [low, high] = planes.map(|plane| plane.as_flattened().as_chunks::<2>().0);
+    codes.resize(4 * low.len(), 0);
+    for ((codes, low), high) in codes.as_chunks_mut().0.iter_mut().zip(low).zip(high) {
+        let (low, high) = (doubled(low), doubled(high));
+        *codes = (!high & (!low & a | low & b) | high & (!low & c | low & d)).to_le_bytes();
+    }
 }
