@@ -20,7 +20,7 @@ use datafusion::{
 use crate::{
     TableScanExec, Usage, explain,
     resources::{large_values::Bounds, memory::QueryMemory, reactor::awaited_off_the_reactor},
-    rules::{few_groups, nulls_first},
+    rules::{nulls_first, with_shortcuts},
     session,
 };
 
@@ -76,7 +76,7 @@ impl Planned {
             self.plan = nulls_first::watched(self.plan)?;
         }
         if !self.is_staged && session::pushdown(self.context.session_config().options()) {
-            self.plan = few_groups::apply(self.plan)?;
+            self.plan = with_shortcuts(self.plan)?;
         }
         let Self { plan, context, memory, logical, state, is_staged } = self;
         let bounds = Bounds::of(&context);

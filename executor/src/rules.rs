@@ -1,11 +1,21 @@
 //! Rules that rewrite a physical plan; `session.rs` and `planned.rs` apply them.
 
 pub(crate) mod adapter;
-pub(crate) mod few_groups;
+mod few_groups;
 pub(crate) mod genome_order;
 pub(crate) mod join_names;
 pub(crate) mod large_limit;
+mod memory_sort;
 pub(crate) mod nulls_first;
 pub(crate) mod projection_pushdown;
 pub(crate) mod ranks;
 pub(crate) mod yielding;
+
+use std::sync::Arc;
+
+use datafusion::{common::Result, physical_plan::ExecutionPlan};
+
+/// Returns a plan that is about to run, with the shortcuts around DataFusion's aggregates and sorts.
+pub(crate) fn with_shortcuts(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+    memory_sort::apply(few_groups::apply(plan)?)
+}

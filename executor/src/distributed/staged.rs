@@ -205,7 +205,10 @@ impl Planned {
         }
         let undivided = stages::undivided(&plan);
         let is_analyzed = self.plan.is::<AnalyzeExec>();
-        let codec = task::StageCodec { stages: stages.clone(), watches_nulls: self.watches_nulls() };
+        // The coordinator assigns the metrics of a task to the operators that it has planned itself.
+        let takes_shortcuts = !is_analyzed && crate::session::pushdown(state.config_options());
+        let codec =
+            task::StageCodec { stages: stages.clone(), watches_nulls: self.watches_nulls(), takes_shortcuts };
         let config = self.context.session_config().clone().with_target_partitions(partitions);
         let config = configured(config, team, (codec, is_analyzed));
         let mut plan = numbered(plan, &config, self.query()).await?;

@@ -18,7 +18,7 @@ use datafusion_proto::physical_plan::{PhysicalExtensionCodec, PhysicalProtoConve
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::Team;
-use crate::rules::nulls_first;
+use crate::rules::{nulls_first, with_shortcuts};
 
 /// The root of a stage. Its rows end with an error, never silently, whatever happens below it.
 #[derive(Clone, Debug)]
@@ -59,6 +59,7 @@ pub fn with_stage_number(stage: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn Execut
 pub(super) struct StageCodec {
     pub(super) stages: BTreeMap<u32, Arc<dyn ExecutionPlan>>,
     pub(super) watches_nulls: bool,
+    pub(super) takes_shortcuts: bool,
 }
 
 impl PhysicalExtensionCodec for StageCodec {
@@ -81,7 +82,8 @@ impl PhysicalExtensionCodec for StageCodec {
                 TreeNodeRecursion::Jump,
             ))
         })?;
-        if self.watches_nulls { nulls_first::watched(connected.data) } else { Ok(connected.data) }
+        let stage = if self.watches_nulls { nulls_first::watched(connected.data)? } else { connected.data };
+        if self.takes_shortcuts { with_shortcuts(stage) } else { Ok(stage) }
     }
 
     fn try_encode(

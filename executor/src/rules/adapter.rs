@@ -1,6 +1,6 @@
 //! An operator that passes the stream of each partition through a function. It is added to a finished plan.
 
-use std::{fmt, sync::Arc};
+use std::{collections::HashMap, fmt, sync::Arc};
 
 use arrow::array::RecordBatch;
 use datafusion::{
@@ -12,7 +12,13 @@ use datafusion::{
         stream::RecordBatchStreamAdapter,
     },
 };
-use futures::stream::BoxStream;
+use futures::{
+    StreamExt as _,
+    stream::{self, BoxStream},
+};
+use parking_lot::Mutex;
+
+use super::genome_order::with_input;
 
 pub(crate) type Batches = BoxStream<'static, Result<RecordBatch>>;
 type Adapt = dyn Fn(SendableRecordBatchStream, usize, &TaskContext) -> Batches + Send + Sync;
@@ -35,8 +41,36 @@ pub(crate) fn adapted(
     adapted_by_partition(name, input, move |rows, _, context| adapt(rows, context))
 }
 
+/// Takes the rows that follow those of a [`bypassed`] operator in one partition.
+pub(crate) type Finish = Box<dyn FnOnce(Batches) + Send>;
+
+/// Returns an `operator` with one input, of which `divide` may handle some rows itself. It returns the others, and
+/// before their end it passes its own results to [`Finish`]. The `names` are those of the two steps.
+pub(crate) fn bypassed(
+    [before, after]: [&'static str; 2],
+    (operator, input): (&Arc<dyn ExecutionPlan>, &Arc<dyn ExecutionPlan>),
+    divide: impl Fn(SendableRecordBatchStream, &TaskContext, Finish) -> Batches + Send + Sync + 'static,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    // Only the streams own the results, so that a query which ends early frees them although its plan lives on.
+    type Slot = Mutex<Option<Batches>>;
+    let slots = Arc::new(Mutex::new(HashMap::<usize, Arc<Slot>>::new()));
+    let slot_of = move |partition: usize| {
+        let mut slots = slots.lock();
+        slots.remove(&partition).unwrap_or_else(|| Arc::clone(slots.entry(partition).or_default()))
+    };
+    let own_slot = slot_of.clone();
+    let others = adapted_by_partition(before, Arc::clone(input), move |rows, partition, context| {
+        let slot = own_slot(partition);
+        divide(rows, context, Box::new(move |results| *slot.lock() = Some(results)))
+    });
+    Ok(adapted_by_partition(after, with_input(operator, others)?, move |rows, partition, _| {
+        let slot = slot_of(partition);
+        rows.chain(stream::once(async move { stream::iter(slot.lock().take()).flatten() }).flatten()).boxed()
+    }))
+}
+
 /// As [`adapted`], for a function that also takes the number of the partition.
-pub(crate) fn adapted_by_partition(
+fn adapted_by_partition(
     name: &'static str,
     input: Arc<dyn ExecutionPlan>,
     adapt: impl Fn(SendableRecordBatchStream, usize, &TaskContext) -> Batches + Send + Sync + 'static,

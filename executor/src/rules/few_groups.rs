@@ -4,7 +4,7 @@
 
 mod key_codes;
 
-use std::{collections::HashMap, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{
     array::{ArrayRef, AsArray as _, RecordBatch, UInt32Array},
@@ -32,13 +32,9 @@ use datafusion::{
     },
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use parking_lot::Mutex;
 
 use self::key_codes::KeyCodes;
-use super::{
-    adapter::{Batches, adapted_by_partition},
-    genome_order::with_input,
-};
+use super::adapter::{Batches, Finish, bypassed};
 
 /// The functions whose state of a group has a fixed size, if their arguments are numbers.
 const FUNCTIONS: [&str; 5] = ["count", "sum", "avg", "min", "max"];
@@ -47,36 +43,19 @@ const BYTES_PER_BATCH_ROW: usize = 256;
 /// After so many batches in a row with too many keys, a partition looks at only one batch in so many.
 const PATIENCE: usize = 8;
 
-/// The state of each partition whose input has ended.
-type States = Mutex<HashMap<usize, RecordBatch>>;
-
 /// Returns a plan whose partial aggregates take this shortcut.
 pub(crate) fn apply(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
     plan.transform_up(|plan| {
         let Some(aggregate) = plan.downcast_ref::<AggregateExec>().filter(|own| is_suitable(own)) else {
             return Ok(Transformed::no(plan));
         };
-        let (aggregate, states) = (Arc::new(aggregate.clone()), Arc::new(States::default()));
-        let (input, finished) = (Arc::clone(aggregate.input()), Arc::clone(&states));
-        let others = adapted_by_partition("FewGroupsExec", input, move |rows, partition, context| {
-            let states = Arc::clone(&states);
-            let finish = move |state| drop(states.lock().insert(partition, state));
-            match Groups::new(Arc::clone(&aggregate), context) {
+        let (input, aggregate) = (aggregate.input(), Arc::new(aggregate.clone()));
+        let divide =
+            move |rows, context: &TaskContext, finish| match Groups::new(Arc::clone(&aggregate), context) {
                 Ok(groups) => other_rows(rows, groups, finish),
                 Err(error) => stream::iter([Err(error)]).boxed(),
-            }
-        });
-        let all = adapted_by_partition(
-            "FewGroupsStateExec",
-            with_input(&plan, others)?,
-            move |rows, partition, _| {
-                let finished = Arc::clone(&finished);
-                let state =
-                    stream::once(async move { stream::iter(finished.lock().remove(&partition).map(Ok)) });
-                rows.chain(state.flatten()).boxed()
-            },
-        );
-        Ok(Transformed::yes(all))
+            };
+        bypassed(["FewGroupsExec", "FewGroupsStateExec"], (&plan, input), divide).map(Transformed::yes)
     })
     .data()
 }
@@ -103,11 +82,7 @@ fn is_suitable(aggregate: &AggregateExec) -> bool {
 }
 
 /// Returns the batches that `groups` do not take, and then passes their state to `finish`.
-fn other_rows(
-    rows: SendableRecordBatchStream,
-    groups: Groups,
-    finish: impl FnOnce(RecordBatch) + Send + 'static,
-) -> Batches {
+fn other_rows(rows: SendableRecordBatchStream, groups: Groups, finish: Finish) -> Batches {
     let others = stream::try_unfold((rows, groups, finish), |(mut rows, mut groups, finish)| async {
         while let Some(batch) = rows.try_next().await? {
             if !groups.take(&batch)? {
@@ -115,7 +90,7 @@ fn other_rows(
             }
         }
         if let Some(state) = groups.state()? {
-            finish(state);
+            finish(stream::iter([Ok(state)]).boxed());
         }
         Ok(None)
     });
