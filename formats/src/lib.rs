@@ -91,7 +91,7 @@ pub use sheet::{Sheet, SheetOptions, SheetReader};
 pub use slip::{Place, Slip};
 pub use source::Source;
 pub use variants::{
-    BcfEncoder, UsedNames, VariantCodec, VariantReader, VariantTexts, Withdrawal, packed_line,
+    BcfEncoder, BcfField, UsedNames, VariantCodec, VariantReader, VariantTexts, Withdrawal, packed_line,
     put_line as put_variant, put_samples, put_site, texts as variant_texts, values as variant_values,
     variant_contigs,
 };

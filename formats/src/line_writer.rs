@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use genomdb_genome::{ContigId, Contigs};
+use genomdb_genome::{ContigId, Contigs, variant::Calls};
 
 use crate::packed_line;
 use crate::{
@@ -118,6 +118,14 @@ impl<W: Write> LineWriter<W> {
     ///
     /// If the output fails, or BCF cannot hold the line.
     pub fn write(&mut self, line: &[u8], place: Option<(ContigId, &str, i64, i64)>) -> io::Result<()> {
+        if let (Some(bcf), None) = (&mut self.bcf, &self.samples)
+            && let Some((site, letters)) = packed_line::split(line, self.sample_count)
+        {
+            let (packed, length) = (letters.bytes(), place.map_or(0, |(_, _, start, end)| end - start));
+            self.record.clear();
+            bcf.put_with(site, length, &mut self.record, |_, field| field.put_genotypes(Calls::of(&packed)))?;
+            return self.output.record(&self.record, place, true);
+        }
         self.line.clear();
         match &self.samples {
             Some(samples) => put_samples(
@@ -142,6 +150,24 @@ impl<W: Write> LineWriter<W> {
         self.record.clear();
         bcf.put(&self.line, place.map_or(0, |(_, _, start, end)| end - start), &mut self.record)?;
         self.output.record(&self.record, place, true)
+    }
+
+    /// Returns an encoder for [`LineWriter::write_encoded`], if the file is a BCF with all samples of its lines.
+    pub fn bcf_encoder(&self) -> Option<BcfEncoder> {
+        self.bcf.clone().filter(|_| self.samples.is_none())
+    }
+
+    /// As [`LineWriter::write`], for a record of BCF.
+    ///
+    /// # Errors
+    ///
+    /// If the output fails.
+    pub fn write_encoded(
+        &mut self,
+        record: &[u8],
+        place: Option<(ContigId, &str, i64, i64)>,
+    ) -> io::Result<()> {
+        self.output.record(record, place, true)
     }
 
     /// Writes what stands behind the records, and returns the index, if one was wished and the format has one.

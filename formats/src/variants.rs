@@ -32,7 +32,7 @@ use header::HeaderReader;
 pub(crate) use header::Version;
 pub use line::{VariantTexts, put_line, put_site, texts, values};
 pub(crate) use line::{info_end, interval_of};
-pub use put_bcf::{BcfEncoder, UsedNames};
+pub use put_bcf::{BcfEncoder, BcfField, UsedNames};
 use rules::Rules;
 pub use samples::put_samples;
 pub use withdrawal::Withdrawal;

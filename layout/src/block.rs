@@ -42,6 +42,7 @@ pub use reader::BlockReader;
 pub use rows::RowRanges;
 pub use selection::Selection;
 pub(crate) use tags::put_tag_column;
+pub use typed::IntegerLists;
 
 #[cfg(test)]
 mod tests;

@@ -1,14 +1,18 @@
 //! Lines of a VCF as BCF 2.2 (VCF 4.3 § 6), before it is compressed.
 
+mod calls;
+
 use std::{
     collections::{BTreeSet, HashSet},
     fmt::{self, Display},
     io,
+    sync::Arc,
 };
 
 use foldhash::HashMap;
 use genomdb_genome::variant::{Section, ValueKind};
 
+pub use self::calls::BcfField;
 use super::{
     bcf::{defined_name, has_first_phase, without_number},
     header::HeaderReader,
@@ -32,18 +36,25 @@ pub struct UsedNames {
     pub format: BTreeSet<String>,
 }
 
-/// Writes lines as records.
+/// Writes lines as records. A clone, which is cheap, writes records of the same file.
+#[derive(Clone)]
 pub struct BcfEncoder {
+    names: Arc<Names>,
+    shared: Vec<u8>,
+    calls: Vec<u8>,
+}
+
+/// The header of a file, and what it defines.
+struct Names {
     header: Vec<u8>,
     contigs: HashMap<Vec<u8>, usize>,
     /// The numbers of filters and fields.
     strings: HashMap<Vec<u8>, usize>,
-    kinds: HashMap<(Section, Vec<u8>), ValueKind>,
+    /// The types of the fields of INFO, and of those of FORMAT.
+    kinds: [HashMap<Vec<u8>, ValueKind>; 2],
     samples: usize,
     /// Whether the first allele of a genotype has a phase.
     has_first_phase: bool,
-    shared: Vec<u8>,
-    calls: Vec<u8>,
 }
 
 /// The integers that stand for the same, in 32 bits.
@@ -65,6 +76,53 @@ fn wrong(what: impl Display, text: &[u8], reason: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("{what}: `{text}` {reason}"))
 }
 
+impl Names {
+    /// Gives the name that a line of the header defines the next number; returns the kind of the line, and the name.
+    fn define(&mut self, line: &[u8]) -> Option<(String, String)> {
+        let text = String::from_utf8_lossy(line);
+        let (kind, definition) = text.strip_prefix("##")?.split_once("=<")?;
+        let known = match kind {
+            "contig" => &mut self.contigs,
+            "FILTER" | "INFO" | "FORMAT" => &mut self.strings,
+            _ => return None,
+        };
+        let id = defined_name(definition)?;
+        let next = known.len();
+        known.entry(id.as_bytes().to_vec()).or_insert(next);
+        Some((kind.to_owned(), id.to_owned()))
+    }
+
+    fn kind(&self, section: Section, id: &[u8]) -> ValueKind {
+        let [info, format] = &self.kinds;
+        if section == Section::Info { info } else { format }.get(id).copied().unwrap_or(ValueKind::Text)
+    }
+
+    fn number(&self, what: &str, name: &[u8]) -> io::Result<i32> {
+        let number = self.strings.get(name).map(|number| *number as i32);
+        number.ok_or_else(|| wrong(what, name, "has no line in the header, which BCF needs"))
+    }
+
+    /// Appends a field of INFO.
+    fn put_info(&self, field: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
+        let (id, value) = split(field, b'=');
+        put_numbers(&[self.number("INFO", id)?], out);
+        match (self.kind(Section::Info, id), value) {
+            (_, None) => out.push(0),
+            (ValueKind::Integer, Some(value)) => {
+                put_integers(&[Some(value)], |text, out| integers(Field("INFO", id), text, out), out)?;
+            }
+            (ValueKind::Float, Some(value)) => {
+                let values = floats(Field("INFO", id), value)?;
+                put_type(5, values.len(), out);
+                out.extend(values.into_iter().flat_map(u32::to_le_bytes));
+            }
+            // htslib keeps the value of a flag that has one.
+            (ValueKind::Text | ValueKind::Flag, Some(value)) => put_text(value, out),
+        }
+        Ok(())
+    }
+}
+
 impl BcfEncoder {
     /// Reads the header of the lines. BCF numbers names by their lines in the header: those of `contigs` and `used` that
     /// have none get one.
@@ -77,21 +135,19 @@ impl BcfEncoder {
         contigs: impl Iterator<Item = &'a str>,
         used: &'a UsedNames,
     ) -> io::Result<Self> {
-        let mut encoder = Self {
+        let mut own = Names {
             header: Vec::new(),
             contigs: HashMap::default(),
             strings: HashMap::from_iter([(b"PASS".to_vec(), 0)]),
-            kinds: HashMap::default(),
+            kinds: Default::default(),
             samples: 0,
             has_first_phase: has_first_phase(text),
-            shared: Vec::new(),
-            calls: Vec::new(),
         };
         let mut defined = HashSet::new();
         let (mut reader, file) = (HeaderReader::default(), "the header".into());
         for line in text.split(|&byte| byte == b'\n').filter(|line| !line.is_empty()) {
             let (line, _) = without_number(line);
-            defined.extend(encoder.define(&line));
+            defined.extend(own.define(&line));
             reader.read(Some(&line), &file, &mut Slips::new(false)).map_err(io::Error::other)?;
         }
         let mut out = reader.header.text;
@@ -109,38 +165,24 @@ impl BcfEncoder {
         for (kind, name, rest) in contigs.chain(filters).chain(fields) {
             if !defined.contains(&(kind.to_owned(), name.to_owned())) && name != "PASS" {
                 let line = format!("##{kind}=<ID={name}{rest}>\n");
-                encoder.define(line.trim_end().as_bytes());
+                own.define(line.trim_end().as_bytes());
                 out.extend_from_slice(line.as_bytes());
             }
         }
         out.extend(columns);
         out.push(0);
-        encoder.samples = reader.header.samples.len();
-        let fields = reader.header.fields.into_iter();
-        encoder.kinds =
-            fields.map(|field| ((field.section, field.id.into_bytes()), field.shape.kind)).collect();
-        encoder.header = out;
-        Ok(encoder)
-    }
-
-    /// Gives the name that a line of the header defines the next number; returns the kind of the line, and the name.
-    fn define(&mut self, line: &[u8]) -> Option<(String, String)> {
-        let text = String::from_utf8_lossy(line);
-        let (kind, definition) = text.strip_prefix("##")?.split_once("=<")?;
-        let known = match kind {
-            "contig" => &mut self.contigs,
-            "FILTER" | "INFO" | "FORMAT" => &mut self.strings,
-            _ => return None,
-        };
-        let id = defined_name(definition)?;
-        let next = known.len();
-        known.entry(id.as_bytes().to_vec()).or_insert(next);
-        Some((kind.to_owned(), id.to_owned()))
+        own.samples = reader.header.samples.len();
+        own.kinds = [Section::Info, Section::Format].map(|section| {
+            let fields = reader.header.fields.iter().filter(|field| field.section == section);
+            fields.map(|field| (field.id.clone().into_bytes(), field.shape.kind)).collect()
+        });
+        own.header = out;
+        Ok(Self { names: Arc::new(own), shared: Vec::new(), calls: Vec::new() })
     }
 
     /// Returns the names of the contigs in the order of their numbers.
     pub fn contigs(&self) -> Vec<String> {
-        let mut contigs: Vec<_> = self.contigs.iter().map(|(name, number)| (*number, name)).collect();
+        let mut contigs: Vec<_> = self.names.contigs.iter().map(|(name, number)| (*number, name)).collect();
         contigs.sort_unstable();
         contigs.into_iter().map(|(_, name)| String::from_utf8_lossy(name).into_owned()).collect()
     }
@@ -151,8 +193,8 @@ impl BcfEncoder {
     ///
     /// If the header is longer than BCF allows.
     pub fn header(&self) -> io::Result<Vec<u8>> {
-        let length = u32::try_from(self.header.len()).map_err(io::Error::other)?;
-        Ok([b"BCF\x02\x02".as_slice(), &length.to_le_bytes(), &self.header].concat())
+        let length = u32::try_from(self.names.header.len()).map_err(io::Error::other)?;
+        Ok([b"BCF\x02\x02".as_slice(), &length.to_le_bytes(), &self.names.header].concat())
     }
 
     /// Appends a line, which covers `length` bases, as a record.
@@ -161,17 +203,49 @@ impl BcfEncoder {
     ///
     /// If the header does not define a name of the line, or a value is not of the type that it says.
     pub fn put(&mut self, line: &[u8], length: i64, out: &mut Vec<u8>) -> io::Result<()> {
-        self.encode(line, length, out).map_err(|error| {
+        let mut columns = line.splitn(FIXED + 1, |&byte| byte == b'\t').skip(FIXED - 1);
+        let fields = columns.next().map_or(0, |format| format.split(|&byte| byte == b':').count());
+        let (samples, calls) = (self.names.samples, by_field(columns.next(), fields, self.names.samples));
+        self.put_with(line, length, out, |index, field| {
+            field.put_texts(calls.get(index * samples..(index + 1) * samples).unwrap_or_default())
+        })
+    }
+
+    /// As [`BcfEncoder::put`], for a line that may end with FORMAT: `put` writes each field of that, given its index.
+    ///
+    /// # Errors
+    ///
+    /// As [`BcfEncoder::put`].
+    pub fn put_with(
+        &mut self,
+        line: &[u8],
+        length: i64,
+        out: &mut Vec<u8>,
+        mut put: impl FnMut(usize, BcfField<'_>) -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.encode(line, length, out, &mut put).map_err(|error| {
             let site: Vec<_> =
                 line.split(|&byte| byte == b'\t').take(2).map(String::from_utf8_lossy).collect();
             io::Error::new(error.kind(), format!("{}: {error}", site.join(":")))
         })
     }
 
-    fn encode(&mut self, line: &[u8], length: i64, out: &mut Vec<u8>) -> io::Result<()> {
-        let columns: Vec<&[u8]> = line.splitn(FIXED + 1, |&byte| byte == b'\t').collect();
+    /// Whether a field of FORMAT is written as integers.
+    pub fn takes_integers(&self, id: &str) -> bool {
+        id != "GT" && self.names.kind(Section::Format, id.as_bytes()) == ValueKind::Integer
+    }
+
+    fn encode(
+        &mut self,
+        line: &[u8],
+        length: i64,
+        out: &mut Vec<u8>,
+        put: &mut dyn FnMut(usize, BcfField<'_>) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let (names, columns) =
+            (&*self.names, Vec::from_iter(genomdb_kernels::split(line, b'\t').take(FIXED)));
         let column = |place: usize| columns.get(place).copied().unwrap_or(b".");
-        let contig = self.contigs.get(column(0)).copied();
+        let contig = names.contigs.get(column(0)).copied();
         let contig = contig.ok_or_else(|| wrong("CHROM", column(0), "has no line in the header"))?;
         let position = integer("POS", column(1))?;
         let alternatives = column(4);
@@ -186,7 +260,7 @@ impl BcfEncoder {
         };
         let format: Vec<&[u8]> = match column(FIXED - 1) {
             b"." => Vec::new(),
-            format if self.samples > 0 => format.split(|&byte| byte == b':').collect(),
+            format if names.samples > 0 => format.split(|&byte| byte == b':').collect(),
             _ => Vec::new(),
         };
         let shared = &mut self.shared;
@@ -196,63 +270,21 @@ impl BcfEncoder {
         shared.extend(i32::try_from(length).unwrap_or(i32::MAX).to_le_bytes());
         shared.extend(float("QUAL", column(5))?.to_le_bytes());
         shared.extend((info.len() as u32 | (alleles.len() as u32) << 16).to_le_bytes());
-        shared.extend((self.samples as u32 | (format.len() as u32) << 24).to_le_bytes());
+        shared.extend((names.samples as u32 | (format.len() as u32) << 24).to_le_bytes());
         put_text(if column(2) == b"." { b"" } else { column(2) }, shared);
         alleles.iter().for_each(|allele| put_text(allele, shared));
         let filters: Vec<&[u8]> = match column(6) {
             b"." => Vec::new(),
             filters => filters.split(|&byte| byte == b';').collect(),
         };
-        let number = |what: &str, name: &[u8]| {
-            let number = self.strings.get(name).copied();
-            number.ok_or_else(|| wrong(what, name, "has no line in the header, which BCF needs"))
-        };
-        let filters = filters.into_iter().map(|name| Ok(number("FILTER", name)? as i32));
+        let filters = filters.into_iter().map(|name| names.number("FILTER", name));
         put_numbers(&filters.collect::<io::Result<Vec<_>>>()?, shared);
-        for field in info {
-            let (id, value) = split(field, b'=');
-            put_numbers(&[number("INFO", id)? as i32], shared);
-            let kind = self.kinds.get(&(Section::Info, id.to_vec())).copied().unwrap_or(ValueKind::Text);
-            match (kind, value) {
-                (_, None) => shared.push(0),
-                (ValueKind::Integer, Some(value)) => {
-                    put_integers(&[Some(value)], |text, out| integers(Field("INFO", id), text, out), shared)?;
-                }
-                (ValueKind::Float, Some(value)) => {
-                    let values = floats(Field("INFO", id), value)?;
-                    put_type(5, values.len(), shared);
-                    shared.extend(values.into_iter().flat_map(u32::to_le_bytes));
-                }
-                // htslib keeps the value of a flag that has one.
-                (ValueKind::Text | ValueKind::Flag, Some(value)) => put_text(value, shared),
-            }
-        }
+        info.into_iter().try_for_each(|field| names.put_info(field, shared))?;
         self.calls.clear();
-        let calls = by_field(columns.get(FIXED).copied(), format.len(), self.samples);
-        for (id, values) in format.iter().zip(calls.chunks(self.samples.max(1))) {
-            put_numbers(&[number("FORMAT", id)? as i32], &mut self.calls);
-
-            let kind = self.kinds.get(&(Section::Format, id.to_vec())).copied().unwrap_or(ValueKind::Text);
-            match kind {
-                _ if *id == b"GT" => {
-                    let read = |call: &[u8], out: &mut _| genotype(call, self.has_first_phase, out);
-                    put_integers(values, read, &mut self.calls)?;
-                }
-                ValueKind::Integer | ValueKind::Flag => {
-                    let read = |call: &[u8], out: &mut _| integers(Field("FORMAT", id), call, out);
-                    put_integers(values, read, &mut self.calls)?;
-                }
-                ValueKind::Float => put_calls_of_floats(Field("FORMAT", id), values, &mut self.calls)?,
-                ValueKind::Text => {
-                    let width = values.iter().flatten().map(|value| value.len()).max().unwrap_or(1).max(1);
-                    put_type(7, width, &mut self.calls);
-                    for value in values {
-                        let value = value.unwrap_or(b".");
-                        self.calls.extend_from_slice(value);
-                        self.calls.resize(self.calls.len() + width - value.len(), 0);
-                    }
-                }
-            }
+        for (index, id) in format.into_iter().enumerate() {
+            put_numbers(&[names.number("FORMAT", id)?], &mut self.calls);
+            let (kind, has_first_phase) = (names.kind(Section::Format, id), names.has_first_phase);
+            put(index, BcfField { id, kind, has_first_phase, out: &mut self.calls })?;
         }
         out.extend((self.shared.len() as u32).to_le_bytes());
         out.extend((self.calls.len() as u32).to_le_bytes());
@@ -333,33 +365,6 @@ fn floats(what: Field<'_>, text: &[u8]) -> io::Result<Vec<u32>> {
     text.split(|&byte| byte == b',').map(|text| float(what, text)).collect()
 }
 
-/// Reads the alleles of a genotype: each becomes twice its number plus one, and odd if it is phased.
-fn genotype(text: &[u8], has_first_phase: bool, alleles: &mut Vec<i32>) -> io::Result<()> {
-    if let [first @ b'0'..=b'9', separator @ (b'|' | b'/'), second @ b'0'..=b'9'] = *text {
-        let allele = |digit: u8, has_phase: bool| {
-            i32::from((digit - b'0' + 1) << 1 | u8::from(has_phase && separator == b'|'))
-        };
-        alleles.extend_from_slice(&[allele(first, has_first_phase), allele(second, true)]);
-        return Ok(());
-    }
-    let text = if text.is_empty() { b"." } else { text };
-    // VCF 4.4 § 1.6.2: without an indicator, the first allele is phased unless another one is not.
-    let (mut is_phased, text) = match text {
-        [indicator @ (b'|' | b'/'), rest @ ..] if !rest.is_empty() => (*indicator == b'|', rest),
-        _ => (has_first_phase && text != b"." && !text.contains(&b'/'), text),
-    };
-    for allele in text.split_inclusive(|byte| matches!(byte, b'|' | b'/')) {
-        let (allele, separator) = match allele {
-            [allele @ .., separator @ (b'|' | b'/')] => (allele, Some(*separator)),
-            allele => (allele, None),
-        };
-        let number = if allele == b"." || allele.is_empty() { 0 } else { integer("GT", allele)? + 1 };
-        alleles.push(number << 1 | i32::from(is_phased));
-        is_phased = separator == Some(b'|');
-    }
-    Ok(())
-}
-
 /// Appends a type and the count of values.
 fn put_type(kind: u8, count: usize, out: &mut Vec<u8>) {
     match u8::try_from(count).ok().filter(|count| *count < 15) {
@@ -429,18 +434,6 @@ fn put_integers(
         count = count.max(own);
     }
     put_vectors(&numbers, count, out);
-    Ok(())
-}
-
-fn put_calls_of_floats(field: Field<'_>, calls: &[Option<&[u8]>], out: &mut Vec<u8>) -> io::Result<()> {
-    let read = |call: &Option<&[u8]>| call.map_or_else(|| Ok(vec![NO_FLOAT]), |call| floats(field, call));
-    let calls = calls.iter().map(read).collect::<io::Result<Vec<_>>>()?;
-    let count = calls.iter().map(Vec::len).max().unwrap_or_default();
-    put_type(5, count, out);
-    for call in calls {
-        let filled = call.into_iter().chain(std::iter::repeat(END_OF_FLOATS)).take(count);
-        filled.for_each(|number| out.extend(number.to_le_bytes()));
-    }
     Ok(())
 }
 

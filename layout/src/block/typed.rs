@@ -148,7 +148,39 @@ impl Stored {
     }
 }
 
+/// A list of 32-bit integers for each row of a page.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct IntegerLists {
+    /// The numbers of all lists; [`i32::MIN`] is a missing one, and the next seven do not occur.
+    pub numbers: Vec<i32>,
+    /// The end of each list, after a leading 0.
+    pub bounds: Vec<usize>,
+}
+
 impl BlockReader {
+    /// Returns all values of a column that has so many `rows`, if they are lists of such integers.
+    ///
+    /// # Errors
+    ///
+    /// If a piece is missing or damaged.
+    pub fn integer_lists(&self, column: Column, rows: usize) -> Result<Option<IntegerLists>, LayoutError> {
+        let lists = match self.stored(column, &RowRanges::all(rows))? {
+            Some(Stored::Decimals(lists)) => lists,
+            Some(Stored::Texts(_)) => return Ok(None),
+            None => return Ok(Some(IntegerLists { numbers: Vec::new(), bounds: vec![0; rows + 1] })),
+        };
+        let mut all_fit = true;
+        let numbers = Vec::from_iter(lists.numbers.iter().map(|number| {
+            let whole =
+                number.whole().and_then(|whole| i32::try_from(whole).ok()).filter(|own| *own >= i32::MIN + 8);
+            all_fit &= whole.is_some() | number.is_missing();
+            whole.unwrap_or(i32::MIN)
+        }));
+        let bounds = lists.bounds.unwrap_or_else(|| (0..rows + 1).collect());
+        Ok(all_fit.then_some(IntegerLists { numbers, bounds }))
+    }
+
     /// Returns the texts of a column as they stood in the file, NULL where one is empty.
     ///
     /// # Errors

@@ -178,7 +178,7 @@ fn short_integer(bytes: &[u8], length_max: usize) -> Option<(i64, usize)> {
 pub(crate) struct DecimalRows {
     pub(crate) numbers: Vec<Decimal>,
     /// The end of the list of each row, after a leading 0; `None` where each row has one number.
-    pub(super) bounds: Option<Vec<usize>>,
+    pub(crate) bounds: Option<Vec<usize>>,
 }
 
 impl DecimalRows {

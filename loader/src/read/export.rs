@@ -1,5 +1,6 @@
 //! Writes a source as the text that its file was: SAM, VCF, BED and the like, GFF3, GTF, FASTA, FASTQ.
 
+mod bcf;
 mod lines;
 mod sequences;
 mod variants;

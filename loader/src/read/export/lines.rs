@@ -17,7 +17,7 @@ use genomdb_layout::{
 };
 
 use super::{Export, ExportError, SourceForm, named_header};
-use super::{Recipient, variants::put_variants};
+use super::{Recipient, bcf, variants::put_variants};
 use crate::{
     CancelToken, Config, LoadError,
     read::{Decode, InFileOrder, stored::Stored},
@@ -57,17 +57,25 @@ pub(super) fn write(
     let records = trailer.is_empty().then_some(summary.records);
     let mut writer = LineWriter::with_line_ends(output, file, line_ends, records)?
         .keeping_packed_lines(recipient == Recipient::Plink);
-    let (names, known) = (contigs.clone(), summary.clone());
+    let (names, known, encoder) = (contigs.clone(), summary.clone(), writer.bcf_encoder());
+    let is_encoded = encoder.is_some();
     let decode: Decode<LineHead> = Arc::new(move |block, rows, lines, ordinals| {
         ordinals.extend_from_slice(block.ordinal(rows)?.values());
-        put((&known, true), &names, (block, rows), lines)
+        match encoder.clone() {
+            Some(encoder) => bcf::put_records((block, rows), (&names, known.samples.len()), encoder, lines),
+            None => put((&known, true), &names, (block, rows), lines),
+        }
     });
     let mut lines = InFileOrder::open(stored, summary, config.clone(), decode)?;
     while let Some(batch) = lines.next_batch()? {
         cancel.check()?;
         for line in batch.iter() {
             let contig = line.contig.and_then(|id| Some((id, &*contigs.get(id)?.name)));
-            writer.write(line.text, contig.map(|(id, name)| (id, name, line.start, line.end)))?;
+            let place = contig.map(|(id, name)| (id, name, line.start, line.end));
+            match is_encoded {
+                true => writer.write_encoded(bcf::record(line.text)?, place)?,
+                false => writer.write(line.text, place)?,
+            }
         }
     }
     Ok(writer.finish(trailer)?)

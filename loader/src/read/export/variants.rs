@@ -2,18 +2,125 @@
 
 use std::collections::hash_map::Entry;
 
-use arrow_array::{Array, StringArray};
+use arrow_array::{Array, Int64Array, LargeBinaryArray, StringArray};
 use foldhash::HashMap;
 use genomdb_formats::{packed_line, put_site};
 use genomdb_genome::{
     Contigs, Line, Lines,
-    variant::{Calls, Section},
+    variant::{Calls, Section, TEXTS},
 };
 use genomdb_kernels::{append, append_range};
 use genomdb_layout::block::{BlockReader, Column, NamedColumn, RowRanges, SampleParts};
 
 use super::lines::text_of;
 use crate::LoadError;
+
+/// Some variants of a block, without the calls that are not GT.
+pub(super) struct Sites<'a> {
+    block: &'a BlockReader,
+    rows: &'a RowRanges,
+    name: &'a str,
+    fixed: [StringArray; TEXTS],
+    bounds: [Int64Array; 2],
+    /// The packed genotypes of all variants of the block, if a FORMAT begins with GT.
+    genotypes: Option<&'a LargeBinaryArray>,
+}
+
+/// One of the [`Sites`].
+pub(super) struct Site<'a> {
+    /// Its index among the chosen rows, and that in the block.
+    pub(super) row: usize,
+    pub(super) index: usize,
+    /// Its place, without a text.
+    pub(super) line: Line<'static>,
+    pub(super) format: &'a [u8],
+    /// Whether its line is stored as a whole.
+    pub(super) is_whole: bool,
+    pub(super) genotypes: &'a [u8],
+    /// Appends its line up to FORMAT, or else the whole one.
+    pub(super) put: &'a dyn Fn(&mut Vec<u8>),
+}
+
+impl<'a> Sites<'a> {
+    pub(super) fn read(
+        (block, rows): (&'a BlockReader, &'a RowRanges),
+        contigs: &'a Contigs,
+        samples: usize,
+    ) -> Result<Self, LoadError> {
+        let texts = |position| block.text(position, rows);
+        let fixed = [texts(0)?, texts(1)?, texts(2)?, texts(3)?, texts(4)?, texts(5)?, texts(6)?, texts(7)?];
+        let name = block.entry().contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
+        let [.., formats, _] = &fixed;
+        let has_genotypes = formats.iter().flatten().any(|format| format.split(':').next() == Some("GT"));
+        let genotypes = has_genotypes.then(|| block.calls(samples)).transpose()?;
+        Ok(Self { block, rows, name, fixed, bounds: [block.start(rows)?, block.end(rows)?], genotypes })
+    }
+
+    /// Returns FORMAT of each variant.
+    pub(super) const fn formats(&self) -> &StringArray {
+        let [.., formats, _] = &self.fixed;
+        formats
+    }
+
+    /// Reads INFO, and hands over each variant. Before, it makes room in `lines` for them, and for `call_bytes` more.
+    pub(super) fn each(
+        &self,
+        (lines, call_bytes): (&mut Lines, usize),
+        mut take: impl FnMut(Site<'_>, &mut Lines),
+    ) -> Result<(), LoadError> {
+        let ([.., keys, _, _], [starts, ends]) = (&self.fixed, &self.bounds);
+        let info = Fields::read(keys, Section::Info, |id| self.texts(Section::Info, id, 1))?;
+        let texts = self.fixed.iter().chain(&info.pages).map(|page| page.value_data().len() + page.len());
+        lines.reserve(texts.sum::<usize>() + 64 * self.rows.len() + call_bytes);
+        let pages = Vec::from_iter(info.pages.iter().map(Page::of));
+        for (row, index) in self.rows.iter().enumerate() {
+            // A position before the first base is NULL.
+            let (start, end) =
+                if starts.is_valid(row) { (starts.value(row), ends.value(row)) } else { (-1, 0) };
+            let texts @ [.., keys, format, whole] = self.fixed.each_ref().map(|texts| text_of(texts, row));
+            let put = |out: &mut Vec<u8>| {
+                put_site(
+                    self.name.as_bytes(),
+                    start,
+                    &texts,
+                    |out| put_info(info.of(keys), &pages, row, out),
+                    out,
+                );
+            };
+            let (line, is_whole) =
+                (Line { contig: self.block.entry().contig, start, end, text: b"" }, !whole.is_empty());
+            let genotypes = self.genotypes.map_or(&[][..], |all| all.value(index));
+            take(Site { row, index, line, format, is_whole, genotypes, put: &put }, lines);
+        }
+        Ok(())
+    }
+
+    /// Returns the texts of a field in each part of so many `samples`.
+    pub(super) fn texts(
+        &self,
+        section: Section,
+        id: &str,
+        samples: usize,
+    ) -> Result<Vec<StringArray>, LoadError> {
+        let texts = pages_of(self.block, (section, id), samples).map(|(column, width)| {
+            let ranges = self.rows.ranges().iter().map(|rows| rows.start * width..rows.end * width);
+            Ok(self.block.texts(column, &RowRanges::from_ranges(self.rows.total() * width, ranges))?)
+        });
+        texts.collect()
+    }
+}
+
+/// Returns the column of a field in each part of so many `samples`, with the number of its samples.
+pub(super) fn pages_of(
+    block: &BlockReader,
+    (section, id): (Section, &str),
+    samples: usize,
+) -> impl Iterator<Item = (Column, usize)> {
+    let (parts, first) = (block.parts(samples), NamedColumn::of(section, id));
+    (0..parts.count()).map(move |part| {
+        (Column::Named(NamedColumn { part: part as u16, ..first }), parts.samples(part).len())
+    })
+}
 
 /// Appends variants of a source with so many `samples`; if `is_packed`, those with only GT may be packed lines.
 pub(super) fn put_variants(
@@ -22,79 +129,53 @@ pub(super) fn put_variants(
     (samples, is_packed): (usize, bool),
     lines: &mut Lines,
 ) -> Result<(), LoadError> {
-    let texts = |position| block.text(position, rows);
-    let fixed = [texts(0)?, texts(1)?, texts(2)?, texts(3)?, texts(4)?, texts(5)?, texts(6)?, texts(7)?];
-    let (starts, ends, contig) = (block.start(rows)?, block.end(rows)?, block.entry().contig);
-    let name = contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
-    let ([.., keys, formats, _], parts) = (&fixed, block.parts(samples));
-    let info = Fields::read((block, rows), keys, Section::Info, 1)?;
-    let calls = Fields::read((block, rows), formats, Section::Format, samples)?;
-    let genotypes = formats
-        .iter()
-        .flatten()
-        .any(|format| format.split(':').next() == Some("GT"))
-        .then(|| block.calls(samples))
-        .transpose()?;
+    let (sites, parts) = (Sites::read((block, rows), contigs, samples)?, block.parts(samples));
+    let calls =
+        Fields::read(sites.formats(), Section::Format, |id| sites.texts(Section::Format, id, samples))?;
     let is_packed = is_packed && samples >= packed_line::SAMPLES_MIN;
-    let of_genotypes = genotypes
+    let of_genotypes = sites
+        .genotypes
         .filter(|_| is_packed && calls.pages.is_empty())
         .map_or(4 * samples, |all| 2 * all.value_data().len() / all.len().max(1));
-    let pages = fixed.iter().chain(&info.pages).chain(&calls.pages);
-    lines.reserve(
-        pages.map(|page| page.value_data().len() + page.len()).sum::<usize>()
-            + rows.len() * (of_genotypes + 64),
-    );
-    let [info_pages, call_pages] = [&info, &calls].map(|fields| {
-        Vec::from_iter(fields.pages.iter().map(|page| Page(page.value_offsets(), page.value_data())))
-    });
-    for (row, index) in rows.iter().enumerate() {
-        // A position before the first base is NULL.
-        let (start, end) = if starts.is_valid(row) { (starts.value(row), ends.value(row)) } else { (-1, 0) };
-        let texts @ [.., keys, format, whole] = fixed.each_ref().map(|texts| text_of(texts, row));
-        let packed = genotypes.map_or(&[][..], |all| all.value(index));
-        lines.push(&Line { contig, start, end, text: b"" });
+    let texts: usize = calls.pages.iter().map(|page| page.value_data().len() + page.len()).sum();
+    let pages = Vec::from_iter(calls.pages.iter().map(Page::of));
+    sites.each((lines, texts + rows.len() * of_genotypes), |site, lines| {
+        lines.push(&site.line);
         lines.extend_last(|out| {
-            put_site(
-                name.as_bytes(),
-                start,
-                &texts,
-                |out| put_info(info.of(keys), &info_pages, row, out),
-                out,
-            );
-            match (format, whole) {
-                (b"GT", b"") if is_packed => packed_line::put(packed, out),
-                (b"GT", b"") => Calls::of(packed).put_columns(out),
-                ([_, ..], b"") => {
-                    put_calls((calls.of(format), &call_pages), (Calls::of(packed), parts), row, out)
+            (site.put)(out);
+            match site.format {
+                _ if site.is_whole => {}
+                b"" => {}
+                b"GT" if is_packed => packed_line::put(site.genotypes, out),
+                b"GT" => Calls::of(site.genotypes).put_columns(out),
+                format => {
+                    put_calls((calls.of(format), &pages), (Calls::of(site.genotypes), parts), site.row, out)
                 }
-                _ => {}
             }
         });
-    }
-    Ok(())
+    })
 }
 
 /// A key as the line has it, and the index of the first page of its values. A leading GT has none: it is read packed.
-type Key<'a> = (&'a [u8], Option<usize>);
+pub(super) type Key<'a> = (&'a [u8], Option<usize>);
 
 /// The fields of INFO or of FORMAT that the variants of a block have.
-struct Fields<'a> {
-    /// For each field, the values of each part of the samples.
-    pages: Vec<StringArray>,
+pub(super) struct Fields<'a, P> {
+    /// The pages of one field after the other.
+    pub(super) pages: Vec<P>,
     lists: HashMap<&'a [u8], Vec<Key<'a>>>,
 }
 
-impl<'a> Fields<'a> {
-    /// Reads the fields that the `lists` of the rows name.
-    fn read(
-        (block, rows): (&BlockReader, &RowRanges),
+impl<'a, P> Fields<'a, P> {
+    /// Takes the `pages` of each field that the `lists` of the rows name.
+    pub(super) fn read(
         lists: &'a StringArray,
         section: Section,
-        samples: usize,
+        pages: impl Fn(&str) -> Result<Vec<P>, LoadError>,
     ) -> Result<Self, LoadError> {
         let (mut fields, mut firsts) =
             (Self { pages: Vec::new(), lists: HashMap::default() }, HashMap::default());
-        let (parts, is_info) = (block.parts(samples), section == Section::Info);
+        let is_info = section == Section::Info;
         for list in lists.iter().flatten() {
             let Entry::Vacant(entry) = fields.lists.entry(list.as_bytes()) else { continue };
             let keys = entry.insert(Vec::new());
@@ -108,18 +189,7 @@ impl<'a> Fields<'a> {
                     && let Entry::Vacant(first) = firsts.entry(id)
                 {
                     first.insert(fields.pages.len());
-                    let column = NamedColumn::of(section, id);
-                    for part in 0..parts.count() {
-                        let width = parts.samples(part).len();
-                        let values = RowRanges::from_ranges(
-                            rows.total() * width,
-                            rows.ranges().iter().map(|rows| rows.start * width..rows.end * width),
-                        );
-                        fields.pages.push(
-                            block
-                                .texts(Column::Named(NamedColumn { part: part as u16, ..column }), &values)?,
-                        );
-                    }
+                    fields.pages.extend(pages(id)?);
                 }
                 keys.push((key.as_bytes(), id.and_then(|id| firsts.get(id)).copied()));
             }
@@ -127,7 +197,7 @@ impl<'a> Fields<'a> {
         Ok(fields)
     }
 
-    fn of(&self, list: &[u8]) -> &[Key<'a>] {
+    pub(super) fn of(&self, list: &[u8]) -> &[Key<'a>] {
         self.lists.get(list).map_or(&[], Vec::as_slice)
     }
 }
@@ -135,7 +205,11 @@ impl<'a> Fields<'a> {
 /// The offsets and the bytes of some strings.
 struct Page<'a>(&'a [i32], &'a [u8]);
 
-impl Page<'_> {
+impl<'a> Page<'a> {
+    fn of(texts: &'a StringArray) -> Self {
+        Self(texts.value_offsets(), texts.value_data())
+    }
+
     #[inline(always)]
     fn put(&self, index: usize, out: &mut Vec<u8>) {
         if let Some(&[start, end]) = self.0.get(index..index + 2) {
