@@ -8,7 +8,7 @@ use genomdb_genome::{
     feature,
     schema::variant::field_id,
     schema::{
-        CONTIG_NUMBER, LINE, RECORD,
+        CONTIG_NUMBER, LINE, LONG_FIELDS, RECORD,
         alignment::{TagField, tag_fields},
     },
     variant::{self, Section},
@@ -25,6 +25,8 @@ pub(crate) enum View {
     Records,
     /// A row for each record, with the columns from which files are written again.
     Raw,
+    /// The same for the plan of an export, where alignments also have the last column [`LONG_FIELDS`].
+    Written,
     /// A row for each call of a variant.
     Calls,
     /// The rows of a plain table, with the last column [`ROW_POSITION`].
@@ -54,6 +56,8 @@ pub(crate) enum Origin {
     RowPosition,
     /// The line of the record in its file, which is made of these fields.
     Line(BTreeSet<Field>),
+    /// The long fields of an alignment, which are made of these fields.
+    LongFields(&'static [Field]),
     /// A stored field.
     Stored(Field),
     /// A stored position, counted from 1.
@@ -98,19 +102,24 @@ const READ_GROUP: Field = Field::Tag(TagKey(*b"RG"));
 impl Columns {
     /// Returns the columns of a table.
     pub(crate) fn of(table: &TableEntry, view: View) -> Self {
+        let is_raw = matches!(view, View::Raw | View::Written);
+        let with_last = |name: &str, data_type| {
+            let mut schema = SchemaBuilder::from(&*table.columns(is_raw));
+            schema.push(arrow::datatypes::Field::new(name, data_type, false));
+            schema.finish().into()
+        };
         let schema = match (view, table.call_columns()) {
             (View::Calls, Some(schema)) => schema,
-            (View::Numbered, _) => {
-                let mut schema = SchemaBuilder::from(&*table.columns(false));
-                schema.push(arrow::datatypes::Field::new(ROW_POSITION, DataType::UInt64, false));
-                schema.finish().into()
+            (View::Numbered, _) => with_last(ROW_POSITION, DataType::UInt64),
+            (View::Written, _) if table.kind == TableKind::Alignments => {
+                with_last(LONG_FIELDS, DataType::Binary)
             }
-            _ => table.columns(view == View::Raw),
+            _ => table.columns(is_raw),
         };
         let origins: Vec<Origin> = match table.kind {
             TableKind::Alignments => {
                 let tags = tag_fields(&table.tags).into_iter().map(StructField::Tag);
-                let raw = (view == View::Raw).then_some(StructField::RawTags);
+                let raw = is_raw.then_some(StructField::RawTags);
                 let tags = Origin::Struct(tags.chain(raw).collect());
                 schema.fields().iter().map(|field| of_alignments(field.name(), &tags)).collect()
             }
@@ -148,17 +157,18 @@ impl Columns {
         Self { schema, origins }
     }
 
-    /// Returns the columns of files that are read directly, whose blocks have whole lines as their last text.
+    /// Returns the columns of files that are read directly. Their blocks have whole lines as their last text, and long
+    /// fields as one value.
     pub(crate) fn of_files(table: &TableEntry, view: View) -> Self {
         let mut columns = Self::of(table, view);
         for origin in &mut columns.origins {
-            if let Origin::Line(fields) = origin {
-                *fields = fields
-                    .iter()
-                    .rfind(|field| matches!(field, Field::Value(_)))
-                    .into_iter()
-                    .copied()
-                    .collect();
+            match origin {
+                Origin::Line(fields) => {
+                    let last = fields.iter().rfind(|field| matches!(field, Field::Value(_))).copied();
+                    *fields = last.into_iter().collect();
+                }
+                Origin::LongFields(fields) => *fields = &[Field::LONG],
+                _ => {}
             }
         }
         columns
@@ -218,6 +228,9 @@ fn of_alignments(name: &str, tags: &Origin) -> Origin {
         "qual" => Origin::Stored(Field::Qual),
         "read_group" => Origin::Stored(READ_GROUP),
         "sample" => Origin::Sample,
+        LONG_FIELDS => {
+            Origin::LongFields(&[Field::Qname, Field::Cigar, Field::Seq, Field::Qual, Field::Tags])
+        }
         _ => of_place(name).unwrap_or_else(|| tags.clone()),
     }
 }
@@ -262,7 +275,7 @@ impl Origin {
     pub(crate) const fn field(&self) -> Option<Field> {
         match self {
             Self::Contig | Self::ContigNumber | Self::Source | Self::SampleOfCall | Self::RowPosition => None,
-            Self::Line(_) | Self::Struct(_) | Self::Genotypes(_) => None,
+            Self::Line(_) | Self::LongFields(_) | Self::Struct(_) | Self::Genotypes(_) => None,
             Self::Stored(field) | Self::OneBased(field) => Some(*field),
             Self::Sample => Some(READ_GROUP),
             Self::Typed(place)
@@ -277,7 +290,7 @@ impl Origin {
     /// Whether a filter on the column costs so little that it comes before others.
     pub(crate) const fn is_cheap(&self) -> bool {
         matches!(self.field(), None | Some(Field::Start | Field::End | Field::Flag | Field::Mapq))
-            && !matches!(self, Self::Line(_) | Self::Struct(_) | Self::Genotypes(_))
+            && !matches!(self, Self::Line(_) | Self::LongFields(_) | Self::Struct(_) | Self::Genotypes(_))
     }
 }
 

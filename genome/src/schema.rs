@@ -51,11 +51,17 @@ pub const RECORD: &str = "record";
 pub const CONTIG_NUMBER: &str = "contig_number";
 /// The column with the line of a record in its file.
 pub const LINE: &str = "line";
+/// The column with the [long fields](crate::alignment::Record::put_long_fields) of an alignment, which only exports see.
+pub const LONG_FIELDS: &str = "long_fields";
+/// The columns whose values [`LONG_FIELDS`] has.
+pub const LONG_COLUMNS: [&str; 5] = ["qname", "cigar", "seq", "qual", "tags"];
 
 /// The column with which a row on its way to a file names the source that it was loaded from.
 pub const ROW_SOURCE: &str = "__source";
 /// The column with which such a row keeps its line in that source, for the spelling of its values.
 pub const ROW_LINE: &str = "__line";
+/// The column with which such a row has its [`LONG_FIELDS`] in place of the [`LONG_COLUMNS`], if none of these has changed.
+pub const ROW_LONG_FIELDS: &str = "__long_fields";
 /// The column with which a row without INFO keeps the length of a variant that reaches beyond its REF.
 pub const ROW_LENGTH: &str = "__length";
 

@@ -28,7 +28,7 @@ use datafusion::{
 use genomdb_genome::schema::alignment::RAW_TAGS;
 use genomdb_genome::{
     Contigs,
-    schema::{ROW_LENGTH, ROW_LINE, ROW_SOURCE},
+    schema::{LONG_COLUMNS, ROW_LENGTH, ROW_LINE, ROW_LONG_FIELDS, ROW_SOURCE},
 };
 
 use crate::{Bound, ColumnMetadata, TableMetadata, TableName, functions::MASK_CALLS, genotypes::PackCalls};
@@ -259,6 +259,11 @@ impl RecordPlan {
             rows = rows.sort(keys)?;
         }
         let own = columns.iter().map(|index| Column::from(self.query.schema().qualified_field(*index)));
+        // The writer checks a changed `end` against the text of the CIGAR.
+        let is_whole = LONG_COLUMNS.iter().all(|name| self.unchanged.contains(*name)) && !self.changes("end");
+        let long_fields = carried(ROW_LONG_FIELDS).filter(|_| is_whole);
+        let has_long_fields = long_fields.is_some();
+        let own = own.filter(|column| !(has_long_fields && LONG_COLUMNS.contains(&&*column.name)));
         let own = own.map(|column| match Expr::Column(column.clone()) {
             genotypes if self.is_packed && column.name == "genotypes" => {
                 PackCalls::new(true).call(&genotypes, &[]).alias(column.name)
@@ -273,6 +278,7 @@ impl RecordPlan {
         let more = [
             (of_row, ROW_SOURCE),
             (carried(ROW_LINE), ROW_LINE),
+            (long_fields, ROW_LONG_FIELDS),
             (carried(ROW_LENGTH), ROW_LENGTH),
             (partition, PARTITION),
         ];

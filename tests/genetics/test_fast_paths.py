@@ -224,3 +224,43 @@ def test_a_cram_gives_the_fields_that_a_query_names(here, options):
     here.shell(f"samtools view -O cram,{options} -o r.cram all.bam; samtools view -o r.bam r.cram")
     for columns in ["flag, mapq", "chrom, pos, mate_chrom, mate_pos, qname", '"end"', "tlen", "cigar"]:
         assert here.rows(f"SELECT {columns} FROM 'r.cram'") == here.rows(f"SELECT {columns} FROM 'r.bam'")
+
+
+@pytest.mark.parametrize("has_fields", [False, True])
+def test_stored_calls_become_the_bcf_that_bcftools_makes_of_their_text(here, seed, has_fields):
+    cohort(here, seed, has_fields)
+    here.rows("COPY v TO 'whole.bcf'; COPY (FROM v WHERE pos > 0) TO 'rows.bcf'")
+    expected = here.shell("bcftools view -Ou v.vcf | bcftools view -H")
+    assert here.shell("bcftools view -H whole.bcf") == here.shell("bcftools view -H rows.bcf") == expected
+
+
+@pytest.mark.parametrize("value", ["2147483648", "-2147483645", "1.5", "x"])
+def test_a_bcf_refuses_the_first_value_of_the_file_that_it_cannot_hold(here, value):
+    records = [f"1 {pos} A C . GT:DP 0/1:7 0/0:{own}" for pos, own in [(9, 3), (5, value), (1, value)]]
+    here.vcf("v.vcf", "a b", *records, fields="FORMAT/DP,1,Integer")
+    here.rows("COPY v FROM 'v.vcf'")
+    assert f"1:5: FORMAT/DP: `{value}` is not a 32-bit integer" in here.refusal("COPY v TO 'o.bcf'")
+
+
+@pytest.mark.parametrize(
+    "columns", ["*", '*, mapq AS "NM"', "* REPLACE (flag | 1024 AS flag, 'other' AS read_group)"]
+)
+def test_unchanged_long_fields_of_reads_are_written_as_their_columns(here, columns):
+    reads = Path(__file__).parents[2] / "examples/data/NA12878.chr11_chr20.bam"
+    here.shell(f"cp '{reads}' r.bam; samtools view -O cram,no_ref -o r.cram r.bam")
+    here.rows("COPY r FROM 'r.bam'")
+    for table in ["r", "'r.bam'", "'r.cram'", "(FROM r UNION ALL FROM r)"]:
+        query = f"SELECT {columns} FROM {table} WHERE mapq > 20 AND tags.NM > 0"
+        # Any expression makes the writer take the five columns.
+        computed = f"SELECT * REPLACE (qname || '' AS qname) FROM ({query})"
+        assert sorted(here.export(query, "a.sam")) == sorted(here.export(computed, "b.sam")) != []
+
+
+@pytest.mark.parametrize("memory", ["2GiB", "16MiB"])
+def test_a_sort_gives_one_order_in_memory_and_by_way_of_the_disk(here, memory):
+    rows = "SELECT n, 'read:' || nullif(n * 7919 % 5003, 7) AS s, n % 11 - 5 AS k FROM range(150000) t (n)"
+    for keys in ["s, k DESC, n", "k, s DESC NULLS FIRST, n DESC", "n"]:
+        query = f"SELECT sum(n * (i % 1009)) FROM (SELECT n, row_number() OVER (ORDER BY {keys}) AS i FROM ({rows}))"
+        assert here.values(f"SET query.max_memory = '{memory}'; {query}") == [
+            *duckdb.execute(query).fetchone()
+        ]

@@ -101,7 +101,7 @@ impl Dataset {
     /// Returns the same records with the columns from which files are written again; `None` for calls.
     pub(crate) fn with_lines(&self) -> Option<Self> {
         (!self.has_calls()).then(|| {
-            let mut raw = self.seen_as(View::Raw);
+            let mut raw = self.seen_as(View::Written);
             raw.store.lines = raw.store.packed_lines.unwrap_or(raw.store.lines);
             raw
         })

@@ -47,6 +47,7 @@ pub(super) fn column(
             };
             return Ok(Arc::new((dataset.store.lines)(&dataset.entry, summary, reader, rows)?));
         }
+        Some(Origin::LongFields(_)) => return Ok(Arc::new(reader.long_fields(rows)?)),
         Some(Origin::Source) => {
             return constant(i32::try_from(source).ok(), rows.len(), &dataset.source_names);
         }

@@ -113,6 +113,7 @@ impl ReadColumns {
                     fields.extend(wanted.map(|(name, _)| Field::Named(*name, None)));
                 }
                 Some(Origin::Line(of_line)) => fields.extend(of_line),
+                Some(Origin::LongFields(own)) => fields.extend(*own),
                 _ => {}
             }
         }

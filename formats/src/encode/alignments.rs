@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use arrow_array::{Array as _, BinaryArray, Int64Array, RecordBatch, cast::AsArray as _};
 use genomdb_genome::{
     alignment::{
-        Cigar, CigarOperation, Records,
+        Cigar, CigarOperation, Record, Records,
         tag::{self, TagKey, TagType},
     },
-    schema::alignment::RAW_TAGS,
+    schema::{ROW_LONG_FIELDS, alignment::RAW_TAGS},
     variant::ValueKind,
 };
 
@@ -24,6 +24,8 @@ use crate::{
 
 /// The fields that are strings, in the order in which the parser takes them.
 const STRINGS: [&str; 6] = ["qname", "chrom", "cigar", "mate_chrom", "seq", "qual"];
+/// The indexes of `chrom` and `mate_chrom` among them.
+const CONTIGS: [usize; 2] = [1, 3];
 const READ_GROUP: TagKey = TagKey(*b"RG");
 
 /// Encodes rows as the alignments of one file.
@@ -36,7 +38,8 @@ pub struct AlignmentEncoder {
 
 impl AlignmentEncoder {
     /// Creates the encoder; `renames` are those of the file's header, by source.
-    pub fn new(layout: RowLayout, renames: HashMap<String, Renames>) -> Self {
+    pub fn new(layout: RowLayout, mut renames: HashMap<String, Renames>) -> Self {
+        renames.retain(|_, own| own.by_tag().into_iter().any(|(_, renamed)| !renamed.is_empty()));
         Self { header: Header { contigs: layout.contigs.clone(), ..Header::default() }, layout, renames }
     }
 
@@ -47,6 +50,9 @@ impl AlignmentEncoder {
     /// If a row is no valid alignment; the error names the row and the field.
     pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Records, FormatError> {
         let columns = Columns::of(&self.layout, batch).map_err(|fault| of_row(number, None, fault))?;
+        if let Some(long) = batch.column_by_name(ROW_LONG_FIELDS).and_then(|long| long.as_binary_opt()) {
+            return self.encode_loaded(&columns, long, number);
+        }
         let (mut parser, mut records, mut tags) = (Parser::default(), Records::default(), Vec::new());
         let long = ["qname", "seq", "qual"]
             .into_iter()
@@ -60,7 +66,8 @@ impl AlignmentEncoder {
             let mut strings = columns.strings.iter().map(|column| column.get(row));
             let strings = STRINGS.map(|_| strings.next().flatten().filter(|text| !text.is_empty()));
             let mut push = || {
-                columns.tags(row, columns.loaded.of_source(row, &self.renames), &mut tags)?;
+                let raw = columns.raw.as_ref().filter(|raw| raw.is_valid(row)).map(|raw| raw.value(row));
+                columns.tags(row, (raw.unwrap_or_default(), self.renames_of(&columns, row)), &mut tags)?;
                 columns.check_end(row, strings[2])?;
                 let texts = strings.map(|text| text.unwrap_or("*").as_bytes());
                 parser.push_values(columns.numbers(row)?, texts, &tags, &self.header, &mut records)
@@ -68,6 +75,50 @@ impl AlignmentEncoder {
             push().map_err(|fault| of_row(number, strings[0], fault))?;
         }
         Ok(records)
+    }
+
+    /// Encodes rows that have the `long` fields of their records as one value.
+    fn encode_loaded(
+        &self,
+        columns: &Columns,
+        long: &BinaryArray,
+        number: u64,
+    ) -> Result<Records, FormatError> {
+        let (mut parser, mut records, mut tags) = (Parser::default(), Records::default(), Vec::new());
+        records.reserve(long.offsets().lengths().sum());
+        for ((row, bytes), number) in long.iter().enumerate().zip(number..) {
+            let Some(record) = bytes.and_then(Record::of_long_fields) else {
+                return Err(of_row(number, None, Fault::new("qname", "the row has no record")));
+            };
+            let contig = |index: usize| {
+                let name = columns.strings.get(index).and_then(|names| names.get(row));
+                name.filter(|name| !name.is_empty()).unwrap_or("*").as_bytes()
+            };
+            let mut push = || {
+                let renames = self.renames_of(columns, row);
+                let has_new_tags =
+                    renames.is_some() || !columns.added.is_empty() || columns.read_groups.is_some();
+                if has_new_tags {
+                    columns.tags(row, (record.tags, renames), &mut tags)?;
+                }
+                let long = (record, has_new_tags.then_some(&tags[..]));
+                parser.push_checked(
+                    columns.numbers(row)?,
+                    CONTIGS.map(contig),
+                    long,
+                    &self.header,
+                    &mut records,
+                )
+            };
+            let name = || std::str::from_utf8(record.name).ok().filter(|name| !name.is_empty());
+            push().map_err(|fault| of_row(number, name(), fault))?;
+        }
+        Ok(records)
+    }
+
+    /// Returns the new names of the read groups and programs of a row's source, if there are any.
+    fn renames_of(&self, columns: &Columns, row: usize) -> Option<&Renames> {
+        if self.renames.is_empty() { None } else { columns.loaded.of_source(row, &self.renames) }
     }
 }
 
@@ -154,12 +205,15 @@ impl Columns {
         }
     }
 
-    /// Replaces `out` by the tags of a row, as BAM stores them.
-    fn tags(&self, row: usize, renames: Option<&Renames>, out: &mut Vec<u8>) -> Result<(), Fault> {
+    /// Replaces `out` by the tags of a row, as BAM stores them; it was loaded with the `raw` ones.
+    fn tags(
+        &self,
+        row: usize,
+        (raw, renames): (&[u8], Option<&Renames>),
+        out: &mut Vec<u8>,
+    ) -> Result<(), Fault> {
         out.clear();
-        if let Some(raw) = self.raw.as_ref().filter(|raw| raw.is_valid(row)) {
-            out.extend_from_slice(raw.value(row));
-        }
+        out.extend_from_slice(raw);
         self.views.iter().try_for_each(|(name, cells)| put_tag((name, None), cells, row, out))?;
         for (name, cells) in &self.added {
             let replaced =

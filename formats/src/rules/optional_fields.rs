@@ -16,6 +16,16 @@ pub(super) fn check(bytes: &[u8], slips: &mut Slips) -> Result<(), Fault> {
         if !first.is_ascii_alphabetic() || !second.is_ascii_graphic() {
             check_odd_key([first, second], slips)?;
         }
+        // Most values are small numbers and printable texts.
+        let plain = match kind {
+            b'C' | b'c' => value.get(1..),
+            b'Z' => value.get(prefix_within(value, b' ', b'~')..).and_then(|end| end.strip_prefix(&[0])),
+            _ => None,
+        };
+        if let Some(next) = plain {
+            rest = next;
+            continue;
+        }
         let (length, slip) = value_length(kind, value).map_err(|reason| fault([first, second], reason))?;
         rest = value.get(length..).ok_or_else(|| fault([first, second], breaks_off()))?;
         if let Some(slip) = slip {
@@ -83,7 +93,7 @@ fn without_nul(value: &[u8]) -> &[u8] {
 }
 
 /// Returns how long a value is, with its NUL, and what is odd about it.
-#[inline]
+#[inline(never)]
 fn value_length(kind: u8, value: &[u8]) -> Result<(usize, Option<OddValue>), String> {
     Ok(match kind {
         b'Z' => {

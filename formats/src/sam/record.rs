@@ -200,6 +200,28 @@ impl Parser {
         Ok(())
     }
 
+    /// Appends the record of a row whose `long` fields have been checked before, but for any `new_tags`.
+    #[inline]
+    pub(crate) fn push_checked(
+        &mut self,
+        Numbers { flag, start, mapping_quality, mate_start, template_length }: Numbers,
+        [contig, mate]: [&[u8]; 2],
+        (long, new_tags): (Record<'_>, Option<&[u8]>),
+        header: &Header,
+        records: &mut Records,
+    ) -> Result<(), Fault> {
+        let slips = &mut Slips::new(false);
+        let contig = self.contig("RNAME", contig, header, slips)?;
+        let mate_contig = if mate == b"=" { contig } else { self.contig("RNEXT", mate, header, slips)? };
+        let record =
+            Record { flag, contig, start, mapping_quality, mate_contig, mate_start, template_length, ..long };
+        let unchecked =
+            Record { name: &[], quality_scores: &[], tags: new_tags.unwrap_or_default(), ..record };
+        rules::check(&unchecked, &header.contigs, slips)?;
+        records.push(&Record { tags: new_tags.unwrap_or(long.tags), ..record });
+        Ok(())
+    }
+
     fn contig(
         &mut self,
         field: &'static str,

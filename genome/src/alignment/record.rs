@@ -40,7 +40,58 @@ pub struct Record<'a> {
     pub tags: &'a [u8],
 }
 
-impl Record<'_> {
+impl<'a> Record<'a> {
+    /// An unplaced record without any values.
+    pub const EMPTY: Self = Self {
+        flag: 0,
+        contig: None,
+        start: -1,
+        mapping_quality: 0,
+        mate_contig: None,
+        mate_start: -1,
+        template_length: 0,
+        name: &[],
+        cigar: Cigar::from_bytes(&[]),
+        base_count: 0,
+        bases: &[],
+        quality_scores: &[],
+        tags: &[],
+    };
+
+    /// Appends the long fields as one value: name, CIGAR, bases, quality scores and tags, after four lengths.
+    #[inline]
+    pub fn put_long_fields(&self, out: &mut Vec<u8>) {
+        let cigar = self.cigar.as_bytes();
+        // A codec bounds each field by 4 GiB.
+        let lengths =
+            [self.name.len() as u32, cigar.len() as u32, self.base_count, self.quality_scores.len() as u32];
+        out.extend_from_slice(lengths.map(u32::to_le_bytes).as_flattened());
+        for field in [self.name, cigar, self.bases, self.quality_scores, self.tags] {
+            genomdb_kernels::append(field, out);
+        }
+    }
+
+    /// Reads what [`Record::put_long_fields`] wrote; the other fields are those of [`Record::EMPTY`].
+    #[inline]
+    pub fn of_long_fields(bytes: &'a [u8]) -> Option<Self> {
+        let (lengths, rest) = bytes.split_first_chunk::<16>()?;
+        let &[name, cigar, bases, scores] = lengths.as_chunks().0 else { return None };
+        let base_count = u32::from_le_bytes(bases);
+        let (name, rest) = rest.split_at_checked(u32::from_le_bytes(name) as usize)?;
+        let (cigar, rest) = rest.split_at_checked(u32::from_le_bytes(cigar) as usize)?;
+        let (bases, rest) = rest.split_at_checked(base_count.div_ceil(2) as usize)?;
+        let (quality_scores, tags) = rest.split_at_checked(u32::from_le_bytes(scores) as usize)?;
+        Some(Self {
+            name,
+            cigar: Cigar::from_bytes(cigar),
+            base_count,
+            bases,
+            quality_scores,
+            tags,
+            ..Self::EMPTY
+        })
+    }
+
     /// Returns the 0-based, exclusive end on the reference: at least one base after the start.
     ///
     /// A record that consumes no reference base, or is unmapped, covers one (as htslib's `bam_endpos`).

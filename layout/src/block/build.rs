@@ -12,7 +12,7 @@ use genomdb_genome::{
 
 use super::{
     BlockEntry, Bounds, Column, ColumnGroup, PageDirectory, Piece, Selection, pieces, places::Page,
-    tags::Tags,
+    records::LONG_FIELDS, tags::Tags,
 };
 use crate::{
     LayoutError,
@@ -114,6 +114,10 @@ pub struct AlignmentBlockBuilder {
     selection: Selection,
     /// Whether names, CIGARs, bases, quality scores and tags are collected.
     collects: [bool; 5],
+    /// Whether the counts of bases and scores, and the fields of mates, are collected.
+    collects_numbers: [bool; 2],
+    /// Present if the long fields of each record are wanted as one value.
+    long_fields: Option<Strings>,
     /// Whether quality scores may be coded in groups, and numbers with a palette.
     has_fast_codes: bool,
     /// Whether the encodings of layout 15 may be used.
@@ -157,6 +161,8 @@ impl AlignmentBlockBuilder {
         Self {
             config,
             collects: texts.map(|column| selection.has(column)),
+            collects_numbers: [Column::BaseCount, Column::MateContig].map(|column| selection.has(column)),
+            long_fields: (selection.is_for_one_query() && selection.has(LONG_FIELDS)).then(Strings::default),
             has_fast_codes: true,
             has_wide_codes: !selection.is_for_one_query(),
             kept_tags: selection.few_tags().map(|keys| (keys, Vec::new())),
@@ -227,6 +233,7 @@ impl AlignmentBlockBuilder {
     /// # Panics
     ///
     /// If the record does not belong to the block, or starts before the last one.
+    #[inline]
     pub fn push(&mut self, record: &Record<'_>, ordinal: u64) -> Result<(), LayoutError> {
         let fields = [record.name, record.cigar.as_bytes(), record.bases, record.quality_scores, record.tags];
         let bytes = fields.iter().map(|field| field.len()).sum::<usize>();
@@ -245,9 +252,18 @@ impl AlignmentBlockBuilder {
         self.spans.push(end.wrapping_sub(record.start));
         self.mapqs.push(i64::from(record.mapping_quality));
         self.ordinals.push(ordinal.cast_signed());
-        self.base_counts.push(i64::from(record.base_count));
-        self.quality_counts.push(record.quality_scores.len() as i64 - i64::from(record.base_count));
-        self.push_mate(record);
+        let [counts, mates] = self.collects_numbers;
+        if counts {
+            self.base_counts.push(i64::from(record.base_count));
+            self.quality_counts.push(record.quality_scores.len() as i64 - i64::from(record.base_count));
+        }
+        if mates {
+            self.push_mate(record);
+        }
+        if let Some(long) = &mut self.long_fields {
+            record.put_long_fields(&mut long.bytes);
+            long.ends.push(long.bytes.len());
+        }
         let [names, cigars, bases, quality_scores, tags] = self.collects;
         if names {
             self.names.push(record.name);
@@ -343,6 +359,14 @@ impl AlignmentBlockBuilder {
             if self.selection.has(column) && self.encode_column(column, &mut out) {
                 pages.push((column, column.group(), out));
             }
+        }
+        if let Some(long) = &mut self.long_fields {
+            let mut out = Vec::with_capacity(long.bytes.len() + 8 * long.len() + 64);
+            page::write(&mut out, Encoding::Texts, long.len(), |out| {
+                texts::encode(long, ZSTD_LEVEL, &mut self.scratch, out);
+            });
+            long.clear();
+            pages.push((LONG_FIELDS, ColumnGroup::TEXTS, out));
         }
         if !self.selection.has(Column::TagLists) {
             return pages;

@@ -75,6 +75,9 @@ pub enum Field {
 }
 
 impl Field {
+    /// The [long fields](super::BlockReader::long_fields) of alignments in a block for one query.
+    pub const LONG: Self = Self::Value(0);
+
     /// Returns the columns with fixed places in a block that reading the field takes.
     pub(super) const fn fixed_columns(self) -> &'static [Column] {
         match self {

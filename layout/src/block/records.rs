@@ -12,13 +12,13 @@ use genomdb_genome::{
 
 use super::{
     BlockReader, Column, RowRanges,
-    decode::{arrow_offsets, mate_contig, span_of},
+    decode::{arrow_offsets, mate_contig, span_of, strings},
     decode_tags::{TagValue, TagValues},
 };
-use crate::{
-    LayoutError,
-    page::{names::Names, texts::StringRows},
-};
+use crate::{LayoutError, page::texts::StringRows};
+
+/// The page with the long fields of each record, which only blocks for one query have.
+pub(super) const LONG_FIELDS: Column = Column::Value(0);
 
 impl BlockReader {
     /// Appends the records of `rows` to `records` in row order, and their numbers in the file to `ordinals`.
@@ -35,9 +35,57 @@ impl BlockReader {
         ordinals: &mut Vec<u64>,
     ) -> Result<(), LayoutError> {
         let (columns, first) = (Columns::read(self)?, ordinals.len());
+        let bases = self.base_offsets()?.last().map_or(0, |end| *end as usize) / self.rows().max(1);
+        self.each_record(rows, |row, record| {
+            if ordinals.len() == first {
+                // A vector that grows is copied.
+                records.reserve(
+                    rows.len() * (2 * bases + (record.name.len() + record.tags.len()).min(512) + 128),
+                );
+            }
+            records.push(&columns.record(row, record));
+            ordinals.push(columns.ordinals.get(row).map_or(0, |ordinal| ordinal.cast_unsigned()));
+        })
+    }
+
+    /// Returns the [long fields](Record::put_long_fields) of each record. A stored block needs the pieces of all of them,
+    /// and a block for one query those of [`Field::LONG`](super::Field::LONG).
+    ///
+    /// # Errors
+    ///
+    /// If a piece is missing or damaged.
+    pub fn long_fields(&self, rows: &RowRanges) -> Result<BinaryArray, LayoutError> {
+        let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(rows.len() + 1));
+        ends.push(0);
+        if let Some(whole) = self.decode_page(LONG_FIELDS, strings)? {
+            bytes.reserve(rows.iter().map(|row| whole.get(row).len()).sum());
+            for row in rows.iter() {
+                bytes.extend_from_slice(whole.get(row));
+                ends.push(bytes.len());
+            }
+        } else {
+            self.each_record(rows, |_, record| {
+                record.put_long_fields(&mut bytes);
+                ends.push(bytes.len());
+                if ends.len() == 64 {
+                    bytes.reserve(rows.len() * (bytes.len() / 56).min(2048));
+                }
+            })?;
+        }
+        self.binary(LONG_FIELDS, &ends, bytes)
+    }
+
+    /// Hands over each of the `rows` with its record, which has only the long fields.
+    #[inline]
+    fn each_record(
+        &self,
+        rows: &RowRanges,
+        mut take: impl FnMut(usize, Record<'_>),
+    ) -> Result<(), LayoutError> {
+        let (names, cigars) = (self.names()?, self.cigars()?);
         let (quality_offsets, scores) = self.quality_scores(rows)?;
         let base_offsets = self.base_offsets()?;
-        self.with_bases(&columns.cigars, |packed| {
+        self.with_bases(&cigars, |packed| {
             let mut tags = TagBytes::read(self)?;
             let (mut letters, mut bases) = (Vec::new(), Vec::new());
             let (mut name, mut tag_bytes) = (Vec::new(), Vec::new());
@@ -52,31 +100,31 @@ impl BlockReader {
                 let (base_start, base_end) = span_of(base_offsets, row);
                 bases.clear();
                 name.clear();
-                columns.names.put(row, &mut name);
+                names.put(row, &mut name);
                 packed.codes(row, &mut letters, &mut bases);
                 let (score_start, score_end) = span_of(&quality_offsets, row);
                 let record = Record {
                     name: &name,
+                    cigar: Cigar::from_bytes(cigars.get(row)),
                     base_count: (base_end - base_start) as u32,
                     bases: &bases,
                     quality_scores: scores.get(score_start as usize, score_end as usize),
                     tags: &tag_bytes,
-                    ..columns.record(row)
+                    ..Record::EMPTY
                 };
-                if ordinals.len() == first {
-                    // A vector that grows is copied.
-                    let bases = base_offsets.last().map_or(0, |end| *end as usize) / self.rows();
-                    records.reserve(rows.len() * (2 * bases + (name.len() + tag_bytes.len()).min(512) + 128));
-                }
-                records.push(&record);
-                ordinals.push(columns.ordinals.get(row).map_or(0, |ordinal| ordinal.cast_unsigned()));
+                take(row, record);
             }
             Ok(())
         })
     }
-}
 
-impl BlockReader {
+    fn binary(&self, column: Column, ends: &[usize], bytes: Vec<u8>) -> Result<BinaryArray, LayoutError> {
+        let offsets =
+            arrow_offsets(ends).ok_or_else(|| self.corrupt(column, "its values are longer than 2 GiB"))?;
+        BinaryArray::try_new(offsets, Buffer::from_vec(bytes), None)
+            .map_err(|error| self.corrupt(column, error))
+    }
+
     /// Returns all tags of each record as BAM stores them: in the order of the file, with their exact types.
     ///
     /// # Errors
@@ -96,14 +144,11 @@ impl BlockReader {
                 }
             }
         }
-        let offsets = arrow_offsets(&ends)
-            .ok_or_else(|| self.corrupt(Column::TagLists, "its tags are longer than 2 GiB"))?;
-        BinaryArray::try_new(offsets, Buffer::from_vec(bytes), None)
-            .map_err(|error| self.corrupt(Column::TagLists, error))
+        self.binary(Column::TagLists, &ends, bytes)
     }
 }
 
-/// The columns of a block that are fixed fields or plain byte strings.
+/// The columns of a block that are fixed fields.
 struct Columns<'a> {
     contig: Option<ContigId>,
     flags: Vec<u16>,
@@ -113,8 +158,6 @@ struct Columns<'a> {
     mate_starts: &'a [i64],
     tlens: Vec<i64>,
     ordinals: Vec<i64>,
-    names: Names,
-    cigars: StringRows,
 }
 
 impl<'a> Columns<'a> {
@@ -128,15 +171,14 @@ impl<'a> Columns<'a> {
             mate_starts: reader.mate_starts()?,
             tlens: reader.tlens()?,
             ordinals: reader.integers(Column::Ordinal)?,
-            names: reader.names()?,
-            cigars: reader.cigars()?,
         })
     }
 
-    /// The record of a row, without name, bases, scores and tags.
+    /// Returns the record of a row, given one with its `long` fields.
     ///
     /// Each column has a value for each row: the pages were checked for it.
-    fn record(&self, row: usize) -> Record<'_> {
+    #[inline]
+    fn record<'r>(&self, row: usize, long: Record<'r>) -> Record<'r> {
         fn at<T: Copy + Default>(values: &[T], row: usize) -> T {
             values.get(row).copied().unwrap_or_default()
         }
@@ -149,12 +191,7 @@ impl<'a> Columns<'a> {
             mate_contig: mate_contig(at(self.mate_contigs, row), own).map(ContigId),
             mate_start: at(self.mate_starts, row),
             template_length: at(&self.tlens, row),
-            name: &[],
-            cigar: Cigar::from_bytes(self.cigars.get(row)),
-            base_count: 0,
-            bases: &[],
-            quality_scores: &[],
-            tags: &[],
+            ..long
         }
     }
 }

@@ -97,6 +97,9 @@ impl DirectKind for AlignmentCodec {
     }
 
     fn narrow(reader: &mut Reader<Self>, fields: &BTreeSet<Field>) {
+        if fields.contains(&Field::LONG) {
+            return;
+        }
         reader.read_only(LongFields {
             name: fields.contains(&Field::Qname),
             bases: fields.contains(&Field::Seq) || fields.contains(&Field::Qual),

@@ -13,7 +13,7 @@ use datafusion::{
         MaterializedCteScan, Operator, Projection, TableScan, TableSource, Union, utils::split_conjunction,
     },
 };
-use genomdb_genome::schema::{LINE, RECORD, ROW_LINE, ROW_SOURCE};
+use genomdb_genome::schema::{LINE, LONG_FIELDS, RECORD, ROW_LINE, ROW_LONG_FIELDS, ROW_SOURCE};
 
 use super::{RecordTable, column};
 use crate::{
@@ -31,7 +31,8 @@ use crate::{
 pub(super) const ROW_RECORD: &str = "__record";
 
 /// The columns of a scan that are carried, with their names on the way.
-const CARRIED: [(&str, &str); 3] = [("source", ROW_SOURCE), (RECORD, ROW_RECORD), (LINE, ROW_LINE)];
+const CARRIED: [(&str, &str); 4] =
+    [("source", ROW_SOURCE), (RECORD, ROW_RECORD), (LINE, ROW_LINE), (LONG_FIELDS, ROW_LONG_FIELDS)];
 
 /// Returns the input of a node, and the column of it, that one of the node's columns shows as it is.
 ///
