@@ -278,7 +278,8 @@ mod tests {
     fn rows_that_do_not_fit_go_to_datafusion() {
         let rows = Vec::from_iter((0..20_000_i64).map(|row| (None, Some(row * 7919 % 1000), None, None)));
         let [ours, theirs] = plans(&rows, &[("b", true, false)]);
-        assert_eq!(run(Arc::clone(&ours), Some(1 << 20)), run(theirs, None));
+        let sorted = run(Arc::clone(&ours), Some(1 << 20));
         assert_eq!(ours.children()[0].metrics().unwrap().output_rows(), Some(rows.len()));
+        assert_eq!(sorted, run(theirs, None));
     }
 }
