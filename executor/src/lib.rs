@@ -12,6 +12,7 @@ mod executor;
 mod explain;
 mod interval_join;
 mod interval_operator;
+mod key_codes;
 mod planned;
 mod prepared;
 mod relations;

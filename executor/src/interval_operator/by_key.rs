@@ -20,6 +20,7 @@ use super::{
     runs, start,
     sweep::{Begun, Finished, Sweep},
 };
+use crate::key_codes::KeyCodes;
 
 /// The memory of a group, without that of its depths and intervals.
 const GROUP_BYTES: usize = 2 << 10;
@@ -34,6 +35,7 @@ pub(super) struct ByKey {
     inner: SchemaRef,
     other: Vec<RecordBatch>,
     memory: MemoryReservation,
+    codes: KeyCodes,
     converter: RowConverter,
     groups: Vec<Group>,
     /// The index of each group by the bytes of its key.
@@ -66,6 +68,7 @@ impl ByKey {
             schema,
             other: other.to_vec(),
             memory,
+            codes: KeyCodes::default(),
             converter: RowConverter::new(vec![key])?,
             groups: Vec::new(),
             indexes: HashMap::default(),
@@ -93,7 +96,24 @@ impl ByKey {
 
     /// Gives each row to its group; returns the groups that have one.
     fn divide(&mut self, keys: &ArrayRef) -> Result<Vec<usize>> {
+        let firsts = self.codes.first_rows(std::slice::from_ref(keys));
+        let mut indexes = self.groups_of(&some_rows(keys, firsts.clone())?)?;
+        if let Some(firsts) = firsts {
+            self.codes.spread(&firsts, &mut indexes);
+        }
         let mut found = Vec::new();
+        for (index, row) in indexes.into_iter().zip(0..) {
+            if let Some(group) = self.groups.get_mut(index) {
+                found.extend(group.rows.is_empty().then_some(index));
+                group.rows.push(row);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns the index of each key's group, which begins if the key is new.
+    fn groups_of(&mut self, keys: &ArrayRef) -> Result<Vec<usize>> {
+        let mut indexes = Vec::with_capacity(keys.len());
         for (key, row) in self.converter.convert_columns(&[Arc::clone(keys)])?.iter().zip(0..) {
             let index = self.indexes.get(key.data()).copied().unwrap_or(self.groups.len());
             if index == self.groups.len() {
@@ -110,13 +130,15 @@ impl ByKey {
                 let key = take(keys, &UInt32Array::from_value(row, 1), None)?;
                 self.groups.push(Group { key, sweep, rows: Vec::new() });
             }
-            if let Some(group) = self.groups.get_mut(index) {
-                found.extend(group.rows.is_empty().then_some(index));
-                group.rows.push(row);
-            }
+            indexes.push(index);
         }
-        Ok(found)
+        Ok(indexes)
     }
+}
+
+/// Returns some rows of a column; `None` stands for all.
+fn some_rows(column: &ArrayRef, rows: Option<Vec<u32>>) -> Result<ArrayRef> {
+    Ok(rows.map_or_else(|| Ok(Arc::clone(column)), |rows| take(column, &UInt32Array::from(rows), None))?)
 }
 
 impl Group {
@@ -153,7 +175,9 @@ impl Sweep for ByKey {
         let mut finished = Vec::new();
         for index in self.divide(batch.column(self.key))? {
             if let Some(group) = self.groups.get_mut(index) {
-                let rows = take_record_batch(&batch, &UInt32Array::from(std::mem::take(&mut group.rows)))?;
+                let rows = UInt32Array::from(std::mem::take(&mut group.rows));
+                let is_all = rows.len() == batch.num_rows();
+                let rows = if is_all { batch.clone() } else { take_record_batch(&batch, &rows)? };
                 finished.extend(group.take(Some(rows), &schema)?);
             }
         }
@@ -186,12 +210,7 @@ impl Sweep for ByContig {
 /// Returns the keys that are not yet `known`, each once.
 #[cfg(feature = "distributed")]
 pub(super) fn new_keys(keys: &ArrayRef, known: &mut foldhash::HashSet<Vec<u8>>) -> Result<ArrayRef> {
-    use arrow::array::AsArray;
-    let numbers = keys
-        .as_any_dictionary_opt()
-        .map_or_else(|| Arc::clone(keys), |names| names.keys().slice(0, keys.len()));
-    let runs = arrow::compute::partition(&[numbers])?.ranges();
-    let keys = take(keys, &UInt32Array::from_iter_values(runs.iter().map(|run| run.start as u32)), None)?;
+    let keys = some_rows(keys, KeyCodes::default().first_rows(std::slice::from_ref(keys)))?;
     let rows = RowConverter::new(vec![SortField::new(keys.data_type().clone())])?
         .convert_columns(&[Arc::clone(&keys)])?;
     let new =

@@ -2,8 +2,6 @@
 //!
 //! DataFusion's partial aggregate gets the other batches. The states of both go to the final aggregate, which merges them.
 
-mod key_codes;
-
 use std::sync::Arc;
 
 use arrow::{
@@ -33,8 +31,8 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use self::key_codes::KeyCodes;
 use super::adapter::{Batches, Finish, bypassed};
+use crate::key_codes::KeyCodes;
 
 /// The functions whose state of a group has a fixed size, if their arguments are numbers.
 const FUNCTIONS: [&str; 5] = ["count", "sum", "avg", "min", "max"];

@@ -14,7 +14,7 @@ const STRINGS_AT_ONCE: usize = 64;
 
 /// The codes of the last batch.
 #[derive(Default)]
-pub(super) struct KeyCodes {
+pub(crate) struct KeyCodes {
     of_rows: Vec<u32>,
     /// The codes of one column.
     own: Vec<u32>,
@@ -24,7 +24,7 @@ pub(super) struct KeyCodes {
 
 impl KeyCodes {
     /// Whether keys of a type can have codes.
-    pub(super) fn takes(data_type: &DataType) -> bool {
+    pub(crate) fn takes(data_type: &DataType) -> bool {
         match data_type {
             DataType::Dictionary(_, values) => values.is_string(),
             other => other.is_integer() || matches!(other, DataType::Utf8 | DataType::Boolean),
@@ -32,7 +32,7 @@ impl KeyCodes {
     }
 
     /// Codes the rows of some columns, and returns the first row of each code; `None` if these would be too many.
-    pub(super) fn first_rows(&mut self, keys: &[ArrayRef]) -> Option<Vec<u32>> {
+    pub(crate) fn first_rows(&mut self, keys: &[ArrayRef]) -> Option<Vec<u32>> {
         let (first, others) = keys.split_first()?;
         let mut count = codes(first, &mut self.of_rows)?;
         for key in others {
@@ -57,7 +57,7 @@ impl KeyCodes {
     }
 
     /// Replaces the `groups` of the `firsts` by those of all rows.
-    pub(super) fn spread(&mut self, firsts: &[u32], groups: &mut Vec<usize>) {
+    pub(crate) fn spread(&mut self, firsts: &[u32], groups: &mut Vec<usize>) {
         for (row, group) in firsts.iter().zip(groups.drain(..)) {
             let entry = self.of_rows.get(*row as usize).and_then(|code| self.table.get_mut(*code as usize));
             entry.into_iter().for_each(|entry| *entry = group as u32);
