@@ -18,6 +18,7 @@ mod plan;
 mod read;
 mod read_columns;
 mod read_metrics;
+mod repeated_calls;
 mod samples;
 mod sorted;
 mod stream;
@@ -428,16 +429,25 @@ impl ExecutionPlan for TableScanExec {
                 None => return Ok(None),
             }
         }
+        Ok(Some(self.with_output(output, projection)))
+    }
+}
+
+impl TableScanExec {
+    /// Returns the scan in the place of a projection above it.
+    fn with_output(
+        &self,
+        output: Vec<ProjectionExpr>,
+        projection: &ProjectionExec,
+    ) -> Arc<dyn ExecutionPlan> {
         let mut scan = self.fresh();
         scan.output = output;
         // Sorts above may have been dropped because columns are constant or equal.
         scan.properties = Arc::clone(projection.properties());
         scan.set_partitions();
-        Ok(Some(Arc::new(scan)))
+        Arc::new(scan)
     }
-}
 
-impl TableScanExec {
     /// Rewrites an expression over the output to one over the table; `None` where it must stay outside.
     fn substituted(&self, expr: &Arc<dyn PhysicalExpr>) -> Result<Option<Arc<dyn PhysicalExpr>>> {
         let mut inside = true;

@@ -264,3 +264,18 @@ def test_a_sort_gives_one_order_in_memory_and_by_way_of_the_disk(here, memory):
         assert here.values(f"SET query.max_memory = '{memory}'; {query}") == [
             *duckdb.execute(query).fetchone()
         ]
+
+
+def test_a_filter_that_repeats_a_call_keeps_its_rows(here, seed):
+    cohort(here, seed, False)
+    for condition in [
+        "af BETWEEN 0.05 AND 0.95 AND call_rate >= 0.6",
+        "call_rate < 0.9 OR hwe NOT BETWEEN 0.001 AND 0.5",
+        "CASE WHEN pos <> 3 THEN abs(6 // (pos - 3)) END BETWEEN 1 AND 3",
+    ]:
+        query = f"SELECT pos FROM variant_qc(v) WHERE {condition}"
+        assert here.rows(query) == here.rows(f"SET genomdb.pushdown = false; {query}") != []
+    here.rows("SELECT pos FROM v WHERE hwe(genotypes) >= 0")
+    once = here.warnings
+    here.rows("SELECT pos FROM v WHERE hwe(genotypes) BETWEEN 0 AND 1")
+    assert here.warnings == once != ""

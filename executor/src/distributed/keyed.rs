@@ -40,8 +40,7 @@ pub(crate) fn projected(plan: Plan, values: impl Iterator<Item = Arc<dyn Physica
         values.map(|value| ProjectionExpr::new(value, "__value")),
         Arc::clone(&plan),
     )?;
-    let scan =
-        plan.is::<crate::scan::TableScanExec>().then(|| plan.try_swapping_with_projection(&projection));
+    let scan = plan.downcast_ref::<crate::scan::TableScanExec>().map(|scan| scan.projected(&projection));
     Ok(scan.transpose()?.flatten().unwrap_or_else(|| Arc::new(projection)))
 }
 

@@ -8,6 +8,7 @@ use genomdb_layout::block::Field;
 use super::{
     ReadColumns, TableScanExec,
     read::{ReadPlan, Stage},
+    repeated_calls::RepeatedCalls,
 };
 use crate::columns::Origin;
 
@@ -19,6 +20,11 @@ impl TableScanExec {
         let columns = ReadColumns::of(exprs, &self.dataset.columns)?;
         let exprs = exprs.iter().map(|expr| columns.rewrite(expr)).collect::<Result<_>>()?;
         Ok(Stage { columns, exprs })
+    }
+
+    fn filter_stage(&self, filters: &[Arc<dyn PhysicalExpr>]) -> Result<(RepeatedCalls, Stage)> {
+        let mut stage = self.stage(filters)?;
+        Ok((RepeatedCalls::extract(&mut stage.exprs, stage.columns.schema.fields().len())?, stage))
     }
 
     /// Returns [`ReadPlan::carriers`].
@@ -56,8 +62,8 @@ impl TableScanExec {
         let output: Vec<_> = self.output.iter().map(|output| Arc::clone(&output.expr)).collect();
         let block_bytes = self.block_bytes()?;
         let selective = self.selection.pruning.regions.is_some() || self.filters.is_empty();
-        let stages = stages.map(|filters| self.stage(&filters)).collect::<Result<Vec<_>>>()?;
-        let is_tested = |field| stages.iter().any(|stage| stage.columns.fields.contains(field));
+        let stages = stages.map(|filters| self.filter_stage(&filters)).collect::<Result<Vec<_>>>()?;
+        let is_tested = |field| stages.iter().any(|(_, stage)| stage.columns.fields.contains(field));
         let has_intervals = [Field::Start, Field::End].iter().all(is_tested);
         let top = self.top.as_ref().map(|top| self.stage(&top.keys).map(|keys| (Arc::clone(top), keys)));
         Ok(ReadPlan {

@@ -38,6 +38,7 @@ use super::{
     genotypes::{Wanted, genotypes},
     read_columns::ReadColumns,
     read_metrics::ReadMetrics,
+    repeated_calls::RepeatedCalls,
     samples::{BlockCalls, counts_of_samples},
     top::Top,
 };
@@ -52,7 +53,7 @@ use crate::{
 pub(super) struct ReadPlan {
     pub(super) dataset: Arc<Dataset>,
     /// Filters in the order in which they are tried: those of cheap columns first.
-    pub(super) stages: Vec<Stage>,
+    pub(super) stages: Vec<(RepeatedCalls, Stage)>,
     /// Of calls: those that read only the variant, and those that read only GT, if there are any of the latter.
     pub(super) carriers: Option<[Stage; 2]>,
     /// The regions that every row overlaps, if the filters read starts and ends.
@@ -181,7 +182,7 @@ impl ReadPlan {
         metrics.rows.add(rows);
         metrics.usage.read_blocks(blocks.len() as u64, rows as u64);
         let mut first = BTreeSet::new();
-        let tests = self.stages.iter().chain(self.top.as_ref().map(|(_, keys)| keys));
+        let tests = self.stages.iter().map(|(_, stage)| stage).chain(self.top.as_ref().map(|(_, keys)| keys));
         tests.for_each(|stage| first.extend(&stage.columns.fields));
         if regions.is_some() {
             first.extend([Field::Start, Field::End]);

@@ -26,11 +26,11 @@ impl ReadPlan {
             let mask = self.in_regions(block, regions)?;
             self.narrow(block, &mask)?;
         }
-        for stage in &self.stages {
+        for (calls, stage) in &self.stages {
             if block.rows.is_empty() {
                 return Ok(());
             }
-            let batch = self.batch(block, &stage.columns)?;
+            let batch = calls.append(self.batch(block, &stage.columns)?)?;
             let mut kept: Option<BooleanArray> = None;
             for expr in &stage.exprs {
                 let mask = match expr.evaluate(&batch)? {
