@@ -1,11 +1,13 @@
 //! The genome in pieces of one length, each of one task: for results in genome order, and for operators that need all
 //! rows over a position.
 
-use std::{fmt, sync::Arc};
+use std::{fmt, ops::Range, sync::Arc};
 
 use arrow::{
-    array::{Array as _, ArrayRef, AsArray as _, BooleanArray, RecordBatch, UInt64Array},
-    compute::{cast, filter_record_batch},
+    array::{
+        Array as _, ArrayRef, AsArray as _, BooleanArray, BooleanBufferBuilder, RecordBatch, UInt64Array,
+    },
+    compute::{cast, filter_record_batch, partition},
     datatypes::{DataType, Int32Type, Int64Type},
 };
 use datafusion::common::Result;
@@ -110,19 +112,14 @@ impl Pieces {
         last - first > TESTED_MAX || (first..=last).any(|piece| self.is_own(piece))
     }
 
-    /// Returns the contig of each name.
-    pub(crate) fn contigs(&self, names: &ArrayRef) -> Result<Vec<Option<ContigId>>> {
+    /// Returns the runs of equal names, each with its contig.
+    pub(crate) fn contigs(&self, names: &ArrayRef) -> Result<Vec<(Option<ContigId>, Range<usize>)>> {
         let names = cast(names, &DataType::Dictionary(DataType::Int32.into(), DataType::Utf8.into()))?;
         let names = names.as_dictionary::<Int32Type>();
-        let (values, mut last) = (names.values().as_string::<i32>(), (None, None));
-        let contig = |key: Option<i32>| {
-            if last.0 != key {
-                let valid = key.map(|key| key as usize).filter(|key| values.is_valid(*key));
-                last = (key, valid.and_then(|key| self.contig(values.value(key))));
-            }
-            last.1
-        };
-        Ok(names.keys().iter().map(contig).collect())
+        let values = names.values().as_string::<i32>();
+        let contig = |row| self.contig(values.value(names.key(row).filter(|key| values.is_valid(*key))?));
+        let runs = partition(&[Arc::new(names.keys().clone())])?.ranges();
+        Ok(runs.into_iter().map(|rows| (contig(rows.start), rows)).collect())
     }
 
     /// Returns the rows that start in pieces of this task, and the piece of each.
@@ -133,17 +130,24 @@ impl Pieces {
         starts: &ArrayRef,
     ) -> Result<(RecordBatch, ArrayRef)> {
         let starts = cast(starts, &DataType::Int64)?;
-        let places = self.contigs(names)?.into_iter().zip(starts.as_primitive::<Int64Type>());
-        let (mut own, mut last) = (Vec::new(), None);
-        let is_own = places.map(|(contig, start)| {
-            let piece = self.of(contig, start.unwrap_or_default());
-            let known =
-                last.filter(|(known, _)| *known == piece).unwrap_or_else(|| (piece, self.is_own(piece)));
-            last = Some(known);
-            own.extend(known.1.then_some(piece));
-            known.1
-        });
-        let is_own = BooleanArray::from(is_own.collect::<Vec<_>>());
+        let starts = match starts.as_primitive::<Int64Type>() {
+            starts if starts.null_count() == 0 => starts.values().clone(),
+            starts => starts.iter().map(Option::unwrap_or_default).collect(),
+        };
+        let (mut own, mut is_own) = (Vec::new(), BooleanBufferBuilder::new(starts.len()));
+        for (contig, rows) in self.contigs(names)? {
+            let mut starts = starts.get(rows).unwrap_or_default();
+            while let Some((first, others)) = starts.split_first() {
+                let piece = self.of(contig, *first);
+                let positions = i64::from(piece as u32).saturating_mul(self.length)..self.end(piece);
+                let count = 1 + others.iter().take_while(|start| positions.contains(start)).count();
+                let is_kept = self.is_own(piece);
+                is_own.append_n(count, is_kept);
+                own.extend(std::iter::repeat_n(piece, if is_kept { count } else { 0 }));
+                starts = starts.get(count..).unwrap_or_default();
+            }
+        }
+        let is_own = BooleanArray::new(is_own.finish(), None);
         Ok((filter_record_batch(batch, &is_own)?, Arc::new(UInt64Array::from(own))))
     }
 }

@@ -25,7 +25,8 @@ pub(super) fn clipped(runs: Plan, pieces: Pieces) -> Plan {
         };
         let (mut rows, mut from, mut to, mut keys) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let (mut contig, mut piece, mut piece_end, mut is_own) = (None, 0, i64::MIN, false);
-        let runs = pieces.contigs(names)?.into_iter().zip(numbers(starts).iter().zip(numbers(ends)));
+        let contigs = pieces.contigs(names)?.into_iter().flat_map(|(contig, rows)| rows.map(move |_| contig));
+        let runs = contigs.zip(numbers(starts).iter().zip(numbers(ends)));
         for (row, (of_run, (&(mut start), &end))) in (0..).zip(runs) {
             while start < end {
                 if of_run != contig || piece_end <= start {
