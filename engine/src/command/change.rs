@@ -104,20 +104,28 @@ async fn attempt_runs(
     if before.is_none() && Draft::of(node.storage()).is_none() {
         own = Some(Transaction::begin(node).await?);
     }
-    let (node, mut count) = (own.as_ref().map_or(node, |own| &own.node), 0);
-    if becomes_plain && let Some(copy) = CopiedTable::find(node, &full_name(&change.table)?).await? {
-        context.registration.unless_stopped(copy.make_plain(node, session)).await?;
+    let node = own.as_ref().map_or(node, |own| &own.node);
+    let runs = async {
+        if becomes_plain && let Some(copy) = CopiedTable::find(node, &full_name(&change.table)?).await? {
+            context.registration.unless_stopped(copy.make_plain(node, session)).await?;
+        }
+        let mut count = 0;
+        for run in if is_single { vec![parameters.clone()] } else { parameters.each_run().collect() } {
+            context.parameters = run;
+            let chosen = attempt(context, node, change).await;
+            count +=
+                chosen.inspect_err(|_| before.iter().for_each(|before| session.restore_temporary(before)))?;
+        }
+        Ok::<_, QueryError>(count)
+    };
+    let count = runs.await;
+    match &own {
+        Some(own) if count.is_ok() => own.commit().await?,
+        // A transaction that is only dropped erases its data later, when the program may be closing the store.
+        Some(own) => own.roll_back().await,
+        None => {}
     }
-    for run in if is_single { vec![parameters.clone()] } else { parameters.each_run().collect() } {
-        context.parameters = run;
-        let chosen = attempt(context, node, change).await;
-        count +=
-            chosen.inspect_err(|_| before.iter().for_each(|before| session.restore_temporary(before)))?;
-    }
-    if let Some(own) = own {
-        own.commit().await?;
-    }
-    Ok(count)
+    count
 }
 
 /// Returns the query of a change. A parameter that becomes a cell of text is text, so that `1.10` keeps its zero.
