@@ -183,6 +183,9 @@ def test_normalize(here):
 def test_uracil_in_a_read_is_thymine(here):
     here.write("r.sam", "@HD VN:1.6", "r 4 * 0 0 * * 0 0 AUGGCu IIIIII")
     assert here.values("SELECT seq FROM 'r.sam'") == ["ATGGCT"]
+    here.write("r.fastq", "@r", "AUGGCU", "+", "IIIIII")
+    functions = "seq, gc_content(seq), translate_dna(seq), replace(reverse_complement(seq), 'U', 'T')"
+    assert here.values(f"SELECT {functions} FROM 'r.fastq'") == ["AUGGCU", 0.5, "MA", "AGCCAT"]
 
 
 def test_columns_in_capitals_become_a_vcf(here):
