@@ -20,6 +20,7 @@ use datafusion::{
             BinaryExpr, CaseExpr, CastExpr, Column, InListExpr, IsNotNullExpr, IsNullExpr, LikeExpr, Literal,
             NegativeExpr, NotExpr,
         },
+        utils::collect_columns,
     },
 };
 
@@ -43,7 +44,7 @@ impl RepeatedCalls {
                 Ok(if is_repeated { TreeNodeRecursion::Jump } else { TreeNodeRecursion::Continue })
             })?;
         }
-        counts.retain(|call, count| are_plain && *count > 1 && nodes(call, |node| node.is::<Column>()) > 0);
+        counts.retain(|call, count| are_plain && *count > 1 && !collect_columns(call).is_empty());
         if counts.is_empty() {
             return Ok(Self::default());
         }
@@ -55,7 +56,8 @@ impl RepeatedCalls {
             let count = if is_conditional(node) { 1 } else { usize::MAX };
             reached.extend(node.children().into_iter().take(count).rev());
         }
-        calls.sort_by_cached_key(|call| nodes(call, |_| true));
+        // A call comes after those within it.
+        calls.sort_by_cached_key(node_count);
         let (mut columns, mut extracted) = (HashMap::default(), Vec::new());
         for (call, index) in calls.into_iter().zip(width..) {
             extracted.push(replaced(&call, &columns)?);
@@ -104,10 +106,10 @@ fn is_conditional(node: &Expr) -> bool {
     node.is::<CaseExpr>() || node.is::<InListExpr>() || node.downcast_ref().is_some_and(is_logical)
 }
 
-fn nodes(expr: &Expr, is_counted: fn(&Expr) -> bool) -> usize {
+fn node_count(expr: &Expr) -> usize {
     let (mut count, mut waiting) = (0, vec![expr]);
     while let Some(node) = waiting.pop() {
-        count += usize::from(is_counted(node));
+        count += 1;
         waiting.extend(node.children());
     }
     count
