@@ -205,6 +205,19 @@ test("a download that fails after its first rows shows the error", async ({ page
   await page.screenshot({ path: "test-results/views/failed-download.png" });
 });
 
+test("the error of a download stays when it comes before the next frame", async ({ page, node }) => {
+  await logIn(page, node);
+  await run(page, "SELECT 1");
+  await button(page, "Download").click();
+  await page.route("**/v1/downloads", (route) =>
+    route.fulfill({ status: 201, body: '{"path":"/v1/downloads/none"}\n{"error":"no room"}\n' }),
+  );
+  await button(page, "TSV").click();
+  await expect(page.getByRole("alert")).toContainText("no room");
+  await page.evaluate(() => new Promise((shown) => requestAnimationFrame(() => setTimeout(shown))));
+  await expect(page.getByRole("alert")).toContainText("no room");
+});
+
 test("a histogram counts any number of rows once, and tells of the others", async ({ page, node }) => {
   await logIn(page, node);
   const others = "VALUES (0.3), (0.39), (5), (NULL), ('NaN'::double), ('inf'::double), ('-inf'::double)";

@@ -17,8 +17,12 @@ export function Dialog({ title, onClose, children }: Props & { children: Compone
     dialog?.querySelector<HTMLInputElement>("form input")?.select();
     return () => dialog?.close();
   }, []);
+  // The event comes with the next frame. If this dialog was removed, it would close one that has opened since.
+  const onClosed = (): void => {
+    if (element.current) onClose();
+  };
   return (
-    <dialog ref={element} class="card" aria-label={title} onClose={onClose}>
+    <dialog ref={element} class="card" aria-label={title} onClose={onClosed}>
       <div class="bar">
         <h2 class="grow">{title}</h2>
         <button type="button" class="quiet" onClick={onClose}>
