@@ -42,7 +42,7 @@ use crate::{
     network::{self, AddressBook, ClusterTls, Extension, NetworkOptions, TcpTransport},
     placement::Settings,
     range::{NodeId, RangeId, Space},
-    runtime::{InRuntime, Threads},
+    runtime::{InRuntime, Threads, Timers},
     storage::{Stats, Storage},
 };
 
@@ -135,12 +135,12 @@ impl std::fmt::Debug for Door {
 }
 
 impl Door {
-    pub(crate) fn client(&self) -> Result<(Arc<Client>, tokio::runtime::Handle), StorageError> {
+    pub(crate) fn client(&self) -> Result<(Arc<Client>, Timers), StorageError> {
         match self {
-            Self::Own { client, threads, .. } => Ok((Arc::clone(client), threads.handle())),
+            Self::Own { client, threads, .. } => Ok((Arc::clone(client), threads.timers())),
             Self::Node(current) => {
                 let running = current.running().ok_or(StorageError::Closed)?;
-                Ok((Arc::clone(&running.client), current.threads.handle()))
+                Ok((Arc::clone(&running.client), current.threads.timers()))
             }
         }
     }
@@ -160,7 +160,7 @@ impl Door {
         let Self::Node(current) = self else { return Ok(()) };
         let restarting = || StorageError::Unavailable { reason: "the node restarts; see its log".into() };
         let running = current.running().ok_or_else(restarting)?;
-        InRuntime::new(current.threads.handle(), running.check_ready()).await
+        current.threads.timers().run(running.check_ready()).await?
     }
 
     pub(crate) fn stats(&self) -> Result<Stats, StorageError> {

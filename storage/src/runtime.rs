@@ -4,9 +4,12 @@
 //! decides a whole simulation.
 
 use std::{
-    pin::Pin,
+    pin::{Pin, pin},
+    sync::Arc,
     task::{Context, Poll},
 };
+
+use parking_lot::Mutex;
 
 use crate::error::StorageError;
 
@@ -67,7 +70,58 @@ impl<F: Future> Future for InRuntime<F> {
 }
 
 /// Threads of the store's own, so that nothing that a caller does holds up Raft.
-pub(crate) struct Threads(parking_lot::Mutex<Option<tokio::runtime::Runtime>>, tokio::runtime::Handle);
+pub(crate) struct Threads(Timers);
+
+/// The timers of some [`Threads`], for requests of callers, which may outlive them.
+#[derive(Clone)]
+pub(crate) struct Timers {
+    handle: tokio::runtime::Handle,
+    state: Arc<Mutex<State>>,
+}
+
+struct State {
+    runtime: Option<tokio::runtime::Runtime>,
+    is_stopped: bool,
+    /// The requests that are being polled. Polling a timer of a runtime that has shut down would panic.
+    polled: usize,
+}
+
+/// Counts a request among those that are being polled.
+struct Polled<'a>(&'a Timers);
+
+impl Drop for Polled<'_> {
+    fn drop(&mut self) {
+        self.0.change(|state| state.polled -= 1);
+    }
+}
+
+impl Timers {
+    /// Runs a request in the caller's task; it ends with [`StorageError::Closed`] when the threads stop.
+    pub(crate) async fn run<F: Future>(self, request: F) -> Result<F::Output, StorageError> {
+        let mut request = pin!(InRuntime::new(self.handle.clone(), request));
+        std::future::poll_fn(|context| match self.begin_poll() {
+            Some(_polled) => request.as_mut().poll(context).map(Ok),
+            None => Poll::Ready(Err(StorageError::Closed)),
+        })
+        .await
+    }
+
+    fn begin_poll(&self) -> Option<Polled<'_>> {
+        let mut state = self.state.lock();
+        state.polled += usize::from(!state.is_stopped);
+        (!state.is_stopped).then(|| Polled(self))
+    }
+
+    /// Changes the state, and shuts the runtime down once it is stopped and no request is being polled.
+    fn change(&self, change: impl FnOnce(&mut State)) {
+        let mut state = self.state.lock();
+        change(&mut state);
+        let is_over = state.is_stopped && state.polled == 0;
+        let runtime = state.runtime.take_if(|_| is_over);
+        drop(state);
+        runtime.into_iter().for_each(tokio::runtime::Runtime::shutdown_background);
+    }
+}
 
 impl Threads {
     pub(crate) fn start(name: &str) -> Result<Self, StorageError> {
@@ -80,18 +134,21 @@ impl Threads {
             .build()
             .map_err(|error| StorageError::io("start threads of", name, error))?;
         let handle = runtime.handle().clone();
-        Ok(Self(parking_lot::Mutex::new(Some(runtime)), handle))
+        let state = State { runtime: Some(runtime), is_stopped: false, polled: 0 };
+        Ok(Self(Timers { handle, state: Arc::new(Mutex::new(state)) }))
     }
 
     pub(crate) fn handle(&self) -> tokio::runtime::Handle {
-        self.1.clone()
+        self.0.handle.clone()
+    }
+
+    pub(crate) fn timers(&self) -> Timers {
+        self.0.clone()
     }
 
     /// Stops the threads without waiting for the tasks that still run.
     pub(crate) fn stop(&self) {
-        if let Some(runtime) = self.0.lock().take() {
-            runtime.shutdown_background();
-        }
+        self.0.change(|state| state.is_stopped = true);
     }
 }
 
@@ -113,5 +170,23 @@ pub(crate) fn random() -> u64 {
         use openraft::AsyncRuntime as _;
         use rand10::Rng as _;
         Runtime::thread_rng().next_u64()
+    }
+}
+
+#[cfg(all(test, not(simulation)))]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::block_on::block_on;
+
+    #[test]
+    fn a_request_ends_when_its_threads_stop() {
+        let threads = Threads::start("test").unwrap();
+        let request = threads.timers().run(async {
+            threads.stop();
+            tokio::time::sleep(Duration::from_secs(3600)).await;
+        });
+        assert!(matches!(block_on(request), Err(StorageError::Closed)));
     }
 }

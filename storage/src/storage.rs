@@ -28,7 +28,7 @@ use crate::{
     node::Figures,
     range::Space,
     rpc::ReadMode,
-    runtime::InRuntime,
+    runtime::Timers,
 };
 
 /// Writes in flight are counted in units of this many bytes.
@@ -245,8 +245,8 @@ impl Storage {
         }
     }
 
-    /// Returns the client that sends requests, and the runtime whose timers it uses.
-    async fn client(&self) -> Result<(Arc<Client>, tokio::runtime::Handle), StorageError> {
+    /// Returns the client that sends requests, and the timers that it uses.
+    async fn client(&self) -> Result<(Arc<Client>, Timers), StorageError> {
         match &self.inner.store {
             Kind::Embedded(embedded) => embedded.client().await,
             Kind::Shared(folder) => folder.client().await,
@@ -287,8 +287,8 @@ impl Storage {
     where
         F: Future<Output = Result<T, StorageError>>,
     {
-        let (client, runtime) = self.client().await?;
-        let done = InRuntime::new(runtime, run(client)).await;
+        let (client, timers) = self.client().await?;
+        let done = timers.run(run(client)).await.flatten();
         match &self.inner.store {
             Kind::Shared(folder) => done.map_err(|error| folder.explain(error)),
             Kind::Embedded(_) | Kind::Cluster(_) => done,

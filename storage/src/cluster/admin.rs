@@ -16,7 +16,6 @@ use crate::{
     placement::{Lag, PlacementError, Settings, Status},
     range::{NodeId, RangeId},
     rpc::{self, Answer, Request, decode_lags, decode_status},
-    runtime::InRuntime,
 };
 
 /// The time that the placement driver may take to answer.
@@ -52,8 +51,8 @@ impl Admin {
     }
 
     fn ask(&self, admin: rpc::Admin) -> Result<Answer, StorageError> {
-        let (client, runtime) = self.0.client()?;
-        block_on(InRuntime::new(runtime, client.ask_placement(Request::Admin(admin), TIMEOUT)))
+        let (client, timers) = self.0.client()?;
+        block_on(timers.run(client.ask_placement(Request::Admin(admin), TIMEOUT)))?
     }
 
     fn tell(&self, admin: rpc::Admin) -> Result<(), StorageError> {
@@ -85,21 +84,21 @@ impl Admin {
 
     /// Asks nodes for the versions of their programs; a node that does not respond is left out.
     pub fn versions(&self, nodes: &[NodeId]) -> Result<BTreeMap<NodeId, String>, StorageError> {
-        let (client, runtime) = self.0.client()?;
-        let versions = block_on(InRuntime::new(runtime, client.versions(nodes))).into_iter();
+        let (client, timers) = self.0.client()?;
+        let versions = block_on(timers.run(client.versions(nodes)))?.into_iter();
         Ok(versions.filter_map(|(node, version)| Some((node, version?.text))).collect())
     }
 
     /// Returns whether a node may run release 0.1.0 without a build id, which reads no newer stored format.
     pub fn may_have_old_node(&self) -> Result<bool, StorageError> {
-        let (client, runtime) = self.0.client()?;
-        Ok(block_on(InRuntime::new(runtime, client.may_have_old_node())))
+        let (client, timers) = self.0.client()?;
+        block_on(timers.run(client.may_have_old_node()))
     }
 
     /// Returns whether every node responds that it reads layout 15 of tables.
     pub fn all_read_layout_15(&self) -> Result<bool, StorageError> {
-        let (client, runtime) = self.0.client()?;
-        Ok(block_on(InRuntime::new(runtime, client.all_read_layout_15())))
+        let (client, timers) = self.0.client()?;
+        block_on(timers.run(client.all_read_layout_15()))
     }
 
     /// Returns a channel to the [extension](super::ClusterNode::extend) of the node at an address. It connects when it is
@@ -164,7 +163,7 @@ impl Admin {
 
     /// Compares the replicas of a range: each computes a checksum as of the same entry of its log.
     pub fn check(&self, range: RangeId) -> Result<Vec<ReplicaChecksum>, StorageError> {
-        let (client, runtime) = self.0.client()?;
-        block_on(InRuntime::new(runtime, client.check(range)))
+        let (client, timers) = self.0.client()?;
+        block_on(timers.run(client.check(range)))?
     }
 }

@@ -24,7 +24,7 @@ use crate::{
     network::NoTransport,
     node::{Node, NodeIdentity, Opened},
     range::{NodeId, RangeId, Space},
-    runtime::{self, InRuntime, Runtime, Threads},
+    runtime::{self, InRuntime, Runtime, Threads, Timers},
     state::Store,
 };
 
@@ -103,13 +103,13 @@ impl Embedded {
     }
 
     /// Returns the client of the node, which is started if it does not run.
-    pub(super) async fn client(&self) -> Result<(Arc<Client>, tokio::runtime::Handle), StorageError> {
+    pub(super) async fn client(&self) -> Result<(Arc<Client>, Timers), StorageError> {
         let running = self.running()?.await;
         running.started.clone()?;
         if running.node.is_stopping() {
             return Err(StorageError::Closed);
         }
-        Ok((Arc::clone(&running.client), running.threads.handle()))
+        Ok((Arc::clone(&running.client), running.threads.timers()))
     }
 
     fn running(&self) -> Result<Shared<BoxFuture<'static, Arc<Running>>>, StorageError> {

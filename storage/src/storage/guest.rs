@@ -19,7 +19,7 @@ use crate::{
     node::NodeIdentity,
     range::NodeId,
     rpc::Peer,
-    runtime::Threads,
+    runtime::{Threads, Timers},
 };
 
 /// The longest pause before the next holder is looked for, once one is gone.
@@ -55,8 +55,8 @@ impl Guest {
         Ok(Self { client: Arc::new(client), threads, _way: way })
     }
 
-    pub(super) fn client(&self) -> (Arc<Client>, tokio::runtime::Handle) {
-        (Arc::clone(&self.client), self.threads.handle())
+    pub(super) fn client(&self) -> (Arc<Client>, Timers) {
+        (Arc::clone(&self.client), self.threads.timers())
     }
 }
 

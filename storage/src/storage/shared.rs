@@ -32,6 +32,7 @@ use crate::{
     config::Config,
     data_folder::{self, DataFolder, socket},
     error::StorageError,
+    runtime::Timers,
 };
 
 /// The time to wait for a process that has the folder and lets nobody in: it is starting, or ending.
@@ -130,9 +131,7 @@ impl SharedFolder {
     }
 
     /// Returns the client for everything that is more than reading.
-    pub(super) async fn client(
-        self: &Arc<Self>,
-    ) -> Result<(Arc<Client>, tokio::runtime::Handle), StorageError> {
+    pub(super) async fn client(self: &Arc<Self>) -> Result<(Arc<Client>, Timers), StorageError> {
         loop {
             match self.role() {
                 Role::Holder(holder) => return holder.embedded().client().await,
