@@ -204,6 +204,7 @@ fn open_with(place: &Place, config: &Config) -> Result<(Runtime, Connection), Ex
     if matches!(place, Place::Folder(folder) if folder.as_os_str() == ":memory:") {
         eprintln!("warning: using the directory `./:memory:`; only `genomdb serve` keeps its data in memory");
     }
+    genomdb_kernels::keep_freed_memory();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(exit::failing(exit::FAILED))?;
     let entered = runtime.enter();

@@ -3,6 +3,7 @@
 //! Every function is safe for any arguments. It picks its instructions at run time, and falls back to a scalar
 //! reference. [`compare_with_references`] checks the two against each other, in a property test and a fuzz target.
 
+mod allocator;
 mod bases;
 mod bits;
 mod check;
@@ -11,6 +12,7 @@ pub mod rans;
 mod search;
 mod varints;
 
+pub use allocator::keep_freed_memory;
 pub use bases::{pack_bases, unpack_bases};
 pub use bits::extract_bits;
 pub use check::compare_with_references;

@@ -38,7 +38,7 @@ const CRATES: &[Rule] = &[
     rule(6, "server", &["grammar", "storage", "formats", "layout", "planner", "loader", "engine"]),
     // `client` knows the wire format and none of our crates, so that others can build on it.
     rule(1, "client", &[]),
-    rule(7, "cli", &["genome", "client", "formats", "engine", "server", "workspace-hack"]),
+    rule(7, "cli", &["kernels", "genome", "client", "formats", "engine", "server", "workspace-hack"]),
     rule(8, "python", &["client", "formats", "engine", "cli"]),
     rule(8, "tests", ALL),
     rule(8, "examples", ALL),
