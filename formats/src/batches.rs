@@ -2,6 +2,7 @@
 
 mod parquet_bytes;
 mod parquet_file;
+mod parquet_strings;
 
 pub use parquet_bytes::FetchRange;
 

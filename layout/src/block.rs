@@ -16,6 +16,7 @@ mod directory;
 mod entry;
 mod field_page;
 mod genotypes;
+mod long_fields;
 mod part_rows;
 pub(crate) mod pieces;
 mod places;

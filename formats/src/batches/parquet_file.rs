@@ -1,7 +1,13 @@
 //! The row groups of a Parquet file, each read on a thread of its own.
 
-use std::{collections::VecDeque, num::NonZero, sync::mpsc};
+use std::{
+    collections::VecDeque,
+    num::NonZero,
+    sync::{Arc, mpsc},
+};
 
+use arrow_array::RecordBatch;
+use arrow_schema::ArrowError;
 use parquet::{
     arrow::{
         ProjectionMask,
@@ -11,7 +17,7 @@ use parquet::{
 };
 
 use super::parquet_bytes::ParquetFile;
-use super::{BATCH_BYTES, BATCH_ROWS, Batches};
+use super::{BATCH_BYTES, BATCH_ROWS, Batches, parquet_strings};
 use crate::Workers;
 
 /// The rows of a batch of large values.
@@ -66,34 +72,7 @@ impl RowGroups {
                     let (sender, batches) = mpsc::sync_channel((AHEAD_BYTES / rows / bytes).min(AHEAD_MAX));
                     let (file, footer, columns) =
                         (self.file.clone(), self.footer.clone(), self.columns.clone());
-                    workers.push(move || {
-                        let chunks = footer
-                            .metadata()
-                            .row_group(group)
-                            .columns()
-                            .iter()
-                            .enumerate()
-                            .filter(|(index, _)| columns.leaf_included(*index));
-                        let ranges = chunks.filter_map(|(_, chunk)| {
-                            let start = u64::try_from(
-                                chunk.dictionary_page_offset().unwrap_or(chunk.data_page_offset()),
-                            )
-                            .ok()?;
-                            Some(start..start + u64::try_from(chunk.compressed_size()).ok()?)
-                        });
-                        let reader = ParquetRecordBatchReaderBuilder::new_with_metadata(
-                            file.holding(ranges.collect())?,
-                            footer,
-                        );
-                        let reader = reader
-                            .with_row_groups(vec![group])
-                            .with_projection(columns)
-                            .with_batch_size(rows);
-                        for batch in reader.build()? {
-                            let Ok(()) = sender.send(batch?) else { break };
-                        }
-                        Ok::<_, arrow_schema::ArrowError>(())
-                    });
+                    workers.push(move || read(file, (footer, group, columns), rows, &sender));
                     begun.push_back(batches);
                 }
                 if let Ok(batch) = begun.front()?.recv() {
@@ -106,4 +85,34 @@ impl RowGroups {
             }
         }))
     }
+}
+
+/// Sends some columns of a row group, in batches of so many `rows`.
+fn read(
+    file: ParquetFile,
+    (footer, group, columns): (ArrowReaderMetadata, usize, ProjectionMask),
+    rows: usize,
+    sender: &mpsc::SyncSender<RecordBatch>,
+) -> Result<(), ArrowError> {
+    let chunks = footer.metadata().row_group(group).columns().iter().enumerate();
+    let chunks = Vec::from_iter(chunks.filter(|(leaf, _)| columns.leaf_included(*leaf)));
+    let ranges = chunks.iter().filter_map(|(_, chunk)| {
+        let start = u64::try_from(chunk.dictionary_page_offset().unwrap_or(chunk.data_page_offset())).ok()?;
+        Some(start..start + u64::try_from(chunk.compressed_size()).ok()?)
+    });
+    let file = file.holding(ranges.collect())?;
+    let mut roots =
+        Vec::from_iter(chunks.iter().map(|(leaf, _)| footer.parquet_schema().get_column_root_idx(*leaf)));
+    roots.dedup();
+    let coded = parquet_strings::as_dictionaries(&footer, group, |leaf| columns.leaf_included(leaf));
+    let schema = coded.as_ref().map(|_| footer.schema().project(&roots).map(Arc::new)).transpose()?;
+    let reader = ParquetRecordBatchReaderBuilder::new_with_metadata(file, coded.unwrap_or(footer));
+    for batch in reader.with_row_groups(vec![group]).with_projection(columns).with_batch_size(rows).build()? {
+        let batch = match &schema {
+            Some(schema) => parquet_strings::expanded(&batch?, schema)?,
+            None => batch?,
+        };
+        let Ok(()) = sender.send(batch) else { break };
+    }
+    Ok(())
 }

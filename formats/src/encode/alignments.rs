@@ -50,76 +50,68 @@ impl AlignmentEncoder {
     /// If a row is no valid alignment; the error names the row and the field.
     pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Records, FormatError> {
         let columns = Columns::of(&self.layout, batch).map_err(|fault| of_row(number, None, fault))?;
-        if let Some(long) = batch.column_by_name(ROW_LONG_FIELDS).and_then(|long| long.as_binary_opt()) {
-            return self.encode_loaded(&columns, long, number);
-        }
-        let (mut parser, mut records, mut tags) = (Parser::default(), Records::default(), Vec::new());
-        let long = ["qname", "seq", "qual"]
+        let loaded = batch.column_by_name(ROW_LONG_FIELDS).and_then(|long| long.as_binary_opt::<i32>());
+        let texts = ["qname", "seq", "qual"]
             .into_iter()
             .filter_map(|name| Some(batch.column_by_name(name)?.as_string_opt::<i32>()?.offsets()));
-        records.reserve(
-            long.chain(columns.raw.iter().map(BinaryArray::offsets))
-                .flat_map(|offsets| offsets.lengths())
-                .sum(),
-        );
+        let long = texts.chain(columns.raw.iter().chain(loaded).map(BinaryArray::offsets));
+        let mut out = Output::default();
+        out.records.reserve(long.flat_map(|offsets| offsets.lengths()).sum());
         for (row, number) in (0..batch.num_rows()).zip(number..) {
-            let mut strings = columns.strings.iter().map(|column| column.get(row));
-            let strings = STRINGS.map(|_| strings.next().flatten().filter(|text| !text.is_empty()));
-            let mut push = || {
-                let raw = columns.raw.as_ref().filter(|raw| raw.is_valid(row)).map(|raw| raw.value(row));
-                columns.tags(row, (raw.unwrap_or_default(), self.renames_of(&columns, row)), &mut tags)?;
-                columns.check_end(row, strings[2])?;
-                let texts = strings.map(|text| text.unwrap_or("*").as_bytes());
-                parser.push_values(columns.numbers(row)?, texts, &tags, &self.header, &mut records)
+            let record =
+                loaded.map(|long| Record::of_long_fields(long.value(row)).filter(|_| long.is_valid(row)));
+            let pushed = match record {
+                Some(Some(record)) => self.push_loaded((&columns, row), record, &mut out),
+                Some(None) => Err(Fault::new("qname", "the row has no record")),
+                None => self.push((&columns, row), &mut out),
             };
-            push().map_err(|fault| of_row(number, strings[0], fault))?;
+            pushed.map_err(|fault| {
+                let name = record.flatten().and_then(|record| std::str::from_utf8(record.name).ok());
+                of_row(number, name.filter(|name| !name.is_empty()).or_else(|| columns.string(0, row)), fault)
+            })?;
         }
-        Ok(records)
+        Ok(out.records)
     }
 
-    /// Encodes rows that have the `long` fields of their records as one value.
-    fn encode_loaded(
+    /// Appends a row that has a column for each field.
+    fn push(&self, (columns, row): (&Columns, usize), out: &mut Output) -> Result<(), Fault> {
+        let strings: [_; STRINGS.len()] = std::array::from_fn(|index| columns.string(index, row));
+        let raw = columns.raw.as_ref().filter(|raw| raw.is_valid(row)).map(|raw| raw.value(row));
+        columns.tags(row, (raw.unwrap_or_default(), self.renames_of(columns, row)), &mut out.tags)?;
+        columns.check_end(row, strings[2])?;
+        let texts = strings.map(|text| text.unwrap_or("*").as_bytes());
+        out.parser.push_values(columns.numbers(row)?, texts, &out.tags, &self.header, &mut out.records)
+    }
+
+    /// Appends a row whose long fields are those of a loaded `record`.
+    fn push_loaded(
         &self,
-        columns: &Columns,
-        long: &BinaryArray,
-        number: u64,
-    ) -> Result<Records, FormatError> {
-        let (mut parser, mut records, mut tags) = (Parser::default(), Records::default(), Vec::new());
-        records.reserve(long.offsets().lengths().sum());
-        for ((row, bytes), number) in long.iter().enumerate().zip(number..) {
-            let Some(record) = bytes.and_then(Record::of_long_fields) else {
-                return Err(of_row(number, None, Fault::new("qname", "the row has no record")));
-            };
-            let contig = |index: usize| {
-                let name = columns.strings.get(index).and_then(|names| names.get(row));
-                name.filter(|name| !name.is_empty()).unwrap_or("*").as_bytes()
-            };
-            let mut push = || {
-                let renames = self.renames_of(columns, row);
-                let has_new_tags =
-                    renames.is_some() || !columns.added.is_empty() || columns.read_groups.is_some();
-                if has_new_tags {
-                    columns.tags(row, (record.tags, renames), &mut tags)?;
-                }
-                let long = (record, has_new_tags.then_some(&tags[..]));
-                parser.push_checked(
-                    columns.numbers(row)?,
-                    CONTIGS.map(contig),
-                    long,
-                    &self.header,
-                    &mut records,
-                )
-            };
-            let name = || std::str::from_utf8(record.name).ok().filter(|name| !name.is_empty());
-            push().map_err(|fault| of_row(number, name(), fault))?;
+        (columns, row): (&Columns, usize),
+        record: Record<'_>,
+        out: &mut Output,
+    ) -> Result<(), Fault> {
+        let renames = self.renames_of(columns, row);
+        let has_new_tags = renames.is_some() || !columns.added.is_empty() || columns.read_groups.is_some();
+        if has_new_tags {
+            columns.tags(row, (record.tags, renames), &mut out.tags)?;
         }
-        Ok(records)
+        let contigs = CONTIGS.map(|index| columns.string(index, row).unwrap_or("*").as_bytes());
+        let long = (record, has_new_tags.then_some(&out.tags[..]));
+        out.parser.push_checked(columns.numbers(row)?, contigs, long, &self.header, &mut out.records)
     }
 
     /// Returns the new names of the read groups and programs of a row's source, if there are any.
     fn renames_of(&self, columns: &Columns, row: usize) -> Option<&Renames> {
         if self.renames.is_empty() { None } else { columns.loaded.of_source(row, &self.renames) }
     }
+}
+
+/// The records of one batch, and the buffers that make them.
+#[derive(Default)]
+struct Output {
+    records: Records,
+    parser: Parser,
+    tags: Vec<u8>,
 }
 
 /// The columns of one batch.
@@ -140,6 +132,11 @@ struct Columns {
 }
 
 impl Columns {
+    /// Returns one of the [`STRINGS`], unless it is NULL or empty.
+    fn string(&self, index: usize, row: usize) -> Option<&str> {
+        self.strings.get(index)?.get(row).filter(|text| !text.is_empty())
+    }
+
     fn of(layout: &RowLayout, batch: &RecordBatch) -> Result<Self, Fault> {
         let [flag, mapq, tlen] = ["flag", "mapq", "tlen"].map(|name| needed_integers(batch, name));
         let [own, mate] = [["pos", "start"], ["mate_pos", "mate_start"]]

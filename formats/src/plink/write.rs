@@ -18,6 +18,8 @@ use crate::set_aside::readable;
 pub struct PlinkEncoder {
     /// The beginning of the next line.
     line: Vec<u8>,
+    /// The bytes of the `.bed` that are still to come of an [encoded](PlinkEncoder::encode) variant.
+    codes_left: usize,
     codes: Vec<u8>,
     /// The line of the `.bim`.
     variant: Vec<u8>,
@@ -25,6 +27,9 @@ pub struct PlinkEncoder {
     /// The line of the `.fam` that each sample was loaded with.
     families: HashMap<Vec<u8>, String>,
 }
+
+/// The first byte of an encoded variant, with which no line of a VCF begins.
+const ENCODED: u8 = b'\t';
 
 fn refused(reason: String) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidInput, reason)
@@ -39,14 +44,25 @@ impl PlinkEncoder {
     pub fn put(&mut self, text: &[u8], mut files: [&mut dyn Write; 3]) -> io::Result<()> {
         let mut line = std::mem::take(&mut self.line);
         let mut rest = text;
-        while let Some(part) = memchr::memchr(b'\n', rest).and_then(|end| rest.split_off(..=end)) {
+        loop {
+            let codes = rest.split_off(..self.codes_left.min(rest.len())).unwrap_or_default();
+            files[0].write_all(codes)?;
+            self.codes_left -= codes.len();
+            let Some(part) = memchr::memchr(b'\n', rest).and_then(|end| rest.split_off(..=end)) else {
+                break;
+            };
             let whole = if line.is_empty() {
                 part
             } else {
                 line.extend_from_slice(part);
                 &line[..]
             };
-            self.put_line(whole.trim_ascii_end(), &mut files)?;
+            if let [ENCODED, variant @ ..] = whole {
+                files[1].write_all(variant)?;
+                self.codes_left = self.samples.div_ceil(4);
+            } else {
+                self.put_line(whole.trim_ascii_end(), &mut files)?;
+            }
             line.clear();
         }
         line.extend_from_slice(rest);
@@ -54,11 +70,43 @@ impl PlinkEncoder {
         Ok(())
     }
 
-    fn put_line(&mut self, line: &[u8], [bed, bim, fam]: &mut [&mut dyn Write; 3]) -> io::Result<()> {
-        let packed = crate::packed_line::split(line, self.samples);
-        let mut columns = genomdb_kernels::split(packed.map_or(line, |(site, _)| site), b'\t');
+    /// Appends a variant in a form that [`PlinkEncoder::put`] only has to copy, so that other threads can do the work.
+    /// `site` is its line up to FORMAT, and `genotypes` are packed. Returns false if PLINK cannot hold it.
+    pub fn encode(&mut self, site: &[u8], genotypes: &[u8], out: &mut Vec<u8>) -> bool {
+        let is_held = self.set_variant(site).and_then(|_| put_packed(genotypes, &mut self.codes)).is_ok();
+        if is_held {
+            out.push(ENCODED);
+            out.extend_from_slice(&self.variant);
+            out.extend_from_slice(&self.codes);
+        }
+        is_held
+    }
+
+    /// Makes the line of the `.bim`, and returns FORMAT; or names what PLINK cannot hold.
+    fn set_variant<'a>(&mut self, line: &'a [u8]) -> Result<&'a [u8], String> {
+        let mut columns = genomdb_kernels::split(line, b'\t');
         let [contig, position, id, reference, alternative, _, _, info, format] =
             std::array::from_fn(|_| columns.next().unwrap_or(b"."));
+        if alternative.contains(&b',') {
+            return Err(
+                "several ALT alleles; use split_multiallelic(…), or WHERE cardinality(alt) = 1".into()
+            );
+        } else if [contig, id, reference, alternative].iter().any(|text| text.contains(&b' ')) {
+            return Err("a space in a name".into());
+        }
+        let distance = info.split(|byte| *byte == b';').find_map(|field| field.strip_prefix(b"CM="));
+        let distance = distance.filter(|text| String::from_utf8_lossy(text).parse::<f64>().is_ok());
+        self.variant.clear();
+        for column in [contig, id, distance.unwrap_or(b"0"), position, alternative, reference] {
+            genomdb_kernels::append(column, &mut self.variant);
+            self.variant.push(b'\t');
+        }
+        self.variant.last_mut().into_iter().for_each(|last| *last = b'\n');
+        Ok(format)
+    }
+
+    fn put_line(&mut self, line: &[u8], [bed, bim, fam]: &mut [&mut dyn Write; 3]) -> io::Result<()> {
+        let mut columns = genomdb_kernels::split(line, b'\t').skip(9);
         if line.starts_with(b"#CHROM\t") {
             for name in columns {
                 if name.iter().any(u8::is_ascii_whitespace) {
@@ -83,23 +131,11 @@ impl PlinkEncoder {
             return Ok(());
         }
         let cannot = |what: &str| {
-            refused(format!("{}:{}: PLINK cannot hold {what}", readable(contig), readable(position)))
+            let place = Vec::from_iter(line.split(|byte| *byte == b'\t').take(2).map(readable)).join(":");
+            refused(format!("{place}: PLINK cannot hold {what}"))
         };
-        if alternative.contains(&b',') {
-            return Err(cannot(
-                "several ALT alleles; use split_multiallelic(…), or WHERE cardinality(alt) = 1",
-            ));
-        } else if [contig, id, reference, alternative].iter().any(|text| text.contains(&b' ')) {
-            return Err(cannot("a space in a name"));
-        }
-        let distance = info.split(|byte| *byte == b';').find_map(|field| field.strip_prefix(b"CM="));
-        let distance = distance.filter(|text| String::from_utf8_lossy(text).parse::<f64>().is_ok());
-        self.variant.clear();
-        for column in [contig, id, distance.unwrap_or(b"0"), position, alternative, reference] {
-            genomdb_kernels::append(column, &mut self.variant);
-            self.variant.push(b'\t');
-        }
-        self.variant.last_mut().into_iter().for_each(|last| *last = b'\n');
+        let packed = crate::packed_line::split(line, self.samples);
+        let format = self.set_variant(packed.map_or(line, |(site, _)| site)).map_err(|what| cannot(&what))?;
         bim.write_all(&self.variant)?;
         let place = format.split(|byte| *byte == b':').position(|field| field == b"GT");
         if let Some((_, letters)) = packed {

@@ -10,10 +10,18 @@ const MARK: u8 = 0x1f;
 pub const SAMPLES_MIN: usize = 32;
 
 /// Appends packed genotypes to a line that ends with `GT`.
+///
+/// A letter has six bits. The low ones of all bytes come first. Each further letter has the high bits of three bytes, one
+/// from each third, so that both directions are simple loops.
 pub fn put(packed: &[u8], out: &mut Vec<u8>) {
     out.push(MARK);
-    out.extend(packed.iter().map(|byte| b'@' | byte & 15));
-    out.extend(packed.iter().map(|byte| b'@' | byte >> 4));
+    out.extend(packed.iter().map(|byte| b'@' | byte & 63));
+    let (start, third) = (out.len(), packed.len().div_ceil(3));
+    out.resize(start + third, b'@');
+    for (bytes, shift) in packed.chunks(third.max(1)).zip([0, 2, 4]) {
+        let letters = out.get_mut(start..).unwrap_or_default().iter_mut();
+        letters.zip(bytes).for_each(|(letter, byte)| *letter |= byte >> 6 << shift);
+    }
     out.push(MARK);
 }
 
@@ -43,8 +51,12 @@ pub struct Letters<'a>(&'a [u8]);
 impl Letters<'_> {
     /// Returns them for [`Calls::of`].
     pub fn bytes(self) -> Vec<u8> {
-        let (low, high) = self.0.split_at(self.0.len() / 2);
-        low.iter().zip(high).map(|(low, high)| low & 15 | high << 4).collect()
+        let (low, high) = self.0.split_at(self.0.len() * 3 / 4);
+        let mut packed = Vec::from_iter(low.iter().map(|letter| letter & 63));
+        for (bytes, shift) in packed.chunks_mut(high.len().max(1)).zip([0, 2, 4]) {
+            bytes.iter_mut().zip(high).for_each(|(byte, letter)| *byte |= letter >> shift << 6);
+        }
+        packed
     }
 }
 
@@ -53,6 +65,18 @@ mod tests {
     use genomdb_genome::variant::CallsBuilder;
 
     use super::*;
+
+    #[test]
+    fn bytes_of_any_length_become_letters() {
+        for length in 0..300_usize {
+            let (bytes, mut line) =
+                (Vec::from_iter((0..length).map(|index| (index * 77 + 200) as u8)), Vec::new());
+            put(&bytes, &mut line);
+            let letters = &line[1..line.len() - 1];
+            assert!(letters.iter().all(|letter| (b'@'..0x80).contains(letter)));
+            assert_eq!(Letters(letters).bytes(), bytes);
+        }
+    }
 
     #[test]
     fn only_packed_lines_are_unpacked() {

@@ -11,8 +11,8 @@ use genomdb_genome::{
 };
 
 use super::{
-    BlockEntry, Bounds, Column, ColumnGroup, PageDirectory, Piece, Selection, pieces, places::Page,
-    records::LONG_FIELDS, tags::Tags,
+    BlockEntry, Bounds, Column, ColumnGroup, PageDirectory, Piece, Selection, long_fields, pieces,
+    places::Page, tags::Tags,
 };
 use crate::{
     LayoutError,
@@ -117,7 +117,7 @@ pub struct AlignmentBlockBuilder {
     /// Whether the counts of bases and scores, and the fields of mates, are collected.
     collects_numbers: [bool; 2],
     /// Present if the long fields of each record are wanted as one value.
-    long_fields: Option<Strings>,
+    long_fields: Option<long_fields::Builder>,
     /// Whether quality scores may be coded in groups, and numbers with a palette.
     has_fast_codes: bool,
     /// Whether the encodings of layout 15 may be used.
@@ -162,7 +162,8 @@ impl AlignmentBlockBuilder {
             config,
             collects: texts.map(|column| selection.has(column)),
             collects_numbers: [Column::BaseCount, Column::MateContig].map(|column| selection.has(column)),
-            long_fields: (selection.is_for_one_query() && selection.has(LONG_FIELDS)).then(Strings::default),
+            long_fields: (selection.is_for_one_query() && selection.has(long_fields::COLUMN))
+                .then(Default::default),
             has_fast_codes: true,
             has_wide_codes: !selection.is_for_one_query(),
             kept_tags: selection.few_tags().map(|keys| (keys, Vec::new())),
@@ -261,8 +262,7 @@ impl AlignmentBlockBuilder {
             self.push_mate(record);
         }
         if let Some(long) = &mut self.long_fields {
-            record.put_long_fields(&mut long.bytes);
-            long.ends.push(long.bytes.len());
+            long.push(record);
         }
         let [names, cigars, bases, quality_scores, tags] = self.collects;
         if names {
@@ -360,14 +360,9 @@ impl AlignmentBlockBuilder {
                 pages.push((column, column.group(), out));
             }
         }
-        if let Some(long) = &mut self.long_fields {
-            let mut out = Vec::with_capacity(long.bytes.len() + 8 * long.len() + 64);
-            page::write(&mut out, Encoding::Texts, long.len(), |out| {
-                texts::encode(long, ZSTD_LEVEL, &mut self.scratch, out);
-            });
-            long.clear();
-            pages.push((LONG_FIELDS, ColumnGroup::TEXTS, out));
-        }
+        pages.extend(
+            self.long_fields.as_mut().map(|long| (long_fields::COLUMN, ColumnGroup::TEXTS, long.finish())),
+        );
         if !self.selection.has(Column::TagLists) {
             return pages;
         }

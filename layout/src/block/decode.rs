@@ -139,6 +139,16 @@ impl BlockReader {
         })
     }
 
+    /// Returns the length of SEQ, NULL for `*`.
+    pub fn seq_length(&self, rows: &RowRanges) -> Result<Int32Array, LayoutError> {
+        let counts: Vec<u32> = self.integers(Column::BaseCount)?;
+        // A record has at most 256 MiB.
+        let length = |row: usize| counts.get(row).map_or(0, |count| count.cast_signed());
+        let lengths = Vec::from_iter(rows.iter().map(length));
+        let nulls = lengths.contains(&0).then(|| lengths.iter().map(|length| *length != 0).collect());
+        Ok(Int32Array::new(lengths.into(), nulls))
+    }
+
     /// Returns QUAL as SAM writes it, NULL for `*`.
     pub fn qual(&self, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         // SAM can write 33 to 126; a codec lets no other score in.

@@ -76,7 +76,9 @@ pub enum Field {
 
 impl Field {
     /// The [long fields](super::BlockReader::long_fields) of alignments in a block for one query.
-    pub const LONG: Self = Self::Value(0);
+    pub const LONG: Self = Self::Value(super::long_fields::INDEX);
+    /// The [number of bases](super::BlockReader::seq_length) of alignments.
+    pub const SEQ_LENGTH: Self = Self::Value(u16::MAX);
 
     /// Returns the columns with fixed places in a block that reading the field takes.
     pub(super) const fn fixed_columns(self) -> &'static [Column] {
@@ -92,6 +94,7 @@ impl Field {
             Self::Tlen => &[Column::MateContig, Column::MateStart, Column::Tlen],
             Self::Seq => &[Column::Start, Column::BaseCount, Column::Cigar, Column::Seq],
             Self::Qual => &[Column::Flag, Column::BaseCount, Column::Qual],
+            Self::SEQ_LENGTH => &[Column::BaseCount],
             Self::Ordinal => &[Column::Ordinal],
             Self::Tag(_) | Self::Tags => &[Column::TagLists, Column::RawTags],
             Self::Value(_) | Self::Named(..) | Self::Alleles | Self::Calls => &[],

@@ -116,7 +116,7 @@ impl BlockReader {
         })
     }
 
-    fn page_bytes(&self, location: PageLocation) -> Result<Cow<'_, [u8]>, LayoutError> {
+    pub(super) fn page_bytes(&self, location: PageLocation) -> Result<Cow<'_, [u8]>, LayoutError> {
         let column = location.column;
         let (start, end) = (location.offset as usize, location.offset as usize + location.length as usize);
         let mut parts = Vec::new();

@@ -12,13 +12,11 @@ use genomdb_genome::{
 
 use super::{
     BlockReader, Column, RowRanges,
-    decode::{arrow_offsets, mate_contig, span_of, strings},
+    decode::{arrow_offsets, mate_contig, span_of},
     decode_tags::{TagValue, TagValues},
+    long_fields,
 };
 use crate::{LayoutError, page::texts::StringRows};
-
-/// The page with the long fields of each record, which only blocks for one query have.
-pub(super) const LONG_FIELDS: Column = Column::Value(0);
 
 impl BlockReader {
     /// Appends the records of `rows` to `records` in row order, and their numbers in the file to `ordinals`.
@@ -55,24 +53,21 @@ impl BlockReader {
     ///
     /// If a piece is missing or damaged.
     pub fn long_fields(&self, rows: &RowRanges) -> Result<BinaryArray, LayoutError> {
+        if let Some(page) = self.entry.directory.page(long_fields::COLUMN) {
+            let decoded = long_fields::decode(self.page_bytes(page)?.into_owned(), rows);
+            let (bytes, ends) = decoded.ok_or_else(|| self.corrupt(page.column, "its ends are wrong"))?;
+            return self.binary(page.column, &ends, bytes);
+        }
         let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(rows.len() + 1));
         ends.push(0);
-        if let Some(whole) = self.decode_page(LONG_FIELDS, strings)? {
-            bytes.reserve(rows.iter().map(|row| whole.get(row).len()).sum());
-            for row in rows.iter() {
-                bytes.extend_from_slice(whole.get(row));
-                ends.push(bytes.len());
+        self.each_record(rows, |_, record| {
+            record.put_long_fields(&mut bytes);
+            ends.push(bytes.len());
+            if ends.len() == 64 {
+                bytes.reserve(rows.len() * (bytes.len() / 56).min(2048));
             }
-        } else {
-            self.each_record(rows, |_, record| {
-                record.put_long_fields(&mut bytes);
-                ends.push(bytes.len());
-                if ends.len() == 64 {
-                    bytes.reserve(rows.len() * (bytes.len() / 56).min(2048));
-                }
-            })?;
-        }
-        self.binary(LONG_FIELDS, &ends, bytes)
+        })?;
+        self.binary(long_fields::COLUMN, &ends, bytes)
     }
 
     /// Hands over each of the `rows` with its record, which has only the long fields.

@@ -201,7 +201,7 @@ impl<'a> Codes<'a> {
     #[inline(never)]
     fn plane(&mut self, samples: usize, out: &mut Vec<u8>) -> Result<(), LayoutError> {
         let (start, bytes) = (out.len(), samples.div_ceil(64) * 8);
-        match self.number()? {
+        let earlier = match self.number()? {
             WORDS => {
                 out.extend_from_slice(self.words.take(bytes)?);
                 self.planes.push(start);
@@ -211,21 +211,32 @@ impl<'a> Codes<'a> {
                     false => Err(invalid("a sample is beyond the last")),
                 };
             }
-            SET_BITS => out.resize(start + bytes, 0),
+            SET_BITS => None,
             back => {
                 let earlier = self.planes.iter().nth_back((back - SET_BITS - 1) as usize);
-                let earlier = *earlier.ok_or_else(|| invalid("a plane refers to none"))?;
-                out.extend_from_within(earlier..earlier + bytes);
+                Some(*earlier.ok_or_else(|| invalid("a plane refers to none"))?)
             }
-        }
+        };
         self.planes.push(start);
-        let (plane, count) = (out.get_mut(start..).unwrap_or_default(), self.number()?);
-        let mut end = 0;
-        for gap in self.gaps(count as usize)? {
-            let sample = end + *gap as usize;
-            plane.get_mut(sample / 8).into_iter().for_each(|byte| *byte ^= 1 << (sample % 8));
-            end = sample + 1;
-        }
+        out.resize(start + bytes, 0);
+        let ((before, plane), count) = (out.split_at_mut(start), self.number()?);
+        let end = set_bits(self.gaps(count as usize)?, plane.as_chunks_mut().0);
+        let earlier = earlier.and_then(|earlier| before.get(earlier..)).unwrap_or_default();
+        plane.iter_mut().zip(earlier).for_each(|(byte, earlier)| *byte ^= earlier);
         check_end(end, samples)
     }
+}
+
+/// Sets the bits that follow some gaps in an empty plane; returns the position behind the last.
+#[multiversion::multiversion(targets("x86_64+bmi2"))]
+fn set_bits(gaps: &[u32], plane: &mut [[u8; 8]]) -> usize {
+    // The word stays in a register: loading it would wait for the store before.
+    let (mut last, mut word) = (usize::MAX, 0_u64);
+    for gap in gaps {
+        let sample = last.wrapping_add(*gap as usize + 1);
+        word = std::hint::select_unpredictable(sample ^ last < 64, word, 0) | 1 << (sample % 64);
+        plane.get_mut(sample / 64).into_iter().for_each(|own| *own = word.to_le_bytes());
+        last = sample;
+    }
+    last.wrapping_add(1)
 }

@@ -112,6 +112,10 @@ impl Packed {
 fn put_call(call: &[u8], genotype: &[u8], index: Option<usize>, out: &mut Vec<u8>) {
     let Some(index) = index else { return put_column(if call.is_empty() { b"." } else { call }, out) };
     put_column(genotype, out);
+    if index == 0 {
+        let others = genomdb_kernels::find(call, b':').unwrap_or(call.len());
+        return genomdb_kernels::append_range(call, others..call.len(), out);
+    }
     for (_, fields) in
         call.splitn(index + 2, |byte| *byte == b':').enumerate().filter(|(own, _)| *own != index)
     {

@@ -15,6 +15,8 @@ use crate::{
 const COMPARED_MAX: usize = 96;
 /// A plane is stored as differences while at most one sample in this many differs: they are slower to read than words.
 const DIFFERING_ONE_IN: usize = 8;
+/// The words by which two planes are compared first.
+const PROBES: usize = 4;
 const ZSTD_LEVEL: i32 = 1;
 
 /// Appends the palettes and counts of packed `rows`.
@@ -48,10 +50,9 @@ pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) ->
             let earlier = planes
                 .get(if is_compared { 0 } else { planes.len().saturating_sub(4) }..)
                 .unwrap_or_default();
-            let bits = if is_small { count_bits(plane) } else { 0 };
-            let found = is_small
-                .then(|| nearest((plane, bits), earlier, calls.samples() / DIFFERING_ONE_IN))
-                .flatten();
+            let own = Summary::of(if is_small { plane } else { &[] });
+            let found =
+                is_small.then(|| nearest(&own, earlier, calls.samples() / DIFFERING_ONE_IN)).flatten();
             unlinked = if found.is_some_and(|(_, back, _)| back > 4) { 0 } else { unlinked + 1 };
             match found {
                 Some(found) => put_differences(plane, found, &mut numbers),
@@ -60,7 +61,7 @@ pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) ->
                     words.extend_from_slice(plane.as_flattened());
                 }
             }
-            planes.push((plane, bits));
+            planes.push(own);
         }
     }
     for stream in [&numbers, &codes, &words] {
@@ -74,36 +75,54 @@ type Plane<'a> = &'a [[u8; 8]];
 /// An earlier plane, the number of planes back to it, and the bits that differ from it. The empty plane is 0 back.
 type Nearest<'a> = (Plane<'a>, usize, usize);
 
+/// A plane, with what shows quickly that another is unlike it.
+struct Summary<'a> {
+    plane: Plane<'a>,
+    bits: usize,
+    /// Words from all parts of the plane; none have bits if it is short.
+    probes: [u64; PROBES],
+}
+
+impl<'a> Summary<'a> {
+    fn of(plane: Plane<'a>) -> Self {
+        let probe = |index: usize| {
+            let word = plane.get(plane.len() * (2 * index + 1) / (2 * PROBES));
+            word.filter(|_| plane.len() > 2 * PROBES).map_or(0, |word| u64::from_le_bytes(*word))
+        };
+        Self { plane, bits: count_bits(plane), probes: std::array::from_fn(probe) }
+    }
+}
+
 #[multiversion::multiversion(targets("x86_64+avx2+popcnt"))]
 fn count_bits(plane: &[[u8; 8]]) -> usize {
     plane.iter().map(|word| u64::from_le_bytes(*word).count_ones() as usize).sum()
 }
 
-/// Finds the plane from which the fewest bits differ, unless these are more than `differing_max`. Each plane comes with
-/// the number of its bits.
-#[multiversion::multiversion(targets("x86_64+avx2+popcnt"))]
-fn nearest<'a>(
-    (plane, own): (Plane<'a>, usize),
-    earlier: &[(Plane<'a>, usize)],
-    differing_max: usize,
-) -> Option<Nearest<'a>> {
-    let (mut best, mut limit) = ((own <= differing_max).then_some((&[][..], 0, own)), own.min(differing_max));
-    for (&(other, bits), back) in earlier.iter().rev().zip(1..=COMPARED_MAX) {
-        if own.abs_diff(bits) >= limit {
+/// Finds the plane from which the fewest bits differ, unless these are more than `differing_max`. It may miss one whose
+/// differences lie mostly in the probes.
+#[multiversion::multiversion(targets("x86_64+popcnt"))]
+fn nearest<'a>(own: &Summary<'a>, earlier: &[Summary<'a>], differing_max: usize) -> Option<Nearest<'a>> {
+    let count = |one: u64, other: u64| (one ^ other).count_ones() as usize;
+    let mut best = (own.bits <= differing_max).then_some((&[][..], 0, own.bits));
+    let mut limit = own.bits.min(differing_max);
+    for (other, back) in earlier.iter().rev().zip(1..=COMPARED_MAX) {
+        let probed: usize = own.probes.iter().zip(other.probes).map(|(own, other)| count(*own, other)).sum();
+        // The probes may have a quarter more than their share, and two bits.
+        let is_unlike = 4 * probed.saturating_sub(2) * own.plane.len() > 5 * PROBES * limit;
+        if is_unlike | (own.bits.abs_diff(other.bits) >= limit) {
             continue;
         }
-        // Most planes are unlike, which a part of them shows.
         let mut differing = 0;
-        for (own, other) in plane.chunks(16).zip(other.chunks(16)) {
+        for (own, other) in own.plane.chunks(32).zip(other.plane.chunks(32)) {
             for (own, other) in own.iter().zip(other) {
-                differing += (u64::from_le_bytes(*own) ^ u64::from_le_bytes(*other)).count_ones() as usize;
+                differing += count(u64::from_le_bytes(*own), u64::from_le_bytes(*other));
             }
             if differing >= limit {
                 break;
             }
         }
         if differing < limit {
-            (best, limit) = (Some((other, back, differing)), differing);
+            (best, limit) = (Some((other.plane, back, differing)), differing);
         }
     }
     best

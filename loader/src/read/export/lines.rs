@@ -17,7 +17,10 @@ use genomdb_layout::{
 };
 
 use super::{Export, ExportError, SourceForm, named_header};
-use super::{Recipient, bcf, variants::put_variants};
+use super::{
+    Recipient, bcf,
+    variants::{Shortcut, put_variants},
+};
 use crate::{
     CancelToken, Config, LoadError,
     read::{Decode, InFileOrder, stored::Stored},
@@ -53,17 +56,19 @@ pub(super) fn write(
         has_index: *has_index,
     };
     let trailer = around.next().unwrap_or_default();
-    let line_ends = if samples.is_none() { line_ends } else { LineEnds::default() };
+    let is_plink = recipient == Recipient::Plink;
+    let line_ends = if samples.is_none() && !is_plink { line_ends } else { LineEnds::default() };
+    let shortcut = if is_plink && samples.is_none() { Shortcut::Plink } else { Shortcut::PackedLine };
     let records = trailer.is_empty().then_some(summary.records);
-    let mut writer = LineWriter::with_line_ends(output, file, line_ends, records)?
-        .keeping_packed_lines(recipient == Recipient::Plink);
+    let mut writer =
+        LineWriter::with_line_ends(output, file, line_ends, records)?.keeping_packed_lines(is_plink);
     let (names, known, encoder) = (contigs.clone(), summary.clone(), writer.bcf_encoder());
     let is_encoded = encoder.is_some();
     let decode: Decode<LineHead> = Arc::new(move |block, rows, lines, ordinals| {
         ordinals.extend_from_slice(block.ordinal(rows)?.values());
         match encoder.clone() {
             Some(encoder) => bcf::put_records((block, rows), (&names, known.samples.len()), encoder, lines),
-            None => put((&known, true), &names, (block, rows), lines),
+            None => put((&known, shortcut), &names, (block, rows), lines),
         }
     });
     let mut lines = InFileOrder::open(stored, summary, config.clone(), decode)?;
@@ -98,7 +103,7 @@ pub fn lines_of(
     block: &BlockReader,
     rows: &RowRanges,
 ) -> Result<StringArray, LoadError> {
-    strings(table, (source, false), (block, rows))
+    strings(table, (source, Shortcut::None), (block, rows))
 }
 
 /// As [`lines_of`], but some may be [packed lines](genomdb_formats::packed_line).
@@ -112,12 +117,12 @@ pub fn packed_lines_of(
     block: &BlockReader,
     rows: &RowRanges,
 ) -> Result<StringArray, LoadError> {
-    strings(table, (source, true), (block, rows))
+    strings(table, (source, Shortcut::PackedLine), (block, rows))
 }
 
 fn strings(
     table: &TableEntry,
-    source: (&SourceSummary, bool),
+    source: (&SourceSummary, Shortcut),
     block: (&BlockReader, &RowRanges),
 ) -> Result<StringArray, LoadError> {
     // A file that is queried directly has whole lines.
@@ -135,14 +140,14 @@ fn strings(
 
 /// Appends rows of a block as lines.
 fn put(
-    (source, is_packed): (&SourceSummary, bool),
+    (source, shortcut): (&SourceSummary, Shortcut),
     contigs: &Contigs,
     block: (&BlockReader, &RowRanges),
     lines: &mut Lines,
 ) -> Result<(), LoadError> {
     match FeatureFormat::of_name(&source.format) {
         Some(format) => features(block, format, contigs, lines),
-        None => put_variants(block, contigs, (source.samples.len(), is_packed), lines),
+        None => put_variants(block, contigs, (source.samples.len(), shortcut), lines),
     }
 }
 

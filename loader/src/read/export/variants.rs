@@ -4,7 +4,7 @@ use std::collections::hash_map::Entry;
 
 use arrow_array::{Array, Int64Array, LargeBinaryArray, StringArray};
 use foldhash::HashMap;
-use genomdb_formats::{packed_line, put_site};
+use genomdb_formats::{PlinkEncoder, packed_line, put_site};
 use genomdb_genome::{
     Contigs, Line, Lines,
     variant::{Calls, Section, TEXTS},
@@ -122,26 +122,43 @@ pub(super) fn pages_of(
     })
 }
 
-/// Appends variants of a source with so many `samples`; if `is_packed`, those with only GT may be packed lines.
+/// The form that a variant with only GT may take instead of its line.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Shortcut {
+    None,
+    PackedLine,
+    /// That of [`PlinkEncoder::encode`], or else a packed line.
+    Plink,
+}
+
+/// Appends variants of a source with so many `samples`.
 pub(super) fn put_variants(
     (block, rows): (&BlockReader, &RowRanges),
     contigs: &Contigs,
-    (samples, is_packed): (usize, bool),
+    (samples, shortcut): (usize, Shortcut),
     lines: &mut Lines,
 ) -> Result<(), LoadError> {
     let (sites, parts) = (Sites::read((block, rows), contigs, samples)?, block.parts(samples));
     let calls =
         Fields::read(sites.formats(), Section::Format, |id| sites.texts(Section::Format, id, samples))?;
-    let is_packed = is_packed && samples >= packed_line::SAMPLES_MIN;
+    let is_packed = shortcut != Shortcut::None && samples >= packed_line::SAMPLES_MIN;
     let of_genotypes = sites
         .genotypes
         .filter(|_| is_packed && calls.pages.is_empty())
-        .map_or(4 * samples, |all| 2 * all.value_data().len() / all.len().max(1));
+        .map_or(4 * samples, |all| 3 * all.value_data().len() / all.len().max(1) / 2);
     let texts: usize = calls.pages.iter().map(|page| page.value_data().len() + page.len()).sum();
     let pages = Vec::from_iter(calls.pages.iter().map(Page::of));
+    let (mut plink, mut line) = (PlinkEncoder::default(), Vec::new());
     sites.each((lines, texts + rows.len() * of_genotypes), |site, lines| {
         lines.push(&site.line);
         lines.extend_last(|out| {
+            if shortcut == Shortcut::Plink && site.format == b"GT" && !site.is_whole {
+                line.clear();
+                (site.put)(&mut line);
+                if plink.encode(&line, site.genotypes, out) {
+                    return;
+                }
+            }
             (site.put)(out);
             match site.format {
                 _ if site.is_whole => {}
