@@ -1,4 +1,6 @@
-//! `cargo xtask bench-cluster`: the same queries on a cluster that grows from one node to five, each with one core.
+//! `cargo xtask bench-cluster`: the same queries on a cluster that grows from one node to five, all on one core.
+//!
+//! Only CPU time is compared. It grows when another core is busy, so the other cores stay idle.
 
 use std::{
     fs,
@@ -124,24 +126,12 @@ pub(crate) fn run(args: &BenchClusterArgs) -> Result<(), TaskError> {
     };
     let (admin, guest) = (client("bench", "admin")?, client("guest", "reader")?);
     let queries = QUERIES.iter().filter(|(_, query)| args.variants.is_some() || !query.contains("variants"));
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    say(&format!(
-        "{cores} cores; node n runs on core (n - 1) mod {cores}, so that only {cores} nodes have their own"
-    ))?;
-    say(
-        "| nodes | query | time | speed-up | busiest node's CPU | of one node's | moved of scanned |\n|---|---|---|---|---|---|---|",
-    )?;
+    say("| nodes | query | busiest node's CPU | of one node's | moved of scanned |\n|---|---|---|---|---|")?;
     let (mut nodes, mut single) = (vec![first], Vec::new());
-    for (count, replicas) in [(1, "1"), (2, "1"), (5, "3")] {
+    for (count, replicas) in [(1, "1"), (5, "3")] {
         while nodes.len() < count {
             let id = nodes.len() as u64 + 1;
-            nodes.push(Node::start_on(
-                Some(nodes.len() % cores),
-                &binary,
-                folder,
-                id,
-                std::slice::from_ref(&address),
-            )?);
+            nodes.push(Node::start_on(Some(0), &binary, folder, id, std::slice::from_ref(&address))?);
             genomdb(&["cluster", "join", &id.to_string()])?;
         }
         genomdb(&["cluster", "settings", "--replicas", replicas])?;
@@ -150,17 +140,14 @@ pub(crate) fn run(args: &BenchClusterArgs) -> Result<(), TaskError> {
             let client = if query.contains("shared") { &guest } else { &admin };
             let now = median(args.runs, || measure(&nodes, client, (&in_folder(query), "auto")))?;
             if count == 1 {
-                single.push((now.seconds, now.busiest_cpu_seconds, now.rows.clone()));
+                single.push((now.busiest_cpu_seconds, now.rows.clone()));
             }
-            let Some((seconds, cpu_seconds, _)) = single.get(index).filter(|(.., rows)| *rows == now.rows)
-            else {
+            let Some((cpu_seconds, _)) = single.get(index).filter(|(.., rows)| *rows == now.rows) else {
                 return Err(TaskError::Input(format!("{name}: {count} nodes give other rows than one")));
             };
-            let Measured { seconds: time, busiest_cpu_seconds: cpu, moved, .. } = now;
-            let (faster, share, moved) = (seconds / time, cpu / cpu_seconds, moved * 100.0);
-            say(&format!(
-                "| {count} | {name} | {time:.2} s | {faster:.2} | {cpu:.2} s | {share:.2} | {moved:.3} % |"
-            ))?;
+            let Measured { busiest_cpu_seconds: cpu, moved, .. } = now;
+            let (share, moved) = (cpu / cpu_seconds, moved * 100.0);
+            say(&format!("| {count} | {name} | {cpu:.2} s | {share:.2} | {moved:.3} % |"))?;
         }
     }
     region(&nodes, &admin)
