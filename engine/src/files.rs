@@ -323,6 +323,10 @@ impl FileTable for InPlace {
         self.0.surveyed(regions, &self.1.stopped()).map_err(|error| self.1.failed(error))
     }
 
+    fn with_first_tags(&self) -> Result<Arc<TableEntry>> {
+        self.0.with_first_tags(&self.1.stopped()).map_err(|error| self.1.failed(error))
+    }
+
     fn access(&self, regions: Option<&RegionSet>) -> String {
         self.0.access(regions)
     }

@@ -25,7 +25,7 @@ use parking_lot::Mutex;
 
 use self::parameters::Unbound;
 use crate::{
-    Config, HostFunction, Origin, Prepared, QueryOptions, SystemTable, TemporaryTables, Usage,
+    AssumedTags, Config, HostFunction, Origin, Prepared, QueryOptions, SystemTable, TemporaryTables, Usage,
     cache::{Cache, columns::ColumnCache, index::IndexCache},
     relations::{
         contig_names::of_source,
@@ -57,6 +57,7 @@ pub struct Executor {
     files: Arc<dyn Files>,
     /// The warnings of the statement for which [`Executor::plan`] plans, if anybody reads them.
     warnings: Option<Warnings>,
+    assumed_tags: Option<AssumedTags>,
     /// The time and the seed of the statement, if they are fixed.
     pub(crate) origin: Option<Origin>,
     /// The values of the statement's parameters, if they are known before it is planned.
@@ -119,6 +120,7 @@ impl Executor {
             temporary: Arc::default(),
             files,
             warnings: None,
+            assumed_tags: None,
             origin: None,
             parameters: Parameters::default(),
             has_literals: false,
@@ -178,6 +180,12 @@ impl Executor {
         Self { warnings: Some(warnings), ..self }
     }
 
+    /// Returns an executor whose plans may assume the types of tags. No result counts until [`AssumedTags::hold`].
+    #[must_use]
+    pub fn with_assumed_tags(self, assumed: AssumedTags) -> Self {
+        Self { assumed_tags: Some(assumed), ..self }
+    }
+
     /// The same executor for a query with another use than returning its rows.
     #[must_use]
     pub fn with_purpose(self, purpose: Purpose) -> Self {
@@ -222,6 +230,7 @@ impl Executor {
             is_of_shared_view: true,
             has_literals: false,
             warnings: None,
+            assumed_tags: None,
             purpose: Purpose::Rows,
             ..self.clone()
         }
@@ -343,7 +352,11 @@ impl Executor {
             // Which tags the alignments of a file have is known when those that the query reads were looked at.
             let optimized = first.as_ref().ok().and_then(|first| self.state.optimize(&first.plan).ok());
             let optimized = optimized.map(|plan| know_contigs(plan, &of_source)).transpose()?;
-            if files.survey(optimized.as_ref(), tables.has_raw_tags)? { plan() } else { first }
+            if files.survey(optimized.as_ref(), tables.has_raw_tags, self.assumed_tags.as_ref())? {
+                plan()
+            } else {
+                first
+            }
         })
     }
 

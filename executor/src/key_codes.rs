@@ -56,6 +56,12 @@ impl KeyCodes {
         (firsts.len() * ROWS_PER_CODE_MIN <= self.of_rows.len() && !firsts.is_empty()).then_some(firsts)
     }
 
+    /// Whether the rows of each code follow one another.
+    pub(crate) fn are_runs(&self) -> bool {
+        let steps = self.of_rows.iter().zip(self.of_rows.iter().skip(1));
+        steps.fold(true, |all, (code, next)| all & (code <= next))
+    }
+
     /// Replaces the `groups` of the `firsts` by those of all rows.
     pub(crate) fn spread(&mut self, firsts: &[u32], groups: &mut Vec<usize>) {
         for (row, group) in firsts.iter().zip(groups.drain(..)) {

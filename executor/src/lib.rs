@@ -32,6 +32,7 @@ pub use executor::{Executor, ExplainRequest};
 pub use interval_join::{IntervalJoinExec, IntervalJoinRule};
 pub use planned::{Planned, Running};
 pub use prepared::Prepared;
+pub use relations::assumed_tags::AssumedTags;
 pub use relations::files::{FilePart, FileParts, FileTable, Files, LinesOf, Sequences};
 pub use relations::system::{SYSTEM_DATASET, SystemTable};
 pub use relations::temporary::{TemporaryTable, TemporaryTables};

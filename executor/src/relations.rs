@@ -1,5 +1,6 @@
 //! The kinds of relations that a query reads.
 
+pub(crate) mod assumed_tags;
 pub(crate) mod contig_names;
 pub(crate) mod dataset;
 pub(crate) mod files;

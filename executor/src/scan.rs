@@ -25,7 +25,7 @@ mod stream;
 mod top;
 mod zones;
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use datafusion::{
     common::{
@@ -240,7 +240,7 @@ impl TableScanExec {
     }
 
     /// Every column that is read.
-    fn read_columns(&self) -> Result<ReadColumns> {
+    pub(crate) fn read_columns(&self) -> Result<ReadColumns> {
         let exprs = self.filters.iter().chain(self.output.iter().map(|output| &output.expr));
         ReadColumns::of(exprs, &self.dataset.columns)
     }
@@ -420,48 +420,38 @@ impl ExecutionPlan for TableScanExec {
         &self,
         projection: &ProjectionExec,
     ) -> Result<Option<Arc<dyn ExecutionPlan>>> {
-        let mut output = Vec::with_capacity(projection.expr().len());
-        for expr in projection.expr() {
-            match self.substituted(&expr.expr)? {
-                Some(substituted) => {
-                    output.push(ProjectionExpr { expr: substituted, alias: expr.alias.clone() })
-                }
-                None => return Ok(None),
-            }
+        let (mut output, mut used) = (Vec::with_capacity(projection.expr().len()), BTreeSet::new());
+        for ProjectionExpr { expr, alias } in projection.expr() {
+            let Some(expr) = self.substituted(expr, &mut used)? else { return Ok(None) };
+            output.push(ProjectionExpr { expr, alias: alias.clone() });
         }
-        Ok(Some(self.with_output(output, projection)))
-    }
-}
-
-impl TableScanExec {
-    /// Returns the scan in the place of a projection above it.
-    fn with_output(
-        &self,
-        output: Vec<ProjectionExpr>,
-        projection: &ProjectionExec,
-    ) -> Arc<dyn ExecutionPlan> {
         let mut scan = self.fresh();
         scan.output = output;
         // Sorts above may have been dropped because columns are constant or equal.
         scan.properties = Arc::clone(projection.properties());
         scan.set_partitions();
-        Arc::new(scan)
+        Ok(Some(Arc::new(scan)))
     }
+}
 
-    /// Rewrites an expression over the output to one over the table; `None` where it must stay outside.
-    fn substituted(&self, expr: &Arc<dyn PhysicalExpr>) -> Result<Option<Arc<dyn PhysicalExpr>>> {
+impl TableScanExec {
+    /// Rewrites an expression over the output to one over the table; `None` where it must stay outside. `used` has the
+    /// columns of the output that were named so far.
+    fn substituted(
+        &self,
+        expr: &Arc<dyn PhysicalExpr>,
+        used: &mut BTreeSet<usize>,
+    ) -> Result<Option<Arc<dyn PhysicalExpr>>> {
         let mut inside = true;
         let rewritten = Arc::clone(expr).transform(|node| {
             inside &= !node.is_volatile_node();
-            let column = node.downcast_ref::<Column>();
-            Ok(match column.map(|column| self.output.get(column.index())) {
-                Some(Some(output)) => {
-                    // An expression that was computed once would be computed again for each use.
-                    inside &= is_free(&output.expr);
-                    Transformed::yes(Arc::clone(&output.expr))
-                }
-                _ => Transformed::no(node),
-            })
+            let index = node.downcast_ref::<Column>().map(Column::index);
+            let Some((index, output)) = index.and_then(|index| Some((index, self.output.get(index)?))) else {
+                return Ok(Transformed::no(node));
+            };
+            // An expression that was computed once would be computed again for each further use.
+            inside &= used.insert(index) || is_free(&output.expr);
+            Ok(Transformed::yes(Arc::clone(&output.expr)))
         })?;
         inside.then(|| reading_less(rewritten.data)).transpose()
     }

@@ -248,6 +248,7 @@ fn optimizer_rules() -> Vec<Arc<dyn OptimizerRule + Send + Sync>> {
         }
     }
     rules.push(Arc::new(Optional(SameTextRule)));
+    rules.push(Arc::new(Optional(genomdb_planner::SeqLengthRule::default())));
     rules.push(Arc::new(Optional(genomdb_planner::ConsequencePartsRule::default())));
     rules.push(Arc::new(Optional(CallCountsRule(StoredTable::variants_of))));
     rules

@@ -7,6 +7,7 @@ mod index;
 mod location;
 mod parts;
 mod remote;
+mod tags;
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -168,13 +169,27 @@ impl FileTable {
         }
         let mut entry = TableEntry::clone(&self.entry);
         for file in &self.files {
-            entry.merge_tags(parts::tags(file, regions, stopped)?);
+            entry.merge_tags(file.tags(regions, stopped)?);
         }
         let entry = Arc::new(entry);
         Ok(match regions {
             None => Arc::clone(self.surveyed.get_or_init(|| entry)),
             Some(_) => entry,
         })
+    }
+
+    /// Returns the table with the tags of the first alignments of each file. A scan of all tags that follows notes the
+    /// others, so that [`FileTable::surveyed`] need not read the files again.
+    ///
+    /// # Errors
+    ///
+    /// As [`FileTable::surveyed`].
+    pub fn with_first_tags(&self, stopped: &Stopped) -> Result<Arc<TableEntry>, LoadError> {
+        let mut entry = TableEntry::clone(&self.entry);
+        for file in &self.files {
+            entry.merge_tags(file.first_tags(stopped)?);
+        }
+        Ok(Arc::new(entry))
     }
 
     /// Says how each file is read for rows in `regions`: by its index, or as a whole.

@@ -71,6 +71,7 @@ pub use rules::guard::{GuardRule, can_fail};
 pub use rules::lateral_unnest::LateralUnnestRule;
 pub use rules::leaf_pushdown::LeafPushdownRule;
 pub use rules::overlap_count::{OVERLAP_COUNT, OVERLAP_COUNT_REFUSED, OverlapCountRule};
+pub use rules::seq_length::SeqLengthRule;
 pub use rules::single_distinct::SingleDistinctRule;
 pub use rules::stored_calls::StoredCallsRule;
 pub use stack::{LARGE_STACK_BYTES, with_large_stack};

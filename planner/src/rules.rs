@@ -12,5 +12,6 @@ pub(crate) mod guard;
 pub(crate) mod lateral_unnest;
 pub(crate) mod leaf_pushdown;
 pub(crate) mod overlap_count;
+pub(crate) mod seq_length;
 pub(crate) mod single_distinct;
 pub(crate) mod stored_calls;

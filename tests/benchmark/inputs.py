@@ -48,6 +48,13 @@ PARQUET = """
     COPY (FROM read_csv('qualities.tsv', quote = '')) TO 'qualities.parquet' (COMPRESSION zstd)
 """
 TABLES = [*REPEATED, "chip.bed", "windows.bed", "weights.tsv", "half.tsv --header yes", "alignments.parquet"]
+# Some queries need several times these rows to take DuckDB a second.
+COPIES = """
+    mkdir -p copies
+    for copy in $(seq 8); do ln -f alignments.parquet copies/$copy.parquet; done
+    for copy in $(seq 8); do genomdb load yeast.bam --into yeast_8 --name $copy --force --data new; done
+    genomdb load copies/[1-4].parquet --into alignments_4 --force --data new
+"""
 
 Run = Callable[[str], str]
 

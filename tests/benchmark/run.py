@@ -105,7 +105,7 @@ def prepare(sources: Path) -> None:
         duckdb.execute(inputs.PARQUET)
     if not Path("data").exists():
         loads = (f"genomdb load {file} --into {file.partition('.')[0]} --data new" for file in inputs.TABLES)
-        run("\n".join(["rm -rf new", *loads, "mv new data"]))
+        run("\n".join(["rm -rf new", *loads, inputs.COPIES, "mv new data"]))
 
 
 def main() -> int:

@@ -62,6 +62,7 @@ READS = Table(
             "$.tlen",
             "$.mate_pos",
             "$.tags.NM",
+            "CAST(length($.seq) AS BIGINT)",
         ]
         + [either("cigar_aligned_length($.cigar)", "len($.oracle_aligned)"), gql_only("qual_at($, 30)")],
         "text": [

@@ -279,3 +279,95 @@ def test_a_filter_that_repeats_a_call_keeps_its_rows(here, seed):
     once = here.warnings
     here.rows("SELECT pos FROM v WHERE hwe(genotypes) BETWEEN 0 AND 1")
     assert here.warnings == once != ""
+
+
+def test_runs_of_one_key_are_aggregated_as_their_rows(here):
+    # Key 3 comes twice, key 5 has no value, and the keys of the last batches are all different.
+    key = "CASE WHEN n < 60000 THEN n // 5000 % 9 ELSE n END"
+    values = "CASE WHEN k <> 5 THEN n * 7919 % 1009 END AS v, v::DOUBLE / 4 AS f, v::DECIMAL(9, 2) AS d"
+    rows = f"SELECT {key} AS k, 'c' || nullif(k, 2) AS s, {values} FROM range(80000) t (n)"
+    for step, calls in [
+        (
+            "FewGroupsExec",
+            "count(*), count(v), sum(v), avg(v), min(v), max(f), sum(f), avg(f), sum(d)::DOUBLE",
+        ),
+        ("BatchStatesExec", "median(v), quantile_cont(f, 0.25), count(*), sum(v), avg(f)"),
+        ("BatchStatesExec", "median(f) FILTER (WHERE v > 500)"),
+    ]:
+        for keys in ["k", "s"]:
+            query = f"SELECT {keys}, {calls} FROM ({rows}) GROUP BY {keys} ORDER BY 1"
+            assert here.rows(query) == list(map(list, duckdb.execute(query).fetchall()))
+        assert step in here.run("genomdb", "query", f"EXPLAIN ANALYZE {query}")
+    assert "overflow" in here.refusal(
+        "SELECT sum(n * 1000000000000000) FROM range(8000) t (n) GROUP BY n // 9000"
+    )
+
+
+def test_few_strings_of_a_parquet_file(here):
+    columns = (
+        "{'a': 'x' || n // 900} AS nested, nullif('é' || n % 3, 'é1') AS few, 'c' || n // 900 AS runs, n"
+    )
+    table = f"'{here.path}/t.parquet'"
+    duckdb.execute(f"COPY (SELECT {columns}, md5(n::TEXT) AS many FROM range(9000) t (n)) TO {table}")
+    for query in [f"FROM {table}", f"SELECT many, runs FROM {table}", f"SELECT few FROM {table}"]:
+        assert here.rows(query) == list(map(list, duckdb.execute(query).fetchall()))
+
+
+def test_the_length_of_a_read_is_known_without_its_bases(here):
+    reads = (f"r 4 * 0 0 * * 0 0 {seq} *" for seq in ["ACG", "*", "ACGTA", "ACG"])
+    here.write("r.sam", "@SQ SN:1 LN:9", *reads)
+    here.shell("samtools view -o r.bam r.sam; samtools view -O cram,no_ref -o r.cram r.sam")
+    here.rows("COPY r FROM 'r.sam'")
+    for table in ["r", "r AS other", "'r.bam'", "'r.cram'"]:
+        assert here.values(f"SELECT length(seq) FROM {table}") == [3, None, 5, 3]
+        assert here.rows(f"SELECT seq, length(seq) FROM {table} WHERE length(seq) > 3") == [["ACGTA", 5]]
+        assert here.rows(f"SELECT max(seq), sum(length(seq)) FROM {table}") == [["ACGTA", 11]]
+        query = (
+            f"SELECT length(seq), count(*), avg(length(seq)) FROM {table} GROUP BY ROLLUP (length(seq)) ORDER BY 2, 1"
+        )
+        assert here.rows(query) == [[5, 1, 5], [None, 1, None], [3, 2, 3], [None, 4, 11 / 3]]
+        plan = here.run(
+            "genomdb", "query", "--format", "tsv", f"EXPLAIN SELECT max(length(seq)) FROM {table}"
+        )
+        assert "columns=[length(seq)]" in plan
+
+
+@pytest.mark.parametrize("last", ["XY:i:70000", "XY:f:0.5", "XY:Z:x", "xy:i:1", "ZZ:i:1"])
+def test_the_last_read_of_a_file_counts_for_the_type_of_a_tag(here, last):
+    read = f"r 0 1 1 9 * * 0 0 * * CO:Z:{'x' * 4000}"
+    here.write("r.sam", "@SQ SN:1 LN:9", *(f"{read} XY:i:{n % 3}" for n in range(2000)), f"{read} {last}")
+    here.shell("samtools view -o r.bam r.sam")
+    here.rows("COPY r FROM 'r.bam'")
+    for query in [
+        "SELECT tags.XY, count(*) FROM {} GROUP BY 1 ORDER BY 1",
+        "SELECT sum(tags.XY), count(tags.CO) FROM {} WHERE tags.XY > 0",
+        "SELECT count(DISTINCT tags), max(tags.XY) FROM {}",
+        "SELECT sum(tags.XY) FROM {} LIMIT 0",
+        "SELECT count(tags.ZZ) FROM {}",
+    ]:
+        file, table = (here.attempt("genomdb", "query", query.format(name)) for name in ["'r.bam'", "r"])
+        assert (file.returncode, file.stdout) == (table.returncode, table.stdout)
+        assert file.stderr.count("warning") == table.stderr.count("warning")
+
+
+def test_a_whole_source_becomes_the_plink_files_of_its_rows(here, seed):
+    cohort(here, seed, False)
+    assert "1:5: PLINK cannot hold several ALT" in here.refusal("COPY v TO 'p.bed' (FORMAT plink)")
+    here.rows("COPY (FROM v WHERE pos % 5 > 0) TO 'rows.bed' (FORMAT plink)")
+    here.rows("COPY (FROM v WHERE pos % 5 > 0) TO 'w.vcf'")
+    here.shell("sed -i 's/$/\\r/' w.vcf")
+    here.rows("COPY w FROM 'w.vcf'; COPY w TO 'whole.bed' (FORMAT plink)")
+    here.shell("for end in bed bim fam; do cmp rows.$end whole.$end; done")
+
+
+def test_a_least_correlation_keeps_all_pairs_that_reach_it(here, seed):
+    rng, records, ranks = Random(seed), [], list(range(len(SAMPLES)))
+    for pos in range(1, 701):
+        # Carriers are nested, or lie at opposite ends, so that pairs correlate as much as their frequencies allow.
+        two, some = sorted(rng.choices(ranks, k=2))
+        calls = ["1/1" if rank < two else "0/1" if rank < some else "0/0" for rank in ranks]
+        calls[0] = "./." if pos % 50 == 0 else calls[0]
+        records.append(" ".join([f"1 {pos} A C . GT", *calls[:: rng.choice([1, -1])]]))
+    here.vcf("v.vcf", " ".join(SAMPLES), *records)
+    pairs = "SELECT pos1, pos2, r2 FROM ld('v.vcf', distance => 9, min_r2 => {})"
+    assert here.rows(pairs.format(0.6)) == here.rows(pairs.format(0) + " WHERE r2 >= 0.6") != []

@@ -2,8 +2,9 @@
 
 use std::{sync::Arc, time::Duration};
 
-use datafusion::scalar::ScalarValue;
-use futures::future::BoxFuture;
+use datafusion::{physical_plan::stream::RecordBatchStreamAdapter, scalar::ScalarValue};
+use futures::{StreamExt as _, future::BoxFuture};
+use genomdb_executor::AssumedTags;
 use genomdb_grammar::ast::{self, CopyTarget};
 use genomdb_loader::Draft;
 use genomdb_planner::Parameters;
@@ -11,6 +12,7 @@ use genomdb_planner::Parameters;
 use crate::{
     Answer, Context, Effect, Node, Observer, Outcome, QueryError, Registration, Role, Session, Statement,
     bind::Action,
+    blocking::off_reactor,
     command, missing_directory,
     queries::Started,
     session::Access,
@@ -169,11 +171,7 @@ async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
 
 async fn execute(context: &mut Context<'_>) -> Result<Begun, QueryError> {
     let answer = match &context.statement.ast {
-        ast::Statement::Query(query) => {
-            let pin = context.pin().await?;
-            let prepared = context.prepare(&pin, query)?;
-            return context.start_once(&prepared, pin).await.map(Begun::Rows);
-        }
+        ast::Statement::Query(query) => return start(context, query).await.map(Begun::Rows),
         ast::Statement::Copy(copy) if copy.target == CopyTarget::ToClient => {
             return command::copy_to::send(context, copy).await.map(Begun::Rows);
         }
@@ -196,4 +194,34 @@ async fn execute(context: &mut Context<'_>) -> Result<Begun, QueryError> {
         ast::Statement::Maintain(maintain) => command::maintain::run(context, maintain).await,
     };
     answer.map(Begun::Answer)
+}
+
+/// Plans and starts a query. If its plan assumes the types of tags, its first rows wait until these are confirmed.
+async fn start(context: &mut Context<'_>, query: &ast::Query) -> Result<Started, QueryError> {
+    let (assumed, pin) = (AssumedTags::default(), context.pin().await?);
+    let executor = context.executor().with_assumed_tags(assumed.clone());
+    let mut started = match executor.prepare(pin.catalog(), query, &context.statement.text) {
+        Ok(prepared) => context.start_once(&prepared, pin).await,
+        Err(error) => Err(error.into()),
+    };
+    if assumed.is_empty() {
+        return started;
+    }
+    let confirming = async {
+        let first = match &mut started {
+            Ok(started) => started.rows.next().await,
+            Err(_) => None,
+        };
+        Ok::<_, QueryError>((first, off_reactor(move || assumed.hold()).await?))
+    };
+    if let (first, true) = context.registration.unless_stopped(confirming).await? {
+        let started = started?;
+        let (schema, rows) = (started.rows.schema(), futures::stream::iter(first).chain(started.rows));
+        return Ok(Started { rows: Box::pin(RecordBatchStreamAdapter::new(schema, rows)), ..started });
+    }
+    drop(started);
+    context.registration.usage().warnings().clear();
+    let pin = context.pin().await?;
+    let prepared = context.prepare(&pin, query)?;
+    context.start_once(&prepared, pin).await
 }

@@ -108,6 +108,25 @@ impl Variant {
         (variances > 0.0).then(|| (samples as i64, ((samples * ab - a * b).powi(2) / variances).min(1.0)))
     }
 
+    /// Whether r² may reach `min`, judged by the numbers of each dosage alone: variants of unlike frequencies cannot.
+    #[inline]
+    fn may_reach(&self, other: &Self, min: f64) -> bool {
+        let ([some, two, 0], [other_some, other_two, 0], true) =
+            (self.totals, other.totals, self.shares.is_empty() && other.shares.is_empty())
+        else {
+            return true;
+        };
+        let (samples, planes) =
+            (self.samples, [(some, other_some), (some, other_two), (two, other_some), (two, other_two)]);
+        let most: i64 = planes.iter().map(|(own, other)| *own.min(other)).sum();
+        let least: i64 = planes.iter().map(|(own, other)| (own + other - samples).max(0)).sum();
+        let expected = (some + two) * (other_some + other_two);
+        let covariance = (samples * most - expected).max(expected - samples * least) as f64;
+        let variance = |some: i64, two: i64| (samples * (some + 3 * two) - (some + two).pow(2)) as f64;
+        // The margin is for rounding.
+        covariance * covariance * 1.000_001 >= min * variance(some, two) * variance(other_some, other_two)
+    }
+
     /// Returns the number of samples called in both variants, and r²; `None` if either has one dosage in all of these.
     fn correlation(&self, other: &Self) -> Option<(i64, f64)> {
         if !(self.shares.is_empty() && other.shares.is_empty()) {
@@ -180,14 +199,22 @@ impl Linkage {
                     (Arc::clone(&all), Arc::clone(&self.schema), Arc::clone(&self.contig), self.min);
                 let warnings = self.warnings.clone();
                 tasks.push(Box::new(move || {
-                    let pairs = (from..=last)
-                        .flat_map(|second| (nearest(&all, second)..second).map(move |first| [first, second]));
-                    batch(
-                        schema,
-                        &contig,
-                        pairs.filter_map(|[first, second]| Some([&**all.get(first)?, all.get(second)?])),
-                        (min, &warnings),
-                    )
+                    let (mut pairs, mut apart) = (Vec::new(), 0);
+                    for (index, second) in all.iter().enumerate().take(last + 1).skip(from) {
+                        for first in all.get(nearest(&all, index)..index).unwrap_or_default() {
+                            apart += u64::from(first.roster != second.roster);
+                            if first.roster == second.roster
+                                && first.may_reach(second, min)
+                                && let Some(found) = first.correlation(second).filter(|(_, r2)| *r2 >= min)
+                            {
+                                pairs.push(([&**first, second], found));
+                            }
+                        }
+                    }
+                    let finding =
+                        "`ld` skipped pairs of variants whose files have different lists of samples";
+                    warnings.skipped(finding, apart, Some("give it cohort(table)"))?;
+                    batch(schema, &contig, &pairs)
                 }));
                 (from, pairs) = (last + 1, 0);
             }
@@ -197,25 +224,10 @@ impl Linkage {
     }
 }
 
-fn batch<'a>(
-    schema: SchemaRef,
-    contig: &str,
-    pairs: impl Iterator<Item = [&'a Variant; 2]>,
-    (min, warnings): (f64, &Warnings),
-) -> Result<RecordBatch> {
-    let mut apart = 0;
-    let pairs = pairs.filter(|[first, second]| {
-        apart += u64::from(first.roster != second.roster);
-        first.roster == second.roster
-    });
-    let pairs =
-        pairs.filter_map(|pair| Some((pair, pair[0].correlation(pair[1]).filter(|(_, r2)| *r2 >= min)?)));
-    let pairs: Vec<_> = pairs.collect();
-    warnings.skipped(
-        "`ld` skipped pairs of variants whose files have different lists of samples",
-        apart,
-        Some("give it cohort(table)"),
-    )?;
+/// Two variants, the number of samples called in both, and r².
+type Pair<'a> = ([&'a Variant; 2], (i64, f64));
+
+fn batch(schema: SchemaRef, contig: &str, pairs: &[Pair<'_>]) -> Result<RecordBatch> {
     let chrom = DictionaryArray::try_new(
         Int32Array::from_value(0, pairs.len()),
         Arc::new(StringArray::from(vec![contig])),
@@ -236,6 +248,10 @@ fn batch<'a>(
 }
 
 impl Staged for Linkage {
+    fn overlaps(&self) -> bool {
+        true
+    }
+
     fn take(&mut self, rows: Option<RecordBatch>) -> Result<Vec<Task>> {
         let Some(batch) = rows else { return Ok(Vec::new()) };
         let ([.., packed, ids, references, alternatives], _) = columns::<8>(&batch)?;

@@ -64,12 +64,18 @@ impl SampleQc {
             (PackedArray::of(packed)?, references.as_string::<i32>(), lists.as_list());
         let (rows, mut kinds, mut carriers) = (self.rosters.rows(&packed), Vec::new(), Vec::new());
         self.rosters.extend(&mut self.counts, |_| SampleCounts::default());
+        // Most variants are among a few changes of one letter.
+        let mut of_letters = foldhash::HashMap::default();
+        let mut kind_of = |reference: &str, allele: &str| match (reference.as_bytes(), allele.as_bytes()) {
+            (&[old], &[new]) => {
+                *of_letters.entry(u16::from_le_bytes([old, new])).or_insert_with(|| kind(reference, allele))
+            }
+            _ => kind(reference, allele),
+        };
         for (row, roster, calls) in rows {
             kinds.clear();
-            kinds.extend(
-                std::iter::once(0)
-                    .chain(alternatives(lists, row).map(|allele| kind(references.value(row), allele))),
-            );
+            kinds.push(0);
+            kinds.extend(alternatives(lists, row).map(|allele| kind_of(references.value(row), allele)));
             carriers.clear();
             carriers.resize(kinds.len(), 0);
             let may_have_singleton = calls.genotypes().any(|(_, count)| count == 1);
@@ -89,8 +95,14 @@ impl SampleQc {
             };
             let class = |text: &[u8]| {
                 let class = GenotypeClass::of(text);
-                let called = alleles(text).filter(|_| class != GenotypeClass::Missing);
-                (class as usize) << ALLELE_COUNTS.len() | called.fold(0, |all, allele| all | bits(allele))
+                let of_alleles = match *text {
+                    _ if class == GenotypeClass::Missing => 0,
+                    [first @ b'0'..=b'9', b'/' | b'|', second @ b'0'..=b'9'] => {
+                        bits((first - b'0').into()) | bits((second - b'0').into())
+                    }
+                    _ => alleles(text).fold(0, |all, allele| all | bits(allele)),
+                };
+                (class as usize) << ALLELE_COUNTS.len() | of_alleles
             };
             self.counts
                 .get_mut(roster)

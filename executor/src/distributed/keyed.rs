@@ -6,6 +6,7 @@ use datafusion::{
     common::Result,
     physical_expr::{PhysicalExpr, expressions::Column},
     physical_plan::{
+        ExecutionPlan as _,
         coop::CooperativeExec,
         filter::FilterExec,
         projection::{ProjectionExec, ProjectionExpr},
@@ -40,7 +41,9 @@ pub(crate) fn projected(plan: Plan, values: impl Iterator<Item = Arc<dyn Physica
         values.map(|value| ProjectionExpr::new(value, "__value")),
         Arc::clone(&plan),
     )?;
-    let scan = plan.downcast_ref::<crate::scan::TableScanExec>().map(|scan| scan.projected(&projection));
+    let scan = plan
+        .downcast_ref::<crate::scan::TableScanExec>()
+        .map(|scan| scan.try_swapping_with_projection(&projection));
     Ok(scan.transpose()?.flatten().unwrap_or_else(|| Arc::new(projection)))
 }
 

@@ -1,5 +1,7 @@
 //! Rows by strand and contig, for operators that look up the rows of another table.
 
+use std::ops::Range;
+
 use arrow::array::{Array, RecordBatch, StringArray};
 use datafusion::common::Result;
 use foldhash::HashMap;
@@ -38,6 +40,23 @@ impl Stranded {
                 (row, place)
             })
         })
+    }
+
+    /// Returns the runs of rows with one key; rows without a place have none.
+    pub(super) fn runs(&self) -> impl Iterator<Item = (Option<Key<'_>>, Range<usize>)> {
+        self.places.contigs().flat_map(move |(contig, mut rows)| {
+            std::iter::from_fn(move || {
+                let strand = self.strand(rows.clone().next()?);
+                let differs = |row: &usize| self.strand(*row) != strand;
+                let end = self.strands.as_ref().and_then(|_| rows.clone().find(differs)).unwrap_or(rows.end);
+                Some((contig.map(|contig| (strand, contig)), std::mem::replace(&mut rows.start, end)..end))
+            })
+        })
+    }
+
+    /// Returns start and end of a row that has a place.
+    pub(super) fn interval(&self, row: usize) -> (i64, i64) {
+        self.places.interval(row)
     }
 
     fn strand(&self, row: usize) -> &str {

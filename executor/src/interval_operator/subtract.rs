@@ -30,8 +30,9 @@ impl Subtract {
         let mut covered = ByContig::<Covered>::new();
         for batch in other {
             memory.try_grow(batch.num_rows() * size_of::<(i64, i64)>())?;
-            for (key, interval) in Stranded::of(batch, by_strand)?.rows().filter_map(|(_, place)| place) {
-                covered.change(key, |stretches| stretches.push(interval));
+            let places = Stranded::of(batch, by_strand)?;
+            for (key, rows) in places.runs().filter_map(|(key, rows)| Some((key?, rows))) {
+                covered.change(key, |stretches| stretches.extend(rows.map(|row| places.interval(row))));
             }
         }
         let covered = covered.map(joined);
@@ -56,14 +57,16 @@ fn joined(mut stretches: Covered) -> Covered {
 impl Sweep for Subtract {
     fn take(&mut self, batch: Option<RecordBatch>) -> Result<Finished> {
         let Some(batch) = batch else { return Ok(Box::new(std::iter::empty())) };
-        let mut pieces = Pieces::default();
-        for (row, place) in Stranded::of(&batch, self.by_strand)?.rows() {
-            let Some((key, interval)) = place else {
-                pieces.push(row, None);
+        let (places, mut pieces) = (Stranded::of(&batch, self.by_strand)?, Pieces::default());
+        for (key, rows) in places.runs() {
+            let Some(key) = key else {
+                rows.for_each(|row| pieces.push(row, None));
                 continue;
             };
             let covered = self.covered.get(key).map(Vec::as_slice).unwrap_or_default();
-            left(interval, covered, &mut |piece| pieces.push(row, Some(piece)));
+            rows.for_each(|row| {
+                left(places.interval(row), covered, &mut |piece| pieces.push(row, Some(piece)))
+            });
         }
         let own = PLACE_COLUMNS.len() + usize::from(self.by_strand);
         Ok(Box::new(std::iter::once(pieces.finish(&batch, own, &self.schema))))

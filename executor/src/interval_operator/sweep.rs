@@ -4,11 +4,14 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use datafusion::{
-    common::{Result, exec_datafusion_err, runtime::SpawnedTask},
+    common::{DataFusionError, Result, exec_datafusion_err, runtime::SpawnedTask},
     execution::SendableRecordBatchStream,
     physical_plan::metrics::{BaselineMetrics, RecordOutput as _},
 };
-use futures::{Stream, StreamExt, TryStreamExt};
+use futures::{
+    FutureExt as _, Stream, StreamExt, TryStreamExt,
+    stream::{self, BoxStream},
+};
 
 use super::pileup::Pileup;
 
@@ -32,8 +35,13 @@ pub(crate) type Task = Box<dyn FnOnce() -> Result<RecordBatch> + Send>;
 
 /// An operation whose rows come of tasks that run side by side.
 pub(crate) trait Staged: Send {
-    /// Takes the next rows, or learns that there are no more. Its tasks end before it is called again.
+    /// Takes the next rows, or learns that there are no more.
     fn take(&mut self, rows: Option<RecordBatch>) -> Result<Vec<Task>>;
+
+    /// Whether it may take rows before its earlier tasks have ended.
+    fn overlaps(&self) -> bool {
+        false
+    }
 }
 
 /// An operation that has begun.
@@ -54,15 +62,15 @@ pub(super) fn batches(
 ) -> impl Stream<Item = Result<RecordBatch>> + Send {
     let finished = match begun {
         Begun::Sweep(sweep) => swept(sweep, rows, metrics.clone()).boxed(),
-        Begun::Staged(staged) => in_stages(staged, rows, at_once, metrics.clone()).boxed(),
+        Begun::Staged(staged) => in_stages(staged, rows, at_once, metrics.clone()),
         Begun::Pileup(pileup) => pileup.batches(rows, at_once, metrics.clone()).boxed(),
         Begun::Each(each) => one_by_one(each, rows, at_once, metrics.clone()).boxed(),
     };
     let counted = finished.map_ok(move |batches| {
         let metrics = metrics.clone();
-        futures::stream::iter(batches).map_ok(move |batch| batch.record_output(&metrics))
+        stream::iter(batches).map_ok(move |batch| batch.record_output(&metrics))
     });
-    counted.try_flatten().map_ok(move |batch| futures::stream::iter(slices(batch, rows_max))).try_flatten()
+    counted.try_flatten().map_ok(move |batch| stream::iter(slices(batch, rows_max))).try_flatten()
 }
 
 fn swept(
@@ -70,7 +78,7 @@ fn swept(
     rows: SendableRecordBatchStream,
     metrics: BaselineMetrics,
 ) -> impl Stream<Item = Result<Finished>> + Send {
-    let all = rows.map_ok(Some).chain(futures::stream::once(async { Ok(None) }));
+    let all = rows.map_ok(Some).chain(stream::once(async { Ok(None) }));
     all.scan((sweep, metrics), |(sweep, metrics), rows| {
         let _timer = metrics.elapsed_compute().timer();
         std::future::ready(Some(rows.and_then(|rows| sweep.take(rows))))
@@ -82,16 +90,30 @@ fn in_stages(
     rows: SendableRecordBatchStream,
     at_once: usize,
     metrics: BaselineMetrics,
-) -> impl Stream<Item = Result<Finished>> + Send {
-    let all = rows.map_ok(Some).chain(futures::stream::once(async { Ok(None) }));
+) -> BoxStream<'static, Result<Finished>> {
+    /// Rows are taken in parts, so that the tasks of one keep the threads busy while the next is taken.
+    const OVERLAPPING_ROWS: usize = 512;
+    let overlaps = staged.overlaps();
+    let rows = match overlaps {
+        true => rows.map_ok(|batch| stream::iter(slices(batch, OVERLAPPING_ROWS))).try_flatten().boxed(),
+        false => rows.boxed(),
+    };
+    let all = rows.map_ok(Some).chain(stream::once(async { Ok(None) }));
     let stages = all.map(move |rows| {
         let (tasks, metrics) = (staged.take(rows?)?, metrics.clone());
-        let tasks = futures::stream::iter(tasks).map(move |task| {
-            run_blocking(metrics.clone(), || Ok(Box::new(std::iter::once(task())) as Finished))
-        });
-        Ok::<_, datafusion::common::DataFusionError>(tasks.buffered(at_once).boxed())
+        let run = move |task: Task| {
+            run_blocking(metrics.clone(), || Ok(Box::new(std::iter::once(task())) as Finished)).boxed()
+        };
+        Ok::<_, DataFusionError>(stream::iter(tasks).map(run))
     });
-    stages.try_flatten()
+    match overlaps {
+        true => stages
+            .map_ok(|tasks| tasks.map(Ok::<_, DataFusionError>))
+            .try_flatten()
+            .try_buffered(2 * at_once)
+            .boxed(),
+        false => stages.map_ok(move |tasks| tasks.buffered(at_once)).try_flatten().boxed(),
+    }
 }
 
 pub(super) async fn run_blocking<T: Send + 'static>(

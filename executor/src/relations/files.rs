@@ -24,7 +24,7 @@ use genomdb_layout::{
 use genomdb_planner::Warnings;
 use parking_lot::Mutex;
 
-use crate::relations::table::StoredTable;
+use crate::relations::{assumed_tags::AssumedTags, table::StoredTable};
 
 /// Opens files for queries.
 pub trait Files: fmt::Debug + Send + Sync {
@@ -82,6 +82,15 @@ pub trait FileTable: fmt::Debug + Send + Sync {
     ///
     /// If a file cannot be read.
     fn surveyed(&self, regions: Option<&RegionSet>) -> Result<Arc<TableEntry>>;
+
+    /// Returns the table with the tags of at least its first alignments.
+    ///
+    /// # Errors
+    ///
+    /// If a file cannot be read.
+    fn with_first_tags(&self) -> Result<Arc<TableEntry>> {
+        self.surveyed(None)
+    }
 
     /// Says how the files are read for rows in `regions`.
     fn access(&self, regions: Option<&RegionSet>) -> String;
@@ -192,8 +201,14 @@ impl<'a> QueryFiles<'a> {
     /// Finds the tags of the alignments whose tags a query reads; returns whether it must be planned anew. `plan` is
     /// its optimised plan, if the guessed tags allow one.
     ///
-    /// `has_raw_tags` tells that all tags are read as they stand in the file, whatever they are.
-    pub(crate) fn survey(&self, plan: Option<&LogicalPlan>, has_raw_tags: bool) -> Result<bool> {
+    /// `has_raw_tags` tells that all tags are read as they stand in the file, whatever they are. With `assumed`, the
+    /// first alignments may stand for all.
+    pub(crate) fn survey(
+        &self,
+        plan: Option<&LogicalPlan>,
+        has_raw_tags: bool,
+        assumed: Option<&AssumedTags>,
+    ) -> Result<bool> {
         let mut wanted: BTreeMap<String, Option<RegionSet>> = BTreeMap::new();
         let mut opened = self.opened.lock();
         match plan {
@@ -216,7 +231,11 @@ impl<'a> QueryFiles<'a> {
             opened.is_guess = false;
             let is_enough = plan.is_some() && has_raw_tags && opened.entry.tags.is_empty();
             let Some(regions) = wanted.get(address).filter(|_| !is_enough) else { continue };
-            opened.entry = opened.table.surveyed(regions.as_ref())?;
+            let first = match plan.zip(assumed).filter(|_| regions.is_none()) {
+                Some((plan, assumed)) => assumed.assume(plan, opened)?,
+                None => None,
+            };
+            opened.entry = first.map_or_else(|| opened.table.surveyed(regions.as_ref()), Ok)?;
             is_new = true;
         }
         Ok(is_new)

@@ -1,16 +1,17 @@
 //! Aggregates the batches in which few keys repeat, such as contigs, samples or flags, without a hash for each row.
 //!
 //! DataFusion's partial aggregate gets the other batches. The states of both go to the final aggregate, which merges them.
+//! The state of a quantile has all values, so that collecting it would only copy them: each batch passes on its own.
 
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, AsArray as _, RecordBatch, UInt32Array},
+    array::{ArrayRef, AsArray as _, BooleanArray, RecordBatch, UInt32Array},
     compute::take,
 };
 use datafusion::{
     common::{
-        Result,
+        Result, ScalarValue,
         tree_node::{Transformed, TransformedResult as _, TreeNode as _},
     },
     execution::{
@@ -31,11 +32,14 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::adapter::{Batches, Finish, bypassed};
+use super::adapter::{Batches, Finish, bypassed, replacing};
 use crate::key_codes::KeyCodes;
 
 /// The functions whose state of a group has a fixed size, if their arguments are numbers.
 const FUNCTIONS: [&str; 5] = ["count", "sum", "avg", "min", "max"];
+const QUANTILES: [&str; 2] = ["median", "percentile_cont"];
+/// A run of equal keys is aggregated as a whole if the runs of its batch have so many rows on average.
+const RUN_ROWS_MIN: usize = 1024;
 /// The bytes of groups, for each row of a batch, beyond which a partition leaves all rows to DataFusion, which can spill.
 const BYTES_PER_BATCH_ROW: usize = 256;
 /// After so many batches in a row with too many keys, a partition looks at only one batch in so many.
@@ -48,6 +52,14 @@ pub(crate) fn apply(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPla
             return Ok(Transformed::no(plan));
         };
         let (input, aggregate) = (aggregate.input(), Arc::new(aggregate.clone()));
+        if aggregate.aggr_expr().iter().any(|call| QUANTILES.contains(&call.fun().name())) {
+            let each = move |rows, context: &TaskContext| states(rows, &aggregate, context);
+            return Ok(Transformed::yes(replacing(
+                ("BatchStatesExec", plan.properties()),
+                Arc::clone(input),
+                each,
+            )));
+        }
         let divide =
             move |rows, context: &TaskContext, finish| match Groups::new(Arc::clone(&aggregate), context) {
                 Ok(groups) => other_rows(rows, groups, finish),
@@ -71,7 +83,7 @@ fn is_suitable(aggregate: &AggregateExec) -> bool {
         && aggregate.limit_options().is_none()
         && *aggregate.group_clustering_mode() == GroupClusteringMode::None
         && aggregate.aggr_expr().iter().all(|call| {
-            FUNCTIONS.contains(&call.fun().name())
+            (FUNCTIONS.contains(&call.fun().name()) || QUANTILES.contains(&call.fun().name()))
                 && call.field().data_type().is_primitive()
                 && !call.is_distinct()
                 && call.order_bys().is_empty()
@@ -95,11 +107,21 @@ fn other_rows(rows: SendableRecordBatchStream, groups: Groups, finish: Finish) -
     others.boxed()
 }
 
+/// Returns the state of each batch.
+fn states(rows: SendableRecordBatchStream, aggregate: &Arc<AggregateExec>, context: &TaskContext) -> Batches {
+    let mut groups = match Groups::new(Arc::clone(aggregate), context) {
+        Ok(groups) => groups,
+        Err(error) => return stream::iter([Err(error)]).boxed(),
+    };
+    let states = rows.try_filter_map(move |batch| std::future::ready(groups.state_of(&batch)));
+    states.boxed()
+}
+
 /// The groups of one partition.
 struct Groups {
     aggregate: Arc<AggregateExec>,
     keys: Box<dyn GroupValues>,
-    accumulators: Vec<Box<dyn GroupsAccumulator>>,
+    accumulators: Accumulators,
     memory: MemoryReservation,
     bytes_max: usize,
     /// The batches since the last one that was taken.
@@ -109,13 +131,26 @@ struct Groups {
     groups: Vec<usize>,
 }
 
+/// The arguments of a call for one batch.
+struct Arguments {
+    values: Vec<ArrayRef>,
+    filter: Option<BooleanArray>,
+}
+
+type Accumulators = Vec<Box<dyn GroupsAccumulator>>;
+
 impl Groups {
-    fn new(aggregate: Arc<AggregateExec>, context: &TaskContext) -> Result<Self> {
+    fn empty(aggregate: &AggregateExec) -> Result<(Box<dyn GroupValues>, Accumulators)> {
         let schema = aggregate.group_expr().group_schema(&aggregate.input().schema())?;
         let accumulators = aggregate.aggr_expr().iter().map(|call| call.create_groups_accumulator());
+        Ok((new_group_values(schema, &GroupClustering::None)?, accumulators.collect::<Result<_>>()?))
+    }
+
+    fn new(aggregate: Arc<AggregateExec>, context: &TaskContext) -> Result<Self> {
+        let (keys, accumulators) = Self::empty(&aggregate)?;
         Ok(Self {
-            keys: new_group_values(schema, &GroupClustering::None)?,
-            accumulators: accumulators.collect::<Result<_>>()?,
+            keys,
+            accumulators,
             memory: MemoryConsumer::new("FewGroups").register(context.memory_pool()),
             bytes_max: context.session_config().batch_size() * BYTES_PER_BATCH_ROW,
             misses: 0,
@@ -133,33 +168,89 @@ impl Groups {
         {
             return Ok(false);
         }
-        let rows = batch.num_rows();
-        let keys =
-            self.aggregate.group_expr().expr().iter().map(|(key, _)| key.evaluate(batch)?.into_array(rows));
-        let keys = keys.collect::<Result<Vec<ArrayRef>>>()?;
-        let Some(firsts) = self.codes.first_rows(&keys).map(UInt32Array::from) else { return Ok(false) };
-        let distinct = keys.iter().map(|key| take(key, &firsts, None)).collect::<Result<Vec<_>, _>>()?;
-        self.keys.intern(&distinct, &mut self.groups)?;
-        self.codes.spread(firsts.values(), &mut self.groups);
-        let calls = self.aggregate.aggr_expr().iter().zip(self.aggregate.filter_expr());
-        for ((call, filter), accumulator) in calls.zip(&mut self.accumulators) {
-            let filter =
-                filter.as_ref().map(|filter| filter.evaluate(batch)?.into_array(rows)).transpose()?;
-            let filter = filter.as_ref().map(|filter| filter.as_boolean());
-            let arguments = call.expressions().into_iter().map(|argument| match filter {
-                Some(filter) => argument.evaluate_selection(batch, filter)?.into_array(rows),
-                None => argument.evaluate(batch)?.into_array(rows),
-            });
-            let arguments = arguments.collect::<Result<Vec<_>>>()?;
-            accumulator.update_batch(&arguments, &self.groups, filter, self.keys.len())?;
-        }
+        let keys = self.keys_of(batch)?;
+        let Some(firsts) = self.codes.first_rows(&keys) else { return Ok(false) };
+        self.add_coded(batch, &keys, firsts)?;
         self.memory.resize(self.keys.size() + self.accumulators.iter().map(|own| own.size()).sum::<usize>());
         self.misses = 0;
         Ok(true)
     }
 
-    /// Returns the rows that a partial aggregate gives for the groups; `None` if there are none.
-    fn state(mut self) -> Result<Option<RecordBatch>> {
+    /// Returns the state of a batch alone.
+    fn state_of(&mut self, batch: &RecordBatch) -> Result<Option<RecordBatch>> {
+        let keys = self.keys_of(batch)?;
+        if let Some(firsts) = self.codes.first_rows(&keys) {
+            self.add_coded(batch, &keys, firsts)?;
+        } else {
+            self.keys.intern(&keys, &mut self.groups)?;
+            self.add(&self.arguments(batch)?)?;
+        }
+        let state = self.state();
+        (self.keys, self.accumulators) = Self::empty(&self.aggregate)?;
+        state
+    }
+
+    fn keys_of(&self, batch: &RecordBatch) -> Result<Vec<ArrayRef>> {
+        let keys = self.aggregate.group_expr().expr().iter();
+        keys.map(|(key, _)| key.evaluate(batch)?.into_array(batch.num_rows())).collect()
+    }
+
+    fn arguments(&self, batch: &RecordBatch) -> Result<Vec<Arguments>> {
+        let (calls, rows) =
+            (self.aggregate.aggr_expr().iter().zip(self.aggregate.filter_expr()), batch.num_rows());
+        let arguments = calls.map(|(call, filter)| {
+            let filter =
+                filter.as_ref().map(|filter| filter.evaluate(batch)?.into_array(rows)).transpose()?;
+            let filter = filter.map(|filter| filter.as_boolean().clone());
+            let values = call.expressions().into_iter().map(|argument| match &filter {
+                Some(filter) => argument.evaluate_selection(batch, filter)?.into_array(rows),
+                None => argument.evaluate(batch)?.into_array(rows),
+            });
+            Ok(Arguments { values: values.collect::<Result<_>>()?, filter })
+        });
+        arguments.collect()
+    }
+
+    /// Adds the rows of a batch whose codes begin at the rows `firsts`.
+    fn add_coded(&mut self, batch: &RecordBatch, keys: &[ArrayRef], firsts: Vec<u32>) -> Result<()> {
+        let firsts = UInt32Array::from(firsts);
+        let distinct = keys.iter().map(|key| take(key, &firsts, None)).collect::<Result<Vec<_>, _>>()?;
+        self.keys.intern(&distinct, &mut self.groups)?;
+        let (arguments, rows) = (self.arguments(batch)?, batch.num_rows());
+        // The two kinds of accumulators differ in their state of no values.
+        let has_all_rows = |own: &Arguments| {
+            own.filter.is_none() && own.values.iter().all(|values| values.logical_null_count() == 0)
+        };
+        if firsts.len() * RUN_ROWS_MIN > rows || !arguments.iter().all(has_all_rows) || !self.codes.are_runs()
+        {
+            self.codes.spread(firsts.values(), &mut self.groups);
+            return self.add(&arguments);
+        }
+        let bounds = Vec::from_iter(firsts.values().iter().map(|row| *row as usize).chain([rows]));
+        let calls = self.aggregate.aggr_expr().iter().zip(&arguments);
+        for ((call, arguments), accumulator) in calls.zip(&mut self.accumulators) {
+            for (&[start, end], group) in bounds.array_windows().zip(&self.groups) {
+                let mut run = call.create_accumulator()?;
+                run.update_batch(&Vec::from_iter(
+                    arguments.values.iter().map(|own| own.slice(start, end - start)),
+                ))?;
+                let state = run.state()?.iter().map(ScalarValue::to_array).collect::<Result<Vec<_>>>()?;
+                accumulator.merge_batch(&state, &[*group], self.keys.len())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds each row to its group.
+    fn add(&mut self, arguments: &[Arguments]) -> Result<()> {
+        let mut calls = arguments.iter().zip(&mut self.accumulators);
+        calls.try_for_each(|(Arguments { values, filter }, accumulator)| {
+            accumulator.update_batch(values, &self.groups, filter.as_ref(), self.keys.len())
+        })
+    }
+
+    /// Takes the rows that a partial aggregate gives for the groups; `None` if there are none.
+    fn state(&mut self) -> Result<Option<RecordBatch>> {
         if self.keys.is_empty() {
             return Ok(None);
         }

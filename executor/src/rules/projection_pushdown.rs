@@ -78,14 +78,21 @@ fn into_scan(plan: Arc<dyn ExecutionPlan>) -> Result<Transformed<Arc<dyn Executi
     if let Some(projection) = plan.downcast_ref::<ProjectionExec>()
         && let Some(dealer) = projection.input().downcast_ref::<RepartitionExec>()
         && matches!(dealer.partitioning(), Partitioning::RoundRobinBatch(_))
-        && dealer.input().is::<TableScanExec>()
-        && dealer.schema().fields().iter().any(|field| field.data_type().is_nested())
+        && let Some(scan) = dealer.input().downcast_ref::<TableScanExec>()
         && let Some(below) = with_input(&plan, Arc::clone(dealer.input()))?.downcast_ref::<ProjectionExec>()
-        && let Some(scan) = dealer.input().try_swapping_with_projection(below)?
+        && let Some(projected) = scan.try_swapping_with_projection(below)?
+        && decodes_less(&projected, scan)?
     {
-        return with_input(projection.input(), scan).map(Transformed::yes);
+        return with_input(projection.input(), projected).map(Transformed::yes);
     }
     Ok(Transformed::no(plan))
+}
+
+/// Whether a scan may have less work when it is `projected`: it reads fewer fields, or only parts of nested columns.
+fn decodes_less(projected: &Arc<dyn ExecutionPlan>, scan: &TableScanExec) -> Result<bool> {
+    let Some(projected) = projected.downcast_ref::<TableScanExec>() else { return Ok(false) };
+    Ok(scan.schema().fields().iter().any(|field| field.data_type().is_nested())
+        || !scan.read_columns()?.fields.is_subset(&projected.read_columns()?.fields))
 }
 
 #[cfg(test)]

@@ -7,10 +7,7 @@ use arrow::datatypes::Schema;
 use datafusion::{
     common::{Result, internal_err},
     physical_expr::{EquivalenceProperties, expressions::Column},
-    physical_plan::{
-        ExecutionPlan as _,
-        projection::{ProjectionExec, ProjectionExpr},
-    },
+    physical_plan::{ExecutionPlan as _, projection::ProjectionExpr},
 };
 use genomdb_layout::{block::Field, catalog::TableEntry};
 
@@ -74,19 +71,6 @@ impl TableScanExec {
         let mut scan = self.fresh();
         scan.selection.share = Some(share);
         scan
-    }
-
-    /// Returns the scan with the output of a projection above it, if it can compute that. It computes again what the
-    /// projection names as a column, so that it reads nothing else.
-    pub(crate) fn projected(&self, projection: &ProjectionExec) -> Result<Option<Plan>> {
-        let own = |shown: &ProjectionExpr| {
-            let own = self.output.get(shown.expr.downcast_ref::<Column>()?.index())?;
-            Some(ProjectionExpr { expr: Arc::clone(&own.expr), alias: shown.alias.clone() })
-        };
-        match projection.expr().iter().map(own).collect() {
-            Some(output) => Ok(Some(self.with_output(output, projection))),
-            None => self.try_swapping_with_projection(projection),
-        }
     }
 
     /// Returns the median of the bases that a block spans.

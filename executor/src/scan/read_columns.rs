@@ -11,6 +11,7 @@ use datafusion::{
         Result,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
+    functions::unicode::character_length::CharacterLengthFunc,
     physical_expr::{
         PhysicalExpr, ScalarFunctionExpr,
         expressions::{Column, Literal},
@@ -36,7 +37,8 @@ pub(crate) struct ReadColumns {
     pub(crate) calls: WantedCalls,
     /// The samples of each source that those of `counts` keep which pack genotypes.
     pub(crate) rosters: Arc<Rosters>,
-    /// Expressions that count samples or pack genotypes, over the table's columns: their values stand behind the columns.
+    /// Expressions that count bases or samples, or pack genotypes, over the table's columns: their values stand behind
+    /// the columns.
     pub(crate) counts: Vec<Arc<dyn PhysicalExpr>>,
     /// The samples of which these and `calls` read anything.
     pub(crate) samples: Wanted,
@@ -59,8 +61,9 @@ impl ReadColumns {
         let mut exprs: Vec<_> = exprs.into_iter().cloned().collect();
         while let Some(expr) = exprs.pop() {
             expr.apply(|node| {
-                if let Some(counting) = Counting::of(node, table) {
-                    exprs.extend(counting.outer.iter().cloned());
+                let counting = Counting::of(node, table);
+                if counting.is_some() || is_seq_length(node, table) {
+                    exprs.extend(counting.iter().flat_map(|counting| counting.outer).cloned());
                     if !counts.contains(node) {
                         counts.push(Arc::clone(node));
                     }
@@ -98,6 +101,7 @@ impl ReadColumns {
         let of_structs = struct_fields.iter().filter_map(|&(column, place)| table.field(column, place));
         let mut fields: BTreeSet<Field> =
             stored.chain(of_structs.map(|(origin, _)| origin.field())).collect();
+        fields.extend(counts.iter().any(|count| is_seq_length(count, table)).then_some(Field::SEQ_LENGTH));
         let mut samples = calls.samples.clone();
         for counting in counts.iter().filter_map(|count| Counting::of(count, table)) {
             if counting.fields().next().is_some() {
@@ -190,8 +194,18 @@ impl ReadColumns {
             _ => vec![field.name().clone()],
         });
         let of_calls = self.counts.iter().filter_map(|count| Counting::of(count, table));
+        let lengths = self.counts.iter().filter(|count| is_seq_length(count, table));
+        let all = all.chain(lengths.map(|_| "length(seq)".to_owned()));
         all.chain(of_calls.flat_map(|counting| counting.names()).collect::<BTreeSet<_>>()).collect()
     }
+}
+
+/// Whether an expression is `length(seq)` of alignments, which is stored apart from the bases.
+pub(super) fn is_seq_length(expr: &Arc<dyn PhysicalExpr>, table: &Columns) -> bool {
+    let call = expr.downcast_ref::<ScalarFunctionExpr>();
+    let call = call.filter(|call| call.fun().inner().is::<CharacterLengthFunc>());
+    let column = call.and_then(|call| call.args().first()?.downcast_ref::<Column>());
+    column.and_then(|column| table.origin(column.index())) == Some(&Origin::Stored(Field::Seq))
 }
 
 /// Returns a column with only the fields and calls that are read of it.

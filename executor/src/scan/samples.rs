@@ -31,7 +31,7 @@ use super::{
     decode::ColumnError,
     genotypes::{Wanted, calls_of, column, parts_of_samples},
     packed,
-    read_columns::ReadColumns,
+    read_columns::{ReadColumns, is_seq_length},
 };
 use crate::columns::{Columns, Origin};
 
@@ -176,7 +176,7 @@ pub(super) struct BlockCalls<'a> {
     pub(super) rows: &'a RowRanges,
 }
 
-/// Computes the expressions of `read` that count samples or pack genotypes; `of_records` are the values of its columns.
+/// Computes the [`ReadColumns::counts`]; `of_records` are the values of its columns.
 pub(super) fn counts_of_samples(
     read: &ReadColumns,
     table: &Columns,
@@ -189,6 +189,10 @@ pub(super) fn counts_of_samples(
     let records = RecordBatch::try_new_with_options(schema, of_records.to_vec(), &options)?;
     let mut values: Vec<ArrayRef> = Vec::with_capacity(read.counts.len());
     for (index, count) in read.counts.iter().enumerate() {
+        if is_seq_length(count, table) {
+            values.push(Arc::new(block.reader.seq_length(block.rows)?));
+            continue;
+        }
         let Some(counting) = Counting::of(count, table) else {
             return Err(ColumnError::Other(internal_datafusion_err!("`{count}` is not a sample count")));
         };

@@ -145,7 +145,7 @@ impl TableScanExec {
     fn substituted_key(&self, key: &Arc<dyn PhysicalExpr>) -> Result<Option<Arc<dyn PhysicalExpr>>> {
         match key.downcast_ref::<Column>() {
             Some(column) => Ok(self.output.get(column.index()).map(|output| Arc::clone(&output.expr))),
-            None => self.substituted(key),
+            None => self.substituted(key, &mut (0..self.output.len()).collect()),
         }
     }
 }

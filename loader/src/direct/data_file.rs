@@ -12,7 +12,7 @@ use genomdb_formats::{
     AlignmentCodec, FeatureCodec, FeatureReader, Format, FormatError, Header, LongFields, Reader, Slip,
     Source, Survey, VariantCodec, VariantReader, feature_header, format_with, variant_contigs,
 };
-use genomdb_genome::{Contig, ContigId, Contigs, RegionSet, feature::FeatureFormat};
+use genomdb_genome::{Arena, Contig, ContigId, Contigs, RegionSet, feature::FeatureFormat};
 use genomdb_layout::{
     block::{EncodedBlock, Field},
     catalog::{SourceSummary, TableEntry, TableKind},
@@ -27,6 +27,7 @@ use super::{
     index::{Index, Parts},
     location::{Place, SidecarIndex},
     parts,
+    tags::{Collector, KnownTags},
 };
 use crate::{
     LoadError,
@@ -58,6 +59,7 @@ pub(super) struct DataFile {
     index: OnceLock<Option<Index>>,
     /// Regions that were read, and their bytes as [`DataFile::source`] gives them, for the query that needs them next.
     kept: Mutex<Option<(RegionSet, Vec<u8>)>>,
+    pub(super) tags: KnownTags,
     pub(super) settings: LoadSettings,
     /// The columns of a file without coordinates.
     schema: Option<SchemaRef>,
@@ -80,6 +82,8 @@ pub(super) trait DirectKind: Kind {
     fn reader(file: &DataFile, source: Source) -> Result<Reader<Self>, FormatError>;
     /// Tells a reader which fields are wanted.
     fn narrow(_: &mut Reader<Self>, _: &BTreeSet<Field>) {}
+    /// Adds the tags of some records, if this kind has any.
+    fn add_tags(_: &Arena<Self::Head>, _: &mut Collector) {}
     /// Finds what the header says wrongly, or does not say, of the `fields` of records that were encoded.
     fn fault(_: &DataFile, _: &BTreeSet<Field>, _: (&Self::Encoder, &[EncodedBlock])) -> Option<String> {
         None
@@ -102,12 +106,16 @@ impl DirectKind for AlignmentCodec {
         }
         reader.read_only(LongFields {
             name: fields.contains(&Field::Qname),
-            bases: fields.contains(&Field::Seq) || fields.contains(&Field::Qual),
+            bases: [Field::Seq, Field::Qual, Field::SEQ_LENGTH].iter().any(|field| fields.contains(field)),
             tags: fields.iter().any(|field| matches!(field, Field::Tag(_) | Field::Tags)),
         });
         if ![Field::Cigar, Field::End, Field::Tlen].iter().any(|field| fields.contains(field)) {
             reader.skip_cigars();
         }
+    }
+
+    fn add_tags(records: &Arena<Self::Head>, tags: &mut Collector) {
+        tags.add(records);
     }
 }
 
@@ -210,6 +218,7 @@ impl DataFile {
             field_warnings: Vec::new(),
             index: OnceLock::new(),
             kept: Mutex::default(),
+            tags: KnownTags::default(),
             settings,
             schema: None,
             opened: Mutex::new(None),

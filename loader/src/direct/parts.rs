@@ -5,7 +5,6 @@ use std::{collections::BTreeSet, sync::Arc};
 use genomdb_formats::{AlignmentCodec, FeatureCodec, Header, Slip, VariantCodec};
 use genomdb_genome::{
     Arena, ContigId, RegionSet,
-    alignment::tag::{TagKey, TagType, tags as tags_of},
     variant::{self, Section, VariantField},
 };
 use genomdb_layout::{
@@ -131,13 +130,15 @@ where
         encoders: Mutex::default(),
     });
     let (mut reader, mut read) = (Some(reader), 0);
+    let mut tags = file.tags.collector(fields, regions);
     Ok(Box::new(std::iter::from_fn(move || {
         let mut records = maker.pool.take();
         let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.settings.config.batch_bytes);
         warn.report(reader.as_ref()?.slips());
         match is_more {
-            Ok(true) => {}
+            Ok(true) => tags.iter_mut().for_each(|tags| K::add_tags(&records, tags)),
             Ok(false) => {
+                tags.take().into_iter().for_each(|tags| maker.file.tags.set(tags));
                 reader = None;
                 return None;
             }
@@ -209,32 +210,8 @@ fn in_order<H: genomdb_genome::Head>(batch: Batch<H>) -> Batch<H> {
     Batch { records, ordinals }
 }
 
-fn check(stopped: &Stopped) -> Result<(), LoadError> {
+pub(super) fn check(stopped: &Stopped) -> Result<(), LoadError> {
     if stopped() { Err(LoadError::Cancelled) } else { Ok(()) }
-}
-
-/// Returns the tags of the alignments that may lie in `regions`, or of all, with their exact types.
-pub(super) fn tags(
-    file: &DataFile,
-    regions: Option<&RegionSet>,
-    stopped: &Stopped,
-) -> Result<Vec<(TagKey, TagType)>, LoadError> {
-    let mut reader = AlignmentCodec::reader(file, file.source_to_read_twice(regions)?)?;
-    reader.read_only(genomdb_formats::LongFields { name: false, bases: false, tags: true });
-    let (mut records, mut seen) = (Arena::default(), Vec::new());
-    // The last tag with each hash of a key, which spares most tags a search.
-    let mut recent = [None; 1024];
-    while reader.read_batch(&mut records, file.settings.config.batch_bytes)? {
-        records.iter().flat_map(|record| tags_of(record.tags)).flatten().for_each(|tag| {
-            let (own, hash) = ((tag.key, tag.kind), usize::from(u16::from_le_bytes(tag.key.0)) % 1021);
-            if recent.get_mut(hash).and_then(|last| last.replace(own)) != Some(own) && !seen.contains(&own) {
-                seen.push(own);
-            }
-        });
-        records.clear();
-        check(stopped)?;
-    }
-    Ok(seen)
 }
 
 /// Lets a reader skip the fields and the calls that a query does not name, unless it needs whole lines.

@@ -284,6 +284,11 @@ impl Warnings {
         self.0.lock().reported.clone()
     }
 
+    /// Forgets the warnings so far, for a statement that begins again.
+    pub fn clear(&self) {
+        self.0.lock().reported.clear();
+    }
+
     /// Adds a warning, unless it is silenced or known.
     ///
     /// # Errors
