@@ -327,6 +327,10 @@ impl FileTable for InPlace {
         self.0.with_first_tags(&self.1.stopped()).map_err(|error| self.1.failed(error))
     }
 
+    fn with_scanned_tags(&self, keys: &[genomdb_genome::alignment::tag::TagKey]) -> Option<Arc<TableEntry>> {
+        self.0.with_scanned_tags(keys)
+    }
+
     fn access(&self, regions: Option<&RegionSet>) -> String {
         self.0.access(regions)
     }

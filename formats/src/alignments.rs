@@ -37,6 +37,13 @@ impl Reader<AlignmentCodec> {
         }
     }
 
+    /// Leaves out all tags but these, where that saves time: of a BAM.
+    pub fn read_only_tags(&mut self, keys: Vec<genomdb_genome::alignment::tag::TagKey>) {
+        if let Inner::Bam(reader) = &mut self.codec_mut().0 {
+            reader.tags = Some(keys);
+        }
+    }
+
     /// Tells that nobody needs CIGAR, the ends of alignments, or TLEN. Those of a CRAM may then be wrong.
     pub fn skip_cigars(&mut self) {
         if let Inner::Cram(reader) = &mut self.codec_mut().0 {

@@ -6,7 +6,7 @@ mod writer;
 
 pub use writer::BamWriter;
 
-use genomdb_genome::alignment::Records;
+use genomdb_genome::alignment::{Records, tag::TagKey};
 
 use crate::{FormatError, Header, Place, byte_stream::ByteStream, set_aside::Findings, slip::Slips};
 
@@ -34,6 +34,8 @@ pub(crate) struct Reader {
     file: std::sync::Arc<str>,
     bytes: ByteStream,
     pub(crate) fields: LongFields,
+    /// The only tags that are wanted, if not all are.
+    pub(crate) tags: Option<Vec<TagKey>>,
     /// How many records have been read.
     record: u64,
     buffers: record::Buffers,
@@ -43,7 +45,7 @@ impl Reader {
     pub(crate) fn open(mut bytes: ByteStream, slips: &mut Slips) -> Result<(Header, Self), FormatError> {
         let header = header::read(&mut bytes, slips)?;
         let (fields, buffers) = (LongFields::ALL, record::Buffers::default());
-        Ok((header, Self { file: bytes.file().clone(), bytes, fields, record: 0, buffers }))
+        Ok((header, Self { file: bytes.file().clone(), bytes, fields, tags: None, record: 0, buffers }))
     }
 
     /// Reads a record; returns false at the end.
@@ -95,7 +97,7 @@ impl Reader {
         if bytes.len() < length {
             return Err(truncated());
         }
-        let wanted = (&header.contigs, self.fields);
+        let wanted = (&header.contigs, self.fields, self.tags.as_deref());
         let pushed = record::push(bytes, wanted, &mut self.buffers, records, &mut findings.slips);
         if let Err((name, fault)) = pushed {
             let name = name.as_deref();

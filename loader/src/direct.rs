@@ -17,7 +17,7 @@ use std::{
 use arrow_array::{RecordBatch, StringArray};
 use arrow_schema::{DataType, FieldRef, Schema};
 use genomdb_formats::{Format, ReadOptions};
-use genomdb_genome::RegionSet;
+use genomdb_genome::{RegionSet, alignment::tag::TagKey};
 use genomdb_layout::{
     block::{Field, PartRows},
     catalog::{SourceSummary, TableEntry, TableKind},
@@ -178,8 +178,8 @@ impl FileTable {
         })
     }
 
-    /// Returns the table with the tags of the first alignments of each file. A scan of all tags that follows notes the
-    /// others, so that [`FileTable::surveyed`] need not read the files again.
+    /// Returns the table with the tags of the first alignments of each file. Scans that follow note the types of the tags
+    /// that they read, for [`FileTable::with_scanned_tags`].
     ///
     /// # Errors
     ///
@@ -190,6 +190,15 @@ impl FileTable {
             entry.merge_tags(file.first_tags(stopped)?);
         }
         Ok(Arc::new(entry))
+    }
+
+    /// Returns the table with all types of some tags, if scans have found these.
+    pub fn with_scanned_tags(&self, keys: &[TagKey]) -> Option<Arc<TableEntry>> {
+        let mut entry = TableEntry::clone(&self.entry);
+        for file in &self.files {
+            entry.merge_tags(file.tags.scanned(keys)?);
+        }
+        Some(Arc::new(entry))
     }
 
     /// Says how each file is read for rows in `regions`: by its index, or as a whole.

@@ -322,9 +322,7 @@ def test_the_length_of_a_read_is_known_without_its_bases(here):
         assert here.values(f"SELECT length(seq) FROM {table}") == [3, None, 5, 3]
         assert here.rows(f"SELECT seq, length(seq) FROM {table} WHERE length(seq) > 3") == [["ACGTA", 5]]
         assert here.rows(f"SELECT max(seq), sum(length(seq)) FROM {table}") == [["ACGTA", 11]]
-        query = (
-            f"SELECT length(seq), count(*), avg(length(seq)) FROM {table} GROUP BY ROLLUP (length(seq)) ORDER BY 2, 1"
-        )
+        query = f"SELECT length(seq), count(*), avg(length(seq)) FROM {table} GROUP BY ROLLUP (length(seq)) ORDER BY 2, 1"
         assert here.rows(query) == [[5, 1, 5], [None, 1, None], [3, 2, 3], [None, 4, 11 / 3]]
         plan = here.run(
             "genomdb", "query", "--format", "tsv", f"EXPLAIN SELECT max(length(seq)) FROM {table}"
@@ -348,6 +346,12 @@ def test_the_last_read_of_a_file_counts_for_the_type_of_a_tag(here, last):
         file, table = (here.attempt("genomdb", "query", query.format(name)) for name in ["'r.bam'", "r"])
         assert (file.returncode, file.stdout) == (table.returncode, table.stdout)
         assert file.stderr.count("warning") == table.stderr.count("warning")
+
+
+def test_damage_in_another_tag_is_an_error(here):
+    here.write("r.sam", "@SQ SN:1 LN:9", "r 0 1 1 9 * * 0 0 * * RG:Z:a XY:A:x")
+    here.shell("samtools view -u r.sam | bgzip -d | sed 's/XYAx/XY?x/' | bgzip > r.bam")
+    assert "type `?` is unknown" in here.refusal("SELECT read_group FROM 'r.bam'")
 
 
 def test_a_whole_source_becomes_the_plink_files_of_its_rows(here, seed):

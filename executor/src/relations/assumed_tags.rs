@@ -47,8 +47,9 @@ impl AssumedTags {
     /// If a file cannot be read.
     pub fn hold(&self) -> Result<bool> {
         let assumptions = std::mem::take(&mut *self.0.lock());
-        for assumption in assumptions {
-            if views(&*assumption.table.surveyed(None)?, &assumption.keys) != assumption.views {
+        for Assumption { table, keys, views: assumed } in assumptions {
+            let entry = table.with_scanned_tags(&keys).map_or_else(|| table.surveyed(None), Ok)?;
+            if views(&entry, &keys) != assumed {
                 return Ok(false);
             }
         }
@@ -71,10 +72,10 @@ impl AssumedTags {
     }
 }
 
-/// Returns the fields that a name of one of the `keys` may mean.
+/// Returns the fields of the tags with some `keys`.
 fn views(entry: &TableEntry, keys: &[TagKey]) -> Vec<TagField> {
     let mut views = tag_fields(&entry.tags);
-    views.retain(|view| keys.iter().any(|key| key.0.eq_ignore_ascii_case(&view.key.0)));
+    views.retain(|view| keys.contains(&view.key));
     views
 }
 

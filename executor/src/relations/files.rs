@@ -92,6 +92,11 @@ pub trait FileTable: fmt::Debug + Send + Sync {
         self.surveyed(None)
     }
 
+    /// Returns the table with all types of some tags, if a scan after [`FileTable::with_first_tags`] has found these.
+    fn with_scanned_tags(&self, _: &[TagKey]) -> Option<Arc<TableEntry>> {
+        None
+    }
+
     /// Says how the files are read for rows in `regions`.
     fn access(&self, regions: Option<&RegionSet>) -> String;
 

@@ -2,7 +2,10 @@
 
 use genomdb_genome::{
     ContigId, Contigs,
-    alignment::{Cigar, Record, Records},
+    alignment::{
+        Cigar, Record, Records,
+        tag::{self, TagKey},
+    },
 };
 
 use super::LongFields;
@@ -13,16 +16,17 @@ use crate::{Fault, long_cigar, rules, sam, set_aside::readable, slip::Slips};
 pub(super) struct Buffers {
     bases: Vec<u8>,
     tags: Vec<u8>,
+    kept_tags: Vec<u8>,
 }
 
 /// A fault, and the name of the record where it could be read.
 type Named = (Option<Vec<u8>>, Fault);
 
 /// Decodes the bytes of a record (without `block_size`), checks them and appends the record, with the long fields
-/// that are wanted.
+/// that are wanted, and of its tags only those with some `keys` if these are given.
 pub(super) fn push(
     bytes: &[u8],
-    (contigs, fields): (&Contigs, LongFields),
+    (contigs, fields, keys): (&Contigs, LongFields, Option<&[TagKey]>),
     buffers: &mut Buffers,
     records: &mut Records,
     slips: &mut Slips,
@@ -43,6 +47,10 @@ pub(super) fn push(
     if fields != LongFields::ALL {
         narrow(&mut record, fields);
     }
+    // Malformed tags stay, for the check to refuse them.
+    if keys.is_some_and(|keys| keep(record.tags, keys, &mut buffers.kept_tags).is_some()) {
+        record.tags = &buffers.kept_tags;
+    }
     rules::check(&record, contigs, slips).map_err(|fault| (Some(record.name.to_vec()), fault))?;
     records.push(&record);
     Ok(())
@@ -59,6 +67,22 @@ const fn narrow(record: &mut Record<'_>, fields: LongFields) {
     if !fields.tags {
         record.tags = &[];
     }
+}
+
+/// Replaces `kept` by the tags with some keys; `None` if any tag is malformed.
+#[inline]
+fn keep(tags: &[u8], keys: &[TagKey], kept: &mut Vec<u8>) -> Option<()> {
+    kept.clear();
+    let mut start = 0;
+    for tag in tag::tags(tags) {
+        let tag = tag.ok()?;
+        let end = start + long_cigar::stored_length(&tag);
+        if keys.contains(&tag.key) {
+            genomdb_kernels::append_range(tags, start..end, kept);
+        }
+        start = end;
+    }
+    Some(())
 }
 
 /// Writes a record that was refused as SAM, as far as that can be done.

@@ -22,6 +22,9 @@ use crate::Workers;
 
 /// The rows of a batch of large values.
 const ROWS_MIN: usize = 1024;
+/// A batch of narrow rows has more than usual, up to so many bytes and rows: each passes through several threads.
+const NARROW_BYTES: usize = 1 << 20;
+const ROWS_MAX: usize = 4 * BATCH_ROWS;
 /// The batches and the bytes of a row group that may wait for their reader.
 const AHEAD_MAX: usize = 16;
 const AHEAD_BYTES: usize = 32 << 20;
@@ -68,7 +71,9 @@ impl RowGroups {
                     && let Some(group) = self.kept.pop_front()
                 {
                     let bytes = self.row_bytes(group);
-                    let rows = (BATCH_BYTES / bytes).clamp(ROWS_MIN, BATCH_ROWS);
+                    let rows = (BATCH_BYTES / bytes)
+                        .clamp(ROWS_MIN, BATCH_ROWS)
+                        .max((NARROW_BYTES / bytes).min(ROWS_MAX));
                     let (sender, batches) = mpsc::sync_channel((AHEAD_BYTES / rows / bytes).min(AHEAD_MAX));
                     let (file, footer, columns) =
                         (self.file.clone(), self.footer.clone(), self.columns.clone());

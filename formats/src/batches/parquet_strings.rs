@@ -12,7 +12,7 @@ use arrow_schema::{ArrowError, DataType, Field, Schema, SchemaRef};
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
 
 /// The rows that are compared with each other at once.
-const RUN: usize = 32;
+const RUN: usize = 128;
 
 /// Returns the footer with which to read such columns of a row group as dictionaries; `None` if it has none.
 pub(super) fn as_dictionaries(
@@ -52,17 +52,21 @@ pub(super) fn expanded(batch: &RecordBatch, schema: &SchemaRef) -> Result<Record
 
 fn strings(coded: &DictionaryArray<Int32Type>) -> Result<StringArray, ArrowError> {
     let (values, nulls) = (coded.values().as_string::<i32>(), coded.logical_nulls());
-    let range = |key: i32| match values.value_offsets().get(key as u32 as usize..) {
+    let (offsets, nulls) = (values.value_offsets(), nulls.filter(|nulls| nulls.null_count() > 0));
+    let range = |key: i32| match offsets.get(key as u32 as usize..) {
         Some(&[start, end, ..]) => start as usize..end as usize,
         _ => 0..0,
     };
+    // `append_range` is fast only for strings that more bytes follow.
+    let padded = (values.value_data().len() < 4096).then(|| [values.value_data(), &[0; 32]].concat());
+    let data = padded.as_deref().unwrap_or(values.value_data());
     let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(coded.len() + 1));
     ends.push(0);
     for (keys, first) in coded.keys().values().chunks(RUN).zip((0..).step_by(RUN)) {
         let start = bytes.len();
         match *keys {
             [key, ..] if nulls.is_none() && keys.iter().fold(true, |all, own| all & (*own == key)) => {
-                genomdb_kernels::append_range(values.value_data(), range(key), &mut bytes);
+                genomdb_kernels::append_range(data, range(key), &mut bytes);
                 let length = bytes.len() - start;
                 let end = start + keys.len() * length;
                 while bytes.len() < end {
@@ -72,7 +76,7 @@ fn strings(coded: &DictionaryArray<Int32Type>) -> Result<StringArray, ArrowError
             }
             _ => ends.extend(keys.iter().zip(first..).map(|(key, row)| {
                 if nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row)) {
-                    genomdb_kernels::append_range(values.value_data(), range(*key), &mut bytes);
+                    genomdb_kernels::append_range(data, range(*key), &mut bytes);
                 }
                 bytes.len() as i32
             })),
@@ -80,7 +84,7 @@ fn strings(coded: &DictionaryArray<Int32Type>) -> Result<StringArray, ArrowError
         if bytes.len() > i32::MAX as usize {
             return Err(ArrowError::OffsetOverflowError(bytes.len()));
         } else if first == 0 {
-            bytes.reserve((bytes.len() * coded.len().div_ceil(RUN - 4)).min(super::BATCH_BYTES));
+            bytes.reserve((bytes.len() * coded.len().div_ceil(RUN * 7 / 8)).min(super::BATCH_BYTES));
         }
     }
     StringArray::try_new(OffsetBuffer::new(ends.into()), bytes.into(), nulls)
@@ -95,7 +99,7 @@ mod tests {
     proptest! {
         #[test]
         fn a_dictionary_becomes_its_strings(
-            runs in prop::collection::vec((prop::option::weighted(0.9, 0..4_usize), 1..100_usize), 0..8),
+            runs in prop::collection::vec((prop::option::weighted(0.9, 0..4_usize), 1..400_usize), 0..8),
         ) {
             let text = |key: &Option<usize>| Some(["", "chr1", "é", "a name of more than thirty-two bytes"][(*key)?]);
             let texts = || runs.iter().flat_map(|(key, length)| std::iter::repeat_n(text(key), *length));

@@ -27,7 +27,7 @@ use super::{
     index::{Index, Parts},
     location::{Place, SidecarIndex},
     parts,
-    tags::{Collector, KnownTags},
+    tags::{Collector, KnownTags, keys_of},
 };
 use crate::{
     LoadError,
@@ -109,6 +109,10 @@ impl DirectKind for AlignmentCodec {
             bases: [Field::Seq, Field::Qual, Field::SEQ_LENGTH].iter().any(|field| fields.contains(field)),
             tags: fields.iter().any(|field| matches!(field, Field::Tag(_) | Field::Tags)),
         });
+        let keys = keys_of(fields);
+        if !keys.is_empty() && !fields.contains(&Field::Tags) {
+            reader.read_only_tags(keys);
+        }
         if ![Field::Cigar, Field::End, Field::Tlen].iter().any(|field| fields.contains(field)) {
             reader.skip_cigars();
         }

@@ -130,7 +130,7 @@ where
         encoders: Mutex::default(),
     });
     let (mut reader, mut read) = (Some(reader), 0);
-    let mut tags = file.tags.collector(fields, regions);
+    let mut tags = file.tags.collector(regions);
     Ok(Box::new(std::iter::from_fn(move || {
         let mut records = maker.pool.take();
         let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.settings.config.batch_bytes);
@@ -138,7 +138,7 @@ where
         match is_more {
             Ok(true) => tags.iter_mut().for_each(|tags| K::add_tags(&records, tags)),
             Ok(false) => {
-                tags.take().into_iter().for_each(|tags| maker.file.tags.set(tags));
+                tags.take().into_iter().for_each(|tags| maker.file.tags.set(&maker.fields, &tags));
                 reader = None;
                 return None;
             }

@@ -1,6 +1,9 @@
 //! The tags of a file of alignments. No header lists them, so its records are read for them.
 
-use std::{collections::BTreeSet, sync::OnceLock};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::OnceLock,
+};
 
 use genomdb_formats::{AlignmentCodec, LongFields};
 use genomdb_genome::{
@@ -11,6 +14,7 @@ use genomdb_genome::{
     },
 };
 use genomdb_layout::block::Field;
+use parking_lot::Mutex;
 
 use super::{
     Stopped,
@@ -27,7 +31,13 @@ type Tags = Vec<(TagKey, TagType)>;
 pub(super) struct KnownTags {
     /// Those of the first records, if a query was planned with them.
     first: OnceLock<Tags>,
-    all: OnceLock<Tags>,
+    /// All types of the tags that scans of the whole file have read since.
+    scanned: Mutex<BTreeMap<TagKey, Tags>>,
+}
+
+/// Returns the keys of the single tags among some fields.
+pub(super) fn keys_of(fields: &BTreeSet<Field>) -> Vec<TagKey> {
+    fields.iter().filter_map(|field| if let Field::Tag(key) = field { Some(*key) } else { None }).collect()
 }
 
 /// Collects tags.
@@ -54,29 +64,28 @@ impl Collector {
 }
 
 impl KnownTags {
-    /// Returns a collector if a scan sees all tags, and these will be asked for.
-    pub(super) fn collector(
-        &self,
-        fields: &BTreeSet<Field>,
-        regions: Option<&RegionSet>,
-    ) -> Option<Collector> {
-        let sees_all = regions.is_none() && fields.iter().any(|field| matches!(field, Field::Tag(_)));
-        (sees_all && self.first.get().is_some() && self.all.get().is_none()).then(Collector::new)
+    /// Returns a collector for a scan of some regions, if it reads all records and their types may be asked for.
+    pub(super) fn collector(&self, regions: Option<&RegionSet>) -> Option<Collector> {
+        (regions.is_none() && self.first.get().is_some()).then(Collector::new)
     }
 
-    /// Keeps the tags of all records.
-    pub(super) fn set(&self, all: Collector) {
-        self.all.get_or_init(|| all.seen);
+    /// Keeps what a scan of some `fields` has found in all records.
+    pub(super) fn set(&self, fields: &BTreeSet<Field>, found: &Collector) {
+        let own = |key| (key, found.seen.iter().copied().filter(|(own, _)| *own == key).collect());
+        self.scanned.lock().extend(keys_of(fields).into_iter().map(own));
+    }
+
+    /// Returns all types of some tags, if scans have found them.
+    pub(super) fn scanned(&self, keys: &[TagKey]) -> Option<Tags> {
+        let scanned = self.scanned.lock();
+        Some(keys.iter().map(|key| scanned.get(key).cloned()).collect::<Option<Vec<_>>>()?.concat())
     }
 }
 
 impl DataFile {
     /// Returns the tags of the alignments that may lie in `regions`, or of all.
     pub(super) fn tags(&self, regions: Option<&RegionSet>, stopped: &Stopped) -> Result<Tags, LoadError> {
-        match self.tags.all.get().filter(|_| regions.is_none()) {
-            Some(all) => Ok(all.clone()),
-            None => self.read_tags(regions, usize::MAX, stopped),
-        }
+        self.read_tags(regions, usize::MAX, stopped)
     }
 
     /// Returns the tags of the first alignments.
