@@ -138,7 +138,7 @@ def test_structural_variants_stay_apart_and_keep_their_ends(here):
     assert here.values("SELECT \"end\" FROM split_multiallelic('a.vcf')") == [39, 150, 180]
     for table in ["cohort(variants)", "split_multiallelic('a.vcf')"]:
         here.export(f"SELECT chrom, pos, ref, alt FROM {table} WHERE pos = 100", "o.vcf")
-        assert here.shell("bcftools query -f '%INFO/END ' o.vcf") == "150 180 "
+        assert here.shell("bcftools query -f '%INFO/END\\n' o.vcf") == "150\n180\n"
 
 
 def test_the_end_of_a_breakend_is_no_extent(here):
