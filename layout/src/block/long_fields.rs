@@ -1,7 +1,7 @@
 //! The page with the long fields of each alignment, which only blocks for one query have.
 //!
-//! It never leaves its process, and holds most bytes of its block. So it has no frame and no checksum: the fields of all
-//! records are followed by the end of each, as a `u32`.
+//! The page never leaves its process, and holds most bytes of its block, so it has no frame and no checksum. The fields
+//! of all records are followed by the end of each, as a `u32`.
 
 use genomdb_genome::alignment::Record;
 

@@ -26,7 +26,7 @@ use crate::LoadError;
 /// Tags with their exact types.
 type Tags = Vec<(TagKey, TagType)>;
 
-/// What is known of the tags of a file.
+/// The tags that queries have found in a file so far.
 #[derive(Default)]
 pub(super) struct KnownTags {
     /// Those of the first records, if a query was planned with them.
