@@ -39,7 +39,7 @@ pub(crate) fn find<'a>(record: &Record<'a>) -> Option<LongCigar<'a>> {
 
 /// Returns the bytes that a tag takes in a BAM.
 #[inline]
-pub(crate) fn stored_length(tag: &tag::Tag<'_>) -> usize {
+fn stored_length(tag: &tag::Tag<'_>) -> usize {
     // Key and type; then an array's type and count, or a text's NUL.
     let around = match tag.kind {
         tag::TagType::Array(_) => 3 + 5,

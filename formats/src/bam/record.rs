@@ -47,8 +47,9 @@ pub(super) fn push(
     if fields != LongFields::ALL {
         narrow(&mut record, fields);
     }
+    buffers.kept_tags.clear();
     // Malformed tags stay, for the check to refuse them.
-    if keys.is_some_and(|keys| keep(record.tags, keys, &mut buffers.kept_tags).is_some()) {
+    if keys.is_some_and(|keys| tag::keep_and_check(record.tags, keys, &mut buffers.kept_tags)) {
         record.tags = &buffers.kept_tags;
     }
     rules::check(&record, contigs, slips).map_err(|fault| (Some(record.name.to_vec()), fault))?;
@@ -67,22 +68,6 @@ const fn narrow(record: &mut Record<'_>, fields: LongFields) {
     if !fields.tags {
         record.tags = &[];
     }
-}
-
-/// Replaces `kept` by the tags with some keys; `None` if any tag is malformed.
-#[inline]
-fn keep(tags: &[u8], keys: &[TagKey], kept: &mut Vec<u8>) -> Option<()> {
-    kept.clear();
-    let mut start = 0;
-    for tag in tag::tags(tags) {
-        let tag = tag.ok()?;
-        let end = start + long_cigar::stored_length(&tag);
-        if keys.contains(&tag.key) {
-            genomdb_kernels::append_range(tags, start..end, kept);
-        }
-        start = end;
-    }
-    Some(())
 }
 
 /// Writes a record that was refused as SAM, as far as that can be done.

@@ -76,13 +76,20 @@ pub fn tags(bytes: &[u8]) -> impl Iterator<Item = Result<Tag<'_>, MalformedTag>>
 
 /// Appends the optional fields with some keys to `out`, as they are; what is malformed, and all behind it, is left out.
 pub fn keep(bytes: &[u8], keys: &[TagKey], out: &mut Vec<u8>) {
+    keep_and_check(bytes, keys, out);
+}
+
+/// As [`keep`]; returns whether no field is malformed.
+#[inline]
+pub fn keep_and_check(bytes: &[u8], keys: &[TagKey], out: &mut Vec<u8>) -> bool {
     let mut rest = bytes;
     while let Some((tag, tail)) = split_tag(rest) {
         if keys.contains(&tag.key) {
-            out.extend_from_slice(rest.get(..rest.len() - tail.len()).unwrap_or_default());
+            genomdb_kernels::append_range(rest, 0..rest.len() - tail.len(), out);
         }
         rest = tail;
     }
+    rest.is_empty()
 }
 
 #[inline(always)]

@@ -80,6 +80,14 @@ impl Field {
     /// The [number of bases](super::BlockReader::seq_length) of alignments.
     pub const SEQ_LENGTH: Self = Self::Value(u16::MAX);
 
+    /// Returns the keys of the single tags among some fields.
+    pub fn tag_keys<'a>(fields: impl IntoIterator<Item = &'a Self>) -> Vec<TagKey> {
+        fields
+            .into_iter()
+            .filter_map(|field| if let Self::Tag(key) = field { Some(*key) } else { None })
+            .collect()
+    }
+
     /// Returns the columns with fixed places in a block that reading the field takes.
     pub(super) const fn fixed_columns(self) -> &'static [Column] {
         match self {

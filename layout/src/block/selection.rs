@@ -49,12 +49,7 @@ impl Selection {
 
     /// Returns the keys of the selected tags, if these are so few that each is best sought in a record.
     fn few_keys(&self) -> Option<Vec<TagKey>> {
-        let keys = self
-            .fields
-            .as_ref()?
-            .iter()
-            .filter_map(|field| if let Field::Tag(key) = field { Some(*key) } else { None });
-        Some(Vec::from_iter(keys)).filter(|keys| keys.len() <= 4)
+        Some(Field::tag_keys(self.fields.as_ref()?)).filter(|keys| keys.len() <= 4)
     }
 
     /// Returns the keys of the only tags that a block needs, if these are few.

@@ -27,7 +27,7 @@ use super::{
     index::{Index, Parts},
     location::{Place, SidecarIndex},
     parts,
-    tags::{Collector, KnownTags, keys_of},
+    tags::{Collector, KnownTags},
 };
 use crate::{
     LoadError,
@@ -109,7 +109,7 @@ impl DirectKind for AlignmentCodec {
             bases: [Field::Seq, Field::Qual, Field::SEQ_LENGTH].iter().any(|field| fields.contains(field)),
             tags: fields.iter().any(|field| matches!(field, Field::Tag(_) | Field::Tags)),
         });
-        let keys = keys_of(fields);
+        let keys = Field::tag_keys(fields);
         if !keys.is_empty() && !fields.contains(&Field::Tags) {
             reader.read_only_tags(keys);
         }

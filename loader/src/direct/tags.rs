@@ -35,11 +35,6 @@ pub(super) struct KnownTags {
     scanned: Mutex<BTreeMap<TagKey, Tags>>,
 }
 
-/// Returns the keys of the single tags among some fields.
-pub(super) fn keys_of(fields: &BTreeSet<Field>) -> Vec<TagKey> {
-    fields.iter().filter_map(|field| if let Field::Tag(key) = field { Some(*key) } else { None }).collect()
-}
-
 /// Collects tags.
 pub(super) struct Collector {
     seen: Tags,
@@ -72,7 +67,7 @@ impl KnownTags {
     /// Keeps what a scan of some `fields` has found in all records.
     pub(super) fn set(&self, fields: &BTreeSet<Field>, found: &Collector) {
         let own = |key| (key, found.seen.iter().copied().filter(|(own, _)| *own == key).collect());
-        self.scanned.lock().extend(keys_of(fields).into_iter().map(own));
+        self.scanned.lock().extend(Field::tag_keys(fields).into_iter().map(own));
     }
 
     /// Returns all types of some tags, if scans have found them.
@@ -90,6 +85,9 @@ impl DataFile {
 
     /// Returns the tags of the first alignments.
     pub(super) fn first_tags(&self, stopped: &Stopped) -> Result<Tags, LoadError> {
+        if let Some(first) = self.tags.first.get() {
+            return Ok(first.clone());
+        }
         let first = self.read_tags(None, 2, stopped)?;
         Ok(self.tags.first.get_or_init(|| first).clone())
     }
