@@ -12,14 +12,6 @@ use super::places::{Places, text};
 /// Strand and contig of a row. Where strands do not matter, all rows have the empty one.
 pub(super) type Key<'a> = (&'a str, &'a str);
 
-/// Tells whether two keys are the same. Those of neighbouring rows lie at the same place, as a rule.
-pub(super) fn is_same(a: Key<'_>, b: Key<'_>) -> bool {
-    std::ptr::eq(a.0, b.0) && std::ptr::eq(a.1, b.1) || a == b
-}
-
-/// The number of a row, and its key and interval if it has a place.
-type Row<'a> = (usize, Option<(Key<'a>, (i64, i64))>);
-
 /// The places of a batch, with strands where these matter.
 pub(super) struct Stranded {
     places: Places,
@@ -30,16 +22,6 @@ impl Stranded {
     pub(super) fn of(batch: &RecordBatch, by_strand: bool) -> Result<Self> {
         let strands = by_strand.then(|| text(batch, PLACE_COLUMNS.len())).transpose()?;
         Ok(Self { places: Places::of(batch)?, strands })
-    }
-
-    /// Returns the rows in their order.
-    pub(super) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
-        self.places.contigs().flat_map(move |(contig, range)| {
-            range.map(move |row| {
-                let place = contig.map(|contig| ((self.strand(row), contig), self.places.interval(row)));
-                (row, place)
-            })
-        })
     }
 
     /// Returns the runs of rows with one key; rows without a place have none.

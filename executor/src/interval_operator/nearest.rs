@@ -14,7 +14,7 @@ use datafusion::{
 use genomdb_planner::table_functions::{NearestOptions, NearestTies, PLACE_COLUMNS};
 
 use super::{
-    by_contig::{ByContig, Key, Stranded, is_same},
+    by_contig::{ByContig, Key, Stranded},
     places::text,
     sweep::{Each, Finished},
 };
@@ -93,20 +93,14 @@ async fn groups(other: &[RecordBatch], by_strand: bool) -> Result<(ByContig<usiz
     let mut first = 0;
     for batch in other {
         let stranded = Stranded::of(batch, by_strand)?;
-        let mut last = None;
-        for (row, place) in stranded.rows() {
-            let Some((key, interval)) = place else { continue };
-            let group = match last {
-                Some((known, group)) if is_same(known, key) => group,
-                _ => *keys.value(key, || {
-                    groups.push(Default::default());
-                    groups.len() - 1
-                }),
-            };
-            last = Some((key, group));
+        for (key, run) in stranded.runs().filter_map(|(key, run)| Some((key?, run))) {
+            let group = *keys.value(key, || {
+                groups.push(Default::default());
+                groups.len() - 1
+            });
             if let Some((rows, list)) = groups.get_mut(group) {
-                rows.push(first + row as u32);
-                list.push(interval);
+                rows.extend(run.clone().map(|row| first + row as u32));
+                list.extend(run.map(|row| stranded.interval(row)));
             }
         }
         first += batch.num_rows() as u32;
@@ -143,19 +137,14 @@ impl Nearest {
         let stranded = Stranded::of(batch, self.options.by_strand)?;
         let strands = self.options.turns.then(|| text(batch, PLACE_COLUMNS.len())).transpose()?;
         let turned = Wanted { before: self.wanted.after, after: self.wanted.before, ..self.wanted };
-        // Neighbouring rows have the same key as a rule.
-        let mut last = None;
-        for (row, place) in stranded.rows() {
+        let rows = stranded.runs().flat_map(|(key, run)| {
+            let group = key.and_then(|key| self.group(key));
+            run.map(move |row| (row, group))
+        });
+        for (row, group) in rows {
             let before = pairs.rows.len();
-            let group = place.and_then(|(key, interval)| {
-                let group = match last {
-                    Some((known, group)) if is_same(known, key) => group,
-                    _ => self.group(key),
-                };
-                last = Some((key, group));
-                Some((group?, interval))
-            });
-            if let Some((group, interval)) = group {
+            if let Some(group) = group {
+                let interval = stranded.interval(row);
                 let strand = strands.as_ref().filter(|strands| strands.is_valid(row));
                 let turns = strand.is_some_and(|strands| strands.value(row) == "-");
                 found.clear();

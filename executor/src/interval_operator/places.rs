@@ -52,17 +52,22 @@ impl Places {
         let (mut from, is_whole) = (0, self.is_whole());
         std::iter::from_fn(move || {
             let key = self.key(from)?;
+            // Rows that were merged from several batches have several keys for a name.
+            let is_same = |other: Option<i32>| other == key || self.name(other) == self.name(key);
             let rows = if is_whole {
                 let keys = self.keys.values().get(from..).unwrap_or_default();
-                keys.iter().take_while(|other| Some(**other) == key).count()
+                keys.iter().take_while(|other| is_same(Some(**other))).count()
             } else {
-                (from..self.keys.len()).take_while(|row| self.key(*row) == Some(key)).count()
+                (from..self.keys.len()).take_while(|row| self.key(*row).is_some_and(is_same)).count()
             };
             let range = from..from + rows;
             from = range.end;
-            let name = key.and_then(|key| usize::try_from(key).ok()).map(|key| self.names.value(key));
-            Some((name, range))
+            Some((self.name(key), range))
         })
+    }
+
+    fn name(&self, key: Option<i32>) -> Option<&str> {
+        Some(self.names.value(usize::try_from(key?).ok()?))
     }
 
     /// Whether every row has a place.
@@ -98,4 +103,26 @@ pub(crate) fn join_stretches(stretches: &mut Vec<(i64, i64)>, gap: i64) {
         last.1 = if is_near { last.1.max(next.1) } else { last.1 };
         is_near
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use arrow::array::{ArrayRef, DictionaryArray};
+
+    use super::*;
+
+    #[test]
+    fn a_contig_with_several_keys_is_one_run() {
+        for last in [Some(2), None] {
+            let keys = Int32Array::from(vec![Some(0), Some(1), Some(0), last]);
+            let chrom = DictionaryArray::new(keys, Arc::new(StringArray::from(vec!["a", "a", "b"])));
+            let (chrom, numbers): (ArrayRef, ArrayRef) =
+                (Arc::new(chrom), Arc::new(Int64Array::from(vec![1; 4])));
+            let columns = [&numbers, &chrom, &numbers, &numbers].map(|column| ("", Arc::clone(column)));
+            let places = Places::of(&RecordBatch::try_from_iter(columns).unwrap()).unwrap();
+            assert_eq!(Vec::from_iter(places.contigs()), [(Some("a"), 0..3), (last.map(|_| "b"), 3..4)]);
+        }
+    }
 }
