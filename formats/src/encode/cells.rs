@@ -12,7 +12,10 @@ use arrow_array::{
 };
 use arrow_cast::{CastOptions, cast_with_options};
 use arrow_schema::DataType;
-use genomdb_genome::variant::{Shape, ValueKind};
+use genomdb_genome::{
+    put_integer,
+    variant::{Shape, ValueKind},
+};
 
 use crate::{Fault, error::printable};
 
@@ -251,10 +254,6 @@ impl Cells {
     }
 }
 
-pub(super) fn put_integer(value: i64, out: &mut Vec<u8>) {
-    out.extend_from_slice(itoa::Buffer::new().format(value).as_bytes());
-}
-
 /// Appends the fewest digits that are read as the same number.
 fn put_float<T: Copy + Into<f64> + Display + LowerExp>(value: T, out: &mut Vec<u8>) {
     let size = value.into().abs();
@@ -267,13 +266,16 @@ fn put_float<T: Copy + Into<f64> + Display + LowerExp>(value: T, out: &mut Vec<u
 }
 
 pub(super) fn put_string(text: &[u8], reserved: &[u8], out: &mut Vec<u8>) -> Result<(), String> {
-    refuse(text, |byte| matches!(byte, b'\t' | b'\n' | b'\r') || reserved.contains(&byte))?;
+    refuse(text, |byte| (byte == b'\t') | (byte == b'\n') | (byte == b'\r'))?;
+    reserved.iter().try_for_each(|own| refuse(text, |byte| byte == *own))?;
     out.extend_from_slice(text);
     Ok(())
 }
 
 fn refuse(text: &[u8], is_reserved: impl Fn(u8) -> bool) -> Result<(), String> {
-    match text.iter().find(|byte| is_reserved(**byte)) {
+    // A loop without a branch becomes vector instructions.
+    let has_any = text.iter().fold(false, |any, byte| any | is_reserved(*byte));
+    match has_any.then(|| text.iter().find(|byte| is_reserved(**byte))).flatten() {
         Some(byte) => Err(format!(
             "`{}` has a `{}`, which the format cannot hold there",
             printable(text),

@@ -9,14 +9,14 @@ use std::collections::HashMap;
 use arrow_array::{Array as _, Int64Array, RecordBatch};
 use arrow_schema::{DataType, Fields, Schema};
 use genomdb_genome::{
-    Line, Lines,
+    Line, Lines, put_integer,
     schema::{ROW_LENGTH, variant::field_id},
     variant::{Number, Section, ValueKind, VariantField, numbers},
 };
 
 use super::{
     Loaded, RowLayout, Strings, Values,
-    cells::{self, Cells, Positions, put_integer},
+    cells::{self, Cells, Positions},
     lines_of, of_row,
 };
 use crate::{

@@ -4,8 +4,8 @@
 //! lengths that cannot be known otherwise are written. So a reader takes no length on trust, and Arrow's own
 //! check of offsets, texts and keys does the rest.
 
-use arrow_array::{Array, ArrayRef, cast::AsArray, make_array};
-use arrow_buffer::{BooleanBuffer, Buffer, NullBuffer, bit_util};
+use arrow_array::{Array, ArrayRef, StringArray, cast::AsArray, make_array};
+use arrow_buffer::{BooleanBuffer, Buffer, NullBuffer, OffsetBuffer, ScalarBuffer, bit_util};
 use arrow_data::{ArrayData, BufferSpec, layout, transform::MutableArrayData};
 use arrow_schema::{DataType, UnionMode};
 use arrow_select::dictionary::garbage_collect_any_dictionary;
@@ -21,6 +21,8 @@ compile_error!("plain tables are stored by little-endian machines only");
 
 /// Values of an array, or of an array within it, at most.
 const VALUES_MAX: usize = 1 << 29;
+
+const CONTRADICTION: &str = "its values contradict one another";
 
 /// Appends an array; the reader knows its type and how many values it has.
 ///
@@ -115,17 +117,15 @@ fn read(cursor: &mut Cursor<'_>, data_type: &DataType, length: usize) -> Result<
         return Err(cursor.corrupt("its values are too many"));
     }
     let spec = layout(data_type);
-    let mut builder = ArrayData::builder(data_type.clone()).len(length);
-    if spec.can_contain_null_mask {
-        match cursor.u8()? {
-            0 => {}
-            1 => {
-                let bits = Buffer::from(cursor.take(bit_util::ceil(length, 8))?);
-                builder = builder.nulls(Some(NullBuffer::new(BooleanBuffer::new(bits, 0, length))));
-            }
-            _ => return Err(cursor.corrupt("a choice is neither 0 nor 1")),
+    let nulls = match if spec.can_contain_null_mask { cursor.u8()? } else { 0 } {
+        0 => None,
+        1 => {
+            let bits = Buffer::from(cursor.take(bit_util::ceil(length, 8))?);
+            Some(NullBuffer::new(BooleanBuffer::new(bits, 0, length)))
         }
-    }
+        _ => return Err(cursor.corrupt("a choice is neither 0 nor 1")),
+    };
+    let mut buffers = Vec::new();
     let mut end = None;
     for spec in &spec.buffers {
         let Some(bytes) = buffer_bytes(data_type, spec, length).or(end) else {
@@ -134,8 +134,12 @@ fn read(cursor: &mut Cursor<'_>, data_type: &DataType, length: usize) -> Result<
         // The copy is aligned as the type needs it.
         let buffer = Buffer::from(cursor.take(bytes)?);
         end = last_offset(data_type, &buffer, length);
-        builder = builder.add_buffer(buffer);
+        buffers.push(buffer);
     }
+    if let (DataType::Utf8, [offsets, bytes]) = (data_type, buffers.as_slice()) {
+        return strings(offsets, bytes, nulls).ok_or_else(|| cursor.corrupt(CONTRADICTION));
+    }
+    let mut builder = ArrayData::builder(data_type.clone()).len(length).nulls(nulls).buffers(buffers);
     if spec.variadic {
         for _ in 0..cursor.count(1)? {
             builder = builder.add_buffer(Buffer::from(cursor.bytes()?));
@@ -148,7 +152,17 @@ fn read(cursor: &mut Cursor<'_>, data_type: &DataType, length: usize) -> Result<
         };
         builder = builder.add_child_data(read(cursor, child, length)?);
     }
-    builder.build().map_err(|_| cursor.corrupt("its values contradict one another"))
+    builder.build().map_err(|_| cursor.corrupt(CONTRADICTION))
+}
+
+/// Returns valid strings. The checks of their own array are several times as fast as those of [`ArrayData`].
+fn strings(offsets: &Buffer, bytes: &Buffer, nulls: Option<NullBuffer>) -> Option<ArrayData> {
+    let offsets = ScalarBuffer::<i32>::from(offsets.clone());
+    let ascend =
+        offsets.array_windows().fold(*offsets.first()? >= 0, |all, [start, end]| all & (start <= end));
+    StringArray::try_new(ascend.then(|| OffsetBuffer::new(offsets))?, bytes.clone(), nulls)
+        .ok()
+        .map(Into::into)
 }
 
 /// Returns the bytes of a buffer of `length` values; `None` if the offsets before the buffer tell them.

@@ -267,7 +267,18 @@ impl ScalarUDFImpl for Rename {
         let [given] = take_function_args(self.name(), args.args)?;
         let mut names = given.to_array(args.number_rows)?;
         if *names.data_type() != dictionary() {
-            names = cast(&cast(&names, &DataType::Utf8)?, &dictionary())?;
+            names = cast(&names, &DataType::Utf8)?;
+            if self.aliases == Aliases::Differ {
+                // A check needs each name once, and the rows of a contig usually follow one another.
+                let mut last = None;
+                let firsts = names
+                    .as_string::<i32>()
+                    .iter()
+                    .flatten()
+                    .filter(|name| last.replace(*name) != Some(name));
+                names = Arc::new(StringArray::from_iter_values(Vec::from_iter(firsts)));
+            }
+            names = cast(&names, &dictionary())?;
         }
         let names = names.as_dictionary::<Int32Type>();
         let (mut translated, mut example) = (Vec::new(), None);

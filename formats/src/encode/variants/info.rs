@@ -14,7 +14,7 @@ use crate::{
 /// The INFO fields of a batch.
 pub(super) struct Info {
     fields: Vec<Field>,
-    by_id: HashMap<Vec<u8>, usize>,
+    by_id: foldhash::HashMap<Vec<u8>, usize>,
     /// Whether the fields of a line that are not among `fields` are part of the row.
     is_spelled: bool,
     /// Which of `fields` the current line has named.
