@@ -7,6 +7,7 @@ pub(crate) mod describe;
 mod fields;
 pub(crate) mod follow;
 pub(crate) mod joined;
+pub(crate) mod lines;
 pub(crate) mod normalize;
 pub(crate) mod records;
 pub(crate) mod split;
@@ -16,6 +17,7 @@ use std::ops::Range;
 use arrow::array::{Array as _, AsArray as _, ListArray};
 
 pub use fields::{FieldRules, Fields, Origin};
+pub use records::is_new_record;
 
 /// Returns the indexes of a row's elements; none for NULL.
 pub fn elements(lists: &ListArray, row: usize) -> Range<usize> {

@@ -6,6 +6,7 @@
 mod alleles;
 mod calls;
 mod lineage;
+mod packed;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -131,9 +132,7 @@ impl RecordPlan {
                 };
                 plan.unchanged =
                     schema.fields().iter().map(|field| field.name()).filter(is_unchanged).cloned().collect();
-                plan.is_packed = schema
-                    .index_of("genotypes")
-                    .is_ok_and(|column| lineage::changes_only_gt(&plan.query, column, &path).is_some());
+                plan.pack_genotypes(&path)?;
                 plan.selected = ["source", "sample"].map(|name| lineage::selected(&plan.query, &path, name));
             }
             break;

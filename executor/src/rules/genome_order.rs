@@ -2,7 +2,7 @@
 //! coordinates.
 //!
 //! A scan is planned as several streams, because aggregates and joins use them in parallel. Where nothing
-//! but filters, projections and limits stand above it, their interleaving would lose the order: there the
+//! but filters, projections, limits and splits of variants stand above it, their interleaving would lose the order: there the
 //! scan becomes one stream, which reads ahead and decodes in parallel and leaves in order.
 
 use std::sync::Arc;
@@ -22,8 +22,10 @@ use datafusion::{
         projection::ProjectionExec,
         repartition::RepartitionExec,
         streaming::StreamingTableExec,
+        unnest::UnnestExec,
     },
 };
+use genomdb_planner::alleles::is_new_record;
 
 use crate::{
     interval_operator::{IntervalExec, in_genome_order},
@@ -83,7 +85,8 @@ fn one_stream(plan: &Arc<dyn ExecutionPlan>, keeps_sorts: bool) -> Result<Option
         || plan.is::<ProjectionExec>()
         || plan.is::<CooperativeExec>()
         || plan.is::<GlobalLimitExec>()
-        || plan.is::<LocalLimitExec>();
+        || plan.is::<LocalLimitExec>()
+        || keeps_sorts && is_split(plan);
     let round_robin = plan
         .downcast_ref::<RepartitionExec>()
         .is_some_and(|repartition| matches!(repartition.partitioning(), Partitioning::RoundRobinBatch(_)));
@@ -98,6 +101,11 @@ fn one_stream(plan: &Arc<dyn ExecutionPlan>, keeps_sorts: bool) -> Result<Option
         None if round_robin => input,
         None => with_input(plan, input)?,
     }))
+}
+
+/// Whether an operator gives each variant the rows of its parts. In their order, an export needs no sort.
+fn is_split(plan: &Arc<dyn ExecutionPlan>) -> bool {
+    plan.is::<UnnestExec>() && plan.schema().fields().iter().any(|field| is_new_record(field.data_type()))
 }
 
 /// Replaces the only input of a node.

@@ -87,6 +87,17 @@ fn lists<'a>(columns: impl Iterator<Item = &'a ArrayRef>, element: &DataType) ->
         .collect()
 }
 
+/// Warns that the values of a field could not be assigned to their alleles.
+pub(super) fn warn_of_misfit(name: &str, rule: FieldRule, warnings: &Warnings) -> Result<()> {
+    let cause = match rule {
+        FieldRule::Unmappable => "cannot be divided by allele",
+        _ => "has the wrong number of values in some records",
+    };
+    let message = format!("field `{name}` {cause}, and is NULL where the alleles change");
+    let hint = "the Number in the VCF header must fit the alleles of each record";
+    warnings.report(Warning::new(WarningCode::FieldLength, message).with_hint(hint))
+}
+
 /// The rule of one field, and its key, for each origin.
 struct Rule<'a> {
     rules: &'a FieldRules,
@@ -211,13 +222,7 @@ impl<'a> Fields<'a> {
             _ => return Ok(None),
         };
         if merger.has_misfit() {
-            let cause = match common {
-                FieldRule::Unmappable => "cannot be divided by allele",
-                _ => "has the wrong number of values in some records",
-            };
-            let message = format!("field `{name}` {cause}, and is NULL where the alleles change");
-            let hint = "the Number in the VCF header must fit the alleles of each record";
-            self.warnings.report(Warning::new(WarningCode::FieldLength, message).with_hint(hint))?;
+            warn_of_misfit(name, common, self.warnings)?;
         }
         Ok(Some(mapped))
     }

@@ -11,10 +11,17 @@ use arrow::{
     compute::{cast, kernels::zip::zip},
     datatypes::{DataType, Float64Type},
 };
-use datafusion::{common::Result, logical_expr::Expr};
-use genomdb_genome::variant::{Calls, Genotype, Section};
+use datafusion::{
+    common::Result,
+    logical_expr::{Expr, expr::ScalarFunction, lit},
+    prelude::{get_field, named_struct},
+};
+use genomdb_genome::{
+    schema::ROW_LINE,
+    variant::{Calls, Genotype, Section},
+};
 
-use super::{FieldRules, Fields, Origin, elements, records::NewRecord};
+use super::{FieldRules, Fields, Origin, elements, lines, records::NewRecord};
 use crate::{
     ColumnMetadata, Warnings,
     bind::Binder,
@@ -61,8 +68,15 @@ pub(crate) fn of_packed(packed: Expr, records: Expr) -> Expr {
         .call([packed, records])
 }
 
+/// Returns a VCF `line` whose calls follow the alleles as the genotypes of a `call` of this function do.
+pub(crate) fn of_line(line: Expr, call: &ScalarFunction) -> Expr {
+    let arguments =
+        [named_struct(vec![lit(ROW_LINE), line])].into_iter().chain(call.args.iter().skip(1).cloned());
+    get_field(call.func.call(arguments.collect()), ROW_LINE)
+}
+
 /// The new record of a row or of a call, and its source.
-type Row<'a> = (Option<&'a NewRecord>, Option<&'a str>);
+pub(super) type Row<'a> = (Option<&'a NewRecord>, Option<&'a str>);
 
 fn follow(batch: &Batch, rules: &FieldRules) -> Result<ArrayRef> {
     let (values, records) = (batch.column(0)?, batch.column(1)?);
@@ -125,6 +139,7 @@ fn of_struct(
     let columns = old.fields().iter().zip(old.columns()).enumerate().map(|(index, (field, column))| {
         match (field.name().as_str(), column.as_string_opt()) {
             ("GT", Some(texts)) => Ok(genotypes(texts, rows)),
+            (ROW_LINE, Some(texts)) => lines::followed(texts, rows, rules, warnings),
             ("END", _) => ends(column, rows),
             (name, _) => match fields.mapped(index, field)? {
                 Some(mapped) if mapped.data_type().is_list() => {

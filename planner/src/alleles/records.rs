@@ -32,6 +32,11 @@ pub(crate) fn record_type() -> DataType {
     DataType::Struct(fields())
 }
 
+/// Whether a column has the new records that a split has made.
+pub fn is_new_record(data_type: &DataType) -> bool {
+    *data_type == record_type()
+}
+
 /// The records of a batch before the change.
 pub(crate) struct OldRecords {
     starts: Int64Array,

@@ -5,7 +5,6 @@ use std::{
     sync::Arc,
 };
 
-use arrow::datatypes::DataType;
 use datafusion::{
     common::{Column, JoinType, Result, tree_node::Transformed},
     logical_expr::{
@@ -17,11 +16,10 @@ use genomdb_genome::schema::{LINE, LONG_FIELDS, RECORD, ROW_LINE, ROW_LONG_FIELD
 
 use super::{RecordTable, column};
 use crate::{
-    PickSamples, TableName,
+    TableName,
     alleles::follow::FOLLOW_ALLELES,
     bind::plain_schema,
     expressions::{compared_strings, string_literal},
-    functions::{MASK_CALLS, calls_of},
     genotypes::with_input,
     table_functions::IntervalNode,
     traversal::Traversal as _,
@@ -158,40 +156,6 @@ pub(super) fn info_field(mut node: &LogicalPlan, mut column: usize) -> Option<(&
             _ => shown(node, column)?,
         };
         (node, column) = (*node.inputs().get(input)?, from);
-    }
-}
-
-/// Whether a column has the calls of the scan at the end of a `path`, or some of them, in which only GT may differ.
-pub(super) fn changes_only_gt(node: &LogicalPlan, column: usize, path: &[usize]) -> Option<()> {
-    let field = node.schema().fields().get(column)?;
-    let DataType::Struct(fields) = calls_of(field.data_type())?.data_type() else { return None };
-    fields.find("GT").filter(|(_, own)| *own.data_type() == DataType::Utf8)?;
-    let Some((side, rest)) = path.split_first() else {
-        return (matches!(node, LogicalPlan::TableScan(_)) && field.name() == "genotypes").then_some(());
-    };
-    let LogicalPlan::Projection(projection) = node else {
-        let (_, from) = shown(node, column).filter(|(input, _)| input == side)?;
-        return changes_only_gt(node.inputs().get(*side)?, from, rest);
-    };
-    let mut expr = projection.expr.get(column)?;
-    loop {
-        expr = match expr {
-            Expr::Alias(alias) => &alias.expr,
-            Expr::HigherOrderFunction(call) if call.func.name() == MASK_CALLS => call.args.first()?,
-            Expr::ScalarFunction(call)
-                if call.func.inner().is::<PickSamples>()
-                    || call.name() == FOLLOW_ALLELES && fields.len() == 1 =>
-            {
-                call.args.first()?
-            }
-            _ => {
-                return changes_only_gt(
-                    &projection.input,
-                    projection.input.schema().maybe_index_of_column(expr.try_as_col()?)?,
-                    rest,
-                );
-            }
-        };
     }
 }
 
