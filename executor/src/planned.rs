@@ -20,7 +20,7 @@ use datafusion::{
 use crate::{
     TableScanExec, Usage, explain,
     resources::{large_values::Bounds, memory::QueryMemory, reactor::awaited_off_the_reactor},
-    rules::{nulls_first, with_shortcuts},
+    rules::{large_join, nulls_first, with_shortcuts},
     session,
 };
 
@@ -75,13 +75,15 @@ impl Planned {
         if self.watches_nulls() {
             self.plan = nulls_first::watched(self.plan)?;
         }
-        if !self.is_staged && session::pushdown(self.context.session_config().options()) {
+        let has_shortcuts = !self.is_staged && session::pushdown(self.context.session_config().options());
+        if has_shortcuts {
             self.plan = with_shortcuts(self.plan)?;
         }
         let Self { plan, context, memory, logical, state, is_staged } = self;
         let bounds = Bounds::of(&context);
         let Transformed { data: plan, transformed: may_restart, .. } =
             if is_staged { Transformed::no(plan) } else { bounds.apply(plan)? };
+        let plan = if has_shortcuts { large_join::apply(plan)? } else { plan };
         let mut stream = execute_stream(Arc::clone(&plan), Arc::clone(&context))?;
         let is_analysis =
             plan.downcast_ref::<AnalyzeExec>().is_some_and(|own| *own.format() == ExplainFormat::Indent);

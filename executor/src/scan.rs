@@ -12,6 +12,7 @@ mod files;
 mod genotypes;
 mod indexing;
 mod merge;
+mod named_rows;
 mod narrowing;
 mod packed;
 mod plan;
@@ -21,6 +22,7 @@ mod read_metrics;
 mod repeated_calls;
 mod samples;
 mod sorted;
+mod statistics;
 mod stream;
 mod top;
 mod zones;
@@ -30,7 +32,6 @@ use std::{collections::BTreeSet, sync::Arc};
 use datafusion::{
     common::{
         Result, Statistics, internal_err,
-        stats::Precision,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
     execution::{SendableRecordBatchStream, TaskContext},
@@ -45,7 +46,7 @@ use datafusion::{
     prelude::SessionConfig,
 };
 use genomdb_layout::block::Field;
-use genomdb_planner::{BlockGet, Pruning, count_gets, functions::PLACE_OF_CONTIG};
+use genomdb_planner::{BlockGet, count_gets, functions::PLACE_OF_CONTIG};
 
 use crate::{
     columns::Origin,
@@ -94,6 +95,8 @@ pub struct TableScanExec {
     dynamic: Option<DynamicRegions>,
     /// The columns of which joins above need only some names.
     join_names: Vec<(Origin, JoinNames)>,
+    /// The columns of the table in which rows are tested for such names.
+    named_rows: Vec<(usize, JoinNames)>,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
 }
@@ -127,6 +130,7 @@ impl TableScanExec {
             partitions_min: if config.get_extension::<Dividing>().is_some() { 2 } else { 1 },
             dynamic: None,
             join_names: Vec::new(),
+            named_rows: Vec::new(),
             properties: Arc::new(properties(EquivalenceProperties::new(schema), 1)),
             metrics: ExecutionPlanMetricsSet::new(),
         };
@@ -275,7 +279,7 @@ impl TableScanExec {
             _ => self.selection.index_of(column).is_some(),
         };
         (has_choice && self.dataset.files.is_none()).then(|| {
-            let mut scan = self.fresh();
+            let mut scan = self.with_named_rows(column, names).unwrap_or_else(|| self.fresh());
             scan.join_names.push((column.clone(), names.clone()));
             scan
         })
@@ -381,25 +385,7 @@ impl ExecutionPlan for TableScanExec {
         _: &[Arc<Statistics>],
         args: &StatisticsArgs,
     ) -> Result<Arc<Statistics>> {
-        let mut statistics = Statistics::new_unknown(&self.schema());
-        if self.dataset.files.is_some() {
-            // The files of a divided query are small, and a join must know that to send them to every task.
-            if self.partitions_min > 1 {
-                statistics.num_rows = Precision::Inexact(self.bytes()? as usize / 64);
-            }
-            return Ok(Arc::new(statistics));
-        }
-        let rows = usize::try_from(self.survey.counts.records).unwrap_or(usize::MAX);
-        let rows = self.limit.map_or(rows, |limit| rows.min(limit));
-        let partitions = self.properties.partitioning.partition_count();
-        let whole = args.partition().is_none() || partitions == 1;
-        // Every block was kept, and nothing in it is left out: the catalog knows the count.
-        statistics.num_rows =
-            match self.filters.is_empty() && !self.is_dynamic() && self.top.is_none() && whole {
-                true if self.selection.pruning == Pruning::default() => Precision::Exact(rows),
-                _ => Precision::Inexact(if whole { rows } else { rows / partitions }),
-            };
-        Ok(Arc::new(statistics))
+        Ok(Arc::new(self.estimates(args.partition().is_some())))
     }
 
     fn supports_limit_pushdown(&self) -> bool {

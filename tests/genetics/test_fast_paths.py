@@ -1,5 +1,6 @@
 """Each shortcut of a reader, a writer or a scan gives the result of the general way, or that of a peer."""
 
+from math import comb
 from pathlib import Path
 from random import Random
 
@@ -291,6 +292,10 @@ def test_runs_of_one_key_are_aggregated_as_their_rows(here):
             "FewGroupsExec",
             "count(*), count(v), sum(v), avg(v), min(v), max(f), sum(f), avg(f), sum(d)::DOUBLE",
         ),
+        (
+            "FewGroupsExec",
+            "round(stddev(v), 6), round(var_pop(f), 4), round(var_samp(v), 4), round(stddev_pop(f), 6)",
+        ),
         ("BatchStatesExec", "median(v), quantile_cont(f, 0.25), count(*), sum(v), avg(f)"),
         ("BatchStatesExec", "median(f) FILTER (WHERE v > 500)"),
     ]:
@@ -375,3 +380,83 @@ def test_a_least_correlation_keeps_all_pairs_that_reach_it(here, seed):
     here.vcf("v.vcf", " ".join(SAMPLES), *records)
     pairs = "SELECT pos1, pos2, r2 FROM ld('v.vcf', distance => 9, min_r2 => {})"
     assert here.rows(pairs.format(0.6)) == here.rows(pairs.format(0) + " WHERE r2 >= 0.6") != []
+
+
+def test_a_join_holds_the_smaller_of_two_files(here):
+    here.write("large.bed", *(f"1 {start} {start + 5} n{start}" for start in range(2000)))
+    here.write("small.bed", "1 7 8 n7")
+    for on in ["a.name = b.name", "a.interval INTERSECTS b.interval"]:
+        for tables in ["'large.bed' a JOIN 'small.bed' b", "'small.bed' a JOIN 'large.bed' b"]:
+            plan = here.values(f"EXPLAIN SELECT a.start FROM {tables} ON {on}")[-1]
+            assert plan.index("table=small.bed") < plan.index("table=large.bed")
+
+
+def test_a_list_of_names_selects_the_variants_that_bcftools_does(here, seed):
+    cohort(here, seed, True)
+    here.shell(
+        "sed 's/;\\t/\\t/' v.vcf | bcftools annotate --set-id 'rs%POS' -o named.vcf; printf 'rs5\\nrs8\\nrs0\\n' > ids"
+    )
+    here.shell("(echo id; cat ids) > ids.tsv; bcftools view -i ID=@ids -o peer.vcf named.vcf")
+    here.rows("COPY named FROM 'named.vcf'")
+    for table in ["named", "'named.vcf'"]:
+        rows = f"FROM {table} WHERE id IN (SELECT id FROM 'ids.tsv')"
+        assert "rows_from_join=id" in here.values(f"EXPLAIN {rows}")[-1]
+        assert here.export(rows, "ours.vcf") == here.records("peer.vcf") != []
+
+
+def test_values_of_each_allele_are_written_from_their_lines_as_from_their_maps(here, seed):
+    rng, records, samples = Random(seed), [], SAMPLES[:40]
+
+    def call(alleles, keys):
+        genotype = rng.choices(range(alleles), k=rng.choice([1, 2, 2, 2]))
+        counts = {
+            "AD": alleles,
+            "EC": alleles - 1,
+            "DP": 1,
+            "PL": comb(alleles + len(genotype) - 1, len(genotype)),
+        }
+        texts = [
+            ",".join(
+                rng.choice([".", *map(str, range(9))]) for _ in range(rng.choice([counts[key]] * 30 + [7]))
+            )
+            for key in keys
+        ]
+        texts = [rng.choice([text] * 9 + ["."]) for text in texts]
+        return ":".join(["/".join(map(str, genotype)), *texts[: rng.choice([0, 1, 4, 4, 4])]])
+
+    for pos in range(1, 41):
+        alts, keys = (
+            rng.sample(["CA", "GA", "TA", "A", "CC"], rng.choice([1, 2, 3])),
+            rng.sample(["AD", "DP", "EC", "PL"], pos % 5),
+        )
+        calls = [call(len(alts) + 1, keys) for _ in samples]
+        records.append(" ".join([f"1 {pos * 3} AA {','.join(alts)} . {':'.join(['GT', *keys])}", *calls]))
+    fields = "FORMAT/AD,R,Integer FORMAT/EC,A,Integer FORMAT/DP,.,Integer FORMAT/PL,G,Integer"
+    here.vcf("v.vcf", " ".join(samples), *records, fields=fields, contigs="1:200")
+    here.shell("sed 's/$/\\r/' v.vcf > w.vcf; printf '>1\\n%0200d\\n' 0 | tr 0 A > r.fa; samtools faidx r.fa")
+    here.rows("COPY v FROM 'v.vcf'; COPY w FROM 'w.vcf'")
+    for rows in [
+        "split_multiallelic(v)",
+        "split_multiallelic(w)",
+        "split_multiallelic('v.vcf')",
+        "split_multiallelic((FROM v SAMPLES ('s7', 's3')))",
+        "normalize(v, reference => 'r.fa', split_mnvs => true)",
+        "(SELECT * REPLACE (mask_calls(AD[2] < 3) AS genotypes) FROM split_multiallelic(v))",
+        "(SELECT a.* REPLACE (b.genotypes AS genotypes) FROM split_multiallelic(v) a JOIN v b USING (chrom, pos))",
+    ]:
+        maps = f"SELECT * REPLACE (CASE WHEN pos > 0 THEN genotypes END AS genotypes) FROM {rows}"
+        expected = here.export(maps, "maps.vcf")
+        assert here.export(f"FROM {rows}", "lines.vcf") == expected
+        assert "JOIN" in rows or "SAMPLES" in rows or "wrong number of values" in here.warnings
+
+
+def test_a_split_keeps_the_order_of_its_table_without_a_sort(here):
+    here.vcf("v.vcf", "", *(f"1 {pos} A {'C,G' if pos % 3 else 'T'} ." for pos in range(1, 30001)))
+    here.rows("COPY v FROM 'v.vcf'")
+    rows = "SELECT pos, alt[1] FROM split_multiallelic(v)"
+    assert "order=genome" in here.values(f"EXPLAIN {rows}")[-1]
+    expected = [[pos, alt] for pos in range(1, 30001) for alt in ("CG" if pos % 3 else "T")]
+    assert here.rows(rows) == expected
+    assert [line.split()[1:5:3] for line in here.export("FROM split_multiallelic(v)", "o.vcf")] == [
+        [str(pos), alt] for pos, alt in expected
+    ]

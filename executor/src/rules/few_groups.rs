@@ -36,7 +36,7 @@ use super::adapter::{Batches, Finish, bypassed, replacing};
 use crate::key_codes::KeyCodes;
 
 /// The functions whose state of a group has a fixed size, if their arguments are numbers.
-const FUNCTIONS: [&str; 5] = ["count", "sum", "avg", "min", "max"];
+const FUNCTIONS: [&str; 9] = ["count", "sum", "avg", "min", "max", "stddev", "stddev_pop", "var", "var_pop"];
 const QUANTILES: [&str; 2] = ["median", "percentile_cont"];
 /// A run of equal keys is aggregated as a whole if the runs of its batch have so many rows on average.
 const RUN_ROWS_MIN: usize = 1024;

@@ -1,12 +1,9 @@
-//! A hash join on `sample`, `source` or an indexed column tells the scan of its probe side which names the build side has.
+//! A hash join on a column of text tells the scan of its probe side which names the build side has. For `sample`,
+//! `source` or an indexed column, the scan then reads fewer blocks; for others, it decodes fewer rows.
 //!
 //! The scan does not wait: it uses the names if the build side has ended when it begins, as it usually has.
 
-use std::{
-    collections::{BTreeSet, HashSet},
-    fmt,
-    sync::Arc,
-};
+use std::{collections::BTreeSet, fmt, sync::Arc};
 
 use arrow::{
     array::{AsArray as _, RecordBatch},
@@ -29,7 +26,7 @@ use datafusion::{
     physical_plan::{
         DisplayAs, DisplayFormatType, ExecutionPlan, ExecutionPlanProperties as _, PlanProperties,
         execution_plan::{ChildrenPropertiesMode, ReplaceChildrenOptions, apply_expression_roots},
-        joins::HashJoinExec,
+        joins::{HashJoinExec, PartitionMode},
         recursive_query::RecursiveQueryExec,
         statistics::StatisticsArgs,
         stream::RecordBatchStreamAdapter,
@@ -38,10 +35,16 @@ use datafusion::{
 use futures::StreamExt as _;
 use parking_lot::Mutex;
 
-use crate::scan::narrowed_below;
+use crate::{
+    columns::Origin,
+    scan::{TableScanExec, narrowed_below},
+};
 
 /// Beyond this many distinct names, the scan reads all sources.
 const NAMES_MAX: usize = 1 << 18;
+
+/// Distinct names.
+pub(crate) type Names = foldhash::HashSet<String>;
 
 /// The names of a join's build side.
 #[derive(Clone, Debug, Default)]
@@ -49,14 +52,14 @@ pub(crate) struct JoinNames(Arc<Mutex<Collected>>);
 
 #[derive(Debug, Default)]
 struct Collected {
-    names: Arc<HashSet<String>>,
+    names: Arc<Names>,
     ended: BTreeSet<usize>,
     is_complete: bool,
 }
 
 impl JoinNames {
     /// Returns the names, if the build side has ended.
-    pub(crate) fn get(&self) -> Option<Arc<HashSet<String>>> {
+    pub(crate) fn get(&self) -> Option<Arc<Names>> {
         let collected = self.0.lock();
         (collected.is_complete && collected.names.len() <= NAMES_MAX).then(|| Arc::clone(&collected.names))
     }
@@ -124,11 +127,24 @@ fn inputs(join: &HashJoinExec) -> Result<Option<Vec<Arc<dyn ExecutionPlan>>>> {
     if !skips_unmatched || join.null_equality() != NullEquality::NullEqualsNothing {
         return Ok(None);
     }
+    match connected(join, TableScanExec::with_join_names)? {
+        None if *join.partition_mode() == PartitionMode::CollectLeft => {
+            connected(join, TableScanExec::with_named_rows)
+        }
+        inputs => Ok(inputs),
+    }
+}
+
+/// Returns the inputs of a join, connected by the first key for which `narrow` returns a scan.
+fn connected(
+    join: &HashJoinExec,
+    narrow: fn(&TableScanExec, &Origin, &JoinNames) -> Option<TableScanExec>,
+) -> Result<Option<Vec<Arc<dyn ExecutionPlan>>>> {
     for (build, probe) in join.on() {
         let Some(column) = text_column(probe).filter(|_| text_column(build).is_some()) else { continue };
         let names = JoinNames::default();
         let narrowed = narrowed_below(join.right(), [column], text_column, &|scan, [origin]| {
-            scan.with_join_names(origin, &names)
+            narrow(scan, origin, &names)
         })?;
         if let Some(probe) = narrowed {
             let collector = NamesExec { input: Arc::clone(join.left()), key: Arc::clone(build), names };

@@ -8,14 +8,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use arrow::array::RecordBatch;
+use arrow::{array::RecordBatch, datatypes::Schema};
 use datafusion::{
     common::{
         Result,
         config::ConfigOptions,
         tree_node::{Transformed, TransformedResult, TreeNode},
     },
-    execution::SendableRecordBatchStream,
     physical_optimizer::PhysicalOptimizerRule,
     physical_plan::{
         ExecutionPlan,
@@ -24,9 +23,9 @@ use datafusion::{
         joins::{CrossJoinExec, HashJoinExec, NestedLoopJoinExec},
     },
 };
-use futures::{TryStreamExt as _, stream};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::adapter::adapted;
+use super::adapter::{Batches, adapted};
 
 /// The time that a hash join should take for the rows that it gets at once.
 const SLICE_TIME: Duration = Duration::from_millis(50);
@@ -63,18 +62,20 @@ impl PhysicalOptimizerRule for YieldingRule {
     }
 }
 
-/// Passes rows on in slices that its reader finishes quickly, and yields between them.
 fn paced(input: Arc<dyn ExecutionPlan>) -> Arc<dyn ExecutionPlan> {
-    adapted("PacedExec", input, |input, _| {
-        let rest = RecordBatch::new_empty(input.schema());
-        let slices = Slices { input, rest, rows_max: SLICE_ROWS_MIN, given_at: Instant::now() };
-        Box::pin(stream::try_unfold(slices, Slices::next))
-    })
+    adapted("PacedExec", input, |rows, _| in_slices(rows.boxed()))
+}
+
+/// Passes rows on in slices that their reader finishes quickly, and yields between them.
+pub(super) fn in_slices(input: Batches) -> Batches {
+    let rest = RecordBatch::new_empty(Arc::new(Schema::empty()));
+    let slices = Slices { input, rest, rows_max: SLICE_ROWS_MIN, given_at: Instant::now() };
+    stream::try_unfold(slices, Slices::next).boxed()
 }
 
 /// The slices of one partition.
 struct Slices {
-    input: SendableRecordBatchStream,
+    input: Batches,
     rest: RecordBatch,
     rows_max: usize,
     given_at: Instant,

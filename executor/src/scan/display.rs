@@ -62,6 +62,9 @@ impl DisplayAs for TableScanExec {
             write!(f, ", sources_from_join=true")?;
         }
         indexes.iter().try_for_each(|index| write!(f, ", index_from_join={}", index.name))?;
+        for (index, _) in &self.named_rows {
+            write!(f, ", rows_from_join={}", self.dataset.columns.schema.field(*index).name())?;
+        }
         if let Some(share) = &self.selection.share {
             write!(f, ", share={share}")?;
         }

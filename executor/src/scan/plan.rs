@@ -2,15 +2,20 @@
 
 use std::sync::Arc;
 
-use datafusion::{common::Result, physical_expr::PhysicalExpr, physical_plan::ExecutionPlan as _};
+use datafusion::{
+    common::Result,
+    physical_expr::{PhysicalExpr, expressions::Column},
+    physical_plan::ExecutionPlan as _,
+};
 use genomdb_layout::block::Field;
 
 use super::{
     ReadColumns, TableScanExec,
+    named_rows::NamedRows,
     read::{ReadPlan, Stage},
     repeated_calls::RepeatedCalls,
 };
-use crate::columns::Origin;
+use crate::{columns::Origin, rules::join_names::JoinNames};
 
 /// A region query whose values take no more than this gets them all at once.
 const FETCH_AT_ONCE_BYTES_MAX: u64 = 16 << 20;
@@ -61,15 +66,21 @@ impl TableScanExec {
         let stages = stages.chain(guarded.iter().map(|filter| vec![Arc::clone(filter)]));
         let output: Vec<_> = self.output.iter().map(|output| Arc::clone(&output.expr)).collect();
         let block_bytes = self.block_bytes()?;
-        let selective = self.selection.pruning.regions.is_some() || self.filters.is_empty();
+        let selective =
+            self.selection.pruning.regions.is_some() || self.filters.is_empty() && self.named_rows.is_empty();
         let stages = stages.map(|filters| self.filter_stage(&filters)).collect::<Result<Vec<_>>>()?;
         let is_tested = |field| stages.iter().any(|(_, stage)| stage.columns.fields.contains(field));
         let has_intervals = [Field::Start, Field::End].iter().all(is_tested);
         let top = self.top.as_ref().map(|top| self.stage(&top.keys).map(|keys| (Arc::clone(top), keys)));
+        let named_rows = |(index, names): &(usize, JoinNames)| {
+            let column = Column::new(self.dataset.columns.schema.field(*index).name(), *index);
+            Ok(NamedRows::new(self.stage(&[Arc::new(column)])?, names.clone()))
+        };
         Ok(ReadPlan {
             dataset: Arc::clone(&self.dataset),
             regions: self.selection.pruning.regions.clone().filter(|_| has_intervals),
             stages,
+            named_rows: self.named_rows.iter().map(named_rows).collect::<Result<_>>()?,
             carriers: self.carriers()?,
             top: top.transpose()?,
             output: self.stage(&output)?,

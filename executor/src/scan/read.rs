@@ -36,6 +36,7 @@ use super::{
     calls::{SharedBlock, SharedGenotypes, repeated, variants},
     decode::{self, ColumnError},
     genotypes::{Wanted, genotypes},
+    named_rows::NamedRows,
     read_columns::ReadColumns,
     read_metrics::ReadMetrics,
     repeated_calls::RepeatedCalls,
@@ -54,6 +55,8 @@ pub(super) struct ReadPlan {
     pub(super) dataset: Arc<Dataset>,
     /// Filters in the order in which they are tried: those of cheap columns first.
     pub(super) stages: Vec<(RepeatedCalls, Stage)>,
+    /// The tests for the names of joins, which follow the filters.
+    pub(super) named_rows: Vec<NamedRows>,
     /// Of calls: those that read only the variant, and those that read only GT, if there are any of the latter.
     pub(super) carriers: Option<[Stage; 2]>,
     /// The regions that every row overlaps, if the filters read starts and ends.
@@ -183,6 +186,7 @@ impl ReadPlan {
         metrics.usage.read_blocks(blocks.len() as u64, rows as u64);
         let mut first = BTreeSet::new();
         let tests = self.stages.iter().map(|(_, stage)| stage).chain(self.top.as_ref().map(|(_, keys)| keys));
+        let tests = tests.chain(self.named_rows.iter().map(|test| &test.column));
         tests.for_each(|stage| first.extend(&stage.columns.fields));
         if regions.is_some() {
             first.extend([Field::Start, Field::End]);

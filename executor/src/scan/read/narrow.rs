@@ -47,6 +47,11 @@ impl ReadPlan {
                 self.narrow(block, &mask)?;
             }
         }
+        for test in &self.named_rows {
+            let Some(names) = test.names().filter(|_| !block.rows.is_empty()) else { continue };
+            let mask = test.test(self.batch(block, &test.column.columns)?.column(0), &names)?;
+            self.narrow(block, &mask)?;
+        }
         Ok(())
     }
 

@@ -1,0 +1,203 @@
+//! A join on equal keys whose sides may both be large. Estimates of their sizes are often far off, so each partition
+//! reads until it knows which side to hold in memory. If neither fits, it divides both into files by their keys.
+
+mod buckets;
+mod sides;
+
+use std::{fmt, sync::Arc};
+
+use arrow::datatypes::SchemaRef;
+use datafusion::{
+    common::{
+        Result, internal_err,
+        tree_node::{Transformed, TransformedResult as _, TreeNode as _, TreeNodeRecursion},
+    },
+    execution::{SendableRecordBatchStream, TaskContext},
+    physical_expr::PhysicalExpr,
+    physical_plan::{
+        DisplayAs, DisplayFormatType, ExecutionPlan, ExecutionPlanProperties as _, PlanProperties,
+        SpillManager,
+        joins::{HashJoinExec, PartitionMode},
+        metrics::{ExecutionPlanMetricsSet, MetricsSet, SpillMetrics},
+        stream::RecordBatchStreamAdapter,
+        streaming::{PartitionStream, StreamingTableExec},
+    },
+};
+use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
+use parking_lot::Mutex;
+
+use self::sides::Smaller;
+use super::{adapter::Batches, yielding::in_slices};
+
+type Plan = Arc<dyn ExecutionPlan>;
+
+/// The most times that rows are divided. What is still too large then has few keys, and is joined as it is.
+const DIVISIONS_MAX: u64 = 3;
+
+/// Returns a plan whose hash joins choose their side, where each partition is joined alone and in any order.
+///
+/// Its inputs must not come from other nodes: a connection waits for all of its partitions, and here one may read the
+/// left side while another reads the right.
+pub(crate) fn apply(plan: Plan) -> Result<Plan> {
+    let is_free = |plan: &Plan, join: &HashJoinExec| {
+        let is_alone = *join.partition_mode() == PartitionMode::Partitioned
+            || plan.output_partitioning().partition_count() == 1;
+        is_alone && !join.null_aware && plan.fetch().is_none() && plan.output_ordering().is_none()
+    };
+    plan.transform_up(|plan| match plan.downcast_ref::<HashJoinExec>().filter(|join| is_free(&plan, join)) {
+        Some(join) => {
+            let join = Arc::new(join.builder().build()?);
+            Ok(Transformed::yes(Arc::new(LargeJoinExec { join, metrics: Arc::default() }) as Plan))
+        }
+        None => Ok(Transformed::no(plan)),
+    })
+    .data()
+}
+
+/// The operator. It shows as the hash join that it runs.
+#[derive(Debug)]
+struct LargeJoinExec {
+    join: Arc<HashJoinExec>,
+    metrics: Arc<Metrics>,
+}
+
+#[derive(Debug, Default)]
+struct Metrics {
+    files: ExecutionPlanMetricsSet,
+    /// Those of the hash joins that have begun.
+    joins: Mutex<MetricsSet>,
+}
+
+/// The work of one partition.
+#[derive(Clone)]
+struct Partition {
+    join: Arc<HashJoinExec>,
+    context: Arc<TaskContext>,
+    metrics: Arc<Metrics>,
+    number: usize,
+}
+
+impl Partition {
+    /// Joins the rows of the left and the right side, which have been divided so many times.
+    fn joined(self, sides: [Batches; 2], divisions: u64) -> BoxFuture<'static, Result<Batches>> {
+        async move {
+            let (smaller, sides) = sides::measure(sides, &self.context).await?;
+            match smaller {
+                Smaller::Neither if divisions < DIVISIONS_MAX => self.divided(sides, divisions).await,
+                _ => self.hash_join(sides, smaller == Smaller::Right),
+            }
+        }
+        .boxed()
+    }
+
+    /// Writes both sides to files, and joins one pair of these after the other.
+    async fn divided(self, [left, right]: [Batches; 2], divisions: u64) -> Result<Batches> {
+        let (left_keys, right_keys): (Vec<_>, Vec<_>) = self.join.on().iter().cloned().unzip();
+        let files = |side: &Plan| {
+            let metrics = SpillMetrics::new(&self.metrics.files, self.number);
+            SpillManager::new(self.context.runtime_env(), metrics, side.schema())
+        };
+        let left = buckets::divide(left, (&left_keys, divisions), files(self.join.left())).await?;
+        let right = buckets::divide(right, (&right_keys, divisions), files(self.join.right())).await?;
+        let joined = move |pair: (Batches, Batches)| self.clone().joined(pair.into(), divisions + 1);
+        Ok(stream::iter(left.into_iter().zip(right)).then(joined).try_flatten().boxed())
+    }
+
+    /// Joins in memory.
+    fn hash_join(&self, [mut left, mut right]: [Batches; 2], holds_right: bool) -> Result<Batches> {
+        if self.join.filter().is_some() {
+            let probe = if holds_right { &mut left } else { &mut right };
+            *probe = in_slices(std::mem::replace(probe, stream::empty().boxed()));
+        }
+        let inputs = vec![Begun::plan(left, self.join.left())?, Begun::plan(right, self.join.right())?];
+        let mode = PartitionMode::Partitioned;
+        let join = self.join.builder().reset_state().with_partition_mode(mode);
+        let join = join.with_new_children(inputs)?.recompute_properties().build()?;
+        let plan = if holds_right { join.swap_inputs(mode)? } else { Arc::new(join) };
+        let rows = plan.execute(0, Arc::clone(&self.context))?;
+        plan.apply(|node| {
+            let own = node.metrics().filter(|_| node.is::<HashJoinExec>()).unwrap_or_default();
+            own.iter().for_each(|metric| self.metrics.joins.lock().push(Arc::clone(metric)));
+            Ok(TreeNodeRecursion::Continue)
+        })?;
+        Ok(rows.boxed())
+    }
+}
+
+/// The rows of an input that has begun to run.
+struct Begun {
+    schema: SchemaRef,
+    rows: Mutex<Option<Batches>>,
+}
+
+impl Begun {
+    /// Returns a plan that runs once.
+    fn plan(rows: Batches, input: &Plan) -> Result<Plan> {
+        let rows = Arc::new(Self { schema: input.schema(), rows: Mutex::new(Some(rows)) });
+        Ok(Arc::new(StreamingTableExec::try_new(input.schema(), vec![rows], None, [], false, None)?))
+    }
+}
+
+impl fmt::Debug for Begun {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Begun").finish_non_exhaustive()
+    }
+}
+
+impl PartitionStream for Begun {
+    fn schema(&self) -> &SchemaRef {
+        &self.schema
+    }
+
+    fn execute(&self, _: Arc<TaskContext>) -> SendableRecordBatchStream {
+        let again = || stream::iter([internal_err!("a side of a join is read twice")]).boxed();
+        let rows = self.rows.lock().take().unwrap_or_else(again);
+        Box::pin(RecordBatchStreamAdapter::new(Arc::clone(&self.schema), rows))
+    }
+}
+
+impl DisplayAs for LargeJoinExec {
+    fn fmt_as(&self, format: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.join.fmt_as(format, f)
+    }
+}
+
+impl ExecutionPlan for LargeJoinExec {
+    fn name(&self) -> &str {
+        self.join.name()
+    }
+
+    fn properties(&self) -> &Arc<PlanProperties> {
+        self.join.properties()
+    }
+
+    fn children(&self) -> Vec<&Plan> {
+        self.join.children()
+    }
+
+    fn apply_expressions(
+        &self,
+        f: &mut dyn FnMut(&Arc<dyn PhysicalExpr>) -> Result<TreeNodeRecursion>,
+    ) -> Result<TreeNodeRecursion> {
+        self.join.apply_expressions(f)
+    }
+
+    fn with_new_children(self: Arc<Self>, children: Vec<Plan>) -> Result<Plan> {
+        let join = Arc::new(self.join.builder().with_new_children(children)?.build()?);
+        Ok(Arc::new(Self { join, metrics: Arc::default() }))
+    }
+
+    fn execute(&self, number: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
+        let side = |input: &Plan| input.execute(number, Arc::clone(&context)).map(|rows| rows.boxed());
+        let sides = [side(self.join.left())?, side(self.join.right())?];
+        let (join, metrics) = (Arc::clone(&self.join), Arc::clone(&self.metrics));
+        let rows = Partition { join, context, metrics, number }.joined(sides, 0);
+        Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), stream::once(rows).try_flatten())))
+    }
+
+    fn metrics(&self) -> Option<MetricsSet> {
+        let mut all = self.metrics.files.clone_inner();
+        self.metrics.joins.lock().iter().for_each(|metric| all.push(Arc::clone(metric)));
+        Some(all)
+    }
+}

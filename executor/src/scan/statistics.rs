@@ -1,0 +1,68 @@
+//! The estimates of a scan by which joins choose the side that they hold in memory.
+
+use datafusion::{
+    common::{Statistics, stats::Precision},
+    physical_plan::ExecutionPlan as _,
+};
+use genomdb_planner::Pruning;
+
+use super::TableScanExec;
+use crate::columns::Origin;
+
+/// The bytes of a file that count as one row.
+const FILE_ROW_BYTES: u64 = 64;
+
+impl TableScanExec {
+    /// Returns the statistics of all partitions, or of one.
+    pub(super) fn estimates(&self, is_one_partition: bool) -> Statistics {
+        let mut statistics = Statistics::new_unknown(&self.schema());
+        statistics.num_rows = match self.dataset.files {
+            Some(_) => self.rows_of_files(),
+            None => self.stored_rows(is_one_partition),
+        };
+        for (index, column) in statistics.column_statistics.iter_mut().enumerate() {
+            let count = self.origin(index).and_then(|origin| self.distinct_values(origin));
+            column.distinct_count =
+                count.filter(|count| *count > 0).map_or(Precision::Absent, Precision::Inexact);
+        }
+        statistics
+    }
+
+    fn rows_of_files(&self) -> Precision<usize> {
+        // A pipe has no size.
+        let sizes =
+            self.dataset.entry.sources.iter().map(|source| Some(source.bytes).filter(|bytes| *bytes > 0));
+        let Some(bytes) = sizes.sum::<Option<u64>>() else { return Precision::Absent };
+        Precision::Inexact(usize::try_from(bytes.div_ceil(FILE_ROW_BYTES)).unwrap_or(usize::MAX))
+    }
+
+    fn stored_rows(&self, is_one_partition: bool) -> Precision<usize> {
+        let rows = usize::try_from(self.survey.counts.records).unwrap_or(usize::MAX);
+        let rows = self.limit.map_or(rows, |limit| rows.min(limit));
+        let partitions = if is_one_partition { self.properties.partitioning.partition_count() } else { 1 };
+        // Every block was kept, and nothing in it is left out: the catalog knows the count.
+        let is_whole = self.filters.is_empty()
+            && !self.is_dynamic()
+            && self.named_rows.is_empty()
+            && self.top.is_none()
+            && self.selection.pruning == Pruning::default();
+        if is_whole && partitions == 1 {
+            Precision::Exact(rows)
+        } else {
+            Precision::Inexact(rows / partitions)
+        }
+    }
+
+    /// Returns the number of values in a column that has only names of the catalog.
+    fn distinct_values(&self, origin: &Origin) -> Option<usize> {
+        let table = &self.dataset.entry;
+        match origin {
+            Origin::Contig => Some(table.contigs.len()),
+            Origin::Source => Some(table.sources.len()),
+            Origin::Sample | Origin::SampleOfCall => {
+                Some(table.sources.iter().map(|source| source.samples.len()).sum())
+            }
+            _ => None,
+        }
+    }
+}
