@@ -135,7 +135,7 @@ impl Held {
             return true;
         }
         let (own, all) = (own.saturating_add(more), self.all().saturating_add(more));
-        let share = self.share(bytes_max);
+        let (share, fits) = (self.share(bytes_max), own <= bytes_max / SMALL || all <= bytes_max);
         // The merge of a sort is sure of two such shares, and needs a little more than its sorter held.
         let sort_share = share.max(spillers_max(bytes_max) / self.sorts.max(1));
         if kind(consumer.name()) == SORTER && own > sort_share / 2 * 3 {
@@ -143,12 +143,12 @@ impl Held {
         } else if consumer.can_spill() {
             // An operator that holds more than an even share of scarce memory is refused, and spills.
             let room = bytes_max.saturating_sub(self.fixed).min(spillers_max(bytes_max));
-            self.spillable.saturating_add(more) <= room || (own <= share && all <= bytes_max)
+            self.spillable.saturating_add(more) <= room || (own <= share && fits)
         } else if kind(consumer.name()) == MERGE {
             // Sorts merge as many of their runs at a time as they get memory for, and some get it late.
             own <= sort_share * 2 || all <= bytes_max
         } else {
-            own <= bytes_max / SMALL || all <= bytes_max
+            fits
         }
     }
 
@@ -242,7 +242,7 @@ impl MemoryPool for QueryMemory {
             let (all, more) = (mebibytes(held.all()), mebibytes(additional));
             // Only hash joins hold a whole side; joins that sort spill instead.
             let join = if name.starts_with("HashJoin") {
-                ", and after `SET datafusion.optimizer.prefer_hash_join = false` joins need less"
+                ". NOT EXISTS needs less than NOT IN, and other joins after `SET datafusion.optimizer.prefer_hash_join = false`"
             } else {
                 ""
             };
@@ -388,6 +388,17 @@ mod tests {
             sorter.free();
         }
         assert!(sorter.try_grow(90 * MIB).is_err());
+    }
+
+    /// The scan of one side of a join waits with its rows, while an aggregate of the other merges its files.
+    #[test]
+    fn an_operator_that_spills_gets_a_small_part_whatever_scans_hold() {
+        let pool = pool(1600, &Arc::new(NodeMemory::new(0)));
+        let scan = MemoryConsumer::new("scan").register(&pool);
+        scan.grow(2000);
+        let groups = MemoryConsumer::new("groups").with_can_spill(true).register(&pool);
+        (0..10).for_each(|_| groups.try_grow(10).unwrap());
+        assert!(groups.try_grow(1).is_err());
     }
 
     #[test]

@@ -12,7 +12,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use crate::rules::adapter::Batches;
 
-/// The bytes of the left side that are read before the right side begins, whose scan may use the names of a small one.
+/// The most bytes of the left side that are read before the right side begins, whose scan may use the names of a small one.
 const HEAD_START_BYTES: usize = 16 << 20;
 /// The left side is the smaller one by the planner's estimate, and is read so many times as fast.
 const LEFT_PACE: usize = 4;
@@ -40,8 +40,10 @@ pub(super) async fn measure(
     };
     let (mut left, mut right) =
         (Side::new(left, bytes_max, context), Side::new(right, bytes_max / 2, context));
+    // An aggregate or a sort below the right side may need most of the memory for its first rows.
+    let head_start = HEAD_START_BYTES.min(bytes_max / 8);
     let smaller = loop {
-        let is_ahead = left.bytes.saturating_sub(HEAD_START_BYTES) / LEFT_PACE > right.bytes;
+        let is_ahead = left.bytes.saturating_sub(head_start) / LEFT_PACE > right.bytes;
         let (side, name) = match (left.is_full, right.is_full) {
             (true, true) => break Smaller::Neither,
             (false, is_full) if is_full || !is_ahead => (&mut left, Smaller::Left),
