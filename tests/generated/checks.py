@@ -176,6 +176,20 @@ def _options(trial: Trial) -> None:
     _settings({f"datafusion.optimizer.{name}": value}, trial)
 
 
+def _memory(trial: Trial) -> None:
+    """Joins that change their sides or spill give the same result, unless the memory is too small for the query."""
+    settings: Settings = {
+        "query.max_memory": trial.rng.choice([1 << 14, 1 << 16, 1 << 18]),
+        "datafusion.optimizer.hash_join_single_partition_threshold_rows": 0,
+    }
+    try:
+        _settings(settings, trial)
+    except QueryError as error:
+        if "memory" not in str(error):
+            raise
+        raise NotApplicable from error
+
+
 def _limit(trial: Trial) -> None:
     """A limit above the number of rows changes no result."""
     rows = trial.execute(f"SELECT * FROM ({trial.query.sql}) LIMIT {len(trial.rows) + 1}")
@@ -229,6 +243,7 @@ CHECKS: dict[str, tuple[int, Callable[[Trial], None]]] = {
     "rules": (4, partial(_settings, {"genomdb.pushdown": False})),
     "partitions": (3, _partitions),
     "options": (3, _options),
+    "memory": (2, _memory),
     "limit": (2, _limit),
     "ternary": (3, _ternary),
     "volatile": (1, _volatile),

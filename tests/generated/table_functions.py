@@ -117,7 +117,7 @@ def disjoin(rng: Choices) -> Relation:
 
 def subtract(rng: Choices) -> Relation:
     source, other = table(rng, FEATURE_TABLES), intervals(rng)
-    definition = _with_unplaced(_uncovered(source.sql, other.sql), source)
+    definition = _with_unplaced(_uncovered(source.sql, other.sql, _in_frame(source)), source)
     return replace(source, sql=either(f"subtract({source.sql}, {other.sql})", definition))
 
 
@@ -134,8 +134,9 @@ def complement(rng: Choices) -> Relation:
 def tile(rng: Choices) -> Relation:
     source = contigs(rng) if rng.percent(20) else table(rng, FEATURE_TABLES)
     size, chosen = rng.choice([7, 10, 50]), options(rng, step=[5, 20])
-    definition = f"""(SELECT * REPLACE (cut AS start, least(cut + {size}, "end") AS "end")
-        FROM (SELECT *, unnest(range(start, "end", {chosen.get("step", size)})) AS cut FROM {source.sql}))"""
+    definition = f"""(SELECT whole.* REPLACE (start AS start, "end" AS "end"{_in_frame(source)}) FROM (
+        SELECT whole, cut AS start, least(cut + {size}, whole.end) AS "end" FROM (
+        SELECT i AS whole, unnest(range(start, "end", {chosen.get("step", size)})) AS cut FROM {source.sql} i)))"""
     definition = _with_unplaced(definition, source)
     return replace(source, sql=either(f"tile({source.sql}, {size}{arguments(chosen)})", definition))
 
@@ -205,8 +206,14 @@ def _runs(bases: str, keys: str) -> str:
         GROUP BY run, {keys})"""
 
 
-def _uncovered(source: str, other: str) -> str:
+def _in_frame(source: Relation) -> str:
+    """Replaces the phase of the row `whole`, if it has one, by that of its part from `start` to `end`."""
+    cut = "if(whole.strand = '-', whole.end - \"end\", start - whole.start)"
+    return f", ((whole.phase - {cut}) % 3 + 3) % 3 AS phase" if source.has("phase") else ""
+
+
+def _uncovered(source: str, other: str, replaced: str = "") -> str:
     bases = f"""(SELECT * FROM (
         SELECT i AS whole, row_number() OVER () AS record, unnest(range(start, "end")) AS base FROM {source} i)
         ANTI JOIN {other} o ON contig(o.chrom) = contig(whole.chrom) AND o.start <= base AND base < o.end)"""
-    return f'(SELECT whole.* EXCLUDE (start, "end"), start, "end" FROM {_runs(bases, "record, whole")})'
+    return f'(SELECT whole.* REPLACE (start AS start, "end" AS "end"{replaced}) FROM {_runs(bases, "record, whole")})'
