@@ -18,6 +18,7 @@ pub(crate) mod modifiers;
 mod numbers;
 pub(crate) mod operators;
 mod order;
+mod outer_column;
 mod planned;
 pub(crate) mod result_names;
 mod sources;

@@ -189,6 +189,7 @@ impl Binder {
     pub(crate) fn finish(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
         let plan = crate::alleles::joined::follow_joins(super::order::place_sorts(plan)?, self)?;
         self.watch_ordered_attributes(&plan)?;
+        self.check_outer_columns(&plan)?;
         let plain = plan.rewrite_up(|mut node| {
             match &mut node {
                 LogicalPlan::TableScan(scan) => {

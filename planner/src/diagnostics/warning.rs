@@ -83,6 +83,8 @@ pub enum WarningCode {
     IgnoredScore,
     /// A function does not follow features across the origin of a circular contig.
     CircularContig,
+    /// A subquery after IN returns a column of the outer query.
+    OuterColumn,
 }
 
 impl WarningCode {
@@ -118,6 +120,7 @@ impl WarningCode {
         (Self::OtherAllele, "other_allele"),
         (Self::IgnoredScore, "ignored_score"),
         (Self::CircularContig, "circular_contig"),
+        (Self::OuterColumn, "outer_column"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.
