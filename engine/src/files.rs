@@ -335,6 +335,10 @@ impl FileTable for InPlace {
         self.0.access(regions)
     }
 
+    fn is_indexed(&self) -> bool {
+        self.0.is_indexed()
+    }
+
     fn read(&self, fields: &std::collections::BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {
         self.read_with_warnings(fields, (regions, None), Warnings::default())
     }

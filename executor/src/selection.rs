@@ -19,6 +19,7 @@ use crate::{
     columns::Origin,
     distributed::Share,
     relations::dataset::Dataset,
+    rules::join_names::Names,
     scan::{Counting, zone_predicate},
 };
 
@@ -146,7 +147,7 @@ impl Selection {
 
     /// Narrows to the sources or blocks in which a column may have one of the `names`: that of sources, of samples, or
     /// one with an index. Blocks.
-    pub(crate) fn named(mut self, column: &Origin, names: &crate::rules::join_names::Names) -> Result<Self> {
+    pub(crate) fn named(mut self, column: &Origin, names: &Names) -> Result<Self> {
         if let Some(index) = self.index_of(column) {
             let lookup =
                 (names.len() <= JOIN_NAMES_MAX).then(|| Lookup::new(index, names.iter().map(String::as_str)));

@@ -211,6 +211,11 @@ impl FileTable {
         }
     }
 
+    /// Whether each file has an index that is not older than it.
+    pub fn is_indexed(&self) -> bool {
+        self.files.iter().all(|file| file.is_indexed())
+    }
+
     /// Reads the records that may lie in `regions`, or all, in the order of the files; blocks of them have the columns
     /// that `fields` need.
     pub fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {

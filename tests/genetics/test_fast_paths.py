@@ -460,3 +460,10 @@ def test_a_split_keeps_the_order_of_its_table_without_a_sort(here):
     assert [line.split()[1:5:3] for line in here.export("FROM split_multiallelic(v)", "o.vcf")] == [
         [str(pos), alt] for pos, alt in expected
     ]
+
+
+def test_a_split_of_an_unsorted_file_is_sorted(here):
+    here.vcf("v.vcf", "", "1 9 A C,G .", "1 5 A C,G .")
+    assert [line.split()[1] for line in here.export("FROM split_multiallelic('v.vcf')", "o.vcf")] == list(
+        "5599"
+    )

@@ -100,6 +100,11 @@ pub trait FileTable: fmt::Debug + Send + Sync {
     /// Says how the files are read for rows in `regions`.
     fn access(&self, regions: Option<&RegionSet>) -> String;
 
+    /// Whether each file has a current index, and so is sorted.
+    fn is_indexed(&self) -> bool {
+        false
+    }
+
     /// Reads the rows that may lie in `regions`, or all. Those with coordinates have the `fields` only.
     fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts;
 

@@ -386,6 +386,10 @@ impl DataFile {
         }
     }
 
+    pub(super) const fn is_indexed(&self) -> bool {
+        matches!(self.beside, SidecarIndex::Index(_))
+    }
+
     /// Returns the index of the file; `None` if there is none that fits.
     fn index(&self) -> Result<Option<&Index>, LoadError> {
         if let (None, SidecarIndex::Index(location)) = (self.index.get(), &self.beside) {

@@ -29,6 +29,8 @@ pub(super) struct Origins {
     pub(super) has_one_order: bool,
     /// Whether that order is by coordinates.
     pub(super) is_sorted: bool,
+    /// Whether a file is queried directly, and no index proves its order.
+    pub(super) lacks_index: bool,
     /// The names that a BCF must define.
     pub(super) used: UsedNames,
 }
@@ -98,6 +100,7 @@ impl Origins {
             files,
             has_one_order: true,
             is_sorted: true,
+            lacks_index: false,
             used: UsedNames::default(),
         })
     }
@@ -113,7 +116,7 @@ impl Origins {
             let table = executor.open_files(&address).or_else(|error| {
                 address.strip_suffix("_calls").map_or(Err(error), |variants| executor.open_files(variants))
             })?;
-            let (entry, _) = table.entry();
+            let ((entry, _), lacks_index) = (table.entry(), !table.is_indexed());
             if entry.kind != kind {
                 return Ok(None);
             }
@@ -140,7 +143,7 @@ impl Origins {
                 ..UsedNames::default()
             };
             let (table, contigs) = (Some(TableEntry::clone(&entry)), entry.contigs.clone());
-            Ok(Some(Self { table, contigs, files, has_one_order, is_sorted, used }))
+            Ok(Some(Self { table, contigs, files, has_one_order, is_sorted, lacks_index, used }))
         });
         ended(work).await.unwrap_or(Ok(None))
     }
