@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use genomdb_genome::{
     notes::Note,
-    variant::{FieldMerger, FieldRule, MergedValue, RecordKind, Renumbering, Section, Site, is_breakend},
+    variant::{FieldMerger, FieldRule, RecordKind, Renumbering, Section, Site, is_breakend},
 };
 
 use super::samples::{counts, put_samples};
@@ -234,19 +234,10 @@ impl Record<'_> {
         let (mut merger, mut new) = (FieldMerger::default(), Vec::new());
         if rule.rewrites_strings() {
             merger.add_string((rule, &self.renumbering), &String::from_utf8_lossy(values), &key);
-            new.extend(merger.finish_string().map(String::into_bytes));
-        } else {
-            let old: Vec<_> = split(values, b',').collect();
-            merger.add((rule, &self.renumbering), (0, 0..old.len()), &key, |_| true);
-            merger.finish(|value| {
-                new.push(match value {
-                    MergedValue::Old(_, index) => old.get(index).copied().unwrap_or_default().to_vec(),
-                    MergedValue::Allele(number) => number.to_string().into_bytes(),
-                    _ => b".".to_vec(),
-                });
-            });
+            return merger.finish_string().map_or_else(|| b".".to_vec(), String::into_bytes);
         }
-        if new.is_empty() { b".".to_vec() } else { new.join(&b',') }
+        merger.put_list((rule, &self.renumbering), &Vec::from_iter(split(values, b',')), &key, &mut new);
+        new
     }
 
     fn put_call(&self, format: &[u8], call: &[u8], out: &mut Vec<u8>) {

@@ -128,6 +128,35 @@ impl<'a> FieldMerger<'a> {
         }
     }
 
+    /// Appends the new values of a single record, whose `old` ones are texts, as a VCF writes them.
+    pub fn put_list(
+        &mut self,
+        mapping: (FieldRule, &'a Renumbering),
+        old: &[&[u8]],
+        key: &[usize],
+        out: &mut Vec<u8>,
+    ) {
+        self.add(mapping, (0, 0..old.len()), key, |_| true);
+        let start = out.len();
+        self.finish(|value| {
+            match value {
+                MergedValue::Old(_, index)
+                    if let Some(text) = old.get(index).filter(|text| !text.is_empty()) =>
+                {
+                    genomdb_kernels::append(text, out);
+                }
+                MergedValue::Allele(number) => out.extend(number.to_string().bytes()),
+                _ => out.push(b'.'),
+            }
+            out.push(b',');
+        });
+        if out.len() == start {
+            out.push(b'.');
+        } else {
+            out.pop();
+        }
+    }
+
     /// Adds the value of a record, with its commas, under a rule that [rewrites strings](FieldRule::rewrites_strings).
     pub fn add_string(&mut self, (rule, renumbering): (FieldRule, &Renumbering), text: &str, key: &[usize]) {
         let parts = match rule {

@@ -9,7 +9,7 @@ use arrow::{
 use datafusion::common::Result;
 use genomdb_genome::{
     schema::variant::field_id,
-    variant::{FieldMerger, FieldRule, MergedValue, Renumbering},
+    variant::{FieldMerger, FieldRule, Renumbering},
 };
 
 use super::{FieldRules, fields::warn_of_misfit, follow::Row};
@@ -98,17 +98,6 @@ impl<'a> Field<'a> {
     fn put(&mut self, text: &'a [u8], out: &mut Vec<u8>) {
         self.values.clear();
         self.values.extend(text.split(|byte| *byte == b','));
-        self.merger.add(self.mapping, (0, 0..self.values.len()), &[], |_| true);
-        let start = out.len();
-        self.merger.finish(|value| {
-            let old = if let MergedValue::Old(_, index) = value { self.values.get(index) } else { None };
-            genomdb_kernels::append(old.copied().filter(|old| !old.is_empty()).unwrap_or(b"."), out);
-            out.push(b',');
-        });
-        if out.len() == start {
-            out.push(b'.');
-        } else {
-            out.pop();
-        }
+        self.merger.put_list(self.mapping, &self.values, &[], out);
     }
 }
