@@ -35,10 +35,9 @@ impl RecordPlan {
             let definitions = self.metadata("genotypes").and_then(|own| own.definitions.as_ref());
             let declared = definitions.map(|own| own.numbers()).transpose()?;
             let rules = declared.map(|declared| FieldRules { declared, section: Section::Format });
-            let followed = match rules.filter(|rules| can_follow(fields, rules)) {
-                Some(_) => self.carrying.schema().index_of_column_by_name(None, "genotypes"),
-                None => None,
-            };
+            let followed = rules
+                .filter(|rules| can_follow(fields, rules))
+                .and_then(|_| self.carrying.schema().index_of_column_by_name(None, "genotypes"));
             let Some(column) = followed else { return Ok(()) };
             self.carrying = with_followed_lines(&self.carrying, column)?;
         }
