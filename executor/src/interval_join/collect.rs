@@ -22,9 +22,10 @@ use super::{
     condition::Place,
     keys::Keys,
     part::Part,
-    rounds::{Rounds, Store, Stored, files, with_partners},
+    rounds::{Rounds, Store, Stored, with_partners},
     stretches::stretches,
 };
+use crate::resources::spill::files;
 
 /// The collected side.
 pub(super) struct Built {

@@ -11,11 +11,8 @@ use arrow::{
 };
 use datafusion::{
     common::Result,
-    execution::{SendableRecordBatchStream, SpillFile, TaskContext},
-    physical_plan::{
-        SpillManager,
-        metrics::{ExecutionPlanMetricsSet, SpillMetrics},
-    },
+    execution::{SendableRecordBatchStream, SpillFile},
+    physical_plan::SpillManager,
 };
 use parking_lot::Mutex;
 
@@ -214,15 +211,6 @@ impl Rounds {
             probe: file.map(|file| self.probe.read_spill_as_stream(file, None)).transpose()?,
         }))
     }
-}
-
-/// Returns the writer and reader of files with rows of a side.
-pub(super) fn files(
-    schema: SchemaRef,
-    metrics: &ExecutionPlanMetricsSet,
-    context: &TaskContext,
-) -> SpillManager {
-    SpillManager::new(context.runtime_env(), SpillMetrics::new(metrics, 0), schema)
 }
 
 /// Adds the column in which files keep how many partners each row has found.

@@ -11,16 +11,30 @@ use std::{
     },
 };
 
+use arrow::datatypes::SchemaRef;
 use bytes::Bytes;
 use datafusion::{
     common::{Result, exec_datafusion_err, runtime::SpawnedTask},
-    execution::{SpillFile, SpillWriter, TempFileFactory},
+    execution::{SpillFile, SpillWriter, TaskContext, TempFileFactory},
+    physical_plan::{
+        SpillManager,
+        metrics::{ExecutionPlanMetricsSet, SpillMetrics},
+    },
 };
 use futures::Stream;
 use genomdb_storage::TempFile;
 
 /// Bytes that are read at a time.
 const PIECE_BYTES: usize = 256 << 10;
+
+/// Returns the writer and reader of the files to which an operator spills rows.
+pub(crate) fn files(
+    schema: SchemaRef,
+    metrics: &ExecutionPlanMetricsSet,
+    context: &TaskContext,
+) -> SpillManager {
+    SpillManager::new(context.runtime_env(), SpillMetrics::new(metrics, 0), schema)
+}
 
 /// The folder for spill files, created with the first of them.
 #[derive(Debug)]

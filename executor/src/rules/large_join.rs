@@ -16,9 +16,8 @@ use datafusion::{
     physical_expr::PhysicalExpr,
     physical_plan::{
         DisplayAs, DisplayFormatType, ExecutionPlan, ExecutionPlanProperties as _, PlanProperties,
-        SpillManager,
         joins::{HashJoinExec, PartitionMode},
-        metrics::{ExecutionPlanMetricsSet, MetricsSet, SpillMetrics},
+        metrics::{ExecutionPlanMetricsSet, MetricsSet},
         stream::RecordBatchStreamAdapter,
         streaming::{PartitionStream, StreamingTableExec},
     },
@@ -27,7 +26,11 @@ use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFutu
 use parking_lot::Mutex;
 
 use self::sides::Smaller;
-use super::{adapter::Batches, yielding::in_slices};
+use super::{
+    adapter::Batches,
+    yielding::{in_slices, unpaced},
+};
+use crate::resources::spill;
 
 type Plan = Arc<dyn ExecutionPlan>;
 
@@ -46,7 +49,8 @@ pub(crate) fn apply(plan: Plan) -> Result<Plan> {
     };
     plan.transform_up(|plan| match plan.downcast_ref::<HashJoinExec>().filter(|join| is_free(&plan, join)) {
         Some(join) => {
-            let join = Arc::new(join.builder().build()?);
+            let inputs = vec![Arc::clone(join.left()), unpaced(join.right())?];
+            let join = Arc::new(join.builder().with_new_children(inputs)?.build()?);
             Ok(Transformed::yes(Arc::new(LargeJoinExec { join, metrics: Arc::default() }) as Plan))
         }
         None => Ok(Transformed::no(plan)),
@@ -74,7 +78,6 @@ struct Partition {
     join: Arc<HashJoinExec>,
     context: Arc<TaskContext>,
     metrics: Arc<Metrics>,
-    number: usize,
 }
 
 impl Partition {
@@ -93,10 +96,7 @@ impl Partition {
     /// Writes both sides to files, and joins one pair of these after the other.
     async fn divided(self, [left, right]: [Batches; 2], divisions: u64) -> Result<Batches> {
         let (left_keys, right_keys): (Vec<_>, Vec<_>) = self.join.on().iter().cloned().unzip();
-        let files = |side: &Plan| {
-            let metrics = SpillMetrics::new(&self.metrics.files, self.number);
-            SpillManager::new(self.context.runtime_env(), metrics, side.schema())
-        };
+        let files = |side: &Plan| spill::files(side.schema(), &self.metrics.files, &self.context);
         let left = buckets::divide(left, (&left_keys, divisions), files(self.join.left())).await?;
         let right = buckets::divide(right, (&right_keys, divisions), files(self.join.right())).await?;
         let joined = move |pair: (Batches, Batches)| self.clone().joined(pair.into(), divisions + 1);
@@ -191,7 +191,7 @@ impl ExecutionPlan for LargeJoinExec {
         let side = |input: &Plan| input.execute(number, Arc::clone(&context)).map(|rows| rows.boxed());
         let sides = [side(self.join.left())?, side(self.join.right())?];
         let (join, metrics) = (Arc::clone(&self.join), Arc::clone(&self.metrics));
-        let rows = Partition { join, context, metrics, number }.joined(sides, 0);
+        let rows = Partition { join, context, metrics }.joined(sides, 0);
         Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), stream::once(rows).try_flatten())))
     }
 

@@ -25,7 +25,12 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::adapter::{Batches, adapted};
+use super::{
+    adapter::{AdapterExec, Batches, adapted},
+    genome_order::with_input,
+};
+
+const PACED: &str = "PacedExec";
 
 /// The time that a hash join should take for the rows that it gets at once.
 const SLICE_TIME: Duration = Duration::from_millis(50);
@@ -63,7 +68,16 @@ impl PhysicalOptimizerRule for YieldingRule {
 }
 
 fn paced(input: Arc<dyn ExecutionPlan>) -> Arc<dyn ExecutionPlan> {
-    adapted("PacedExec", input, |rows, _| in_slices(rows.boxed()))
+    adapted(PACED, input, |rows, _| in_slices(rows.boxed()))
+}
+
+/// Returns a probe side without its pacing, for a join that chooses its sides when it runs.
+pub(super) fn unpaced(probe: &Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+    match probe.children().as_slice() {
+        [input] if probe.name() == PACED => Ok(Arc::clone(input)),
+        [input] if probe.is::<AdapterExec>() => with_input(probe, unpaced(input)?),
+        _ => Ok(Arc::clone(probe)),
+    }
 }
 
 /// Passes rows on in slices that their reader finishes quickly, and yields between them.
