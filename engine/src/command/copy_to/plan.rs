@@ -280,11 +280,11 @@ impl Planner<'_> {
         (origins, keeps_its_order): (&'a Origins, bool),
     ) -> Result<(Prepared, bool), QueryError> {
         let prepared = executor.optimize(self.pin.catalog(), plan.arranged(arrangement)?)?;
-        // A file that is queried directly may be unsorted, which a bigWig, a bigBed or a split must not be.
-        let is_split = plan.query.exists(|node| Ok(matches!(node, LogicalPlan::Unnest(_))))?;
+        // Only a copy of a file's own records may keep an order that is not by coordinates.
+        let must_be_sorted = self.target.big.is_some()
+            || plan.query.exists(|node| Ok(matches!(node, LogicalPlan::Unnest(_))))?;
         let has_scan_order = origins.has_one_order
-            && !(self.target.big.is_some() && origins.has_unloaded_file())
-            && !(is_split && origins.lacks_index)
+            && !(must_be_sorted && origins.lacks_index)
             && self.has_scan_order(executor, &prepared, plan).await?;
         if keeps_its_order || has_scan_order {
             return Ok((prepared, has_scan_order && origins.is_sorted));
