@@ -2,6 +2,7 @@
 
 mod audit;
 mod codec;
+mod identity;
 mod quota;
 
 use std::{
@@ -9,7 +10,8 @@ use std::{
     fmt,
 };
 
-pub use audit::AuditEntry;
+pub use audit::{AuditEntry, AuditRecord, AuditWriter, SampleSet};
+pub use identity::{Group, Identities, Login, Profile};
 pub use quota::{Counter, QuotaUse, Quotas, Rate};
 
 use crate::catalog::Catalog;
@@ -35,6 +37,10 @@ pub struct Policy {
     pub key_ttls: BTreeMap<String, u64>,
     /// The time for which entries of the audit log are kept; with 0, none are written.
     pub audit_retention_ms: u64,
+    /// The ids, groups and logins of the users.
+    pub identities: Identities,
+    /// Whether a token without a user has no rights, and every server must be started for production.
+    pub is_production: bool,
 }
 
 /// The holder of a grant or a quota.
@@ -83,6 +89,8 @@ impl Default for Policy {
             quotas,
             key_ttls,
             audit_retention_ms: AUDIT_RETENTION_MS,
+            identities: Identities::default(),
+            is_production: false,
         }
     }
 }
@@ -90,6 +98,11 @@ impl Default for Policy {
 impl Policy {
     /// Whether the token of this name has only the rights of its grants.
     pub fn restricts(&self, user: &str) -> bool {
+        self.is_production || self.has_or_had(user)
+    }
+
+    /// Whether a name is that of a user, or of a dropped one.
+    pub fn has_or_had(&self, user: &str) -> bool {
         // `CREATE USER Eve` creates `eve`, and must not leave the token `Eve` with all rights.
         [user, &user.to_lowercase()]
             .into_iter()
@@ -101,6 +114,7 @@ impl Policy {
         let mut all = vec![Grantee::User(user.to_owned())];
         if let Some(tenant) = self.users.get(user) {
             all.extend(tenant.clone().map(Grantee::Tenant));
+            all.extend(self.identities.groups_of(user).map(|(name, _)| Grantee::group(name)));
             all.push(Grantee::Public);
         }
         all
@@ -110,7 +124,14 @@ impl Policy {
     pub fn may_write(&self, holder: &Grantee, dataset: &str, table: &str) -> bool {
         self.grants
             .iter()
-            .any(|grant| grant.may_write && grant.to == *holder && grant.on.covers(dataset, table))
+            .any(|grant| grant.may_write && grant.is_held_by(holder) && grant.on.covers(dataset, table))
+    }
+
+    /// Whether only layout 16 and later ones can hold this policy.
+    pub fn needs_identities(&self) -> bool {
+        self.is_production
+            || self.identities != Identities::default()
+            || self.quotas.values().any(|quotas| quotas.cpu_time.is_some())
     }
 
     /// Returns the default lifetime of the value of a key, by the longest prefix that has one.
@@ -144,7 +165,7 @@ impl Catalog {
     /// Returns the bytes of the tables that a holder's own grants let it change.
     pub fn bytes_stored_by(&self, holder: &Grantee) -> u64 {
         let grants = self.lifecycle.policy.grants.iter();
-        let own: Vec<_> = grants.filter(|grant| grant.may_write && grant.to == *holder).collect();
+        let own: Vec<_> = grants.filter(|grant| grant.may_write && grant.is_held_by(holder)).collect();
         let tables = self.tables.iter();
         let tables =
             tables.filter(|table| own.iter().any(|grant| grant.on.covers(&table.dataset, &table.name)));
@@ -156,6 +177,7 @@ impl fmt::Display for Grantee {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Public => f.write_str("public"),
+            Self::Tenant(_) if let Some(group) = self.as_group() => write!(f, "group {group}"),
             Self::Tenant(name) => write!(f, "tenant {name}"),
             Self::User(name) => write!(f, "user {name}"),
         }

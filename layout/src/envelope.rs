@@ -18,6 +18,9 @@ pub(crate) const RELEASED: u16 = 8;
 /// the releases since then can share a cluster.
 pub(crate) const SHARED: u16 = 13;
 
+/// The first version with the ids of users, the details of audit entries, and erasures.
+pub(crate) const WITH_IDENTITIES: u16 = 16;
+
 /// Frames a payload.
 pub(crate) fn seal(payload: &[u8]) -> Vec<u8> {
     seal_as(SHARED, payload)

@@ -430,13 +430,16 @@ fn every_version_stays_readable() {
             lifecycle::check_indexes(&values);
         }
         if version >= 13 {
-            access::check(&values);
+            access::check(&values, version);
         }
         if version >= 14 {
             lifecycle::check_owners(&values);
         }
         if version >= 15 {
             modelled::check(&values);
+        }
+        if version >= 16 {
+            access::check_identities(&values);
         }
     }
 }

@@ -15,6 +15,7 @@ pub mod block;
 pub mod catalog;
 mod cursor;
 mod envelope;
+pub mod erasure;
 mod error;
 #[cfg(test)]
 mod fixtures;

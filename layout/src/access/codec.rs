@@ -1,10 +1,11 @@
 //! The stored form of a [`Policy`], which is a part of the catalog's root.
 
-use super::{Grant, Grantee, Policy, Quotas, Rate, Securable};
+use super::{Grant, Grantee, Identities, Policy, Quotas, Rate, Securable};
 use crate::{
     LayoutError,
     catalog::codec::{put_list, read_list, read_text},
     cursor::{Cursor, put_bytes, put_varint},
+    envelope,
 };
 
 pub(super) fn put_texts<'a>(out: &mut Vec<u8>, texts: impl IntoIterator<Item = &'a String>) {
@@ -12,6 +13,11 @@ pub(super) fn put_texts<'a>(out: &mut Vec<u8>, texts: impl IntoIterator<Item = &
 }
 
 impl Policy {
+    /// Returns the first layout that all nodes share and that can hold this policy.
+    pub(crate) fn version(&self) -> u16 {
+        if self.needs_identities() { envelope::WITH_IDENTITIES } else { envelope::SHARED }
+    }
+
     pub(crate) fn put(&self, out: &mut Vec<u8>) {
         put_texts(out, &self.tenants);
         put_list(out, &Vec::from_iter(&self.users), |out, (name, tenant)| {
@@ -29,13 +35,18 @@ impl Policy {
             put_varint(out, **ttl_ms);
         });
         put_varint(out, self.audit_retention_ms);
+        if self.needs_identities() {
+            self.identities.put(out);
+            out.push(self.is_production.into());
+            self.quotas.values().for_each(|quotas| put_rate(out, quotas.cpu_time));
+        }
     }
 
-    pub(crate) fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
+    pub(crate) fn read(cursor: &mut Cursor<'_>, version: u16) -> Result<Self, LayoutError> {
         let user = |cursor: &mut Cursor<'_>| Ok((read_text(cursor)?, read_list(cursor, read_text)?.pop()));
         let quota = |cursor: &mut Cursor<'_>| Ok((Grantee::read(cursor)?, Quotas::read(cursor)?));
         let ttl = |cursor: &mut Cursor<'_>| Ok((read_text(cursor)?, cursor.varint()?));
-        Ok(Self {
+        let mut policy = Self {
             tenants: read_list(cursor, read_text)?.into_iter().collect(),
             users: read_list(cursor, user)?.into_iter().collect(),
             dropped_users: read_list(cursor, read_text)?.into_iter().collect(),
@@ -43,7 +54,16 @@ impl Policy {
             quotas: read_list(cursor, quota)?.into_iter().collect(),
             key_ttls: read_list(cursor, ttl)?.into_iter().collect(),
             audit_retention_ms: cursor.varint()?,
-        })
+            ..Self::default()
+        };
+        if version >= envelope::WITH_IDENTITIES {
+            (policy.identities, policy.is_production) =
+                (Identities::read(cursor)?, cursor.number(1_u8)? == 1);
+            for quotas in policy.quotas.values_mut() {
+                quotas.cpu_time = read_rate(cursor)?;
+            }
+        }
+        Ok(policy)
     }
 }
 
@@ -99,24 +119,32 @@ impl Quotas {
         for limit in [self.bytes_stored, self.concurrent_queries] {
             put_list(out, limit.as_slice(), |out, limit| put_varint(out, *limit));
         }
-        for rate in [self.bytes_scanned, self.requests] {
-            put_list(out, rate.as_slice(), |out, rate| {
-                put_varint(out, rate.limit);
-                put_varint(out, rate.period_ms.get());
-            });
-        }
+        put_rate(out, self.bytes_scanned);
+        put_rate(out, self.requests);
     }
 
     fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
-        let rate = |cursor: &mut Cursor<'_>| {
-            let (limit, period_ms) = (cursor.varint()?, cursor.varint()?.try_into());
-            Ok(Rate { limit, period_ms: period_ms.map_err(|_| cursor.corrupt("an empty period"))? })
-        };
         Ok(Self {
             bytes_stored: read_list(cursor, Cursor::varint)?.pop(),
             concurrent_queries: read_list(cursor, Cursor::varint)?.pop(),
-            bytes_scanned: read_list(cursor, rate)?.pop(),
-            requests: read_list(cursor, rate)?.pop(),
+            bytes_scanned: read_rate(cursor)?,
+            requests: read_rate(cursor)?,
+            cpu_time: None,
         })
     }
+}
+
+fn put_rate(out: &mut Vec<u8>, rate: Option<Rate>) {
+    put_list(out, rate.as_slice(), |out, rate| {
+        put_varint(out, rate.limit);
+        put_varint(out, rate.period_ms.get());
+    });
+}
+
+fn read_rate(cursor: &mut Cursor<'_>) -> Result<Option<Rate>, LayoutError> {
+    let rate = |cursor: &mut Cursor<'_>| {
+        let (limit, period_ms) = (cursor.varint()?, cursor.varint()?.try_into());
+        Ok(Rate { limit, period_ms: period_ms.map_err(|_| cursor.corrupt("an empty period"))? })
+    };
+    Ok(read_list(cursor, rate)?.pop())
 }

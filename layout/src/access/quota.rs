@@ -24,6 +24,8 @@ pub struct Quotas {
     pub bytes_scanned: Option<Rate>,
     /// The most requests.
     pub requests: Option<Rate>,
+    /// The most milliseconds for which its queries keep processors busy.
+    pub cpu_time: Option<Rate>,
 }
 
 /// A limit for each period. Periods begin at the multiples of their length, so a day begins at midnight, UTC.
@@ -89,6 +91,11 @@ impl QuotaUse {
 
     /// Returns the stored bytes.
     pub fn to_bytes(&self) -> Vec<u8> {
+        self.to_bytes_with(Counter::default())
+    }
+
+    /// Returns the stored bytes of the record with the use of CPU time.
+    pub fn to_bytes_with(&self, cpu_time: Counter) -> Vec<u8> {
         let mut out = Vec::new();
         let put_pair = |out: &mut Vec<u8>, &(first, second): &(u64, u64)| {
             put_varint(out, first);
@@ -98,7 +105,11 @@ impl QuotaUse {
             put_pair(&mut out, &(counter.changed_ms, counter.used));
         }
         put_list(&mut out, &self.running, put_pair);
-        envelope::seal(&out)
+        if cpu_time == Counter::default() {
+            return envelope::seal(&out);
+        }
+        put_pair(&mut out, &(cpu_time.changed_ms, cpu_time.used));
+        envelope::seal_as(envelope::WITH_IDENTITIES, &out)
     }
 
     /// Reads a record back.
@@ -107,11 +118,21 @@ impl QuotaUse {
     ///
     /// If the bytes are damaged or of a later version.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, LayoutError> {
+        Self::with_cpu_time(bytes).map(|(record, _)| record)
+    }
+
+    /// Reads a record back, and the use of CPU time.
+    ///
+    /// # Errors
+    ///
+    /// As [`QuotaUse::from_bytes`].
+    pub fn with_cpu_time(bytes: &[u8]) -> Result<(Self, Counter), LayoutError> {
         let pair = |cursor: &mut Cursor<'_>| Ok((cursor.varint()?, cursor.varint()?));
         let counter = |(changed_ms, used)| Counter { changed_ms, used };
         envelope::read("use of quotas", bytes, |cursor| {
             let (bytes_scanned, requests) = (counter(pair(cursor)?), counter(pair(cursor)?));
-            Ok(Self { bytes_scanned, requests, running: read_list(cursor, pair)? })
+            let record = Self { bytes_scanned, requests, running: read_list(cursor, pair)? };
+            Ok((record, if cursor.is_empty() { Counter::default() } else { counter(pair(cursor)?) }))
         })
     }
 }

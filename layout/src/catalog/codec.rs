@@ -107,7 +107,7 @@ impl Catalog {
         self.put_head(&mut out);
         self.lifecycle.put(&mut out);
         out.extend(super::page::pages(self).concat());
-        envelope::seal(&out)
+        envelope::seal_as(self.lifecycle.policy.version(), &out)
     }
 
     /// Reads such a value back.

@@ -141,7 +141,11 @@ impl Lifecycle {
                 })?,
                 _ => Vec::new(),
             },
-            policy: if version >= FIRST_WITH_POLICY { Policy::read(cursor)?.into() } else { Arc::default() },
+            policy: if version >= FIRST_WITH_POLICY {
+                Policy::read(cursor, version)?.into()
+            } else {
+                Arc::default()
+            },
         })
     }
 }

@@ -106,8 +106,10 @@ impl StoredCatalog {
         let mut root = Vec::new();
         next.put_head(&mut root);
         put_list(&mut root, &order, |out, place| place.put(out));
+        let mut version = version;
         if version > envelope::RELEASED {
             next.lifecycle.put(&mut root);
+            version = next.lifecycle.policy.version();
         }
         let root = Bytes::from(envelope::seal_as(version, &root));
         puts.insert(0, (Key::Catalog, root.clone()));

@@ -44,6 +44,11 @@ impl TokenEntry {
 
     /// Returns the stored bytes.
     pub fn to_bytes(&self) -> Vec<u8> {
+        self.to_bytes_for(None)
+    }
+
+    /// Returns the stored bytes of a token that belongs to the user with this name and id.
+    pub fn to_bytes_for(&self, user: Option<(&str, u64)>) -> Vec<u8> {
         let mut out = Vec::new();
         put_bytes(&mut out, self.name.as_bytes());
         put_bytes(&mut out, self.role.as_bytes());
@@ -53,7 +58,10 @@ impl TokenEntry {
         if let Some(ms) = self.expires_ms {
             put_varint(&mut out, ms);
         }
-        envelope::seal_released(&out)
+        let Some((name, id)) = user else { return envelope::seal_released(&out) };
+        put_bytes(&mut out, name.as_bytes());
+        put_varint(&mut out, id);
+        envelope::seal_as(envelope::WITH_IDENTITIES, &out)
     }
 
     /// Reads an entry back.
@@ -62,6 +70,15 @@ impl TokenEntry {
     ///
     /// If the bytes are damaged or of a later version.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, LayoutError> {
+        Self::with_user(bytes).map(|(entry, _)| entry)
+    }
+
+    /// Reads an entry back, with the name and the id of its user if it names one.
+    ///
+    /// # Errors
+    ///
+    /// As [`TokenEntry::from_bytes`].
+    pub fn with_user(bytes: &[u8]) -> Result<(Self, Option<(String, u64)>), LayoutError> {
         let payload = envelope::open("token", bytes)?;
         let mut cursor = Cursor::new("token", &payload);
         let (name, role) = (cursor.text()?.to_owned(), cursor.text()?.to_owned());
@@ -71,8 +88,9 @@ impl TokenEntry {
             1 => Some(cursor.varint()?),
             _ => return Err(cursor.corrupt("neither with nor without an end")),
         };
+        let user = if cursor.is_empty() { None } else { Some((cursor.text()?.to_owned(), cursor.varint()?)) };
         cursor.finish()?;
-        Ok(Self { name, role, hash, created_ms, expires_ms })
+        Ok((Self { name, role, hash, created_ms, expires_ms }, user))
     }
 }
 

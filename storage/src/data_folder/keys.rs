@@ -25,6 +25,15 @@ pub(crate) fn check(folder: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, Storag
     checked.map_err(|error| StorageError::from_key_error(folder, error))
 }
 
+/// Returns the ids of the encryption keys that the files of a data directory may need.
+///
+/// # Errors
+///
+/// If the directory cannot be read with this configuration.
+pub fn keys_of_directory(folder: &Path, config: &crate::Config) -> Result<Vec<KeyId>, StorageError> {
+    check(folder, &*config.disk)
+}
+
 /// As [`check`], for a process that may write: adds its current key to the list.
 pub(super) fn admit(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     let mut ids = check(folder, disk)?;
