@@ -12,6 +12,7 @@ mod change;
 mod compose;
 mod data_type;
 mod expression;
+mod extension;
 mod maintain;
 mod query;
 mod reshape;
@@ -29,6 +30,7 @@ pub use expression::{
     Access, BinaryOperator, CastStyle, Expr, ExprKind, LikeKind, Literal, LiteralKind, Quantifier,
     RegionOperator, RegionTarget, TrimSide, TruthTest, UnaryOperator,
 };
+pub use extension::{Expiry, Extension};
 pub use maintain::{CreateIndex, Maintain, MaintainKind, Moment, TableOrSource};
 pub use query::{
     Cte, Distinct, GroupBy, Grouping, Join, JoinConstraint, JoinKind, Limit, NamedWindow, OrderBy, OrderItem,

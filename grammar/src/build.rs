@@ -23,7 +23,7 @@ use pest::Parser;
 use pest::iterators::Pairs;
 
 pub(crate) use self::macros::{Definition, definition};
-use crate::ast::{Expr, Ident, Name, Statement};
+use crate::ast::{Expr, Extension, Ident, Name, Statement, Text};
 use crate::error::{ParseError, ParseErrorKind};
 use crate::limits::Limits;
 use crate::parser::{GqlParser, Node, Rule};
@@ -42,6 +42,15 @@ pub(crate) fn statement(text: &str, place: Span, limits: &Limits) -> Result<Stat
         Some(node) => build.statement(node),
         None => Err(ParseError::new(ParseErrorKind::Empty, text, place)),
     }
+}
+
+/// Parses the text of an extension, with the places that it had in its script.
+pub(crate) fn extension(Text { value, at }: &Text) -> Option<Extension> {
+    let limits = Limits::default();
+    crate::scan::check(value, &limits).ok()?;
+    let (build, root) = run(Rule::statement_text, value, Span::new(0, value.len()), &limits).ok()?;
+    let statement = root.into_inner().next()?.into_inner().next()?;
+    Build { base: at.0.range().start, ..build }.extension(&statement).ok()?
 }
 
 /// Parses a text that is one expression.

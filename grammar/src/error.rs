@@ -230,6 +230,7 @@ const STATEMENTS: &[&str] = &[
     "UNARCHIVE",
     "GRANT",
     "REVOKE",
+    "ERASE",
 ];
 
 fn not_a_statement(text: &str, found: Option<String>, span: Span) -> ParseError {

@@ -88,7 +88,7 @@ fn misspelt_words_are_guessed() {
     check(
         "CREATE TABEL t TYPE READS",
         expect![[r#"
-            error: unexpected `TABEL`, expected DATASET, INDEX, EXTERNAL, OR, REFERENCE, SNAPSHOT or others
+            error: unexpected `TABEL`, expected DATASET, GROUP, INDEX, EXTERNAL, OR, REFERENCE or others
              --> line 1, column 8
               |
             1 | CREATE TABEL t TYPE READS

@@ -215,6 +215,35 @@ fn access_control() {
 }
 
 #[test]
+fn an_extension_keeps_its_text_and_its_places() {
+    use genomdb_grammar::ast::{Expiry, Extension};
+    let texts = [
+        "ERASE SAMPLE 'a', 'b' DRY RUN",
+        "CREATE GROUP IF NOT EXISTS g",
+        "DROP GROUP g",
+        "ALTER GROUP g ADD USER a, 'B'",
+        "ALTER GROUP g DROP USER a",
+        "ALTER GROUP g SET claim = 'x', role = NULL",
+        "GRANT SELECT ON t TO a UNTIL '2030-01-01'",
+        "REVOKE ALL ON DATASET d FROM GROUP g, PUBLIC",
+        "SHOW GROUPS",
+        "SHOW ENCRYPTION KEYS",
+    ];
+    for text in texts {
+        check(text, "");
+        assert!(parse(text).unwrap().extension().is_some(), "{text}");
+    }
+    assert_eq!(parse("GRANT SELECT ON t TO a").unwrap().extension(), None);
+    let script = "SELECT 1; GRANT WRITE ON t TO a, GROUP Lab FOR '7d'";
+    let Some(Extension::Grant(grant, groups, Some(Expiry::For(time)))) =
+        parse_script(script).unwrap()[1].extension()
+    else {
+        panic!("not a grant that expires")
+    };
+    assert_eq!((grant.grantees.len(), &*groups[0].value, time.at.0.text(script)), (1, "lab", "'7d'"));
+}
+
+#[test]
 fn the_first_word_of_an_unsupported_join_is_no_alias() {
     for text in ["FROM a ASOF LEFT JOIN b ON x >= y", "FROM a CROSS JOIN b POSITIONAL JOIN c"] {
         assert!(parse(text).unwrap_err().message().contains("JOIN is not supported"), "{text}");

@@ -28,7 +28,8 @@ pub enum Statement {
     Reset(Reset),
     /// `KILL QUERY …`
     Kill(Kill),
-    /// `VACUUM`, `UNDROP …`, `ARCHIVE …`, and the statements of snapshots and retention.
+    /// `VACUUM`, `UNDROP …`, `ARCHIVE …`, and the statements of snapshots and retention; also see
+    /// [`Statement::extension`].
     Maintain(Maintain),
     /// `UPDATE …`, `DELETE …`, and `ALTER TABLE …` of a column.
     Change(Box<Change>),

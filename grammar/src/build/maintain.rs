@@ -15,7 +15,9 @@ impl Build<'_> {
         let table = kids.clone().find(|kid| kid.as_rule() == Rule::name).map(|name| self.name(name));
         let kind = match (node.as_rule(), self.table_or_source(node)?, values.next()) {
             (Rule::vacuum, ..) => MaintainKind::Vacuum,
-            (Rule::access, ..) if let Some(only) = kids.peek() => MaintainKind::Access(self.access(&only)?),
+            (Rule::access | Rule::extension, ..) if let Some(only) = kids.peek() => {
+                MaintainKind::Access(self.access(&only)?)
+            }
             (Rule::undrop, Some(what), _) => MaintainKind::Undrop(what),
             (Rule::undrop, None, _) if let Some(name) = kids.clone().next_back() => {
                 MaintainKind::UndropView(self.name(name))

@@ -10,6 +10,7 @@ impl Display for AccessControl {
         let if_new = |is: &bool| if *is { "IF NOT EXISTS " } else { "" };
         let if_known = |is: &bool| if *is { "IF EXISTS " } else { "" };
         match self {
+            _ if let Some(text) = self.text_of_extension() => f.write_str(&text.value),
             Self::CreateUser { name, tenant, if_not_exists } => {
                 write!(f, "CREATE USER {}{name}", if_new(if_not_exists))?;
                 tenant.iter().try_for_each(|tenant| write!(f, " IN TENANT {tenant}"))
