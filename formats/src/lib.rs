@@ -31,6 +31,7 @@ mod json;
 mod line_ends;
 mod line_writer;
 mod long_cigar;
+mod mentions;
 mod merge;
 mod plink;
 mod read_options;
@@ -75,6 +76,7 @@ pub use file_index::{FileIndex, IndexedFormat, RecordOutput};
 pub use header::{Header, ReadGroup};
 pub use line_ends::LineEnds;
 pub use line_writer::{LineFile, LineWriter};
+pub use mentions::{has_word, is_distinctive, without_history, without_mentions};
 pub use merge::{
     AlignmentHeader, Renames, VariantHeader, interval_list_header, merged_feature_header, renamed_info_line,
     with_read_groups, with_sample_of_calls, with_sample_of_reads,

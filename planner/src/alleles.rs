@@ -11,6 +11,8 @@ pub(crate) mod lines;
 pub(crate) mod normalize;
 pub(crate) mod records;
 pub(crate) mod split;
+pub(crate) mod trim;
+mod withdraw;
 
 use std::ops::Range;
 
@@ -18,6 +20,7 @@ use arrow::array::{Array as _, AsArray as _, ListArray};
 
 pub use fields::{FieldRules, Fields, Origin};
 pub use records::is_new_record;
+pub use withdraw::{CopiedRecords, Withdrawn};
 
 /// Returns the indexes of a row's elements; none for NULL.
 pub fn elements(lists: &ListArray, row: usize) -> Range<usize> {

@@ -8,10 +8,7 @@ use genomdb_genome::{
 };
 
 use super::samples::{counts, put_samples};
-use crate::plink::family::with_names;
-
-/// The lines of a header that define something, and stay whatever they say.
-const DEFINITIONS: [&str; 6] = ["fileformat", "contig", "INFO", "FORMAT", "FILTER", "ALT"];
+use crate::{has_word, is_distinctive, mentions::is_definition, plink::family::with_names};
 
 /// Takes samples out of the lines of one file.
 #[derive(Debug)]
@@ -19,6 +16,8 @@ pub struct Withdrawal {
     /// The columns of the other samples, from 0.
     kept: Vec<usize>,
     names: std::collections::HashSet<String>,
+    /// Whether there are columns to take out; otherwise only the header changes.
+    has_columns: bool,
     keeps_alleles: bool,
     rules: HashMap<(Section, Vec<u8>), FieldRule>,
     line: Vec<u8>,
@@ -38,9 +37,10 @@ fn field<'a>(info: &'a [u8], id: &[u8]) -> Option<&'a [u8]> {
 impl Withdrawal {
     /// Prepares to take `names` out of a file with these `samples`. Their own alleles go too, unless it `keeps_alleles`.
     pub fn new(samples: &[String], names: &[String], keeps_alleles: bool) -> Self {
-        let kept =
+        let kept: Vec<_> =
             (0..).zip(samples).filter(|(_, name)| !names.contains(name)).map(|(column, _)| column).collect();
         Self {
+            has_columns: kept.len() < samples.len(),
             kept,
             names: names.iter().cloned().collect(),
             keeps_alleles,
@@ -62,13 +62,11 @@ impl Withdrawal {
                 self.rules.extend(
                     FieldRule::declared(line).map(|(section, id, rule)| ((section, id.into()), rule)),
                 );
-                let is_definition = split(text, b'=')
-                    .next()
-                    .is_some_and(|key| DEFINITIONS.iter().any(|known| known.as_bytes() == key));
-                if is_definition || !self.names.iter().any(|name| has_word(text, name.as_bytes())) {
+                if is_definition(line) || !self.names.iter().any(|name| has_word(text, name.as_bytes())) {
                     out.extend_from_slice(line);
                 }
             }
+            None if !self.has_columns => out.extend_from_slice(line),
             None if line.starts_with(b"#") => put_samples(line, &self.kept, out),
             None => self.put_record(line, out),
         }
@@ -77,12 +75,33 @@ impl Withdrawal {
         }
     }
 
+    /// Returns a record with `.` for each value of INFO that is one of the names, if it has any.
+    fn without_names(&self, line: &[u8]) -> Option<Vec<u8>> {
+        let is_name = |value: &[u8]| {
+            str::from_utf8(value).is_ok_and(|value| self.names.contains(value) && is_distinctive(value))
+        };
+        let mut columns = Vec::from_iter(line.splitn(9, |byte| *byte == b'\t'));
+        let info =
+            columns.get(7).filter(|info| self.names.iter().any(|name| has_word(info, name.as_bytes())))?;
+        let (mut new, mut is_value) = (Vec::new(), false);
+        for part in info.split_inclusive(|byte| b";=,".contains(byte)) {
+            let (text, end) = part
+                .split_at(part.len() - usize::from(part.last().is_some_and(|last| b";=,".contains(last))));
+            new.extend([if is_value && is_name(text) { b"." } else { text }, end].concat());
+            is_value = end != b";";
+        }
+        *columns.get_mut(7)? = &new;
+        Some(columns.join(&b'\t'))
+    }
+
     fn put_record(&mut self, line: &[u8], out: &mut Vec<u8>) {
         self.line.clear();
+        let unnamed = self.without_names(line);
+        let line = unnamed.as_deref().unwrap_or(line);
         put_samples(line, &self.kept, &mut self.line);
         let [old, new] = [line, &self.line].map(|line| split(line, b'\t').collect::<Vec<_>>());
         let counted = |columns: &[&[u8]]| counts(columns.get(4)?, columns.get(8)?, columns.get(9..)?);
-        let (Some(before), Some(after), [fixed @ .., _, _, _, info, format], Some(calls)) =
+        let (Some(before), Some(after), [chrom, pos, id, reference, _, _, _, info, format], Some(calls)) =
             (counted(&old), counted(&new), new.get(..9).unwrap_or_default(), new.get(9..))
         else {
             return out.extend_from_slice(&self.line);
@@ -123,16 +142,10 @@ impl Withdrawal {
         let is_of_more_samples = number.is_some_and(|number: usize| number > before.iter().sum());
         let record = Record { renumbering, rules: &self.rules, counts: [before, after], is_of_more_samples };
         let alternatives = if names.is_empty() { b".".to_vec() } else { names.join(&b',') };
-        let middle = new.get(5..7).unwrap_or_default();
+        let (middle, ids) = (new.get(5..7).unwrap_or_default(), ids_of(id, &alleles, &left));
+        let info = record.info(info, pos);
         out.extend(
-            [
-                fixed,
-                &[&alternatives[..]],
-                middle,
-                &[&record.info(info, fixed.get(1).copied().unwrap_or_default())[..], format],
-            ]
-            .concat()
-            .join(&b'\t'),
+            [&[*chrom, pos, &ids, reference, &alternatives], middle, &[&info, format]].concat().join(&b'\t'),
         );
         for call in calls {
             out.push(b'\t');
@@ -141,12 +154,15 @@ impl Withdrawal {
     }
 }
 
-/// Whether a text has a name that is no part of a longer one.
-fn has_word(text: &[u8], name: &[u8]) -> bool {
-    let is_letter =
-        |index: Option<usize>| index.and_then(|index| text.get(index)).is_some_and(u8::is_ascii_alphanumeric);
-    memchr::memmem::find_iter(text, name)
-        .any(|start| !is_letter(start.checked_sub(1)) && !is_letter(Some(start + name.len())))
+/// Returns the IDs of a record without those of the alleles that go; `left` has the numbers of the others.
+fn ids_of(ids: &[u8], alleles: &[&[u8]], left: &[usize]) -> Vec<u8> {
+    let is_by_allele = alleles.len() > 2 && split(ids, b';').count() + 1 == alleles.len();
+    let gone = || alleles.iter().enumerate().filter(|(number, _)| !left.contains(number));
+    let stays = |(place, id): &(usize, &[u8])| {
+        gone().all(|(number, text)| !(is_by_allele && number == place + 1 || has_word(id, text)))
+    };
+    let kept = Vec::from_iter(split(ids, b';').enumerate().filter(stays).map(|(_, id)| id));
+    if kept.is_empty() { b".".to_vec() } else { kept.join(&b';') }
 }
 
 /// A record that stays.
@@ -294,5 +310,19 @@ mod tests {
         let of_more = ["1 9 . A C 9 . AC=500;AN=1000;AF=0.5 GT 0/1 1/1 0/0"];
         assert_eq!(without_b(&of_more, false), ["1 9 . A C 9 . AC=1;AN=4;AF=0.5 GT 0/1 0/0"]);
         assert_eq!(without_b(&lines[4..5], true), ["1 7 . A C,<NON_REF> 9 . . GT 0/0 ./."]);
+    }
+
+    #[test]
+    fn ids_and_values_of_info_do_not_tell_of_the_sample() {
+        let names = ["mother", "child"].map(str::to_owned);
+        let (mut withdrawal, mut out) = (Withdrawal::new(&names, &names[1..], false), Vec::new());
+        for line in [
+            "1 5 rs1;rs2 A C,T 9 . denovo=mother,child;child GT 0/2 0/1",
+            "1 6 6_A_GG,T A GG,T 9 . x=child2 GT 0/2 0/1",
+        ] {
+            withdrawal.put(line.replace(' ', "\t").as_bytes(), &mut out);
+        }
+        let expected = "1 5 rs2 A T 9 . denovo=mother,.;child GT 0/1\n1 6 . A T 9 . x=child2 GT 0/1\n";
+        assert_eq!(String::from_utf8(out).unwrap().replace('\t', " "), expected);
     }
 }

@@ -78,7 +78,7 @@ pub(crate) fn of_line(line: Expr, call: &ScalarFunction) -> Expr {
 /// The new record of a row or of a call, and its source.
 pub(super) type Row<'a> = (Option<&'a NewRecord>, Option<&'a str>);
 
-fn follow(batch: &Batch, rules: &FieldRules) -> Result<ArrayRef> {
+pub(super) fn follow(batch: &Batch, rules: &FieldRules) -> Result<ArrayRef> {
     let (values, records) = (batch.column(0)?, batch.column(1)?);
     if records.null_count() == batch.rows {
         return Ok(Arc::clone(values));

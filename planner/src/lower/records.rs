@@ -1,5 +1,5 @@
-//! Table functions that write the records of variants anew: `normalize(t, reference => 'r')` and
-//! `split_multiallelic(t)`.
+//! Table functions that write the records of variants anew: `normalize(t, reference => 'r')`,
+//! `split_multiallelic(t)` and `trim_alleles(t)`.
 //!
 //! Each becomes a query on its table, so that it reads only the columns that are asked for:
 //!
@@ -23,7 +23,7 @@ use crate::{
         FieldRules, follow,
         normalize::LEFT_ALIGNED,
         records::{READ, REPLACED},
-        split,
+        split, trim,
     },
     bind::Site,
     functions::internal::Internal,
@@ -37,6 +37,7 @@ const ADDED: &str = "__added";
 enum Step<'a> {
     SplitAlleles,
     SplitMnvs,
+    TrimAlleles,
     /// With the name of the reference.
     LeftAlign(&'a Expr),
 }
@@ -49,20 +50,20 @@ impl Lower<'_> {
     pub(super) fn records_anew(&self, factor: &TableFactor) -> Result<Option<sql::TableFactor>> {
         let TableKind::Function(name, arguments, false) = &factor.kind else { return Ok(None) };
         let [function] = name.parts.as_slice() else { return Ok(None) };
-        let normalizes = function.is("normalize");
-        if factor.lateral || !(normalizes || function.is("split_multiallelic")) {
+        let Some((name, usage)) = USAGES.into_iter().find(|(name, _)| !factor.lateral && function.is(name))
+        else {
             return Ok(None);
-        }
+        };
         let span = factor.at.0;
         let [table, rest @ ..] = arguments.as_slice() else {
-            return Err(LowerError::unsupported(usage(normalizes), span));
+            return Err(LowerError::unsupported(usage, span));
         };
         let named = match (&table.value, &table.name) {
             (ArgumentValue::Expr(expr), None) => TableFactor::of_argument(expr),
             _ => None,
         };
         let Some(table) = named else {
-            return Err(LowerError::unsupported(usage(normalizes), table.at.0));
+            return Err(LowerError::unsupported(usage, table.at.0));
         };
         let table = self.factor(&table)?;
         // Without the columns, the names of the tables are all that is asked for.
@@ -70,9 +71,11 @@ impl Lower<'_> {
             self.note_reference(rest.iter().find(|argument| is_named(argument, "reference")));
             return Ok(Some(table));
         };
-        let steps =
-            steps(normalizes, rest).ok_or_else(|| LowerError::unsupported(usage(normalizes), span))?;
+        let steps = steps(name, rest).ok_or_else(|| LowerError::unsupported(usage, span))?;
         let columns = self.columns_of_variants(&table, scope, span)?;
+        if name == "trim_alleles" && columns.iter().all(|(column, _)| column.name != "genotypes") {
+            return Err(LowerError::unsupported(usage, span));
+        }
         self.watch(WarningCode::FieldLength, span);
         let rewritten =
             |table, step| Ok(derived(self.rewritten((table, &columns), step, scope, span)?, None));
@@ -134,6 +137,10 @@ impl Lower<'_> {
                 (parts(split::by_allele(true), [start, end, reference, alt]), &["end", "alt"])
             }
             Step::SplitAlleles => (parts(split::by_allele(false), READ.map(column)), &["alt"]),
+            Step::TrimAlleles => {
+                let read = READ.into_iter().chain(["genotypes"]).map(column).collect();
+                (self.call("unnest", vec![call(trim::by_calls(), read)], span), &["alt"])
+            }
             Step::SplitMnvs => (parts(split::by_base(), READ.map(column)), &REPLACED),
             Step::LeftAlign(reference) => {
                 let arguments = [self.expr(reference)?, column("chrom")].into_iter().chain(READ.map(column));
@@ -174,25 +181,28 @@ impl Lower<'_> {
     }
 }
 
-const fn usage(normalizes: bool) -> &'static str {
-    if normalizes {
-        "normalize without a table and a reference, as `normalize(t, reference => 'grch38', split_mnvs => false)`,"
-    } else {
-        "split_multiallelic with anything but a table, as `split_multiallelic(t)`,"
-    }
-}
+/// The functions, each with the refusal of other arguments.
+const USAGES: [(&str, &str); 3] = [
+    (
+        "normalize",
+        "normalize without a table and a reference, as `normalize(t, reference => 'grch38', split_mnvs => false)`,",
+    ),
+    ("split_multiallelic", "split_multiallelic with anything but a table, as `split_multiallelic(t)`,"),
+    ("trim_alleles", "trim_alleles with anything but a table that has genotypes, as `trim_alleles(t)`,"),
+];
 
 fn is_named(argument: &Argument, name: &str) -> bool {
     argument.name.as_ref().is_none_or(|(own, _)| own.is(name))
 }
 
 /// Returns the steps of a call by its arguments after the table.
-fn steps(normalizes: bool, arguments: &[Argument]) -> Option<Vec<Step<'_>>> {
-    fn value<'a>(argument: &'a Argument, name: &str) -> Option<&'a Expr> {
+fn steps<'a>(function: &str, arguments: &'a [Argument]) -> Option<Vec<Step<'a>>> {
+    fn value<'e>(argument: &'e Argument, name: &str) -> Option<&'e Expr> {
         let ArgumentValue::Expr(expr) = &argument.value else { return None };
         is_named(argument, name).then_some(expr)
     }
-    let (reference, split) = match (normalizes, arguments) {
+    let (reference, split) = match (function == "normalize", arguments) {
+        (false, []) if function == "trim_alleles" => return Some(vec![Step::TrimAlleles]),
         (false, []) => return Some(vec![Step::SplitAlleles]),
         (true, [reference]) => (reference, None),
         (true, [reference, split] | [split, reference]) if is_named(reference, "reference") => {
