@@ -39,7 +39,7 @@ pub use relations::temporary::{TemporaryTable, TemporaryTables};
 pub use resources::memory::NodeBusy;
 pub use resources::usage::{Usage, Used};
 pub use rules::genome_order::GenomeOrderRule;
-pub use scan::TableScanExec;
+pub use scan::{SourcesRead, TableScanExec};
 pub use session::host_function::HostFunction;
 pub use session::query_options::{ByteCount, Distribution, Priority, QueryOptions, Timeout};
 pub use session::setting_bounds::ignored_setting;

@@ -71,7 +71,13 @@ impl Planned {
     /// # Errors
     ///
     /// If the plan cannot begin.
-    pub fn start(mut self) -> Result<Running> {
+    pub fn start(self) -> Result<Running> {
+        let Some(clock) = Usage::of(&self.context).cpu_clock().cloned() else { return self.execute() };
+        let running = clock.time(|| self.execute())?;
+        Ok(Running { stream: clock.time_rows(running.stream), ..running })
+    }
+
+    fn execute(mut self) -> Result<Running> {
         if self.watches_nulls() {
             self.plan = nulls_first::watched(self.plan)?;
         }

@@ -22,6 +22,7 @@ mod read_metrics;
 mod repeated_calls;
 mod samples;
 mod sorted;
+mod sources_read;
 mod statistics;
 mod stream;
 mod top;
@@ -63,6 +64,7 @@ pub(crate) use indexing::indexed_values;
 pub(crate) use narrowing::{narrowed_below, scan_below};
 pub(crate) use read_columns::ReadColumns;
 pub(crate) use samples::{Counting, reading_less};
+pub use sources_read::SourcesRead;
 pub(crate) use top::TopRowsRule;
 pub(crate) use zones::{retain_zones, zone_predicate};
 

@@ -64,6 +64,11 @@ pub(crate) struct Survey {
 }
 
 impl Selection {
+    /// Returns the sources that may have rows, and the samples unless all may.
+    pub(crate) fn names(&self) -> (Arc<[usize]>, Option<Arc<HashSet<String>>>) {
+        (Arc::clone(&self.sources), self.samples.clone())
+    }
+
     /// Selects the blocks that `pruning` leaves.
     pub(crate) fn new(dataset: Arc<Dataset>, pruning: Pruning) -> Self {
         let sources = (0..dataset.entry.sources.len()).collect();

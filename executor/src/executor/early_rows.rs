@@ -91,7 +91,7 @@ impl<'a> EarlyRows<'a> {
     }
 
     async fn run(&self, prepared: &Prepared) -> Result<RecordBatch> {
-        let usage = Arc::<Usage>::default();
+        let usage = Arc::new(self.executor.usage.as_deref().map(Usage::of_subquery).unwrap_or_default());
         let planned = self.executor.physical(prepared, None, Arc::clone(&usage)).await?;
         let _permit = match self.executor.admit.as_ref().filter(|_| planned.bytes() != Some(0)) {
             Some(admit) => Some(admit(planned.bytes(), self.executor.query_options().priority).await?),

@@ -47,7 +47,9 @@ impl Executor {
         usage.begin(Arc::clone(&runtime.memory_pool), options.max_bytes_scanned.0);
         let state = self.state_of_run(&usage, usage.warnings(), &options)?;
         let logical = Arc::new(with_contigs(prepared.plan.clone(), usage.warnings().clone()).await?);
-        let (plan, context) = (operators(&logical, &state).await?, task_context(&state, runtime, usage));
+        let plan = operators(&logical, &state).await?;
+        usage.note_reads_of(&plan)?;
+        let context = task_context(&state, runtime, usage);
         Ok(Planned { plan, context, memory: Some(memory), logical, state: Arc::new(state), is_staged: false })
     }
 
@@ -57,8 +59,9 @@ impl Executor {
         let state =
             self.state_of_run(&usage, &warnings, &QueryOptions::of(outer.session_config().options()))?;
         let logical = Arc::new(with_contigs(prepared.plan, warnings).await?);
-        let (plan, context) =
-            (operators(&logical, &state).await?, task_context(&state, outer.runtime_env(), usage));
+        let plan = operators(&logical, &state).await?;
+        usage.note_reads_of(&plan)?;
+        let context = task_context(&state, outer.runtime_env(), usage);
         Ok(Planned { plan, context, memory: None, logical, state: Arc::new(state), is_staged: false })
     }
 

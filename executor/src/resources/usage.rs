@@ -6,6 +6,7 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
 use datafusion::{
@@ -15,8 +16,12 @@ use datafusion::{
         config_err, exec_err, resources_err,
     },
     execution::{TaskContext, memory_pool::MemoryPool},
+    physical_plan::ExecutionPlan,
 };
 use genomdb_planner::Warnings;
+
+use super::cpu_time::{CpuClock, timed};
+use crate::SourcesRead;
 
 /// The resources that a query has used so far; they can be read while the query runs, or after it.
 ///
@@ -39,6 +44,8 @@ pub struct Usage {
     pool: OnceLock<Arc<dyn MemoryPool>>,
     /// The memory that the query holds on other nodes.
     remote_memory: AtomicU64,
+    cpu: OnceLock<CpuClock>,
+    reads: OnceLock<Arc<parking_lot::Mutex<Vec<SourcesRead>>>>,
 }
 
 /// The numbers of a [`Usage`] at one moment.
@@ -71,6 +78,56 @@ impl Usage {
     /// Returns the warnings of the query.
     pub const fn warnings(&self) -> &Warnings {
         &self.warnings
+    }
+
+    /// Returns the usage of a subquery, whose CPU time and reads are those of this statement.
+    pub(crate) fn of_subquery(&self) -> Self {
+        Self { cpu: self.cpu.clone(), reads: self.reads.clone(), ..Self::default() }
+    }
+
+    /// Measures the CPU time from now on.
+    pub fn measure_cpu_time(&self) {
+        self.cpu.get_or_init(CpuClock::new);
+    }
+
+    /// Returns the CPU time on this node; `None` if it is not measured.
+    pub fn cpu_time(&self) -> Option<Duration> {
+        self.cpu.get().map(CpuClock::elapsed)
+    }
+
+    pub(crate) fn cpu_clock(&self) -> Option<&CpuClock> {
+        self.cpu.get()
+    }
+
+    /// Counts work for the query in its CPU time.
+    pub async fn timed<T>(&self, work: impl Future<Output = T>) -> T {
+        timed(|| self.cpu.get(), work).await
+    }
+
+    /// Keeps from now on which sources the plans of the query read.
+    pub fn keep_reads(&self) {
+        self.reads.get_or_init(Arc::default);
+    }
+
+    /// Returns what was [kept](Self::keep_reads).
+    pub fn reads(&self) -> Vec<SourcesRead> {
+        self.reads.get().map(|reads| reads.lock().clone()).unwrap_or_default()
+    }
+
+    /// Notes a read, if reads are kept.
+    pub fn note_read(&self, read: SourcesRead) {
+        if let Some(mut reads) = self.reads.get().map(|reads| reads.lock())
+            && !reads.contains(&read)
+        {
+            reads.push(read);
+        }
+    }
+
+    pub(crate) fn note_reads_of(&self, plan: &Arc<dyn ExecutionPlan>) -> Result<()> {
+        if self.reads.get().is_some() {
+            SourcesRead::of_plan(plan)?.into_iter().for_each(|read| self.note_read(read));
+        }
+        Ok(())
     }
 
     /// The numbers as they are now.

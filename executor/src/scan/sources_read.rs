@@ -1,0 +1,61 @@
+//! The sources and samples that a plan reads, for the audit log.
+
+use std::{collections::HashSet, sync::Arc};
+
+use datafusion::{
+    common::{
+        Result,
+        tree_node::{TreeNode as _, TreeNodeRecursion},
+    },
+    physical_plan::ExecutionPlan,
+};
+use genomdb_layout::catalog::TableEntry;
+
+use super::{ReadColumns, TableScanExec, Wanted};
+
+/// The part of a table that one scan may read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SourcesRead {
+    table: Arc<TableEntry>,
+    /// The indexes of the sources in the table.
+    sources: Arc<[usize]>,
+    /// The samples whose rows pass the filters, if not all.
+    rows: Option<Arc<HashSet<String>>>,
+    /// The samples whose calls are columns.
+    calls: Wanted,
+}
+
+impl SourcesRead {
+    /// Returns all of the source with a name.
+    pub fn whole(table: &TableEntry, source: &str) -> Self {
+        let sources = table.sources.iter().position(|own| own.name == source).into_iter().collect();
+        Self { table: Arc::new(table.clone()), sources, rows: None, calls: Wanted::All }
+    }
+
+    /// Returns the samples of each source: those that the query names, or else all.
+    pub fn samples(&self) -> impl Iterator<Item = &str> {
+        let sources = self.sources.iter().filter_map(|index| self.table.sources.get(*index));
+        sources.flat_map(move |source| {
+            let passing = source
+                .samples
+                .iter()
+                .filter(move |name| self.rows.as_ref().is_none_or(|rows| rows.contains(*name)));
+            let names_none = !passing.clone().any(|name| self.calls.has(name));
+            passing.filter(move |name| names_none || self.calls.has(name)).map(String::as_str)
+        })
+    }
+
+    pub(crate) fn of_plan(plan: &Arc<dyn ExecutionPlan>) -> Result<Vec<Self>> {
+        let mut all = Vec::new();
+        plan.apply(|node| {
+            if let Some(scan) = node.downcast_ref::<TableScanExec>() {
+                let expressions = scan.filters.iter().chain(scan.output.iter().map(|output| &output.expr));
+                let calls = ReadColumns::of(expressions, &scan.dataset.columns)?.samples;
+                let (sources, rows) = scan.selection.names();
+                all.push(Self { table: Arc::clone(&scan.dataset.entry), sources, rows, calls });
+            }
+            Ok(TreeNodeRecursion::Continue)
+        })?;
+        Ok(all)
+    }
+}
