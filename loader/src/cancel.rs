@@ -48,7 +48,11 @@ impl CancelToken {
     }
 
     /// Returns the error if the stop was asked for.
-    pub(crate) fn check(&self) -> Result<(), LoadError> {
+    ///
+    /// # Errors
+    ///
+    /// If the work was cancelled.
+    pub fn check(&self) -> Result<(), LoadError> {
         if self.is_cancelled() { Err(LoadError::Cancelled) } else { Ok(()) }
     }
 }

@@ -40,6 +40,7 @@ use cut::RowCutter;
 use keys::Keys;
 
 pub(crate) use compact::is_unnamed;
+pub use compact::rows_of;
 pub use compact::{compact, small_sources};
 pub use conversion::Conversion;
 pub use edit::EditedRows;
@@ -187,8 +188,18 @@ pub(crate) fn write<'a>(
     next: &mut NextRows<'_>,
     cancel: &CancelToken,
 ) -> Result<Unpublished<'a>, LoadError> {
+    write_by_rule((storage, request), true, next, cancel)
+}
+
+/// As [`write`]; unless it `follows_rule`, no block goes into the archive of the table.
+fn write_by_rule<'a>(
+    (storage, request): (&'a Storage, &'a IngestRequest),
+    follows_rule: bool,
+    next: &mut NextRows<'_>,
+    cancel: &CancelToken,
+) -> Result<Unpublished<'a>, LoadError> {
     let job = Job::prepare(storage, request)?;
-    match job.write(next, cancel) {
+    match job.write(follows_rule, next, cancel) {
         Ok(written) => Ok(Unpublished { job, written }),
         Err(error) => {
             job.undo(&error);
@@ -312,12 +323,17 @@ impl<'a> Job<'a> {
     }
 
     /// Writes all blocks and their index; every write is durable on return.
-    fn write(&self, next: &mut NextRows<'_>, cancel: &CancelToken) -> Result<Written, LoadError> {
+    fn write(
+        &self,
+        follows_rule: bool,
+        next: &mut NextRows<'_>,
+        cancel: &CancelToken,
+    ) -> Result<Written, LoadError> {
         let config = self.request.config.clone().bounded();
         let ids = (self.reservation.table, self.reservation.source);
         let quota = StorageQuota::of_table(self.storage, &self.request.dataset, &self.request.table);
         write_source(self.storage, ids, &config, |writer| {
-            self.fill(writer.archiving(self.storage)?.within(quota), next, cancel)
+            self.fill(writer.archiving(self.storage, follows_rule)?.within(quota), next, cancel)
         })
     }
 

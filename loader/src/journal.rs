@@ -52,9 +52,9 @@ impl<'a> JournaledWriter<'a> {
         }
     }
 
-    /// Sends blocks straight into the archive of the table, if its rule asks for that.
-    pub(crate) fn archiving(self, storage: &Storage) -> Result<Self, StorageError> {
-        let upload = DirectUpload::begin(storage, self.table, self.source)?;
+    /// Sends blocks straight into the archive of the table, if its rule asks for that and is followed.
+    pub(crate) fn archiving(self, storage: &Storage, follows_rule: bool) -> Result<Self, StorageError> {
+        let upload = if follows_rule { DirectUpload::begin(storage, self.table, self.source)? } else { None };
         Ok(Self { next_part: u32::from(upload.is_some()), upload, ..self })
     }
 

@@ -31,7 +31,7 @@ mod warned;
 pub use address::{is_url, redacted};
 pub use cancel::CancelToken;
 pub use catalog::draft::{CommitError, Draft, DraftReader};
-pub use catalog::upgrade::is_held_back;
+pub use catalog::upgrade::{all_read_layout_16, expect_layout_16, is_held_back};
 pub use catalog::{
     CatalogTransaction, CheckChange, change_catalog, check_changes_with, latest_catalog, note_catalog,
     read_catalog,
@@ -46,27 +46,31 @@ pub use error::{LoadError, OtherKind};
 pub use ingest::columns::ColumnMismatch;
 pub use ingest::{
     Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile, compact,
-    ingest, small_sources,
+    ingest, rows_of, small_sources,
 };
 pub use lifecycle::archive::{
     CheckNodes, Sources, TieredStore, apply_archive_rules, archive, archives, check_archives_with,
-    clean_archives, configure_archives, create_archive, expect_archive, note_directory,
+    clean_archives, configure_archives, create_archive, expect_archive, finish_archiving, note_directory,
     shared_archive_warning, take_over_archive, unarchive,
 };
 pub use lifecycle::backup::{
     BackupInfo, BackupRequest, Pruned, RestoreRequest, Watch, backup, backup_with, check_backups,
-    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, restore, restore_with,
+    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, restore,
+    restore_for_erasures, restore_with,
 };
 pub use lifecycle::drop::{Garbage, drop_source, drop_table};
+pub use lifecycle::erasures::{Erasures, lineages, note_purge};
 pub use lifecycle::history::{
     Expired, Holder, Kept, VersionPin, catalog_at_time, catalog_at_version, create_snapshot, drop_snapshot,
     expire_history, history_since, purge_history, read_snapshot, undrop_source, undrop_table, undrop_view,
 };
+pub use lifecycle::keys::{ArchiveUse, archive_uses, backup_targets};
 pub use lifecycle::leftovers::collect_leftovers;
 pub use lifecycle::packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
-pub use lifecycle::samples::{DropSamples, drop_samples, rename_samples};
+pub use lifecycle::samples::{DropSamples, StoredHeader, drop_samples, erase_samples, rename_samples};
 pub use load::contigs::ContigMismatch;
 pub use load::progress::{Phase, Progress};
+pub use load::rejected::has_set_aside_records;
 pub use load::request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
 pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
 pub use read::export::{

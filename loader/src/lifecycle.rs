@@ -3,7 +3,9 @@
 pub(crate) mod archive;
 pub(crate) mod backup;
 pub(crate) mod drop;
+pub(crate) mod erasures;
 pub(crate) mod history;
+pub(crate) mod keys;
 pub(crate) mod leftovers;
 pub(crate) mod location;
 pub(crate) mod mark;

@@ -287,9 +287,20 @@ impl<'a, K: Kind> Job<'a, K> {
         let Reservation { table, source, .. } = reservation;
         let layout = kind::Layout::of(storage)?;
         let quota = StorageQuota::of_table(storage, to.dataset, to.table);
-        let (storage, line_ends) = (storage.clone(), OnceLock::new());
-        let target =
-            Target { file, format, samples, storage, table, source, entry, layout, quota, line_ends };
+        let (storage, follows_rule, line_ends) = (storage.clone(), true, OnceLock::new());
+        let target = Target {
+            file,
+            format,
+            samples,
+            storage,
+            table,
+            source,
+            entry,
+            layout,
+            quota,
+            follows_rule,
+            line_ends,
+        };
         let kind = PhantomData;
         Ok((
             Self { input, settings, header, named, target, reservation, contigs, cancel, reporter, kind },
@@ -320,6 +331,7 @@ impl<'a, K: Kind> Job<'a, K> {
         self.settings.find_replaced(&self.target.storage)?;
         let (name, set_aside) = self.publish(&written, &mut content)?;
         content.slips.extend(self.settings.warning_of_name(&self.input, &name));
+        content.slips.extend(self.warning_of_erased());
         Ok(LoadReport {
             table: self.target.table,
             table_name: self.settings.table.clone(),
@@ -365,6 +377,14 @@ impl<'a, K: Kind> Job<'a, K> {
             |catalog: &_| self.settings.replaced_name().map_or_else(|| finished.name_in(catalog), Ok);
         let (name, rows) = load.publish(&mut content.set_aside, name_in, named)?;
         Ok((name, Some(rows)))
+    }
+
+    /// The load is visible by now, so a record that cannot be read does not fail it.
+    fn warning_of_erased(&self) -> Option<genomdb_formats::Slip> {
+        let catalog = crate::latest_catalog(&self.target.storage).catalog;
+        let source = crate::catalog::source_numbered(&catalog, self.target.table, self.target.source)?;
+        let header = crate::StoredHeader::of_text(self.header.text.clone(), K::TABLE, source);
+        crate::lifecycle::erasures::warning(&self.target.storage, &catalog, source, header.samples()).ok()?
     }
 
     fn destination(&self) -> Destination<'_> {

@@ -6,7 +6,7 @@ use genomdb_layout::catalog::{Catalog, StoredCatalog};
 use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 
 use super::{Draft, check_change, note_catalog, policy, record, swap};
-use crate::{LoadError, is_held_back};
+use crate::{LoadError, expect_layout_16, is_held_back};
 
 /// Changes of the catalog that take effect together, unless another transaction came first. All methods block.
 #[derive(Debug)]
@@ -39,6 +39,12 @@ impl CatalogTransaction {
     /// If the change breaks a rule, or a node of the previous release could not read it. Nothing is added then.
     pub fn add(&mut self, next: Catalog, own: Transaction) -> Result<Range<usize>, LoadError> {
         check_change(&self.storage, &self.catalog, &next)?;
+        if next.lifecycle.policy.needs_identities() && !self.catalog.lifecycle.policy.needs_identities() {
+            expect_layout_16(
+                &self.storage,
+                "groups, logins, quotas of CPU time and the names of dropped users",
+            )?;
+        }
         self.add_checked(next, own)
     }
 

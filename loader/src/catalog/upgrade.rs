@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use genomdb_layout::{
+    access::AuditWriter,
     catalog::{Catalog, StoredCatalog, TableKind, unique_keys},
     history::HistoryEntry,
 };
@@ -21,6 +22,26 @@ pub fn is_held_back(storage: &Storage, stored: &StoredCatalog) -> bool {
 /// As [`is_held_back`], for the catalog as it is now.
 pub(crate) fn is_held_back_now(storage: &Storage) -> Result<bool, LoadError> {
     Ok(storage.admin().is_some() && is_held_back(storage, &read(storage)?))
+}
+
+/// Returns whether all nodes read the values of layout 16, which tell users apart and record erasures. Blocks.
+pub fn all_read_layout_16(storage: &Storage) -> bool {
+    // Once a node has found that, one that is down does not matter.
+    let was_found = || {
+        super::latest_catalog(storage).catalog.lifecycle.policy.needs_identities()
+            || storage.block_on(storage.get(AuditWriter::prefix())).is_ok_and(|mark| mark.is_some())
+    };
+    // No release reads layout 15 but not 16.
+    storage.admin().is_none_or(|admin| was_found() || admin.all_read_layout_15().unwrap_or(false))
+}
+
+/// Refuses a feature of layout 16 while a node could not read it. Blocks.
+///
+/// # Errors
+///
+/// If a node may run an earlier release.
+pub fn expect_layout_16(storage: &Storage, feature: &str) -> Result<(), LoadError> {
+    if all_read_layout_16(storage) { Ok(()) } else { Err(refusal(feature)) }
 }
 
 /// Returns the error of a feature that the previous release could not read.

@@ -100,6 +100,18 @@ fn merge(
     published.map(drop).inspect_err(|error| rows.undo(error))
 }
 
+/// Reads all rows of a plain table, in their order. Blocks.
+///
+/// # Errors
+///
+/// If a stored value cannot be read.
+pub fn rows_of<'a>(
+    storage: &Storage,
+    table: &'a TableEntry,
+) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
+    blocks(storage, table, &table.sources)
+}
+
 /// Reads the rows of sources, a block at a time, with few requests.
 pub(super) fn blocks<'a>(
     storage: &Storage,

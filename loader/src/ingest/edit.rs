@@ -19,6 +19,7 @@ pub struct EditedRows {
     rows: RecordBatch,
     chosen: BooleanArray,
     deletes: bool,
+    changes_all: bool,
 }
 
 /// The edited rows, until `None`.
@@ -27,12 +28,17 @@ pub(super) type NextEdited<'a> = dyn FnMut() -> Result<Option<EditedRows>, LoadE
 impl EditedRows {
     /// Returns rows of which the chosen ones have new values.
     pub const fn updated(rows: RecordBatch, chosen: BooleanArray) -> Self {
-        Self { rows, chosen, deletes: false }
+        Self { rows, chosen, deletes: false, changes_all: false }
     }
 
     /// Returns rows of which the chosen ones are deleted.
     pub const fn deleted(rows: RecordBatch, chosen: BooleanArray) -> Self {
-        Self { rows, chosen, deletes: true }
+        Self { rows, chosen, deletes: true, changes_all: false }
+    }
+
+    /// Returns rows of which all have new values, and the `gone` ones are deleted.
+    pub const fn replaced(rows: RecordBatch, gone: BooleanArray) -> Self {
+        Self { rows, chosen: gone, deletes: true, changes_all: true }
     }
 
     /// Counts the chosen rows.
@@ -135,7 +141,7 @@ impl<'a, 'n> Steps<'a, 'n> {
         }
         let remaining = edited.remaining()?;
         source.rows_read += own as u64;
-        source.is_changed |= edited.chosen() > 0;
+        source.is_changed |= edited.changes_all || edited.chosen() > 0;
         source.bytes += remaining.get_array_memory_size();
         source.held.push(remaining);
         if source.is_changed || source.bytes > HELD_BYTES_MAX {

@@ -15,11 +15,12 @@ use super::{
     compact::{self, is_unnamed},
     edit::Steps,
     merged::MergedInserts,
-    write,
+    write_by_rule,
 };
 use crate::{
     CancelToken, Config, Garbage, LoadError, VersionPin,
     catalog::{change_catalog, settled, source_numbered},
+    lifecycle::archive::carry_over,
 };
 
 /// A change of the rows or the columns of a plain table.
@@ -81,7 +82,7 @@ impl Rewrite {
                 Some(Rewritten::Unchanged) | None => Step::Unchanged,
             })
         };
-        self.run_steps(storage, &mut next, cancel)
+        self.run_steps(storage, (&mut next, false), cancel)
     }
 
     /// As [`Rewrite::run`], from all rows of the table in their order. Sources without a chosen row stay.
@@ -95,13 +96,27 @@ impl Rewrite {
         next: &mut dyn FnMut() -> Result<Option<EditedRows>, LoadError>,
         cancel: &CancelToken,
     ) -> Result<Option<Garbage>, LoadError> {
-        self.edit_sources(storage, &|_| true, next, cancel)
+        self.edit_sources(storage, (&|_| true, false), next, cancel)
+    }
+
+    /// As [`Rewrite::edit`]; [`finish_archiving`](crate::finish_archiving) then archives the copies of archived sources.
+    ///
+    /// # Errors
+    ///
+    /// As [`Rewrite::edit`].
+    pub fn edit_in_place(
+        &self,
+        storage: &Storage,
+        next: &mut dyn FnMut() -> Result<Option<EditedRows>, LoadError>,
+        cancel: &CancelToken,
+    ) -> Result<Option<Garbage>, LoadError> {
+        self.edit_sources(storage, (&|_| true, true), next, cancel)
     }
 
     fn edit_sources(
         &self,
         storage: &Storage,
-        is_edited: &dyn Fn(&SourceSummary) -> bool,
+        (is_edited, keeps_archives): (&dyn Fn(&SourceSummary) -> bool, bool),
         next: &mut dyn FnMut() -> Result<Option<EditedRows>, LoadError>,
         cancel: &CancelToken,
     ) -> Result<Option<Garbage>, LoadError> {
@@ -111,13 +126,13 @@ impl Rewrite {
             Some(_) => Ok(Step::Unchanged),
             None => steps.finish().map(|()| Step::Unchanged),
         };
-        self.run_steps(storage, &mut next, cancel)
+        self.run_steps(storage, (&mut next, keeps_archives), cancel)
     }
 
     fn run_steps<'s>(
         &'s self,
         storage: &Storage,
-        next: &mut NextStep<'s, '_>,
+        (next, keeps_archives): (&mut NextStep<'s, '_>, bool),
         cancel: &CancelToken,
     ) -> Result<Option<Garbage>, LoadError> {
         let (dataset, table) = (self.table.dataset.clone(), self.table.name.clone());
@@ -125,15 +140,15 @@ impl Rewrite {
         let request = IngestRequest { dataset, table, mode, schema, name: None, file: None, config };
         let mut copies = Vec::new();
         let done = self
-            .write((storage, &request), next, &mut copies, cancel)
-            .and_then(|()| self.publish(storage, &copies));
+            .write((storage, &request), (next, keeps_archives), &mut copies, cancel)
+            .and_then(|()| self.publish(storage, &copies, keeps_archives));
         done.inspect_err(|error| copies.iter().for_each(|(_, copy, _)| copy.undo(error)))
     }
 
     fn write<'s: 'a, 'a>(
         &'s self,
         (storage, request): (&'a Storage, &'a IngestRequest),
-        next: &mut NextStep<'s, '_>,
+        (next, keeps_archives): (&mut NextStep<'s, '_>, bool),
         copies: &mut Copies<'a>,
         cancel: &CancelToken,
     ) -> Result<(), LoadError> {
@@ -152,7 +167,7 @@ impl Rewrite {
                 }
                 Step::Unchanged => Ok(None),
             };
-            let copy = write(storage, request, &mut rows, cancel)?;
+            let copy = write_by_rule((storage, request), !keeps_archives, &mut rows, cancel)?;
             match changed {
                 Some(inserts) => copies.push((source, copy, inserts)),
                 None => copy.undo(&LoadError::Cancelled),
@@ -163,11 +178,23 @@ impl Rewrite {
         cancel.check()
     }
 
-    fn publish(&self, storage: &Storage, copies: &Copies<'_>) -> Result<Option<Garbage>, LoadError> {
+    fn publish(
+        &self,
+        storage: &Storage,
+        copies: &Copies<'_>,
+        keeps_archives: bool,
+    ) -> Result<Option<Garbage>, LoadError> {
         if copies.is_empty() && (!self.table.sources.is_empty() || self.schema == self.table.schema) {
             return Ok(None);
         }
+        let kept = copies.iter().filter(|(_, copy, _)| keeps_archives && copy.written.rows > 0);
+        let archives = carry_over(
+            storage,
+            self.table.id,
+            kept.map(|(old, copy, _)| (old.id, copy.job.reservation.source)),
+        )?;
         let changed = change_catalog(storage, |catalog, transaction| {
+            transaction.batch.append(archives.clone());
             transaction.conditions.extend(self.transaction.conditions.iter().cloned());
             transaction.batch.append(self.transaction.batch.clone());
             self.apply(catalog, transaction, copies)
@@ -246,7 +273,12 @@ pub(crate) fn drop_merged_insert(
         let (transaction, config) = Default::default();
         let rewrite =
             Rewrite { table: table.clone(), schema: Arc::clone(&table.schema), transaction, config };
-        return rewrite.edit_sources(storage, &|known| known.id == source.id, &mut next, &CancelToken::new());
+        return rewrite.edit_sources(
+            storage,
+            (&|known| known.id == source.id, false),
+            &mut next,
+            &CancelToken::new(),
+        );
     }
     Ok(None)
 }

@@ -134,6 +134,48 @@ pub fn apply_archive_rules(storage: &Storage, cancel: &CancelToken) -> Result<u6
     Ok(count)
 }
 
+/// Returns the writes by which the copies of archived sources begin their way to the same targets. Blocks.
+///
+/// The copies must be in the store, whatever the rule of their table: a trial restore has the rule, but must leave the
+/// archive alone.
+pub(crate) fn carry_over(
+    storage: &Storage,
+    table: TableId,
+    copies: impl Iterator<Item = (SourceId, SourceId)>,
+) -> Result<WriteBatch, LoadError> {
+    let (mut copies, mut batch) = (copies.peekable(), WriteBatch::new());
+    let entries = copies.peek().map(|_| archives(storage, table)).transpose()?.unwrap_or_default();
+    for (old, new) in copies {
+        let entry = entries
+            .get(&old)
+            .filter(|entry| !matches!(entry.state, ArchiveState::Restoring | ArchiveState::Restored));
+        entry.inspect(|entry| _ = batch.put(archive_key(table, new), new_entry(&entry.target).to_bytes()));
+    }
+    Ok(batch)
+}
+
+/// Completes the archiving that has begun for sources of a table. Blocks.
+///
+/// # Errors
+///
+/// As [`archive`].
+pub fn finish_archiving(
+    storage: &Storage,
+    table: &TableEntry,
+    cancel: &CancelToken,
+) -> Result<(), LoadError> {
+    let sources = Sources { dataset: table.dataset.clone(), table: table.name.clone(), source: None };
+    let is_pending =
+        |entry: &ArchiveEntry| matches!(entry.state, ArchiveState::Uploading | ArchiveState::Uploaded);
+    if !archives(storage, table.id)?.values().any(is_pending) {
+        return Ok(());
+    }
+    let finish = |step: &mut Step<'_>| {
+        step.entry()?.filter(is_pending).map_or(Ok(false), |entry| step.archive(&entry.target))
+    };
+    each(storage, &sources, cancel, finish).map(drop)
+}
+
 /// Returns the archive entries of a table, by source; also those of dropped sources. Blocks.
 ///
 /// # Errors

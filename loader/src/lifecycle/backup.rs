@@ -4,7 +4,7 @@
 //! backups/<name>          the catalogs and the list of their packs, written last
 //! packs/<content>.pack    shared by all backups that have this content
 //! sources/<identity>/     the packs of backups before layout 14, which later ones use where they are
-//! items/<checksum>        tokens, the audit log and the keys of clients
+//! items/<checksum>        tokens, the keys of clients, the audit log, erasures and origins of tables
 //! keys/<id>               the key of all files, if they are encrypted
 //! locks/                  keep a prune and a backup apart
 //! ```
@@ -50,7 +50,7 @@ pub use names::has_backups;
 pub(crate) use names::is_timestamp;
 pub use prune::{Pruned, prune_backups, prune_backups_with};
 pub(crate) use restore::is_staging;
-pub use restore::{RestoreRequest, restore, restore_with};
+pub use restore::{RestoreRequest, restore, restore_for_erasures, restore_with};
 
 /// The sources that are copied or checked at the same time.
 const THREADS: usize = 4;
@@ -128,6 +128,7 @@ pub fn backup_with(
     let target = &target.for_store(storage);
     lock::holding(target, lock::BACKUP, || {
         key::claim(target)?;
+        super::keys::note_target(storage, target)?;
         let time_ms = now_ms();
         let (_pin, catalog) = VersionPin::newest(storage)?;
         let earlier = names::list(target)?;

@@ -52,6 +52,11 @@ impl PackFolder {
         self.read(pack, (TableId(0), SourceId(0))).map(drop)
     }
 
+    /// Returns the key with which a pack is encrypted.
+    pub(crate) fn key_of(&self, pack: &PackSummary) -> Result<Option<genomdb_storage::KeyId>, StorageError> {
+        self.target.key_of(&self.name_of(pack))
+    }
+
     /// Lists the packs that the directory has.
     pub(crate) fn list(&self) -> Result<Arc<PackFiles>, StorageError> {
         Ok(PackFiles::new(self.clone(), self.target.list(&self.path)?))

@@ -1,21 +1,20 @@
 //! `DROP SAMPLE` and `RENAME SAMPLE`.
 
-use std::{
-    collections::{HashMap, HashSet},
-    fs,
-    io::{self, BufWriter, Write},
-};
+mod copy;
 
-use genomdb_formats::{BgzfWriter, Withdrawal};
-use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
-use genomdb_storage::{Storage, TempFile};
+use std::collections::{HashMap, HashSet};
+
+use genomdb_formats::{has_word, is_distinctive};
+use genomdb_genome::header_lines;
+use genomdb_layout::catalog::{SourceSummary, TableEntry, TableKind};
+use genomdb_storage::Storage;
 
 use crate::{
-    CancelToken, Config, Export, ExportError, Garbage, LoadError,
+    CancelToken, Config, Garbage, LoadError,
     catalog::{change_catalog, read_catalog},
     lifecycle::drop::unknown_table,
     load::replace_sources,
-    write_with_notes,
+    read::stored::Stored,
 };
 
 /// The samples that are taken out of a table.
@@ -33,105 +32,133 @@ pub struct DropSamples {
     pub config: Config,
 }
 
+/// The header of a source as its file had it, with the names that its samples had before they were renamed.
+#[derive(Debug)]
+pub struct StoredHeader {
+    text: Vec<u8>,
+    /// In the order of the source's samples.
+    samples: Vec<String>,
+}
+
+impl StoredHeader {
+    /// Reads the header of a source of records. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If it cannot be read.
+    pub fn of(storage: &Storage, table: &TableEntry, source: &SourceSummary) -> Result<Self, LoadError> {
+        let text =
+            Stored { storage: storage.clone(), table: table.id, source: source.id }.entry(source)?.header;
+        Ok(Self::of_text(text, table.kind, source))
+    }
+
+    pub(crate) fn of_text(text: Vec<u8>, kind: TableKind, source: &SourceSummary) -> Self {
+        let samples = if kind == TableKind::Variants {
+            let line = text
+                .split(|byte| *byte == b'\n')
+                .find(|line| line.starts_with(b"#CHROM"))
+                .unwrap_or_default();
+            String::from_utf8_lossy(line)
+                .trim_end_matches('\r')
+                .split('\t')
+                .skip(9)
+                .map(str::to_owned)
+                .collect()
+        } else {
+            // Only the one sample of a file of reads can be renamed.
+            let first = header_lines(&text, "@RG").find_map(|field| field("SM").map(str::to_owned));
+            Vec::from_iter(first)
+        };
+        Self {
+            samples: if samples.len() == source.samples.len() { samples } else { source.samples.clone() },
+            text,
+        }
+    }
+
+    /// Returns the earlier name of each sample of the source.
+    pub fn samples(&self) -> &[String] {
+        &self.samples
+    }
+
+    /// Whether the header has a name that would hardly be there by chance.
+    pub fn mentions(&self, name: &str) -> bool {
+        is_distinctive(name) && has_word(&self.text, name.as_bytes())
+    }
+}
+
 /// Drops the sources that have no other samples, and replaces each other one that has some by a copy without them: all in
 /// one transaction. Returns the number of alleles that only they had in these copies. Blocks.
 ///
 /// # Errors
 ///
-/// If a file of alignments has other samples too; if the table changes meanwhile; if the storage fails; if cancelled.
+/// If reads of no known sample would become those of the last one of their file; if the table changes meanwhile; if the
+/// storage fails; if cancelled.
 pub fn drop_samples(
     storage: &Storage,
     request: &DropSamples,
+    cancel: &CancelToken,
+) -> Result<(u64, Garbage), LoadError> {
+    erase_samples(storage, request, &[], cancel)
+}
+
+/// As [`drop_samples`]; sources without the samples also lose the lines of their headers that have one of some `names`.
+///
+/// # Errors
+///
+/// As [`drop_samples`].
+pub fn erase_samples(
+    storage: &Storage,
+    request: &DropSamples,
+    names: &[String],
     cancel: &CancelToken,
 ) -> Result<(u64, Garbage), LoadError> {
     let DropSamples { dataset, table, samples, config, .. } = request;
     let catalog = read_catalog(storage)?;
     let entry = catalog.table(dataset, table).ok_or_else(|| unknown_table(dataset, table))?;
     let (mut changes, mut alleles) = (Vec::new(), 0);
-    for source in
-        entry.sources.iter().filter(|source| source.samples.iter().any(|name| samples.contains(name)))
-    {
-        let mut copy = None;
-        if source.samples.iter().any(|name| !samples.contains(name)) {
-            check_variants(entry, source, "dropped from")?;
-            let (file, removed) = copy_without(storage, &catalog, (request, source), cancel)?;
-            (copy, alleles) = (Some(file), alleles + removed);
+    for source in &entry.sources {
+        let others = Vec::from_iter(source.samples.iter().filter(|name| !samples.contains(name)).cloned());
+        let has_any = others.len() < source.samples.len();
+        if has_any && others.is_empty() {
+            changes.push((source, None));
+        } else if has_any || !names.is_empty() {
+            let header = StoredHeader::of(storage, entry, source)?;
+            let earlier =
+                source.samples.iter().zip(&header.samples).filter(|(name, _)| samples.contains(name));
+            // After a swap of names, the header means another sample by the present one.
+            let present = source.samples.iter().filter(|name| samples.contains(name));
+            let mentioned = present
+                .chain(names.iter().filter(|name| header.mentions(name)))
+                .filter(|name| !header.samples.contains(name));
+            let words = Vec::from_iter(earlier.map(|(_, name)| name).chain(mentioned).cloned());
+            if has_any || copy::changes_header(entry.kind, &header, &words) {
+                let copy = copy::Request {
+                    storage,
+                    catalog: &catalog,
+                    table: entry,
+                    source,
+                    header: &header,
+                    words: &words,
+                    drop: request,
+                };
+                let (file, removed) = copy.write(cancel)?;
+                changes.push((source, Some((file, others))));
+                alleles += removed;
+            }
         }
-        changes.push((source, copy));
     }
     Ok((alleles, replace_sources(storage, entry, changes, (config, cancel))?))
 }
 
 /// Refuses a source with several samples, unless it has variants.
-fn check_variants(table: &TableEntry, source: &SourceSummary, done: &str) -> Result<(), LoadError> {
+fn check_variants(table: &TableEntry, source: &SourceSummary) -> Result<(), LoadError> {
     if table.kind == TableKind::Variants || source.samples.len() < 2 {
         return Ok(());
     }
     let name = &source.name;
     Err(LoadError::refused(format!(
-        "a sample cannot be {done} '{name}', which has the reads of several; export it by sample, and load these files"
+        "a sample cannot be renamed in '{name}', which has the reads of several; export it by sample, and load these files"
     )))
-}
-
-/// Writes a source without the samples to a temporary file; also returns the number of removed alleles.
-fn copy_without(
-    storage: &Storage,
-    catalog: &Catalog,
-    (DropSamples { dataset, table, samples, keeps_alleles, config }, source): (&DropSamples, &SourceSummary),
-    cancel: &CancelToken,
-) -> Result<(TempFile, u64), LoadError> {
-    let failed = |source| LoadError::Spill { folder: config.spill_folder.clone(), source };
-    let file = fs::create_dir_all(&config.spill_folder).and_then(|()| TempFile::new_in(&config.spill_folder));
-    let mut copy = Copy {
-        withdrawal: Withdrawal::new(&source.samples, samples, *keeps_alleles),
-        output: BgzfWriter::with_threads(BufWriter::new(file.map_err(failed)?), config.threads),
-        line: Vec::new(),
-        rest: Vec::new(),
-    };
-    write_with_notes(
-        storage,
-        catalog,
-        (dataset, table, &source.name),
-        (&Export::default(), crate::Recipient::Table),
-        (config, cancel),
-        &mut copy,
-    )
-    .map_err(|error| match error {
-        ExportError::Read(error) => error,
-        ExportError::Write(error) => failed(error),
-    })?;
-    // The last line may lack its end.
-    copy.write_all(b"\n").map_err(failed)?;
-    let file =
-        copy.output.finish().and_then(|file| file.into_inner().map_err(io::IntoInnerError::into_error));
-    Ok((file.map_err(failed)?, copy.withdrawal.removed_alleles))
-}
-
-/// Takes the text of a VCF, and writes what remains of it.
-struct Copy {
-    withdrawal: Withdrawal,
-    output: BgzfWriter<BufWriter<TempFile>>,
-    line: Vec<u8>,
-    rest: Vec<u8>,
-}
-
-impl Write for Copy {
-    fn write(&mut self, text: &[u8]) -> io::Result<usize> {
-        for part in text.split_inclusive(|byte| *byte == b'\n') {
-            self.line.extend_from_slice(part);
-            if let Some(line) = self.line.strip_suffix(b"\n") {
-                self.rest.clear();
-                self.withdrawal.put(line.strip_suffix(b"\r").unwrap_or(line), &mut self.rest);
-                self.output.write_all(&self.rest)?;
-                self.line.clear();
-            }
-        }
-        Ok(text.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.output.flush()
-    }
 }
 
 /// Gives samples new names, all at once, so that two can be swapped. No record is rewritten. Blocks.
@@ -145,6 +172,7 @@ pub fn rename_samples(
     names: &HashMap<String, String>,
 ) -> Result<(), LoadError> {
     let rename = |name: &mut String| names.get(name).into_iter().for_each(|new| name.clone_from(new));
+    super::erasures::follow_renames(storage, names)?;
     let changed = change_catalog(storage, |catalog, _| {
         let entry = catalog.table_mut(dataset, table).ok_or_else(|| unknown_table(dataset, table))?;
         let old: HashSet<&String> = entry.sources.iter().flat_map(|source| &source.samples).collect();
@@ -156,7 +184,7 @@ pub fn rename_samples(
         }
         let mut renamed =
             entry.sources.iter().filter(|source| source.samples.iter().any(|name| names.contains_key(name)));
-        renamed.try_for_each(|source| check_variants(entry, source, "renamed in"))?;
+        renamed.try_for_each(|source| check_variants(entry, source))?;
         for source in &mut entry.sources {
             source
                 .samples

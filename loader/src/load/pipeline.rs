@@ -166,7 +166,9 @@ fn collect(
 ) -> Written {
     let send = sending(writes);
     let writer = JournaledWriter::new((target.table, target.source), config.write_bytes, &send, failure);
-    let Ok(writer) = writer.archiving(&target.storage).map_err(|error| failure.set(error.into())) else {
+    let Ok(writer) =
+        writer.archiving(&target.storage, target.follows_rule).map_err(|error| failure.set(error.into()))
+    else {
         return Written::default();
     };
     let mut collector = Collector::new(target, writer.within(target.quota.clone()));

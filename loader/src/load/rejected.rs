@@ -212,6 +212,15 @@ impl Incomplete<'_> {
     }
 }
 
+/// Whether a table is one of records that loads have set aside.
+pub fn has_set_aside_records(table: &genomdb_layout::catalog::TableEntry) -> bool {
+    let (own, expected) = (table.schema.fields(), schema());
+    expected
+        .fields()
+        .iter()
+        .all(|field| own.find(field.name()).is_some_and(|(_, own)| own.data_type() == field.data_type()))
+}
+
 fn schema() -> SchemaRef {
     let text = |name, nullable| Field::new(name, DataType::Utf8, nullable);
     Arc::new(Schema::new(vec![

@@ -1,8 +1,8 @@
-//! Sources of variants give way to changed copies, in one transaction.
+//! Sources of variants or alignments give way to changed copies, in one transaction.
 
-use genomdb_formats::{ReadOptions, VariantCodec};
+use genomdb_formats::{AlignmentCodec, ReadOptions, VariantCodec};
 use genomdb_layout::{
-    catalog::{Catalog, SourceSummary, TableEntry},
+    catalog::{Catalog, SourceSummary, TableEntry, TableKind},
     key::{SourceId, TableId},
 };
 use genomdb_storage::{Storage, TempFile};
@@ -11,14 +11,14 @@ use super::{Job, LoadSettings};
 use crate::{
     CancelToken, Config, Garbage, LoadError,
     catalog::{change_together, settled, source_numbered},
-    lifecycle::leftovers,
-    load::{input::Input, progress::Reporter, publish::Finished},
+    lifecycle::{archive::carry_over, leftovers},
+    load::{input::Input, kind::Kind, progress::Reporter},
 };
 
-/// A source, and the VCF that takes its place, if one does.
-type Change<'a> = (&'a SourceSummary, Option<TempFile>);
+/// A source, and the file that takes its place if one does, with the names that its samples have in the table.
+type Change<'a> = (&'a SourceSummary, Option<(TempFile, Vec<String>)>);
 
-/// Removes sources of a table. A file that stands for one gets its place, name, format and checksum. Blocks.
+/// Removes sources of a table. A file that stands for one gets its place, name, format, checksum and archive. Blocks.
 pub(crate) fn replace_sources(
     storage: &Storage,
     table: &TableEntry,
@@ -26,12 +26,14 @@ pub(crate) fn replace_sources(
     limits: (&Config, &CancelToken),
 ) -> Result<Garbage, LoadError> {
     let mut reserved = Vec::new();
+    let replace =
+        if table.kind == TableKind::Alignments { replace::<AlignmentCodec> } else { replace::<VariantCodec> };
     replace(storage, (table, changes), &mut reserved, limits).inspect_err(|error| {
         reserved.into_iter().for_each(|(table, source)| leftovers::undo(storage, table, source, error));
     })
 }
 
-fn replace(
+fn replace<K: Kind>(
     storage: &Storage,
     (table, changes): (&TableEntry, Vec<Change<'_>>),
     reserved: &mut Vec<(TableId, SourceId)>,
@@ -39,7 +41,7 @@ fn replace(
 ) -> Result<Garbage, LoadError> {
     let mut loads = Vec::new();
     for (old, file) in changes {
-        let load = file.map(|file| {
+        let load = file.map(|(file, samples)| {
             let settings = LoadSettings::to_read(storage, config, ReadOptions::default(), None);
             let settings = LoadSettings {
                 dataset: table.dataset.clone(),
@@ -49,24 +51,23 @@ fn replace(
                 ..settings
             };
             let input = Input::Temporary { name: old.name.clone(), file };
-            let (mut job, reader) = Job::<VariantCodec>::prepare(
-                storage,
-                (input, settings),
-                None,
-                Reporter::new(&|_| ()),
-                cancel,
-            )?;
+            let (mut job, reader) =
+                Job::<K>::prepare(storage, (input, settings), None, Reporter::new(&|_| ()), cancel)?;
+            job.target.follows_rule = false;
             reserved.push((job.target.table, job.target.source));
-            job.write(reader).map(|(written, content, _)| (job, written, content))
+            job.write(reader).map(|(written, content, _)| (job, written, content, samples))
         });
         loads.push((old, load.transpose()?));
     }
     cancel.check()?;
+    let copies = loads.iter().filter_map(|(old, load)| Some((old.id, load.as_ref()?.0.target.source)));
+    let archives = carry_over(storage, table.id, copies)?;
     let changed = change_together(storage, |catalog, transaction| {
+        transaction.batch.append(archives.clone());
         for (old, load) in &loads {
-            let new = load.as_ref().map(|(job, written, content)| job.finished(written, content));
+            let new = load.as_ref().map(|(job, written, content, _)| job.finished(written, content));
             new.as_ref().map(|new| new.add_to(catalog, transaction)).transpose()?;
-            take_place(catalog, (table, old), new.as_ref())?;
+            take_place(catalog, (table, old), load.as_ref().map(|(.., samples)| samples.as_slice()))?;
         }
         Ok(())
     });
@@ -76,11 +77,11 @@ fn replace(
     Ok(Garbage::new(storage, settled(storage, changed, find)?.0.version))
 }
 
-/// Removes a source, and moves the last one to its place if that is `new`.
+/// Removes a source, and moves the last one to its place if that is a copy, which has these `samples`.
 fn take_place(
     catalog: &mut Catalog,
     (table, old): (&TableEntry, &SourceSummary),
-    new: Option<&Finished<'_>>,
+    samples: Option<&[String]>,
 ) -> Result<(), LoadError> {
     let changed = || LoadError::TableChanged { dataset: table.dataset.clone(), table: table.name.clone() };
     let entry = catalog
@@ -89,8 +90,14 @@ fn take_place(
         .ok_or_else(changed)?;
     let place = entry.sources.iter().position(|source| source == old).ok_or_else(changed)?;
     entry.remove_source(old.id);
-    if let Some(new) = entry.sources.pop_if(|_| new.is_some()) {
+    if let Some((mut new, samples)) = entry.sources.pop_if(|_| samples.is_some()).zip(samples) {
         let (name, format) = (old.name.clone(), old.format.clone());
+        // The header has the names that the file had.
+        new.samples = samples.to_vec();
+        for group in &mut new.read_groups {
+            group.sample =
+                old.read_groups.iter().find(|own| own.id == group.id).and_then(|own| own.sample.clone());
+        }
         entry.sources.insert(place, SourceSummary { name, format, checksum: old.checksum, ..new });
     }
     Ok(())

@@ -28,6 +28,8 @@ pub(crate) struct Target {
     pub(crate) entry: SourceEntry,
     pub(crate) layout: Layout,
     pub(crate) quota: Option<StorageQuota>,
+    /// Whether the blocks go straight into an archive if the rule of the table asks for that.
+    pub(crate) follows_rule: bool,
     /// Set when the last record is read.
     pub(crate) line_ends: OnceLock<LineEnds>,
 }

@@ -6,7 +6,8 @@ use std::collections::{HashMap, HashSet};
 use bytes::Bytes;
 use genomdb_layout::{
     LayoutError,
-    access::AuditEntry,
+    access::{AuditEntry, SampleSet},
+    erasure::{Erasure, Lineage},
     key::{client_prefix, tokens_prefix},
     pack::ClientItem,
 };
@@ -132,8 +133,10 @@ pub(super) fn save(
         cancel.check()?;
     }
     files.flush()?;
-    push_values(&mut files, AuditEntry::prefix())?;
-    files.flush()?;
+    for prefix in [AuditEntry::prefix(), SampleSet::prefix(), Erasure::prefix(), Lineage::prefix()] {
+        push_values(&mut files, prefix)?;
+        files.flush()?;
+    }
     Ok((files.checksums, files.written))
 }
 
@@ -144,11 +147,13 @@ pub(super) fn has_any(storage: &Storage) -> Result<bool, StorageError> {
         || !storage.block_on(storage.scan_deques(keys, limit))?.entries.is_empty())
 }
 
-/// Replaces the keys of clients by those of files, and adds the audit log and the tokens whose names are free.
+/// Replaces the keys of clients by those of files, and adds the other values; of the tokens, those whose names are free.
+/// `key_of` gives a value its key here, or leaves it out.
 pub(super) fn restore(
     storage: &Storage,
     target: &Target,
     files: &[u128],
+    key_of: impl Fn(Bytes, &Bytes) -> Option<Bytes>,
     cancel: &CancelToken,
 ) -> Result<(), LoadError> {
     // An interrupted restore may have pushed elements.
@@ -166,8 +171,11 @@ pub(super) fn restore(
         for item in read(target, *file)? {
             match item {
                 ClientItem::Value(key, ..) if is_taken(&key)? => &mut batch,
-                ClientItem::Value(key, value, None) => batch.put(key, value),
-                ClientItem::Value(key, value, Some(until)) => batch.put_until(key, value, Timestamp(until)),
+                ClientItem::Value(key, value, until) => match (key_of(key, &value), until) {
+                    (None, _) => &mut batch,
+                    (Some(key), None) => batch.put(key, value),
+                    (Some(key), Some(until)) => batch.put_until(key, value, Timestamp(until)),
+                },
                 ClientItem::Element(key, _, element) => batch.push(key, End::Back, element),
             };
         }

@@ -1,6 +1,7 @@
 //! Restores a backup, or one table of it. Nothing is written to the target.
 
 mod archives;
+mod later;
 mod snapshots;
 mod table;
 
@@ -8,19 +9,22 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use genomdb_layout::{
+    access::Policy,
     catalog::{ArchiveRule, Catalog, TableKind},
-    key::restore_key,
+    erasure::Lineage,
+    key::{restore_key, tokens_prefix},
     pack::{Backup, Standing},
 };
 use genomdb_storage::{Storage, WriteBatch};
 
 use super::{BackupInfo, Meter, Watch, contents, items, names, owner};
 use crate::{
-    Config, LoadError, Target, Warned,
+    Config, Erasures, LoadError, Target, Warned,
     catalog::{change_catalog, read_catalog},
     lifecycle::leftovers,
     read::stored::summarize_indexes,
 };
+use later::Later;
 use table::{Job, Staged};
 
 pub(crate) use table::is_staging;
@@ -65,6 +69,25 @@ pub fn restore_with(
     (request, config): (&RestoreRequest, &Config),
     watch: Watch<'_>,
 ) -> Result<Warned<(BackupInfo, bool)>, LoadError> {
+    restore_for_erasures(storage, target, (request, config), watch).map(|(mut restored, erasures)| {
+        restored.warnings.extend((!erasures.is_empty()).then(|| {
+            "later erasures are not applied yet; VACUUM applies those of a whole backup".to_owned()
+        }));
+        restored
+    })
+}
+
+/// As [`restore_with`]; also returns the erasures that came after the backup, which the caller must apply.
+///
+/// # Errors
+///
+/// As [`restore_with`].
+pub fn restore_for_erasures(
+    storage: &Storage,
+    target: &Arc<Target>,
+    (request, config): (&RestoreRequest, &Config),
+    watch: Watch<'_>,
+) -> Result<(Warned<(BackupInfo, bool)>, Erasures), LoadError> {
     let target = &target.for_store(storage);
     let listed = names::some(target)?;
     let name = names::choose(target, &listed, request.backup.as_deref())?;
@@ -75,7 +98,8 @@ pub fn restore_with(
         let files = contents::pack_files(target)?;
         Ok::<_, LoadError>(Job { storage, target, config, backup, files, kept, meter })
     };
-    let mut part = backup.manifest.catalog.clone();
+    let (mut part, mut notes) = (backup.manifest.catalog.clone(), Vec::new());
+    let later = Later::of((storage, target), (&listed, &name, backup), &mut notes)?;
     if let Some((dataset, table)) = &request.table {
         let saved = backup.manifest.catalog.table(dataset, table).ok_or_else(|| {
             LoadError::refused(format!(
@@ -86,9 +110,10 @@ pub fn restore_with(
         let is_changed = job(std::slice::from_ref(&table), archives::Kept::new())?.restore(&table, None)?;
         summarize_indexes(storage)?;
         part.tables.retain(|known| known.id == saved.id);
-        return Ok(Warned::new((BackupInfo::of(&name, &part), is_changed), cautions(&name, backup, &part)));
+        notes.extend(cautions(&name, backup, &part));
+        return Ok((Warned::new((BackupInfo::of(&name, &part), is_changed), notes), later.erasures));
     }
-    let mut warnings = cautions(&name, backup, &part);
+    let mut warnings = [notes, cautions(&name, backup, &part)].concat();
     if backup.name.is_none() {
         let lacking = part.lifecycle.snapshots.iter().map(|snapshot| &snapshot.name);
         warnings
@@ -104,12 +129,18 @@ pub fn restore_with(
         Vec::from_iter(part.tables.iter().map(|table| Staged::of(table, request.rename.as_ref())));
     snapshots::add_sources(&mut tables, &backup.snapshots);
     let newest = listed.last().map_or(&name, |newest| &newest.name);
-    restore_all(&job(&tables, kept)?, &tables, (&name, newest))?;
-    Ok(Warned::new((BackupInfo::of(&name, &part), true), warnings))
+    warnings.extend(restore_all(&job(&tables, kept)?, &tables, (&name, newest), &later)?);
+    Ok((Warned::new((BackupInfo::of(&name, &part), true), warnings), later.erasures))
 }
 
 /// Restores the tables and everything else of the backup `name`, in a target whose newest backup is `newest`.
-fn restore_all(job: &Job<'_>, tables: &[Staged], (name, newest): (&str, &str)) -> Result<(), LoadError> {
+/// Returns the warnings about its tokens and grants.
+fn restore_all(
+    job: &Job<'_>,
+    tables: &[Staged],
+    (name, newest): (&str, &str),
+    later: &Later,
+) -> Result<Vec<String>, LoadError> {
     let Job { storage, target, backup, .. } = *job;
     let mut filled = snapshots::restore(job, tables)?.into_iter();
     for table in tables {
@@ -120,7 +151,8 @@ fn restore_all(job: &Job<'_>, tables: &[Staged], (name, newest): (&str, &str)) -
     if let Some(standing) = standing {
         owner::note(storage, newest, standing == Standing::Shared)?;
     }
-    finish_all(storage, target, backup, job.meter.watch)
+    crate::lifecycle::keys::note_target(storage, target)?;
+    finish_all(storage, target, (backup, later), job.meter.watch)
 }
 
 /// Returns the standing of another backup, if it can be read and is of the same database.
@@ -176,22 +208,35 @@ fn check_empty(storage: &Storage, name: &str, backup: &Backup) -> Result<(), Loa
 fn finish_all(
     storage: &Storage,
     target: &Target,
-    backup: &Backup,
+    (backup, later): (&Backup, &Later),
     watch: Watch<'_>,
-) -> Result<(), LoadError> {
+) -> Result<Vec<String>, LoadError> {
     let saved = &backup.manifest.catalog;
     // A token without its user has all rights, so the users come first.
-    change_catalog(storage, |catalog, _| {
-        restore_users(catalog, saved);
+    let policy = later.policy(saved);
+    let (own, ()) = change_catalog(storage, |catalog, _| {
+        restore_users(catalog, &policy);
         Ok(())
     })?;
-    items::restore(storage, target, &backup.manifest.item_files, watch.cancel)?;
+    let tokens = std::cell::Cell::new(0);
+    let key_of = |key: Bytes, value: &Bytes| match Lineage::table_of_key(&key) {
+        Some(id) => {
+            let old = saved.tables.iter().find(|table| table.id == id)?;
+            Some(Lineage::key(own.table(&old.dataset, &old.name)?.id).into())
+        }
+        None if key.starts_with(&tokens_prefix()) => {
+            later.has_token(&key, value).then(|| tokens.update(|count| count + 1)).map(|()| key)
+        }
+        None => Some(key),
+    };
+    items::restore(storage, target, &backup.manifest.item_files, key_of, watch.cancel)?;
+    later.erasures.store(storage, None)?;
     let finished = change_catalog(storage, |catalog, transaction| {
         saved.datasets.iter().for_each(|dataset| catalog.add_dataset(dataset));
         let views = saved.views.iter().filter(|view| !catalog.has_name(&view.dataset, &view.name));
         let views: Vec<_> = views.cloned().collect();
         catalog.views.extend(views);
-        restore_grants(catalog, saved);
+        restore_grants(catalog, &policy);
         for table in &saved.tables {
             // A reference may be younger than the table that names it.
             let reference = table::reference(catalog, saved, table);
@@ -213,11 +258,23 @@ fn finish_all(
         transaction.batch.delete(restore_key());
         Ok(())
     });
-    finished.map(drop)
+    finished?;
+    let (tokens, ended) = (tokens.get(), saved.lifecycle.policy.grants.len() - policy.grants.len());
+    let name = &later.name;
+    let warnings = [
+        (tokens > 0).then(|| format!("{tokens} tokens are valid again, and no revocation after backup `{name}` is known; check `genomdb token list` and SHOW GRANTS")),
+        (ended > 0).then(|| format!("{ended} grants are not restored, since backup `{name}` no longer has them")),
+    ];
+    Ok(warnings.into_iter().flatten().collect())
 }
 
-fn restore_users(catalog: &mut Catalog, saved: &Catalog) {
-    let (own, saved) = (Arc::make_mut(&mut catalog.lifecycle.policy), &saved.lifecycle.policy);
+fn restore_users(catalog: &mut Catalog, saved: &Policy) {
+    let own = Arc::make_mut(&mut catalog.lifecycle.policy);
+    own.is_production |= saved.is_production;
+    own.identities.profiles.retain(|name, _| !saved.users.contains_key(name));
+    own.identities.profiles.extend(saved.identities.profiles.clone());
+    own.identities.groups.extend(saved.identities.groups.clone());
+    own.identities.dropped_subjects.extend(saved.identities.dropped_subjects.clone());
     own.tenants.extend(saved.tenants.clone());
     own.users.extend(saved.users.clone());
     own.dropped_users.extend(saved.dropped_users.clone());
@@ -227,8 +284,8 @@ fn restore_users(catalog: &mut Catalog, saved: &Catalog) {
     own.audit_retention_ms = saved.audit_retention_ms;
 }
 
-fn restore_grants(catalog: &mut Catalog, saved: &Catalog) {
-    let (own, saved) = (Arc::make_mut(&mut catalog.lifecycle.policy), &saved.lifecycle.policy.grants);
+fn restore_grants(catalog: &mut Catalog, saved: &Policy) {
+    let (own, saved) = (Arc::make_mut(&mut catalog.lifecycle.policy), &saved.grants);
     own.grants.retain(|own| !saved.iter().any(|saved| (&own.to, &own.on) == (&saved.to, &saved.on)));
     own.grants.extend_from_slice(saved);
 }

@@ -76,7 +76,11 @@ impl VersionPin {
     }
 
     /// Reads the catalog, and pins it for all processes. Blocks, also when it is dropped.
-    pub(crate) fn newest(storage: &Storage) -> Result<(Self, Arc<Catalog>), LoadError> {
+    ///
+    /// # Errors
+    ///
+    /// If the catalog cannot be read.
+    pub fn newest(storage: &Storage) -> Result<(Self, Arc<Catalog>), LoadError> {
         let mut pin = Self::add(storage, read_catalog(storage)?.version, Some(Duration::ZERO));
         pin.is_blocking = true;
         pin.pins.keep_lease()?;

@@ -177,7 +177,7 @@ impl Target {
         self.objects.get(name, range).map_err(|error| self.failed("read", name, error))
     }
 
-    fn key_of(&self, name: &str) -> Result<Option<KeyId>, StorageError> {
+    pub(super) fn key_of(&self, name: &str) -> Result<Option<KeyId>, StorageError> {
         if let Some(key) = self.headers.lock().get(name) {
             return Ok(*key);
         }

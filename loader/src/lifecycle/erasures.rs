@@ -1,0 +1,201 @@
+//! The record of erasures, which has digests in place of names, and the other records that an erasure needs.
+
+use std::collections::{BTreeMap, HashMap};
+
+use bytes::Bytes;
+use genomdb_formats::{Place, Slip};
+use genomdb_layout::{
+    catalog::{Catalog, SourceSummary},
+    erasure::{Erasure, Lineage, Purge},
+    key::TableId,
+};
+use genomdb_storage::{Storage, WriteBatch};
+use sha2::{Digest as _, Sha256};
+
+use crate::{
+    Draft, LoadError, catalog::read_catalog, load::publish::now_ms, read::pages::values_with_prefix,
+};
+
+/// The most records of one write.
+const WRITES_MAX: usize = 1024;
+
+/// Erasures of a database, by their keys.
+#[derive(Clone, Debug)]
+pub struct Erasures {
+    /// The id of the database, which is a part of each digest.
+    database: u64,
+    records: BTreeMap<Bytes, Erasure>,
+}
+
+impl Erasures {
+    /// Returns no erasures of the database of a catalog.
+    pub const fn new(catalog: &Catalog) -> Self {
+        Self { database: catalog.lifecycle.database, records: BTreeMap::new() }
+    }
+
+    /// Reads all erasures of a database. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If the storage fails, or a record is damaged.
+    pub fn read(storage: &Storage, catalog: &Catalog) -> Result<Self, LoadError> {
+        let mut all = Self::new(catalog);
+        values_with_prefix(storage, Erasure::prefix()).try_for_each(|found| all.add_stored(found?))?;
+        Ok(all)
+    }
+
+    pub(crate) fn add_stored(&mut self, (key, value): (Bytes, Bytes)) -> Result<(), LoadError> {
+        let (new, known) = (Erasure::from_bytes(&value)?, self.records.get(&key));
+        if known.is_none_or(|known| known.time_ms < new.time_ms) {
+            self.records.insert(key, new);
+        }
+        Ok(())
+    }
+
+    fn key(&self, parts: &[&[u8]]) -> Bytes {
+        let start = Sha256::new().chain_update(self.database.to_le_bytes());
+        let digest = parts.iter().fold(start, |hash, part| {
+            hash.chain_update((part.len() as u64).to_le_bytes()).chain_update(part)
+        });
+        Erasure::key(&digest.finalize().into()).into()
+    }
+
+    /// Returns the keys of a sample by its name in the header: of any file with this content, and of this source.
+    fn keys_in(&self, source: &SourceSummary, name: &str) -> [Bytes; 2] {
+        let content = source.checksum.to_le_bytes();
+        [
+            self.key(&[name.as_bytes(), &content]),
+            self.key(&[name.as_bytes(), &content, source.name.as_bytes()]),
+        ]
+    }
+
+    /// Begins the erasure of a name.
+    pub fn add(&mut self, name: &str) {
+        self.records.insert(self.key(&[name.as_bytes()]), Erasure::new(now_ms(), None));
+    }
+
+    /// Begins the erasure of the sample that has a name in the header of a source, whatever its name is or was in a table.
+    pub fn add_in(&mut self, source: &SourceSummary, name: &str) {
+        let keys = self.keys_in(source, name).into_iter().filter(|_| source.records > 0);
+        self.records.extend(keys.map(|key| (key, Erasure::new(now_ms(), None))));
+    }
+
+    /// Whether a name is erased.
+    pub fn has(&self, name: &str) -> bool {
+        !self.is_empty() && self.records.contains_key(&self.key(&[name.as_bytes()]))
+    }
+
+    /// Whether the sample is erased that has a name in the header of a source.
+    pub fn has_in(&self, source: &SourceSummary, name: &str) -> bool {
+        let [_, of_source] = self.keys_in(source, name);
+        self.records.contains_key(&of_source)
+    }
+
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.records.is_empty()
+    }
+
+    /// Returns, as unfinished ones, those that another state of the database has not finished. A sample that was loaded
+    /// again after its erasure stays.
+    #[must_use]
+    pub fn unfinished_in(&self, other: &Self) -> Self {
+        let is_finished = |key, own: &Erasure| {
+            other.records.get(key).is_some_and(|there| there.is_finished() && there.time_ms >= own.time_ms)
+        };
+        let open = self.records.iter().filter(|(key, own)| !is_finished(*key, own));
+        Self {
+            records: open.map(|(key, own)| (key.clone(), Erasure::new(own.time_ms, None))).collect(),
+            ..*self
+        }
+    }
+
+    /// Stores the erasures: as finished by a catalog version, or as unfinished. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If the storage fails.
+    pub fn store(&self, storage: &Storage, version: Option<u64>) -> Result<(), LoadError> {
+        for records in Vec::from_iter(&self.records).chunks(WRITES_MAX) {
+            let mut batch = WriteBatch::new();
+            records.iter().for_each(|(key, own)| {
+                _ = batch.put(Bytes::clone(key), Erasure::new(own.time_ms, version).to_bytes())
+            });
+            batch.for_deleting();
+            storage.write_blocking(batch)?;
+        }
+        Ok(())
+    }
+}
+
+/// Warns of the samples of a new source that were erased before; `earlier` has their names in its header.
+pub(crate) fn warning(
+    storage: &Storage,
+    catalog: &Catalog,
+    source: &SourceSummary,
+    earlier: &[String],
+) -> Result<Option<Slip>, LoadError> {
+    let all = Erasures::read(storage, catalog)?;
+    let is_erased = |(name, earlier): &(&String, &String)| {
+        all.has(name) || all.keys_in(source, earlier).iter().any(|key| all.records.contains_key(key))
+    };
+    let erased =
+        Vec::from_iter(source.samples.iter().zip(earlier).filter(|_| !all.is_empty()).filter(is_erased));
+    Ok(erased.first().map(|(name, _)| Slip {
+        kind: "erased samples",
+        first: Place::Header(None),
+        reason: format!(
+            "sample '{name}' was erased from this database, and is stored again; ERASE SAMPLE removes it"
+        ),
+        count: erased.len() as u64,
+    }))
+}
+
+/// Returns the origins of the tables that have one recorded. Blocks.
+///
+/// # Errors
+///
+/// If the storage fails, or a record is damaged.
+pub fn lineages(storage: &Storage) -> Result<HashMap<TableId, Lineage>, LoadError> {
+    let mut all = HashMap::new();
+    for found in values_with_prefix(storage, Lineage::prefix()) {
+        let (key, value) = found?;
+        all.extend(Lineage::table_of_key(&key).zip(Some(Lineage::from_bytes(&value)?)));
+    }
+    Ok(all)
+}
+
+/// Notes the new names of samples in the origins that have their old ones. Blocks.
+pub(crate) fn follow_renames(storage: &Storage, names: &HashMap<String, String>) -> Result<(), LoadError> {
+    let (storage, mut batch) = (Draft::outside(storage), WriteBatch::new());
+    for (table, old) in lineages(storage)? {
+        let mut new = old.clone();
+        new.add_samples(names.iter().filter(|(name, _)| old.may_have(name)).map(|(_, name)| name.as_str()));
+        if new != old {
+            batch.put(Lineage::key(table), new.to_bytes());
+        }
+    }
+    if !batch.operations().is_empty() {
+        storage.write_blocking(batch)?;
+    }
+    Ok(())
+}
+
+/// After the history has gone: ends the results of earlier versions, and deletes the origins of dropped tables. Blocks.
+///
+/// # Errors
+///
+/// If the storage fails.
+pub fn note_purge(storage: &Storage) -> Result<(), LoadError> {
+    let (known, catalog) = (lineages(storage)?, read_catalog(storage)?);
+    let (mut batch, mut purge) = (WriteBatch::new(), WriteBatch::new());
+    for id in known.into_keys().filter(|id| catalog.tables.iter().all(|table| table.id != *id)) {
+        batch.delete(Lineage::key(id));
+    }
+    purge.put(Purge::key(), Purge::new(catalog.version).to_bytes());
+    for mut batch in [purge, batch].into_iter().filter(|batch| !batch.operations().is_empty()) {
+        batch.for_deleting();
+        storage.write_blocking(batch)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,74 @@
+//! The archives and backups of a database, with the encryption keys that their files need.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use genomdb_layout::erasure::BackupTarget;
+use genomdb_storage::{KeyId, Keyring, Storage, StorageError, WriteBatch};
+
+use crate::{
+    LoadError, Target,
+    lifecycle::archive::{all_archives, folder_of},
+    load::publish::now_ms,
+    read::pages::values_with_prefix,
+    redacted,
+};
+
+/// The packs of a database in one archive.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct ArchiveUse {
+    /// The keys that they need.
+    pub keys: BTreeSet<u64>,
+    /// The reason why some could not be read.
+    pub error: Option<String>,
+    /// Whether the bucket keeps deleted files as older versions.
+    pub keeps_versions: bool,
+}
+
+/// Returns the archives by their addresses, without credentials; with `reads_keys`, from the head of each pack. Blocks.
+///
+/// # Errors
+///
+/// If the storage fails.
+pub fn archive_uses(storage: &Storage, reads_keys: bool) -> Result<BTreeMap<String, ArchiveUse>, LoadError> {
+    let mut all = BTreeMap::<_, ArchiveUse>::new();
+    for entry in all_archives(storage)?.into_values() {
+        let own = all.entry(redacted(&entry.target)).or_default();
+        if own.error.is_some() {
+            continue;
+        }
+        let mut read = || {
+            let folder = folder_of(storage, &entry)?;
+            own.keeps_versions = folder.target.keeps_versions();
+            for pack in entry.packs.0.iter().filter(|_| reads_keys) {
+                own.keys.extend(folder.key_of(pack)?.map(|KeyId(id)| id));
+            }
+            Ok::<_, StorageError>(())
+        };
+        own.error = read().err().map(|error| error.to_string());
+    }
+    Ok(all)
+}
+
+/// Returns the targets that have backups of the database, as far as it has recorded them. Blocks.
+///
+/// # Errors
+///
+/// If the storage fails, or a record is damaged.
+pub fn backup_targets(storage: &Storage) -> Result<Vec<BackupTarget>, LoadError> {
+    values_with_prefix(storage, BackupTarget::prefix())
+        .map(|found| Ok(BackupTarget::from_bytes(&found?.1)?))
+        .collect()
+}
+
+/// Records that a target has backups of the database.
+pub(crate) fn note_target(storage: &Storage, target: &Target) -> Result<(), StorageError> {
+    let address = target.address();
+    let path = std::path::absolute(address).ok().filter(|_| !crate::is_url(address));
+    let address = path.map_or_else(|| redacted(address), |path| path.to_string_lossy().into_owned());
+    let record =
+        BackupTarget::new(address, now_ms(), target.keys().map(Keyring::current).map(|KeyId(id)| id));
+    let mut batch = WriteBatch::new();
+    batch.put(record.stored_key(), record.to_bytes()).for_deleting();
+    storage.write_blocking(batch)
+}

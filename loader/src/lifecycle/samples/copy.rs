@@ -1,0 +1,172 @@
+//! A source without some samples, as a temporary file.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{self, BufWriter, Write},
+};
+
+use genomdb_formats::{
+    AlignmentFile, AlignmentForm, AlignmentWriter, BgzfWriter, Withdrawal, with_read_groups, without_mentions,
+};
+use genomdb_genome::alignment::tag::tags;
+use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
+use genomdb_storage::{Storage, TempFile};
+
+use super::{DropSamples, StoredHeader};
+use crate::{CancelToken, Export, ExportError, LoadError, Recipient, SourceReader, write_with_notes};
+
+pub(super) struct Request<'a> {
+    pub(super) storage: &'a Storage,
+    pub(super) catalog: &'a Catalog,
+    pub(super) table: &'a TableEntry,
+    pub(super) source: &'a SourceSummary,
+    pub(super) header: &'a StoredHeader,
+    /// The names that leave the header.
+    pub(super) words: &'a [String],
+    pub(super) drop: &'a DropSamples,
+}
+
+/// Whether a header has names at places from which they can be taken.
+pub(super) fn changes_header(
+    kind: TableKind,
+    StoredHeader { text, samples }: &StoredHeader,
+    words: &[String],
+) -> bool {
+    if words.is_empty() || kind == TableKind::Alignments {
+        return without_mentions(text, words) != *text;
+    }
+    let (mut withdrawal, mut rest) = (Withdrawal::new(samples, words, true), Vec::new());
+    text.split(|byte| *byte == b'\n').filter(|line| line.starts_with(b"##")).any(|line| {
+        rest.clear();
+        withdrawal.put(line, &mut rest);
+        rest.trim_ascii_end() != line.trim_ascii_end()
+    })
+}
+
+impl Request<'_> {
+    /// Returns the file, and the number of removed alleles.
+    pub(super) fn write(&self, cancel: &CancelToken) -> Result<(TempFile, u64), LoadError> {
+        let folder = &self.drop.config.spill_folder;
+        let written = (|| {
+            let mut file =
+                BufWriter::new(fs::create_dir_all(folder).and_then(|()| TempFile::new_in(folder))?);
+            let removed = match self.table.kind {
+                TableKind::Alignments => self.write_reads(&mut file, cancel).map(|()| 0)?,
+                _ => self.write_variants(&mut file, cancel)?,
+            };
+            Ok((file.into_inner().map_err(io::IntoInnerError::into_error)?, removed))
+        })();
+        written.map_err(|error| match error {
+            ExportError::Read(error) => error,
+            ExportError::Write(source) => LoadError::Spill { folder: folder.clone(), source },
+        })
+    }
+
+    fn write_variants(
+        &self,
+        file: &mut BufWriter<TempFile>,
+        cancel: &CancelToken,
+    ) -> Result<u64, ExportError> {
+        let DropSamples { dataset, table, keeps_alleles, config, .. } = self.drop;
+        // The copy keeps the names of the header, which its other lines use too.
+        let mut catalog = self.catalog.clone();
+        let sources = catalog.table_mut(dataset, table).into_iter().flat_map(|table| &mut table.sources);
+        sources
+            .filter(|own| own.id == self.source.id)
+            .for_each(|own| own.samples.clone_from(&self.header.samples));
+        let mut copy = Copy {
+            withdrawal: Withdrawal::new(&self.header.samples, self.words, *keeps_alleles),
+            output: BgzfWriter::with_threads(file, config.threads),
+            line: Vec::new(),
+            rest: Vec::new(),
+        };
+        let source = (dataset.as_str(), table.as_str(), self.source.name.as_str());
+        write_with_notes(
+            self.storage,
+            &catalog,
+            source,
+            (&Export::default(), Recipient::Table),
+            (config, cancel),
+            &mut copy,
+        )?;
+        // The last line may lack its end.
+        copy.write_all(b"\n")?;
+        copy.output.finish()?;
+        Ok(copy.withdrawal.removed_alleles)
+    }
+
+    fn write_reads(&self, file: &mut BufWriter<TempFile>, cancel: &CancelToken) -> Result<(), ExportError> {
+        let mut reader = SourceReader::open(self.storage, self.table, self.source, self.drop.config.clone())?;
+        let groups = self.source.read_groups.iter().map(|group| (group.id.as_str(), group.sample.as_deref()));
+        let (gone, kept): (BTreeMap<_, _>, BTreeMap<_, _>) = groups.partition(|(_, sample)| {
+            sample.is_some_and(|sample| self.drop.samples.iter().any(|name| name == sample))
+        });
+        let header = if gone.is_empty() {
+            self.header.text.clone()
+        } else {
+            with_read_groups(&self.header.text, &kept)
+        };
+        let (header, contigs) = (without_mentions(&header, self.words), reader.contigs().clone());
+        let bam = AlignmentFile {
+            form: AlignmentForm::Bam,
+            header: &header,
+            contigs,
+            listed: reader.contigs_of_header(),
+            tags: None,
+            has_index: false,
+        };
+        let mut writer = AlignmentWriter::new(file, bam)?;
+        let leaves_one = !gone.is_empty()
+            && self.source.samples.iter().filter(|name| !self.drop.samples.contains(name)).count() == 1;
+        while let Some(records) = reader.next_batch()? {
+            cancel.check()?;
+            for record in records.iter() {
+                let tag = tags(record.tags).flatten().find(|tag| tag.key.0 == *b"RG");
+                let group = tag
+                    .and_then(|tag| str::from_utf8(tag.value).ok())
+                    .unwrap_or_default()
+                    .trim_end_matches('\0');
+                if gone.contains_key(group) {
+                    continue;
+                }
+                if leaves_one && !matches!(kept.get(group), Some(Some(_))) {
+                    return Err(LoadError::refused(format!(
+                        "'{}' has reads of no known sample, which would count as those of its last one; export it by sample, \
+                         load the files that stay, and drop it",
+                        self.source.name
+                    )).into());
+                }
+                writer.write(&record)?;
+            }
+        }
+        Ok(writer.finish().map(drop)?)
+    }
+}
+
+/// Takes the text of a VCF, and writes what remains of it.
+struct Copy<W: Write> {
+    withdrawal: Withdrawal,
+    output: BgzfWriter<W>,
+    line: Vec<u8>,
+    rest: Vec<u8>,
+}
+
+impl<W: Write> Write for Copy<W> {
+    fn write(&mut self, text: &[u8]) -> io::Result<usize> {
+        for part in text.split_inclusive(|byte| *byte == b'\n') {
+            self.line.extend_from_slice(part);
+            if let Some(line) = self.line.strip_suffix(b"\n") {
+                self.rest.clear();
+                self.withdrawal.put(line.strip_suffix(b"\r").unwrap_or(line), &mut self.rest);
+                self.output.write_all(&self.rest)?;
+                self.line.clear();
+            }
+        }
+        Ok(text.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.output.flush()
+    }
+}
