@@ -2,23 +2,30 @@
 //! below decide what the user of a token may do, and record what it did.
 
 pub(crate) mod audit;
+mod authenticate;
 mod authorize;
+pub(crate) mod login;
 pub(crate) mod policy;
 pub(crate) mod quota;
+mod revocation;
 pub(crate) mod rights;
 pub(crate) mod snapshot;
 
 use std::{
     sync::Arc,
-    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use genomdb_layout::{catalog::TokenEntry, key::tokens_prefix};
 use genomdb_storage::{Condition, KeyRange, Outcome, ScanLimit, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
+use self::authenticate::Reading;
+pub(crate) use self::revocation::{CHECK_EVERY, REVOKED};
 use crate::{
-    Principal, Role, UnknownRole, milliseconds,
+    ErrorClass, Principal, QueryError, Role, UnknownRole,
+    blocking::off_reactor,
+    milliseconds,
     token::{NoChance, Token},
 };
 
@@ -28,10 +35,8 @@ const TOKENS_MAX: usize = 1000;
 const NAME_BYTES_MAX: usize = 64;
 /// The longest time for which a node accepts a token that another node revoked.
 pub const REVOKED_WITHIN: Duration = Duration::from_secs(2);
-/// The longest time that one read of the tokens may take.
-const READ_TIMEOUT: Duration = Duration::from_secs(3);
-/// The shortest time between two reads of the token list for unknown tokens.
-const READ_PAUSE: Duration = Duration::from_millis(50);
+/// The age up to which a read of the tokens or the policy is used. The rest of that time is for ending queries.
+const FRESH_FOR: Duration = Duration::from_secs(1);
 
 /// An error of making, reading or revoking tokens.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -65,6 +70,19 @@ pub enum AccountError {
 impl From<StorageError> for AccountError {
     fn from(error: StorageError) -> Self {
         Self::Storage(Arc::new(error))
+    }
+}
+
+impl From<AccountError> for QueryError {
+    fn from(error: AccountError) -> Self {
+        match error {
+            AccountError::Name | AccountError::Expired | AccountError::Exists(_) | AccountError::Full => {
+                Self::invalid(error.to_string())
+            }
+            AccountError::Chance(_) | AccountError::Storage(_) | AccountError::Late => {
+                Self::of_class(ErrorClass::Unavailable, error.to_string())
+            }
+        }
     }
 }
 
@@ -113,22 +131,6 @@ pub struct Accounts {
     reading: tokio::sync::Mutex<()>,
 }
 
-/// The result of reading all tokens.
-#[derive(Clone, Debug)]
-struct Reading {
-    /// The start of the read; all tokens written before it are included.
-    began: Instant,
-    tokens: Result<Arc<[Known]>, AccountError>,
-}
-
-/// A stored token, with which shown tokens are compared.
-#[derive(Debug)]
-struct Known {
-    hash: [u8; 32],
-    principal: Principal,
-    expires: Option<SystemTime>,
-}
-
 impl Accounts {
     pub(crate) fn new(storage: Storage) -> Self {
         Self { storage, latest: Mutex::default(), reading: tokio::sync::Mutex::default() }
@@ -166,6 +168,46 @@ impl Accounts {
         lifetime: Option<Duration>,
         token: &Token,
     ) -> Result<Account, AccountError> {
+        self.store((name, None), role, lifetime, token).await
+    }
+
+    /// Registers one more token of a user.
+    ///
+    /// # Errors
+    ///
+    /// As [`Self::create`]; if there is no such user, the name is that of another one, or the role is `admin`.
+    pub async fn import_for(
+        &self,
+        (name, user): (&str, &str),
+        role: Role,
+        lifetime: Option<Duration>,
+        token: &Token,
+    ) -> Result<Account, QueryError> {
+        let policy =
+            Arc::clone(&policy::read_stored::<QueryError>(&self.storage).await?.catalog.lifecycle.policy);
+        let unknown =
+            || QueryError::invalid(format!("unknown user `{user}`")).with_hint("CREATE USER makes one");
+        let id = policy.id_of(user).ok_or_else(unknown)?;
+        if role == Role::Admin {
+            return Err(QueryError::invalid(
+                "the token of a user is that of a reader or a writer: no grant limits an admin",
+            ));
+        }
+        if name != user && policy.users.contains_key(name) {
+            return Err(QueryError::invalid(format!("`{name}` is the name of another user")));
+        }
+        let storage = self.storage.clone();
+        off_reactor(move || genomdb_loader::expect_layout_16(&storage, "tokens with --user")).await?;
+        Ok(self.store((name, Some((user, id))), role, lifetime, token).await?)
+    }
+
+    async fn store(
+        &self,
+        (name, user): (&str, Option<(&str, u64)>),
+        role: Role,
+        lifetime: Option<Duration>,
+        token: &Token,
+    ) -> Result<Account, AccountError> {
         check_name(name)?;
         let now = self.now();
         let expires = lifetime.and_then(|lifetime| now.checked_add(lifetime));
@@ -185,7 +227,7 @@ impl Accounts {
         let key = TokenEntry::key(name).to_bytes();
         let absent = Condition::Absent(key.clone().into());
         let mut transaction = Transaction { conditions: vec![absent], ..Transaction::default() };
-        transaction.batch.put(key, entry.to_bytes());
+        transaction.batch.put(key, entry.to_bytes_for(user));
         if self.storage.transact(transaction).await? != Outcome::Committed {
             return Err(AccountError::Exists(name.to_owned()));
         }
@@ -200,14 +242,23 @@ impl Accounts {
     ///
     /// If the store does not answer.
     pub async fn list(&self) -> Result<Vec<Account>, AccountError> {
-        let mut accounts: Vec<Account> =
-            self.entries().await?.into_iter().map(|(account, _)| account).collect();
-        accounts.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(self.list_with_users().await?.into_iter().map(|(account, _)| account).collect())
+    }
+
+    /// As [`Self::list`], each with the user for whom it was made. Any other token is that of the user of its name.
+    ///
+    /// # Errors
+    ///
+    /// If the store does not answer.
+    pub async fn list_with_users(&self) -> Result<Vec<(Account, Option<String>)>, AccountError> {
+        let entries = self.entries().await?.into_iter();
+        let mut accounts = Vec::from_iter(entries.map(|own| (own.account, own.user.map(|(name, _)| name))));
+        accounts.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
         Ok(accounts)
     }
 
-    /// Revokes a token; returns false if there is none of that name. Its running requests go on. New ones are
-    /// refused here at once, and on other nodes after [`REVOKED_WITHIN`].
+    /// Revokes a token; returns false if there is none of that name. New requests are refused here at once. Within
+    /// [`REVOKED_WITHIN`] they are on all nodes, and its running ones end.
     ///
     /// # Errors
     ///
@@ -225,82 +276,17 @@ impl Accounts {
         Ok(was_there)
     }
 
-    /// Returns the user of a token; `None` if the token is unknown, revoked or expired.
-    ///
-    /// Every node accepts a new token at once. If another node revokes a token, this one accepts it for up to
-    /// [`REVOKED_WITHIN`] more.
-    ///
-    /// # Errors
-    ///
-    /// If the store does not answer.
-    pub async fn authenticate(&self, token: &Token) -> Result<Option<Principal>, AccountError> {
-        let hash = token.hash();
-        let asked = Instant::now();
-        let find = |tokens: &[Known]| {
-            let now = self.now();
-            // All tokens are compared, so that the time taken does not reveal which one matches.
-            let known = tokens.iter().filter(|known| hash.is(&known.hash)).fold(None, |_, known| Some(known));
-            known
-                .filter(|known| known.expires.is_none_or(|expires| now < expires))
-                .map(|known| known.principal.clone())
-        };
-        let (began, tokens) = self.read_within(asked, REVOKED_WITHIN).await?;
-        let found = find(&tokens);
-        if found.is_some() || asked <= began {
-            return Ok(found);
+    /// Revokes all tokens of a user.
+    pub(crate) async fn revoke_all_of(&self, user: &str) -> Result<(), AccountError> {
+        for (account, owner) in self.list_with_users().await? {
+            if owner.as_ref().unwrap_or(&account.name) == user {
+                self.revoke(&account.name).await?;
+            }
         }
-        // The token may have been made after that read.
-        let (_, tokens) = self.read_within(asked, Duration::ZERO).await?;
-        Ok(find(&tokens))
+        Ok(())
     }
 
-    /// Returns all tokens, from a read that began at most `age` before `asked`, and the start of that read.
-    async fn read_within(
-        &self,
-        asked: Instant,
-        age: Duration,
-    ) -> Result<(Instant, Arc<[Known]>), AccountError> {
-        let latest = || {
-            let latest = self.latest.lock().clone()?;
-            (latest.began + age >= asked).then(|| latest.tokens.map(|tokens| (latest.began, tokens)))
-        };
-        // A failed read is reused only by callers that waited for it.
-        if let Some(Ok(fresh)) = latest() {
-            return Ok(fresh);
-        }
-        let _reading = self.reading.lock().await;
-        let last = self.latest.lock().as_ref().map(|reading| reading.began);
-        if let Some(fresh) = latest()
-            && (fresh.is_ok() || last.is_some_and(|began| began >= asked))
-        {
-            return fresh;
-        }
-        if let Some(last) = last {
-            tokio::time::sleep_until((last + READ_PAUSE).into()).await;
-        }
-        let began = Instant::now();
-        let entries = tokio::time::timeout(READ_TIMEOUT, self.entries()).await;
-        let entries = entries.unwrap_or(Err(AccountError::Late));
-        let tokens = entries.map(|entries| {
-            let known = entries.into_iter().map(|(account, hash)| Known {
-                hash,
-                principal: Principal { name: account.name.into(), role: account.role },
-                expires: account.expires,
-            });
-            known.collect::<Arc<[Known]>>()
-        });
-        // A new token must not meet a policy from before its user was restricted.
-        policy::forget(&self.storage);
-        *self.latest.lock() = Some(Reading { began, tokens: tokens.clone() });
-        tokens.map(|tokens| (began, tokens))
-    }
-
-    /// Discards the latest read, so that later requests read the tokens anew.
-    fn forget(&self) {
-        *self.latest.lock() = None;
-    }
-
-    async fn entries(&self) -> Result<Vec<(Account, [u8; 32])>, AccountError> {
+    async fn entries(&self) -> Result<Vec<Stored>, AccountError> {
         let mut accounts = Vec::new();
         let mut next = Some(KeyRange::prefix(tokens_prefix()));
         while let Some(range) = next {
@@ -318,9 +304,18 @@ impl Accounts {
     }
 }
 
-fn entry(value: &[u8]) -> Result<(Account, [u8; 32]), Box<dyn std::error::Error + Send + Sync>> {
-    let entry = TokenEntry::from_bytes(value)?;
-    Ok((Account::try_from(&entry)?, entry.hash))
+/// A stored token.
+#[derive(Debug)]
+struct Stored {
+    account: Account,
+    hash: [u8; 32],
+    /// The name and the id of the user for whom it was made.
+    user: Option<(String, u64)>,
+}
+
+fn entry(value: &[u8]) -> Result<Stored, Box<dyn std::error::Error + Send + Sync>> {
+    let (entry, user) = TokenEntry::with_user(value)?;
+    Ok(Stored { account: Account::try_from(&entry)?, hash: entry.hash, user })
 }
 
 pub(crate) fn check_name(name: &str) -> Result<(), AccountError> {

@@ -1,7 +1,8 @@
 //! The admission of queries: few heavy ones run at a time, many light ones, and a limited number wait.
 //!
 //! A query gets its permit when its plan is known, and returns it after the last row or when its reader
-//! leaves. Light and heavy queries wait in separate lines, so that a lookup never stands behind a scan.
+//! leaves. Light and heavy queries wait in separate lines, so that a lookup never stands behind a scan. A user first
+//! passes lines of its own, with half as many places.
 
 use std::{
     collections::VecDeque,
@@ -12,6 +13,8 @@ use std::{
 use genomdb_executor::Priority;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
+
+use crate::{Identity, shares::OwnQueues};
 
 /// The limits on queries that run and wait on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,6 +82,7 @@ struct Shared {
     config: AdmissionConfig,
     light: Mutex<Line>,
     heavy: Mutex<Line>,
+    own: OwnQueues<Self>,
 }
 
 #[derive(Debug, Default)]
@@ -107,7 +111,7 @@ impl Line {
 
 impl Admission {
     pub(crate) fn new(config: AdmissionConfig) -> Self {
-        Self(Arc::new(Shared { config, light: Mutex::default(), heavy: Mutex::default() }))
+        Self(Arc::new(Shared::new(config)))
     }
 
     /// Returns the line for a query that reads so many bytes; `None` stands for an unknown number.
@@ -118,14 +122,37 @@ impl Admission {
         }
     }
 
-    /// Waits until a query may run.
-    pub(crate) async fn admit(&self, lane: Lane, priority: Priority) -> Result<Permit, Busy> {
+    /// Waits until a query of a user may run.
+    pub(crate) async fn admit_user(
+        &self,
+        user: &Identity,
+        lane: Lane,
+        priority: Priority,
+    ) -> Result<Permit, Busy> {
+        let all = &self.0.config;
+        let half = || {
+            Shared::new(AdmissionConfig {
+                light_max: all.light_max / 2,
+                heavy_max: all.heavy_max / 2,
+                ..all.clone()
+            })
+        };
+        let own = match self.0.own.of(user, half) {
+            Some(own) => Some(Box::new(Self(own).admit(lane, priority).await?)),
+            None => None,
+        };
+        let mut permit = self.admit(lane, priority).await?;
+        permit.own = own;
+        Ok(permit)
+    }
+
+    async fn admit(&self, lane: Lane, priority: Priority) -> Result<Permit, Busy> {
         let (turn, receiver) = oneshot::channel();
         {
             let mut line = self.0.line(lane);
             if line.running < self.0.max(lane) {
                 line.running += 1;
-                return Ok(Permit { shared: Arc::clone(&self.0), lane });
+                return Ok(Permit { shared: Arc::clone(&self.0), lane, own: None });
             }
             if line.waiting.len() >= self.0.config.queued_max {
                 // Queries that were given up need no place.
@@ -141,7 +168,7 @@ impl Admission {
         let mut waiting = Waiting { shared: &self.0, lane, receiver };
         let timeout = self.0.config.queue_timeout;
         match tokio::time::timeout(timeout, &mut waiting.receiver).await {
-            Ok(Ok(())) => Ok(Permit { shared: Arc::clone(&self.0), lane }),
+            Ok(Ok(())) => Ok(Permit { shared: Arc::clone(&self.0), lane, own: None }),
             // The sender is dropped only with the node.
             Ok(Err(_)) | Err(_) => {
                 let reason = format!("the query was still queued after {} s", timeout.as_secs());
@@ -157,11 +184,16 @@ impl Admission {
             (line.running, line.waiting.len())
         };
         let (light, heavy) = (count(Lane::Light), count(Lane::Heavy));
-        (light.0 + heavy.0, light.1 + heavy.1)
+        let of_users: usize = self.0.own.all().into_iter().map(|own| Self(own).counts().1).sum();
+        (light.0 + heavy.0, light.1 + heavy.1 + of_users)
     }
 }
 
 impl Shared {
+    fn new(config: AdmissionConfig) -> Self {
+        Self { config, light: Mutex::default(), heavy: Mutex::default(), own: OwnQueues::default() }
+    }
+
     fn line(&self, lane: Lane) -> parking_lot::MutexGuard<'_, Line> {
         match lane {
             Lane::Light => self.light.lock(),
@@ -210,6 +242,8 @@ impl Drop for Waiting<'_> {
 pub(crate) struct Permit {
     shared: Arc<Shared>,
     lane: Lane,
+    /// Its place among the queries of its user.
+    own: Option<Box<Self>>,
 }
 
 impl Drop for Permit {

@@ -3,17 +3,19 @@
 use std::{io, sync::Arc};
 
 use genomdb_grammar::ast::Moment;
-use genomdb_layout::catalog::Catalog;
+use genomdb_layout::catalog::{Catalog, TableEntry};
 pub use genomdb_loader::{
     BackupInfo, Pruned, RestoreRequest, Target, Warned, Watch, check_backups, has_backups, list_backups,
     prune_backups, prune_backups_with,
 };
-use genomdb_loader::{BackupRequest, LoadError, archives, check_source, read_catalog};
+use genomdb_loader::{BackupRequest, CancelToken, Erasures, LoadError, archives, check_source, read_catalog};
 use genomdb_planner::{Relation, TableName};
 use genomdb_storage::StorageError;
 
 use crate::{
     Node,
+    command::vacuum::purge,
+    erasure::{Eraser, name_of, report::listed},
     files::{is_url, open_bucket, redacted},
 };
 
@@ -141,10 +143,49 @@ impl Node {
         request: &RestoreRequest,
         watch: Watch<'_>,
     ) -> Result<Warned<(BackupInfo, bool)>, LoadError> {
-        let restored =
-            genomdb_loader::restore_with(self.storage(), target, (request, &self.loader_config()), watch)?;
+        let (mut restored, erasures) = genomdb_loader::restore_for_erasures(
+            self.storage(),
+            target,
+            (request, &self.loader_config()),
+            watch,
+        )?;
+        if !erasures.is_empty() {
+            restored.warnings.extend(self.erase_after_restore(&erasures, request, watch.cancel)?);
+        }
         crate::value_indexes::update((self.executor(), self.storage()), &|_| true, watch.cancel);
         Ok(restored)
+    }
+
+    /// Applies the erasures that came after a backup to what was restored of it; returns the warnings.
+    fn erase_after_restore(
+        &self,
+        erasures: &Erasures,
+        request: &RestoreRequest,
+        cancel: &CancelToken,
+    ) -> Result<Vec<String>, LoadError> {
+        let (eraser, table) =
+            (Eraser::of(self), request.table.as_ref().map(|table| request.rename.as_ref().unwrap_or(table)));
+        let is_restored = |own: &TableEntry| {
+            table.is_none_or(|(dataset, name)| own.dataset == *dataset && own.name == *name)
+        };
+        let found = eraser.erase((erasures, &[]), is_restored, cancel)?;
+        let mut warnings = Vec::new();
+        if !found.is_empty() {
+            let tables = listed(found.iter().map(|found| name_of(&found.table)));
+            warnings.push(format!("samples that were erased after this backup were erased again from {tables}; check sample sheets and derived tables"));
+        }
+        // The history of the other tables is not for a restore to end.
+        match table {
+            Some(_) => {
+                warnings.extend((!found.is_empty()).then(|| "the history has them until VACUUM".to_owned()))
+            }
+            None => warnings.extend(
+                purge(&eraser, erasures, cancel)?
+                    .into_warnings()
+                    .unwrap_or_else(|error| vec![error.to_string()]),
+            ),
+        }
+        Ok(warnings)
     }
 
     /// As [`Node::check_sources`]; the warnings go to the log.

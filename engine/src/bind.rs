@@ -6,8 +6,8 @@ use std::{borrow::Cow, collections::BTreeSet, sync::Arc};
 
 use datafusion::common::ParamValues;
 use genomdb_grammar::ast::{
-    self, CopySource, CopyTarget, CreateKind, DescribeTarget, DropKind, MaintainKind, Name, Query, ShowWhat,
-    TableDefinition, TableFactor, TableKind,
+    self, CopySource, CopyTarget, CreateKind, DescribeTarget, DropKind, Extension, MaintainKind, Name, Query,
+    ShowWhat, TableDefinition, TableFactor, TableKind,
 };
 use genomdb_layout::catalog::{Catalog, ViewEntry};
 use genomdb_planner::{Parameters, Purpose, Relation, TableName};
@@ -18,6 +18,7 @@ use crate::{
 };
 
 /// A right that a statement needs beyond its role.
+#[derive(Clone, Debug)]
 pub(crate) enum Need {
     /// To change the rows of a table.
     Write(TableName),
@@ -79,6 +80,13 @@ impl Effect {
             S::Set(_) if statement.transaction_control().is_some() => Self::Transaction,
             S::Set(_) | S::Reset(_) => Self::Setting,
             S::Kill(_) => Self::Kill,
+            _ if matches!(
+                statement.extension(),
+                Some(Extension::ShowGroups | Extension::ShowKeys | Extension::Erase(_, true))
+            ) =>
+            {
+                Self::Report
+            }
             S::Insert(_) | S::Change(_) | S::Copy(_) | S::Create(_) | S::Drop(_) | S::Maintain(_) => {
                 Self::Write
             }
@@ -194,6 +202,7 @@ impl<'s> BoundStatement<'s> {
             M::UndropView(name) => self.unrestricted(Role::Writer, Some(name)),
             M::CreateSnapshot(..) | M::DropSnapshot(..) => self.unrestricted(Role::Writer, None),
             M::Archive { what, .. } | M::Unarchive(what) => self.unrestricted(Role::Admin, Some(&what.table)),
+            M::Access(access) if access.extension() == Some(Extension::ShowGroups) => self,
             M::Vacuum | M::SetRetention(_) | M::Access(_) => self.unrestricted(Role::Admin, None),
         }
     }
@@ -263,12 +272,12 @@ impl<'s> BoundStatement<'s> {
     }
 
     /// Whether a rollback undoes all that the statement does to stored data.
-    pub(crate) const fn is_transactional(&self) -> bool {
+    pub(crate) fn is_transactional(&self) -> bool {
         let ast::Statement::Maintain(ast::Maintain { kind, .. }) = &self.statement.ast else { return true };
         matches!(
             kind,
             MaintainKind::Rename(..) | MaintainKind::DropSamples { .. } | MaintainKind::RenameSamples(..)
-        )
+        ) || self.statement.effect() == Effect::Report
     }
 
     /// Returns the table whose rows the query adds to or replaces.

@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Instant};
 use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, StoredCatalog, TableEntry, ViewEntry};
 use genomdb_loader::{CatalogTransaction, Draft, DraftReader, Garbage, VersionPin, catalog_at_version};
-use genomdb_storage::{Outcome, Storage, Transaction};
+use genomdb_storage::{Outcome, Storage, Transaction, WriteBatch};
 
 use crate::{
     Principal, QueryError,
@@ -42,6 +42,10 @@ pub(crate) struct Pin {
 impl Pin {
     pub(crate) fn catalog(&self) -> &Arc<Catalog> {
         &self.catalog
+    }
+
+    pub(crate) fn oldest_version(&self) -> u64 {
+        self.moments.values().copied().fold(self.catalog.version, u64::min)
     }
 
     pub(crate) const fn is_private(&self) -> bool {
@@ -131,6 +135,15 @@ impl CatalogStore {
     /// Changes the catalog; `change` runs again if another writer came first.
     pub(crate) async fn update<T>(
         &self,
+        change: impl FnMut(&mut Catalog) -> Result<T, QueryError>,
+    ) -> Result<T, QueryError> {
+        self.update_with(WriteBatch::new(), change).await
+    }
+
+    /// As [`CatalogStore::update`]; a change takes effect together with some writes.
+    pub(crate) async fn update_with<T>(
+        &self,
+        writes: WriteBatch,
         mut change: impl FnMut(&mut Catalog) -> Result<T, QueryError>,
     ) -> Result<T, QueryError> {
         loop {
@@ -140,10 +153,10 @@ impl CatalogStore {
             if next == *stored.catalog {
                 return Ok(result);
             }
-            let storage = self.storage.clone();
+            let (storage, batch) = (self.storage.clone(), writes.clone());
             let is_committed = off_reactor(move || {
                 let mut transaction = CatalogTransaction::begin(&storage, stored);
-                transaction.add(next, Transaction::default())?;
+                transaction.add(next, Transaction { conditions: Vec::new(), batch })?;
                 let (next, began) = (Arc::clone(transaction.catalog()), Instant::now());
                 let is_committed = transaction.commit()? == Outcome::Committed;
                 if is_committed {

@@ -14,7 +14,8 @@ use genomdb_planner::{Parameters, TableName};
 use genomdb_storage::Storage;
 
 use crate::{
-    IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent, Statement,
+    Identity, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
+    Statement,
     accounts::quota,
     admission::Lane,
     bind::{self, BoundStatement},
@@ -83,10 +84,15 @@ impl<'a> Context<'a> {
     /// As [`Context::pin`], on the node of a transaction that the statement has begun itself.
     pub(crate) async fn pin_on(&self, node: &Node) -> Result<Pin, QueryError> {
         let pin = node.pin_catalog(self.session, &self.bound).await?;
+        self.registration.query().noted.lock().show_version(pin.oldest_version());
         if self.bound.reads_rows() {
             self.count_against_quotas(&pin).await?;
         }
         Ok(pin)
+    }
+
+    pub(crate) fn identity(&self) -> &Identity {
+        &self.registration.query().identity
     }
 
     /// Applies the timeout of the session, which also ends planning.
@@ -138,8 +144,10 @@ impl<'a> Context<'a> {
             let rows = HeavyThreads::run_on(Some(deep), planned)?;
             return Ok(Started { rows: pin.until_the_end_of(rows), permit, options });
         }
+        // Workers do not measure their CPU time.
         #[cfg(feature = "distributed")]
         if !pin.is_private()
+            && self.registration.usage().cpu_time().is_none()
             && let Some(job) = crate::distributed::Job::new(
                 self.node.peers().map(|peers| (peers, self.session.files())),
                 (self.statement, &self.parameters, &self.registration),
@@ -250,7 +258,7 @@ impl<'a> Context<'a> {
         work: impl FnOnce(&Storage, &CancelToken) -> Result<T, LoadError> + Send + 'static,
     ) -> Result<T, QueryError> {
         let cancel = CancelToken::new();
-        self.registration.write(&cancel, self.node.run_writer(&cancel, work)).await
+        self.registration.write(&cancel, self.node.run_writer(Some(self.identity()), &cancel, work)).await
     }
 
     /// Loads a file, unless the statement is stopped.
@@ -264,8 +272,8 @@ impl<'a> Context<'a> {
         options.check = Some(files.path_check());
         let source =
             self.registration.unless_stopped(off_reactor(move || files.allowed_source(path))).await?;
-        self.registration
-            .write(&cancel, self.node.load_with((request, options), Some(source), &self.observer, &cancel))
-            .await
+        let node = (self.node, Some(self.identity()));
+        let load = crate::load::run_with(node, (request, options), Some(source), &self.observer, &cancel);
+        self.registration.write(&cancel, load).await
     }
 }

@@ -4,7 +4,7 @@ pub(crate) mod copied;
 pub(crate) mod plain;
 
 use arrow::array::RecordBatch;
-use datafusion::{error::DataFusionError, execution::SendableRecordBatchStream};
+use datafusion::execution::SendableRecordBatchStream;
 use futures::StreamExt;
 use genomdb_loader::{CancelToken, IngestReport, LoadError};
 use genomdb_planner::{DEFAULT_DATASET, TableName};
@@ -71,14 +71,14 @@ impl Node {
         cancel: &CancelToken,
     ) -> Result<u64, QueryError> {
         session.require(Role::Writer, "an ingest")?;
-        self.authorize_ingest(session.principal(), &request.dataset, &request.table).await?;
-        let name = session.source_name();
+        let (name, user) = (session.source_name(), session.identity());
+        self.authorize_ingest(&user, &request).await?;
         if name.is_some()
             && let Some(rows) = self.rows_before(session, &request).await?
         {
             return Ok(rows);
         }
-        let running = self.begin_ingest(cancel).await?;
+        let running = self.begin_ingest(Some(&user), cancel).await?;
         let stop_when_dropped = CancelOnDrop::new(cancel);
         let wanted = request.clone();
         let IngestRequest { dataset, table, mode } = request;
@@ -106,18 +106,18 @@ impl Node {
             Ok(report)
         });
         let mut load = None;
-        let as_load = async { load = self.begin_load(cancel).await.ok() };
+        let as_load = async { load = self.begin_load(Some(&user), cancel).await.ok() };
         let failed = tokio::select! {
             biased;
             () = cancel.cancelled() => None,
-            failed = feed(batches, sender, as_load) => failed,
+            failed = feed(batches, sender, as_load, self.authorize_ingest(&user, &wanted)) => failed,
         };
         let result: Result<IngestReport, LoadError> = ended(work).await.unwrap_or(Err(LoadError::Cancelled));
         drop(load);
         stop_when_dropped.ended();
         self.compact_if_due();
         match (failed, result) {
-            (Some(error), Err(LoadError::Cancelled)) => Err(error.into()),
+            (Some(error), Err(LoadError::Cancelled)) => Err(error),
             // The same request was sent twice at the same time, and the other one was faster.
             (_, Err(taken @ LoadError::NameTaken { .. })) => {
                 self.rows_before(session, &wanted).await?.ok_or_else(|| taken.into())
@@ -139,12 +139,13 @@ impl Node {
 /// A message from the stream to the store; `None` is the end.
 type Item = Result<Option<RecordBatch>, LoadError>;
 
-/// Sends the batches of a stream, of many rows only after `as_load`; returns the error that ended it.
+/// Sends the batches of a stream, of many rows only after `as_load`, and its end only if `may_end`; returns the error that ended it.
 async fn feed(
     mut batches: SendableRecordBatchStream,
     sender: mpsc::Sender<Item>,
     as_load: impl Future<Output = ()>,
-) -> Option<DataFusionError> {
+    may_end: impl Future<Output = Result<(), QueryError>>,
+) -> Option<QueryError> {
     let (mut as_load, mut bytes) = (Some(as_load), 0);
     loop {
         let batch = tokio::select! {
@@ -164,10 +165,13 @@ async fn feed(
             Ok(None) => {
                 // The stream may keep rows that the new ones replace from being deleted.
                 drop(batches);
+                if let Err(refusal) = may_end.await {
+                    return Some(refusal);
+                }
                 drop(sender.send(Ok(None)).await);
                 return None;
             }
-            Err(error) => return Some(error),
+            Err(error) => return Some(error.into()),
         }
     }
 }

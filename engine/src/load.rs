@@ -11,7 +11,9 @@ use genomdb_formats::{Aliases, OnBadRecord, Source, Tolerance};
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Progress};
 use genomdb_planner::DEFAULT_DATASET;
 
-use crate::{Node, QueryError, Session, blocking::ended, files::redacted, session::Access, value_indexes};
+use crate::{
+    Identity, Node, QueryError, Session, blocking::ended, files::redacted, session::Access, value_indexes,
+};
 
 /// The file to load, and its destination.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -92,7 +94,7 @@ pub async fn run(
     observer: &Arc<dyn Observer>,
     cancel: &CancelToken,
 ) -> Result<LoadReport, LoadError> {
-    run_with(node, (request, LoadOptions::default()), None, observer, cancel).await
+    run_with((node, None), (request, LoadOptions::default()), None, observer, cancel).await
 }
 
 /// Loads one file from any source of bytes, whatever path the request names.
@@ -107,12 +109,12 @@ pub async fn run_from(
     observer: &Arc<dyn Observer>,
     cancel: &CancelToken,
 ) -> Result<LoadReport, LoadError> {
-    run_with(node, (request, LoadOptions::default()), Some(source), observer, cancel).await
+    run_with((node, None), (request, LoadOptions::default()), Some(source), observer, cancel).await
 }
 
 /// Loads the bytes of `source`, or else the file that the request names.
 pub(crate) async fn run_with(
-    node: &Node,
+    (node, user): (&Node, Option<&Identity>),
     (request, options): (&LoadRequest, LoadOptions),
     source: Option<Source>,
     observer: &Arc<dyn Observer>,
@@ -132,7 +134,7 @@ pub(crate) async fn run_with(
     let (observer, metrics) = (observer.clone(), node.queries().metrics());
     let (_counted, began) = (metrics.load_begins(), Instant::now());
     let executor = node.executor().clone();
-    let work = node.run_writer(cancel, move |storage, cancel| {
+    let work = node.run_writer(user, cancel, move |storage, cancel| {
         let report = |progress| observer.loading(&label, &progress);
         let (report, replaced) = genomdb_loader::load_with(storage, load, options, &report, cancel)?;
         replaced.into_iter().for_each(crate::catalog::retain);
@@ -215,7 +217,7 @@ impl Node {
         observer: &Arc<dyn Observer>,
         cancel: &CancelToken,
     ) -> Result<LoadReport, LoadError> {
-        run_with(self, request, source, observer, cancel).await
+        run_with((self, None), request, source, observer, cancel).await
     }
 
     /// As [`Node::load_with`], in the transaction of a session if it has one.
@@ -233,7 +235,8 @@ impl Node {
     ) -> Result<LoadReport, QueryError> {
         let scope = session.enter(self, Access::Write, None).await?;
         session.expect_stored(&request.0.dataset, &request.0.table)?;
-        let loaded = run_with(scope.node(), request, source, observer, cancel).await;
+        let loaded =
+            run_with((scope.node(), Some(&session.identity())), request, source, observer, cancel).await;
         scope.end(loaded.map_err(QueryError::from), None)
     }
 }

@@ -2,6 +2,7 @@
 //! answers statements there.
 
 mod open;
+mod turns;
 
 use std::{
     collections::BTreeMap,
@@ -13,10 +14,11 @@ use genomdb_executor::Executor;
 use genomdb_layout::catalog::{Catalog, SourceSummary};
 use genomdb_loader::{CancelToken, Garbage, LoadError, VersionPin};
 use genomdb_storage::{Storage, StorageError};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 
+use self::turns::{Turn, Turns};
 use crate::{
-    Accounts, OpenError, QueryError,
+    Accounts, Identity, OpenError, Pool, QueryError,
     admission::Admission,
     blocking::off_reactor,
     catalog::{CatalogStore, retain},
@@ -24,7 +26,6 @@ use crate::{
     files::DataFiles,
     heavy::HeavyThreads,
     queries::Queries,
-    temporary::Budget,
 };
 
 /// How many loads may run at once; more wait.
@@ -64,13 +65,13 @@ pub struct Node {
     /// With the settings that sessions begin with.
     executor: Executor,
     loader: genomdb_loader::Config,
-    loads: Arc<Semaphore>,
-    ingests: Arc<Semaphore>,
+    loads: Arc<Turns>,
+    ingests: Arc<Turns>,
     load_folders: Vec<PathBuf>,
     files: DataFiles,
     queries: Queries,
-    accounts: Arc<Accounts>,
-    pub(crate) temporary_budget: Budget,
+    pub(crate) accounts: Arc<Accounts>,
+    pub(crate) temporary_budget: Pool,
     admission: Admission,
     /// The executors of users with settings of their own.
     users: BTreeMap<String, Executor>,
@@ -93,15 +94,6 @@ pub(crate) struct Upkeep {
 impl Default for Upkeep {
     fn default() -> Self {
         Self { cancel: CancelToken::new(), compacting: Arc::new(Semaphore::new(1)) }
-    }
-}
-
-async fn turn_among(turns: &Arc<Semaphore>, cancel: &CancelToken) -> Result<OwnedSemaphorePermit, LoadError> {
-    tokio::select! {
-        biased;
-        () = cancel.cancelled() => Err(LoadError::Cancelled),
-        // Nobody closes the semaphore.
-        turn = Arc::clone(turns).acquire_owned() => turn.map_err(|_| LoadError::Cancelled),
     }
 }
 
@@ -147,10 +139,12 @@ impl Node {
     /// If the store cannot write its last checkpoint, other than for want of space; what was acknowledged is safe all
     /// the same.
     pub async fn close(&self) -> Result<(), OpenError> {
-        // Nobody closes the semaphore, so every permit comes back.
         self.upkeep.cancel.cancel();
-        let _ingests = self.ingests.acquire_many(INGESTS_MAX).await;
-        let _all = self.loads.acquire_many(LOADS_MAX).await;
+        let _ingests = self.ingests.take_all().await;
+        let _all = self.loads.take_all().await;
+        if let Err(error) = self.end_audit().await {
+            tracing::error!(%error, "the last entries of the audit log were not written");
+        }
         let storage = self.storage.clone();
         let _released = tokio::task::spawn_blocking(move || VersionPin::release(&storage)).await;
         Ok(self.storage.close().await?)
@@ -269,13 +263,21 @@ impl Node {
     }
 
     /// Waits for its turn, unless it is cancelled; the load runs until the permit is dropped.
-    pub(crate) async fn begin_load(&self, cancel: &CancelToken) -> Result<OwnedSemaphorePermit, LoadError> {
-        turn_among(&self.loads, cancel).await
+    pub(crate) async fn begin_load(
+        &self,
+        user: Option<&Identity>,
+        cancel: &CancelToken,
+    ) -> Result<Turn, LoadError> {
+        self.loads.take(user, cancel).await
     }
 
     /// As [`Node::begin_load`], for an ingest whose size is not known yet.
-    pub(crate) async fn begin_ingest(&self, cancel: &CancelToken) -> Result<OwnedSemaphorePermit, LoadError> {
-        turn_among(&self.ingests, cancel).await
+    pub(crate) async fn begin_ingest(
+        &self,
+        user: Option<&Identity>,
+        cancel: &CancelToken,
+    ) -> Result<Turn, LoadError> {
+        self.ingests.take(user, cancel).await
     }
 
     /// Runs a drop off the reactor, and leaves its data to the retention time.
@@ -290,10 +292,11 @@ impl Node {
     /// Runs work that writes, when its turn comes; dropping the future cancels it.
     pub(crate) async fn run_writer<T: Send + 'static>(
         &self,
+        user: Option<&Identity>,
         cancel: &CancelToken,
         work: impl FnOnce(&Storage, &CancelToken) -> Result<T, LoadError> + Send + 'static,
     ) -> Result<T, LoadError> {
-        let running = self.begin_load(cancel).await?;
+        let running = self.begin_load(user, cancel).await?;
         let stop_when_dropped = crate::blocking::CancelOnDrop::new(cancel);
         let (storage, watched) = (self.storage.clone(), cancel.clone());
         let work = tokio::task::spawn_blocking(move || {
@@ -306,7 +309,7 @@ impl Node {
     }
 
     /// Returns a turn to write if one is free now.
-    pub(crate) fn try_begin_load(&self) -> Option<OwnedSemaphorePermit> {
-        self.loads.clone().try_acquire_owned().ok()
+    pub(crate) fn try_begin_load(&self) -> Option<Turn> {
+        self.loads.try_take()
     }
 }

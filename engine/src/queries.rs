@@ -1,5 +1,6 @@
 //! The queries of a node: those that run, and the last ones that ran.
 
+pub(crate) mod noted;
 mod rows;
 mod running;
 pub(crate) mod trace;
@@ -20,7 +21,7 @@ use self::rows::Rows;
 pub(crate) use self::rows::Started;
 pub use self::running::{Interruption, NoQueryId, Outcome, QueryId, QueryState, RunningQuery};
 use crate::{
-    Principal, QueryError, Role,
+    Identity, Principal, QueryError, Role,
     accounts::audit::Audit,
     admission::{Admission, Lane, Permit},
     metrics::Metrics,
@@ -78,28 +79,38 @@ impl Queries {
     /// Stops a query; returns false if none with this id runs that `principal` may stop.
     pub fn cancel(&self, id: QueryId, principal: &Principal) -> bool {
         let query = self.0.lock().running.get(&id).cloned().filter(|query| is_of(query, principal));
-        query.is_some_and(|query| {
-            query.cancelled.send_replace(true);
-            true
-        })
+        query.inspect(|query| query.stop(Interruption::Cancelled)).is_some()
     }
 
     /// Lists a query until the registration is dropped.
     pub fn begin(&self, text: Arc<str>, principal: &Principal) -> Registration {
+        self.begin_for(text, &principal.clone().into())
+    }
+
+    /// Lists a query under a given id; `None` if there is a query with this id.
+    pub fn begin_as(&self, id: QueryId, text: Arc<str>, principal: &Principal) -> Option<Registration> {
+        self.begin_with_id(id, text, &principal.clone().into())
+    }
+
+    /// As [`Queries::begin`], for a sender whose access may be revoked.
+    pub fn begin_for(&self, text: Arc<str>, sender: &Identity) -> Registration {
         loop {
-            if let Some(registration) = self.begin_as(QueryId::random(), Arc::clone(&text), principal) {
+            if let Some(registration) = self.begin_with_id(QueryId::random(), Arc::clone(&text), sender) {
                 return registration;
             }
         }
     }
 
-    /// Lists a query under a given id; `None` if there is a query with this id.
-    pub fn begin_as(&self, id: QueryId, text: Arc<str>, principal: &Principal) -> Option<Registration> {
-        let query = Arc::new(RunningQuery::new(id, text, principal.clone()));
+    /// As [`Queries::begin_as`], for a sender whose access may be revoked.
+    pub fn begin_with_id(&self, id: QueryId, text: Arc<str>, sender: &Identity) -> Option<Registration> {
+        let query = Arc::new(RunningQuery::new(id, text, sender.clone()));
         let mut lists = self.0.lock();
         let is_known = lists.running.contains_key(&id) || lists.ended.iter().any(|query| query.id == id);
         if is_known {
             return None;
+        }
+        if lists.audit.is_on() {
+            query.usage.keep_reads();
         }
         lists.running.insert(id, Arc::clone(&query));
         Some(Registration { list: self.clone(), query, deadline: None, slot: tokio::sync::OnceCell::new() })
@@ -132,8 +143,8 @@ impl Drop for Registration {
         });
         self.query.trace.end_query(&self.query);
         let audit = self.list.audit();
-        if audit.is_on() {
-            audit.add(self.query.audit_entry());
+        if audit.is_on() && !self.query.noted.lock().is_recorded {
+            audit.add_with(self.query.audit_record(), self.query.usage.reads());
         }
         let mut lists = self.list.0.lock();
         lists.running.remove(&self.query.id);
@@ -158,7 +169,7 @@ async fn interrupted(query: &RunningQuery, deadline: Option<(Instant, Duration)>
     };
     tokio::select! {
         biased;
-        () = query.stopped() => Interruption::Cancelled,
+        reason = query.stopped() => reason,
         timeout = over => Interruption::Timeout(timeout),
     }
 }
@@ -179,9 +190,7 @@ impl Registration {
         let (query, deadline) = (Arc::clone(&self.query), self.deadline);
         Arc::new(move || {
             let over = deadline.filter(|(deadline, _)| *deadline <= Instant::now());
-            let is_cancelled = *query.cancelled.borrow();
-            over.map(|(_, timeout)| Interruption::Timeout(timeout))
-                .or_else(|| is_cancelled.then_some(Interruption::Cancelled))
+            over.map(|(_, timeout)| Interruption::Timeout(timeout)).or_else(|| query.stop.borrow().clone())
         })
     }
 
@@ -245,7 +254,10 @@ impl Registration {
     ) -> Result<Permit, DataFusionError> {
         let since = self.query.set_queued(options.priority);
         let turn = async {
-            admission.admit(lane, options.priority).await.map_err(|busy| Interruption::Busy(busy).into())
+            admission
+                .admit_user(&self.query.identity, lane, options.priority)
+                .await
+                .map_err(|busy| Interruption::Busy(busy).into())
         };
         let permit = self.unless_stopped(turn).await;
         self.query.set_running(since);

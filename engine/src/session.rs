@@ -13,7 +13,7 @@ use parking_lot::{Mutex, RwLock};
 pub(crate) use self::scope::Access;
 use self::scope::Block;
 use crate::{
-    Interruption, MemoryTable, Node, Principal, QueryError, Registration, Role,
+    Identity, Interruption, MemoryTable, Node, Principal, QueryError, Registration, Role,
     bind::{Action, BoundStatement},
     files::DataFiles,
     kv, system,
@@ -27,6 +27,8 @@ use crate::{
 #[derive(Debug)]
 pub struct Session {
     principal: Principal,
+    /// The sender of the latest request.
+    sender: Arc<Mutex<Identity>>,
     executor: RwLock<Executor>,
     /// The executor with the settings that the session began with.
     defaults: Executor,
@@ -57,42 +59,56 @@ struct Shared {
 impl Node {
     /// Begins a session with the settings of the node, and those for this user.
     pub fn session(&self, principal: Principal) -> Session {
-        self.session_with(principal, self.files().clone())
+        self.session_with(principal.into(), self.files().clone())
     }
 
     /// Begins the session of a client of a server: its queries read only files in the [folders](Node::load_folders)
     /// from which clients may load.
     pub fn session_of_client(&self, principal: Principal) -> Session {
+        self.session_of(&principal.into())
+    }
+
+    /// As [`Node::session_of_client`], for a sender whose access may be revoked.
+    pub fn session_of(&self, sender: &Identity) -> Session {
         Session {
             is_of_client: true,
-            ..self.session_with(principal, self.files().within(self.load_folders()))
+            ..self.session_with(sender.clone(), self.files().within(self.load_folders()))
         }
     }
 
     /// Begins a session that a server keeps for one client, so that it can have temporary objects and transactions. It has
     /// the user and the settings of another.
     pub fn kept_session(&self, like: &Session) -> Session {
-        let shared = Shared { budget: Some(self.temporary_budget.clone()), ..Shared::default() };
+        let shared = Shared {
+            budget: Some(Budget::of(&self.temporary_budget, &like.identity())),
+            ..Shared::default()
+        };
         Session { shared: Arc::new(shared), ..like.for_one_statement() }
     }
 
-    fn session_with(&self, principal: Principal, files: DataFiles) -> Session {
+    fn session_with(&self, user: Identity, files: DataFiles) -> Session {
+        let (principal, sender) = (Principal::clone(&user), Arc::new(Mutex::new(user.clone())));
         let defaults = self.executor_of(&principal.name).with_files(Arc::new(files.clone()));
-        let mut tables = system::tables(self.queries(), &principal);
-        tables.push(kv::table::table(self.key_values(&principal)));
-        tables.extend((principal.role == Role::Admin).then(|| crate::accounts::audit::table(self)));
+        let mut tables = system::tables(self.queries(), &user);
+        tables.push(kv::table::table(self.key_values_in(Arc::clone(&sender))));
+        tables.extend(
+            (principal.role == Role::Admin)
+                .then(|| crate::accounts::audit::tables(self))
+                .into_iter()
+                .flatten(),
+        );
         let admission = self.admission().clone();
         let defaults =
             defaults.with_system_tables(tables).with_admission(Arc::new(move |bytes, priority| {
-                let admission = admission.clone();
+                let (admission, user) = (admission.clone(), user.clone());
                 Box::pin(async move {
-                    Ok(Box::new(
-                        admission.admit(admission.lane(bytes), priority).await.map_err(Interruption::Busy)?,
-                    ) as _)
+                    let permit = admission.admit_user(&user, admission.lane(bytes), priority).await;
+                    Ok(Box::new(permit.map_err(Interruption::Busy)?) as _)
                 })
             }));
         Session {
             principal,
+            sender,
             executor: RwLock::new(defaults.clone()),
             defaults,
             files,
@@ -109,6 +125,19 @@ impl Session {
     /// Returns the user of the session.
     pub fn principal(&self) -> &Principal {
         &self.principal
+    }
+
+    /// Returns the user with the credential and the address of its latest request.
+    pub fn identity(&self) -> Identity {
+        self.sender.lock().clone()
+    }
+
+    /// Notes a further request of the same user, which may have a renewed login or another address.
+    pub fn renew(&self, sender: &Identity) {
+        let mut known = self.sender.lock();
+        if known.is(sender) {
+            sender.clone_into(&mut known);
+        }
     }
 
     /// Returns the session for a request that may be sent again: its rows become a source of this name, once.
@@ -310,6 +339,7 @@ impl Session {
     pub fn for_one_statement(&self) -> Self {
         Self {
             principal: self.principal.clone(),
+            sender: Arc::clone(&self.sender),
             executor: RwLock::new(self.executor.read().clone()),
             defaults: self.defaults.clone(),
             files: self.files.clone(),

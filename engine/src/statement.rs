@@ -115,6 +115,18 @@ impl Statement {
         self.ast.at().0
     }
 
+    /// Returns the text for the audit log, if that is not the whole script.
+    pub(crate) fn audited_text(&self, session: &crate::Session) -> Option<String> {
+        match self.ast.extension() {
+            Some(ast::Extension::Erase(names, is_dry)) => Some(format!(
+                "ERASE SAMPLE {}{}",
+                vec!["…"; names.len()].join(", "),
+                if is_dry { " DRY RUN" } else { "" }
+            )),
+            _ => (!session.is_of_client()).then(|| self.span().text(&self.text).to_owned()),
+        }
+    }
+
     /// Returns a query as the statement that writes its rows into a file; `None` for any other statement.
     pub fn into_file(&self, path: &str) -> Option<Self> {
         let ast::Statement::Query(query) = &self.ast else { return None };
@@ -170,6 +182,12 @@ impl Statement {
     pub fn needs_session(&self) -> bool {
         matches!(&self.ast, ast::Statement::Create(create) if create.temporary)
             || self.ast.transaction_control() == Some(ast::TransactionControl::Begin)
+    }
+
+    /// Returns the columns of the report of a statement that has one, and must not be run to learn them.
+    pub fn report_schema(&self) -> Option<arrow::datatypes::SchemaRef> {
+        matches!(self.ast.extension(), Some(ast::Extension::Erase(..)))
+            .then(|| crate::erasure::report::SCHEMA.clone())
     }
 
     /// Returns the effect of the statement.

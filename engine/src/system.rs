@@ -8,10 +8,7 @@ use arrow::{
 };
 use genomdb_executor::{SystemTable, Used};
 
-use crate::{
-    Principal, RunningQuery, Warning, milliseconds,
-    queries::{Queries, is_of},
-};
+use crate::{Identity, RunningQuery, Warning, milliseconds, queries::Queries};
 
 /// A column of a table of queries, as the function that returns its value.
 enum Column {
@@ -58,8 +55,8 @@ const QUERY_LOG: Columns = &[
     ("text", Column::Text(|query| Some(query.text.to_string()))),
 ];
 
-/// Returns the tables for `principal`, with only the queries that it may see.
-pub(crate) fn tables(queries: &Queries, principal: &Principal) -> Vec<SystemTable> {
+/// Returns the tables for a user, with only the queries that it may see.
+pub(crate) fn tables(queries: &Queries, user: &Identity) -> Vec<SystemTable> {
     let (running, ended) = (queries.clone(), queries.clone());
     let settings = Arc::new(Schema::new(vec![
         Field::new("name", DataType::Utf8, false),
@@ -68,9 +65,9 @@ pub(crate) fn tables(queries: &Queries, principal: &Principal) -> Vec<SystemTabl
     ]));
     let columns = Arc::clone(&settings);
     vec![
-        of_queries("queries", QUERIES, principal.clone(), move || running.list()),
-        of_queries("query_log", QUERY_LOG, principal.clone(), move || ended.log()),
-        warnings(queries.clone(), principal.clone()),
+        of_queries("queries", QUERIES, user.clone(), move || running.list()),
+        of_queries("query_log", QUERY_LOG, user.clone(), move || ended.log()),
+        warnings(queries.clone(), user.clone()),
         SystemTable::new("settings", settings, move |options| {
             let all = genomdb_executor::settings(options);
             let names = StringArray::from_iter_values(all.iter().map(|(name, ..)| name));
@@ -83,7 +80,7 @@ pub(crate) fn tables(queries: &Queries, principal: &Principal) -> Vec<SystemTabl
 }
 
 /// Returns the table of the warnings of the queries in the log, for clients that cannot read trailers.
-fn warnings(queries: Queries, principal: Principal) -> SystemTable {
+fn warnings(queries: Queries, user: Identity) -> SystemTable {
     type Value = fn(&RunningQuery, &Warning) -> Option<String>;
     const COLUMNS: [(&str, Value); 6] = [
         ("id", |query, _| Some(query.id.to_string())),
@@ -97,7 +94,7 @@ fn warnings(queries: Queries, principal: Principal) -> SystemTable {
         Arc::new(Schema::new(COLUMNS.map(|(name, _)| Field::new(name, DataType::Utf8, true)).to_vec()));
     SystemTable::new("warnings", Arc::clone(&schema), move |_| {
         let log = queries.log();
-        let own = log.iter().filter(|query| is_of(query, &principal));
+        let own = log.iter().filter(|query| user.may_see(query));
         let rows: Vec<_> =
             own.flat_map(|query| query.warnings().into_iter().map(move |warning| (query, warning))).collect();
         let arrays = COLUMNS.map(|(_, value)| {
@@ -111,7 +108,7 @@ fn warnings(queries: Queries, principal: Principal) -> SystemTable {
 fn of_queries(
     name: &'static str,
     columns: Columns,
-    principal: Principal,
+    user: Identity,
     queries: impl Fn() -> Vec<Arc<RunningQuery>> + Send + Sync + 'static,
 ) -> SystemTable {
     let fields = columns.iter().map(|(name, column)| match column {
@@ -124,7 +121,7 @@ fn of_queries(
     let schema: SchemaRef = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
     SystemTable::new(name, Arc::clone(&schema), move |_| {
         let mut queries = queries();
-        queries.retain(|query| is_of(query, &principal));
+        queries.retain(|query| user.may_see(query));
         let arrays = columns.iter().map(|(_, column)| array(column, &queries));
         Ok(RecordBatch::try_new(Arc::clone(&schema), arrays.collect())?)
     })

@@ -12,7 +12,7 @@ use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry};
 use genomdb_planner::TableName;
 
 pub(crate) use self::budget::Budget;
-use self::budget::Reservation;
+use crate::Share;
 use crate::{ErrorClass, Existence, QueryError, output::renamed};
 
 /// The lowest number of a [`MemoryTable`], above those of the temporary tables.
@@ -35,7 +35,7 @@ pub(crate) struct Temporary {
     catalog: Catalog,
     tables: Arc<TemporaryTables>,
     pub(crate) functions: Vec<HostFunction>,
-    reservation: Option<Arc<Reservation>>,
+    reservation: Option<Arc<Share>>,
 }
 
 impl Default for Temporary {
@@ -205,7 +205,7 @@ pub(crate) struct Gathered {
     pub(crate) batches: Vec<RecordBatch>,
     pub(crate) bytes: u64,
     pub(crate) bytes_max: ByteCount,
-    pub(crate) reservations: Vec<Reservation>,
+    pub(crate) reservations: Vec<Share>,
 }
 
 impl Gathered {

@@ -27,7 +27,8 @@ impl Transaction {
 
     /// Makes the changes visible, all or none. It comes to its end even if the future is dropped.
     pub(crate) async fn commit(&self) -> Result<(), QueryError> {
-        let (running, draft) = (self.node.begin_ingest(&CancelToken::new()).await?, Arc::clone(&self.draft));
+        let (running, draft) =
+            (self.node.begin_ingest(None, &CancelToken::new()).await?, Arc::clone(&self.draft));
         let (executor, storage) = (self.node.executor().clone(), Draft::outside(self.node.storage()).clone());
         off_reactor(move || {
             let _running = running;

@@ -24,7 +24,7 @@ impl Node {
     pub async fn keep_up(&self) {
         while tokio::time::timeout(PERIOD, self.upkeep.cancel.cancelled()).await.is_err() {
             let (config, turn) = (self.loader_config(), self.turn_to_compact());
-            let work = self.run_writer(&self.upkeep.cancel, move |storage, cancel| {
+            let work = self.run_writer(None, &self.upkeep.cancel, move |storage, cancel| {
                 let (tidied, expired) = (
                     turn.map_or(Ok(()), |_turn| tidy(storage, &config, cancel)),
                     loader::expire_history(storage),

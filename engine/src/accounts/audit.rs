@@ -1,30 +1,26 @@
 //! The audit log: a node collects entries, and writes them to the replicated store once a second.
 
+mod follow;
+mod marks;
 mod table;
 mod writer;
 
-use std::{
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::sync::{Arc, OnceLock};
 
-use genomdb_layout::access::AuditEntry;
+use genomdb_executor::SourcesRead;
+use genomdb_layout::access::{AuditEntry, AuditRecord, SampleSet};
 use genomdb_storage::{KeyRange, Storage, WriteBatch};
 use parking_lot::Mutex;
 
+pub(crate) use self::table::tables;
+use self::writer::Writer;
 use super::policy;
-use crate::{QueryError, random};
+use crate::{Identity, Node, QueryError, RunningQuery, blocking::off_reactor, random};
 
-pub(crate) use self::table::table;
-
-const WRITE_EVERY: Duration = Duration::from_secs(1);
-const EXPIRE_EVERY: Duration = Duration::from_secs(3600);
 /// The most entries that wait for a store which does not answer.
 const WAITING_MAX: usize = 100_000;
 /// The most entries without a user in one write: anybody can cause these.
 const ANONYMOUS_MAX: usize = 100;
-/// The most entries of a stored value.
-const BATCH_MAX: usize = 256;
 /// The most bytes of each text and each list of an entry.
 const TEXT_BYTES_MAX: usize = 4096;
 
@@ -36,14 +32,15 @@ pub(crate) struct Audit(Arc<Shared>);
 struct Shared {
     /// Set when the log is switched on.
     storage: OnceLock<Storage>,
+    /// The token of entries that have none: the account of the operating system that runs a command.
+    operator: OnceLock<String>,
     waiting: Mutex<Waiting>,
-    /// The batches that have their keys, so that a write which is repeated stores no entry twice.
-    unwritten: tokio::sync::Mutex<Vec<WriteBatch>>,
+    writer: tokio::sync::Mutex<Writer>,
 }
 
 #[derive(Debug, Default)]
 struct Waiting {
-    entries: Vec<AuditEntry>,
+    records: Vec<(AuditRecord, Vec<SourcesRead>)>,
     anonymous: usize,
     omitted: u64,
 }
@@ -54,80 +51,109 @@ impl Audit {
     }
 
     /// Adds an entry, with the current time.
-    pub(crate) fn add(&self, mut entry: AuditEntry) {
+    pub(crate) fn add(&self, record: AuditRecord) {
+        self.add_with(record, Vec::new());
+    }
+
+    /// As [`Audit::add`]; the writer finds the samples of the sources.
+    pub(crate) fn add_with(&self, record: AuditRecord, reads: Vec<SourcesRead>) {
         let Some(storage) = self.0.storage.get() else { return };
-        entry.time_ms = storage.now().0;
-        shorten(&mut entry);
-        let waiting = &mut *self.0.waiting.lock();
-        waiting.anonymous += usize::from(entry.user.is_empty());
-        if waiting.entries.len() >= WAITING_MAX
-            || (entry.user.is_empty() && waiting.anonymous > ANONYMOUS_MAX)
-        {
+        let (record, waiting) = (self.completed(record, storage), &mut *self.0.waiting.lock());
+        let is_anonymous = record.entry.user.is_empty();
+        waiting.anonymous += usize::from(is_anonymous);
+        if waiting.records.len() >= WAITING_MAX || (is_anonymous && waiting.anonymous > ANONYMOUS_MAX) {
             waiting.omitted += 1;
         } else {
-            waiting.entries.push(entry);
+            waiting.records.push((record, reads));
         }
     }
 
-    /// Writes all entries so far; after an error, they wait for the next call.
-    async fn flush(&self) -> Result<(), QueryError> {
-        let Some(storage) = self.0.storage.get() else { return Ok(()) };
-        let mut unwritten = self.0.unwritten.lock().await;
-        write(storage, &mut unwritten).await?;
-        if self.0.waiting.lock().entries.is_empty() {
-            return Ok(());
+    fn completed(&self, mut record: AuditRecord, storage: &Storage) -> AuditRecord {
+        record.entry.time_ms = storage.now().0;
+        if let Some(operator) = self.0.operator.get().filter(|_| record.token.is_empty()) {
+            record.token.clone_from(operator);
         }
-        let is_kept = policy::recent::<QueryError>(storage).await?.audit_retention_ms > 0;
-        let Waiting { mut entries, omitted, .. } = std::mem::take(&mut *self.0.waiting.lock());
-        let time_ms = storage.now().0;
-        if omitted > 0 {
-            entries.push(AuditEntry {
-                time_ms,
-                outcome: "omitted".to_owned(),
-                rows: omitted,
-                ..AuditEntry::default()
+        let AuditRecord { entry: AuditEntry { request, error, read, changed, .. }, parameters, .. } =
+            &mut record;
+        [request, error].into_iter().for_each(|text| shorten(text, TEXT_BYTES_MAX));
+        parameters.iter_mut().for_each(|value| shorten(value, TEXT_BYTES_MAX / 4));
+        for names in [read, changed, parameters] {
+            let (count, mut bytes) = (names.len(), 0);
+            names.retain(|name| {
+                bytes += name.len();
+                bytes <= TEXT_BYTES_MAX
             });
+            if names.len() < count {
+                names.push(format!("… {} more", count - names.len()));
+            }
         }
-        for (entries, number) in entries.chunks(BATCH_MAX).filter(|_| is_kept).zip(random::number() / 2..) {
-            let mut batch = WriteBatch::new();
-            batch.put(AuditEntry::key(time_ms, number), AuditEntry::to_bytes(entries));
-            unwritten.push(batch);
-        }
-        write(storage, &mut unwritten).await
+        record
+    }
+
+    /// Returns the write of an entry that no retention deletes, for a statement that is about to take effect.
+    pub(crate) async fn permanent(
+        &self,
+        storage: &Storage,
+        mut record: AuditRecord,
+    ) -> Result<WriteBatch, QueryError> {
+        "done".clone_into(&mut record.entry.outcome);
+        let (record, storage, mut batch) =
+            (self.completed(record, storage), storage.clone(), WriteBatch::new());
+        let key = AuditRecord::permanent_key(record.entry.time_ms, random::number() as u16);
+        let has_details =
+            off_reactor(move || Ok::<_, QueryError>(genomdb_loader::all_read_layout_16(&storage)));
+        batch.put(key, writer::encoded(vec![record], has_details.await?));
+        Ok(batch)
     }
 }
 
-async fn write(storage: &Storage, batches: &mut Vec<WriteBatch>) -> Result<(), QueryError> {
-    while let Some(batch) = batches.last() {
-        storage.write(batch.clone()).await?;
-        batches.pop();
-    }
-    Ok(())
-}
-
-fn shorten(entry: &mut AuditEntry) {
-    for text in [&mut entry.request, &mut entry.error] {
-        if text.len() > TEXT_BYTES_MAX {
-            *text = format!("{}…", text.split_at(text.floor_char_boundary(TEXT_BYTES_MAX)).0);
-        }
-    }
-    for names in [&mut entry.read, &mut entry.changed] {
-        let (count, mut bytes) = (names.len(), 0);
-        names.retain(|name| {
-            bytes += name.len();
-            bytes <= TEXT_BYTES_MAX
-        });
-        if names.len() < count {
-            names.push(format!("… {} more", count - names.len()));
-        }
+fn shorten(text: &mut String, bytes_max: usize) {
+    if text.len() > bytes_max {
+        *text = format!("{}…", text.split_at(text.floor_char_boundary(bytes_max)).0);
     }
 }
 
 /// Deletes the entries that are older than the retention.
 pub(crate) async fn expire(storage: &Storage) -> Result<(), QueryError> {
     let retention_ms = policy::recent::<QueryError>(storage).await?.audit_retention_ms;
-    let end = AuditEntry::key(storage.now().0.saturating_sub(retention_ms), u64::MAX);
-    let mut batch = WriteBatch::new();
-    batch.delete_range(KeyRange::new(AuditEntry::key(0, 0), end));
-    Ok(storage.write(batch).await?)
+    let oldest_ms = storage.now().0.saturating_sub(retention_ms).max(1);
+    // An entry may be stored a little after the day of its samples.
+    let oldest_set_ms = if retention_ms == 0 { u64::MAX } else { oldest_ms.saturating_sub(3_600_000) };
+    let spans = [
+        KeyRange::new(AuditEntry::key(1, 0), AuditEntry::key(oldest_ms, u64::MAX)),
+        KeyRange::new(SampleSet::prefix(), SampleSet::day_prefix(oldest_set_ms)),
+    ];
+    for span in spans {
+        let mut batch = WriteBatch::new();
+        batch.delete_range(span);
+        storage.write(batch).await?;
+    }
+    Ok(())
+}
+
+impl Node {
+    /// Records a request that the engine does not see, if the audit log is on.
+    pub fn audit(&self, entry: AuditEntry) {
+        self.audit_record(entry.into());
+    }
+
+    /// As [`Node::audit`], with the details of its sender.
+    pub fn audit_record(&self, record: AuditRecord) {
+        self.queries().audit().add(record);
+    }
+
+    /// Records a command of the embedding program, if the audit log is on.
+    pub fn audit_command(&self, request: String) {
+        let entry = AuditEntry { request, outcome: "begun".to_owned(), ..AuditEntry::default() };
+        self.audit_record(Identity::from(crate::Principal::local()).record(entry));
+    }
+
+    /// Records that a sender gets rows of the stored result of a query.
+    pub fn audit_download(&self, sender: &Identity, query: &RunningQuery, rows: u64) {
+        let of_query = query.audit_record();
+        let (outcome, error, changed) = ("downloaded".to_owned(), String::new(), Vec::new());
+        let mut record = sender.record(AuditEntry { outcome, error, changed, rows, ..of_query.entry });
+        record.parameters = of_query.parameters;
+        self.queries().audit().add_with(record, query.usage.reads());
+    }
 }

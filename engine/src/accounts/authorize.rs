@@ -5,16 +5,19 @@ use std::{
     sync::Arc,
 };
 
+use genomdb_executor::{Executor, Usage};
 use genomdb_formats::OnBadRecord;
 use genomdb_layout::{access::AuditEntry, catalog::Catalog};
-use genomdb_planner::{DEFAULT_DATASET, Relation, TableName, written};
+use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
 
-use super::{policy, rights::Rights, snapshot};
+use super::{policy, quota, rights::Rights, snapshot};
 use crate::{
-    LoadRequest, Node, Principal, QueryError, Role, RunningQuery, Session, Statement,
+    Identity, IngestRequest, LoadRequest, Node, Principal, QueryError, Role, RunningQuery, Session,
+    Statement,
     bind::{BoundStatement, Need},
     catalog::Pin,
     files::redacted,
+    queries::noted::Noted,
     session::Access,
     temporary::with_temporary,
 };
@@ -88,6 +91,29 @@ impl Node {
             && policy::recent::<QueryError>(self.storage()).await?.restricts(&principal.name))
     }
 
+    /// Makes the database one for production, where a token without a user has no rights.
+    ///
+    /// # Errors
+    ///
+    /// If the catalog cannot be read or written.
+    pub async fn enter_production(&self) -> Result<(), QueryError> {
+        let change = self.catalogs().update(|catalog| {
+            Arc::make_mut(&mut catalog.lifecycle.policy).is_production = true;
+            Ok(())
+        });
+        change.await
+    }
+
+    /// Whether a user may use the routes about the whole installation: it is an admin, or a token without a user.
+    ///
+    /// # Errors
+    ///
+    /// If the catalog cannot be read.
+    pub async fn is_operator(&self, principal: &Principal) -> Result<bool, QueryError> {
+        Ok(principal.role == Role::Admin
+            || !policy::recent::<QueryError>(self.storage()).await?.has_or_had(&principal.name))
+    }
+
     /// Refuses a statement that the grants do not allow, and notes its objects for the audit log.
     pub(crate) async fn authorize(
         &self,
@@ -96,54 +122,72 @@ impl Node {
         bound: &BoundStatement<'_>,
     ) -> Result<(), QueryError> {
         if self.queries().audit().is_on() {
-            let entry = self.entry_of_reads(session, bound).await?;
-            *query.audited.lock() = entry;
+            let mut noted = self.noted_reads(session, bound).await?;
+            noted.request = bound.statement.audited_text(session);
+            *query.noted.lock() = noted;
         }
         self.require(query, &bound.needs).await
     }
 
-    /// Records a statement that could not be planned because it names a table that its user may not read.
-    pub(crate) async fn audit_unplanned(
+    /// Plans a statement that does not run. The rows that this reads are recorded, and count against the quotas.
+    pub(crate) async fn plan_alone<T>(
         &self,
-        session: &Session,
-        bound: &BoundStatement<'_>,
-        error: &QueryError,
-    ) {
-        if self.queries().audit().is_on()
-            && let Ok(entry) = self.entry_of_reads(session, bound).await
-            && !entry.outcome.is_empty()
+        (session, statement): (&Session, &Statement),
+        pin: &Pin,
+        plan: impl FnOnce(Executor) -> Result<T, QueryError>,
+    ) -> Result<T, QueryError> {
+        let (usage, audit) = (Arc::<Usage>::default(), self.queries().audit());
+        let quotas = quota::of_user(&pin.catalog().lifecycle.policy, session.principal());
+        usage.keep_reads();
+        quota::measure(&quotas, &usage);
+        let planned = usage.timed(async { plan(session.executor().with_usage(Arc::clone(&usage))) }).await;
+        let has_read = !usage.reads().is_empty();
+        if audit.is_on()
+            && (has_read || planned.is_err())
+            && let Ok(Noted { read, is_refused, .. }) =
+                self.noted_reads(session, &BoundStatement::new(statement)).await
+            && (has_read || is_refused)
         {
-            let (user, request) = (session.principal().name.to_string(), bound.statement.text.to_string());
-            self.audit(AuditEntry { user, request, error: error.to_string(), ..entry });
+            let entry = AuditEntry {
+                request: statement.audited_text(session).unwrap_or_else(|| statement.text.to_string()),
+                outcome: if is_refused { "refused" } else { "planned" }.to_owned(),
+                error: planned.as_ref().err().map(ToString::to_string).unwrap_or_default(),
+                read,
+                ..AuditEntry::default()
+            };
+            audit.add_with(session.identity().record(entry), usage.reads());
         }
+        if has_read {
+            quota::charge(self.storage(), quotas, usage).await;
+        }
+        planned
     }
 
     /// Returns what a statement reads, also through views. To its user, a hidden table is unknown; here it is a refusal.
-    async fn entry_of_reads(
-        &self,
-        session: &Session,
-        bound: &BoundStatement<'_>,
-    ) -> Result<AuditEntry, QueryError> {
-        let (catalog, principal) = (self.catalog().await?, session.principal());
+    async fn noted_reads(&self, session: &Session, bound: &BoundStatement<'_>) -> Result<Noted, QueryError> {
+        let catalog = self.catalog().await?;
+        let rights = Rights::of(&catalog.lifecycle.policy, session.principal());
+        let may_read = |TableName { dataset, name }: &TableName| {
+            rights.as_ref().is_none_or(|own| own.may_read(dataset, name))
+        };
+        let exists = |TableName { dataset, name }: &TableName| catalog.has_name(dataset, name);
         let named = bound
             .stored_reads(&catalog, session.temporary().catalog())
             .into_iter()
             .filter(|relation| !matches!(relation, Relation::Macro(_)));
         let named: Vec<_> = named.map(|relation| present(&catalog, relation)).collect();
-        let is_refused = Rights::of(&catalog.lifecycle.policy, principal).is_some_and(|rights| {
-            named.iter().map(Relation::name).any(|TableName { dataset, name }| {
-                catalog.has_name(dataset, name) && !rights.may_read(dataset, name)
-            })
-        });
-        let below = Relation::closure(&catalog, named.clone())
-            .into_iter()
-            .map(|relation| present(&catalog, relation));
-        let below = below.filter(|relation| !matches!(relation, Relation::View(_) | Relation::Macro(_)));
-        let read: BTreeSet<_> = below.chain(named).map(|relation| relation.name().clone()).collect();
-        Ok(AuditEntry {
+        let below = Relation::closure(&catalog, named.clone()).into_iter();
+        let below = Vec::from_iter(below.map(|relation| present(&catalog, relation)));
+        let relied_on = below.iter().map(Relation::name).filter(|name| exists(name) && may_read(name));
+        let id = |TableName { dataset, name }: &TableName| catalog.table(dataset, name).map(|table| table.id);
+        let tables =
+            below.iter().filter(|relation| !matches!(relation, Relation::View(_) | Relation::Macro(_)));
+        let read: BTreeSet<_> = tables.chain(&named).map(Relation::name).collect();
+        Ok(Noted {
             read: read.iter().map(|name| redacted(&name.to_string())).collect(),
-            outcome: if is_refused { "refused" } else { "" }.to_owned(),
-            ..AuditEntry::default()
+            is_refused: named.iter().map(Relation::name).any(|name| exists(name) && !may_read(name)),
+            rights: relied_on.map(|name| (Need::Read(name.clone()), id(name))).collect(),
+            ..Noted::default()
         })
     }
 
@@ -163,14 +207,14 @@ impl Node {
         self.require(query, &[if creates { Need::Define(table) } else { Need::Write(table) }]).await
     }
 
-    /// Refuses rows for a table that a user may not change.
+    /// Refuses rows for a table that a user may not change, or no longer.
     pub(crate) async fn authorize_ingest(
         &self,
-        principal: &Principal,
-        dataset: &str,
-        table: &str,
+        sender: &Identity,
+        request: &IngestRequest,
     ) -> Result<(), QueryError> {
-        self.check(principal, &[Need::Write(name_in(dataset, table))]).await
+        self.confirm(sender, None).await?;
+        self.check(sender, &[Need::Write(name_in(&request.dataset, &request.table))]).await
     }
 
     async fn require(&self, query: &RunningQuery, needs: &[Need]) -> Result<(), QueryError> {
@@ -179,7 +223,9 @@ impl Node {
                 query.changes(&table.dataset, &table.name);
             }
         }
-        self.check(&query.principal, needs).await
+        self.check(&query.principal, needs).await?;
+        query.noted.lock().rights.extend(needs.iter().map(|need| (need.clone(), None)));
+        Ok(())
     }
 
     /// The refusal is the same whether or not the object exists.
@@ -189,21 +235,7 @@ impl Node {
         }
         let catalog = self.catalog().await?;
         let Some(rights) = Rights::of(&catalog.lifecycle.policy, principal) else { return Ok(()) };
-        let lack = needs.iter().find_map(|need| match need {
-            Need::Write(table) if !rights.may_write(&table.dataset, &table.name) => {
-                Some(format!("needs WRITE on {}.{}", written(&table.dataset), written(&table.name)))
-            }
-            Need::Define(table) if !rights.may_define(&table.dataset) => {
-                Some(format!("needs WRITE on DATASET {}", written(&table.dataset)))
-            }
-            Need::Read(table) if !rights.may_read(&table.dataset, &table.name) => {
-                Some(format!("needs SELECT on {}", table.written()))
-            }
-            Need::Unrestricted(_) => {
-                Some("is a restricted user, and no grant allows this statement".to_owned())
-            }
-            _ => None,
-        });
+        let lack = needs.iter().find_map(|need| rights.lack(need));
         lack.map_or(Ok(()), |lack| {
             Err(QueryError::denied(format!("{} {lack}; SHOW GRANTS lists its rights", principal.name)))
         })

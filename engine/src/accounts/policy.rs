@@ -1,4 +1,4 @@
-//! The policy for requests that read no catalog, such as those of keys. It is at most [`REVOKED_WITHIN`] old.
+//! The policy for requests that read no catalog, such as those of keys. It is at most [`FRESH_FOR`] old.
 
 use std::{sync::Arc, time::Instant};
 
@@ -10,7 +10,7 @@ use genomdb_loader::{Draft, latest_catalog, note_catalog};
 use genomdb_storage::{Freshness, Storage};
 use parking_lot::Mutex;
 
-use crate::REVOKED_WITHIN;
+use super::FRESH_FOR;
 
 #[derive(Default)]
 struct Cache(Mutex<Latest>);
@@ -46,7 +46,7 @@ where
     {
         let cache = storage.companion::<Cache>();
         let latest = cache.0.lock();
-        if latest.read > latest.forgotten && latest.read.is_some_and(|read| read.elapsed() < REVOKED_WITHIN) {
+        if latest.read > latest.forgotten && latest.read.is_some_and(|read| read.elapsed() < FRESH_FOR) {
             return Ok(Arc::clone(&latest.policy));
         }
     }

@@ -1,6 +1,6 @@
 //! The rights of a restricted user. Every route asks this one type (ACCESS-1).
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::SystemTime};
 
 use genomdb_grammar::ast::{Moment, Query};
 use genomdb_layout::{
@@ -8,21 +8,41 @@ use genomdb_layout::{
     catalog::{Catalog, Lifecycle, ViewEntry},
     key::client_key,
 };
-use genomdb_planner::{DEFAULT_DATASET, TableName};
+use genomdb_planner::{DEFAULT_DATASET, TableName, written};
 use genomdb_storage::KeyRange;
 
-use crate::{Principal, Role};
+use crate::{Principal, Role, bind::Need, milliseconds};
 
-/// The grants of a user, of its tenant, and of all users.
+/// The grants of a user, of its tenant and groups, and of all users, unless they have expired.
 pub(crate) struct Rights<'p>(pub(crate) Vec<&'p Grant>);
 
 impl<'p> Rights<'p> {
     /// Returns the rights of a user; `None` if only its role limits it.
     pub(crate) fn of(policy: &'p Policy, principal: &Principal) -> Option<Self> {
         (principal.role < Role::Admin && policy.restricts(&principal.name)).then(|| {
-            let own = policy.grantees_of(&principal.name);
-            Self(policy.grants.iter().filter(|grant| own.contains(&grant.to)).collect())
+            let (own, now_ms) =
+                (policy.grantees_of(&principal.name), milliseconds::since_1970(SystemTime::now()));
+            Self(policy.grants.iter().filter(|grant| grant.applies_to(&own, now_ms)).collect())
         })
+    }
+
+    /// Describes a right that the user does not have.
+    pub(crate) fn lack(&self, need: &Need) -> Option<String> {
+        match need {
+            Need::Write(table) if !self.may_write(&table.dataset, &table.name) => {
+                Some(format!("needs WRITE on {}.{}", written(&table.dataset), written(&table.name)))
+            }
+            Need::Define(table) if !self.may_define(&table.dataset) => {
+                Some(format!("needs WRITE on DATASET {}", written(&table.dataset)))
+            }
+            Need::Read(table) if !self.may_read(&table.dataset, &table.name) => {
+                Some(format!("needs SELECT on {}", table.written()))
+            }
+            Need::Unrestricted(_) => {
+                Some("is a restricted user, and no grant allows this statement".to_owned())
+            }
+            _ => None,
+        }
     }
 
     /// Whether the user may read a table or view as a catalog version had it.

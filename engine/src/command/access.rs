@@ -1,27 +1,36 @@
-//! `GRANT` and `REVOKE`, and the statements that create, alter and drop users and tenants.
+//! The statements that change the policy; here those that create and drop users and tenants.
 
+mod grants;
+mod groups;
 mod properties;
 pub(super) mod show;
 
 use std::sync::Arc;
 
-use genomdb_grammar::ast::{self, AccessControl, Privilege, Subject, Text};
+use genomdb_grammar::ast::{AccessControl, Extension, Subject, Text};
 use genomdb_layout::{
-    access::{Grant, Grantee, Policy, Securable},
+    access::{Grantee, Policy, QuotaUse, Securable},
     catalog::Catalog,
+    key::request_key,
 };
 use genomdb_planner::{TableName, written};
+use genomdb_storage::{KeyRange, WriteBatch};
 
-use super::names::{qualified, unknown_table};
 use crate::{
-    Account, AccountError, Answer, Context, ErrorClass, Existence, QueryError, Role,
-    accounts::{audit, check_name},
+    Account, Answer, Context, Existence, QueryError, Role,
+    accounts::{audit, check_name, login::add_user},
 };
 
-/// The most grants; each statement reads them with the root of the catalog.
-const GRANTS_MAX: usize = 10_000;
-
-pub(super) const fn done(statement: &AccessControl) -> &'static str {
+pub(super) fn done(statement: &AccessControl) -> &'static str {
+    match statement.extension() {
+        Some(Extension::Grant(..)) => return "GRANT",
+        Some(Extension::Revoke(..)) => return "REVOKE",
+        Some(Extension::CreateGroup(..)) => return "CREATE GROUP",
+        Some(Extension::DropGroup(..)) => return "DROP GROUP",
+        Some(Extension::Erase(..)) => return "ERASE SAMPLE",
+        Some(_) => return "ALTER GROUP",
+        None => {}
+    }
     match statement {
         AccessControl::CreateUser { .. } => "CREATE USER",
         AccessControl::CreateTenant(..) => "CREATE TENANT",
@@ -36,31 +45,55 @@ pub(super) const fn done(statement: &AccessControl) -> &'static str {
     }
 }
 
-pub(super) async fn run(
-    Context { node, .. }: &Context<'_>,
-    statement: &AccessControl,
-) -> Result<Answer, QueryError> {
-    let tokens = node.accounts().list().await.map_err(unavailable)?;
-    let change = node.catalogs().update(|catalog| {
-        let policy = Policy::clone(&catalog.lifecycle.policy);
-        let mut edit = Edit { catalog, policy, tokens: &tokens, warnings: Vec::new() };
-        edit.apply(statement)?;
-        edit.catalog.lifecycle.policy = Arc::new(edit.policy);
-        Ok((edit.warnings, Arc::clone(&edit.catalog.lifecycle.policy)))
-    });
-    let (warnings, policy) = change.await?;
+pub(super) async fn run(context: &Context<'_>, statement: &AccessControl) -> Result<Answer, QueryError> {
+    let (node, query, extension) = (context.node, context.registration.query(), statement.extension());
+    let is_of_database =
+        matches!(statement, AccessControl::Alter(Subject::Database, _)) && extension.is_none();
+    let before = Arc::clone(&node.catalog().await?.lifecycle.policy);
+    let mut writes = WriteBatch::new();
     match statement {
-        AccessControl::DropUser(name, _) if policy.restricts(&name.value) => {
-            node.accounts().revoke(&name.value).await.map_err(unavailable)?;
+        // If the statement is cut short, no token is left for a later user of the name.
+        AccessControl::DropUser(name, _) if before.has_or_had(&name.value) => {
+            forget_user(context, &name.value).await?
         }
-        AccessControl::Alter(Subject::Database, _) => audit::expire(node.storage()).await?,
+        _ if is_of_database => {
+            query.noted.lock().request = context.statement.audited_text(context.session);
+            writes = node.queries().audit().permanent(node.storage(), query.audit_record()).await?;
+        }
         _ => {}
+    }
+    let (tokens, now_ms) = (node.accounts().list_with_users().await?, node.storage().now().0);
+    let change = node.catalogs().update_with(writes, |catalog| {
+        let mut policy = Policy::clone(&catalog.lifecycle.policy);
+        policy.grants.retain(|grant| grant.holder().1.is_none_or(|end_ms| now_ms < end_ms));
+        let mut edit = Edit { catalog, policy, tokens: &tokens, now_ms, warnings: Vec::new() };
+        match &extension {
+            Some(extension) => edit.apply_extension(extension)?,
+            None => edit.apply(statement)?,
+        }
+        let has_changed = *edit.catalog.lifecycle.policy != edit.policy;
+        edit.catalog.lifecycle.policy = Arc::new(edit.policy);
+        Ok((edit.warnings, has_changed))
+    });
+    let (warnings, has_changed) = change.await?;
+    if is_of_database {
+        query.noted.lock().is_recorded = has_changed;
+        audit::expire(node.storage()).await?;
     }
     Ok(Answer::done(done(statement)).with_warnings(warnings))
 }
 
-fn unavailable(error: AccountError) -> QueryError {
-    QueryError::of_class(ErrorClass::Unavailable, error.to_string())
+/// Deletes what is stored under the name of a user: its tokens, its use of quotas, and its idempotency keys.
+async fn forget_user(Context { node, .. }: &Context<'_>, name: &str) -> Result<(), QueryError> {
+    node.accounts().revoke_all_of(name).await?;
+    let mut batches = [WriteBatch::new(), WriteBatch::new()];
+    batches[0].delete(QuotaUse::key(&Grantee::User(name.to_owned())));
+    request_key(name, b"").inspect(|prefix| _ = batches[1].delete_range(KeyRange::prefix(prefix.clone())));
+    for mut batch in batches {
+        batch.for_deleting();
+        node.storage().write(batch).await?;
+    }
+    Ok(())
 }
 
 /// Lets the grants on a table or view follow it to a new name, whose history is that of another object.
@@ -77,7 +110,9 @@ pub(super) fn move_grants(catalog: &mut Catalog, old: &TableName, new: &str) {
 struct Edit<'a> {
     catalog: &'a mut Catalog,
     policy: Policy,
-    tokens: &'a [Account],
+    /// Each with the user for whom it was made.
+    tokens: &'a [(Account, Option<String>)],
+    now_ms: u64,
     warnings: Vec<String>,
 }
 
@@ -97,8 +132,8 @@ impl Edit<'_> {
             AccessControl::CreateTenant(name, _) => self.create_tenant(name),
             AccessControl::DropUser(name, _) => self.drop_user(name),
             AccessControl::DropTenant(name, _) => self.drop_tenant(name),
-            AccessControl::Grant(grant) => self.grant(grant),
-            AccessControl::Revoke(grant) => self.revoke(grant),
+            AccessControl::Grant(grant) => self.grant(grant, &[], None),
+            AccessControl::Revoke(grant) => self.revoke(grant, &[]),
             AccessControl::Alter(subject, properties) => {
                 properties.iter().try_for_each(|one| self.set(subject, one))
             }
@@ -109,12 +144,19 @@ impl Edit<'_> {
         check_new("user", name, self.policy.users.contains_key(&name.value))?;
         self.refuse_admin(name)?;
         tenant.map(|tenant| self.tenant(tenant)).transpose()?;
-        self.policy.users.insert(name.value.clone(), tenant.map(|tenant| tenant.value.clone()));
-        self.policy.dropped_users.remove(&name.value);
-        let open = self
+        if let Some((_, Some(other))) = self
             .tokens
             .iter()
-            .filter(|token| token.role < Role::Admin && !self.policy.restricts(&token.name));
+            .find(|(token, user)| token.name == name.value && user.as_ref() != Some(&name.value))
+        {
+            return Err(QueryError::at(
+                name.at.0,
+                format!("`{}` is the name of a token of user `{other}`", name.value),
+            ));
+        }
+        add_user(&mut self.policy, &name.value, tenant.map(|tenant| tenant.value.clone()));
+        let open = self.tokens.iter().filter(|(_, user)| user.is_none()).map(|(token, _)| token);
+        let open = open.filter(|token| token.role < Role::Admin && !self.policy.restricts(&token.name));
         let open: Vec<_> = open.map(|token| token.name.as_str()).collect();
         if !open.is_empty() {
             self.warnings
@@ -134,13 +176,15 @@ impl Edit<'_> {
             return Ok(());
         }
         self.catalog.add_dataset(name);
-        self.add(Grantee::Tenant(name.clone()), &Securable::Dataset(name.clone()), true)
+        self.add((Grantee::Tenant(name.clone()), None), &Securable::Dataset(name.clone()), true)
     }
 
     fn drop_user(&mut self, name: &Text) -> Result<(), QueryError> {
         self.forget(&self.user(name)?);
         self.policy.users.remove(&name.value);
         self.policy.dropped_users.insert(name.value.clone());
+        let login = self.policy.identities.profiles.remove(&name.value).and_then(|profile| profile.login);
+        self.policy.identities.dropped_subjects.extend(login.map(|login| login.subject));
         Ok(())
     }
 
@@ -157,88 +201,8 @@ impl Edit<'_> {
     }
 
     fn forget(&mut self, holder: &Grantee) {
-        self.policy.grants.retain(|grant| grant.to != *holder);
+        self.policy.grants.retain(|grant| !grant.is_held_by(holder));
         self.policy.quotas.remove(holder);
-    }
-
-    fn grant(&mut self, grant: &ast::Grant) -> Result<(), QueryError> {
-        let on = self.securable(&grant.on)?;
-        let view =
-            if let Securable::Table(dataset, name) = &on { self.catalog.view(dataset, name) } else { None };
-        if view.is_some() && grant.privilege == Privilege::Write {
-            return Err(QueryError::invalid("a view can only be read").with_hint("GRANT SELECT"));
-        }
-        if let Some(view) = view.filter(|view| !view.is_trusted()) {
-            self.warnings.push(format!(
-                "a restricted user wrote `{}`, so its readers also need its tables; CREATE OR REPLACE VIEW by an admin shares its rows",
-                view.name
-            ));
-        }
-        let may_write = view.is_none() && grant.privilege != Privilege::Select;
-        grant.grantees.iter().try_for_each(|grantee| self.add(self.grantee(grantee)?, &on, may_write))
-    }
-
-    fn add(&mut self, to: Grantee, on: &Securable, may_write: bool) -> Result<(), QueryError> {
-        let grants = &mut self.policy.grants;
-        match grants.iter_mut().find(|known| known.to == to && known.on == *on) {
-            Some(known) => known.may_write |= may_write,
-            None => grants.push(Grant { to, on: on.clone(), may_write, since: self.catalog.version + 1 }),
-        }
-        if grants.len() > GRANTS_MAX {
-            let error = QueryError::invalid(format!("a database has at most {GRANTS_MAX} grants"));
-            return Err(error.with_hint("grant datasets to tenants"));
-        }
-        Ok(())
-    }
-
-    fn revoke(&mut self, grant: &ast::Grant) -> Result<(), QueryError> {
-        let (on, keeps_reading) = (self.securable(&grant.on)?, grant.privilege == Privilege::Write);
-        for grantee in &grant.grantees {
-            let holder = self.grantee(grantee)?;
-            let is_meant = |known: &Grant| known.to == holder && known.on == on;
-            match self.policy.grants.iter_mut().find(|known| is_meant(known)) {
-                Some(known) if keeps_reading => known.may_write = false,
-                Some(_) => self.policy.grants.retain(|known| !is_meant(known)),
-                None => self.warnings.push(format!("{holder} had no grant on {}", show::object(&on))),
-            }
-            let others = match &holder {
-                Grantee::User(name) => self.policy.grantees_of(name),
-                other => vec![other.clone(), Grantee::Public],
-            };
-            let wider = self.policy.grants.iter().filter(|known| {
-                others.contains(&known.to) && includes(&known.on, &on) && (known.may_write || !keeps_reading)
-            });
-            self.warnings.extend(wider.map(|Grant { to, on, .. }| {
-                format!("{holder} still has this right, by the grant on {} to {to}", show::object(on))
-            }));
-        }
-        Ok(())
-    }
-
-    fn securable(&self, on: &ast::Securable) -> Result<Securable, QueryError> {
-        match on {
-            ast::Securable::Keys(prefix) => Ok(Securable::Keys(prefix.value.clone())),
-            ast::Securable::Dataset(name) if self.catalog.datasets.contains(&name.value) => {
-                Ok(Securable::Dataset(name.value.clone()))
-            }
-            ast::Securable::Dataset(name) => {
-                Err(unknown("dataset", name).with_hint("SHOW DATASETS lists them"))
-            }
-            ast::Securable::Table(name) => match qualified(name)? {
-                (dataset, table) if self.catalog.has_name(&dataset, &table) => {
-                    Ok(Securable::Table(dataset, table))
-                }
-                (dataset, table) => Err(unknown_table(self.catalog, &dataset, &table, name.at.0)),
-            },
-        }
-    }
-
-    fn grantee(&self, grantee: &ast::Grantee) -> Result<Grantee, QueryError> {
-        match grantee {
-            ast::Grantee::User(name) => self.user(name),
-            ast::Grantee::Tenant(name) => self.tenant(name),
-            ast::Grantee::Public => Ok(Grantee::Public),
-        }
     }
 
     fn user(&self, name: &Text) -> Result<Grantee, QueryError> {
@@ -248,6 +212,8 @@ impl Edit<'_> {
         let shown = written(&name.value);
         Err(unknown("user", name).with_hint(if self.policy.tenants.contains(&name.value) {
             format!("write TENANT {shown}")
+        } else if self.policy.identities.groups.contains_key(&name.value) {
+            format!("write GROUP {shown}")
         } else {
             format!("a token reads all data until CREATE USER {shown} restricts it")
         }))
@@ -259,21 +225,13 @@ impl Edit<'_> {
     }
 
     fn refuse_admin(&self, Text { value, at }: &Text) -> Result<(), QueryError> {
-        match self.tokens.iter().any(|token| token.name == *value && token.role == Role::Admin) {
+        match self.tokens.iter().any(|(token, _)| token.name == *value && token.role == Role::Admin) {
             true => Err(QueryError::at(
                 at.0,
                 format!("`{value}` is an admin, whom neither grants nor quotas limit"),
             )),
             false => Ok(()),
         }
-    }
-}
-
-fn includes(wide: &Securable, narrow: &Securable) -> bool {
-    match (wide, narrow) {
-        (_, Securable::Table(dataset, name)) => wide.covers(dataset, name),
-        (Securable::Keys(short), Securable::Keys(long)) => long.starts_with(short),
-        _ => wide == narrow,
     }
 }
 

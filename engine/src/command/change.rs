@@ -187,7 +187,7 @@ async fn attempt(context: &mut Context<'_>, node: &Node, change: &Change) -> Res
     // The query keeps its permit until its rows are written.
     let Started { rows, permit: _permit, .. } = context.start_once(&prepared, pin.clone()).await?;
     let (sender, mut receiver) = mpsc::channel(1);
-    let writer = node.run_writer(&cancel, move |storage, cancel| {
+    let writer = node.run_writer(Some(context.identity()), &cancel, move |storage, cancel| {
         let garbage =
             rewrite.edit(storage, &mut || receiver.blocking_recv().ok_or(LoadError::Cancelled), cancel)?;
         drop(pin);

@@ -13,7 +13,7 @@ use super::{
     names::{full_name, table},
 };
 use crate::{
-    Answer, Context, ErrorClass, IngestMode, IngestRequest, Node, QueryError, Session, Statement,
+    Answer, Context, ErrorClass, IngestMode, IngestRequest, QueryError, Statement,
     bind::ParameterTypes,
     catalog::Pin,
     ingest::copied::{CopiedTable, is_copy},
@@ -94,19 +94,18 @@ pub(crate) fn prepare(
 }
 
 /// Returns the parameters of the query, by name; one that is a whole cell has the type of its column.
-pub(crate) async fn parameters(
-    node: &Node,
-    session: &Session,
+pub(crate) fn parameters(
+    executor: Executor,
+    catalog: &Arc<Catalog>,
     statement: &Statement,
     insert: &Insert,
 ) -> Result<ParameterTypes, QueryError> {
-    let catalog = Arc::clone(node.pin_to_plan(session, statement).await?.catalog());
-    let entry = table(&catalog, &insert.table)?;
+    let entry = table(catalog, &insert.table)?;
     check_insert(entry, insert)?;
-    let executor = session.executor().with_purpose(Purpose::of_insert(entry, insert));
-    let plan = executor.plan(&catalog, &insert.query, &statement.text)?;
+    let executor = executor.with_purpose(Purpose::of_insert(entry, insert));
+    let plan = executor.plan(catalog, &insert.query, &statement.text)?;
     let known = types_of_cells(&plan, entry, insert)?;
-    let mut found = executor.optimize(&catalog, plan)?.parameters()?;
+    let mut found = executor.optimize(catalog, plan)?.parameters()?;
     for (name, is) in &mut found {
         if let Some(column) = known.get(name) {
             *is = Some(column.clone());

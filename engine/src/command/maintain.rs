@@ -1,22 +1,20 @@
-//! `VACUUM`, `UNDROP`, snapshots, the retention time, and archives.
+//! `UNDROP`, snapshots, the retention time, and archives.
 
 use genomdb_executor::Timeout;
-use genomdb_grammar::ast::{Maintain, MaintainKind, TableOrSource, Text};
+use genomdb_grammar::ast::{Extension, Maintain, MaintainKind, TableOrSource, Text};
 use genomdb_layout::catalog::ArchiveRule;
 use genomdb_loader as loader;
-use genomdb_loader::{Holder, Kept, Sources};
+use genomdb_loader::Sources;
 
 use super::{
-    access, index,
+    access, erase, index, keys,
     names::{qualified, table},
-    rename, samples,
+    rename, samples, vacuum,
 };
-use crate::{
-    Answer, Context, ErrorClass, Existence, QueryError, backup::archive_address, milliseconds, upkeep,
-};
+use crate::{Answer, Context, Existence, QueryError, backup::archive_address, milliseconds};
 
 /// Returns the message of a statement that took effect.
-pub(super) const fn done(kind: &MaintainKind) -> &'static str {
+pub(super) fn done(kind: &MaintainKind) -> &'static str {
     match kind {
         MaintainKind::Vacuum => "VACUUM",
         MaintainKind::Undrop(TableOrSource { source: None, .. }) => "UNDROP TABLE",
@@ -43,7 +41,9 @@ pub(crate) async fn run(
         context.node.storage().expect_folder()?;
     }
     match kind {
-        MaintainKind::Vacuum => return Ok(Answer::done(done(kind)).with_warnings(vacuum(context).await?)),
+        MaintainKind::Vacuum => {
+            return Ok(Answer::done(done(kind)).with_warnings(vacuum::run(context).await?));
+        }
         MaintainKind::Archive { what, target, after } => {
             let (count, address) = (archive(context, what, target, after.as_ref()).await?, address(target)?);
             let mut warnings = clean_archives(context).await?;
@@ -53,7 +53,14 @@ pub(crate) async fn run(
             warnings.extend(shared.filter(|shared| !warnings.contains(shared)));
             return Ok(Answer::wrote(done(kind), count).with_warnings(warnings));
         }
-        MaintainKind::Access(statement) => return access::run(context, statement).await,
+        MaintainKind::Access(statement) => {
+            return match statement.extension() {
+                Some(Extension::ShowGroups) => access::show::groups(context, &*context.node.catalog().await?),
+                Some(Extension::ShowKeys) => keys::show(context).await,
+                Some(Extension::Erase(samples, is_dry)) => erase::run(context, &samples, is_dry).await,
+                _ => access::run(context, statement).await,
+            };
+        }
         MaintainKind::Unarchive(what) => return unarchive(context, what, done(kind)).await,
         MaintainKind::DropSamples { samples, table, keeps_alleles } => {
             return Ok(Answer::done(done(kind))
@@ -112,45 +119,6 @@ async fn set_retention(context: &Context<'_>, retention_ms: u64) -> Result<(), Q
     });
     set.await?;
     context.write(|storage, _| loader::expire_history(storage)).await.map(drop)
-}
-
-/// Erases dropped data; returns a warning for each source that is kept on purpose.
-///
-/// If a node or an archive cannot be erased, all others are, and the error names each place that holds dropped data.
-async fn vacuum(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
-    let config = context.node.loader_config();
-    let purge = move |storage: &_, cancel: &_| {
-        // On a full disk, only the erasure can succeed.
-        if let Err(error) = upkeep::tidy(storage, &config, cancel) {
-            tracing::debug!(%error, "tables were not compacted");
-        }
-        loader::collect_leftovers(storage)?;
-        loader::purge_history(storage)
-    };
-    let (mut failures, mut warnings) = (Vec::new(), Vec::new());
-    for Kept { table, source, holder } in context.write(purge).await?.kept {
-        let (list, reason) = match holder {
-            Holder::Snapshot(name) => (&mut warnings, format!("snapshot `{name}` has it")),
-            Holder::Reader => {
-                (&mut warnings, "a query or backup that began before the drop is still running".to_owned())
-            }
-            Holder::Archive(error) => (&mut failures, format!("its archive was not deleted: {error}")),
-        };
-        list.push(format!("source '{source}' of `{table}` is not erased: {reason}"));
-    }
-    let cleaned = context.write(|storage, _| loader::clean_archives(storage)).await?;
-    failures.extend(cleaned.value);
-    warnings.extend(cleaned.warnings);
-    index::forget_dropped(context.node).await?;
-    let nodes = context.write(|storage, _| Ok(storage.block_on(storage.vacuum())?)).await?;
-    failures.extend(nodes.into_iter().filter_map(|done| {
-        Some(format!("node {} may still hold dropped data: {}", done.node, done.bytes.err()?))
-    }));
-    if failures.is_empty() {
-        return Ok(warnings);
-    }
-    let places = [failures, warnings].concat().join("; ");
-    Err(QueryError::of_class(ErrorClass::Storage, format!("VACUUM is incomplete: {places}")))
 }
 
 async fn archive(

@@ -58,6 +58,10 @@ impl fmt::Debug for Peers {
 }
 
 impl Peers {
+    pub(crate) fn own_id(&self) -> Option<u64> {
+        self.own.map(|own| own.0)
+    }
+
     pub(crate) fn new(admin: Admin, own: Option<NodeId>) -> Self {
         let (status, channels, avoided, runs, coordinated, restarted) = Default::default();
         Self { admin, own, status, channels, avoided, runs, coordinated, restarted }

@@ -1,17 +1,22 @@
 //! Checks each access to keys against the rights of its user, and records it in the audit log.
 
+use std::sync::Arc;
+
 use genomdb_layout::access::{AuditEntry, Securable};
 use genomdb_storage::{Key, KeyRange, Operation, StorageError, Transaction};
+use parking_lot::Mutex;
 
 use super::{KeyValues, KvError, name};
 use crate::{
-    Node, Principal, Role,
-    accounts::{audit::Audit, policy, rights::Rights},
+    Accounts, Identity, Node, Principal, Role,
+    accounts::{REVOKED, audit::Audit, policy, rights::Rights},
 };
 
 #[derive(Clone, Debug)]
 pub(super) struct User {
-    principal: Principal,
+    /// A session renews it with each request.
+    sender: Arc<Mutex<Identity>>,
+    accounts: Arc<Accounts>,
     audit: Audit,
 }
 
@@ -62,7 +67,16 @@ impl Touched {
 impl Node {
     /// Returns the keys and values as a user may read and change them.
     pub fn key_values(&self, principal: &Principal) -> KeyValues {
-        let user = User { principal: principal.clone(), audit: self.queries().audit() };
+        self.key_values_of(&principal.clone().into())
+    }
+
+    /// As [`Node::key_values`], for a sender whose access may be revoked.
+    pub fn key_values_of(&self, sender: &Identity) -> KeyValues {
+        self.key_values_in(Arc::new(Mutex::new(sender.clone())))
+    }
+
+    pub(crate) fn key_values_in(&self, sender: Arc<Mutex<Identity>>) -> KeyValues {
+        let user = User { sender, accounts: Arc::clone(&self.accounts), audit: self.queries().audit() };
         KeyValues { storage: self.storage().clone(), user: Some(user) }
     }
 }
@@ -88,7 +102,7 @@ impl KeyValues {
         change: impl Future<Output = Result<T, KvError>>,
         is_committed: fn(&T) -> bool,
     ) -> Result<T, KvError> {
-        let role = self.user.iter().try_for_each(|user| user.principal.require(Role::Writer, "this"));
+        let role = self.user.iter().try_for_each(|user| user.sender.lock().require(Role::Writer, "this"));
         let result = async {
             role.map_err(KvError::Denied)?;
             self.allow(&touched).await?;
@@ -104,11 +118,19 @@ impl KeyValues {
     }
 
     pub(super) async fn allow(&self, touched: &[Touched]) -> Result<(), KvError> {
-        let Some(User { principal, .. }) =
-            self.user.as_ref().filter(|user| user.principal.role < Role::Admin)
-        else {
+        let Some(User { sender, accounts, .. }) = &self.user else { return Ok(()) };
+        let sender = sender.lock().clone();
+        let principal = &sender;
+        let holds = accounts
+            .holds(principal)
+            .await
+            .map_err(|error| StorageError::Unavailable { reason: error.to_string().into() });
+        if !holds? || principal.has_expired() {
+            return Err(KvError::Denied(REVOKED.to_owned()));
+        }
+        if principal.role == Role::Admin {
             return Ok(());
-        };
+        }
         let policy = policy::recent::<KvError>(&self.storage).await?;
         let Some(rights) = Rights::of(&policy, principal) else { return Ok(()) };
         let Some(lacked) = touched.iter().find(|one| !rights.may_use_keys(&one.keys(), one.is_changed()))
@@ -126,7 +148,8 @@ impl KeyValues {
     /// Returns the prefixes of the keys with a prefix that the user may read, in order; none includes another.
     pub(super) async fn readable_prefixes(&self, prefix: Vec<u8>) -> Result<Vec<Vec<u8>>, KvError> {
         let policy = policy::recent::<KvError>(&self.storage).await?;
-        let Some(rights) = self.user.as_ref().and_then(|user| Rights::of(&policy, &user.principal)) else {
+        let Some(rights) = self.user.as_ref().and_then(|user| Rights::of(&policy, &user.sender.lock()))
+        else {
             return Ok(vec![prefix]);
         };
         let common = rights.0.iter().filter_map(|grant| match &grant.on {
@@ -143,7 +166,7 @@ impl KeyValues {
     }
 
     /// `result` tells whether the conditions of the request held.
-    fn record(&self, request: &str, touched: &[Touched], result: Result<bool, &KvError>) {
+    pub(super) fn record(&self, request: &str, touched: &[Touched], result: Result<bool, &KvError>) {
         let outcome = match result {
             Ok(true) => ("done", String::new()),
             Ok(false) => ("failed", "a condition does not hold".to_owned()),
@@ -154,23 +177,22 @@ impl KeyValues {
     }
 
     fn add_entry(&self, request: &str, touched: &[Touched], (outcome, error): (&str, String)) {
-        let Some(User { principal, audit }) = self.user.as_ref().filter(|user| user.audit.is_on()) else {
+        let Some(User { sender, audit, .. }) = self.user.as_ref().filter(|user| user.audit.is_on()) else {
             return;
         };
         let names = |is_changed| {
             touched.iter().filter(|one| one.is_changed() == is_changed).map(Touched::description).collect()
         };
-        let (user, request, outcome) =
-            (principal.name.to_string(), format!("kv {request}"), outcome.to_owned());
-        audit.add(AuditEntry {
-            user,
+        let (request, outcome) = (format!("kv {request}"), outcome.to_owned());
+        let entry = AuditEntry {
             request,
             outcome,
             error,
             read: names(false),
             changed: names(true),
             ..AuditEntry::default()
-        });
+        };
+        audit.add(sender.lock().record(entry));
     }
 }
 

@@ -6,6 +6,7 @@ use genomdb_layout::key;
 use genomdb_storage::{End, Key, KeyRange, Position, Value, WatchEvent};
 
 use super::{KeyValues, KvError, Span, position};
+use crate::accounts::CHECK_EVERY;
 
 /// A change of a client's key, in the client's words.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -102,7 +103,22 @@ impl KeyValues {
     ) -> Result<(Vec<Change>, Vec<Position>), KvError> {
         let spans: Vec<_> =
             positions.iter().map(|position| super::Touched::ReadSpan(position.keys.clone())).collect();
-        let page = self.storage.watch(positions, wait).await;
+        let denied = async {
+            loop {
+                tokio::time::sleep(CHECK_EVERY).await;
+                if let Err(refusal @ KvError::Denied(_)) = self.allow(&spans).await {
+                    return refusal;
+                }
+            }
+        };
+        let page = tokio::select! {
+            biased;
+            page = self.storage.watch(positions, wait) => page,
+            refusal = denied => {
+                self.record("watch", &spans, Err(&refusal));
+                return Err(refusal);
+            }
+        };
         // The rights are checked after the wait, as they may have been revoked. An idle watch is not recorded.
         let is_idle =
             page.as_ref().is_ok_and(|page| page.events.is_empty()) && self.allow(&spans).await.is_ok();

@@ -5,9 +5,8 @@ use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 use genomdb_executor::Executor;
 use genomdb_loader::TieredStore;
 use genomdb_storage::{ClusterNode, ClusterTls, Freshness, Storage};
-use tokio::sync::Semaphore;
 
-use super::{INGESTS_MAX, LOADS_MAX, Node};
+use super::{INGESTS_MAX, LOADS_MAX, Node, turns::Turns};
 use crate::{
     Accounts, Config, OpenError,
     admission::Admission,
@@ -88,6 +87,7 @@ impl Node {
         let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, None)));
         let node = Self { peers, ..Self::new(storage.clone(), storage, config.loader.clone(), config)? };
         data_directory::collect_leftovers(&node.storage);
+        node.join_audit();
         Ok(node)
     }
 
@@ -142,13 +142,13 @@ impl Node {
             catalogs: CatalogStore::new(storage.clone()),
             upkeep: Arc::default(),
             executor,
-            loads: Arc::new(Semaphore::new(LOADS_MAX as usize)),
-            ingests: Arc::new(Semaphore::new(INGESTS_MAX as usize)),
+            loads: Arc::new(Turns::new(LOADS_MAX)),
+            ingests: Arc::new(Turns::new(INGESTS_MAX)),
             load_folders: config.load_folders.clone(),
             files: DataFiles::new(storage.clone(), loader.clone()),
             queries: Queries::default(),
             accounts: Arc::new(Accounts::new(storage.clone())),
-            temporary_budget: Budget::new(&config.executor),
+            temporary_budget: Budget::pool(&config.executor),
             admission: Admission::new(config.admission.clone()),
             users,
             heavy: None,

@@ -11,13 +11,13 @@ use std::{
 
 use datafusion::error::DataFusionError;
 use genomdb_executor::{Priority, Usage, Used};
-use genomdb_layout::access::AuditEntry;
-use genomdb_planner::TableName;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::trace::Trace;
-use crate::{Busy, ErrorClass, Principal, QueryError, QueryErrorKind, Warning, milliseconds, random};
+use super::{noted::Noted, trace::Trace};
+use crate::{
+    Busy, ErrorClass, Identity, Principal, QueryError, QueryErrorKind, Warning, milliseconds, random,
+};
 
 /// The id of a query: 16 hexadecimal digits, random, so that those of several nodes differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -187,8 +187,9 @@ pub struct RunningQuery {
     pub principal: Principal,
     /// The time when the query began, by the clock of the machine.
     pub began: SystemTime,
+    pub(crate) identity: Identity,
     pub(super) since: Instant,
-    pub(super) usage: Arc<Usage>,
+    pub(crate) usage: Arc<Usage>,
     rows: AtomicU64,
     result_bytes: AtomicU64,
     written: AtomicU64,
@@ -198,21 +199,21 @@ pub struct RunningQuery {
     queued_ms: AtomicU64,
     outcome: OnceLock<(Outcome, Duration)>,
     pub(super) class: OnceLock<ErrorClass>,
-    pub(super) cancelled: watch::Sender<bool>,
-    /// The objects of the query for the audit log, and the outcome `refused` if it lacks a right.
-    pub(crate) audited: Mutex<AuditEntry>,
+    /// The reason why the query is to stop.
+    pub(super) stop: watch::Sender<Option<Interruption>>,
+    pub(crate) noted: Mutex<Noted>,
     /// The records of the file that the query has sent; its own rows are chunks of bytes.
     pub(crate) exported: Mutex<Option<u64>>,
     pub(crate) trace: Trace,
 }
 
 impl RunningQuery {
-    pub(super) fn new(id: QueryId, text: Arc<str>, principal: Principal) -> Self {
-        let (cancelled, _) = watch::channel(false);
+    pub(super) fn new(id: QueryId, text: Arc<str>, identity: Identity) -> Self {
         Self {
             id,
             text,
-            principal,
+            principal: Principal::clone(&identity),
+            identity,
             began: SystemTime::now(),
             since: Instant::now(),
             usage: Arc::default(),
@@ -224,8 +225,8 @@ impl RunningQuery {
             queued_ms: AtomicU64::new(0),
             outcome: OnceLock::new(),
             class: OnceLock::new(),
-            cancelled,
-            audited: Mutex::default(),
+            stop: watch::Sender::new(None),
+            noted: Mutex::default(),
             exported: Mutex::default(),
             trace: Trace::of_query(),
         }
@@ -339,39 +340,21 @@ impl RunningQuery {
     /// Sets the outcome of a query that failed.
     pub fn fail(&self, error: &QueryError) {
         if *self.class.get_or_init(|| error.class()) == ErrorClass::Forbidden {
-            "refused".clone_into(&mut self.audited.lock().outcome);
+            self.noted.lock().is_refused = true;
         }
         self.end(Outcome::of(Interruption::of_query(error), error));
     }
 
-    /// Notes the table that the query changes, for the audit log.
-    pub fn changes(&self, dataset: &str, table: &str) {
-        let name = match table {
-            "" => format!("dataset {dataset}"),
-            _ => TableName::new(Some(dataset), table).to_string(),
-        };
-        self.audited.lock().changed = vec![name];
-    }
-
-    pub(super) fn audit_entry(&self) -> AuditEntry {
-        let (noted, outcome) =
-            (std::mem::take(&mut *self.audited.lock()), self.outcome().unwrap_or(&Outcome::Abandoned));
-        let is_refused =
-            outcome.error().is_some() && (!noted.outcome.is_empty() || self.usage.has_exceeded_quota());
-        AuditEntry {
-            user: self.principal.name.to_string(),
-            request: self.text.to_string(),
-            outcome: if is_refused { "refused" } else { outcome.name() }.to_owned(),
-            error: outcome.error().unwrap_or_default().to_owned(),
-            rows: self.exported.lock().unwrap_or_else(|| self.rows() + self.written()),
-            ..noted
-        }
+    /// Stops the query, unless it was stopped before.
+    pub(crate) fn stop(&self, reason: Interruption) {
+        self.stop.send_modify(|stop| _ = stop.get_or_insert(reason));
     }
 
     /// Completes when the query is to stop.
-    pub(crate) async fn stopped(&self) {
+    pub(crate) async fn stopped(&self) -> Interruption {
         // The sender is here, so the channel is open.
-        let mut cancelled = self.cancelled.subscribe();
-        let _closed = cancelled.wait_for(|cancelled| *cancelled).await;
+        let mut stop = self.stop.subscribe();
+        let reason = stop.wait_for(Option::is_some).await.ok().and_then(|reason| reason.clone());
+        reason.unwrap_or(Interruption::Cancelled)
     }
 }

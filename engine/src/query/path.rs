@@ -6,14 +6,17 @@ use datafusion::{physical_plan::stream::RecordBatchStreamAdapter, scalar::Scalar
 use futures::{StreamExt as _, future::BoxFuture};
 use genomdb_executor::AssumedTags;
 use genomdb_grammar::ast::{self, CopyTarget};
-use genomdb_loader::Draft;
-use genomdb_planner::Parameters;
+use genomdb_layout::erasure::Lineage;
+use genomdb_loader::{Draft, latest_catalog};
+use genomdb_planner::{Parameters, TableName};
 
 use crate::{
     Answer, Context, Effect, Node, Observer, Outcome, QueryError, Registration, Role, Session, Statement,
-    bind::Action,
+    bind::{Action, Need},
     blocking::off_reactor,
-    command, missing_directory,
+    command,
+    erasure::lineage,
+    missing_directory,
     queries::Started,
     session::Access,
     stack::{may_be_deep, with_stack},
@@ -63,7 +66,7 @@ impl Node {
         (parameters, timeout): (Vec<ScalarValue>, Option<Duration>),
         observer: &Arc<dyn Observer>,
     ) -> Result<Answer, QueryError> {
-        let mut registration = self.queries().begin(statement.text.clone(), session.principal());
+        let mut registration = self.queries().begin_for(statement.text.clone(), &session.identity());
         if let Some(timeout) = timeout {
             registration.set_timeout(timeout);
         }
@@ -140,6 +143,9 @@ pub(super) fn finish(
 pub(super) async fn admit(context: &mut Context<'_>) -> Result<(), QueryError> {
     let bound = &context.bound;
     let granted = context.node.authorize(context.session, context.registration.query(), bound).await;
+    if context.parameters.are_bound() && context.node.queries().audit().is_on() {
+        context.registration.query().noted.lock().set_parameters(&context.parameters);
+    }
     context.session.allow(bound).and(granted)?;
     if !bound.is_transactional() && Draft::of(context.node.storage()).is_some() {
         return Err(QueryError::at(context.statement.span(), "this statement cannot run in a transaction"));
@@ -166,7 +172,46 @@ async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
         is_deep = may_be_deep(context.statement, pin.catalog());
         *context.pinned.get_mut() = Some(pin);
     }
-    with_stack(is_deep, execute(context)).await
+    let origin = origin(context).await?;
+    // A table that gets rows may have those of a sample from then on; a new one has its id only afterwards.
+    let is_new = matches!(context.bound.action, Action::CreateTable);
+    if let Some((table, origin)) = origin.as_ref().filter(|(_, origin)| !is_new && !origin.parents.is_empty())
+    {
+        lineage::record(context, table, origin).await?;
+    }
+    let usage = context.registration.usage();
+    // Each future that holds this large one by value takes its size on the stack again.
+    let begun = with_stack(is_deep, usage.timed(Box::pin(execute(context)))).await;
+    if let Some((table, origin)) = origin.as_ref().filter(|_| is_new && begun.is_ok())
+        && let Err(error) = lineage::record(context, table, origin).await
+    {
+        tracing::warn!(%error, "the origin of a new table was not recorded");
+    }
+    if context.statement.effect() == Effect::Report {
+        let version = latest_catalog(context.node.storage()).catalog.version;
+        context.registration.query().noted.lock().show_version(version);
+    }
+    begun
+}
+
+/// Returns the stored table into which a statement writes the rows of a query, and their origin.
+async fn origin(context: &Context<'_>) -> Result<Option<(TableName, Lineage)>, QueryError> {
+    let (
+        Action::CreateTable | Action::Insert(_) | Action::Change(_),
+        [Need::Write(table) | Need::Define(table)],
+    ) = (context.bound.action, context.bound.needs.as_slice())
+    else {
+        return Ok(None);
+    };
+    if context.bound.changes_only(&context.session.temporary()) {
+        return Ok(None);
+    }
+    let pinned = context.pinned.lock().clone();
+    let pin = match pinned {
+        Some(pin) => pin,
+        None => context.node.pin_catalog(context.session, &context.bound).await?,
+    };
+    Ok(Some((table.clone(), lineage::of_query(context, &pin, table).await?)))
 }
 
 async fn execute(context: &mut Context<'_>) -> Result<Begun, QueryError> {

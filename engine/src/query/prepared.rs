@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use arrow::datatypes::SchemaRef;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream, scalar::ScalarValue};
+use genomdb_executor::Executor;
 use genomdb_grammar::ast;
 use genomdb_planner::{Parameters, Warning, Warnings};
 
 use super::path::{Begun, admit, finish};
 use crate::{
     Answer, Context, Node, QueryError, Registration, Session, Statement,
-    bind::{BoundStatement, ParameterTypes},
+    bind::ParameterTypes,
     catalog::Pin,
     command, missing_directory,
     queries::Started,
@@ -42,8 +43,10 @@ pub async fn parameters_of_insert(
     statement: &Statement,
     insert: &ast::Insert,
 ) -> Result<ParameterTypes, QueryError> {
-    let parameters = with_stack(true, command::insert::parameters(node, session, statement, insert)).await;
-    parameters.map_err(|error| statement.error(error))
+    let pin = node.pin_to_plan(session, statement).await.map_err(|error| statement.error(error))?;
+    let plan =
+        |executor| on_stack(true, || command::insert::parameters(executor, pin.catalog(), statement, insert));
+    node.plan_alone((session, statement), &pin, plan).await.map_err(|error| statement.error(error))
 }
 
 /// Returns the parameters of an `UPDATE` or `DELETE`, without changing anything.
@@ -58,10 +61,12 @@ pub async fn parameters_of_change(
     change: &ast::Change,
 ) -> Result<ParameterTypes, QueryError> {
     let pin = node.pin_to_plan(session, statement).await?;
-    on_stack(true, || {
-        session.executor().prepare(pin.catalog(), &change.query(), &statement.text)?.parameters()
-    })
-    .map_err(|error| statement.error(error))
+    let plan = |executor: Executor| {
+        on_stack(true, || {
+            Ok(executor.prepare(pin.catalog(), &change.query(), &statement.text)?.parameters()?)
+        })
+    };
+    node.plan_alone((session, statement), &pin, plan).await.map_err(|error| statement.error(error))
 }
 
 /// Plans a query.
@@ -70,13 +75,11 @@ pub async fn parameters_of_change(
 ///
 /// If the statement is wrong or no query.
 pub async fn prepare(node: &Node, session: &Session, statement: &Statement) -> Result<Prepared, QueryError> {
-    plan(node, session, (statement, Parameters::default()), &node.pin_to_plan(session, statement).await?)
-        .await
+    node.plan_query(session, statement, Parameters::default()).await
 }
 
-async fn plan(
-    node: &Node,
-    session: &Session,
+fn plan(
+    (executor, session): (Executor, &Session),
     (statement, parameters): (&Statement, Parameters),
     pin: &Pin,
 ) -> Result<Prepared, QueryError> {
@@ -84,16 +87,11 @@ async fn plan(
         return Err(QueryError::at(statement.ast.at().0, "only a query can be prepared"));
     };
     let is_deep = may_be_deep(statement, pin.catalog());
-    let plan = on_stack(is_deep, || {
-        session.executor().with_parameters(parameters.clone()).prepare(pin.catalog(), query, &statement.text)
-    })
-    .map_err(QueryError::from);
-    if let Err(error) = &plan {
-        node.audit_unplanned(session, &BoundStatement::new(statement), error).await;
-    }
+    let executor = executor.with_parameters(parameters.clone());
+    let plan = on_stack(is_deep, || executor.prepare(pin.catalog(), query, &statement.text))?;
     Ok(Prepared {
         statement: statement.clone(),
-        plan: plan.map(|plan| Arc::new(Deep::new(is_deep, plan)))?,
+        plan: Arc::new(Deep::new(is_deep, plan)),
         principal: session.principal().clone(),
         is_private: pin.is_private(),
         parameters,
@@ -150,7 +148,7 @@ impl Prepared {
         session: &Session,
         parameters: Vec<ScalarValue>,
     ) -> Result<SendableRecordBatchStream, QueryError> {
-        let registration = node.queries().begin(self.statement.text.clone(), session.principal());
+        let registration = node.queries().begin_for(self.statement.text.clone(), &session.identity());
         let parameters = (!parameters.is_empty()).then(|| ParamValues::from(parameters));
         self.run_as(node, session, parameters, registration).await
     }
@@ -187,15 +185,22 @@ impl Prepared {
         parameters: Option<ParamValues>,
     ) -> Result<Started, QueryError> {
         admit(context).await?;
+        if let Some(values) = parameters.as_ref().filter(|_| context.node.queries().audit().is_on()) {
+            context.registration.query().noted.lock().set_values(values);
+        }
         let pin = context.pin().await?;
-        let is_current =
-            !pin.is_private() && !self.is_private && pin.catalog().version == self.plan.catalog().version;
+        let (then, now) = (self.plan.catalog(), pin.catalog());
+        // A grant that expires hides its tables without a new version.
+        let is_current = !pin.is_private()
+            && !self.is_private
+            && (then.version, then.tables.len(), then.views.len())
+                == (now.version, now.tables.len(), now.views.len());
         let renewed;
         let prepared = if is_current && self.principal == *context.session.principal() {
             self
         } else {
-            renewed =
-                plan(context.node, context.session, (&self.statement, self.parameters.clone()), &pin).await?;
+            let executor = context.session.executor().with_usage(context.registration.usage());
+            renewed = plan((executor, context.session), (&self.statement, self.parameters.clone()), &pin)?;
             &renewed
         };
         with_stack(prepared.plan.is_deep, context.start(&prepared.plan, parameters, pin)).await
@@ -223,10 +228,20 @@ impl Node {
         statement: &Statement,
         values: Parameters,
     ) -> Result<Prepared, QueryError> {
-        let prepared = async {
-            plan(self, session, (statement, values), &self.pin_to_plan(session, statement).await?).await
-        }
-        .await;
+        let prepared = self.plan_query(session, statement, values).await;
         prepared.map_err(|error| missing_directory::explain(self.storage(), statement.error(error)))
+    }
+
+    async fn plan_query(
+        &self,
+        session: &Session,
+        statement: &Statement,
+        values: Parameters,
+    ) -> Result<Prepared, QueryError> {
+        let pin = self.pin_to_plan(session, statement).await?;
+        self.plan_alone((session, statement), &pin, |executor| {
+            plan((executor, session), (statement, values), &pin)
+        })
+        .await
     }
 }

@@ -1,4 +1,4 @@
-//! `system.audit_log`: the entries of all nodes, streamed from the store.
+//! `system.audit_log` and `system.audit_samples`: the entries of all nodes, streamed from the store.
 
 use std::sync::{Arc, LazyLock};
 
@@ -11,84 +11,114 @@ use datafusion::{
     execution::{SendableRecordBatchStream, TaskContext},
     physical_plan::{stream::RecordBatchStreamAdapter, streaming::PartitionStream},
 };
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::{StreamExt as _, TryStreamExt as _, future::ready, stream};
 use genomdb_executor::SystemTable;
-use genomdb_layout::access::AuditEntry;
-use genomdb_storage::{KeyRange, ScanLimit, Storage};
+use genomdb_layout::access::{AuditEntry, AuditRecord, SampleSet};
+use genomdb_storage::{Key, KeyRange, Storage, Value};
 
-use super::Audit;
+use super::{Audit, follow::pages};
 use crate::{
     Node, QueryError,
-    answer::{numbers, times},
+    answer::{numbers, strings, times},
 };
 
-/// The stored values of one batch of rows; they are compressed.
-const PAGE: ScanLimit = ScanLimit { entries: 256, bytes: 64 << 10 };
+static ENTRIES: LazyLock<SchemaRef> = LazyLock::new(|| entries(&[]).schema());
+static SAMPLES: LazyLock<SchemaRef> = LazyLock::new(|| samples(&[]).schema());
 
-static SCHEMA: LazyLock<SchemaRef> = LazyLock::new(|| rows(&[]).schema());
+type Rows = fn(Vec<(Key, Value)>) -> Result<RecordBatch, QueryError>;
 
-pub(crate) fn table(node: &Node) -> SystemTable {
-    SystemTable::streamed(
-        "audit_log",
-        Arc::new(Log { storage: node.storage().clone(), audit: node.queries().audit() }),
-    )
+pub(crate) fn tables(node: &Node) -> [SystemTable; 2] {
+    let table = |name, schema, keys, rows| {
+        let (storage, audit) = (node.storage().clone(), node.queries().audit());
+        SystemTable::streamed(name, Arc::new(Log { storage, audit, schema, keys, rows }))
+    };
+    let of_entries: Rows = |page| {
+        let batches = page.iter().map(|(_, value)| AuditRecord::from_bytes(value));
+        Ok(entries(&batches.collect::<Result<Vec<_>, _>>()?.concat()))
+    };
+    let of_samples: Rows = |page| {
+        Ok(samples(
+            &page.iter().map(|(_, value)| SampleSet::from_bytes(value)).collect::<Result<Vec<_>, _>>()?,
+        ))
+    };
+    [
+        table(
+            "audit_log",
+            &ENTRIES,
+            KeyRange::new(AuditEntry::key(0, 0), AuditEntry::key(u64::MAX, 0)),
+            of_entries,
+        ),
+        table("audit_samples", &SAMPLES, KeyRange::prefix(SampleSet::prefix()), of_samples),
+    ]
 }
 
 #[derive(Clone, Debug)]
 struct Log {
     storage: Storage,
     audit: Audit,
+    schema: &'static LazyLock<SchemaRef>,
+    keys: KeyRange,
+    rows: Rows,
 }
 
 impl PartitionStream for Log {
     fn schema(&self) -> &SchemaRef {
-        &SCHEMA
+        self.schema
     }
 
     fn execute(&self, _: Arc<TaskContext>) -> SendableRecordBatchStream {
-        let Self { storage, audit } = self.clone();
+        let Self { storage, audit, schema, keys, rows } = self.clone();
         let pages = stream::once(async move {
             // The stored entries can be read from a full disk, too.
             let _waiting = audit.flush().await;
-            let all = KeyRange::new(AuditEntry::key(0, 0), AuditEntry::key(u64::MAX, 0));
-            stream::try_unfold(Some(all), move |rest| page(storage.clone(), rest))
+            pages(storage, keys).and_then(move |page| ready(rows(page)))
         });
         let pages = pages.flatten().map_err(|error| DataFusionError::External(Box::new(error)));
-        Box::pin(RecordBatchStreamAdapter::new(Arc::clone(&SCHEMA), pages))
+        Box::pin(RecordBatchStreamAdapter::new(Arc::clone(schema), pages))
     }
 }
 
-async fn page(
-    storage: Storage,
-    rest: Option<KeyRange>,
-) -> Result<Option<(RecordBatch, Option<KeyRange>)>, QueryError> {
-    let Some(keys) = rest else { return Ok(None) };
-    let (page, mut entries) = (storage.scan(keys, PAGE).await?, Vec::new());
-    for (_, value) in page.entries {
-        entries.extend(AuditEntry::from_bytes(&value)?);
-    }
-    Ok(Some((rows(&entries), page.next)))
+fn set_name(id: u64) -> String {
+    format!("{id:016x}")
 }
 
-fn rows(entries: &[AuditEntry]) -> RecordBatch {
-    let texts = |of: fn(&AuditEntry) -> &String| {
+fn samples(sets: &[SampleSet]) -> RecordBatch {
+    let ids = sets.iter().flat_map(|set| std::iter::repeat_n(set_name(set.id), set.names.len()));
+    let columns = [
+        ("sample_set", strings(ids), false),
+        ("sample", strings(sets.iter().flat_map(|set| &set.names)), false),
+    ];
+    RecordBatch::try_from_iter_with_nullable(columns).expect("each column has a value for each sample")
+}
+
+fn entries(entries: &[AuditRecord]) -> RecordBatch {
+    let texts = |of: fn(&AuditRecord) -> &String| {
         let values = entries.iter().map(|entry| Some(of(entry)).filter(|text| !text.is_empty()));
         Arc::new(StringArray::from_iter(values)) as ArrayRef
     };
-    let lists = |of: fn(&AuditEntry) -> &Vec<String>| {
+    let lists = |of: fn(&AuditRecord) -> &Vec<String>| {
         let mut lists = ListBuilder::new(StringBuilder::new());
         entries.iter().for_each(|entry| lists.append_value(of(entry).iter().map(Some)));
         Arc::new(lists.finish()) as ArrayRef
     };
     let columns = [
-        ("time", times(entries.iter().map(|entry| entry.time_ms))),
-        ("user", texts(|entry| &entry.user)),
-        ("outcome", texts(|entry| &entry.outcome)),
-        ("read", lists(|entry| &entry.read)),
-        ("changed", lists(|entry| &entry.changed)),
-        ("rows", numbers(entries.iter().map(|entry| entry.rows))),
-        ("request", texts(|entry| &entry.request)),
-        ("error", texts(|entry| &entry.error)),
+        ("time", times(entries.iter().map(|own| own.entry.time_ms))),
+        ("user", texts(|own| &own.entry.user)),
+        ("outcome", texts(|own| &own.entry.outcome)),
+        ("read", lists(|own| &own.entry.read)),
+        ("changed", lists(|own| &own.entry.changed)),
+        ("rows", numbers(entries.iter().map(|own| own.entry.rows))),
+        ("request", texts(|own| &own.entry.request)),
+        ("error", texts(|own| &own.entry.error)),
+        ("parameters", lists(|own| &own.parameters)),
+        ("address", texts(|own| &own.address)),
+        ("token", texts(|own| &own.token)),
+        (
+            "sample_set",
+            Arc::new(StringArray::from_iter(
+                entries.iter().map(|own| (own.sample_set != 0).then(|| set_name(own.sample_set))),
+            )),
+        ),
     ];
     RecordBatch::try_from_iter_with_nullable(columns.map(|(name, values)| (name, values, true)))
         .expect("each column has a value for each entry")

@@ -1,21 +1,160 @@
 //! The work of a node on its audit log.
 
-use std::time::Instant;
+use std::{
+    collections::{BTreeSet, HashSet, VecDeque},
+    pin::pin,
+    time::{Duration, Instant},
+};
 
-use genomdb_layout::access::AuditEntry;
+use genomdb_executor::SourcesRead;
+use genomdb_layout::access::{AuditEntry, AuditRecord, AuditWriter, SampleSet};
+use genomdb_storage::{Freshness, Storage, WriteBatch};
 
-use super::{EXPIRE_EVERY, WRITE_EVERY, expire};
-use crate::{Node, QueryError};
+use super::{Audit, Waiting, expire, follow::LATE_MS, marks::Mark, policy};
+use crate::{Node, QueryError, blocking::off_reactor, random};
+
+const WRITE_EVERY: Duration = Duration::from_secs(1);
+const EXPIRE_EVERY: Duration = Duration::from_secs(3600);
+/// The most entries of a stored value.
+const BATCH_MAX: usize = 256;
+/// The most sets of samples that a writer remembers to have stored.
+const SETS_MAX: usize = 65_536;
+/// The number of earlier entries of a write whose reads are compared, to spare listing the same samples again.
+const COMPARED: usize = 16;
+
+#[derive(Debug, Default)]
+pub(super) struct Writer {
+    /// `None` until all nodes read marks, and entries with details.
+    mark: Option<Mark>,
+    /// The id for the mark.
+    id: u64,
+    /// The parts of sets of samples that wait, with their keys.
+    parts: Vec<(Vec<u8>, Vec<u8>)>,
+    sets: HashSet<u64>,
+    /// The batches that wait, each with the keys that it was given, so that a repeated write stores no entry twice.
+    batches: VecDeque<(Vec<Vec<u8>>, Vec<u8>)>,
+}
+
+pub(super) fn encoded(records: Vec<AuditRecord>, has_details: bool) -> Vec<u8> {
+    match has_details {
+        true => AuditRecord::to_bytes(&records),
+        false => AuditEntry::to_bytes(&Vec::from_iter(records.into_iter().map(|record| record.entry))),
+    }
+}
+
+impl Writer {
+    /// Returns the id of the samples of some reads, or 0.
+    fn sample_set(&mut self, reads: &[SourcesRead], time_ms: u64) -> u64 {
+        let names = BTreeSet::from_iter(reads.iter().flat_map(SourcesRead::samples));
+        if names.is_empty() || self.mark.is_none() {
+            return 0;
+        }
+        let set = SampleSet::new(time_ms, names.into_iter().map(str::to_owned).collect());
+        if self.sets.len() >= SETS_MAX {
+            self.sets.clear();
+        }
+        if self.sets.insert(set.id) {
+            self.parts.extend(set.parts(time_ms));
+        }
+        set.id
+    }
+
+    fn take(&mut self, Waiting { records, omitted, .. }: Waiting, time_ms: u64) {
+        let (mut all, mut known) = (Vec::new(), VecDeque::<(Vec<SourcesRead>, u64)>::new());
+        for (mut record, reads) in records {
+            let same = known.iter().find(|(own, _)| *own == reads).map(|(_, id)| *id);
+            record.sample_set = same.unwrap_or_else(|| self.sample_set(&reads, time_ms));
+            if same.is_none() {
+                known.truncate(COMPARED - 1);
+                known.push_front((reads, record.sample_set));
+            }
+            all.push(record);
+        }
+        let outcome = "omitted".to_owned();
+        all.extend(
+            (omitted > 0)
+                .then(|| AuditEntry { time_ms, outcome, rows: omitted, ..AuditEntry::default() }.into()),
+        );
+        let has_details = self.mark.is_some();
+        self.batches
+            .extend(all.chunks(BATCH_MAX).map(|own| (Vec::new(), encoded(own.to_vec(), has_details))));
+    }
+
+    async fn write(&mut self, storage: &Storage) -> Result<(), QueryError> {
+        while let Some((key, value)) = self.parts.last() {
+            let mut batch = WriteBatch::new();
+            batch.put(key.clone(), value.clone());
+            storage.write(batch).await?;
+            self.parts.pop();
+        }
+        // Readers that follow the log look back only so far: a late batch moves to the present.
+        let is_late = |key: &Vec<u8>| AuditRecord::time_of_key(key) + LATE_MS < storage.now().0;
+        let mut number = random::number() / 2;
+        while let Some((keys, value)) = self.batches.front_mut() {
+            if keys.last().is_none_or(is_late) {
+                number += 1;
+                keys.push(AuditEntry::key(storage.now().0, number));
+            }
+            let mut batch = WriteBatch::new();
+            if let Some((key, earlier)) = keys.split_last() {
+                earlier.iter().for_each(|key| _ = batch.delete(key.clone()));
+                batch.put(key.clone(), value.clone());
+            }
+            storage.write(batch).await?;
+            if keys.len() > 1 || !keys.iter().any(is_late) {
+                self.batches.pop_front();
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Audit {
+    /// Writes all entries so far; after an error, they wait for the next call.
+    pub(super) async fn flush(&self) -> Result<(), QueryError> {
+        let Some(storage) = self.0.storage.get() else { return Ok(()) };
+        let writer = &mut *self.0.writer.lock().await;
+        writer.write(storage).await?;
+        let is_idle = self.0.waiting.lock().records.is_empty();
+        if is_idle && writer.mark.as_ref().is_some_and(|mark| !mark.is_due(storage)) {
+            return Ok(());
+        }
+        let asked = storage.clone();
+        if writer.mark.is_none()
+            && off_reactor(move || Ok::<_, QueryError>(genomdb_loader::all_read_layout_16(&asked))).await?
+        {
+            writer.mark = Some(Mark::new(writer.id));
+        }
+        if let Some(mark) = &mut writer.mark {
+            let gaps = mark.find_gaps(storage).await?.into_iter().map(|gap| (gap.into(), Vec::new()));
+            self.0.waiting.lock().records.extend(gaps);
+        }
+        let is_kept = policy::recent::<QueryError>(storage).await?.audit_retention_ms > 0;
+        let (time_ms, waiting) = (storage.now().0, std::mem::take(&mut *self.0.waiting.lock()));
+        if is_kept {
+            writer.take(waiting, time_ms);
+        } else {
+            writer.sets.clear();
+        }
+        writer.write(storage).await?;
+        let Some(mark) = &mut writer.mark else { return Ok(()) };
+        mark.renew(storage, time_ms).await
+    }
+}
 
 impl Node {
     /// Switches the audit log on, and returns the endless work that writes it.
     pub fn start_audit(&self) -> impl Future<Output = ()> + Send + use<> {
         let audit = self.queries().audit();
         let storage = audit.0.storage.get_or_init(|| self.storage().clone()).clone();
+        if let Ok(mut writer) = audit.0.writer.try_lock() {
+            // A data directory is node 1.
+            let node = self.peers().map_or(Some(1), |peers| peers.own_id());
+            writer.id = node.unwrap_or_else(Mark::id_of_process);
+        }
         async move {
             let mut expired = Instant::now();
             loop {
-                tokio::time::sleep(WRITE_EVERY).await;
                 let mut done = audit.flush().await;
                 if expired.elapsed() > EXPIRE_EVERY {
                     (done, expired) = (done.and(expire(&storage).await), Instant::now());
@@ -23,13 +162,29 @@ impl Node {
                 if let Err(error) = done {
                     tracing::warn!(%error, "the audit log was not written; its entries wait");
                 }
+                tokio::time::sleep(WRITE_EVERY).await;
             }
         }
     }
 
-    /// Records a request that the engine does not see, if the audit log is on.
-    pub fn audit(&self, entry: AuditEntry) {
-        self.queries().audit().add(entry);
+    /// Records the statements of this process, which is no node, if the servers of its cluster keep a log. Blocks.
+    pub(crate) fn join_audit(&self) {
+        /// Any replica knows: the mark is never removed.
+        const ANY: Freshness = Freshness::Stale(Duration::from_secs(3600));
+        let storage = self.storage().with_freshness(ANY);
+        if !storage.block_on(storage.get(AuditWriter::prefix())).is_ok_and(|mark| mark.is_some()) {
+            return;
+        }
+        let (audit, host) = (self.queries().audit(), std::fs::read_to_string("/proc/sys/kernel/hostname"));
+        let account =
+            std::env::var("USER").unwrap_or_else(|_| rustix::process::getuid().as_raw().to_string());
+        audit.0.operator.get_or_init(|| format!("{account}@{}", host.unwrap_or_default().trim()));
+        let (writing, closed) = (self.start_audit(), self.upkeep.cancel.clone());
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            drop(runtime.spawn(async move {
+                futures::future::select(pin!(writing), pin!(closed.cancelled())).await;
+            }));
+        }
     }
 
     /// Writes the entries of the audit log that are still in memory.
@@ -39,5 +194,21 @@ impl Node {
     /// If the store does not take them.
     pub async fn flush_audit(&self) -> Result<(), QueryError> {
         self.queries().audit().flush().await
+    }
+
+    /// As [`Node::flush_audit`], when no further request will come: the log has no gap after these entries.
+    ///
+    /// # Errors
+    ///
+    /// If the store does not take them.
+    pub async fn end_audit(&self) -> Result<(), QueryError> {
+        let audit = self.queries().audit();
+        if audit.0.writer.lock().await.mark.as_ref().is_some_and(Mark::has_ended) {
+            return Ok(());
+        }
+        audit.flush().await?;
+        let mut writer = audit.0.writer.lock().await;
+        let Some(mark) = &mut writer.mark else { return Ok(()) };
+        mark.remove(self.storage()).await
     }
 }

@@ -1,4 +1,4 @@
-//! `ALTER … SET`: quotas, the tenant of a user, the default lifetime of keys, and the retention of the audit log.
+//! `ALTER … SET`: quotas, the tenant of a user, the default lifetime of keys, and the settings of the database.
 
 use genomdb_executor::ByteCount;
 use genomdb_grammar::ast::{Property, Subject, Text};
@@ -16,11 +16,13 @@ impl Edit<'_> {
                 value.map(|tenant| self.tenant(tenant)).transpose()?;
                 self.policy.users.insert(name.value.clone(), value.map(|tenant| tenant.value.clone()));
             }
+            (Subject::User(name), "login") => self.set_login(name, value)?,
+            (Subject::User(name), "role") => self.set_role(name, value)?,
             (Subject::User(name), _) => {
                 self.refuse_admin(name)?;
                 // A token that may read everything can have quotas, too.
                 let holder = Grantee::User(name.value.clone());
-                if self.tokens.iter().all(|token| token.name != name.value)
+                if self.tokens.iter().all(|(token, user)| token.name != name.value || user.is_some())
                     && !self.policy.quotas.contains_key(&holder)
                 {
                     self.user(name)?;
@@ -37,21 +39,32 @@ impl Edit<'_> {
                 self.policy.audit_retention_ms =
                     value.map_or(Ok(Policy::default().audit_retention_ms), duration_ms)?;
             }
+            (Subject::Database, "production") => {
+                let wrong = || QueryError::at(property.name.at.0, "production is 'on' or 'off'");
+                let values = [("on", true), ("off", false)];
+                let found =
+                    values.into_iter().find(|(word, _)| value.is_some_and(|value| value.value == *word));
+                self.policy.is_production = found.ok_or_else(wrong)?.1;
+            }
             (Subject::Keys(_), _) => return Err(unknown(property, "keys have `ttl`")),
             (Subject::Database, _) => {
-                return Err(unknown(property, "a statement sets `retention` or `audit_retention`"));
+                return Err(unknown(
+                    property,
+                    "a statement sets `retention`, `audit_retention` or `production`",
+                ));
             }
         }
         Ok(())
     }
 
-    fn set_quota(&mut self, holder: Grantee, property: &Property) -> Result<(), QueryError> {
+    pub(super) fn set_quota(&mut self, holder: Grantee, property: &Property) -> Result<(), QueryError> {
         let (mut quotas, value) =
             (self.policy.quotas.remove(&holder).unwrap_or_default(), property.value.as_ref());
         match property.name.value.as_str() {
             "bytes_stored" => {
                 quotas.bytes_stored = parsed(value, bytes, "'500GB'")?;
-                let mut own = self.policy.grants.iter().filter(|grant| grant.may_write && grant.to == holder);
+                let mut own =
+                    self.policy.grants.iter().filter(|grant| grant.may_write && grant.is_held_by(&holder));
                 if value.is_some() && own.all(|grant| matches!(grant.on, Securable::Keys(_))) {
                     self.warnings.push(format!("bytes_stored limits the tables on which {holder} itself has WRITE, and there are none"));
                 }
@@ -60,11 +73,12 @@ impl Edit<'_> {
             "requests" => {
                 quotas.requests = parsed(value, |text| rate(text, count), "'100/s' or '500/10min'")?
             }
+            "cpu_time" => quotas.cpu_time = parsed(value, |text| rate(text, time_ms), "'2h/day'")?,
             "concurrent_queries" => quotas.concurrent_queries = parsed(value, count, "8")?,
             _ => {
                 return Err(unknown(
                     property,
-                    "the quotas are bytes_stored, bytes_scanned, requests and concurrent_queries",
+                    "the quotas are bytes_stored, bytes_scanned, cpu_time, requests and concurrent_queries",
                 ));
             }
         }
@@ -91,6 +105,10 @@ fn parsed<T>(
 
 fn bytes(text: &str) -> Option<u64> {
     text.parse().ok().map(|ByteCount(bytes)| bytes)
+}
+
+fn time_ms(text: &str) -> Option<u64> {
+    duration_ms(&Text { value: text.trim().to_owned(), at: Default::default() }).ok()
 }
 
 fn count(text: &str) -> Option<u64> {

@@ -1,8 +1,8 @@
-//! `SHOW USERS`, `TENANTS`, `GRANTS`, `QUOTAS` and `TTLS`. Only an admin sees what concerns others.
+//! `SHOW USERS`, `TENANTS`, `GROUPS`, `GRANTS`, `QUOTAS` and `TTLS`. Only an admin sees what concerns others.
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use arrow::array::{ArrayRef, BooleanArray, StringArray};
+use arrow::array::{ArrayRef, BooleanArray, StringArray, TimestampMillisecondArray};
 use genomdb_grammar::Quoted;
 use genomdb_layout::{
     access::{Grantee, Policy, Rate, Securable},
@@ -12,7 +12,7 @@ use genomdb_planner::{TableName, written};
 
 use crate::{
     Answer, Context, QueryError, Role,
-    accounts::{quota, rights::Rights},
+    accounts::{login, quota, rights::Rights},
     answer::{numbers, strings},
     milliseconds::duration,
 };
@@ -37,20 +37,47 @@ pub(super) fn object(on: &Securable) -> String {
     }
 }
 
-/// Lists the users and the tokens without one; a user without a token has no role.
+/// Lists the users and the tokens without one, each with its highest role; a user without token and login has none.
 pub(crate) async fn users(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
-    let (policy, tokens) =
-        (&catalog.lifecycle.policy, context.node.accounts().list().await.map_err(super::unavailable)?);
+    let (policy, tokens) = (&catalog.lifecycle.policy, context.node.accounts().list_with_users().await?);
     let is_visible = visibility(context, policy);
-    let names = policy.users.keys().chain(tokens.iter().map(|token| &token.name));
+    let tokens = tokens.iter().map(|(token, user)| (user.as_ref().unwrap_or(&token.name), token.role));
+    let names = policy.users.keys().chain(tokens.clone().map(|(user, _)| user));
     let names: BTreeSet<_> = names.filter(|name| is_visible(&Grantee::User((*name).clone()))).collect();
-    let role = |name: &str| tokens.iter().find(|token| token.name == name).map(|token| token.role);
+    let login = |name: &str| policy.identities.profiles.get(name)?.login.as_ref();
+    let role = |name: &str| {
+        let of_tokens = tokens.clone().filter(|(user, _)| *user == name).map(|(_, role)| role);
+        of_tokens.chain(login(name).map(|_| login::role_of(policy, name))).max()
+    };
     let restricted = names.iter().map(|name| Some(role(name) != Some(Role::Admin) && policy.restricts(name)));
     Answer::from_columns([
         ("user", strings(&names)),
         ("role", optional(names.iter().map(|name| role(name).map(Role::name)))),
         ("restricted", Arc::new(BooleanArray::from_iter(restricted))),
         ("tenant", optional(names.iter().map(|name| policy.users.get(*name)?.as_ref()))),
+        ("login", optional(names.iter().map(|name| Some(&login(name)?.subject)))),
+    ])
+}
+
+/// Lists each member of each group; a group without members has one row.
+pub(crate) fn groups(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+    let (policy, mut rows) = (&catalog.lifecycle.policy, Vec::new());
+    let is_visible = visibility(context, policy);
+    for (name, group) in policy.identities.groups.iter().filter(|(name, _)| is_visible(&Grantee::group(name)))
+    {
+        let members =
+            policy.users.keys().filter(|user| policy.identities.groups_of(user).any(|(own, _)| own == name));
+        let members =
+            Vec::from_iter(members.filter(|user| is_visible(&Grantee::User((*user).clone()))).map(Some));
+        rows.extend(
+            members.is_empty().then_some(None).into_iter().chain(members).map(|user| (name, group, user)),
+        );
+    }
+    Answer::from_columns([
+        ("group", strings(rows.iter().map(|(name, ..)| name))),
+        ("user", optional(rows.iter().map(|(.., user)| *user))),
+        ("claim", optional(rows.iter().map(|(_, group, _)| group.claim.as_ref()))),
+        ("role", optional(rows.iter().map(|(_, group, _)| group.role.as_ref()))),
     ])
 }
 
@@ -68,11 +95,17 @@ pub(crate) fn tenants(context: &Context<'_>, catalog: &Catalog) -> Result<Answer
 
 pub(crate) fn grants(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
     let is_visible = visibility(context, &catalog.lifecycle.policy);
-    let grants = || catalog.lifecycle.policy.grants.iter().filter(|grant| is_visible(&grant.to));
+    let now_ms = context.node.storage().now().0;
+    let is_shown = |(holder, end_ms): (Grantee, Option<u64>)| {
+        is_visible(&holder) && end_ms.is_none_or(|end_ms| now_ms < end_ms)
+    };
+    let grants = || catalog.lifecycle.policy.grants.iter().filter(|grant| is_shown(grant.holder()));
+    let ends = grants().map(|grant| grant.holder().1.map(|end_ms| i64::try_from(end_ms).unwrap_or(i64::MAX)));
     Answer::from_columns([
-        ("holder", strings(grants().map(|grant| grant.to.to_string()))),
+        ("holder", strings(grants().map(|grant| grant.holder().0.to_string()))),
         ("privilege", strings(grants().map(|grant| if grant.may_write { "WRITE" } else { "SELECT" }))),
         ("object", strings(grants().map(|grant| object(&grant.on)))),
+        ("expires", Arc::new(TimestampMillisecondArray::from_iter(ends).with_timezone("UTC"))),
     ])
 }
 
@@ -82,7 +115,7 @@ pub(crate) async fn quotas(context: &Context<'_>, catalog: &Catalog) -> Result<A
         if !is_visible(holder) {
             continue;
         }
-        let (used, now_ms) =
+        let (quota::Record { used, cpu_time }, now_ms) =
             quota::update(context.node.storage(), holder, |used, now_ms| (used.clone(), now_ms)).await?;
         let period = |rate: Rate| Some(duration(rate.period_ms.get()));
         let own = [
@@ -96,6 +129,9 @@ pub(crate) async fn quotas(context: &Context<'_>, catalog: &Catalog) -> Result<A
             quotas
                 .concurrent_queries
                 .map(|limit| ("concurrent_queries", used.running.len() as u64, limit, None)),
+            quotas
+                .cpu_time
+                .map(|rate| ("cpu_time_ms", cpu_time.used(rate, now_ms), rate.limit, period(rate))),
         ];
         rows.extend(own.into_iter().flatten().map(|row| (holder, row)));
     }

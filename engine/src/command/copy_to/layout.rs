@@ -42,6 +42,8 @@ pub(super) struct Records {
     pub(super) is_sorted: bool,
     /// Whether the file is a BED, and its rows may turn out to be features of another format.
     pub(super) may_be_rows: bool,
+    /// Whether the header may tell only of the samples that the rows have.
+    pub(super) hides_others: bool,
     /// Whether each sample of variants gets a file.
     pub(super) is_by_call: bool,
     /// Whether each source gets a file, whose header needs nothing of the others.
@@ -87,7 +89,7 @@ impl Records {
             return seen.rows > 0;
         }
         let needs_all = match self.format {
-            RecordFormat::Alignments => changes("read_group") || changes("sample"),
+            RecordFormat::Alignments => self.hides_others || changes("read_group") || changes("sample"),
             RecordFormat::Variants => {
                 changes("chrom")
                     || changes("filter")

@@ -5,12 +5,14 @@ use datafusion::{
     logical_expr::LogicalPlan,
 };
 use genomdb_executor::{Executor, Prepared};
+use genomdb_formats::without_history;
 use genomdb_formats::{ColumnUse, RecordFormat, renamed_info_line};
 use genomdb_genome::feature::FeatureFormat;
 use genomdb_grammar::ast::Query;
+use genomdb_layout::access::Securable;
 use genomdb_layout::catalog::TableKind;
 use genomdb_planner::{
-    Arrangement, RecordPlan, TableName, Warning, WarningCode, of_source, value_of_track, with_score,
+    Arrangement, RecordPlan, Relation, TableName, Warning, WarningCode, of_source, value_of_track, with_score,
 };
 
 use super::{
@@ -170,7 +172,12 @@ impl Planner<'_> {
         let executor = executor(self.context, kind)?;
         let takes_any_rows = format == BED && self.target.format().is_ok();
         let Some(mut columns) = self.columns(&plan, (format, kind), takes_any_rows)? else { return Ok(None) };
-        let origins = self.origins(&plan, kind).await?;
+        let (mut origins, hides_others) = (self.origins(&plan, kind).await?, self.reads_granted_view());
+        if hides_others {
+            origins.files.iter_mut().for_each(|file| file.header = without_history(&file.header));
+            let names = ["read_group", "sample"].iter().filter_map(|name| plan.schema().index_of(name).ok());
+            columns.read.extend(Vec::from_iter(names.filter(|index| !columns.read.contains(index))));
+        }
         let may_be_rows = takes_any_rows
             && (origins.files.is_empty()
                 || plan.changes("type")
@@ -216,6 +223,7 @@ impl Planner<'_> {
             origins,
             is_sorted,
             may_be_rows,
+            hides_others,
             is_by_call,
             is_by_source: arrangement.partition == Some("source")
                 && !plan.changes("source")
@@ -291,6 +299,18 @@ impl Planner<'_> {
         }
         let sorted = plan.arranged(Arrangement { sorted: Some(&origins.contigs), ..arrangement })?;
         Ok((executor.optimize(self.pin.catalog(), sorted)?, true))
+    }
+
+    /// Whether the query reads a view that is granted by its name, and so may exist to hide samples.
+    fn reads_granted_view(&self) -> bool {
+        let catalog = self.pin.catalog();
+        let is_granted = |view: &TableName| {
+            let mut grants = catalog.lifecycle.policy.grants.iter();
+            grants.any(|grant| matches!(&grant.on, Securable::Table(dataset, name) if (dataset, name) == (&view.dataset, &view.name)))
+        };
+        let read = || Relation::closure(catalog, Relation::named_by(catalog, self.query.0, self.query.1));
+        !catalog.lifecycle.policy.grants.is_empty()
+            && read().iter().any(|own| matches!(own, Relation::View(view) if is_granted(view)))
     }
 
     /// Finds the files that the rows may come from.

@@ -1,5 +1,6 @@
 //! Writes a loaded file as it came.
 
+use genomdb_executor::SourcesRead;
 use genomdb_grammar::{Span, ast::Name};
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
 use genomdb_loader::{CancelToken, Export, ExportError, Recipient, SourceForm, write_with_notes};
@@ -24,6 +25,7 @@ pub(super) async fn begin(
     let source = named_source(entry, name.at.0, source)?;
     let (dataset, table) = qualified(name)?;
     context.registration.usage().copy_bytes(source.bytes)?;
+    context.registration.usage().note_read(SourcesRead::whole(entry, &source.name));
     let form = match target.ending.as_str() {
         "bam" => SourceForm::Bam,
         "cram" => SourceForm::Cram(cram_options(context, options)),

@@ -93,7 +93,7 @@ impl Records {
                 "a header gives the sample by read group, and the rows have no `read_group`",
             ));
         }
-        if !self.plan.changes("read_group") && !self.plan.changes("sample") {
+        if !self.hides_others && !self.plan.changes("read_group") && !self.plan.changes("sample") {
             return Ok(header.to_vec());
         }
         // Rows that name no file of the tables may be from any.

@@ -1,0 +1,84 @@
+//! Records what a table was made from, so that an erasure can name it.
+
+use genomdb_layout::{catalog::Catalog, erasure::Lineage};
+use genomdb_loader::{Draft, redacted};
+use genomdb_planner::{Relation, TableName};
+use genomdb_storage::{Condition, Key, Outcome, Storage, Transaction};
+
+use crate::{Context, QueryError, catalog::Pin};
+
+/// The most parents that are named; the samples of further ones still count.
+const PARENTS_MAX: usize = 64;
+
+async fn stored(storage: &Storage, key: Vec<u8>) -> Result<Option<Lineage>, QueryError> {
+    Ok(storage.get(key).await?.as_deref().map(Lineage::from_bytes).transpose()?)
+}
+
+/// Returns the origin of the rows of a statement's query, without the table that it writes itself.
+pub(crate) async fn of_query(
+    context: &Context<'_>,
+    pin: &Pin,
+    target: &TableName,
+) -> Result<Lineage, QueryError> {
+    let (catalog, temporary): (&Catalog, _) = (pin.catalog(), context.session.readable());
+    let read = Relation::closure(catalog, context.bound.reads(catalog));
+    // The tables below a granted view are not in the catalog of its reader.
+    let whole = catalog.unrestricted.as_deref();
+    let below = whole.map(|whole| {
+        Relation::closure(whole, read.iter().map(|own| Relation::resolve(whole, own.name().clone())))
+    });
+    let mut lineage = Lineage::default();
+    for relation in read.iter().chain(below.iter().flatten()).filter(|relation| relation.name() != target) {
+        let name = relation.name();
+        match relation {
+            Relation::View(_) | Relation::Macro(_) | Relation::Other(_) => continue,
+            _ if temporary.has(name) => lineage.is_open = true,
+            Relation::Table(_) | Relation::Calls(_) => {
+                let Some(table) = catalog
+                    .table(&name.dataset, &name.name)
+                    .or_else(|| whole?.table(&name.dataset, &name.name))
+                else {
+                    continue;
+                };
+                lineage
+                    .add_samples(table.sources.iter().flat_map(|source| &source.samples).map(String::as_str));
+                stored(context.node.storage(), Lineage::key(table.id))
+                    .await?
+                    .inspect(|own| lineage.inherit(own));
+            }
+            _ => lineage.is_open = true,
+        }
+        lineage.parents.insert(redacted(&name.to_string()));
+    }
+    Ok(lineage)
+}
+
+/// Adds an origin to that of a table, if the table is stored.
+pub(crate) async fn record(
+    context: &Context<'_>,
+    target: &TableName,
+    more: &Lineage,
+) -> Result<(), QueryError> {
+    let (catalog, storage) = (context.node.catalog().await?, Draft::outside(context.node.storage()));
+    let table =
+        catalog.table(&target.dataset, &target.name).filter(|_| !context.session.temporary().has(target));
+    let Some(key) = table.map(|table| Key::from(Lineage::key(table.id))) else { return Ok(()) };
+    loop {
+        let old = storage.get(key.clone()).await?;
+        let mut lineage = old.as_deref().map(Lineage::from_bytes).transpose()?.unwrap_or_default();
+        lineage.inherit(more);
+        lineage
+            .parents
+            .extend(more.parents.iter().take(PARENTS_MAX.saturating_sub(lineage.parents.len())).cloned());
+        let new = lineage.to_bytes();
+        if old.as_deref() == Some(&new) {
+            return Ok(());
+        }
+        let is_same = old.map_or(Condition::Absent(key.clone()), |old| Condition::Equals(key.clone(), old));
+        let mut transaction = Transaction { conditions: vec![is_same], ..Transaction::default() };
+        transaction.batch.put(key.clone(), new).for_deleting();
+        if storage.transact(transaction).await? == Outcome::Committed {
+            return Ok(());
+        }
+    }
+}

@@ -1,0 +1,306 @@
+//! The report of an erasure: what it has changed, and the places that may still hold the person.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, LazyLock},
+};
+
+use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use genomdb_layout::{
+    access::{AuditEntry, AuditRecord, SampleSet},
+    catalog::{Catalog, TableEntry, TableKind},
+    erasure::Lineage,
+    key::client_prefix,
+};
+use genomdb_loader::{
+    CancelToken, Erasures, LoadError, archive_uses, backup_targets, has_set_aside_records, lineages,
+    read_snapshot, rows_of,
+};
+use genomdb_storage::{KeyRange, ScanLimit};
+
+use super::{Eraser, Found, mentions, name_of, set_aside};
+use crate::answer::strings;
+
+pub(crate) static SCHEMA: LazyLock<SchemaRef> = LazyLock::new(|| Report::default().rows().schema());
+
+pub(crate) const REMAINS: &str = "may remain";
+/// The most names in one list.
+const LISTED_MAX: usize = 20;
+
+/// Rows of state, kind of place, name and detail.
+#[derive(Default)]
+pub(crate) struct Report(Vec<[String; 4]>);
+
+pub(crate) fn listed<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
+    let names = Vec::from_iter(names);
+    let shown = Vec::from_iter(names.iter().take(LISTED_MAX).map(AsRef::as_ref)).join(", ");
+    if names.len() > LISTED_MAX { format!("{shown} and {} more", names.len() - LISTED_MAX) } else { shown }
+}
+
+impl Report {
+    pub(crate) fn add(&mut self, state: &str, place: &str, name: &str, detail: impl Into<String>) {
+        self.0.push([state.to_owned(), place.to_owned(), name.to_owned(), detail.into()]);
+    }
+
+    pub(crate) fn add_found(&mut self, state: &str, Found { table, samples, sources, headers }: &Found) {
+        if !samples.is_empty() {
+            let detail = if table.kind == TableKind::Rows {
+                "a copy of records".to_owned()
+            } else {
+                format!("sources: {}", listed(sources))
+            };
+            self.add(state, "table", &name_of(table), detail);
+        }
+        if !headers.is_empty() {
+            self.add(state, "header", &name_of(table), format!("sources: {}", listed(headers)));
+        }
+    }
+
+    pub(crate) fn rows(&self) -> RecordBatch {
+        let columns = ["state", "place", "name", "detail"].into_iter().enumerate();
+        let columns = columns
+            .map(|(index, name)| (name, strings(self.0.iter().filter_map(|row| row.get(index))), false));
+        RecordBatch::try_from_iter_with_nullable(columns).expect("each column has a value for each row")
+    }
+}
+
+/// The search for what is left of some samples.
+pub(crate) struct Search<'a> {
+    pub(crate) eraser: &'a Eraser,
+    pub(crate) erasures: &'a Erasures,
+    pub(crate) names: &'a [String],
+    pub(crate) cancel: &'a CancelToken,
+}
+
+impl Search<'_> {
+    /// Adds the rejected records that an erasure of what was found deletes.
+    pub(crate) fn rejected(
+        &self,
+        catalog: &Catalog,
+        found: &[Found],
+        state: &str,
+        report: &mut Report,
+    ) -> Result<(), LoadError> {
+        for table in catalog.tables.iter().filter(|table| has_set_aside_records(table)) {
+            let own = found.iter().filter(|found| found.table.dataset == table.dataset);
+            let tests =
+                Vec::from_iter(own.map(|found| set_aside::of_samples(catalog, &found.table, &found.samples)));
+            let is_named = set_aside::with_names(self.names);
+            let is_chosen = |name: &str, source: &str, texts: &[&str]| {
+                is_named(name, source, texts) || tests.iter().any(|test| test(name, source, texts))
+            };
+            let count = set_aside::count(self.eraser, table, &is_chosen)?;
+            if count > 0 {
+                report.add(state, "rejected records", &name_of(table), format!("rows: {count}"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds all places that may still hold the samples. Those that are `planned` are about to lose them.
+    pub(crate) fn remains(
+        &self,
+        catalog: &Catalog,
+        planned: &[Found],
+        report: &mut Report,
+    ) -> Result<(), LoadError> {
+        let (lineages, mut unknown) = (lineages(&self.eraser.storage)?, Vec::new());
+        for table in &catalog.tables {
+            let is_planned = planned.iter().any(|found| found.table.id == table.id);
+            if !is_planned {
+                self.eraser
+                    .find(table, (self.erasures, self.names), self.cancel)?
+                    .inspect(|found| report.add_found(REMAINS, found));
+            }
+            self.in_table(catalog, table, is_planned, report)?;
+            match lineages.get(&table.id) {
+                Some(lineage) if self.names.iter().any(|name| lineage.may_have(name)) => {
+                    report.add(REMAINS, "derived table", &name_of(table), made_from(lineage))
+                }
+                None if table.kind == TableKind::Rows
+                    && table
+                        .sources
+                        .iter()
+                        .any(|source| source.name.starts_with("ingest-") || source.format == "Arrow") =>
+                {
+                    unknown.extend((!has_set_aside_records(table)).then(|| name_of(table)));
+                }
+                _ => {}
+            }
+        }
+        for name in unknown {
+            report.add(
+                REMAINS,
+                "table of unknown origin",
+                &name,
+                "its rows came from a client, or from a query of an earlier release",
+            );
+        }
+        for view in catalog.views.iter().filter(|view| self.is_in(view.text.as_bytes())) {
+            report.add(REMAINS, "view", &view.name, "its definition has the name");
+        }
+        self.in_snapshots(catalog, report)?;
+        self.in_targets(report)?;
+        self.in_keys(report)?;
+        self.in_audit_log(report)
+    }
+
+    fn is_in(&self, text: &[u8]) -> bool {
+        mentions::in_text(text, self.names)
+    }
+
+    fn in_table(
+        &self,
+        catalog: &Catalog,
+        table: &Arc<TableEntry>,
+        is_planned: bool,
+        report: &mut Report,
+    ) -> Result<(), LoadError> {
+        let (name, mut columns) = (name_of(table), BTreeSet::new());
+        let goes = |samples: &[String]| {
+            is_planned && !samples.is_empty() && samples.iter().all(|name| self.erasures.has(name))
+        };
+        let named = table
+            .sources
+            .iter()
+            .filter(|source| self.is_in(source.name.as_bytes()) && !goes(&source.samples));
+        if named.clone().next().is_some() || self.is_in(table.name.as_bytes()) {
+            report.add(
+                REMAINS,
+                "name",
+                &name,
+                format!("of the table, or of sources: {}", listed(named.map(|source| &source.name))),
+            );
+        }
+        if has_set_aside_records(table) {
+            let has_source =
+                |own: &TableEntry, source: &str| own.sources.iter().any(|own| own.name == source);
+            let count = set_aside::count(self.eraser, table, &|_, source, _| {
+                !catalog.tables.iter().any(|own| has_source(own, source))
+            })?;
+            if count > 0 {
+                report.add(
+                    REMAINS,
+                    "rejected records",
+                    &name,
+                    format!("rows of sources that were dropped: {count}"),
+                );
+            }
+        } else if table.kind == TableKind::Rows && !is_planned {
+            for rows in rows_of(&self.eraser.storage, table)? {
+                self.cancel.check()?;
+                columns.extend(mentions::in_columns(&rows?, self.names).cloned());
+            }
+        }
+        if !columns.is_empty() {
+            report.add(REMAINS, "sample sheet", &name, format!("columns with the name: {}", listed(columns)));
+        }
+        Ok(())
+    }
+
+    fn in_snapshots(&self, catalog: &Catalog, report: &mut Report) -> Result<(), LoadError> {
+        for snapshot in &catalog.lifecycle.snapshots {
+            let then = read_snapshot(&self.eraser.storage, snapshot)?;
+            let has = |table: &&Arc<TableEntry>| {
+                table.sources.iter().flat_map(|source| &source.samples).any(|name| self.erasures.has(name))
+            };
+            let tables = Vec::from_iter(then.tables.iter().filter(has).map(|table| name_of(table)));
+            let detail = match tables.is_empty() {
+                true => "its plain tables and earlier names were not searched".to_owned(),
+                false => format!("tables with the sample: {}", listed(tables)),
+            };
+            report.add(REMAINS, "snapshot", &snapshot.name, detail + "; DROP SNAPSHOT and VACUUM erase it");
+        }
+        Ok(())
+    }
+
+    fn in_targets(&self, report: &mut Report) -> Result<(), LoadError> {
+        let detail =
+            "make a backup, which records the erasure for restores; a prune deletes the earlier ones";
+        for target in backup_targets(&self.eraser.storage)? {
+            report.add(REMAINS, "backups", &target.address, detail);
+        }
+        for (address, _) in
+            archive_uses(&self.eraser.storage, false)?.iter().filter(|(_, own)| own.keeps_versions)
+        {
+            report.add(
+                REMAINS,
+                "bucket versions",
+                address,
+                "the bucket keeps deleted packs as older versions",
+            );
+        }
+        Ok(())
+    }
+
+    /// Visits the stored values whose keys have a prefix.
+    fn each(
+        &self,
+        prefix: Vec<u8>,
+        mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), LoadError>,
+    ) -> Result<(), LoadError> {
+        let mut next = Some(KeyRange::prefix(prefix));
+        while let Some(keys) = next {
+            self.cancel.check()?;
+            let page = self.eraser.storage.scan_blocking(&keys, ScanLimit::default())?;
+            page.entries.iter().try_for_each(|(key, value)| visit(key, value))?;
+            next = page.next;
+        }
+        Ok(())
+    }
+
+    fn in_keys(&self, report: &mut Report) -> Result<(), LoadError> {
+        let mut keys = Vec::new();
+        self.each(client_prefix(), |key, value| {
+            let name = genomdb_layout::key::client_name(key).unwrap_or_default();
+            keys.extend((self.is_in(name) || self.is_in(value)).then(|| name.escape_ascii().to_string()));
+            Ok(())
+        })?;
+        if !keys.is_empty() {
+            report.add(REMAINS, "keys", "system.keys", listed(keys));
+        }
+        Ok(())
+    }
+
+    fn in_audit_log(&self, report: &mut Report) -> Result<(), LoadError> {
+        let (mut sets, mut has_name, mut readers) = (BTreeSet::new(), false, BTreeMap::<_, [u64; 2]>::new());
+        self.each(SampleSet::prefix(), |_, value| {
+            let set = SampleSet::from_bytes(value)?;
+            sets.extend(set.names.iter().any(|name| self.names.contains(name)).then_some(set.id));
+            Ok(())
+        })?;
+        self.each(AuditEntry::prefix(), |_, value| {
+            for AuditRecord { entry, parameters, sample_set, .. } in AuditRecord::from_bytes(value)? {
+                has_name |= [&entry.request, &entry.error]
+                    .into_iter()
+                    .chain(&parameters)
+                    .chain(&entry.read)
+                    .chain(&entry.changed)
+                    .any(|text| self.is_in(text.as_bytes()));
+                if sets.contains(&sample_set) && entry.rows > 0 {
+                    let is_export = entry.outcome == "downloaded"
+                        || entry.request.get(..4).is_some_and(|verb| verb.eq_ignore_ascii_case("COPY"));
+                    let [exports, others] = readers.entry(entry.user).or_default();
+                    *(if is_export { exports } else { others }) += 1;
+                }
+            }
+            Ok(())
+        })?;
+        for (user, [exports, others]) in readers {
+            report.add(
+                REMAINS,
+                "exports",
+                &user,
+                format!("exports and downloads with the sample: {exports}; other results: {others}"),
+            );
+        }
+        if has_name || !sets.is_empty() {
+            report.add(REMAINS, "audit log", "system.audit_log", "it has the name until its retention ends");
+        }
+        Ok(())
+    }
+}
+
+fn made_from(lineage: &Lineage) -> String {
+    format!("made from {}", listed(&lineage.parents))
+}

@@ -1,0 +1,106 @@
+//! The sender of a request: a user, the credential that proves it, and the address from which it came.
+
+use std::{
+    hash::{Hash, Hasher},
+    net::IpAddr,
+    ops::Deref,
+    sync::Arc,
+    time::SystemTime,
+};
+
+use genomdb_layout::access::{AuditEntry, AuditRecord};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::{Principal, Role, RunningQuery, token::TokenHash};
+
+/// A user with its credential. A later user of the same name is another one.
+#[derive(Clone, Debug)]
+pub struct Identity {
+    principal: Principal,
+    id: u64,
+    pub(crate) credential: Credential,
+    address: Option<IpAddr>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Credential {
+    /// The embedding program has named the user.
+    Given,
+    Token {
+        name: Arc<str>,
+        hash: TokenHash,
+    },
+    Login {
+        subject: Arc<str>,
+        expires: SystemTime,
+    },
+}
+
+impl From<Principal> for Identity {
+    fn from(principal: Principal) -> Self {
+        let id = xxh3_64(principal.name.as_bytes());
+        Self::new(principal, id, Credential::Given)
+    }
+}
+
+impl Deref for Identity {
+    type Target = Principal;
+
+    fn deref(&self) -> &Principal {
+        &self.principal
+    }
+}
+
+/// Requests that may share a session have the same hash: those of one token, or of one person's logins.
+impl Hash for Identity {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        let token = if let Credential::Token { hash, .. } = &self.credential { Some(hash.0) } else { None };
+        (self.id, self.role as u8, token).hash(state);
+    }
+}
+
+impl Identity {
+    pub(crate) const fn new(principal: Principal, id: u64, credential: Credential) -> Self {
+        Self { principal, id, credential, address: None }
+    }
+
+    /// Sets the address of the client.
+    #[must_use]
+    pub fn at(self, address: Option<IpAddr>) -> Self {
+        Self { address, ..self }
+    }
+
+    /// Returns the number that tells the user from all others. A token without a user has its own.
+    pub const fn id(&self) -> u64 {
+        self.id
+    }
+
+    /// Whether another request is of the same user, with the same role.
+    pub fn is(&self, other: &Self) -> bool {
+        self.id == other.id && self.principal == other.principal
+    }
+
+    /// Whether the user may see a query, and stop it.
+    pub fn may_see(&self, query: &RunningQuery) -> bool {
+        let is_named = |identity: &Self| matches!(identity.credential, Credential::Given);
+        let is_same = self.id == query.identity.id || is_named(self) || is_named(&query.identity);
+        self.role == Role::Admin || self.name == query.principal.name && is_same
+    }
+
+    /// Whether the token of a login has expired. The queries that it began may end; streams without an end may not go on.
+    pub fn has_expired(&self) -> bool {
+        matches!(self.credential, Credential::Login { expires, .. } if expires <= SystemTime::now())
+    }
+
+    /// Returns an entry of the audit log as one of this sender.
+    pub fn record(&self, entry: AuditEntry) -> AuditRecord {
+        let mut record = AuditRecord::from(AuditEntry { user: self.name.to_string(), ..entry });
+        record.address = self.address.map(|address| address.to_canonical().to_string()).unwrap_or_default();
+        record.token = match &self.credential {
+            Credential::Given => String::new(),
+            Credential::Token { name, .. } => name.to_string(),
+            Credential::Login { subject, .. } => format!("login {subject}"),
+        };
+        record
+    }
+}
