@@ -1,6 +1,6 @@
 //! The client of a server.
 
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt as _, Full};
@@ -15,6 +15,7 @@ use crate::{
     Config, Error, Load, LoadReport, Loaded, Problem, Progress, QueryId, QueryStatus, Request, Rows, Warning,
     connection::{Body, Connections, Lease},
     load,
+    login::SavedLogin,
     session::Session,
     warning,
 };
@@ -32,6 +33,7 @@ const QUOTE_CHARACTERS: usize = 200;
 pub struct Client {
     pub(crate) connections: Connections,
     authorization: Option<HeaderValue>,
+    pub(crate) login: Option<Arc<SavedLogin>>,
     pub(crate) session: Session,
 }
 
@@ -57,15 +59,11 @@ impl Client {
     ///
     /// If the address, the token or the file of trusted certificates is wrong.
     pub fn new(config: &Config) -> Result<Self, Error> {
-        let authorization = config.token.as_ref().map(|token| {
-            let mut value = HeaderValue::from_str(&format!("Bearer {}", token.secret()))
-                .map_err(|_| Error::Request("a token with invalid characters"))?;
-            value.set_sensitive(true);
-            Ok(value)
-        });
+        let authorization = config.token.as_ref().map(|token| bearer(token.secret()));
         Ok(Self {
             connections: Connections::new(config)?,
             authorization: authorization.transpose()?,
+            login: None,
             session: Session::default(),
         })
     }
@@ -103,7 +101,7 @@ impl Client {
             // Hexadecimal digits are always a valid header value.
             headers.extend(HeaderValue::try_from(id.to_string()).map(|value| (QUERY_ID_NAME, value)));
         }
-        let (response, lease) = self.connections.send(http).await?;
+        let (response, lease) = self.send(http).await?;
         let id = response.headers().get(QUERY_ID).and_then(|id| id.to_str().ok()?.parse().ok());
         let warnings = warning::from_headers(response.headers()).unwrap_or_default();
         if response.status().is_success() && media_type(&response) == ARROW {
@@ -145,7 +143,7 @@ impl Client {
         let headers = request.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
         headers.insert(header::ACCEPT, HeaderValue::from_static("application/json"));
-        let (response, lease) = self.connections.send(request).await?;
+        let (response, lease) = self.send(request).await?;
         json(response, lease, TEXT_BYTES_MAX).await
     }
 
@@ -171,7 +169,7 @@ impl Client {
 
     async fn listed<T: for<'de> Deserialize<'de>>(&self, id: QueryId) -> Result<Option<T>, Error> {
         let request = self.request(Method::GET, &format!("/v1/queries/{id}"), Vec::new())?;
-        let (response, lease) = self.connections.send(request).await?;
+        let (response, lease) = self.send(request).await?;
         match response.status() {
             StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED => {
                 text(response, lease, TEXT_BYTES_MAX).await?;
@@ -188,7 +186,7 @@ impl Client {
     /// If the server cannot be reached or refuses.
     pub async fn cancel(&self, id: QueryId) -> Result<bool, Error> {
         let request = self.request(Method::DELETE, &format!("/v1/queries/{id}"), Vec::new())?;
-        let (response, lease) = self.connections.send(request).await?;
+        let (response, lease) = self.send(request).await?;
         match response.status() {
             status if status.is_success() || status == StatusCode::NOT_FOUND => {
                 text(response, lease, TEXT_BYTES_MAX).await?;
@@ -205,11 +203,22 @@ impl Client {
     /// If it cannot be reached, or is not ready.
     pub async fn ready(&self) -> Result<(), Error> {
         let request = self.request(Method::GET, "/readyz", Vec::new())?;
-        let (response, lease) = self.connections.send(request).await?;
+        let (response, lease) = self.send(request).await?;
         match response.status().is_success() {
             true => text(response, lease, TEXT_BYTES_MAX).await.map(drop),
             false => Err(refusal(response, lease).await),
         }
+    }
+
+    /// Sends a request, with the current token of the login if there is one.
+    pub(crate) async fn send(
+        &self,
+        mut request: hyper::Request<Body>,
+    ) -> Result<(Response<Incoming>, Lease), Error> {
+        if let Some(token) = self.login_token().await? {
+            request.headers_mut().insert(header::AUTHORIZATION, bearer(&token)?);
+        }
+        self.connections.send(request).await
     }
 
     pub(crate) fn request(
@@ -232,6 +241,13 @@ impl Client {
         self.session.name_in(request.headers_mut());
         Ok(request)
     }
+}
+
+fn bearer(token: &str) -> Result<HeaderValue, Error> {
+    let mut value = HeaderValue::from_str(&format!("Bearer {token}"))
+        .map_err(|_| Error::Request("a token with invalid characters"))?;
+    value.set_sensitive(true);
+    Ok(value)
 }
 
 const QUERY_ID_NAME: header::HeaderName = header::HeaderName::from_static(QUERY_ID);

@@ -99,7 +99,7 @@ impl KeyValues<'_> {
         request
             .headers_mut()
             .extend(if_absent.then_some((header::IF_NONE_MATCH, HeaderValue::from_static("*"))));
-        match body(self.0.connections.send(request).await?).await {
+        match body(self.0.send(request).await?).await {
             Err(Error::Refused(problem)) if problem.status == StatusCode::PRECONDITION_FAILED => Ok(false),
             stored => stored.map(|_| true),
         }
@@ -168,7 +168,7 @@ impl KeyValues<'_> {
         path: &str,
         body: Vec<u8>,
     ) -> Result<(Response<Incoming>, Lease), Error> {
-        self.0.connections.send(self.0.request(method, path, body)?).await
+        self.0.send(self.0.request(method, path, body)?).await
     }
 }
 

@@ -41,7 +41,7 @@ impl Client {
         }
         if self.session.id().is_none() {
             let (response, lease) =
-                self.connections.send(self.request(Method::POST, "/v1/sessions", Vec::new())?).await?;
+                self.send(self.request(Method::POST, "/v1/sessions", Vec::new())?).await?;
             let New { id } = json(response, lease, TEXT_BYTES_MAX).await?;
             // Of two that began at the same time, the second is never used, and expires.
             self.session.id().get_or_insert(id);
@@ -56,10 +56,8 @@ impl Client {
     /// If the server cannot be reached or refuses; the client has left the session all the same.
     pub async fn end_session(&self) -> Result<(), Error> {
         let Some(id) = self.session.id().take() else { return Ok(()) };
-        let (response, lease) = self
-            .connections
-            .send(self.request(Method::DELETE, &format!("/v1/sessions/{id}"), Vec::new())?)
-            .await?;
+        let (response, lease) =
+            self.send(self.request(Method::DELETE, &format!("/v1/sessions/{id}"), Vec::new())?).await?;
         match response.status() {
             StatusCode::NO_CONTENT | StatusCode::NOT_FOUND => {
                 text(response, lease, TEXT_BYTES_MAX).await.map(drop)

@@ -22,6 +22,8 @@
 //! | `GET /metrics` | figures for Prometheus |
 //! | `GET /openapi.json` | the description of all requests and answers |
 //! | `GET`, `POST /v1/tokens`, `DELETE /v1/tokens/{name}` | the tokens of users, for admins |
+//! | `/v1/login…` | single sign-on, for the page and the shell |
+//! | `GET /v1/audit` | the audit log as lines of JSON, for admins |
 //! | `GET /healthz` | 200 while the process lives |
 //! | `GET /readyz` | 200 while statements can be answered |
 //!
@@ -30,6 +32,7 @@
 
 mod activity;
 mod admission;
+mod audit;
 mod auth;
 mod body;
 mod browser;
@@ -46,6 +49,7 @@ mod limits;
 mod listen;
 mod load;
 mod metrics;
+mod oidc;
 mod on_behalf;
 mod openapi;
 mod own_address;
@@ -76,17 +80,19 @@ use axum::{
     http::{Extensions, HeaderMap, StatusCode, Version, header},
     middleware,
 };
-use genomdb_engine::Node;
+use genomdb_engine::{Node, Pool};
 use tokio::{
     runtime::{Handle, Runtime},
-    sync::{Semaphore, watch},
+    sync::{OnceCell, watch},
     task::JoinHandle,
 };
 use tower_http::compression::{CompressionLayer, DefaultPredicate, Predicate as _};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
+pub(crate) use self::auth::Secret;
 pub use self::browser::{NoOrigin, Origin};
 pub use self::limits::{Limits, OutOfBounds};
+pub use self::oidc::{Oidc, OidcError, OidcSettings};
 pub use self::tls::{Tls, TlsError};
 use self::{auth::Gate, downloads::Downloads, metrics::Traffic, problem::Problem, results::Results};
 use crate::{flight, sessions::Sessions};
@@ -95,8 +101,10 @@ use crate::{flight, sessions::Sessions};
 const BODY_BYTES_MAX: usize = 4 << 20;
 /// The longest time that running answers may take when the server stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
-/// The most requests that watch keys at a time.
-const WATCHES_MAX: usize = 1_000;
+/// The most requests of a user that watch keys at a time.
+const WATCHES_MAX: u64 = 1_000;
+/// The number of users at their limits for whom a shared pool has room.
+const USERS_AT_LIMIT: u64 = 4;
 
 /// The options of a server.
 #[derive(Clone, Debug, Default)]
@@ -109,6 +117,16 @@ pub struct Options {
     pub authentication: bool,
     /// Origins whose web pages may send requests and read the answers, besides the server's own.
     pub origins: Vec<Origin>,
+}
+
+/// The options of a server with authentication, beside [`Options`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct AccessOptions {
+    /// The provider whose tokens are accepted, too.
+    pub oidc: Option<Oidc>,
+    /// Whether the server makes its database one for production, where a token without a user has no rights.
+    pub is_production: bool,
 }
 
 /// An HTTP server, on threads of its own; its queries run on others, so that no query keeps a timeout, a
@@ -140,27 +158,45 @@ impl Server {
     ///
     /// If a limit is out of its bounds, or the listener or threads cannot be used.
     pub fn start_with(node: Arc<Node>, listener: TcpListener, options: Options) -> std::io::Result<Self> {
+        Self::start_with_access(node, listener, options, AccessOptions::default())
+    }
+
+    /// As [`Server::start_with`], with further options of access.
+    ///
+    /// # Errors
+    ///
+    /// As [`Server::start_with`].
+    pub fn start_with_access(
+        node: Arc<Node>,
+        listener: TcpListener,
+        options: Options,
+        access: AccessOptions,
+    ) -> std::io::Result<Self> {
         options.limits.check().map_err(std::io::Error::other)?;
         let threads =
             |name: &str| tokio::runtime::Builder::new_multi_thread().thread_name(name).enable_all().build();
         let (runtime, queries) = (threads("http")?, threads("query")?);
-        let results = Results::new(node.spill_folder().join("results"));
-        let watches = Arc::new(Semaphore::new(WATCHES_MAX));
+        let results = Results::new(Arc::clone(&node));
+        drop(runtime.spawn(results.clone().delete_erased()));
         let address = listener.local_addr()?;
         let is_local = address.ip().is_loopback() && options.tls.is_none();
         let gate = Gate {
             node: Arc::clone(&node),
             is_closed: options.authentication,
             is_local,
+            oidc: access.oidc.clone(),
             origins: options.origins.as_slice().into(),
         };
-        let write_timeout = options.limits.write_timeout;
+        let (write_timeout, connections_max) =
+            (options.limits.write_timeout, listen::connections_max(&options.limits));
         let scheme = if options.tls.is_some() { "https" } else { "http" };
         let (queries_on, traffic) = (queries.handle().clone(), Traffic::default());
         let kept = Arc::clone(&node);
         drop(queries.spawn(async move { kept.keep_up().await }));
         if options.authentication {
             drop(runtime.spawn(node.start_audit()));
+            drop(runtime.spawn(Arc::clone(&node).enforce_revocations()));
+            drop(access.oidc.clone().map(|oidc| runtime.spawn(oidc.keep_keys_current())));
         }
         let sessions = Arc::new(Sessions::default());
         drop(runtime.spawn(Arc::clone(&sessions).expire()));
@@ -171,7 +207,10 @@ impl Server {
             queries: queries_on,
             results,
             downloads: Downloads::default(),
-            watches,
+            watches: Pool::new(WATCHES_MAX, USERS_AT_LIMIT),
+            connections: Pool::new((connections_max as u64 * 3).div_ceil(4), u64::MAX),
+            oidc: access.oidc,
+            production: access.is_production.then(Arc::default),
             write_timeout,
             traffic: traffic.clone(),
             scheme,
@@ -182,7 +221,12 @@ impl Server {
             tokio::net::TcpListener::from_std(listener)?
         };
         let (stop, stopping) = watch::channel(false);
-        let serving = runtime.spawn(listen::serve(listener, router(app, gate), (options, traffic), stopping));
+        let serving = runtime.spawn(listen::serve(
+            listener,
+            router(app, gate),
+            (options, traffic, connections_max),
+            stopping,
+        ));
         Ok(Self { node, sessions, runtime, queries, address, stop, serving })
     }
 
@@ -202,9 +246,8 @@ impl Server {
             .block_on(async { tokio::time::timeout(STOP_TIMEOUT, self.sessions.close_all()).await });
         // The queries that are cut off leave their audit entries.
         self.queries.shutdown_timeout(Duration::from_millis(100));
-        let audit = self
-            .runtime
-            .block_on(async { tokio::time::timeout(STOP_TIMEOUT, self.node.flush_audit()).await });
+        let audit =
+            self.runtime.block_on(async { tokio::time::timeout(STOP_TIMEOUT, self.node.end_audit()).await });
         if !matches!(audit, Ok(Ok(()))) {
             tracing::error!("the last entries of the audit log were not written");
         }
@@ -222,8 +265,13 @@ struct App {
     results: Results,
     downloads: Downloads,
     schemas: graphql::Schemas,
-    /// The free places for requests that watch keys.
-    watches: Arc<Semaphore>,
+    /// The places for requests that watch keys.
+    watches: Pool,
+    /// The connections, by the user of their latest request.
+    connections: Pool,
+    oidc: Option<Oidc>,
+    /// Only for production: set once the catalog says so.
+    production: Option<Arc<OnceCell<()>>>,
     /// The longest time that an answer waits for a reader that takes nothing.
     write_timeout: Duration,
     traffic: Traffic,
@@ -284,6 +332,10 @@ fn routes() -> OpenApiRouter<App> {
         .routes(routes!(editor::check_script))
         .routes(routes!(graphql::graphql))
         .routes(routes!(user::user))
+        .routes(routes!(oidc::routes::login_settings))
+        .routes(routes!(oidc::routes::begin_device_login))
+        .routes(routes!(oidc::routes::login_token))
+        .routes(routes!(audit::audit_log))
         .routes(routes!(health::live))
         .routes(routes!(health::ready))
         .routes(routes!(metrics::page))

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use genomdb_engine::{Principal, Role, Session, random};
+use genomdb_engine::{Identity, Role, Session, random};
 use parking_lot::Mutex;
 
 /// The most sessions of a node, and of a user who is no admin; a further one is refused until one is closed or expires.
@@ -48,15 +48,15 @@ pub(crate) fn random_name() -> String {
 
 impl Sessions {
     /// Returns the key of the session that a user names; `way` says how, such as by a cookie.
-    pub(crate) fn key(&self, principal: &Principal, way: &str, name: &str) -> Key {
-        let whole = (&*principal.name, principal.role as u8, way, name);
+    pub(crate) fn key(&self, sender: &Identity, way: &str, name: &str) -> Key {
+        let whole = (sender, way, name);
         let [high, low] = self.hashers.each_ref().map(|hasher| u128::from(hasher.hash_one(whole)));
         high << 64 | low
     }
 
     /// Returns a session, which does not expire while the result lives.
-    pub(crate) fn find(&self, key: Key) -> Option<Arc<Session>> {
-        self.kept.lock().get_mut(&key).map(Kept::touch)
+    pub(crate) fn find(&self, key: Key, sender: &Identity) -> Option<Arc<Session>> {
+        self.kept.lock().get_mut(&key).map(Kept::touch).inspect(|session| session.renew(sender))
     }
 
     /// Keeps a new session, unless there is one of that key; returns the one that is kept.
@@ -66,8 +66,8 @@ impl Sessions {
         new: Session,
         idle_max: Duration,
     ) -> Result<Arc<Session>, TooManySessions> {
-        let (mut all, user) = (self.kept.lock(), new.principal());
-        let own = || all.values().filter(|kept| kept.session.principal().name == user.name).count();
+        let (mut all, user) = (self.kept.lock(), new.identity());
+        let own = || all.values().filter(|kept| kept.session.identity().id() == user.id()).count();
         if !all.contains_key(&key)
             && (all.len() >= SESSIONS_MAX || user.role < Role::Admin && own() >= SESSIONS_OF_USER_MAX)
         {

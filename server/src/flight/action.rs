@@ -120,7 +120,7 @@ fn cancel(flight: &Flight, caller: &Caller, info: &FlightInfo) -> Result<CancelS
         let ticket = endpoint.ticket.clone().unwrap_or_default();
         if let Asked::Statement(handle) = Asked::of_bytes(&ticket.ticket)? {
             let id = QueryId::from_number(handle.query);
-            stopped |= flight.node.queries().cancel(id, &caller.principal);
+            stopped |= flight.node.queries().cancel(id, &caller.sender);
         }
     }
     Ok(if stopped { CancelStatus::Cancelled } else { CancelStatus::NotCancellable })

@@ -36,14 +36,17 @@ pub(super) fn append(
             "a stream commits batch by batch; in a transaction, use bulk ingest",
         ));
     }
-    let (node, principal) = (Arc::clone(&flight.node), session.principal().clone());
+    let (node, sender) = (Arc::clone(&flight.node), session.identity());
     // A client that reads no acknowledgements does not hold up its stream.
     let (total, totals) = watch::channel(0);
     let work = OwnedTask::spawn(&flight.queries, async move {
         let mut messages = FlightDataDecoder::new(messages.map_err(FlightError::from));
         while let Some(message) = messages.try_next().await.map_err(ingest::unreadable)? {
             let DecodedPayload::RecordBatch(batch) = message.payload else { continue };
-            let mut session = node.session_of_client(principal.clone());
+            if sender.has_expired() {
+                return Err(Status::unauthenticated("the token of the login has expired; open a new stream"));
+            }
+            let mut session = node.session_of(&sender);
             if !message.inner.app_metadata.is_empty() {
                 session = session.of_request(name(&message.inner.app_metadata)?);
             }

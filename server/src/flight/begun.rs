@@ -5,7 +5,7 @@
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, TryFutureExt as _, stream};
-use genomdb_engine::{OwnedTask, Principal};
+use genomdb_engine::{Identity, OwnedTask};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tonic::Status;
@@ -26,7 +26,7 @@ pub(super) struct Begun(Arc<Mutex<HashMap<u64, Entry>>>);
 
 struct Entry {
     /// The user of the query; another one sees other system tables, and has other settings.
-    principal: Principal,
+    sender: Identity,
     sessions: [Option<Key>; 2],
     task: Task,
     _end: OwnedTask<()>,
@@ -51,7 +51,7 @@ impl Begun {
             let _given_up = own.0.lock().remove(&query);
         };
         let entry = Entry {
-            principal: caller.principal.clone(),
+            sender: caller.sender.clone(),
             sessions: caller.sessions(),
             task: OwnedTask::spawn(queries, with_first_rows(run, queries.clone())),
             _end: OwnedTask::spawn(queries, end),
@@ -63,7 +63,7 @@ impl Begun {
     pub(super) fn take(&self, query: u64, caller: &Caller) -> Option<Task> {
         let mut begun = self.0.lock();
         let entry = begun.get(&query)?;
-        let is_theirs = entry.principal == caller.principal && entry.sessions == caller.sessions();
+        let is_theirs = entry.sender.is(&caller.sender) && entry.sessions == caller.sessions();
         is_theirs.then(|| begun.remove(&query).map(|entry| entry.task)).flatten()
     }
 }

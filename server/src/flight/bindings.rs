@@ -7,7 +7,8 @@ use parking_lot::Mutex;
 
 use super::{Caller, handle::Handle};
 
-/// The most values that wait for their run, and the longest of them; a run without its values is an error.
+/// The most values of a user that wait for their run, and the longest of them; all users have four times as many. A
+/// run without its values is an error.
 const BINDINGS_MAX: usize = 1024;
 const BYTES_MAX: usize = 64 << 10;
 
@@ -16,7 +17,7 @@ pub(super) struct Bindings(Arc<Mutex<VecDeque<Binding>>>);
 
 struct Binding {
     statement: u64,
-    user: Arc<str>,
+    user: u64,
     values: Bytes,
 }
 
@@ -26,10 +27,17 @@ impl Bindings {
         self.take(caller, handle);
         if handle.statement != 0 && handle.parameters.len() <= BYTES_MAX {
             let mut all = self.0.lock();
-            all.truncate(BINDINGS_MAX - 1);
+            let own = || {
+                all.iter()
+                    .enumerate()
+                    .filter(|(_, own)| own.user == caller.sender.id())
+                    .map(|(index, _)| index)
+            };
+            let oldest = own().nth(BINDINGS_MAX - 1).unwrap_or(4 * BINDINGS_MAX - 1);
+            all.remove(oldest);
             all.push_front(Binding {
                 statement: handle.statement,
-                user: Arc::clone(&caller.principal.name),
+                user: caller.sender.id(),
                 values: handle.parameters.clone(),
             });
         }
@@ -38,9 +46,8 @@ impl Bindings {
     /// Returns the values of a prepared statement, once.
     pub(super) fn take(&self, caller: &Caller, handle: &Handle) -> Option<Bytes> {
         let mut all = self.0.lock();
-        let index = all
-            .iter()
-            .position(|own| own.statement == handle.statement && own.user == caller.principal.name)?;
+        let index =
+            all.iter().position(|own| own.statement == handle.statement && own.user == caller.sender.id())?;
         all.remove(index).map(|own| own.values)
     }
 }

@@ -3,7 +3,7 @@
 //! The cookie `arrow_flight_session_id`, or a name from the handshake, identifies one connection. A client with neither is
 //! offered a cookie. A token may serve many connections, which therefore share only settings.
 
-use genomdb_engine::{Principal, kv};
+use genomdb_engine::{Identity, kv};
 use tonic::{Request, Response, Status, metadata::MetadataMap};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -17,7 +17,7 @@ pub(super) const TRANSACTIONS: &str = "x-genomdb-transactions";
 /// The user of a call, and the sessions that it names; they need not exist.
 #[derive(Clone)]
 pub(super) struct Caller {
-    pub(super) principal: Principal,
+    pub(super) sender: Identity,
     pub(super) own: Option<OwnSession>,
     token: Option<Key>,
     /// The session of the cookie that the response sets.
@@ -37,17 +37,16 @@ pub(super) struct OwnSession {
 impl Caller {
     /// Reads the user from the extensions of a call, and the session from its metadata.
     pub(super) fn of<T>(request: &Request<T>, sessions: &Sessions) -> Result<Self, Status> {
-        let principal = request.extensions().get::<Principal>().cloned();
-        let principal =
-            principal.ok_or_else(|| Status::unauthenticated("the call has no caller identity"))?;
-        let (metadata, key) = (request.metadata(), |way, name: &str| sessions.key(&principal, way, name));
+        let sender = request.extensions().get::<Identity>().cloned();
+        let sender = sender.ok_or_else(|| Status::unauthenticated("the call has no caller identity"))?;
+        let (metadata, key) = (request.metadata(), |way, name: &str| sessions.key(&sender, way, name));
         let is_from_handshake =
             |name: &&str| name.len() == 32 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
         let own = cookie(metadata).or_else(|| bearer(metadata).filter(is_from_handshake)).and_then(|name| {
             let mark = format!("flight transaction {:x}", xxh3_128(name.as_bytes()));
             Some(OwnSession {
                 key: key(COOKIE, name),
-                mark: kv::Request::new(&principal.name, mark.as_bytes(), 0).ok()?,
+                mark: kv::Request::new(&sender.name, mark.as_bytes(), 0).ok()?,
             })
         });
         let offer = own.is_none().then(random_name);
@@ -57,7 +56,7 @@ impl Caller {
             offered: offer.as_ref().map(|name| key(COOKIE, name)),
             cookie: offer.map(|name| format!("{COOKIE}={name}")),
             wants_transactions: metadata.get(TRANSACTIONS).is_some_and(|value| value == "on"),
-            principal,
+            sender,
         })
     }
 

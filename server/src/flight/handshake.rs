@@ -2,18 +2,17 @@
 
 use arrow_flight::{HandshakeRequest, HandshakeResponse};
 use futures::stream;
-use genomdb_engine::Token;
 use tonic::{Request, Response, Status, Streaming, metadata::MetadataValue};
 
 use super::Stream;
-use crate::sessions::random_name;
+use crate::{http::Secret, sessions::random_name};
 
 /// Answers with the token that the client sent, be it as a password. Without authentication, the answer is a
 /// random name, which only identifies a session.
 pub(super) async fn answer(
     request: Request<Streaming<HandshakeRequest>>,
 ) -> Result<Response<Stream<HandshakeResponse>>, Status> {
-    let shown = request.extensions().get::<Token>().map(|token| token.reveal().to_owned());
+    let shown = request.extensions().get::<Secret>().map(|secret| secret.0.clone());
     let token = shown.unwrap_or_else(random_name);
     let protocol_version = request.into_inner().message().await?.unwrap_or_default().protocol_version;
     let payload = token.clone().into_bytes().into();

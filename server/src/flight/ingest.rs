@@ -52,7 +52,8 @@ pub(super) async fn commit(
     rows: SendableRecordBatchStream,
 ) -> Result<u64, Status> {
     let text = format!("ingest into {}.{}", request.dataset, request.table);
-    let (registration, cancel) = (node.queries().begin(text.into(), session.principal()), CancelToken::new());
+    let (registration, cancel) =
+        (node.queries().begin_for(text.into(), &session.identity()), CancelToken::new());
     let query = registration.query();
     query.changes(&request.dataset, &request.table);
     let count = registration.write(&cancel, node.ingest(session, request, rows, &cancel)).await;

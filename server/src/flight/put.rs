@@ -98,7 +98,7 @@ async fn update(
         Arc::clone(&flight.node),
         flight.session_to_run(caller, Some(&statement), handle.needs_transaction).await?,
     );
-    let registration = node.queries().begin(Arc::clone(statement.script()), &caller.principal);
+    let registration = node.queries().begin_for(Arc::clone(statement.script()), &caller.sender);
     let work = async move {
         let run = statement::run(&node, &session, &statement, &parameters, None, registration).await?;
         run.rows.try_for_each(|_| futures::future::ready(Ok(()))).await?;

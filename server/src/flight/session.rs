@@ -21,15 +21,16 @@ const MARK_LIFETIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 impl Flight {
     /// Returns the session of a caller, or a new one with the settings of the node if none is kept.
     pub(super) fn session(&self, caller: &Caller) -> Arc<Session> {
-        let kept = caller.sessions().into_iter().flatten().find_map(|key| self.sessions.find(key));
-        kept.unwrap_or_else(|| Arc::new(self.node.session_of_client(caller.principal.clone())))
+        let kept =
+            caller.sessions().into_iter().flatten().find_map(|key| self.sessions.find(key, &caller.sender));
+        kept.unwrap_or_else(|| Arc::new(self.node.session_of(&caller.sender)))
     }
 
     /// Returns the session in which a caller's settings are kept: that of its connection if there is one, or of its token.
     pub(super) fn session_for_settings(&self, caller: &Caller) -> Result<Arc<Session>, Status> {
         match caller.sessions() {
-            [Some(own), _] if let Some(session) = self.sessions.find(own) => Ok(session),
-            [_, Some(token)] => self.keep(token, self.node.session_of_client(caller.principal.clone())),
+            [Some(own), _] if let Some(session) = self.sessions.find(own, &caller.sender) => Ok(session),
+            [_, Some(token)] => self.keep(token, self.node.session_of(&caller.sender)),
             [own, None] => self.own_session(own.or(caller.offered), caller),
         }
     }

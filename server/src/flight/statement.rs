@@ -39,7 +39,7 @@ pub(super) fn parse(text: &str, caller: &Caller) -> Result<Statement, Status> {
 
 /// Returns whether a statement has rows; one without rows is carried out as soon as it is asked for.
 pub(super) fn returns_rows(statement: &Statement) -> bool {
-    matches!(statement.effect(), Effect::Query | Effect::Report)
+    matches!(statement.effect(), Effect::Query | Effect::Report) || statement.report_schema().is_some()
 }
 
 /// The description of a statement before it runs.
@@ -85,8 +85,9 @@ pub(super) async fn describe(
         });
     }
     let schema = match returns_rows(statement) {
+        true if let Some(schema) = statement.report_schema() => wire_schema::of_any_run(&schema),
         true => {
-            let registration = node.queries().begin(Arc::clone(statement.script()), session.principal());
+            let registration = node.queries().begin_for(Arc::clone(statement.script()), &session.identity());
             match Context::new(node, session, statement, registration)
                 .with_parameters(parameters)
                 .answer()
@@ -232,8 +233,8 @@ impl Query {
         let rest = stream::iter(runs).then(move |values| {
             let (query, schema, statement) = (Arc::clone(&self), Arc::clone(&schema), statement.clone());
             async move {
-                let principal = query.session.principal();
-                let registration = query.node.queries().begin(Arc::clone(statement.script()), principal);
+                let sender = &query.session.identity();
+                let registration = query.node.queries().begin_for(Arc::clone(statement.script()), sender);
                 Arc::clone(&query).begin(values, registration, &schema, &statement).await
             }
         });
@@ -288,8 +289,8 @@ fn schema_of(names: ParameterTypes) -> Schema {
 fn register(node: &Node, handle: &Handle, caller: &Caller) -> Registration {
     let (queries, text) = (node.queries(), Arc::<str>::from(handle.text.as_str()));
     let id = QueryId::from_number(handle.query);
-    let named = queries.begin_as(id, Arc::clone(&text), &caller.principal);
-    named.unwrap_or_else(|| queries.begin(text, &caller.principal))
+    let named = queries.begin_with_id(id, Arc::clone(&text), &caller.sender);
+    named.unwrap_or_else(|| queries.begin_for(text, &caller.sender))
 }
 
 /// Sets the id of the query that a ticket is made for.

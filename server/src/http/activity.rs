@@ -9,6 +9,7 @@ use std::{
 };
 
 use axum::body::{Body, Bytes, HttpBody};
+use genomdb_engine::{Identity, Pool, Share};
 use http_body::{Frame, SizeHint};
 use parking_lot::Mutex;
 use tokio::{
@@ -37,6 +38,8 @@ struct State {
     blocked: Option<Instant>,
     /// Whether a response has begun whose end is the end of the connection, and whether all of it was produced.
     unframed: Option<Progress>,
+    /// The place of the connection among those of the user of its latest request, with the id of that user.
+    share: Option<(u64, Share)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,6 +65,7 @@ impl Activity {
             since: now,
             blocked: None,
             unframed: None,
+            share: None,
         })))
     }
 
@@ -84,6 +88,15 @@ impl Activity {
     pub(super) fn is_spare(&self) -> bool {
         let state = self.0.lock();
         state.asked && state.requests == 0 && state.blocked.is_none()
+    }
+
+    /// Counts the connection as one of a user; returns false if that user has too many.
+    pub(super) fn claim(&self, connections: &Pool, user: &Identity) -> bool {
+        let share = &mut self.0.lock().share;
+        if share.as_ref().is_none_or(|(id, _)| *id != user.id()) {
+            *share = connections.take_one(user).map(|share| (user.id(), share));
+        }
+        share.is_some()
     }
 
     /// Counts a request until its [`Answering`] is dropped.
@@ -111,6 +124,12 @@ impl Activity {
 /// A request that is being answered.
 #[derive(Debug)]
 pub(super) struct Answering(Activity);
+
+impl Answering {
+    pub(super) fn activity(&self) -> Activity {
+        self.0.clone()
+    }
+}
 
 impl Drop for Answering {
     fn drop(&mut self) {

@@ -7,10 +7,10 @@ use axum::{
     middleware::Next,
     response::{IntoResponse as _, Response},
 };
-use genomdb_engine::{Principal, Queries};
+use genomdb_engine::{Identity, Queries, Role};
 use genomdb_layout::access::AuditEntry;
 
-use super::{App, problem::Problem, query::QUERY_ID};
+use super::{App, activity::Activity, problem::Problem, query::QUERY_ID};
 
 /// The routes about the whole installation. The bounds of ranges, for example, are keys of any user.
 const OF_OPERATORS: [&str; 3] = ["/v1/cluster", "/v1/tokens", "/metrics"];
@@ -20,22 +20,22 @@ const OF_OPERATORS: [&str; 3] = ["/v1/cluster", "/v1/tokens", "/metrics"];
 pub(super) struct Created(pub(super) String);
 
 pub(super) async fn admit(State(app): State<App>, request: Request, next: Next) -> Response {
-    let Some(principal) = request.extensions().get::<Principal>().cloned() else {
+    let Some(sender) = request.extensions().get::<Identity>().cloned() else {
         return next.run(request).await;
     };
     let (method, uri) = (request.method().clone(), request.uri().clone());
     let is_of_operators = OF_OPERATORS.iter().any(|prefix| uri.path().starts_with(prefix));
     let record = |outcome: &str, problem: Option<&Problem>, created: Option<&Created>| {
-        app.node.audit(AuditEntry {
-            user: principal.name.to_string(),
+        app.node.audit_record(sender.record(AuditEntry {
             request: format!("{method} {}", uri.path()),
             outcome: outcome.to_owned(),
             error: problem.map(Problem::detail).unwrap_or_default().to_owned(),
             changed: created.iter().map(|created| created.0.clone()).collect(),
             ..AuditEntry::default()
-        });
+        }));
     };
-    if let Err(problem) = check(&app, &principal, is_of_operators).await {
+    let connection = request.extensions().get::<Activity>().cloned();
+    if let Err(problem) = check(&app, (&sender, connection), uri.path(), is_of_operators).await {
         record("refused", Some(&problem), None);
         return refusal(problem, request.headers());
     }
@@ -53,13 +53,32 @@ pub(super) async fn admit(State(app): State<App>, request: Request, next: Next) 
     response
 }
 
-async fn check(app: &App, principal: &Principal, is_of_operators: bool) -> Result<(), Problem> {
+async fn check(
+    app: &App,
+    (sender, connection): (&Identity, Option<Activity>),
+    path: &str,
+    is_of_operators: bool,
+) -> Result<(), Problem> {
+    if sender.role == Role::Admin {
+        return Ok(());
+    }
+    if connection.is_some_and(|connection| !connection.claim(&app.connections, sender)) {
+        return Err(Problem::busy(format!("{} has {} connections", sender.name, app.connections.each_max())));
+    }
     let problem = |error| Problem::of_statement(&error, "");
-    app.node.admit_request(principal).await.map_err(problem)?;
-    if is_of_operators && app.node.is_restricted(principal).await.map_err(problem)? {
+    if let Some(production) = &app.production {
+        production.get_or_try_init(|| app.node.enter_production()).await.map_err(problem)?;
+    }
+    app.node.admit_request(sender).await.map_err(problem)?;
+    // In production, a token without a user is good for metrics alone.
+    let is_refused = match path {
+        "/metrics" => !app.node.is_operator(sender).await.map_err(problem)?,
+        _ => is_of_operators && app.node.is_restricted(sender).await.map_err(problem)?,
+    };
+    if is_refused {
         return Err(Problem::forbidden(format!(
             "{} is a restricted user; this route is for operators",
-            principal.name
+            sender.name
         )));
     }
     Ok(())

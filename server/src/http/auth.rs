@@ -11,14 +11,15 @@ use axum::{
     middleware::Next,
     response::{IntoResponse as _, Response},
 };
-use genomdb_engine::{AccountError, Node, Principal, Token};
-use genomdb_layout::access::AuditEntry;
+use genomdb_engine::{AccountError, Identity, Node, Principal, QueryError, Token};
+use genomdb_layout::access::{AuditEntry, AuditRecord};
 
 use super::{
     admission::refusal,
     browser::{Origin, is_of_another_page, is_of_the_web},
     downloads,
     listen::Peer,
+    oidc::{self, Oidc, Rejection},
     page,
     problem::Problem,
 };
@@ -37,6 +38,7 @@ pub(super) struct Gate {
     pub(super) is_closed: bool,
     /// Whether the server listens on loopback, without TLS.
     pub(super) is_local: bool,
+    pub(super) oidc: Option<Oidc>,
     /// Origins whose web pages may send requests, besides the server's own.
     pub(super) origins: Arc<[Origin]>,
 }
@@ -52,15 +54,26 @@ enum Refused {
     Unknown,
     #[error(transparent)]
     Store(#[from] AccountError),
+    #[error(transparent)]
+    Login(#[from] Rejection),
+    #[error(transparent)]
+    User(#[from] QueryError),
 }
+
+/// The secret of a Flight handshake, which its answer repeats.
+#[derive(Clone)]
+pub(crate) struct Secret(pub(crate) String);
 
 /// Returns whether a path needs a token. The files of the page have no data, and the address of a download is a
 /// secret itself.
 pub(super) fn needs_token(path: &str) -> bool {
-    !(HEALTH.contains(&path) || page::has(path) || path.starts_with(downloads::PREFIX))
+    !(HEALTH.contains(&path)
+        || page::has(path)
+        || path.starts_with(downloads::PREFIX)
+        || oidc::PATHS.contains(&path))
 }
 
-/// Adds the [`Principal`] to a request, or refuses the request.
+/// Adds the [`Identity`] to a request, or refuses the request.
 pub(super) async fn authenticate(State(gate): State<Gate>, mut request: Request, next: Next) -> Response {
     let path = request.uri().path();
     if is_of_another_page(&request, &gate.origins) {
@@ -77,28 +90,30 @@ pub(super) async fn authenticate(State(gate): State<Gate>, mut request: Request,
         )
         .into_response();
     }
+    let address = request.extensions().get::<Peer>().map(|peer| peer.address.ip());
     if !gate.is_closed {
-        request.extensions_mut().insert(Principal::local());
+        request.extensions_mut().insert(Identity::from(Principal::local()).at(address));
     } else if needs_token(path) {
         match gate.who(request.headers()).await {
-            Ok((principal, token)) => {
-                let is_handshake = path == HANDSHAKE;
-                request.extensions_mut().insert(principal);
-                if is_handshake {
-                    request.extensions_mut().insert(token);
+            Ok((sender, secret)) => {
+                if path == HANDSHAKE {
+                    request.extensions_mut().insert(Secret(secret));
                 }
+                request.extensions_mut().insert(sender.at(address));
             }
             Err(refused) => {
-                let peer = request.extensions().get::<Peer>().map(|peer| peer.address);
-                tracing::debug!(?peer, path, %refused, "a request is refused");
-                let from = peer.map(|peer| format!(" from {}", peer.ip())).unwrap_or_default();
-                gate.node.audit(AuditEntry {
+                tracing::debug!(?address, path, %refused, "a request is refused");
+                let from = address.map(|address| format!(" from {address}")).unwrap_or_default();
+                let mut record = AuditRecord::from(AuditEntry {
                     request: format!("{} {path}{from}", request.method()),
                     outcome: "refused".to_owned(),
                     error: refused.to_string(),
                     ..AuditEntry::default()
                 });
-                return refused.answer(request.headers());
+                record.address =
+                    address.map(|address| address.to_canonical().to_string()).unwrap_or_default();
+                gate.node.audit_record(record);
+                return refused.answer(request.headers(), gate.oidc.is_some());
             }
         }
     }
@@ -110,42 +125,57 @@ pub(super) async fn authenticate(State(gate): State<Gate>, mut request: Request,
 }
 
 impl Gate {
-    async fn who(&self, headers: &HeaderMap) -> Result<(Principal, Token), Refused> {
+    async fn who(&self, headers: &HeaderMap) -> Result<(Identity, String), Refused> {
         let mut values = headers.get_all(header::AUTHORIZATION).iter();
-        let token = match (values.next(), values.next()) {
+        let secret = match (values.next(), values.next()) {
             (None, _) => return Err(Refused::Nobody),
-            (Some(value), None) => token_of(value)?,
+            (Some(value), None) => secret_of(value)?,
             (Some(_), Some(_)) => return Err(Refused::Malformed),
         };
-        let principal = self.node.accounts().authenticate(&token).await?.ok_or(Refused::Unknown)?;
-        Ok((principal, token))
+        let sender = match (Token::parse(&secret), &self.oidc) {
+            (Ok(token), _) => self.node.accounts().identify(&token).await?.ok_or(Refused::Unknown)?,
+            (Err(_), Some(oidc)) if secret.contains('.') => {
+                self.node.log_in(&oidc.verify(&secret).await?).await?
+            }
+            (Err(_), _) => return Err(Refused::Unknown),
+        };
+        Ok((sender, secret))
     }
 }
 
 /// Returns the token in the value of an `Authorization` header.
-fn token_of(value: &HeaderValue) -> Result<Token, Refused> {
+fn secret_of(value: &HeaderValue) -> Result<String, Refused> {
     let text = value.to_str().map_err(|_| Refused::Malformed)?;
     let (scheme, rest) = text.trim().split_once(' ').ok_or(Refused::Malformed)?;
-    let rest = rest.trim();
-    let parsed = match scheme.to_ascii_lowercase().as_str() {
-        "bearer" => Token::parse(rest),
+    match scheme.to_ascii_lowercase().as_str() {
+        "bearer" => Ok(rest.trim().to_owned()),
         "basic" => {
-            let decoded = base64_text::decode(rest).ok().and_then(|bytes| String::from_utf8(bytes).ok());
-            let decoded = decoded.ok_or(Refused::Malformed)?;
+            let decoded =
+                base64_text::decode(rest.trim()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
             // The name does not matter: the token identifies the user.
-            Token::parse(decoded.split_once(':').ok_or(Refused::Malformed)?.1)
+            Ok(decoded
+                .as_deref()
+                .and_then(|pair| pair.split_once(':'))
+                .ok_or(Refused::Malformed)?
+                .1
+                .to_owned())
         }
-        _ => return Err(Refused::Malformed),
-    };
-    parsed.map_err(|_| Refused::Unknown)
+        _ => Err(Refused::Malformed),
+    }
 }
 
 impl Refused {
-    fn answer(&self, headers: &HeaderMap) -> Response {
-        if let Self::Store(error) = self {
-            return refusal(Problem::unavailable(error.to_string()), headers);
-        }
-        let mut response = refusal(Problem::unauthorized(self.to_string()), headers);
+    fn answer(&self, headers: &HeaderMap, has_logins: bool) -> Response {
+        let problem = match self {
+            Self::Store(_) | Self::Login(Rejection::NoKeys(_)) => {
+                return refusal(Problem::unavailable(self.to_string()), headers);
+            }
+            Self::User(error) => return refusal(Problem::of_statement(error, ""), headers),
+            _ => Problem::unauthorized(self.to_string()),
+        };
+        let problem =
+            if has_logins { problem.with_hint("`genomdb login --host URL` logs in") } else { problem };
+        let mut response = refusal(problem, headers);
         let bearer = match self {
             Self::Nobody => "Bearer realm=\"genomdb\"",
             _ => "Bearer realm=\"genomdb\", error=\"invalid_token\"",
@@ -173,7 +203,8 @@ mod tests {
         let text = token.reveal();
         let basic = |pair: &str| format!("Basic {}", STANDARD.encode(pair));
         let found = |value: &str| {
-            let token = token_of(&HeaderValue::from_str(value).unwrap());
+            let secret = secret_of(&HeaderValue::from_str(value).unwrap());
+            let token = secret.and_then(|secret| Token::parse(&secret).map_err(|_| Refused::Unknown));
             token.map(|token| token.reveal().to_owned()).map_err(|refused| refused.to_string())
         };
         // The ADBC driver sends Base64 without padding, which must work for names of every length.

@@ -7,7 +7,7 @@ use axum::{
     extract::{State, rejection::BytesRejection},
     http::{HeaderMap, StatusCode, Uri},
 };
-use genomdb_engine::{Principal, Role};
+use genomdb_engine::{Identity, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -110,10 +110,10 @@ pub(super) async fn lags(State(app): State<App>, uri: Uri) -> Result<Json<Vec<La
 )]
 pub(super) async fn drain(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
 ) -> Result<(StatusCode, Json<Done>), Problem> {
-    let node = NodeId(number(&app, &principal, &uri)?);
+    let node = NodeId(number(&app, &sender, &uri)?);
     ask(&app, move |admin| admin.drain(node, true)).await?;
     Ok((StatusCode::ACCEPTED, Json(Done { done: format!("node {node} is being drained") })))
 }
@@ -126,10 +126,10 @@ pub(super) async fn drain(
 )]
 pub(super) async fn undrain(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
 ) -> Result<Json<Done>, Problem> {
-    let node = NodeId(number(&app, &principal, &uri)?);
+    let node = NodeId(number(&app, &sender, &uri)?);
     ask(&app, move |admin| admin.drain(node, false)).await?;
     Ok(Json(Done { done: format!("node {node} is back in service") }))
 }
@@ -145,13 +145,13 @@ pub(super) async fn undrain(
 )]
 pub(super) async fn remove(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
 ) -> Result<Json<Done>, Problem> {
     let mut parameters = Parameters::of(&uri)?;
     let force = parameters.flag("force")?;
     parameters.finish()?;
-    let node = NodeId(number_of_path(&app, &principal, &uri)?);
+    let node = NodeId(number_of_path(&app, &sender, &uri)?);
     ask(&app, move |admin| admin.remove(node, force)).await?;
     Ok(Json(Done { done: format!("node {node} is no longer a member") }))
 }
@@ -165,12 +165,12 @@ pub(super) async fn remove(
 )]
 pub(super) async fn split(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<(StatusCode, Json<Done>), Problem> {
-    let range = RangeId(number(&app, &principal, &uri)?);
+    let range = RangeId(number(&app, &sender, &uri)?);
     let body = request_body::whole(body)?;
     let cut: Option<Cut> = match body.is_empty() {
         true => None,
@@ -191,12 +191,12 @@ pub(super) async fn split(
 )]
 pub(super) async fn transfer_leader(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<(StatusCode, Json<Done>), Problem> {
-    let range = RangeId(number(&app, &principal, &uri)?);
+    let range = RangeId(number(&app, &sender, &uri)?);
     let Leader { node } = request_body::json(&headers, &request_body::whole(body)?)?;
     let node = NodeId(node);
     ask(&app, move |admin| admin.transfer_leader(range, node)).await?;
@@ -212,22 +212,22 @@ pub(super) async fn transfer_leader(
 )]
 pub(super) async fn check(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
 ) -> Result<Json<report::Check>, Problem> {
-    let range = RangeId(number(&app, &principal, &uri)?);
+    let range = RangeId(number(&app, &sender, &uri)?);
     let replicas = ask(&app, move |admin| admin.check(range)).await?;
     Ok(Json(report::Check::from(&(range, replicas))))
 }
 
 /// Returns the number in the path of an administrator's request, which has no parameters.
-fn number(app: &App, principal: &Principal, uri: &Uri) -> Result<u64, Problem> {
+fn number(app: &App, sender: &Identity, uri: &Uri) -> Result<u64, Problem> {
     Parameters::of(uri)?.finish()?;
-    number_of_path(app, principal, uri)
+    number_of_path(app, sender, uri)
 }
 
-fn number_of_path(app: &App, principal: &Principal, uri: &Uri) -> Result<u64, Problem> {
-    Problem::unless_allowed(principal, Role::Admin)?;
+fn number_of_path(app: &App, sender: &Identity, uri: &Uri) -> Result<u64, Problem> {
+    Problem::unless_allowed(sender, Role::Admin)?;
     if !app.node.storage().is_shared() {
         return Err(no_cluster());
     }

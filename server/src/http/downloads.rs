@@ -13,7 +13,7 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use futures::{StreamExt as _, stream};
-use genomdb_engine::{OwnedTask, Principal, Token};
+use genomdb_engine::{Identity, OwnedTask, Pool, RunningQuery, Share, Token};
 use http_body_util::BodyExt as _;
 use parking_lot::Mutex;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -23,7 +23,7 @@ use tokio::{runtime::Handle, sync::mpsc};
 use utoipa::ToSchema;
 
 use super::{
-    App, format,
+    App, USERS_AT_LIMIT, format,
     load::LINES,
     openapi::{Asking, Operating},
     problem::Problem,
@@ -36,15 +36,24 @@ use super::{
 pub(super) const PREFIX: &str = "/v1/downloads/";
 /// The time for which an answer waits; its query keeps a place among the running ones meanwhile.
 const WAITS_FOR: Duration = Duration::from_secs(30);
-/// The most answers that wait.
-const WAITING_MAX: usize = 256;
+/// The most answers of a user that wait.
+const WAITING_MAX: u64 = 256;
 
 /// The answers that wait, by their secrets; clones share them.
-#[derive(Clone, Default)]
-pub(super) struct Downloads(Arc<Mutex<HashMap<String, Waiting>>>);
+#[derive(Clone)]
+pub(super) struct Downloads(Arc<Mutex<HashMap<String, Waiting>>>, Pool);
+
+impl Default for Downloads {
+    fn default() -> Self {
+        Self(Arc::default(), Pool::new(WAITING_MAX, USERS_AT_LIMIT))
+    }
+}
 
 struct Waiting {
     answer: Response,
+    /// The user and the query whose rights must still hold when the answer is fetched.
+    origin: (Identity, Arc<RunningQuery>),
+    _place: Share,
     /// The task that drops the answer when its time is over.
     _expiry: OwnedTask<()>,
 }
@@ -58,25 +67,24 @@ impl std::fmt::Debug for Downloads {
 
 impl Downloads {
     /// Lets an answer wait, and returns its secret.
-    fn keep(&self, answer: Response) -> Result<String, Problem> {
+    fn keep(&self, answer: Response, origin: (Identity, Arc<RunningQuery>)) -> Result<String, Problem> {
         let random = Token::random().map_err(|error| Problem::internal(&error.to_string()))?;
         // Without its prefix, nobody takes the secret for a token.
         let secret = random.reveal().trim_start_matches("gdb_").to_owned();
-        let mut waiting = self.0.lock();
-        if waiting.len() >= WAITING_MAX {
-            return Err(Problem::busy(format!("{WAITING_MAX} downloads wait to be fetched")));
-        }
+        let place = self.1.take_one(&origin.0);
+        let place =
+            place.ok_or_else(|| Problem::busy(format!("{WAITING_MAX} downloads wait to be fetched")))?;
         let (downloads, expired) = (self.clone(), secret.clone());
         let expiry = OwnedTask::spawn(&Handle::current(), async move {
             tokio::time::sleep(WAITS_FOR).await;
             downloads.take(&expired);
         });
-        waiting.insert(secret.clone(), Waiting { answer, _expiry: expiry });
+        self.0.lock().insert(secret.clone(), Waiting { answer, origin, _place: place, _expiry: expiry });
         Ok(secret)
     }
 
-    fn take(&self, secret: &str) -> Option<Response> {
-        self.0.lock().remove(secret).map(|waiting| waiting.answer)
+    fn take(&self, secret: &str) -> Option<Waiting> {
+        self.0.lock().remove(secret)
     }
 }
 
@@ -112,7 +120,7 @@ pub(super) struct Download {
 )]
 pub(super) async fn begin_download(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, Problem> {
@@ -120,22 +128,17 @@ pub(super) async fn begin_download(
     let is_followed = headers.get(header::ACCEPT).is_some_and(|accept| accept == LINES);
     // `Accept` is about the answer to this request, not about the file.
     let no_headers = HeaderMap::new();
-    let mut answer = match (query, result) {
+    let (query, mut answer) = match (query, result) {
         (Some(query), None) => {
-            let request = Request { format, ..Request::new(query) };
-            Submitted::new(
-                &app,
-                session::of_request(&app, &principal, &headers)?,
-                &request,
-                &no_headers,
-                true,
-            )?
-            .now(&app)
-            .await?
+            let (request, session) =
+                (Request { format, ..Request::new(query) }, session::of_request(&app, &sender, &headers)?);
+            let submitted = Submitted::new(&app, session, &request, &no_headers, true)?;
+            (submitted.query(), submitted.now(&app).await?)
         }
         (None, Some(id)) => {
-            let (id, result) = app.results.named(&id, &principal)?;
-            statement::fetch(&app, id, result, format::choose(format.as_deref(), &no_headers)?, None)?
+            let (found, format) =
+                (app.results.named(&id, &sender).await?, format::choose(format.as_deref(), &no_headers)?);
+            (Arc::clone(&found.query), statement::fetch(&app, &sender, found, format, None)?)
         }
         _ => return Err(Problem::bad_request("a download has either a `query` or a `result`")),
     };
@@ -148,7 +151,10 @@ pub(super) async fn begin_download(
         let _nobody_follows = failed.try_send(json!({ "error": error.to_string() }));
         error
     };
-    let path = format!("{PREFIX}{}", app.downloads.keep(answer.map(|body| Body::new(body.map_err(report))))?);
+    let path = format!(
+        "{PREFIX}{}",
+        app.downloads.keep(answer.map(|body| Body::new(body.map_err(report))), (sender, query))?
+    );
     if !is_followed {
         return Ok((StatusCode::CREATED, Json(Download { path })).into_response());
     }
@@ -169,7 +175,9 @@ pub(super) async fn download(
     State(app): State<App>,
     Path(secret): Path<String>,
 ) -> Result<Response, Problem> {
-    app.downloads
-        .take(&secret)
-        .ok_or_else(|| Problem::not_found("this download was fetched already, or has expired"))
+    let waiting = app.downloads.take(&secret);
+    let Waiting { answer, origin: (sender, query), .. } =
+        waiting.ok_or_else(|| Problem::not_found("this download was fetched already, or has expired"))?;
+    app.node.confirm(&sender, Some(&query)).await.map_err(|error| Problem::of_statement(&error, ""))?;
+    Ok(answer)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::{Extension, Json, body::Bytes, extract::State, http::HeaderMap};
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Effect, Principal, Session, Statement,
+    Effect, Identity, Session, Statement,
     completion::{self, Offer},
 };
 use genomdb_grammar::ast;
@@ -58,7 +58,7 @@ pub(super) struct Completion {
 )]
 pub(super) async fn complete(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Json<Completions>, Problem> {
@@ -67,7 +67,7 @@ pub(super) async fn complete(
     if !query.is_char_boundary(offset) {
         return Err(Problem::bad_request("`offset` is inside a character, or past the end of the text"));
     }
-    let session = session::of_request(&app, &principal, &headers)?;
+    let session = session::of_request(&app, &sender, &headers)?;
     let context = completion::context(&query, offset);
     let mut offers = Vec::new();
     for wanted in &context.wanted {
@@ -145,15 +145,14 @@ impl StatementKind {
 )]
 pub(super) async fn check_script(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Json<CheckedScript>, Problem> {
     let Script { query } = request_body::json(&headers, &body)?;
     let (statements, problem) = match Statement::parse_script(&query) {
         Ok(statements) => {
-            let problem =
-                plan(&app, session::of_request(&app, &principal, &headers)?, &statements).await.err();
+            let problem = plan(&app, session::of_request(&app, &sender, &headers)?, &statements).await.err();
             (statements, problem)
         }
         Err(error) => (Vec::new(), Some(Problem::of_statement(&error, &query))),

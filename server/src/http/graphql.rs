@@ -18,7 +18,7 @@ use axum::{
     extract::{State, rejection::BytesRejection},
     http::HeaderMap,
 };
-use genomdb_engine::{OwnedTask, Principal};
+use genomdb_engine::{Identity, OwnedTask};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -33,8 +33,8 @@ const BODY_BYTES_MAX: usize = 256 << 10;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Schemas(Arc<Mutex<HashMap<SchemaKey, Schema>>>);
 
-/// A catalog version, and a restricted user.
-type SchemaKey = (u64, Option<Arc<str>>);
+/// A catalog version, and a restricted user with the number of its relations, which an expired grant lowers.
+type SchemaKey = (u64, Option<(u64, usize)>);
 
 /// A GraphQL request.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -56,7 +56,7 @@ pub(super) struct GraphqlRequest {
 )]
 pub(super) async fn graphql(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Json<Response>, Problem> {
@@ -64,20 +64,22 @@ pub(super) async fn graphql(
     if body.len() > BODY_BYTES_MAX {
         return Err(Problem::too_large(format!("a GraphQL request has at most {BODY_BYTES_MAX} bytes")));
     }
-    let work = execute(app.clone(), principal, request_body::json(&headers, &body)?);
+    let work = execute(app.clone(), sender, request_body::json(&headers, &body)?);
     let done = OwnedTask::spawn(&app.queries, work).await;
     done.map_err(|_| Problem::internal("the query failed in an unexpected way"))?.map(Json)
 }
 
-async fn execute(app: App, principal: Principal, sent: GraphqlRequest) -> Result<Response, Problem> {
+async fn execute(app: App, sender: Identity, sent: GraphqlRequest) -> Result<Response, Problem> {
     let document = match document::parse(&sent.query) {
         Ok(document) => document,
         Err(error) => return Ok(Response::from_errors(vec![error])),
     };
-    let catalog =
-        app.node.catalog_for(&principal).await.map_err(|error| Problem::of_statement(&error, ""))?;
-    let key = (catalog.version, catalog.unrestricted.as_ref().map(|_| Arc::clone(&principal.name)));
-    let session = app.node.session_of_client(principal);
+    let catalog = app.node.catalog_for(&sender).await.map_err(|error| Problem::of_statement(&error, ""))?;
+    let key = (
+        catalog.version,
+        catalog.unrestricted.as_ref().map(|_| (sender.id(), catalog.tables.len() + catalog.views.len())),
+    );
+    let session = app.node.session_of(&sender);
     let known = app.schemas.0.lock().get(&key).cloned();
     let schema = match known {
         Some(schema) => schema,

@@ -11,7 +11,7 @@ use axum::{
     http::{HeaderMap, StatusCode, Uri, header},
     response::{IntoResponse, Response},
 };
-use genomdb_engine::{ExportRequest, Principal, Statement};
+use genomdb_engine::{ExportRequest, Identity, Statement};
 use genomdb_grammar::{
     At,
     ast::{self, Expr, Ident, LiteralKind, TableFactor},
@@ -161,12 +161,12 @@ impl IntoResponses for Ticketed {
 )]
 pub(super) async fn get(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     Path((records, id)): Path<(String, String)>,
     Query(parameters): Query<BTreeMap<String, String>>,
     (uri, headers): (Uri, HeaderMap),
 ) -> Result<Response, Refused> {
-    ticket(&app, &principal, (&records, &id), Wish::of(parameters)?, (&uri, &headers)).await
+    ticket(&app, &sender, (&records, &id), Wish::of(parameters)?, (&uri, &headers)).await
 }
 
 /// The same, for any number of regions.
@@ -181,13 +181,13 @@ pub(super) async fn get(
 )]
 pub(super) async fn post(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     Path((records, id)): Path<(String, String)>,
     (uri, headers): (Uri, HeaderMap),
     wish: Result<Json<Wish>, JsonRejection>,
 ) -> Result<Response, Refused> {
     let Json(wish) = wish.map_err(|error| Refused::input(error.body_text()))?;
-    ticket(&app, &principal, (&records, &id), wish, (&uri, &headers)).await
+    ticket(&app, &sender, (&records, &id), wish, (&uri, &headers)).await
 }
 
 /// Describes the service (GA4GH service-info).
@@ -253,7 +253,7 @@ impl Wish {
 
 async fn ticket(
     app: &App,
-    principal: &Principal,
+    sender: &Identity,
     (name, id): (&str, &str),
     wish: Wish,
     (uri, headers): (&Uri, &HeaderMap),
@@ -270,7 +270,7 @@ async fn ticket(
     if let Some(tag) = wish.tags.iter().find(|tag| wish.notags.contains(tag)) {
         return Err(Refused::input(format!("the tag {tag} is both included and excluded")));
     }
-    let catalog = app.node.catalog_for(principal).await;
+    let catalog = app.node.catalog_for(sender).await;
     let catalog = catalog
         .map_err(|error| Refused(StatusCode::SERVICE_UNAVAILABLE, "InternalError", error.to_string()))?;
     let from = relation(&catalog, id)?;
@@ -283,14 +283,14 @@ async fn ticket(
     let (entry, statement) = (stored.find(|entry| entry.kind == records.kind), Statement::from(all));
     if entry.is_none() && !read.iter().any(|relation| matches!(relation, Relation::File(..))) {
         // Only its columns tell the kind of a shared view.
-        let plan = on_behalf::plan(app, super::session::unnamed(app, principal), statement).await;
+        let plan = on_behalf::plan(app, super::session::unnamed(app, sender), statement).await;
         if catalog.unrestricted.is_none()
             || !plan.is_ok_and(|plan| plan.schema().index_of(records.column).is_ok())
         {
             return Err(Refused::absent(format!("there is no table `{id}` of {name}")));
         }
     } else if id.starts_with('(') {
-        on_behalf::plan(app, super::session::unnamed(app, principal), statement).await?;
+        on_behalf::plan(app, super::session::unnamed(app, sender), statement).await?;
     }
     if let Some((table, source)) = entry.zip(wish.source.as_deref())
         && table.sources.iter().all(|known| known.name != source)

@@ -1,7 +1,7 @@
 //! `Idempotency-Key`: the name of a request that a client may send again.
 
 use axum::http::{HeaderMap, HeaderName};
-use genomdb_engine::{Principal, kv::Request};
+use genomdb_engine::{Identity, kv::Request};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::{problem::Problem, request_body::only};
@@ -15,7 +15,7 @@ pub(super) fn is_named(headers: &HeaderMap) -> bool {
 
 /// Returns the `Idempotency-Key` of a request, with a digest of the parts of the request.
 pub(super) fn request<'p>(
-    principal: &Principal,
+    sender: &Identity,
     headers: &HeaderMap,
     parts: impl IntoIterator<Item = &'p [u8]>,
 ) -> Result<Option<Request>, Problem> {
@@ -26,6 +26,6 @@ pub(super) fn request<'p>(
         digest.update(&(part.len() as u64).to_le_bytes());
         digest.update(part);
     }
-    let request = Request::new(&principal.name, name, digest.digest128());
+    let request = Request::new(&sender.name, name, digest.digest128());
     request.map(Some).map_err(|error| Problem::of_kv(&error))
 }

@@ -21,7 +21,7 @@ use axum::{
     http::{HeaderMap, HeaderValue, Method, Uri, header},
 };
 use genomdb_engine::{
-    Principal,
+    Identity,
     kv::{KeyValues, Request},
 };
 use genomdb_storage::{Key, Timestamp};
@@ -68,7 +68,7 @@ struct Call {
 
 impl Call {
     /// Takes the key from the path, or from `key_base64`; `operation` follows it in the path.
-    fn of(app: &App, principal: &Principal, uri: &Uri, operation: &str) -> Result<Self, Problem> {
+    fn of(app: &App, sender: &Identity, uri: &Uri, operation: &str) -> Result<Self, Problem> {
         let mut parameters = Parameters::of(uri)?;
         let path = uri.path().strip_prefix(KEYS).unwrap_or_default();
         let text = path.strip_suffix(operation).unwrap_or(path);
@@ -80,7 +80,7 @@ impl Call {
             }
             None => parameters::decode(text)?,
         };
-        let kv = app.node.key_values(principal);
+        let kv = app.node.key_values_of(sender);
         let key = kv.key(&name).map_err(|error| Problem::of_kv(&error))?;
         Ok(Self { kv, name, key, parameters })
     }
@@ -88,7 +88,7 @@ impl Call {
 
 /// Returns the `Idempotency-Key` of a request, with a digest of the request.
 fn request(
-    principal: &Principal,
+    sender: &Identity,
     (method, uri): (&Method, &Uri),
     headers: &HeaderMap,
     body: &[u8],
@@ -97,7 +97,7 @@ fn request(
     let target = uri.path_and_query().map_or("", |target| target.as_str()).as_bytes();
     let parts =
         [method.as_str().as_bytes(), target, header(header::IF_MATCH), header(header::IF_NONE_MATCH), body];
-    idempotency::request(principal, headers, parts)
+    idempotency::request(sender, headers, parts)
 }
 
 /// Returns the time at which a value expires, given as a time or as a duration.

@@ -76,11 +76,11 @@ struct Shared {
 pub(super) async fn serve(
     listener: TcpListener,
     router: Router,
-    (options, traffic): (Options, Traffic),
+    (options, traffic, connections_max): (Options, Traffic, usize),
     mut stop: watch::Receiver<bool>,
 ) {
     let Options { limits, tls, .. } = options;
-    let connections_max = u32::try_from(connections_max(&limits)).unwrap_or(u32::MAX);
+    let connections_max = u32::try_from(connections_max).unwrap_or(u32::MAX);
     let house = House::new(connections_max as usize);
     let router = TowerToHyperService::new(router);
     let tls = tls.as_ref().map(Tls::acceptor);
@@ -110,7 +110,7 @@ pub(super) async fn serve(
 }
 
 /// Returns the number of connections that are served; with the queue, they take a third of the open files at most.
-fn connections_max(limits: &Limits) -> usize {
+pub(super) fn connections_max(limits: &Limits) -> usize {
     let files = genomdb_storage::open_files_max();
     let connections = limits.connections_max.min((files / 3).saturating_sub(QUEUE_MAX).max(1));
     if connections < limits.connections_max {
@@ -293,6 +293,7 @@ impl Shared {
             false => request.map(|body| Body::new(Paced::new(body, &self.limits, Arc::clone(&late)))),
         };
         request.extensions_mut().insert(peer);
+        request.extensions_mut().insert(answering.activity());
         let ends_connection = request.version() == Version::HTTP_10;
         let response = call(&self.router, request).await;
         let response = match late.load(Ordering::Relaxed) {

@@ -18,8 +18,7 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use genomdb_engine::{
-    LoadError, LoadRequest, Observer, Outcome, Principal, QueryErrorKind, QueryId, Role, Session,
-    milliseconds,
+    Identity, LoadError, LoadRequest, Observer, Outcome, QueryErrorKind, QueryId, Role, Session, milliseconds,
 };
 use genomdb_formats::{Aliases, OnBadRecord, Place, Slip, Source};
 use genomdb_layout::catalog::SourceSummary;
@@ -149,12 +148,12 @@ impl Warning {
 )]
 pub(super) async fn load(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Problem> {
-    let session = session::of_request(&app, &principal, &headers)?;
+    let session = session::of_request(&app, &sender, &headers)?;
     load_in(app, Arc::clone(&session), uri, headers, body).await.inspect_err(|_| session.abort_transaction())
 }
 
@@ -329,7 +328,7 @@ impl Running {
             request.path.as_ref().map_or_else(|| "an upload".to_owned(), |path| path.display().to_string());
         let space = if request.table.is_empty() { "" } else { " " };
         let text = format!("LOAD{space}{} FROM {what}", request.table);
-        let registration = app.node.queries().begin(text.into(), session.principal());
+        let registration = app.node.queries().begin_for(text.into(), &session.identity());
         let latest = Arc::new(Latest::default());
         let (id, node, told) = (registration.id(), Arc::clone(&app.node), Arc::clone(&latest));
         let dataset = dataset_of(&request).to_owned();

@@ -41,11 +41,15 @@ const UNKNOWN: &str = "unknown";
 #[utoipa::path(
     get, path = "/metrics", tag = "state",
     responses(
-        (status = 200, description = "OpenMetrics text.", body = String, content_type = "application/openmetrics-text"),
+        (status = 200, description = "OpenMetrics if `Accept` names it, or else the text format of Prometheus.",
+            content((String = "application/openmetrics-text"), (String = "text/plain"))),
         (status = 500, description = "The metrics cannot be written.", body = super::problem::Details, content_type = "application/problem+json"),
     ),
 )]
-pub(super) async fn page(State(app): State<App>) -> Result<Response, Problem> {
+pub(super) async fn page(
+    State(app): State<App>,
+    headers: axum::http::HeaderMap,
+) -> Result<Response, Problem> {
     let mut registry = Registry::default();
     app.node.queries().metrics().register(&mut registry);
     app.traffic.register(&mut registry);
@@ -61,8 +65,7 @@ pub(super) async fn page(State(app): State<App>) -> Result<Response, Problem> {
         "Queries that lost a node before their first row",
         restarted,
     );
-    let watches = super::WATCHES_MAX.saturating_sub(app.watches.available_permits());
-    gauge(&mut registry, "genomdb_kv_watches", "Clients that watch keys", watches);
+    gauge(&mut registry, "genomdb_kv_watches", "Clients that watch keys", app.watches.taken());
     store(&app, &mut registry).await;
     if let Some((status, lags)) = cluster(&app).await {
         of_cluster(&status, &mut registry);
@@ -76,7 +79,33 @@ pub(super) async fn page(State(app): State<App>) -> Result<Response, Problem> {
     process::register(&mut registry);
     let mut text = String::new();
     encode(&mut text, &registry).map_err(|_| Problem::internal("the metrics cannot be written"))?;
-    Ok(([(header::CONTENT_TYPE, MEDIA_TYPE)], text).into_response())
+    let mut accepted = headers.get_all(header::ACCEPT).iter().filter_map(|value| value.to_str().ok());
+    let (media_type, text) = match accepted.any(|value| value.contains("application/openmetrics-text")) {
+        true => (MEDIA_TYPE, text),
+        false => ("text/plain; version=0.0.4; charset=utf-8", prometheus_text(&text)),
+    };
+    Ok(([(header::CONTENT_TYPE, media_type)], text).into_response())
+}
+
+/// Turns OpenMetrics into Prometheus' text format, in which a family has the name of its samples.
+fn prometheus_text(open_metrics: &str) -> String {
+    let (mut text, mut help) = (String::new(), "");
+    for line in open_metrics.lines() {
+        match Vec::from_iter(line.splitn(4, ' '))[..] {
+            ["#", "HELP", _, own] => help = own,
+            ["#", "TYPE", name, kind] => {
+                let (suffix, kind) = match kind {
+                    "counter" => ("_total", kind),
+                    "info" => ("_info", "gauge"),
+                    _ => ("", kind),
+                };
+                text += &format!("# HELP {name}{suffix} {help}\n# TYPE {name}{suffix} {kind}\n");
+            }
+            ["#", ..] => {}
+            _ => text.extend([line, "\n"]),
+        }
+    }
+    text
 }
 
 fn gauge(registry: &mut Registry, name: &str, help: &str, value: impl TryInto<i64>) {

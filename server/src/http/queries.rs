@@ -6,7 +6,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::Response,
 };
-use genomdb_engine::{Principal, QueryId, QuerySummary, RunningQuery};
+use genomdb_engine::{Identity, QueryId, QuerySummary, RunningQuery};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -97,14 +97,14 @@ impl From<&RunningQuery> for Listed {
 )]
 pub(super) async fn list(
     State(App { node, .. }): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
 ) -> Json<Vec<Listed>> {
     let listed = |query: QuerySummary| {
-        let own = node.queries().find(QueryId::from_number(query.id), &principal);
+        let own = node.queries().find(QueryId::from_number(query.id), &sender);
         let warnings = own.map(|own| warnings::describe(&own.warnings(), &own.text)).unwrap_or_default();
         Listed { warnings, ..query.into() }
     };
-    Json(node.queries_of_cluster(&principal).await.into_iter().map(listed).collect())
+    Json(node.queries_of_cluster(&sender).await.into_iter().map(listed).collect())
 }
 
 /// Shows the progress or the outcome of a query.
@@ -119,10 +119,11 @@ pub(super) async fn list(
 )]
 pub(super) async fn get(
     State(App { node, .. }): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     Path(id): Path<String>,
 ) -> Result<Json<Listed>, Problem> {
-    let query = id.parse().ok().and_then(|id| node.queries().find(id, &principal));
+    let query =
+        id.parse().ok().and_then(|id| node.queries().find(id, &sender)).filter(|query| sender.may_see(query));
     let query = query.ok_or_else(|| Problem::not_found(format!("this node knows no query `{id}`")))?;
     Ok(Json(query.as_ref().into()))
 }
@@ -144,19 +145,20 @@ pub(super) async fn get(
 )]
 pub(super) async fn result(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     Path(id): Path<String>,
     options: Result<UrlQuery<ResultOptions>, QueryRejection>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let UrlQuery(options) = options.map_err(|error| Problem::bad_request(error.body_text()))?;
     let format = format::choose(options.format.as_deref(), &headers)?;
-    let (id, result) = app.results.named(&id, &principal)?;
-    let end = options.offset.saturating_add(options.limit.unwrap_or(u64::MAX));
-    let mut response = statement::fetch(&app, id, result, format, Some(options.offset..end))?;
-    if let Some(query) = app.node.queries().find(id, &principal) {
-        warnings::add(response.headers_mut(), &query);
-    }
+    let found = app.results.named(&id, &sender).await?;
+    let (query, end) = (
+        std::sync::Arc::clone(&found.query),
+        options.offset.saturating_add(options.limit.unwrap_or(u64::MAX)),
+    );
+    let mut response = statement::fetch(&app, &sender, found, format, Some(options.offset..end))?;
+    warnings::add(response.headers_mut(), &query);
     Ok(response)
 }
 
@@ -184,13 +186,13 @@ pub(super) struct ResultOptions {
 )]
 pub(super) async fn cancel(
     State(App { node, results, .. }): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     Path(id): Path<String>,
 ) -> Result<StatusCode, Problem> {
     let gone = match id.parse() {
         Ok(id) => {
-            let stopped = node.queries().cancel(id, &principal);
-            results.forget(id, &principal) || stopped || node.cancel_in_cluster(id, &principal).await
+            let stopped = node.queries().cancel(id, &sender);
+            results.forget(id, &sender) || stopped || node.cancel_in_cluster(id, &sender).await
         }
         Err(_) => false,
     };

@@ -9,7 +9,7 @@ use axum::{
     http::{HeaderMap, HeaderName, header},
     response::Response,
 };
-use genomdb_engine::{Principal, QueryId, script_text};
+use genomdb_engine::{Identity, QueryId, script_text};
 use genomdb_formats::text;
 use serde::Deserialize;
 use serde_json::{Value, value::RawValue};
@@ -77,7 +77,7 @@ impl Request {
 )]
 pub(super) async fn get(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     options: Result<UrlQuery<Options>, QueryRejection>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
@@ -87,7 +87,7 @@ pub(super) async fn get(
         Problem::bad_request("the statement is missing").with_hint("GET /v1/query?q=SHOW%20TABLES")
     })?;
     let request = Request { format, timeout_ms, ..Request::new(query) };
-    answer(&app, &principal, request, &headers, true).await
+    answer(&app, &sender, request, &headers, true).await
 }
 
 /// Runs the statement in the body, which is text or JSON.
@@ -107,7 +107,7 @@ pub(super) async fn get(
 )]
 pub(super) async fn post(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     options: Result<UrlQuery<Options>, QueryRejection>,
     headers: HeaderMap,
     body: Bytes,
@@ -135,22 +135,22 @@ pub(super) async fn post(
     };
     request.format = request.format.or(options.format);
     request.timeout_ms = request.timeout_ms.or(options.timeout_ms);
-    answer(&app, &principal, request, &headers, false).await
+    answer(&app, &sender, request, &headers, false).await
 }
 
 /// Answers at once, or later if the client prefers that.
 async fn answer(
     app: &App,
-    principal: &Principal,
+    sender: &Identity,
     request: Request,
     headers: &HeaderMap,
     only_reads: bool,
 ) -> Result<Response, Problem> {
     let prefer = Prefer::of(headers);
     let submitted =
-        Submitted::new(app, session::of_request(app, principal, headers)?, &request, headers, only_reads)?;
+        Submitted::new(app, session::of_request(app, sender, headers)?, &request, headers, only_reads)?;
     if prefer.later {
-        submitted.later(app, principal, prefer.wait, own_address::prefix(headers)).await
+        submitted.later(app, sender, prefer.wait, own_address::prefix(headers)).await
     } else {
         submitted.now(app).await
     }

@@ -20,7 +20,7 @@ use datafusion::{
     execution::SendableRecordBatchStream,
 };
 use futures::{SinkExt as _, StreamExt as _, channel::mpsc};
-use genomdb_engine::{OwnedTask, Principal};
+use genomdb_engine::{Identity, OwnedTask};
 use genomdb_grammar::ast::{self, Expr, Name, SelectItem, ShowObject, ShowWhat};
 use genomdb_layout::catalog::{TableEntry, TableKind};
 use genomdb_planner::TableName;
@@ -62,13 +62,13 @@ struct Sequence {
 )]
 pub(super) async fn get(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     Path(id): Path<String>,
     Query(parameters): Query<BTreeMap<String, String>>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     accept(&headers, "text", "plain")?;
-    let sequence = find(&app, &principal, &id).await?;
+    let sequence = find(&app, &sender, &id).await?;
     let Range { start, end } = match headers.get(header::RANGE) {
         None => of_parameters(&parameters, sequence.length)?,
         Some(_) if parameters.contains_key("start") || parameters.contains_key("end") => {
@@ -80,7 +80,7 @@ pub(super) async fn get(
     let columns = ["start", "seq"].map(|name| SelectItem::Expr(Expr::column(name), None));
     let query =
         ast::Query::select(columns.into(), sequence.table.to_table(), Some(Expr::in_regions(vec![region])));
-    let rows = rows(&app, session::unnamed(&app, &principal), query.into()).await?;
+    let rows = rows(&app, session::unnamed(&app, &sender), query.into()).await?;
     let (sender, letters) = mpsc::channel(PIECES_AHEAD);
     // Dropping the answer ends the work.
     let work = OwnedTask::spawn(&app.queries, send(rows, start..end, sender));
@@ -166,12 +166,12 @@ fn beyond(start: u64, end: u64, length: u64) -> Problem {
 )]
 pub(super) async fn metadata(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     accept(&headers, "application", "json")?;
-    let Sequence { table, name, length, md5, ga4gh } = find(&app, &principal, &id).await?;
+    let Sequence { table, name, length, md5, ga4gh } = find(&app, &sender, &id).await?;
     let aliases = [json!({ "alias": name, "naming_authority": format!("{}.{}", table.dataset, table.name) })];
     let body =
         Json(json!({ "metadata": { "md5": md5, "ga4gh": ga4gh, "length": length, "aliases": aliases } }));
@@ -202,9 +202,9 @@ pub(super) async fn service_info(State(app): State<App>, uri: Uri, headers: Head
 }
 
 /// Finds a sequence in the references by one of its digests.
-async fn find(app: &App, principal: &Principal, id: &str) -> Result<Sequence, Problem> {
+async fn find(app: &App, sender: &Identity, id: &str) -> Result<Sequence, Problem> {
     let unread = |error: genomdb_engine::QueryError| Problem::unavailable(error.to_string());
-    let catalog = app.node.catalog_for(principal).await.map_err(unread)?;
+    let catalog = app.node.catalog_for(sender).await.map_err(unread)?;
     let digest = id.strip_prefix("md5:").or_else(|| id.strip_prefix("ga4gh:")).unwrap_or(id);
     let is_md5 = digest.len() == 32 && digest.bytes().all(|letter| letter.is_ascii_hexdigit());
     for table in catalog.tables.iter().filter(|table| table.kind == TableKind::Sequences) {
@@ -216,7 +216,7 @@ async fn find(app: &App, principal: &Principal, id: &str) -> Result<Sequence, Pr
         if is_md5 && !has_md5() {
             continue;
         }
-        let found = sequences(app, principal, table).await?.into_iter();
+        let found = sequences(app, sender, table).await?.into_iter();
         let mut found = found.filter(|sequence| match is_md5 {
             true => sequence.md5.eq_ignore_ascii_case(digest),
             false => sequence.ga4gh.as_deref() == Some(digest),
@@ -229,11 +229,11 @@ async fn find(app: &App, principal: &Principal, id: &str) -> Result<Sequence, Pr
 }
 
 /// Returns the sequences of a reference, as its header lists them.
-async fn sequences(app: &App, principal: &Principal, table: &TableEntry) -> Result<Vec<Sequence>, Problem> {
+async fn sequences(app: &App, sender: &Identity, table: &TableEntry) -> Result<Vec<Sequence>, Problem> {
     let from = Some(Name::exact([table.dataset.as_str(), &table.name]));
     let mut rows = rows(
         app,
-        session::unnamed(app, principal),
+        session::unnamed(app, sender),
         ShowWhat::Objects { object: ShowObject::Header, from, like: None }.into(),
     )
     .await?;

@@ -4,25 +4,26 @@ mod spool;
 
 use std::{
     collections::BTreeMap,
-    path::PathBuf,
-    sync::{Arc, atomic::AtomicU64},
+    sync::Arc,
     time::{Duration, Instant},
 };
 
 use arrow::array::RecordBatch;
 use datafusion::execution::SendableRecordBatchStream;
 use futures::{StreamExt as _, stream};
-use genomdb_engine::{Principal, QueryId, Statement};
+use genomdb_engine::{Identity, Node, Pool, QueryError, QueryId, RunningQuery, Share, Statement};
 use parking_lot::Mutex;
 use tokio::task::AbortHandle;
 
 use self::spool::{Spool, Stored};
-use super::problem::Problem;
+use super::{USERS_AT_LIMIT, problem::Problem};
 
 /// The time for which a result is kept, counted anew after each fetch.
 const KEPT_FOR: Duration = Duration::from_secs(3600);
-/// The most queries whose results are kept or expected.
-const RESULTS_MAX: usize = 1_000;
+/// The most queries of a user whose results are kept or expected, and the most bytes of these.
+const RESULTS_MAX: u64 = 1_000;
+const BYTES_MAX: u64 = 10 << 30;
+const SWEEP_EVERY: Duration = Duration::from_secs(1);
 
 /// All results of a server; clones share them.
 #[derive(Clone, Debug)]
@@ -30,18 +31,27 @@ pub(super) struct Results(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
-    folder: PathBuf,
+    node: Arc<Node>,
     kept: Mutex<BTreeMap<QueryId, Kept>>,
-    bytes: Arc<AtomicU64>,
+    places: Pool,
+    bytes: Pool,
 }
 
 #[derive(Debug)]
 struct Kept {
-    owner: Principal,
+    owner: Identity,
+    query: Arc<RunningQuery>,
+    _place: Share,
     /// The time when the result is deleted; `None` while the query runs.
     until: Option<Instant>,
     work: Option<AbortHandle>,
     result: Later,
+}
+
+/// A result, with the query whose rights its reader needs.
+pub(super) struct Found {
+    pub(super) query: Arc<RunningQuery>,
+    pub(super) result: Later,
 }
 
 /// The state of a query whose result comes later.
@@ -60,20 +70,39 @@ pub(super) enum Later {
 }
 
 impl Results {
-    pub(super) fn new(folder: PathBuf) -> Self {
-        Self(Arc::new(Shared { folder, kept: Mutex::default(), bytes: Arc::default() }))
+    pub(super) fn new(node: Arc<Node>) -> Self {
+        let [places, bytes] = [RESULTS_MAX, BYTES_MAX].map(|each_max| Pool::new(each_max, USERS_AT_LIMIT));
+        Self(Arc::new(Shared { node, kept: Mutex::default(), places, bytes }))
     }
 
-    /// Registers a query whose result comes later.
-    pub(super) fn expect(&self, id: QueryId, owner: &Principal) -> Result<(), Problem> {
-        let mut kept = self.0.kept.lock();
-        let now = Instant::now();
-        kept.retain(|_, kept| kept.until.is_none_or(|until| until > now));
-        if kept.len() >= RESULTS_MAX {
-            return Err(Problem::busy(format!("{RESULTS_MAX} results wait to be fetched")));
+    /// Registers a query whose result comes later; returns the share in which the bytes of its rows count.
+    pub(super) fn expect(&self, query: &Arc<RunningQuery>, owner: &Identity) -> Result<Share, Problem> {
+        let place = self.0.places.take_one(owner);
+        let place =
+            place.ok_or_else(|| Problem::busy(format!("{RESULTS_MAX} results wait to be fetched")))?;
+        let (query, result) = (Arc::clone(query), Later::Running);
+        self.0.kept.lock().insert(
+            query.id,
+            Kept { owner: owner.clone(), query, _place: place, until: None, work: None, result },
+        );
+        Ok(self.0.bytes.share_of(owner))
+    }
+
+    /// Deletes the results that have expired, and those of data that was erased.
+    async fn sweep(&self) -> Result<(), QueryError> {
+        self.0.kept.lock().retain(|_, kept| kept.until.is_none_or(|until| until > Instant::now()));
+        if !self.0.kept.lock().is_empty() {
+            let is_erased = self.0.node.erased_results().await?;
+            self.0.kept.lock().retain(|_, kept| kept.until.is_none() || !is_erased(&kept.query));
         }
-        kept.insert(id, Kept { owner: owner.clone(), until: None, work: None, result: Later::Running });
         Ok(())
+    }
+
+    pub(super) async fn delete_erased(self) {
+        loop {
+            tokio::time::sleep(SWEEP_EVERY).await;
+            let _next_time = self.sweep().await;
+        }
     }
 
     /// Sets the task of a query, so that [`Results::forget`] can stop it at once.
@@ -91,30 +120,32 @@ impl Results {
         }
     }
 
-    /// Returns the state of a query, if it is registered here and belongs to `principal`.
-    pub(super) fn find(&self, id: QueryId, principal: &Principal) -> Option<Later> {
+    /// Returns the state of a query, if it is registered here and belongs to `sender`.
+    pub(super) fn find(&self, id: QueryId, sender: &Identity) -> Option<Found> {
         let mut kept = self.0.kept.lock();
-        let now = Instant::now();
-        kept.retain(|_, kept| kept.until.is_none_or(|until| until > now));
-        let kept = kept.get_mut(&id).filter(|kept| kept.owner == *principal)?;
+        let kept = kept.get_mut(&id).filter(|kept| kept.owner.is(sender))?;
         if kept.until.is_some() {
-            kept.until = now.checked_add(KEPT_FOR);
+            kept.until = Instant::now().checked_add(KEPT_FOR);
         }
-        Some(kept.result.clone())
+        Some(Found { query: Arc::clone(&kept.query), result: kept.result.clone() })
     }
 
-    /// Returns the same for an id as a client writes it.
-    pub(super) fn named(&self, id: &str, principal: &Principal) -> Result<(QueryId, Later), Problem> {
-        let found = id.parse().ok().and_then(|id| Some((id, self.find(id, principal)?)));
-        found.ok_or_else(|| {
+    /// Returns the same for an id as a client writes it, if the sender still has the rights of the query.
+    pub(super) async fn named(&self, id: &str, sender: &Identity) -> Result<Found, Problem> {
+        let refused = |error| Problem::of_statement(&error, "");
+        self.sweep().await.map_err(refused)?;
+        let found = id.parse().ok().and_then(|id| self.find(id, sender));
+        let found = found.ok_or_else(|| {
             Problem::not_found(format!("no result of a query `{id}` is available on this node"))
-        })
+        })?;
+        self.0.node.confirm(sender, Some(&found.query)).await.map_err(refused)?;
+        Ok(found)
     }
 
     /// Deletes a result, or stops its query; returns false if there is none.
-    pub(super) fn forget(&self, id: QueryId, principal: &Principal) -> bool {
+    pub(super) fn forget(&self, id: QueryId, sender: &Identity) -> bool {
         let mut kept = self.0.kept.lock();
-        if kept.get(&id).is_none_or(|kept| kept.owner != *principal) {
+        if kept.get(&id).is_none_or(|kept| !kept.owner.is(sender)) {
             return false;
         }
         let gone = kept.remove(&id);
@@ -127,11 +158,11 @@ impl Results {
     /// Writes the rows of a query into a file, where they can be read at once.
     pub(super) async fn store(
         &self,
-        (id, statement): (QueryId, Statement),
+        (id, statement, held): (QueryId, Statement, Share),
         first: Option<RecordBatch>,
         rest: SendableRecordBatchStream,
     ) -> Result<Arc<Stored>, Problem> {
-        let (folder, schema, held) = (self.0.folder.clone(), rest.schema(), Arc::clone(&self.0.bytes));
+        let (folder, schema) = (self.0.node.spill_folder().join("results"), rest.schema());
         let mut spool = blocking(move || Spool::begin(&folder, statement, schema, held)).await?;
         let stored = spool.stored();
         if let Some(kept) = self.0.kept.lock().get_mut(&id) {

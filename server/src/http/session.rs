@@ -7,7 +7,7 @@ use axum::{
     extract::{Path, State},
     http::{HeaderMap, HeaderName, StatusCode, Uri},
 };
-use genomdb_engine::{Principal, Session};
+use genomdb_engine::{Identity, Session};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -18,27 +18,23 @@ const SESSION: HeaderName = HeaderName::from_static("x-genomdb-session");
 const WAY: &str = "http";
 
 /// Returns the session that a request names, or else a new one.
-pub(super) fn of_request(
-    app: &App,
-    principal: &Principal,
-    headers: &HeaderMap,
-) -> Result<Arc<Session>, Problem> {
-    let Some(id) = only(headers, &SESSION)? else { return Ok(unnamed(app, principal)) };
-    app.sessions.find(app.sessions.key(principal, WAY, &String::from_utf8_lossy(id))).ok_or_else(|| {
+pub(super) fn of_request(app: &App, sender: &Identity, headers: &HeaderMap) -> Result<Arc<Session>, Problem> {
+    let Some(id) = only(headers, &SESSION)? else { return Ok(unnamed(app, sender)) };
+    app.sessions.find(app.sessions.key(sender, WAY, &String::from_utf8_lossy(id)), sender).ok_or_else(|| {
         let detail = "the session has ended, or is that of another node; its temporary objects and uncommitted changes are gone";
         Problem::new(StatusCode::GONE, "session_lost", detail)
     })
 }
 
 /// Returns a session for one request.
-pub(super) fn unnamed(app: &App, principal: &Principal) -> Arc<Session> {
-    Arc::new(app.node.session_of_client(principal.clone()))
+pub(super) fn unnamed(app: &App, sender: &Identity) -> Arc<Session> {
+    Arc::new(app.node.session_of(sender))
 }
 
 /// A new session.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct NewSession {
-    /// The value of the header `X-GenomDB-Session`; it serves only the same user, on this node.
+    /// The value of the header `X-GenomDB-Session`; it serves only the same token or login, on this node.
     id: String,
     /// Seconds without a request after which the session ends; within a transaction, at most 600.
     idle_timeout_s: u64,
@@ -52,7 +48,7 @@ pub(super) struct NewSession {
 )]
 pub(super) async fn begin_session(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
 ) -> Result<(StatusCode, Json<NewSession>), Problem> {
     let (mut parameters, max) = (Parameters::of(&uri)?, IDLE_MAX.as_secs());
@@ -61,12 +57,9 @@ pub(super) async fn begin_session(
     if !(1..=max).contains(&idle_timeout_s) {
         return Err(Problem::bad_request(format!("`idle_timeout_s` must be from 1 to {max}")));
     }
-    let (id, session) = (random_name(), app.node.kept_session(&unnamed(&app, &principal)));
-    let kept = app.sessions.keep(
-        app.sessions.key(&principal, WAY, &id),
-        session,
-        Duration::from_secs(idle_timeout_s),
-    );
+    let (id, session) = (random_name(), app.node.kept_session(&unnamed(&app, &sender)));
+    let kept =
+        app.sessions.keep(app.sessions.key(&sender, WAY, &id), session, Duration::from_secs(idle_timeout_s));
     kept.map_err(|error| Problem::busy(error.to_string()))?;
     Ok((StatusCode::CREATED, Json(NewSession { id, idle_timeout_s })))
 }
@@ -79,10 +72,10 @@ pub(super) async fn begin_session(
 )]
 pub(super) async fn end_session(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     Path(id): Path<String>,
 ) -> Result<StatusCode, Problem> {
-    let was_open = app.sessions.close(app.sessions.key(&principal, WAY, &id)).await;
+    let was_open = app.sessions.close(app.sessions.key(&sender, WAY, &id)).await;
     was_open
         .then_some(StatusCode::NO_CONTENT)
         .ok_or_else(|| Problem::not_found("this node knows no such session"))

@@ -14,8 +14,8 @@ use axum::{
 use datafusion::execution::SendableRecordBatchStream;
 use futures::{StreamExt as _, future::BoxFuture};
 use genomdb_engine::{
-    Answer, Context, Effect, NoQueryId, Node, Outcome, OwnedTask, Parameters, Principal, QueryError, QueryId,
-    Registration, RunningQuery, Session, Statement, json_parameters,
+    Answer, Context, Effect, Identity, NoQueryId, Node, Outcome, OwnedTask, Parameters, QueryError, QueryId,
+    Registration, RunningQuery, Session, Share, Statement, json_parameters,
     kv::{self, KvError},
     output::{self, Format},
     told,
@@ -30,7 +30,7 @@ use super::{
     problem::Problem,
     queries::Listed,
     query::{QUERY_ID, Request},
-    results::{Later, Results},
+    results::{Found, Later, Results},
 };
 use crate::{server_files, warnings};
 
@@ -85,9 +85,9 @@ impl Submitted {
         allow(&statement, only_reads, session.is_kept_by_server())?;
         let parameters =
             json_parameters(request.params.iter().map(|value| value.get())).map_err(Problem::bad_request)?;
-        let (node, principal) = (Arc::clone(&app.node), &session.principal().clone());
+        let (node, sender) = (Arc::clone(&app.node), &session.identity());
         let named = match statement.writes() {
-            true => named(principal, request, headers)?,
+            true => named(sender, request, headers)?,
             false => None,
         };
         if named.is_some()
@@ -105,7 +105,7 @@ impl Submitted {
                     .map_err(|error| Problem::of_statement(&error, &request.query))?,
             ),
         };
-        let mut registration = begin(&node, &statement, principal, headers)?;
+        let mut registration = begin(&node, &statement, sender, headers)?;
         let own = session.query_options().timeout.limit();
         let timeout = [own, request.timeout_ms.map(Duration::from_millis)].into_iter().flatten().min();
         if let Some(timeout) = timeout {
@@ -114,6 +114,10 @@ impl Submitted {
         let (id, query) = (registration.id(), Arc::clone(registration.query()));
         let work = Box::pin(once(node, session, named, statement.clone(), parameters, registration));
         Ok(Self { id, query, statement, format, timeout, began, work })
+    }
+
+    pub(super) fn query(&self) -> Arc<RunningQuery> {
+        Arc::clone(&self.query)
     }
 
     /// Answers when the first rows are there.
@@ -156,21 +160,21 @@ impl Submitted {
     pub(super) async fn later(
         self,
         app: &App,
-        principal: &Principal,
+        sender: &Identity,
         wait: Duration,
         prefix: &str,
     ) -> Result<Response, Problem> {
         let Self { id, query, statement, format, work, .. } = self;
         let writes = statement.writes();
-        app.results.expect(id, principal)?;
-        let work = app.queries.spawn(store(app.results.clone(), id, statement, work));
+        let bytes = app.results.expect(&query, sender)?;
+        let work = app.queries.spawn(store(app.results.clone(), (id, statement, bytes), work));
         if !writes {
             app.results.work(id, work.abort_handle());
         }
         let is_over = !wait.is_zero() && tokio::time::timeout(wait, work).await.is_ok();
         let applied = HeaderValue::from_static("respond-async");
-        if is_over && let Some(result) = app.results.find(id, principal) {
-            let mut response = fetch(app, id, result, format, None)?;
+        if is_over && let Some(found) = app.results.find(id, sender) {
+            let mut response = fetch(app, sender, found, format, None)?;
             warnings::add(response.headers_mut(), &query);
             response.headers_mut().insert("preference-applied", applied);
             return Ok(response);
@@ -202,15 +206,11 @@ fn own_session(
 }
 
 /// Returns the `Idempotency-Key` of a request, with a digest of the request.
-fn named(
-    principal: &Principal,
-    request: &Request,
-    headers: &HeaderMap,
-) -> Result<Option<kv::Request>, Problem> {
+fn named(sender: &Identity, request: &Request, headers: &HeaderMap) -> Result<Option<kv::Request>, Problem> {
     let Request { query, params, settings, .. } = request;
     let (params, settings) = (json!(params).to_string(), json!(settings).to_string());
     let parts = [b"POST /v1/query", query.as_bytes(), params.as_bytes(), settings.as_bytes()];
-    idempotency::request(principal, headers, parts)
+    idempotency::request(sender, headers, parts)
 }
 
 /// Runs a statement, unless the same request was answered before: then it is only answered again.
@@ -264,13 +264,12 @@ async fn work(
 /// Runs a statement to its end, and keeps its result.
 async fn store(
     results: Results,
-    id: QueryId,
-    statement: Statement,
+    (id, statement, bytes): (QueryId, Statement, Share),
     work: BoxFuture<'static, Result<Begun, Problem>>,
 ) {
     let result = match work.await {
         Ok(Begun::Done(message)) => Later::Done(message),
-        Ok(Begun::Rows(first, rest)) => match results.store((id, statement), first, rest).await {
+        Ok(Begun::Rows(first, rest)) => match results.store((id, statement, bytes), first, rest).await {
             Ok(stored) => Later::Rows(stored),
             Err(problem) => Later::Failed(problem.of_query(id)),
         },
@@ -283,12 +282,12 @@ async fn store(
 /// runs answers as soon as the window is full.
 pub(super) fn fetch(
     app: &App,
-    id: QueryId,
-    result: Later,
+    sender: &Identity,
+    Found { query, result }: Found,
     format: Format,
     window: Option<Range<u64>>,
 ) -> Result<Response, Problem> {
-    let window = window.unwrap_or(0..u64::MAX);
+    let (id, window) = (query.id, window.unwrap_or(0..u64::MAX));
     let (stored, count_header) = match result {
         Later::Rows(stored) => (stored, RESULT_ROWS),
         Later::Growing(stored) if window.end <= stored.count() => (stored, RESULT_ROWS_SO_FAR),
@@ -296,7 +295,8 @@ pub(super) fn fetch(
         Later::Failed(problem) => return Err(problem),
         Later::Done(message) => return Ok(done(id, &message)),
     };
-    let (began, rest) = (Instant::now(), stored.rows(window));
+    app.node.audit_download(sender, &query, window.end.min(stored.count()).saturating_sub(window.start));
+    let (began, rest) = (Instant::now(), app.node.while_allowed(sender, query, stored.rows(window)));
     let rows = Rows {
         id,
         query: None,
@@ -338,15 +338,15 @@ fn respond(app: &App, mut rows: Rows, deadline: Option<Instant>) -> Result<Respo
 fn begin(
     node: &Node,
     statement: &Statement,
-    principal: &Principal,
+    sender: &Identity,
     headers: &HeaderMap,
 ) -> Result<Registration, Problem> {
     let Some(id) = headers.get(&QUERY_ID) else {
-        return Ok(node.queries().begin(Arc::clone(statement.script()), principal));
+        return Ok(node.queries().begin_for(Arc::clone(statement.script()), sender));
     };
     let id = id.to_str().map_err(|_| NoQueryId).and_then(str::parse);
     let id = id.map_err(|error: NoQueryId| Problem::bad_request(error.to_string()))?;
-    let registration = node.queries().begin_as(id, Arc::clone(statement.script()), principal);
+    let registration = node.queries().begin_with_id(id, Arc::clone(statement.script()), sender);
     registration.ok_or_else(|| Problem::conflict(format!("query id `{id}` is already in use")))
 }
 

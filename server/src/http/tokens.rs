@@ -9,7 +9,7 @@ use axum::{
     http::{HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
-use genomdb_engine::{Account, AccountError, Principal, Role, milliseconds};
+use genomdb_engine::{Account, AccountError, Identity, Principal, Role, Token, milliseconds};
 use genomdb_formats::text;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -27,6 +27,8 @@ pub(super) struct Wanted {
     role: String,
     /// Seconds until the token expires; by default, it is valid until it is revoked.
     expires_in_s: Option<u64>,
+    /// The user whose rights the token has; by default, that of its name.
+    user: Option<String>,
 }
 
 /// A token without its secret.
@@ -39,22 +41,24 @@ pub(super) struct Shown {
     created_ms: u64,
     expires_ms: Option<u64>,
     expired: bool,
+    /// The user for whom the token was made.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    user: Option<String>,
     /// The settings `query.…` with which the queries of the token begin on this node.
     limits: BTreeMap<String, String>,
 }
 
 impl Shown {
-    fn of(app: &App, account: &Account) -> Self {
+    fn of(app: &App, account: &Account, user: Option<String>) -> Self {
+        let name = user.as_deref().unwrap_or(&account.name).into();
         Self {
             name: account.name.clone(),
             role: account.role.name(),
             created_ms: milliseconds::since_1970(account.created),
             expires_ms: account.expires.map(milliseconds::since_1970),
             expired: account.is_expired(),
-            limits: user::limits(
-                &app.node,
-                Principal { name: account.name.as_str().into(), role: account.role },
-            ),
+            user,
+            limits: user::limits(&app.node, Principal { name, role: account.role }),
         }
     }
 }
@@ -75,11 +79,11 @@ pub(super) struct Made<'a> {
 )]
 pub(super) async fn list(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
 ) -> Result<Json<Vec<Shown>>, Problem> {
-    Problem::unless_allowed(&principal, Role::Admin)?;
-    let accounts = app.node.accounts().list().await.map_err(problem)?;
-    Ok(Json(accounts.iter().map(|account| Shown::of(&app, account)).collect()))
+    Problem::unless_allowed(&sender, Role::Admin)?;
+    let accounts = app.node.accounts().list_with_users().await.map_err(problem)?;
+    Ok(Json(accounts.into_iter().map(|(account, user)| Shown::of(&app, &account, user)).collect()))
 }
 
 /// Creates a token; only this response shows its secret.
@@ -90,10 +94,10 @@ pub(super) async fn list(
 )]
 pub(super) async fn create(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     body: Bytes,
 ) -> Result<Response, Problem> {
-    Problem::unless_allowed(&principal, Role::Admin)?;
+    Problem::unless_allowed(&sender, Role::Admin)?;
     let wanted: Wanted = serde_json::from_str(&decoded(text::decode(&body))?).map_err(|error| {
         Problem::bad_request(format!("the body is not a valid token request: {error}"))
             .with_hint(r#"{"name": "pipeline", "role": "reader", "expires_in_s": 86400}"#)
@@ -103,16 +107,23 @@ pub(super) async fn create(
         .parse()
         .map_err(|error: genomdb_engine::UnknownRole| Problem::bad_request(error.to_string()))?;
     let lifetime = wanted.expires_in_s.map(Duration::from_secs);
-    let made = app.node.accounts().create(&wanted.name, role, lifetime).await;
-    let (account, token) = made.map_err(problem)?;
-    let made = Made { shown: Shown::of(&app, &account), token: token.reveal() };
+    let (accounts, token) =
+        (app.node.accounts(), Token::random().map_err(|error| Problem::internal(&error.to_string()))?);
+    let account = match &wanted.user {
+        None => accounts.import(&wanted.name, role, lifetime, &token).await.map_err(problem)?,
+        Some(user) => {
+            let made = accounts.import_for((&wanted.name, user), role, lifetime, &token).await;
+            made.map_err(|error| Problem::of_statement(&error, ""))?
+        }
+    };
+    let made = Made { shown: Shown::of(&app, &account, wanted.user), token: token.reveal() };
     let mut response = (StatusCode::CREATED, Json(made)).into_response();
     response.extensions_mut().insert(super::admission::Created(format!("{role} token {}", account.name)));
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
 }
 
-/// Revokes a token; within seconds no node accepts it any more.
+/// Revokes a token; within two seconds no node accepts it, and its running requests end.
 #[utoipa::path(
     delete, path = "/v1/tokens/{name}", tag = "tokens",
     params(("name" = String, Path, description = "The name of the token.")),
@@ -120,10 +131,10 @@ pub(super) async fn create(
 )]
 pub(super) async fn revoke(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     Path(name): Path<String>,
 ) -> Result<StatusCode, Problem> {
-    Problem::unless_allowed(&principal, Role::Admin)?;
+    Problem::unless_allowed(&sender, Role::Admin)?;
     match app.node.accounts().revoke(&name).await.map_err(problem)? {
         true => Ok(StatusCode::NO_CONTENT),
         false => Err(Problem::not_found("there is no token of that name")),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::{Extension, Json, extract::State};
-use genomdb_engine::{Node, Principal};
+use genomdb_engine::{Identity, Node, Principal};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -12,7 +12,7 @@ use super::{App, problem::Problem};
 /// The sender of a request.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct User {
-    /// The name of the token; `local` on a server without authentication.
+    /// The name of the user, or of a token without one; `local` on a server without authentication.
     name: String,
     /// `reader`, `writer` or `admin`.
     role: &'static str,
@@ -29,17 +29,17 @@ pub(super) struct User {
 )]
 pub(super) async fn user(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
 ) -> Result<Json<User>, Problem> {
     let restricted =
-        app.node.is_restricted(&principal).await.map_err(|error| Problem::of_statement(&error, ""))?;
-    let (name, role) = (principal.name.to_string(), principal.role.name());
-    Ok(Json(User { name, role, restricted, limits: limits(&app.node, principal) }))
+        app.node.is_restricted(&sender).await.map_err(|error| Problem::of_statement(&error, ""))?;
+    let (name, role) = (sender.name.to_string(), sender.role.name());
+    Ok(Json(User { name, role, restricted, limits: limits(&app.node, Principal::clone(&sender)) }))
 }
 
 /// Returns the settings that limit the queries of a user.
-pub(super) fn limits(node: &Node, principal: Principal) -> BTreeMap<String, String> {
-    let settings = node.session(principal).settings().into_iter();
+pub(super) fn limits(node: &Node, user: Principal) -> BTreeMap<String, String> {
+    let settings = node.session(user).settings().into_iter();
     let limits = settings.filter(|(name, ..)| name.starts_with("query."));
     limits.filter_map(|(name, value, _)| Some((name, value?))).collect()
 }

@@ -39,7 +39,7 @@ fn parsed(page: &str) -> (BTreeMap<String, String>, BTreeMap<String, f64>) {
 fn what_happened_is_counted() {
     let served = Served::start_cluster();
     let page = || {
-        let reply = call(served.address(), "GET", "/metrics", &[], "");
+        let reply = call(served.address(), "GET", "/metrics", &["Accept: application/openmetrics-text"], "");
         assert!(reply.header("content-type").unwrap().starts_with("application/openmetrics-text"));
         parsed(reply.text())
     };

@@ -197,7 +197,7 @@ impl Run {
         let _turn = self.turn.lock().await;
         let statement = Statement::from(query);
         let registration =
-            self.node.queries().begin(Arc::clone(statement.script()), self.session.principal());
+            self.node.queries().begin_for(Arc::clone(statement.script()), &self.session.identity());
         let (query, mut rows) = (Arc::clone(registration.query()), Vec::new());
         let answer = Context::new(&self.node, &self.session, &statement, registration).answer().await;
         let Answer::Rows(mut batches) = answer.map_err(failed)? else { return Ok(rows) };

@@ -7,7 +7,7 @@ use axum::{
     http::{HeaderMap, Uri},
     response::{IntoResponse as _, Response},
 };
-use genomdb_engine::{Principal, kv::KeyValues};
+use genomdb_engine::{Identity, kv::KeyValues};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -70,7 +70,7 @@ pub(super) struct Values {
 )]
 pub(super) async fn get(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
@@ -81,7 +81,7 @@ pub(super) async fn get(
     parameters.finish()?;
     let Wanted { keys } = json(&headers, &body)?;
     let names: Vec<&[u8]> = keys.iter().map(|key| key.0.as_slice()).collect();
-    let kv = app.node.key_values(&principal).with_freshness(freshness);
+    let kv = app.node.key_values_of(&sender).with_freshness(freshness);
     let values = first_values(&kv, &names, ANSWER_BYTES_MAX).await?;
     let left = keys.len() - values.len();
     let entries = keys.into_iter().zip(values);

@@ -6,7 +6,7 @@ use axum::{
     extract::{State, rejection::BytesRejection},
     http::{HeaderMap, Method, Uri},
 };
-use genomdb_engine::Principal;
+use genomdb_engine::Identity;
 use genomdb_storage::{OperationResult, Transaction, WriteBatch};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -37,20 +37,20 @@ pub(super) struct Counter {
 )]
 pub(super) async fn add(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     method: Method,
     uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Json<Counter>, Problem> {
     let body = whole(body)?;
-    let call = Call::of(&app, &principal, &uri, "/add")?;
+    let call = Call::of(&app, &sender, &uri, "/add")?;
     call.parameters.finish()?;
     let text = genomdb_formats::text::decode(&body).ok();
     let change: i64 = text.and_then(|text| text.trim().parse().ok()).ok_or_else(|| {
         Problem::bad_request("the body must be the increment, a 64-bit integer").with_hint("curl -d 5 …")
     })?;
-    let request = request(&principal, (&method, &uri), &headers, &body)?;
+    let request = request(&sender, (&method, &uri), &headers, &body)?;
     let mut batch = WriteBatch::new();
     batch.add(call.key.clone(), change);
     let transaction = Transaction { conditions: Vec::new(), batch };

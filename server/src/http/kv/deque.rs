@@ -7,7 +7,7 @@ use axum::{
     http::{HeaderMap, Method, StatusCode, Uri},
     response::{IntoResponse as _, Response},
 };
-use genomdb_engine::Principal;
+use genomdb_engine::Identity;
 use genomdb_storage::{End, OperationResult, ScanLimit, Transaction, WriteBatch};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -97,17 +97,17 @@ fn side(parameters: &mut Parameters) -> Result<End, Problem> {
 )]
 pub(super) async fn push(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     method: Method,
     uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Json<Length>, Problem> {
     let body = whole(body)?;
-    let mut call = Call::of(&app, &principal, &uri, "/push")?;
+    let mut call = Call::of(&app, &sender, &uri, "/push")?;
     let end = side(&mut call.parameters)?;
     call.parameters.finish()?;
-    let request = request(&principal, (&method, &uri), &headers, &body)?;
+    let request = request(&sender, (&method, &uri), &headers, &body)?;
     let mut batch = WriteBatch::new();
     batch.push(call.key.clone(), end, body);
     let transaction = Transaction { conditions: Vec::new(), batch };
@@ -135,15 +135,15 @@ pub(super) async fn push(
 )]
 pub(super) async fn pop(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     method: Method,
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let mut call = Call::of(&app, &principal, &uri, "/pop")?;
+    let mut call = Call::of(&app, &sender, &uri, "/pop")?;
     let end = side(&mut call.parameters)?;
     call.parameters.finish()?;
-    let request = request(&principal, (&method, &uri), &headers, b"")?;
+    let request = request(&sender, (&method, &uri), &headers, b"")?;
     let mut batch = WriteBatch::new();
     batch.pop(call.key.clone(), end);
     let transaction = Transaction { conditions: Vec::new(), batch };
@@ -174,10 +174,10 @@ pub(super) async fn pop(
 )]
 pub(super) async fn peek(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
 ) -> Result<Response, Problem> {
-    let mut call = Call::of(&app, &principal, &uri, "/deque")?;
+    let mut call = Call::of(&app, &sender, &uri, "/deque")?;
     let freshness = freshness::choose(&mut call.parameters)?;
     let from = call.parameters.number("from")?.unwrap_or(0);
     let entries = call.parameters.number("limit")?.unwrap_or(ELEMENTS_DEFAULT).min(ELEMENTS_MAX);

@@ -7,7 +7,7 @@ mod proto {
     include!(concat!(env!("OUT_DIR"), "/genomdb.kv.v1.rs"));
 }
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use axum::Router;
 use futures::{
@@ -15,10 +15,9 @@ use futures::{
     stream::{self, BoxStream},
 };
 use genomdb_engine::{
-    Principal,
+    Identity, Pool,
     kv::{self, KeyValues, OperationResult, Transaction, WriteBatch},
 };
-use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 use self::{
@@ -55,27 +54,27 @@ pub(in crate::http) fn router(app: App) -> Router<App> {
 
 struct Service {
     /// Hides the type of the node, for the compile time: see `docs/decisions/020-build-times.md`.
-    key_values: Box<dyn Fn(&Principal) -> KeyValues + Send + Sync>,
-    watches: Arc<Semaphore>,
+    key_values: Box<dyn Fn(&Identity) -> KeyValues + Send + Sync>,
+    watches: Pool,
 }
 
-fn principal<T>(request: &Request<T>) -> Result<&Principal, Status> {
+fn sender<T>(request: &Request<T>) -> Result<&Identity, Status> {
     request.extensions().get().ok_or_else(|| Status::unauthenticated("the call has no caller identity"))
 }
 
 /// Returns the name of a call that may be sent again.
 fn name<T: prost::Message>(method: &str, request: &Request<T>) -> Result<Option<kv::Request>, Status> {
     let (headers, body) = (request.metadata().as_ref(), request.get_ref().encode_to_vec());
-    Ok(idempotency::request(principal(request)?, headers, [method.as_bytes(), &body])?)
+    Ok(idempotency::request(sender(request)?, headers, [method.as_bytes(), &body])?)
 }
 
 impl Service {
     fn new(App { node, watches, .. }: App) -> Self {
-        Self { key_values: Box::new(move |principal| node.key_values(principal)), watches }
+        Self { key_values: Box::new(move |sender| node.key_values_of(sender)), watches }
     }
 
     fn open<T>(&self, request: Request<T>) -> Result<(KeyValues, T), Status> {
-        Ok(((self.key_values)(principal(&request)?), request.into_inner()))
+        Ok(((self.key_values)(sender(&request)?), request.into_inner()))
     }
 
     /// Makes the one write of a call.
@@ -147,9 +146,9 @@ impl KeyValue for Service {
     }
 
     async fn watch(&self, request: Request<proto::WatchRequest>) -> Reply<Self::WatchStream> {
+        let permit = self.watches.take_one(sender(&request)?);
+        let permit = permit.ok_or_else(|| Status::unavailable("too many concurrent watches"))?;
         let (kv, proto::WatchRequest { start }) = self.open(request)?;
-        let permit = Arc::clone(&self.watches).try_acquire_owned();
-        let permit = permit.map_err(|_| Status::unavailable("too many concurrent watches"))?;
         let positions = match start.unwrap_or(Start::Span(proto::Span::default())) {
             Start::Position(bytes) => kv.resume_watch(&bytes).await,
             Start::Span(keys) => kv.watch_from_now(&span(keys)?).await,

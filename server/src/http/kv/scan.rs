@@ -7,7 +7,7 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
-use genomdb_engine::Principal;
+use genomdb_engine::Identity;
 use genomdb_storage::ScanLimit;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -69,7 +69,7 @@ pub(super) struct Page {
 )]
 pub(super) async fn scan(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
 ) -> Result<Response, Problem> {
     let mut parameters = Parameters::of(&uri)?;
@@ -83,7 +83,7 @@ pub(super) async fn scan(
         return Err(Problem::bad_request("`limit` must be at least 1"));
     }
     let limit = ScanLimit { entries: entries.min(ENTRIES_MAX), bytes: PAGE_BYTES_MAX };
-    let kv = app.node.key_values(&principal).with_freshness(freshness);
+    let kv = app.node.key_values_of(&sender).with_freshness(freshness);
     let page = match keys_only {
         true => kv.scan_keys(&span, after.as_deref(), limit).await.map(|page| Page {
             entries: page.entries.into_iter().map(|key| Entry { key: JsonBytes(key), value: None }).collect(),

@@ -6,7 +6,7 @@ use axum::{
     extract::{State, rejection::BytesRejection},
     http::{HeaderMap, Method, Uri},
 };
-use genomdb_engine::{Principal, kv::KeyValues};
+use genomdb_engine::{Identity, kv::KeyValues};
 use genomdb_storage::{Condition, Transaction, WriteBatch};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -89,7 +89,7 @@ pub(super) struct Outcome {
 )]
 pub(super) async fn transact(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     method: Method,
     uri: Uri,
     headers: HeaderMap,
@@ -99,9 +99,9 @@ pub(super) async fn transact(
     Parameters::of(&uri)?.finish()?;
     let wanted: Wanted = json(&headers, &body)?;
     check_steps(wanted.conditions.len() + wanted.writes.len())?;
-    let kv = app.node.key_values(&principal);
+    let kv = app.node.key_values_of(&sender);
     let transaction = transaction(&kv, wanted)?;
-    let request = request(&principal, (&method, &uri), &headers, &body)?;
+    let request = request(&sender, (&method, &uri), &headers, &body)?;
     commit(&kv, transaction, request).await.map(|()| Json(Outcome { committed: true }))
 }
 

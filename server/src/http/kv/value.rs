@@ -7,7 +7,7 @@ use axum::{
     http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header},
     response::{IntoResponse as _, Response},
 };
-use genomdb_engine::Principal;
+use genomdb_engine::Identity;
 use genomdb_storage::{Condition, Outcome, Transaction, WriteBatch};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -51,11 +51,11 @@ pub(super) struct Expiry {
 )]
 pub(super) async fn get(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let mut call = Call::of(&app, &principal, &uri, "")?;
+    let mut call = Call::of(&app, &sender, &uri, "")?;
     let freshness = freshness::choose(&mut call.parameters)?;
     call.parameters.finish()?;
     let found = call.kv.with_freshness(freshness).get(&call.name).await;
@@ -92,14 +92,14 @@ pub(super) async fn get(
 )]
 pub(super) async fn put(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     method: Method,
     uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Response, Problem> {
     let body = whole(body)?;
-    let mut call = Call::of(&app, &principal, &uri, "")?;
+    let mut call = Call::of(&app, &sender, &uri, "")?;
     let until = until(&call.kv, call.parameters.number("expires_at")?, call.parameters.number("ttl_ms")?)?;
     call.parameters.finish()?;
     let mut batch = WriteBatch::new();
@@ -107,7 +107,7 @@ pub(super) async fn put(
         Some(until) => batch.put_until(call.key.clone(), body.clone(), until),
         None => batch.put(call.key.clone(), body.clone()),
     };
-    let request = request(&principal, (&method, &uri), &headers, &body)?;
+    let request = request(&sender, (&method, &uri), &headers, &body)?;
     let conditions = conditions::of_change(&call, &headers).await?;
     change(&call, Transaction { conditions, batch }, request.as_ref()).await?;
     let mut response = StatusCode::NO_CONTENT.into_response();
@@ -128,16 +128,16 @@ pub(super) async fn put(
 )]
 pub(super) async fn delete(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     method: Method,
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<StatusCode, Problem> {
-    let call = Call::of(&app, &principal, &uri, "")?;
+    let call = Call::of(&app, &sender, &uri, "")?;
     call.parameters.finish()?;
     let mut batch = WriteBatch::new();
     batch.delete(call.key.clone());
-    let request = request(&principal, (&method, &uri), &headers, b"")?;
+    let request = request(&sender, (&method, &uri), &headers, b"")?;
     let conditions = conditions::of_change(&call, &headers).await?;
     change(&call, Transaction { conditions, batch }, request.as_ref()).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -158,10 +158,10 @@ pub(super) async fn delete(
 )]
 pub(super) async fn expiry(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
 ) -> Result<Json<Expiry>, Problem> {
-    let call = Call::of(&app, &principal, &uri, "/ttl")?;
+    let call = Call::of(&app, &sender, &uri, "/ttl")?;
     call.parameters.finish()?;
     expiry_of(&call.kv, &call.name).await.map(Json)
 }

@@ -15,12 +15,11 @@ use axum::{
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use futures::{Stream, StreamExt as _, stream};
 use genomdb_engine::{
-    Principal,
+    Identity, Share,
     kv::{KeyValues, KvError, watch::Change},
 };
 use genomdb_storage::Position;
 use serde::Serialize;
-use tokio::sync::OwnedSemaphorePermit;
 use utoipa::ToSchema;
 
 use super::{deque::Side, json_bytes::JsonBytes, span};
@@ -112,7 +111,7 @@ enum Form {
 )]
 pub(super) async fn watch(
     State(app): State<App>,
-    Extension(principal): Extension<Principal>,
+    Extension(sender): Extension<Identity>,
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
@@ -130,9 +129,9 @@ pub(super) async fn watch(
         token = Some(decoded.map_err(|_| Problem::of_kv(&KvError::Position))?);
     }
     let form = form(&headers)?;
-    let permit = std::sync::Arc::clone(&app.watches).try_acquire_owned();
-    let permit = permit.map_err(|_| Problem::unavailable("too many concurrent watches"))?;
-    let kv = app.node.key_values(&principal);
+    let permit =
+        app.watches.take_one(&sender).ok_or_else(|| Problem::unavailable("too many concurrent watches"))?;
+    let kv = app.node.key_values_of(&sender);
     let failed = |error: KvError| Problem::of_kv(&error);
     let (changes, positions) = match token {
         Some(_) if is_ambiguous => {
@@ -179,7 +178,7 @@ struct Watching {
     positions: Option<Vec<Position>>,
     deadline: Option<Instant>,
     form: Form,
-    _permit: OwnedSemaphorePermit,
+    _permit: Share,
 }
 
 fn chunks(

@@ -21,18 +21,18 @@ use arrow::{
     ipc::{reader::StreamReader, writer::StreamWriter},
 };
 use datafusion::{
-    execution::SendableRecordBatchStream, physical_plan::stream::RecordBatchReceiverStreamBuilder,
+    common::runtime::SpawnedTask, error::DataFusionError, execution::SendableRecordBatchStream,
+    physical_plan::stream::RecordBatchStreamAdapter,
 };
-use genomdb_engine::Statement;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use genomdb_engine::{Share, Statement};
 use genomdb_storage::TempFile;
 use parking_lot::Mutex;
 
-/// The most bytes of all kept results.
-const BYTES_MAX: u64 = 10 << 30;
+use super::BYTES_MAX;
+
 /// The bytes at which a part ends. They count from the end of its first batch, which brings the dictionaries.
 const PART_BYTES: u64 = 1 << 20;
-/// The number of batches that are read ahead of a reader.
-const READ_AHEAD: usize = 2;
 const BUFFER_BYTES: usize = 64 << 10;
 
 /// The rows of a result, as far as they are written.
@@ -43,8 +43,8 @@ pub(in crate::http) struct Stored {
     file: TempFile,
     parts: Mutex<Vec<Part>>,
     bytes: AtomicU64,
-    /// The bytes of all results.
-    held: Arc<AtomicU64>,
+    /// These bytes, among those of all results.
+    held: Mutex<Share>,
 }
 
 #[derive(Clone, Debug)]
@@ -55,49 +55,40 @@ struct Part {
     rows: Range<u64>,
 }
 
-impl Drop for Stored {
-    fn drop(&mut self) {
-        self.held.fetch_sub(*self.bytes.get_mut(), Ordering::Relaxed);
-    }
-}
-
 impl Stored {
     /// Returns the number of rows that can be read.
     pub(in crate::http) fn count(&self) -> u64 {
         self.parts.lock().last().map_or(0, |part| part.rows.end)
     }
 
-    /// Returns the rows with these numbers, as far as there are any. Needs a runtime; a thread that may block reads
-    /// the file.
+    /// Returns the rows with these numbers, as far as there are any. A part is read when the reader wants it, so that a
+    /// reader who stalls keeps no thread.
     pub(in crate::http) fn rows(self: &Arc<Self>, wanted: Range<u64>) -> SendableRecordBatchStream {
-        let mut builder = RecordBatchReceiverStreamBuilder::new(Arc::clone(&self.schema), READ_AHEAD);
-        let (stored, sender) = (Arc::clone(self), builder.tx());
-        builder.spawn_blocking(move || {
-            Ok(stored.read(&wanted, |batch| sender.blocking_send(Ok(batch)).is_ok())?)
+        let overlaps = |part: &&Part| part.rows.start.max(wanted.start) < part.rows.end.min(wanted.end);
+        let (parts, stored) =
+            (Vec::from_iter(self.parts.lock().iter().filter(overlaps).cloned()), Arc::clone(self));
+        let batches = stream::iter(parts).then(move |part| {
+            let (stored, wanted) = (Arc::clone(&stored), wanted.clone());
+            SpawnedTask::spawn_blocking(move || stored.read(part, &wanted))
         });
-        builder.build()
+        let batches = batches
+            .map(|read| Ok::<_, DataFusionError>(stream::iter(read.map_err(io::Error::other)??).map(Ok)));
+        Box::pin(RecordBatchStreamAdapter::new(Arc::clone(&self.schema), batches.try_flatten()))
     }
 
-    /// Reads rows for as long as `take` takes them.
-    fn read(&self, wanted: &Range<u64>, take: impl Fn(RecordBatch) -> bool) -> Result<(), ArrowError> {
-        let shared = |rows: &Range<u64>| rows.start.max(wanted.start)..rows.end.min(wanted.end);
-        let parts: Vec<_> =
-            self.parts.lock().iter().filter(|part| !shared(&part.rows).is_empty()).cloned().collect();
-        for Part { offset, rows } in parts {
-            let source = BufReader::with_capacity(BUFFER_BYTES, self.file.reader_at(offset));
-            let mut batches = StreamReader::try_new(source, None)?;
-            let mut first = rows.start;
-            while first < shared(&rows).end {
-                let batch = batches.next().ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))??;
-                let next = first + batch.num_rows() as u64;
-                let Range { start, end } = shared(&(first..next));
-                if start < end && !take(batch.slice((start - first) as usize, (end - start) as usize)) {
-                    return Ok(());
-                }
-                first = next;
-            }
+    fn read(&self, Part { offset, rows }: Part, wanted: &Range<u64>) -> Result<Vec<RecordBatch>, ArrowError> {
+        let source = BufReader::with_capacity(BUFFER_BYTES, self.file.reader_at(offset));
+        let (mut batches, mut first, mut found) =
+            (StreamReader::try_new(source, None)?, rows.start, Vec::new());
+        while first < rows.end.min(wanted.end) {
+            let batch = batches.next().ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))??;
+            let next = first + batch.num_rows() as u64;
+            let (start, end) = (first.max(wanted.start), next.min(wanted.end));
+            found
+                .extend((start < end).then(|| batch.slice((start - first) as usize, (end - start) as usize)));
+            first = next;
         }
-        Ok(())
+        Ok(found)
     }
 }
 
@@ -113,12 +104,18 @@ impl Spool {
         folder: &Path,
         statement: Statement,
         schema: SchemaRef,
-        held: Arc<AtomicU64>,
+        held: Share,
     ) -> io::Result<Self> {
         std::fs::create_dir_all(folder)?;
         let file = TempFile::new_in(folder)?;
-        let stored =
-            Stored { statement, schema, file, parts: Mutex::default(), bytes: AtomicU64::new(0), held };
+        let stored = Stored {
+            statement,
+            schema,
+            file,
+            parts: Mutex::default(),
+            bytes: AtomicU64::new(0),
+            held: Mutex::new(held),
+        };
         Ok(Self { stored: Arc::new(stored), open: None })
     }
 
@@ -155,7 +152,7 @@ impl Write for Counted {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let count = bytes.len() as u64;
         self.0.bytes.fetch_add(count, Ordering::Relaxed);
-        if self.0.held.fetch_add(count, Ordering::Relaxed) + count > BYTES_MAX {
+        if !self.0.held.lock().grow(count) {
             return Err(io::Error::other(format!("unfetched results take more than {BYTES_MAX} bytes")));
         }
         self.0.file.append(bytes).map(|()| bytes.len())

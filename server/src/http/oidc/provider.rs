@@ -1,0 +1,213 @@
+//! The requests to an OpenID provider. While it is down, the last keys stay in use.
+
+use std::{
+    path::Path,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use jsonwebtoken::{DecodingKey, Header, jwk::Jwk};
+use parking_lot::Mutex;
+use reqwest::{Certificate, Client, RequestBuilder, header, redirect};
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::Value;
+use url::{Host, Url, form_urlencoded};
+
+use super::OidcSettings;
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// The time between two reads of the keys, and the shortest one for tokens whose key is unknown: anybody can send those.
+const READ_EVERY: Duration = Duration::from_secs(300);
+const READ_PAUSE: Duration = Duration::from_secs(1);
+const ANSWER_BYTES_MAX: usize = 1 << 20;
+/// The most logins that wait for the provider.
+const RELAYED_MAX: usize = 32;
+
+pub(super) struct Provider {
+    pub(super) settings: OidcSettings,
+    secret: Option<String>,
+    client: Client,
+    known: Mutex<Option<Arc<Known>>>,
+    /// The start and the outcome of the last read; held during a read.
+    read: tokio::sync::Mutex<Option<(Instant, Result<(), String>)>>,
+    relayed: tokio::sync::Semaphore,
+}
+
+impl std::fmt::Debug for Provider {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.debug_struct("Provider").field("settings", &self.settings).finish_non_exhaustive()
+    }
+}
+
+pub(super) struct Known {
+    pub(super) endpoints: Endpoints,
+    keys: Arc<[Key]>,
+}
+
+/// The parts of the discovery document that are used.
+#[derive(Deserialize)]
+pub(super) struct Endpoints {
+    issuer: String,
+    jwks_uri: String,
+    pub(super) authorization_endpoint: Option<String>,
+    pub(super) token_endpoint: Option<String>,
+    pub(super) device_authorization_endpoint: Option<String>,
+}
+
+pub(super) struct Key {
+    id: Option<String>,
+    algorithm: Option<Value>,
+    pub(super) key: DecodingKey,
+}
+
+impl Key {
+    /// Returns a key for signatures; keys of other uses and unknown types are left out.
+    fn of(json: &Value) -> Option<Self> {
+        let jwk =
+            Jwk::deserialize(json).ok().filter(|_| json.get("use").is_none_or(|purpose| purpose == "sig"))?;
+        Some(Self {
+            key: DecodingKey::from_jwk(&jwk).ok()?,
+            id: jwk.common.key_id,
+            algorithm: json.get("alg").cloned(),
+        })
+    }
+
+    pub(super) fn fits(&self, header: &Header) -> bool {
+        self.key.family() == header.alg.family()
+            && (header.kid.is_none() || header.kid == self.id)
+            && self
+                .algorithm
+                .as_ref()
+                .is_none_or(|own| serde_json::to_value(header.alg).is_ok_and(|used| used == *own))
+    }
+}
+
+/// Refuses a URL whose answers somebody on the way could change.
+fn protected(text: &str) -> Result<Url, String> {
+    let is_local = |url: &Url| match url.host() {
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        name => name == Some(Host::Domain("localhost")),
+    };
+    let url = Url::parse(text)
+        .ok()
+        .filter(|url| url.scheme() == "https" || url.scheme() == "http" && is_local(url));
+    url.ok_or_else(|| format!("`{text}` is neither an https URL nor on this machine"))
+}
+
+fn cause(error: &dyn std::error::Error) -> String {
+    error.source().map_or_else(|| error.to_string(), cause)
+}
+
+impl Provider {
+    pub(super) fn new(settings: OidcSettings) -> Result<Self, String> {
+        let read = |path: &Path| {
+            std::fs::read_to_string(path)
+                .map_err(|error| format!("cannot read `{}`: {error}", path.display()))
+        };
+        let secret =
+            settings.client_secret_file.as_deref().map(read).transpose()?.map(|text| text.trim().to_owned());
+        let _installed_before = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
+        let mut client = Client::builder().redirect(redirect::Policy::none()).timeout(TIMEOUT);
+        if protected(&settings.issuer)?.scheme() == "http" {
+            client = client.no_proxy().tls_certs_only([]);
+        } else if let Some(pem) = settings.ca_file.as_deref().map(read).transpose()? {
+            client = client
+                .tls_certs_only(Certificate::from_pem_bundle(pem.as_bytes()).map_err(|error| cause(&error))?);
+        }
+        let (client, relayed) =
+            (client.build().map_err(|error| cause(&error))?, tokio::sync::Semaphore::new(RELAYED_MAX));
+        Ok(Self {
+            settings,
+            secret,
+            client,
+            known: Mutex::default(),
+            read: tokio::sync::Mutex::default(),
+            relayed,
+        })
+    }
+
+    pub(super) async fn keep_current(&self) {
+        loop {
+            let read = self.known(false).await;
+            if let Err(reason) = &read {
+                tracing::warn!(
+                    reason,
+                    "the keys of the identity provider cannot be read; the last ones stay in use"
+                );
+            }
+            tokio::time::sleep(if read.is_ok() { READ_EVERY } else { READ_EVERY / 10 }).await;
+        }
+    }
+
+    pub(super) async fn keys(&self, may_be_old: bool) -> Result<Arc<[Key]>, String> {
+        Ok(Arc::clone(&self.known(may_be_old).await?.keys))
+    }
+
+    /// Returns what the provider has published; unless that `may_be_old`, from a read that begins after this call.
+    pub(super) async fn known(&self, may_be_old: bool) -> Result<Arc<Known>, String> {
+        if let Some(known) = self.known.lock().clone().filter(|_| may_be_old) {
+            return Ok(known);
+        }
+        let (asked, mut last) = (Instant::now(), self.read.lock().await);
+        if last.as_ref().is_none_or(|(began, _)| *began < asked) {
+            if let Some((began, _)) = &*last {
+                tokio::time::sleep_until((*began + READ_PAUSE).into()).await;
+            }
+            // A read that is abandoned counts, too.
+            let (_, outcome) = last.insert((Instant::now(), Err("no answer".to_owned())));
+            *outcome = self.discover().await.map(|known| *self.known.lock() = Some(Arc::new(known)));
+        }
+        last.iter().try_for_each(|(_, outcome)| outcome.clone())?;
+        self.known.lock().clone().ok_or_else(|| "no answer".to_owned())
+    }
+
+    async fn discover(&self) -> Result<Known, String> {
+        #[derive(Deserialize)]
+        struct Keys {
+            keys: Vec<Value>,
+        }
+        let issuer = &self.settings.issuer;
+        let document = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
+        let endpoints: Endpoints = json(self.client.get(document)).await?;
+        if endpoints.issuer != *issuer {
+            return Err(format!("the provider names the issuer `{}`, not `{issuer}`", endpoints.issuer));
+        }
+        endpoints.authorization_endpoint.as_deref().map(protected).transpose()?;
+        let Keys { keys } = json(self.client.get(protected(&endpoints.jwks_uri)?)).await?;
+        Ok(Known { endpoints, keys: keys.iter().filter_map(Key::of).collect() })
+    }
+
+    /// Posts a form in the name of the database; returns the answer, which may be an error of OAuth.
+    pub(super) async fn post(&self, endpoint: &str, fields: &[(&str, &str)]) -> Result<Value, String> {
+        let _turn = self.relayed.try_acquire().map_err(|_| "too many logins are under way")?;
+        let form = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs(fields)
+            .append_pair("client_id", &self.settings.client_id)
+            .finish();
+        let mut request = self
+            .client
+            .post(protected(endpoint)?)
+            .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
+        if let Some(secret) = &self.secret {
+            let encoded = |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
+            request = request.basic_auth(encoded(&self.settings.client_id), Some(encoded(secret)));
+        }
+        json(request.body(form)).await
+    }
+}
+
+async fn json<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, String> {
+    let mut response =
+        request.header(header::ACCEPT, "application/json").send().await.map_err(|error| cause(&error))?;
+    let mut body = Vec::new();
+    while let Some(chunk) =
+        response.chunk().await.map_err(|error| cause(&error))?.filter(|_| body.len() < ANSWER_BYTES_MAX)
+    {
+        body.extend_from_slice(&chunk);
+    }
+    let parsed = serde_json::from_slice(&body).ok().filter(|_| !response.status().is_server_error());
+    parsed.ok_or_else(|| {
+        format!("`{}` gives an unexpected answer, with status {}", response.url(), response.status())
+    })
+}
