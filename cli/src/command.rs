@@ -6,6 +6,7 @@ pub(crate) mod encrypt;
 pub mod export;
 pub mod kv;
 pub mod load;
+pub(crate) mod login;
 pub mod query;
 pub mod serve;
 pub mod token;
@@ -43,6 +44,12 @@ pub fn open(data: &Data) -> Result<(Runtime, Node), ExitCode> {
         }
     };
     let node = node.map_err(exit::failing(exit::UNREACHABLE))?;
+    // Later arguments may be values or secrets.
+    let words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
+    let words = words
+        .take_while(|word| !word.starts_with('-') && !word.contains("://") && !word.starts_with("gdb_"))
+        .take(3);
+    node.audit_command(format!("genomdb {}", Vec::from_iter(words).join(" ")));
     drop(entered);
     Ok((runtime, node))
 }

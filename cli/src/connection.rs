@@ -81,7 +81,12 @@ impl Connection {
             Place::ClusterWithTls(addresses, tls) => {
                 Node::connect_with(addresses, &with_keys(config, addresses.join(","))?, Some(tls.clone()))?
             }
-            Place::Server(server) => return Ok(Self::Remote(Remote::new(Client::new(server)?))),
+            Place::Server(server) => {
+                let client = Client::new(server)?;
+                let login = crate::command::login::file_of(&client)
+                    .filter(|file| server.token.is_none() && file.is_file());
+                return Ok(Self::Remote(Remote::new(login.into_iter().fold(client, Client::with_login))));
+            }
         };
         let session = node.session(Principal::local());
         Ok(Self::Embedded(Embedded::new(Arc::new(node), session)))

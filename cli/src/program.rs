@@ -9,8 +9,10 @@ use crate::{
         Command, Genomdb, backup, cluster,
         encryption::{self, from_matches},
         serve::ServeOptions,
+        token::TokenOptions,
     },
-    command, shell,
+    command::{self, login},
+    shell,
 };
 
 /// Runs `genomdb` with a command line. Called as `gql`, as by the link in packages, it is the shell.
@@ -21,13 +23,20 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
     let genomdb = backup::extend(Genomdb::command()).mut_subcommands(|command| match command.get_name() {
         "serve" => ServeOptions::augment_args(command),
         "cluster" => cluster::extend(command),
+        "token" => command
+            .mut_subcommand("create", TokenOptions::augment_args)
+            .mut_subcommand("import", TokenOptions::augment_args),
         _ => command,
     });
+    let genomdb = genomdb.subcommand(login::Login::augment_args(clap::Command::new(login::NAME)));
     let matches = encryption::matches(genomdb, arguments);
     if let Some(("cluster", arguments)) = matches.subcommand()
         && let Some(arguments) = arguments.subcommand_matches(cluster::PROMOTE)
     {
         return command::cluster::promote(arguments);
+    }
+    if let Some(arguments) = matches.subcommand_matches(login::NAME) {
+        return login::run(&from_matches(arguments));
     }
     if let Some(arguments) = matches.subcommand_matches(backup::TAKE_OVER) {
         return command::backup::take_over(&from_matches(arguments));
@@ -42,7 +51,13 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
         }
         Command::Kv(arguments) => command::kv::run(&arguments),
         Command::Cluster(arguments) => command::cluster::run(&arguments),
-        Command::Token(arguments) => command::token::run(&arguments),
+        Command::Token(arguments) => {
+            let action = matches.subcommand_matches("token").and_then(|token| token.subcommand());
+            let options = action
+                .filter(|(name, _)| ["create", "import"].contains(name))
+                .map(|(_, own)| from_matches(own));
+            command::token::run_with(&arguments, &options.unwrap_or_default())
+        }
         Command::Backup(arguments) => command::backup::run(&arguments),
         Command::Encrypt(arguments) => command::encrypt::run(&arguments),
         Command::View(arguments) => command::view::run(&arguments),

@@ -97,6 +97,10 @@ pub(crate) struct ServeOptions {
     /// promote` ends that.
     #[arg(long, value_name = "BOOL", env = "GENOMDB_READ_REPLICA", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) read_replica: Option<bool>,
+    /// Require tokens, --cluster-tls and an encryption key; give a token without a user no rights; keep new files
+    /// private.
+    #[arg(long, value_name = "BOOL", env = "GENOMDB_PRODUCTION", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) production: Option<bool>,
 }
 
 /// The values of `--auth`.

@@ -60,6 +60,14 @@ pub struct Create {
     pub expires: Option<Duration>,
 }
 
+// The arguments that `Create` cannot get without breaking programs.
+#[derive(Args, Debug, Default)]
+pub(crate) struct TokenOptions {
+    /// The user whose rights the token has, beside its other tokens; by default, the user of the token's name.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) user: Option<String>,
+}
+
 /// `genomdb token revoke`.
 #[derive(Args, Clone, Debug)]
 pub struct Revoke {

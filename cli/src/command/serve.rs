@@ -1,5 +1,6 @@
 //! `genomdb serve`: runs a node of a cluster until a signal ends it.
 
+mod access;
 mod members;
 mod memory;
 pub(crate) mod remembered;
@@ -17,7 +18,7 @@ use std::{
 use genomdb_engine::{ENCRYPTED_SUFFIX, Node, VERSION, check_data_directory};
 use genomdb_server::{
     cluster::{ClusterNode, ClusterTls, NodeOptions, StorageError, relaxed_durability},
-    http::{Options, Server, Tls},
+    http::{AccessOptions, Options, Server, Tls},
 };
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -62,8 +63,12 @@ fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
 }
 
 fn serve(arguments: &Serve, options: &ServeOptions) -> Result<ExitCode, ExitCode> {
-    let (mut settings, members) =
-        Settings::with_members(arguments, options).map_err(exit::failing(exit::USAGE))?;
+    let (mut settings, further) =
+        Settings::with_further(arguments, options).map_err(exit::failing(exit::USAGE))?;
+    let is_production = further.is_production;
+    if is_production {
+        rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
+    }
     check_data_directory(&settings.node.folder).map_err(exit::failing(exit::UNREACHABLE))?;
     small_pages::ensure();
     raise_open_files_limit();
@@ -78,6 +83,7 @@ fn serve(arguments: &Serve, options: &ServeOptions) -> Result<ExitCode, ExitCode
     let tls =
         files.map(|(cert, key)| Tls::load(cert, key)).transpose().map_err(exit::failing(exit::USAGE))?;
     let options = node_options(&settings)?;
+    let access = access::options(&settings, &further).map_err(exit::failing(exit::USAGE))?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -85,8 +91,10 @@ fn serve(arguments: &Serve, options: &ServeOptions) -> Result<ExitCode, ExitCode
     let _entered = runtime.enter();
     let mut signals = Signals::new(tls.clone(), options.tls.clone()).map_err(exit::failing(exit::FAILED))?;
     let folder = settings.node.folder.clone();
-    let node = start(move || members::start(settings.node, options, &members), &runtime, &mut signals)?;
-    let _traces = logging::traces::begin(node.id().0).map_err(exit::failing(exit::USAGE))?;
+    let node =
+        start(move || members::start(settings.node, options, &further.members), &runtime, &mut signals)?;
+    let _traces = logging::traces::begin(node.id().0)
+        .inspect_err(|error| tracing::warn!(error = exit::chain(error), "no traces are exported"));
     let engine =
         Arc::new(Node::within(&node, &folder, &settings.server).map_err(exit::failing(exit::UNREACHABLE))?);
     engine.work_for(&node);
@@ -97,29 +105,40 @@ fn serve(arguments: &Serve, options: &ServeOptions) -> Result<ExitCode, ExitCode
     let asks = settings.http.as_ref().is_some_and(|http| http.authentication);
     let http = settings
         .http
-        .map(|http| answer(Arc::clone(&engine), http, tls))
+        .map(|http| answer(Arc::clone(&engine), http, tls, access))
         .transpose()
         .map_err(exit::failing(exit::UNREACHABLE))?;
     // All lines are written at once: the program that started the node may close the pipe after the first.
-    let mut said =
-        format!("node {} of cluster {:016x} listens at {}\n", node.id(), node.cluster(), node.address());
-    if let Some(http) = &http {
-        said.push_str(&format!("queries are answered at {scheme}://{}/v1/query\n", http.address()));
-        if asks {
-            said.push_str("requests need a token; `genomdb token create` creates one\n");
-        }
-        said.push_str(&format!("open {scheme}://{}/ in a browser\n", for_browser(http.address())));
-    }
-    print!("{said}");
-    runtime.block_on(async {
+    print!("{}", greeting(&node, http.as_ref().map(|http| (scheme, http.address())), asks));
+    let refusal = runtime.block_on(async {
+        let running = async {
+            remembered::remember(&node, &folder).await;
+            std::future::pending().await
+        };
         tokio::select! {
             biased;
-            () = signals.next() => {}
-            () = remembered::remember(&node, &folder) => signals.next().await,
+            () = signals.next() => None,
+            refusal = access::refusal(&engine, is_production) => Some(refusal),
+            never = running => never,
         }
     });
     tracing::info!("stopping: transferring leadership; a second signal exits at once");
-    Ok(stop(node, http, &runtime, &mut signals))
+    let code = stop(node, http, &runtime, &mut signals);
+    Ok(refusal.map_or(code, |refusal| exit::fail(exit::USAGE, &refusal)))
+}
+
+/// Returns the lines that say where the node listens.
+fn greeting(node: &ClusterNode, http: Option<(&str, SocketAddr)>, needs_token: bool) -> String {
+    let mut said =
+        format!("node {} of cluster {:016x} listens at {}\n", node.id(), node.cluster(), node.address());
+    if let Some((scheme, address)) = http {
+        said.push_str(&format!("queries are answered at {scheme}://{address}/v1/query\n"));
+        if needs_token {
+            said.push_str("requests need a token; `genomdb token create` creates one\n");
+        }
+        said.push_str(&format!("open {scheme}://{}/ in a browser\n", for_browser(address)));
+    }
+    said
 }
 
 /// Raises the soft limit of open files, which is often 1,024, as far as the system permits.
@@ -181,12 +200,12 @@ struct HttpError {
 }
 
 /// Starts the HTTP server of the node.
-fn answer(node: Arc<Node>, http: Http, tls: Option<Tls>) -> Result<Server, HttpError> {
+fn answer(node: Arc<Node>, http: Http, tls: Option<Tls>, access: AccessOptions) -> Result<Server, HttpError> {
     let Http { address, authentication, limits, origins, .. } = http;
     let failed = |source| HttpError { address, source };
     let listener = TcpListener::bind(address).map_err(failed)?;
     let options = Options { limits, tls, authentication, origins };
-    Server::start_with(node, listener, options).map_err(failed)
+    Server::start_with_access(node, listener, options, access).map_err(failed)
 }
 
 /// Hands leadership over to other nodes and stops the node, unless a second signal comes.

@@ -8,11 +8,11 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use genomdb_engine::{Account, AccountError, NoToken, Node, Role};
+use genomdb_engine::{Account, AccountError, ErrorClass, NoToken, Node, QueryError, Role};
 use serde_json::{Value, json};
 
 use crate::{
-    args::token::{Action, Create, Import, Token},
+    args::token::{Action, Create, Import, Token, TokenOptions},
     command, exit, logging,
 };
 
@@ -31,22 +31,29 @@ enum TokenError {
     Invalid(#[from] NoToken),
     #[error("the token is already registered with another name or role")]
     Registered,
+    #[error(transparent)]
+    OfUser(#[from] QueryError),
 }
 
 impl TokenError {
-    const fn code(&self) -> u8 {
+    fn code(&self) -> u8 {
         match self {
             Self::Account(AccountError::Storage(_) | AccountError::Late) => exit::UNREACHABLE,
             Self::Account(AccountError::Name | AccountError::Expired) | Self::File(_) | Self::Invalid(_) => {
                 exit::USAGE
             }
-            Self::Account(_) | Self::None | Self::Registered => exit::FAILED,
+            Self::OfUser(error) if error.class() == ErrorClass::Unavailable => exit::UNREACHABLE,
+            Self::Account(_) | Self::None | Self::Registered | Self::OfUser(_) => exit::FAILED,
         }
     }
 }
 
 /// Runs `genomdb token`.
 pub fn run(arguments: &Token) -> ExitCode {
+    run_with(arguments, &TokenOptions::default())
+}
+
+pub(crate) fn run_with(arguments: &Token, options: &TokenOptions) -> ExitCode {
     let (runtime, node) = match command::open(&arguments.data) {
         Ok(opened) => opened,
         Err(code) => return code,
@@ -56,7 +63,7 @@ pub fn run(arguments: &Token) -> ExitCode {
     {
         return exit::fail(exit::UNREACHABLE, &absent);
     }
-    let done = runtime.block_on(act(&node, arguments));
+    let done = runtime.block_on(act(&node, arguments, options.user.as_deref()));
     let closed = runtime.block_on(node.close());
     match (done, closed) {
         (Err(error), _) => exit::fail(error.code(), &error),
@@ -69,20 +76,27 @@ pub fn run(arguments: &Token) -> ExitCode {
 async fn warn_without_user(node: &Node, Account { name, role, .. }: &Account) {
     let Ok(catalog) = node.catalog().await else { return };
     let policy = &catalog.lifecycle.policy;
-    if *role < Role::Admin && !policy.users.is_empty() && !policy.users.contains_key(name) {
+    if *role < Role::Admin
+        && (policy.is_production || !policy.users.is_empty())
+        && !policy.users.contains_key(name)
+    {
         let rights = if policy.restricts(name) { "has no rights" } else { "can read all data" };
         eprintln!("warning: the token {rights} until CREATE USER \"{name}\"");
     }
 }
 
-async fn act(node: &Node, arguments: &Token) -> Result<(), TokenError> {
+async fn act(node: &Node, arguments: &Token, user: Option<&str>) -> Result<(), TokenError> {
     let accounts = node.accounts();
     match &arguments.action {
         Action::Create(create) => {
-            let (account, token) = accounts.create(&create.name, create.role, create.expires).await?;
-            warn_without_user(node, &account).await;
+            let token =
+                genomdb_engine::Token::random().map_err(|error| AccountError::Chance(error.into()))?;
+            let account = register(node, create, user, &token).await?;
+            if user.is_none() {
+                warn_without_user(node, &account).await;
+            }
             if arguments.json {
-                let mut shown = shown(&account);
+                let mut shown = shown(&account, user);
                 if let Some(fields) = shown.as_object_mut() {
                     fields.insert("token".to_owned(), token.reveal().into());
                 }
@@ -94,16 +108,21 @@ async fn act(node: &Node, arguments: &Token) -> Result<(), TokenError> {
             }
         }
         Action::Import(options) => {
-            import(node, options).await?;
+            import(node, options, user).await?;
             match arguments.json {
                 true => println!("{:#}", json!({ "imported": options.account.name })),
                 false => println!("imported `{}`", options.account.name),
             }
         }
         Action::List => {
-            let list = accounts.list().await?;
+            let list = accounts.list_with_users().await?;
             match arguments.json {
-                true => println!("{:#}", Value::Array(list.iter().map(shown).collect())),
+                true => println!(
+                    "{:#}",
+                    Value::Array(
+                        list.iter().map(|(account, user)| shown(account, user.as_deref())).collect()
+                    )
+                ),
                 false => print!("{}", table(&list)),
             }
         }
@@ -120,45 +139,62 @@ async fn act(node: &Node, arguments: &Token) -> Result<(), TokenError> {
     Ok(())
 }
 
-async fn import(node: &Node, options: &Import) -> Result<(), TokenError> {
+async fn register(
+    node: &Node,
+    create: &Create,
+    user: Option<&str>,
+    token: &genomdb_engine::Token,
+) -> Result<Account, TokenError> {
+    let Create { name, role, expires } = create;
+    Ok(match user {
+        Some(user) => node.accounts().import_for((name, user), *role, *expires, token).await?,
+        None => node.accounts().import(name, *role, *expires, token).await?,
+    })
+}
+
+async fn import(node: &Node, options: &Import, user: Option<&str>) -> Result<(), TokenError> {
     const FILE_BYTES_MAX: u64 = 1024;
-    let Create { name, role, expires } = &options.account;
+    let Create { name, role, .. } = &options.account;
     let text = io::read_to_string(File::open(&options.file)?.take(FILE_BYTES_MAX))?;
     let token = genomdb_engine::Token::parse(text.trim())?;
     match node.accounts().authenticate(&token).await? {
-        Some(known) if *known.name == **name && known.role == *role => Ok(()),
+        Some(known) if *known.name == *user.unwrap_or(name) && known.role == *role => Ok(()),
         Some(_) => Err(TokenError::Registered),
-        None => Ok(node.accounts().import(name, *role, *expires, &token).await.map(drop)?),
+        None => register(node, &options.account, user, &token).await.map(drop),
     }
 }
 
-fn shown(account: &Account) -> Value {
+fn shown(account: &Account, user: Option<&str>) -> Value {
     let ms = |moment: SystemTime| {
         let since = moment.duration_since(UNIX_EPOCH).unwrap_or_default();
         u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
     };
-    json!({
+    let mut shown = json!({
         "name": account.name,
         "role": account.role.name(),
         "created_ms": ms(account.created),
         "expires_ms": account.expires.map(ms),
         "expired": account.is_expired(),
-    })
+    });
+    shown.as_object_mut().zip(user).map(|(fields, user)| fields.insert("user".to_owned(), user.into()));
+    shown
 }
 
 /// Formats accounts as a table, a line each.
-fn table(accounts: &[Account]) -> String {
-    let width = accounts.iter().map(|account| account.name.len()).max().unwrap_or_default().max("name".len());
+fn table(accounts: &[(Account, Option<String>)]) -> String {
+    let width =
+        accounts.iter().map(|(account, _)| account.name.len()).max().unwrap_or_default().max("name".len());
     let mut text = format!("{:width$}  role    made                      expires\n", "name");
-    for account in accounts {
+    for (account, user) in accounts {
         let expires = match account.expires {
             None => "never".to_owned(),
             Some(_) if account.is_expired() => "expired".to_owned(),
             Some(expires) => logging::time(expires),
         };
         let (name, role, made) = (&account.name, account.role.name(), logging::time(account.created));
+        let user = user.as_ref().map(|user| format!("  of user {user}")).unwrap_or_default();
         // Writing into a string does not fail.
-        let _written = writeln!(text, "{name:width$}  {role:6}  {made}  {expires}");
+        let _written = writeln!(text, "{name:width$}  {role:6}  {made}  {expires}{user}");
     }
     text
 }

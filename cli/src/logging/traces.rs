@@ -1,5 +1,6 @@
 //! Exports the spans of queries by OTLP over gRPC, if the standard variables name a collector.
 
+use base64::{Engine as _, prelude::BASE64_STANDARD};
 use opentelemetry::{KeyValue, global};
 use opentelemetry_otlp::{
     ExporterBuildError, SpanExporter, WithTonicConfig as _,
@@ -13,7 +14,7 @@ use tokio::runtime::Runtime;
 pub(crate) enum TracesError {
     #[error("cannot export traces to OTEL_EXPORTER_OTLP_ENDPOINT")]
     Exporter(#[from] ExporterBuildError),
-    #[error("an https collector needs OTEL_EXPORTER_OTLP_CERTIFICATE, a PEM file of its authority")]
+    #[error("cannot read the file of OTEL_EXPORTER_OTLP_CERTIFICATE")]
     Certificate(#[source] std::io::Error),
     #[error("traces are exported by gRPC; OTEL_EXPORTER_OTLP_PROTOCOL must be `grpc`")]
     Protocol,
@@ -34,6 +35,15 @@ fn variable(name: &str) -> Option<String> {
     of("TRACES_").or_else(|| of(""))
 }
 
+/// Returns the certificates that the machine trusts, as PEM.
+fn system_roots() -> Vec<u8> {
+    let roots = rustls_native_certs::load_native_certs().certs.into_iter();
+    let pem = |root| {
+        format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", BASE64_STANDARD.encode(root))
+    };
+    roots.flat_map(|root| pem(root).into_bytes()).collect()
+}
+
 pub(crate) fn begin(node: u64) -> Result<Option<Traces>, TracesError> {
     let Some(endpoint) = variable("ENDPOINT") else { return Ok(None) };
     if variable("PROTOCOL").is_some_and(|protocol| protocol != "grpc") {
@@ -47,8 +57,9 @@ pub(crate) fn begin(node: u64) -> Result<Option<Traces>, TracesError> {
     let (connection, mut exporter) =
         (connection.map_err(TracesError::Thread)?, SpanExporter::builder().with_tonic());
     if endpoint.starts_with("https:") {
-        let authority =
-            std::fs::read(variable("CERTIFICATE").unwrap_or_default()).map_err(TracesError::Certificate)?;
+        let authority = variable("CERTIFICATE")
+            .map_or_else(|| Ok(system_roots()), std::fs::read)
+            .map_err(TracesError::Certificate)?;
         exporter =
             exporter.with_tls_config(ClientTlsConfig::new().ca_certificate(Certificate::from_pem(authority)));
     }

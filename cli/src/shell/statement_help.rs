@@ -49,7 +49,8 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     (
         "SHOW",
         "SHOW TABLES [FROM dataset]\nSHOW {DATASETS | FUNCTIONS | MACROS | QUERIES | SNAPSHOTS | RETENTION | ALL}\n\
-         SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | COLUMNS | HISTORY | ARCHIVES | INDEXES} [FROM table]\nSHOW … LIKE 'pattern'\nSHOW setting\n\n\
+         SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | COLUMNS | HISTORY | ARCHIVES | INDEXES} [FROM table]\n\
+         SHOW {USERS | GROUPS | TENANTS | GRANTS | QUOTAS | ENCRYPTION KEYS}\nSHOW … LIKE 'pattern'\nSHOW setting\n\n\
          A table that is listed with capitals is written in quotes: SELECT * FROM \"WGS\"",
     ),
     ("DESCRIBE", "DESCRIBE {table | query}"),
@@ -66,7 +67,14 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     ("AS OF", "SELECT … FROM table AS OF {VERSION n | TIMESTAMP 'time' | SNAPSHOT name}"),
     ("UNDROP", "UNDROP {TABLE | VIEW} name\nUNDROP SOURCE 'source' FROM table"),
     ("CREATE SNAPSHOT", "CREATE SNAPSHOT [IF NOT EXISTS] name\nDROP SNAPSHOT [IF EXISTS] name"),
-    ("ALTER DATABASE", "ALTER DATABASE SET {retention | audit_retention} = '7d'"),
+    (
+        "ALTER DATABASE",
+        "ALTER DATABASE SET {retention | audit_retention} = '7d'\nALTER DATABASE SET production = {'on' | 'off'}",
+    ),
+    (
+        "ERASE SAMPLE",
+        "ERASE SAMPLE 'name', … [DRY RUN]\n\nErases samples from all tables and the history, and reports what may still hold them.",
+    ),
     ("VACUUM", "VACUUM\n\nErases the history and all dropped data, and returns their space."),
     (
         "ARCHIVE",
@@ -77,15 +85,20 @@ pub(super) const STATEMENTS: &[(&str, &str)] = &[
     ("CREATE USER", "CREATE USER [IF NOT EXISTS] name [IN TENANT tenant]\nDROP USER [IF EXISTS] name"),
     (
         "GRANT",
-        "GRANT {SELECT | WRITE} ON {table | view | DATASET name | KEYS 'prefix'} TO {user | TENANT name | PUBLIC}",
+        "GRANT {SELECT | WRITE} ON {table | view | DATASET name | KEYS 'prefix'} TO {user | GROUP name | TENANT name | PUBLIC} [UNTIL '2030-01-31' | FOR '30d']",
     ),
     (
         "REVOKE",
-        "REVOKE {ALL | WRITE} ON {table | view | DATASET name | KEYS 'prefix'} FROM {user | TENANT name | PUBLIC}",
+        "REVOKE {ALL | WRITE} ON {table | view | DATASET name | KEYS 'prefix'} FROM {user | GROUP name | TENANT name | PUBLIC}",
     ),
     (
         "ALTER USER",
-        "ALTER USER name SET tenant = name\nALTER {USER | TENANT} name SET bytes_stored = '1TB', bytes_scanned = '5TB/day', requests = '100/s', concurrent_queries = 8",
+        "ALTER USER name SET tenant = name, login = 'subject', role = 'writer'\nALTER {USER | GROUP | TENANT} name SET bytes_stored = '1TB', bytes_scanned = '5TB/day', cpu_time = '2h/day', requests = '100/s', concurrent_queries = 8",
+    ),
+    ("CREATE GROUP", "CREATE GROUP [IF NOT EXISTS] name\nDROP GROUP [IF EXISTS] name"),
+    (
+        "ALTER GROUP",
+        "ALTER GROUP name {ADD | DROP} USER user, …\nALTER GROUP name SET claim = 'value', role = 'writer'",
     ),
     ("ALTER KEYS", "ALTER KEYS 'prefix' SET ttl = {'1h' | NULL}"),
 ];
@@ -120,7 +133,7 @@ mod tests {
     fn statements_by_the_beginning_of_their_names() {
         assert!(help("").unwrap().contains("CREATE VIEW"));
         assert!(help("select").unwrap().starts_with("[WITH"));
-        assert_eq!(help("create").unwrap().matches("CREATE").count(), 8);
+        assert_eq!(help("create").unwrap().matches("CREATE").count(), 9);
         assert!(help(" kill  query;").unwrap().starts_with("KILL"));
         assert!(help("SELCT").unwrap_err().contains("did you mean SELECT?"));
         assert!(help("frobnicate").unwrap_err().contains("\\h lists them"));

@@ -14,7 +14,7 @@ use genomdb_engine::Config;
 use genomdb_formats::text::{decode_commented, hash_comments};
 use genomdb_server::{
     cluster::{NodeConfig, NodeId, READ_REPLICA},
-    http::{NoOrigin, OutOfBounds},
+    http::{NoOrigin, OidcSettings, OutOfBounds},
 };
 use serde::Deserialize;
 
@@ -125,6 +125,14 @@ pub struct Settings {
     pub relaxed_durability: Option<Duration>,
 }
 
+/// The settings that [`Settings`] cannot get without breaking programs.
+pub(super) struct FurtherSettings {
+    /// The addresses that the file lists.
+    pub(super) members: Vec<String>,
+    pub(super) oidc: Option<OidcSettings>,
+    pub(super) is_production: bool,
+}
+
 /// The fields of the file.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -136,6 +144,8 @@ struct File {
     http_limits: HttpLimits,
     tls: TlsFiles,
     auth: Option<Switch>,
+    oidc: Option<OidcSettings>,
+    production: bool,
     advertise: Option<String>,
     join: Vec<String>,
     members: Vec<String>,
@@ -186,14 +196,14 @@ impl Settings {
     ///
     /// If one of them is wrong; the message says which.
     pub fn of(arguments: &Serve) -> Result<Self, SettingsError> {
-        Self::with_members(arguments, &ServeOptions::default()).map(|(settings, _)| settings)
+        Self::with_further(arguments, &ServeOptions::default()).map(|(settings, _)| settings)
     }
 
-    /// As [`Self::of`], with the addresses that the file lists as `members`.
-    pub(super) fn with_members(
+    /// As [`Self::of`], with the further settings.
+    pub(super) fn with_further(
         arguments: &Serve,
         options: &ServeOptions,
-    ) -> Result<(Self, Vec<String>), SettingsError> {
+    ) -> Result<(Self, FurtherSettings), SettingsError> {
         let path = arguments.config.as_deref().filter(|path| !path.as_os_str().is_empty());
         let mut file = path.map_or_else(|| Ok(File::default()), read)?;
         if options.read_replica.unwrap_or(file.read_replica) {
@@ -203,11 +213,13 @@ impl Settings {
         for member in &members {
             crate::args::node_address(member).map_err(SettingsError::Members)?;
         }
+        let (oidc, is_production) = (file.oidc.take(), options.production.unwrap_or(file.production));
+        file.auth = file.auth.or((is_production || oidc.is_some()).then_some(Switch::On));
         let settings = merge(arguments, file)?;
         if !members.is_empty() && !settings.node.join.is_empty() {
             return Err(SettingsError::Members("cannot be combined with --join".to_owned()));
         }
-        Ok((settings, members))
+        Ok((settings, FurtherSettings { members, oidc, is_production }))
     }
 }
 
