@@ -1,13 +1,17 @@
-// The log-in, by a token.
+// The log-in, by a token or by single sign-on.
 
 import type { VNode } from "preact";
-import { useAction } from "./hooks";
+import { useEffect } from "preact/hooks";
+import { useAction, useLoaded } from "./hooks";
 import { api, setToken } from "./server";
+import { beginLogin, finishLogin, loginSettings } from "./sso";
 import { Form } from "./ui/form";
 import { Notice } from "./ui/notice";
 
 export function Login({ onToken }: { onToken: () => void }): VNode {
   const [problem, act] = useAction();
+  const { value: settings, problem: providerProblem } = useLoaded(loginSettings, true);
+  useEffect(() => void act(async () => (await finishLogin()) && onToken()), []);
   const logIn = async (token: string): Promise<void> => {
     if (!/^gdb_\w+$/.test(token)) throw new Error("a token is gdb_ followed by 72 hexadecimal digits");
     await api.GET("/v1/user", { headers: { Authorization: `Bearer ${token}` } });
@@ -17,12 +21,17 @@ export function Login({ onToken }: { onToken: () => void }): VNode {
   return (
     <Form class="card login" onSubmit={({ token = "" }) => act(() => logIn(token))}>
       <h1>Log in</h1>
+      {settings && (
+        <button type="button" class="primary" onClick={() => act(() => beginLogin(settings))}>
+          Single sign-on
+        </button>
+      )}
       <label class="field">
         Token
         <input name="token" type="password" autocomplete="current-password" placeholder="gdb_…" required />
       </label>
-      <Notice problem={problem} />
-      <button type="submit" class="primary">
+      <Notice problem={problem ?? providerProblem} />
+      <button type="submit" class={settings ? undefined : "primary"}>
         Log in
       </button>
       <p class="muted">

@@ -5,6 +5,7 @@ import { connect, type Details, data, Problem, type Schemas } from "../client/sr
 export { type Details, data, Problem, type Schemas };
 
 const TOKEN = "genomdb.token";
+const RENEWAL = "genomdb.renewal";
 
 /** The event of `window` when the server refuses the token. */
 export const REFUSED = "genomdb-refused";
@@ -18,8 +19,32 @@ export function detailsOf(error: unknown): Details {
 
 /** Keeps a token until the tab is closed. A cookie would also go to other servers of the same host. */
 export function setToken(token: string | undefined): void {
+  sessionStorage.removeItem(RENEWAL);
   if (token) sessionStorage.setItem(TOKEN, token);
   else sessionStorage.removeItem(TOKEN);
+}
+
+/** Keeps the token of a single sign-on, which is renewed when most of its time has passed. */
+export function setLogin({ token, expires_in, refresh_token }: Schemas["LoginToken"]): void {
+  setToken(token);
+  const dueAt = Date.now() + expires_in * 750;
+  if (refresh_token) sessionStorage.setItem(RENEWAL, JSON.stringify({ refresh_token, dueAt }));
+}
+
+/** The renewal under way: a provider may accept a refresh token only once. */
+let renewing: Promise<void> | undefined;
+
+/** Renews the token of a single sign-on, if that is due. After a failure the old one stays, and may still be valid. */
+export function renewLogin(): Promise<void> | undefined {
+  const { refresh_token, dueAt } = JSON.parse(sessionStorage.getItem(RENEWAL) ?? "{}");
+  if (renewing || !refresh_token || Date.now() < dueAt) return renewing;
+  sessionStorage.setItem(RENEWAL, JSON.stringify({ refresh_token, dueAt: Date.now() + 5000 }));
+  renewing = data(api.POST("/v1/login/token", { body: { refresh_token } }))
+    .then(setLogin, () => {})
+    .finally(() => {
+      renewing = undefined;
+    });
+  return renewing;
 }
 
 export function authorization(): { Authorization?: string } {
@@ -28,6 +53,8 @@ export function authorization(): { Authorization?: string } {
 }
 
 async function send(request: Request): Promise<Response> {
+  // A DELETE is also sent while the page closes, and must not wait.
+  if (request.method !== "DELETE" && !request.url.endsWith("/v1/login/token")) await renewLogin();
   const { Authorization } = authorization();
   if (Authorization && !request.headers.has("Authorization"))
     request.headers.set("Authorization", Authorization);

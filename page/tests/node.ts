@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 
-const PROGRAM = resolve(process.env.GENOMDB_PROGRAM ?? "../target/debug/genomdb");
+export const PROGRAM = resolve(process.env.GENOMDB_PROGRAM ?? "../target/debug/genomdb");
 const SETTINGS = "placement: {disk_used_percent_max: 99}\nusers: {reader: {query.timeout: 10min}}\n";
 
 export class Node {
@@ -16,6 +16,7 @@ export class Node {
   /** The address of the page, and the one for other nodes. */
   url = "";
   address = "";
+  settings = SETTINGS;
   private child?: ChildProcess;
 
   run(program: string, ...args: string[]) {
@@ -48,7 +49,7 @@ export class Node {
       "--http",
       "127.0.0.1:0",
       "--config",
-      this.write("node.yaml", SETTINGS),
+      this.write("node.yaml", this.settings),
     ];
     const child = spawn(PROGRAM, ["serve", ...places, ...args], { cwd: this.folder });
     this.child = child;

@@ -1,6 +1,6 @@
 // Sends a file to the server, which loads it while it arrives.
 
-import { authorization, refusal } from "../server";
+import { authorization, refusal, renewLogin } from "../server";
 
 export interface Warning {
   kind: string;
@@ -28,13 +28,14 @@ export interface Report {
  * The server's lines of progress are of no use here: of an answer that comes before the last byte is sent, Chromium
  * reads only one with the status of an error.
  */
-export function upload(
+export async function upload(
   file: File,
   options: Record<string, string>,
   signal: AbortSignal,
   onProgress: (sent: number) => void,
 ): Promise<Report> {
   const given = Object.entries({ name: file.name, ...options }).filter(([, value]) => value);
+  await renewLogin();
   const headers = {
     ...authorization(),
     "Content-Type": "application/octet-stream",
