@@ -104,8 +104,20 @@ def test_lint_and_invalid_values(plane):
         ("replicationFactor=3", "at most `nodes`"),
         ("backup.schedule=@daily", "either backup.url or backup.claim"),
         ("config.data=x", "set by the chart"),
+        ("production=true", "needs encryptionKeySecret"),
+        ("encryptionKeySecrets=key", "encryptionKeySecrets"),
+        ("backup.keep=0", "keep"),
     ]:
         assert message in plane.client("helm", "template", CHART, f"--set={values}", code=1)
+
+
+def test_a_release_for_production_with_a_dot_in_its_name(plane):
+    values = "--set=production=true,encryptionKeySecret=key,nodes=5,replicationFactor=3"
+    text = plane.client("helm", "install", "lab.v2", CHART, values, "--no-hooks")
+    assert ("does not tell pods their zone" in text) == (int(plane.call("GET", "/version")["minor"]) < 35)
+    assert "--production" in plane.client("kubectl", "get", "statefulset/lab-v2-genomdb", "--output=json")
+    assert plane.client("kubectl", "get", "service/lab-v2-genomdb-nodes")
+    plane.client("helm", "uninstall", "lab.v2", "--no-hooks")
 
 
 def test_one_node_with_a_key_and_backups(release, tmp_path):

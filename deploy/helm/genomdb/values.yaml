@@ -26,6 +26,8 @@ tls:
 adminTokenSecret: ""
 # A secret whose entry `key`, from `openssl rand -hex 32`, turns on encryption at rest.
 encryptionKeySecret: ""
+# Starts the nodes with --production: tokens without a user have no rights. Needs encryptionKeySecret.
+production: false
 
 backup:
   # A cron schedule, such as "0 2 * * *"; empty for no backups.

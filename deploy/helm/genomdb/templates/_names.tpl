@@ -1,6 +1,6 @@
-{{/* The prefix of all names; with its suffix, the name of a CronJob has at most 52 characters. */}}
+{{/* The prefix of all names; with its suffix, the name of a CronJob has at most 52 characters. That of a Service has no dot. */}}
 {{- define "genomdb.name" -}}
-{{ contains "genomdb" .Release.Name | ternary .Release.Name (print .Release.Name "-genomdb") | trunc 45 | trimSuffix "-" }}
+{{ contains "genomdb" .Release.Name | ternary .Release.Name (print .Release.Name "-genomdb") | replace "." "-" | trunc 45 | trimSuffix "-" }}
 {{- end }}
 
 {{- define "genomdb.labels" -}}

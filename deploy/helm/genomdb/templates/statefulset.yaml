@@ -52,6 +52,10 @@ spec:
             - --label=zone=$(POD_ZONE)
             - --http=0.0.0.0:7480
             - --auth=on
+            {{- if .Values.production }}
+            {{- $_ := required "production needs encryptionKeySecret" .Values.encryptionKeySecret }}
+            - --production
+            {{- end }}
             - --tls-cert=/etc/genomdb/client-tls/tls.crt
             - --tls-key=/etc/genomdb/client-tls/tls.key
           env:
