@@ -1,16 +1,18 @@
 //! Random sequences of operations that change data, against a simple model.
 //!
 //! After each step, every table, snapshot and retained backup must equal the model, and other people's files in the
-//! targets must be untouched. A sequence that fails is shrunk, and printed with its seed and its statements.
+//! targets must be untouched; a user must get what the grants allow, and no more. A sequence that fails is shrunk, and printed with its seed and its statements.
 //!
 //! `GENOMDB_MODEL_SEEDS=0..5000` runs other seeds than the fixed ones. A seed decides where its sequence runs: see
 //! [`Setting::of`].
 
 #![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a test may panic, and prints its seeds")]
 
+mod access;
 mod changes;
 mod copies;
 mod database;
+mod erasure;
 mod state;
 mod step;
 mod target;
@@ -47,7 +49,7 @@ fn run(setting: Setting, steps: &[Step]) -> Result<(), (usize, String)> {
     let mut count = 0;
     let checked = steps.iter().try_for_each(|step| {
         count += 1;
-        world.apply(*step).and_then(|()| world.check())
+        world.apply(*step).and_then(|()| world.check()).and_then(|()| world.check_access(*step, false))
     });
     let ended = checked.and_then(|()| world.erase_everything());
     ended.map_err(|error| (count, format!("{}\n{error}", world.log.join("\n"))))

@@ -137,6 +137,7 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "pileup": (1, _from_relation(table_functions.pileup)),
     "flagstat": (1, _from_relation(table_functions.flagstat)),
     "header": (1, _from_relation(table_functions.header)),
+    "trim_alleles": (2, _from_relation(variants.trim_alleles)),
     "split_multiallelic": (4, _from_relation(variants.split_multiallelic)),
     "normalize": (1, _from_relation(variants.normalize)),
     "samples": (2, _from_relation(variants.samples)),

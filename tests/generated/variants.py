@@ -17,7 +17,7 @@ def variant_records(rng: Choices) -> Relation:
 
 
 def split_multiallelic(rng: Choices) -> Relation:
-    source = rng.choice([samples, normalize])(rng) if rng.percent(5 * rng.depth) else None
+    source = rng.choice([samples, normalize, trim_alleles])(rng) if rng.percent(5 * rng.depth) else None
     if source:
         return replace(source, sql=gql_only(f"split_multiallelic({source.sql})"))
     source = table(rng, [VARIANTS])
@@ -31,6 +31,11 @@ def normalize(rng: Choices) -> Relation:
     return replace(
         source, sql=gql_only(f"normalize({source.sql}, reference => 'genome', split_mnvs => {splits})")
     )
+
+
+def trim_alleles(rng: Choices) -> Relation:
+    source = variant_records(rng)
+    return replace(source, sql=gql_only(f"trim_alleles({source.sql})"))
 
 
 def samples(rng: Choices) -> Relation:

@@ -1,13 +1,13 @@
 //! The statements that change tables, each with its effect on the model.
 
-use std::fs;
+use std::{collections::BTreeMap, fs};
 
 use genomdb_layout::history::Action as Change;
 use genomdb_loader::{history_since, read_catalog};
 
 use crate::model::{
     Outcome,
-    state::{Kind, Row, Source, Table},
+    state::{Kind, Row, Source, Table, sample_name},
     step::{Action, Step, pick},
     world::World,
 };
@@ -40,18 +40,20 @@ impl World {
 
     fn new_rows(&mut self, kind: Kind, count: usize, value: usize) -> Vec<Row> {
         let samples = if kind == Kind::Variants { 1 + value % 3 } else { 1 };
-        let samples = Vec::from_iter((0..samples).map(|_| format!("S{}", self.number())));
+        let people = Vec::from_iter((0..samples).map(|_| self.number()));
         let mut rows = Vec::new();
         for _ in 0..count {
             let id = self.number();
-            for (number, sample) in samples.iter().enumerate() {
+            for (number, &person) in people.iter().enumerate() {
                 let flag = (value >> ((id + number) % 16)) & 1 == 1;
                 rows.push(Row {
                     id,
                     flag,
                     month: 1 + (id + value / 7) % 4,
                     extra: id % 5,
-                    sample: sample.clone(),
+                    sample: sample_name(person),
+                    person,
+                    is_private: kind == Kind::Variants && id % 3 == number,
                 });
             }
         }
@@ -78,7 +80,7 @@ impl World {
         let Some((old, new)) = self.table_where(step, can_copy).zip(self.free_name(step.value)) else {
             return Ok(());
         };
-        let mut copy = Table { is_copy: true, ..self.table(&old).clone() };
+        let mut copy = Table { is_copy: true, grants: BTreeMap::new(), ..self.table(&old).clone() };
         let omitted = pick(copy.rows(), step.form).unwrap().clone();
         self.run(format!(
             "CREATE TABLE {new} AS FROM {old} WHERE {} <> '{}'",
@@ -213,6 +215,7 @@ impl World {
 
     pub(crate) fn drop_table(&mut self, step: Step) -> Outcome {
         let Some(name) = self.table_where(step, |_| true) else { return Ok(()) };
+        self.table(&name).grants.clear();
         self.dropped.extend(self.state.tables.remove_entry(&name));
         self.run(format!("DROP TABLE {name}"))
     }
@@ -251,10 +254,8 @@ impl World {
         let Some(name) = self.table_where(step, |table| has_samples(table) && !table.is_copy) else {
             return Ok(());
         };
-        let (old, new) = (
-            pick(self.table(&name).rows(), step.value).unwrap().sample.clone(),
-            format!("S{}", self.number()),
-        );
+        let (old, new) =
+            (pick(self.table(&name).rows(), step.value).unwrap().sample.clone(), sample_name(self.number()));
         if step.action == Action::DropSample {
             self.table(&name).retain(|row| row.sample != old);
             return self.run(format!("DROP SAMPLE '{old}' FROM {name}"));

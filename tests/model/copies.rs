@@ -1,6 +1,6 @@
 //! Archives, backups and copies of the directory, each with its effect on the model.
 
-use std::{fs, path::Path, process::Command, sync::Arc};
+use std::{collections::BTreeMap, fs, path::Path, process::Command, sync::Arc};
 
 use genomdb_engine::backup::{self, RestoreRequest, check_backups, list_backups, prune_backups};
 
@@ -95,7 +95,9 @@ impl World {
 
     /// Loses the directory, and goes on with a backup.
     pub(crate) fn restore(&mut self, step: Step) -> Outcome {
-        let Some((name, state)) = pick(&self.in_use().retained, step.object).cloned() else { return Ok(()) };
+        let Some((name, mut state)) = pick(&self.in_use().retained, step.object).cloned() else {
+            return Ok(());
+        };
         let mut request = RestoreRequest::default();
         (request.backup, request.keeps_archives) = (Some(name), step.form.is_multiple_of(2));
         self.log.push(format!("rm -r data; {request:?}"));
@@ -103,8 +105,12 @@ impl World {
         fs::remove_dir_all(&self.directory)?;
         self.open()?;
         self.database.node().restore(&self.target()?, &request, unwatched())?;
+        let newest = self.in_use().retained.last().unwrap().1.clone();
+        state.erase_as(&newest);
+        let statements = state.revoke_as(&newest);
         (self.state, self.dropped, self.has_orphans) = (state, Vec::new(), true);
-        Ok(())
+        statements.into_iter().try_for_each(|statement| self.run(statement))?;
+        self.check_access(step, true)
     }
 
     /// Restores a table under a free name, or else under its own, which succeeds only if that changes nothing.
@@ -112,7 +118,14 @@ impl World {
         let Some((backup, state)) = pick(&self.in_use().retained, step.object).cloned() else {
             return Ok(());
         };
-        let Some((old, table)) = pick(state.tables, step.value) else { return Ok(()) };
+        let Some((old, mut table)) = pick(state.tables, step.value) else { return Ok(()) };
+        let newest = &self.backups.last().unwrap().retained.last().unwrap().1;
+        newest
+            .erased
+            .iter()
+            .chain(&self.state.erased)
+            .filter(|row| !state.erased.contains(row))
+            .for_each(|row| table.erase(row));
         let new =
             self.free_name(step.value).filter(|_| step.form.is_multiple_of(2)).unwrap_or_else(|| old.clone());
         let mut request = RestoreRequest::default();
@@ -121,6 +134,7 @@ impl World {
         request.backup = Some(backup);
         self.log.push(format!("{request:?}"));
         let exists = self.state.tables.contains_key(&new);
+        table.grants = self.state.tables.get(&new).map(|own| own.grants.clone()).unwrap_or_default();
         match self.database.node().restore_with_warnings(&self.target()?, &request, unwatched()) {
             Ok(restored) if restored.value.1 == exists => {
                 return Err("the restore misreports whether it changed the table".into());
@@ -139,7 +153,12 @@ impl World {
         if files == backups.checked_files {
             return Ok(());
         }
-        let is_extended = backups.checked_files.iter().all(|file| files.contains(file));
+        // A later erasure changes what an earlier backup restores.
+        let erased = |number: usize| {
+            backups.retained.get(number.saturating_sub(1)).map(|(_, state)| state.erased.len())
+        };
+        let is_extended = backups.checked_files.iter().all(|file| files.contains(file))
+            && erased(backups.checked) == erased(backups.retained.len());
         let (retained, checked) = (backups.retained.clone(), if is_extended { backups.checked } else { 0 });
         let listed = list_backups(&target)?
             .into_iter()
@@ -154,7 +173,9 @@ impl World {
             let mut trial = Database::open(&directory, self.keyring())?;
             request.backup = Some(name.clone());
             trial.node().restore(&target, &request, unwatched())?;
-            trial.check(state).map_err(|error| format!("backup {name}: {error}"))?;
+            let mut state = state.clone();
+            state.erase_as(&retained.last().unwrap().1);
+            trial.check(&state).map_err(|error| format!("backup {name}: {error}"))?;
             trial.close()?;
             fs::remove_dir_all(directory)?;
         }
@@ -211,8 +232,7 @@ impl World {
         if writes_backup {
             self.backup(false)?;
             let (info, _) = other.node().backup(&self.target()?, false, unwatched())?;
-            let state =
-                State { shift: self.state.shift, value: self.state.value.clone(), ..State::default() };
+            let state = State { tables: BTreeMap::new(), snapshots: BTreeMap::new(), ..self.state.clone() };
             self.in_use().retained.push((info.name, state));
             self.in_use().is_shared = true;
         }

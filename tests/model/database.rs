@@ -7,14 +7,15 @@ use std::{
     time::Duration,
 };
 
-use arrow::util::display::array_value_to_string;
+use arrow::{array::AsArray as _, compute::cast, datatypes::DataType, util::display::array_value_to_string};
+use bytes::Bytes;
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, CancelToken, Config, Keyring, Node, Observer, Principal, Session, Silent, Statement,
-    backup::Watch,
+    Answer, CancelToken, Config, Identity, Keyring, Node, Observer, Principal, REVOKED_WITHIN, Session,
+    Silent, Statement, backup::Watch,
 };
-use genomdb_layout::key::client_key;
-use genomdb_storage::{ClusterNode, NodeConfig, NodeId};
+use genomdb_layout::{access::AuditEntry, key::client_key};
+use genomdb_storage::{ClusterNode, KeyRange, NodeConfig, NodeId, ScanLimit};
 use tokio::runtime::Runtime;
 
 use crate::model::{
@@ -24,6 +25,10 @@ use crate::model::{
 
 static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().unwrap());
 static NEVER: LazyLock<CancelToken> = LazyLock::new(CancelToken::new);
+
+pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {
+    RUNTIME.block_on(work)
+}
 
 pub(crate) fn unwatched() -> Watch<'static> {
     Watch { progress: &|_, _| {}, cancel: &NEVER }
@@ -54,6 +59,8 @@ impl Database {
     pub(crate) fn open(directory: &Path, keys: Option<Keyring>) -> Outcome<Self> {
         let _entered = RUNTIME.enter();
         let node = Arc::new(Node::open(directory, &config(keys))?);
+        // The test writes the log when it reads it.
+        drop(node.start_audit());
         Ok(Self { nodes: vec![node], members: Vec::new(), requests: Cell::default(), session: None })
     }
 
@@ -69,6 +76,7 @@ impl Database {
             let member = ClusterNode::start(member)?;
             let node = Arc::new(Node::within(&member, &folder, &config(None))?);
             node.work_for(&member);
+            drop(node.start_audit());
             database.nodes.push(node);
             database.members.push(member);
         }
@@ -97,14 +105,24 @@ impl Database {
 
     /// Runs a statement; returns its rows, with commas between their values.
     pub(crate) fn run(&self, text: &str) -> Outcome<Vec<String>> {
+        self.run_as(None, text)
+    }
+
+    /// As [`Self::run`], for a client. The rows of an export are pieces of its file.
+    pub(crate) fn run_as(&self, sender: Option<&Identity>, text: &str) -> Outcome<Vec<String>> {
         let (node, observer) = (self.node(), Arc::new(Silent) as Arc<dyn Observer>);
         let answer = async {
-            let session = self.session(node);
+            let session = sender.map_or_else(|| self.session(node), |sender| node.session_of(sender));
             let Answer::Rows(rows) = node.query(&session, &Statement::parse(text)?, &observer).await? else {
                 return Outcome::Ok(Vec::new());
             };
             let mut lines = Vec::new();
             for batch in rows.try_collect::<Vec<_>>().await? {
+                if text.contains("TO STDOUT") {
+                    let pieces = cast(batch.column(0), &DataType::Utf8)?;
+                    lines.extend(pieces.as_string::<i32>().iter().flatten().map(str::to_owned));
+                    continue;
+                }
                 let line = |row| {
                     Vec::from_iter(
                         batch.columns().iter().map(|column| array_value_to_string(column, row).unwrap()),
@@ -120,6 +138,40 @@ impl Database {
 
     pub(crate) fn put(&self, value: &str) -> Outcome {
         Ok(RUNTIME.block_on(self.node().storage().put(client_key(b"key"), value.to_owned()))?)
+    }
+
+    pub(crate) fn now_ms(&self) -> u64 {
+        self.nodes.iter().map(|node| node.storage().now().0).min().unwrap()
+    }
+
+    fn flush_audit(&self) -> Outcome {
+        Ok(self.nodes.iter().try_for_each(|node| block_on(node.flush_audit()))?)
+    }
+
+    /// Returns the entries that the audit log has got from a time on.
+    pub(crate) fn audit_since(&self, time_ms: u64) -> Outcome<Vec<AuditEntry>> {
+        self.flush_audit()?;
+        let batches: Vec<_> = block_on(self.node().read_audit(time_ms, false).try_collect())?;
+        Ok(batches.into_iter().flat_map(|(_, records)| records).map(|record| record.entry).collect())
+    }
+
+    /// Waits for as long as another node may accept a revoked token.
+    pub(crate) fn wait_for_revocations(&self) {
+        if self.nodes.len() > 1 {
+            std::thread::sleep(REVOKED_WITHIN);
+        }
+    }
+
+    /// Returns all keys and their values.
+    pub(crate) fn stored(&self) -> Outcome<Vec<(Bytes, Bytes)>> {
+        self.flush_audit()?;
+        let (mut all, mut next) = (Vec::new(), Some(KeyRange::prefix(Vec::new())));
+        while let Some(keys) = next {
+            let page = self.node().storage().scan_blocking(&keys, ScanLimit::default())?;
+            all.extend(page.entries);
+            next = page.next;
+        }
+        Ok(all)
     }
 
     fn expect(&self, query: &str, expected: impl IntoIterator<Item = String>) -> Outcome {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::model::access::Access;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Rows,
@@ -20,6 +22,10 @@ pub(crate) struct Row {
     pub(crate) month: usize,
     pub(crate) extra: usize,
     pub(crate) sample: String,
+    /// The number in the sample's first name.
+    pub(crate) person: usize,
+    /// Whether the call has an allele that nobody else has.
+    pub(crate) is_private: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +44,8 @@ pub(crate) struct Table {
     pub(crate) has_extra: bool,
     /// Whether a query has created it.
     pub(crate) is_copy: bool,
+    /// The holders of grants, each with the number of its grant.
+    pub(crate) grants: BTreeMap<usize, usize>,
 }
 
 pub(crate) type Tables = BTreeMap<String, Table>;
@@ -51,6 +59,18 @@ pub(crate) struct State {
     pub(crate) shift: Option<usize>,
     /// The value of a client's key.
     pub(crate) value: Option<String>,
+    pub(crate) access: Access,
+    /// A row of each person who was erased.
+    pub(crate) erased: Vec<Row>,
+}
+
+/// Returns a name that is no part of another, and does not occur by chance.
+pub(crate) fn sample_name(number: usize) -> String {
+    format!("Person{number}x")
+}
+
+fn bases_of(number: usize) -> String {
+    format!("{number:b}").replace('0', "AC").replace('1', "GT")
 }
 
 impl Row {
@@ -63,11 +83,24 @@ impl Row {
     }
 
     fn genotype(&self) -> &'static str {
-        if self.flag { "0/1" } else { "1/1" }
+        match (self.is_private, self.flag) {
+            (true, _) => "1/2",
+            (_, true) => "0/1",
+            _ => "1/1",
+        }
     }
 
     fn bases(&self) -> String {
-        format!("{:b}", self.id).replace('0', "AC").replace('1', "GT")
+        bases_of(self.id)
+    }
+
+    pub(crate) fn private_allele(&self) -> String {
+        format!("AGGGCCC{}TTTAAA", bases_of(self.person))
+    }
+
+    /// Returns the texts that only the person's data has.
+    pub(crate) fn traces(&self) -> [String; 3] {
+        [self.sample.clone(), sample_name(self.person), self.private_allele()]
     }
 }
 
@@ -80,7 +113,14 @@ impl Table {
             Kind::Features => "name",
             Kind::Sequences => "chrom",
         };
-        Self { kind, sources: Vec::new(), name_column, has_extra: false, is_copy: false }
+        Self {
+            kind,
+            sources: Vec::new(),
+            name_column,
+            has_extra: false,
+            is_copy: false,
+            grants: BTreeMap::new(),
+        }
     }
 
     pub(crate) fn rows(&self) -> impl Iterator<Item = &Row> {
@@ -145,11 +185,19 @@ impl Table {
                     .collect();
                 let records = rows.chunk_by(|one, next| one.id == next.id).map(|calls| {
                     let genotypes: String = calls.iter().flat_map(|call| ["\t", call.genotype()]).collect();
-                    format!("chr1\t{}\t.\tA\tC\t.\t.\t.\tGT{genotypes}\n", calls.first().unwrap().id)
+                    let private: String = calls
+                        .iter()
+                        .filter(|call| call.is_private)
+                        .map(|call| format!(",{}", call.private_allele()))
+                        .collect();
+                    format!("chr1\t{}\t.\tA\tC{private}\t.\t.\t.\tGT{genotypes}\n", calls.first().unwrap().id)
                 });
-                let header = "##fileformat=VCFv4.2\n##contig=<ID=chr1>\n\
+                let header = format!(
+                    "##fileformat=VCFv4.2\n##contig=<ID=chr1>\n##command=merge{}\n\
                     ##FORMAT=<ID=GT,Number=1,Type=String,Description=\"Genotype\">\n\
-                    #CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT";
+                    #CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT",
+                    samples.replace('\t', " ")
+                );
                 ("vcf", format!("{header}{samples}\n{}", String::from_iter(records)))
             }
             Kind::Features => {

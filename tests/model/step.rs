@@ -37,9 +37,14 @@ pub(crate) enum Action {
     MoveDirectory,
     Reopen,
     Transaction,
+    AddUser,
+    Grant,
+    Revoke,
+    ShareView,
+    Erase,
 }
 
-const WEIGHTS: [(Action, u32); 33] = [
+const WEIGHTS: [(Action, u32); 38] = [
     (Action::Create, 6),
     (Action::CreateAs, 2),
     (Action::Load, 6),
@@ -73,6 +78,11 @@ const WEIGHTS: [(Action, u32); 33] = [
     (Action::MoveDirectory, 1),
     (Action::Reopen, 2),
     (Action::Transaction, 12),
+    (Action::AddUser, 3),
+    (Action::Grant, 12),
+    (Action::Revoke, 6),
+    (Action::ShareView, 5),
+    (Action::Erase, 8),
 ];
 
 #[derive(Clone, Copy, Debug)]

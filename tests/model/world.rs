@@ -1,8 +1,8 @@
 //! A database with its targets, beside the model of what they should hold.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
-use genomdb_engine::Keyring;
+use genomdb_engine::{Keyring, Token};
 use tempfile::TempDir;
 
 use crate::model::{
@@ -60,6 +60,8 @@ pub(crate) struct World {
     pub(crate) archives: Vec<Target>,
     /// Whether the archives may have packs that only another directory knows.
     pub(crate) has_orphans: bool,
+    /// All tokens so far, also the revoked ones.
+    pub(crate) tokens: Vec<Arc<Token>>,
     /// The statements and commands so far.
     pub(crate) log: Vec<String>,
     numbers: usize,
@@ -82,6 +84,7 @@ impl World {
             backups: Vec::new(),
             archives: archives.into_iter().collect::<Outcome<_>>()?,
             has_orphans: false,
+            tokens: Vec::new(),
             log: Vec::new(),
             numbers: 0,
             root,
@@ -140,6 +143,11 @@ impl World {
         let is_directory = self.setting != Setting::ThreeNodes;
         match step.action {
             Action::Transaction => self.transaction(step),
+            Action::AddUser => self.add_user(step),
+            Action::Grant => self.grant(step),
+            Action::Revoke => self.revoke(step),
+            Action::ShareView => self.share_view(step),
+            Action::Erase => self.erase(step),
             Action::Create => self.create(step),
             Action::CreateAs => self.create_as(step),
             Action::Load => self.load(step),

@@ -243,3 +243,10 @@ def test_a_backup_has_the_audit_log(start, tmp_path):
     run(GENOMDB, "backup", "--connect", node.address, tmp_path / "saved")
     run(GENOMDB, "restore", "--data", tmp_path / "new", tmp_path / "saved")
     assert run(GENOMDB, "query", "--data", tmp_path / "new", query) == "user\nadmin\n"
+
+
+def test_metrics_are_in_the_format_of_prometheus_unless_openmetrics_is_accepted(node):
+    plain = node.call("GET /metrics")
+    assert plain.headers["content-type"].startswith("text/plain; version=0.0.4")
+    assert "# TYPE genomdb_build_info gauge" in plain.text
+    assert "error" not in run("promtool", "check", "metrics", input=plain.text, check=False)

@@ -24,7 +24,7 @@ SHOWN = re.findall(r"kw_(\w+)", re.search(r"show_what = .*", (ROOT / "grammar/sr
 READS = [
     *(f"SHOW {what}" for what in SHOWN),
     *(f"FROM information_schema.{table}" for table in ("tables", "columns", "schemata")),
-    "FROM system.keys",
+    *("FROM system.keys", "FROM system.audit_samples", "SHOW GROUPS", "SHOW ENCRYPTION KEYS"),
     *("FROM system.audit_log", "SELECT user FROM system.query_log", "SHOW SAMPLES FROM secret_reads"),
     *(
         "FROM secret_reads",
@@ -37,6 +37,7 @@ READS = [
     *("FROM study.notes", "FROM study.reads", "FROM study.variants", "FROM study.broken"),
 ]
 CHANGES = [
+    *("ERASE SAMPLE 'sekret_sample'", "ERASE SAMPLE 'sekret_sample' DRY RUN", "CREATE GROUP mine"),
     *("DROP TABLE secret_reads", "DROP TABLE sekret_reads", "DELETE FROM secret_set.secret_consent"),
     *(
         "INSERT INTO study.notes SELECT qname FROM secret_reads",
@@ -81,6 +82,9 @@ def http_requests(node):
                 "GET /metrics",
                 "GET /refget/sequence/service-info",
                 "GET /v1/user",
+                "GET /v1/audit",
+                "GET /v1/login",
+                "POST /v1/login/device",
             ],
             plain,
         ),
@@ -146,6 +150,7 @@ def http_requests(node):
         "POST /graphql": bodies(
             {"query": "{ __schema { types { name } } }"}, {"query": "{ sekret_reads { count } }"}
         ),
+        "POST /v1/login/token": bodies({"refresh_token": "x"}),
         "POST /v1/sessions": plain,
         "DELETE /v1/sessions/{id}": [({"id": "0"}, {})],
         "POST /v1/tokens": bodies({"name": "other", "role": "admin"}),
