@@ -98,12 +98,12 @@ fn put_buffer(out: &mut Vec<u8>, buffer: &Buffer, length: usize) {
     out.resize(end, 0);
 }
 
-/// Leaves out texts of views, and values of dictionaries, that none of the values needs.
+/// Leaves out texts of views, and values of dictionaries, that none of the values needs: they may be those of erased rows.
 fn compact(data: &ArrayData) -> Option<ArrayData> {
     match data.data_type() {
         DataType::Utf8View => Some(make_array(data.clone()).as_string_view().gc().into()),
         DataType::BinaryView => Some(make_array(data.clone()).as_binary_view().gc().into()),
-        DataType::Dictionary(..) if data.child_data().first()?.len() > data.len() => {
+        DataType::Dictionary(..) => {
             // A dictionary that cannot be made smaller stays as it is.
             let array = make_array(data.clone());
             Some(garbage_collect_any_dictionary(array.as_any_dictionary_opt()?).ok()?.to_data())
