@@ -210,7 +210,7 @@ impl Server {
             watches: Pool::new(WATCHES_MAX, USERS_AT_LIMIT),
             connections: Pool::new((connections_max as u64 * 3).div_ceil(4), u64::MAX),
             oidc: access.oidc,
-            production: access.is_production.then(Arc::default),
+            production: (access.is_production, Arc::default()),
             write_timeout,
             traffic: traffic.clone(),
             scheme,
@@ -270,8 +270,8 @@ struct App {
     /// The connections, by the user of their latest request.
     connections: Pool,
     oidc: Option<Oidc>,
-    /// Only for production: set once the catalog says so.
-    production: Option<Arc<OnceCell<()>>>,
+    /// Whether the server is one for production, and a cell that is set once the catalog agrees.
+    production: (bool, Arc<OnceCell<()>>),
     /// The longest time that an answer waits for a reader that takes nothing.
     write_timeout: Duration,
     traffic: Traffic,

@@ -1,6 +1,8 @@
 //! Between authentication and a route: the quota of requests, the routes that restricted users lack, the trace of the
 //! client, and the audit entries that the engine cannot make.
 
+use std::time::Duration;
+
 use axum::{
     extract::{Request, State},
     http::{HeaderMap, Method, StatusCode, header},
@@ -10,8 +12,10 @@ use axum::{
 use genomdb_engine::{Identity, Queries, Role};
 use genomdb_layout::access::AuditEntry;
 
-use super::{App, activity::Activity, problem::Problem, query::QUERY_ID};
+use super::{App, activity::Activity, auth::needs_token, problem::Problem, query::QUERY_ID};
 
+/// The longest wait of a first request for the mark of production.
+const CATALOG_WITHIN: Duration = Duration::from_secs(1);
 /// The routes about the whole installation. The bounds of ranges, for example, are keys of any user.
 const OF_OPERATORS: [&str; 3] = ["/v1/cluster", "/v1/tokens", "/metrics"];
 
@@ -59,6 +63,19 @@ async fn check(
     path: &str,
     is_of_operators: bool,
 ) -> Result<(), Problem> {
+    let (is_production, agreed) = &app.production;
+    // While the catalog cannot be read, an operator must get in.
+    if !is_production
+        && !agreed.initialized()
+        && !is_of_operators
+        && needs_token(path)
+        && let Ok(Ok(catalog)) = tokio::time::timeout(CATALOG_WITHIN, app.node.catalog()).await
+    {
+        if catalog.lifecycle.policy.is_production {
+            return Err(Problem::unavailable("this database is in production, and this node is not"));
+        }
+        let _set_before = agreed.set(());
+    }
     if sender.role == Role::Admin {
         return Ok(());
     }
@@ -66,8 +83,8 @@ async fn check(
         return Err(Problem::busy(format!("{} has {} connections", sender.name, app.connections.each_max())));
     }
     let problem = |error| Problem::of_statement(&error, "");
-    if let Some(production) = &app.production {
-        production.get_or_try_init(|| app.node.enter_production()).await.map_err(problem)?;
+    if *is_production {
+        agreed.get_or_try_init(|| app.node.enter_production()).await.map_err(problem)?;
     }
     app.node.admit_request(sender).await.map_err(problem)?;
     // In production, a token without a user is good for metrics alone.
