@@ -172,8 +172,10 @@ impl Node {
         let mut warnings = Vec::new();
         if !found.is_empty() {
             let tables = listed(found.iter().map(|found| name_of(&found.table)));
-            warnings.push(format!("samples that were erased after this backup were erased again from {tables}; check sample sheets and derived tables"));
+            warnings
+                .push(format!("samples that were erased after this backup were erased again from {tables}"));
         }
+        warnings.push("samples were erased after this backup; its snapshots, sample sheets, derived tables, and rejected records without their table may have them".to_owned());
         // The history of the other tables is not for a restore to end.
         match table {
             Some(_) => {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
 use futures::TryStreamExt as _;
-use genomdb_executor::{Executor, Planned, Prepared};
+use genomdb_executor::{Executor, Planned, Prepared, without_unused_values};
 use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::Catalog;
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, QueryRecords};
@@ -16,7 +16,7 @@ use genomdb_storage::Storage;
 use crate::{
     Identity, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
     Statement,
-    accounts::quota,
+    accounts::{quota, rights::has_granted_view},
     admission::Lane,
     bind::{self, BoundStatement},
     blocking::off_reactor,
@@ -140,9 +140,16 @@ impl<'a> Context<'a> {
         let lane = admission.lane(planned.bytes());
         let permit = self.registration.admitted(admission, lane, &options).await?;
         let heavy = self.node.heavy().filter(|_| lane == Lane::Heavy);
+        // The views of a restricted user do this themselves.
+        let catalog = pin.catalog();
+        let hides_others =
+            catalog.unrestricted.is_none() && has_granted_view(catalog, || self.bound.reads(catalog));
+        let started = |pin: Pin, rows| {
+            let rows = if hides_others { without_unused_values(rows) } else { rows };
+            Ok(Started { rows: pin.until_the_end_of(rows), permit, options })
+        };
         if let Some(deep) = self.deep_threads(prepared)? {
-            let rows = HeavyThreads::run_on(Some(deep), planned)?;
-            return Ok(Started { rows: pin.until_the_end_of(rows), permit, options });
+            return started(pin, HeavyThreads::run_on(Some(deep), planned)?);
         }
         // Workers do not measure their CPU time.
         #[cfg(feature = "distributed")]
@@ -156,10 +163,9 @@ impl<'a> Context<'a> {
                 heavy.cloned(),
             )?
         {
-            return Ok(Started { rows: pin.until_the_end_of(job.rows()), permit, options });
+            return started(pin, job.rows());
         }
-        let rows = HeavyThreads::run_on(heavy.map(Arc::as_ref), planned)?;
-        Ok(Started { rows: pin.until_the_end_of(rows), permit, options })
+        started(pin, HeavyThreads::run_on(heavy.map(Arc::as_ref), planned)?)
     }
 
     /// Makes the physical plan of one run, unless the statement is stopped.

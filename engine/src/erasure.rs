@@ -187,7 +187,7 @@ impl Eraser {
         Ok(())
     }
 
-    /// Sends the copies of archived sources back to their archives; in a transaction, the next `ARCHIVE` does.
+    /// Sends the copies of archived sources back to their archives, unless this is a transaction.
     pub(crate) fn archive_again(
         &self,
         cancel: &CancelToken,

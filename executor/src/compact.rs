@@ -15,6 +15,15 @@ use arrow::{
     error::Result,
 };
 use arrow_select::dictionary::garbage_collect_any_dictionary;
+use datafusion::{execution::SendableRecordBatchStream, physical_plan::stream::RecordBatchStreamAdapter};
+use futures::StreamExt as _;
+
+/// Returns the same rows, in batches that hold nothing else.
+pub fn without_unused_values(rows: SendableRecordBatchStream) -> SendableRecordBatchStream {
+    let schema = rows.schema();
+    let copies = rows.map(|rows| rows.and_then(|rows| Ok(batch(&rows, rows.schema_ref())?)));
+    Box::pin(RecordBatchStreamAdapter::new(schema, copies))
+}
 
 pub(crate) fn batch(batch: &RecordBatch, schema: &SchemaRef) -> Result<RecordBatch> {
     let columns = batch.columns().iter().zip(schema.fields());

@@ -25,6 +25,7 @@ mod store;
 
 /// The version of Arrow in which results come.
 pub use arrow;
+pub use compact::without_unused_values;
 pub use error::{ExecutorError, HexKey};
 pub use executor::early_rows::Admit;
 pub use executor::origin::Origin;

@@ -41,6 +41,8 @@ pub(crate) struct Selection {
     sources: Arc<[usize]>,
     /// The samples whose calls may be rows, if not all.
     samples: Option<Arc<HashSet<String>>>,
+    /// The samples whose rows of any kind pass the filters, if not all.
+    passing: Option<Arc<HashSet<String>>>,
     zones: Option<Arc<PruningPredicate>>,
     /// The same for the zones of blocks of records.
     bounds: Option<Arc<bounds::Test>>,
@@ -66,7 +68,7 @@ pub(crate) struct Survey {
 impl Selection {
     /// Returns the sources that may have rows, and the samples unless all may.
     pub(crate) fn names(&self) -> (Arc<[usize]>, Option<Arc<HashSet<String>>>) {
-        (Arc::clone(&self.sources), self.samples.clone())
+        (Arc::clone(&self.sources), self.samples.as_ref().or(self.passing.as_ref()).cloned())
     }
 
     /// Selects the blocks that `pruning` leaves.
@@ -77,6 +79,7 @@ impl Selection {
             pruning,
             sources,
             samples: None,
+            passing: None,
             zones: None,
             bounds: None,
             indexes: Arc::default(),
@@ -100,7 +103,8 @@ impl Selection {
             sources::passing(&self.dataset, filters.get(..safe).unwrap_or_default())?
         {
             self.sources = passing.sources.into();
-            self.samples = self.dataset.has_calls().then(|| Arc::new(passing.samples));
+            self.passing = Some(Arc::new(passing.samples));
+            self.samples = self.passing.clone().filter(|_| self.dataset.has_calls());
         }
         for needed in
             filters.iter().filter_map(|filter| Counting::needed_samples(filter, &self.dataset.columns))

@@ -27,6 +27,7 @@ def test_who_has_read_a_sample(node):
         "export": "COPY secret_reads TO STDOUT (FORMAT sam)",
         "view": "FROM study.variants",
         "chosen": "FROM secret_variants SAMPLES ('open_sample')",
+        "reads": "FROM secret_reads SAMPLES ('open_sample')",
         "none": "FROM study.notes",
     }
     for user, query in queries.items():
@@ -34,7 +35,7 @@ def test_who_has_read_a_sample(node):
         assert node.call("POST /v1/query", user, data=query).ok
     entries(node, "user = 'none'")
     assert sorted(node.sql(READERS.format("secret_sample"))) == [("all",), ("calls",), ("export",)]
-    assert len(node.sql(READERS.format("open_sample"))) == 5
+    assert len(node.sql(READERS.format("open_sample"))) == 6
 
 
 def test_parameters_addresses_downloads_and_commands(node):

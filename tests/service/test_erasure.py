@@ -67,6 +67,8 @@ def data(tmp_path):
 def test_an_erasure_reaches_copies_and_archives_and_names_the_rest(data, tmp_path, rule):
     script = f"""CREATE TABLE sorted AS FROM variants ORDER BY pos DESC;
         CREATE TABLE split AS FROM split_multiallelic(variants);
+        CREATE TABLE by_name AS FROM reads ORDER BY qname;
+        CREATE TABLE long AS FROM variants_calls;
         CREATE TABLE counts AS SELECT count_samples(GT = '0/1') AS n FROM variants;
         CREATE TABLE sheet AS SELECT 'Meier' AS id;
         CREATE TABLE unrelated AS SELECT 1 AS n;
@@ -85,6 +87,11 @@ def test_an_erasure_reaches_copies_and_archives_and_names_the_rest(data, tmp_pat
         ("may remain", "derived table", "counts"),
         ("may remain", "sample sheet", "sheet"),
         ("may remain", "backups", f"{tmp_path}/backups"),
+    } <= places
+    assert {
+        ("erased", "rows", "by_name"),
+        ("erased", "rows", "long"),
+        ("may remain", "alleles", "long"),
     } <= places
     assert "unrelated" not in report
 
@@ -148,6 +155,13 @@ def test_vacuum_completes_an_erasure_that_has_failed(data, tmp_path):
     assert run(*CALLS, "-", input=query(data, "COPY variants TO STDOUT (FORMAT vcf)")) == expected_calls()
 
 
+def test_a_transaction_warns_that_it_takes_a_source_out_of_its_archive(data, tmp_path):
+    query(data, f"ARCHIVE TABLE variants TO '{tmp_path}/cold'")
+    script = "BEGIN; DROP SAMPLE 'Meier' FROM variants; COMMIT"
+    assert "run ARCHIVE after COMMIT" in run(GENOMDB, "query", "--data", data, script, check=False)
+    assert run(*CALLS, "-", input=query(data, "COPY variants TO STDOUT (FORMAT vcf)")) == expected_calls()
+
+
 def test_the_keys_in_use(tmp_path):
     data, old, both = tmp_path / "data", tmp_path / "old", tmp_path / "both"
     old.write_text("ab" * 32)
@@ -187,6 +201,7 @@ def test_a_consent_view_and_a_stored_result(start):
         )
         assert run(*CALLS, "-", input=vcf) == expected_calls()
         assert "r2\t" in sam
+        assert b"Meier" not in node.post("FROM shared_reads", user, "arrow").content
         assert is_clean(vcf + sam)
 
     id = node.post("FROM calls", headers={"prefer": "respond-async"}).json()["id"]

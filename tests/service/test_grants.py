@@ -106,7 +106,7 @@ def test_the_audit_log_names_the_tables_of_calls_and_versions_and_counts_records
     node.sql("FROM secret_variants_calls", "counted")
     node.call("POST /graphql", "counted", json={"query": "{ secret_reads { count } }"})
     assert node.post("FROM secret_reads LIMIT 1", "counted", "bam").ok
-    entries = "SELECT read, rows FROM system.audit_log WHERE user = 'counted'"
+    entries = "SELECT read, rows FROM system.audit_log WHERE user = 'counted' AND outcome = 'done'"
     until(lambda: len(node.sql(entries)) == 3)
     assert sorted(node.sql(entries)) == [
         (["secret_reads"], 1),
@@ -211,4 +211,5 @@ def test_the_audit_log_has_reads_changes_and_refusals_after_a_restart(node):
     assert node.sql("SELECT user FROM system.audit_log WHERE array_has(changed, 'writer token audited')") == [
         ("admin",)
     ]
-    until(lambda: node.sql("ALTER DATABASE SET audit_retention = 0; FROM system.audit_log") == [])
+    node.sql("ALTER DATABASE SET audit_retention = 0")
+    until(lambda: node.sql("FROM system.audit_log WHERE request NOT LIKE 'ALTER DATABASE%'") == [])

@@ -1,6 +1,10 @@
 //! The rights of a restricted user. Every route asks this one type (ACCESS-1).
 
-use std::{collections::BTreeMap, sync::Arc, time::SystemTime};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::SystemTime,
+};
 
 use genomdb_grammar::ast::{Moment, Query};
 use genomdb_layout::{
@@ -8,7 +12,7 @@ use genomdb_layout::{
     catalog::{Catalog, Lifecycle, ViewEntry},
     key::client_key,
 };
-use genomdb_planner::{DEFAULT_DATASET, TableName, written};
+use genomdb_planner::{DEFAULT_DATASET, Relation, TableName, written};
 use genomdb_storage::KeyRange;
 
 use crate::{Principal, Role, bind::Need, milliseconds};
@@ -118,4 +122,14 @@ fn without_definition(view: &ViewEntry) -> Option<ViewEntry> {
     name.moment()
         .is_none()
         .then(|| ViewEntry { text: Query::select_all(name.to_table(), None).to_string(), ..view.clone() })
+}
+
+/// Whether some relations lead to a view that is granted by its name, and so may exist to hide samples.
+pub(crate) fn has_granted_view(catalog: &Catalog, read: impl FnOnce() -> BTreeSet<Relation>) -> bool {
+    let grants = &catalog.lifecycle.policy.grants;
+    let is_granted = |own: &Relation| {
+        let Relation::View(view) = own else { return false };
+        grants.iter().any(|grant| matches!(&grant.on, Securable::Table(dataset, name) if (dataset, name) == (&view.dataset, &view.name)))
+    };
+    !grants.is_empty() && Relation::closure(catalog, read()).iter().any(is_granted)
 }

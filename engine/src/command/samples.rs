@@ -32,6 +32,8 @@ pub(super) async fn drop(
         std::mem::drop(pin);
         if genomdb_loader::Draft::of(storage).is_none() {
             genomdb_loader::expire_history(storage)?;
+        } else if !genomdb_loader::archives(storage, entry.id)?.is_empty() {
+            warnings.push("in a transaction, rewritten sources leave their archive; run ARCHIVE after COMMIT".to_owned());
         }
         if alleles > 0 {
             warnings.push(format!("alleles that no other sample of their file has were removed too: {alleles}; KEEP ALLELES keeps them"));

@@ -44,12 +44,19 @@ impl Report {
 
     pub(crate) fn add_found(&mut self, state: &str, Found { table, samples, sources, headers }: &Found) {
         if !samples.is_empty() {
-            let detail = if table.kind == TableKind::Rows {
-                "a copy of records".to_owned()
-            } else {
-                format!("sources: {}", listed(sources))
+            let has = |name| table.schema.index_of(name).is_ok();
+            let (place, detail) = match table.kind {
+                TableKind::Rows if has("sample") => {
+                    ("rows", "only those with its name in `sample`".to_owned())
+                }
+                TableKind::Rows => ("table", "its calls, in a copy of records".to_owned()),
+                _ => ("table", format!("sources: {}", listed(sources))),
             };
-            self.add(state, "table", &name_of(table), detail);
+            self.add(state, place, &name_of(table), detail);
+            if place == "rows" && has("alt") {
+                let detail = "the rows of other samples have its private alleles, and counts that include it";
+                self.add(REMAINS, "alleles", &name_of(table), detail);
+            }
         }
         if !headers.is_empty() {
             self.add(state, "header", &name_of(table), format!("sources: {}", listed(headers)));
@@ -215,8 +222,7 @@ impl Search<'_> {
     }
 
     fn in_targets(&self, report: &mut Report) -> Result<(), LoadError> {
-        let detail =
-            "make a backup, which records the erasure for restores; a prune deletes the earlier ones";
+        let detail = "make a backup, which records the erasure for restores; a prune deletes the earlier ones. Delete a target that is no longer written";
         for target in backup_targets(&self.eraser.storage)? {
             report.add(REMAINS, "backups", &target.address, detail);
         }

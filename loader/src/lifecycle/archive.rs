@@ -143,6 +143,8 @@ pub(crate) fn carry_over(
     table: TableId,
     copies: impl Iterator<Item = (SourceId, SourceId)>,
 ) -> Result<WriteBatch, LoadError> {
+    // A rollback could not take an entry back.
+    let copies = copies.filter(|_| crate::Draft::of(storage).is_none());
     let (mut copies, mut batch) = (copies.peekable(), WriteBatch::new());
     let entries = copies.peek().map(|_| archives(storage, table)).transpose()?.unwrap_or_default();
     for (old, new) in copies {

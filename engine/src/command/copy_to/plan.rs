@@ -5,11 +5,9 @@ use datafusion::{
     logical_expr::LogicalPlan,
 };
 use genomdb_executor::{Executor, Prepared};
-use genomdb_formats::without_history;
-use genomdb_formats::{ColumnUse, RecordFormat, renamed_info_line};
+use genomdb_formats::{ColumnUse, RecordFormat, renamed_info_line, without_history};
 use genomdb_genome::feature::FeatureFormat;
 use genomdb_grammar::ast::Query;
-use genomdb_layout::access::Securable;
 use genomdb_layout::catalog::TableKind;
 use genomdb_planner::{
     Arrangement, RecordPlan, Relation, TableName, Warning, WarningCode, of_source, value_of_track, with_score,
@@ -25,6 +23,7 @@ use super::{
 };
 use crate::{
     Context, QueryError,
+    accounts::rights::has_granted_view,
     catalog::Pin,
     output::{self, Format},
     queries::Started,
@@ -172,7 +171,9 @@ impl Planner<'_> {
         let executor = executor(self.context, kind)?;
         let takes_any_rows = format == BED && self.target.format().is_ok();
         let Some(mut columns) = self.columns(&plan, (format, kind), takes_any_rows)? else { return Ok(None) };
-        let (mut origins, hides_others) = (self.origins(&plan, kind).await?, self.reads_granted_view());
+        let (mut origins, catalog) = (self.origins(&plan, kind).await?, self.pin.catalog());
+        let hides_others =
+            has_granted_view(catalog, || Relation::named_by(catalog, self.query.0, self.query.1));
         if hides_others {
             origins.files.iter_mut().for_each(|file| file.header = without_history(&file.header));
             let names = ["read_group", "sample"].iter().filter_map(|name| plan.schema().index_of(name).ok());
@@ -299,18 +300,6 @@ impl Planner<'_> {
         }
         let sorted = plan.arranged(Arrangement { sorted: Some(&origins.contigs), ..arrangement })?;
         Ok((executor.optimize(self.pin.catalog(), sorted)?, true))
-    }
-
-    /// Whether the query reads a view that is granted by its name, and so may exist to hide samples.
-    fn reads_granted_view(&self) -> bool {
-        let catalog = self.pin.catalog();
-        let is_granted = |view: &TableName| {
-            let mut grants = catalog.lifecycle.policy.grants.iter();
-            grants.any(|grant| matches!(&grant.on, Securable::Table(dataset, name) if (dataset, name) == (&view.dataset, &view.name)))
-        };
-        let read = || Relation::closure(catalog, Relation::named_by(catalog, self.query.0, self.query.1));
-        !catalog.lifecycle.policy.grants.is_empty()
-            && read().iter().any(|own| matches!(own, Relation::View(view) if is_granted(view)))
     }
 
     /// Finds the files that the rows may come from.
