@@ -16,11 +16,15 @@ import urllib.request
 
 import openapi_spec_validator
 
-# A watch goes on until its reader leaves; here it ends by itself.
+# A watch and a followed log go on until their reader leaves; here they end by themselves.
 CONFIG = """
 [[operations]]
 include-path = "/v1/kv/watch"
 parameters = { "query.timeout_ms" = 20 }
+
+[[operations]]
+include-path = "/v1/audit"
+parameters = { "query.follow" = "false" }
 """
 
 CHECKS = [

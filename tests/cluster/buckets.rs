@@ -180,7 +180,7 @@ fn deletes_are_sent_together_and_kept_versions_are_named() {
     database.run(&["backup", TARGET]);
     server.bucket().deletes.clear();
     assert!(database.run(&["backup", "prune", TARGET, "--keep", "1"]).contains("is a versioned bucket"));
-    assert_eq!(server.bucket().deletes, [1, 2, 1], "the backup, its packs, and the lock");
+    assert_eq!(server.bucket().deletes, [1, 2, 1, 1], "the backup, its packs, its items, and the lock");
 }
 
 #[test]

@@ -65,7 +65,9 @@ def test_temporary_objects_give_no_rights(node):
     later = node.session("later")
     later.sql("CREATE TEMP VIEW v AS FROM secret_reads")
     node.sql("CREATE USER later")
-    assert "unknown table" in later.error("FROM v")
+    assert "the session has ended" in later.error("FROM v")
+    later = node.session("later")
+    assert "unknown table" in later.error("CREATE TEMP VIEW v AS FROM secret_reads")
 
 
 def test_a_snapshot_prolongs_no_right(node):
