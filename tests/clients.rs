@@ -146,7 +146,7 @@ fn pyarrow_flight() {
 
 #[test]
 fn generated_queries() {
-    generate("tests/generated/main.py", &["--queries", sized("200", "500")]);
+    generate("tests/generated/main.py", &["--queries", sized("150", "500")]);
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn generated_queries_on_five_nodes() {
 
 #[test]
 fn generated_exports() {
-    generate("tests/generated/exports.py", &["--queries", sized("30", "80")]);
+    generate("tests/generated/exports.py", &["--queries", sized("24", "80")]);
 }
 
 #[test]

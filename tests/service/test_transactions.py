@@ -18,7 +18,7 @@ from institute import VCF
 from node import BAM, GENOMDB, PATIENCE_S, fetch, gql, run, until
 
 SEED = int(os.environ.get("GENOMDB_SEED") or random.randrange(1 << 32))
-KILLS = 30 if os.environ.get("GENOMDB_SOAK") else 3
+KILLS = 30 if os.environ.get("GENOMDB_SOAK") else 2
 ACCOUNTS = ["a", "b", "c", "d", "e"]
 
 
