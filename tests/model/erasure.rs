@@ -1,8 +1,9 @@
 //! `ERASE SAMPLE`: afterwards, the person's names and private allele are only in places that the report names (ERASE-1).
 
-use std::{collections::BTreeSet, fs, io::Read as _};
+use std::{collections::BTreeSet, fs};
 
 use genomdb_layout::access::{AuditEntry, SampleSet};
+use zstd::zstd_safe::find_frame_compressed_size;
 
 use crate::model::{
     Outcome,
@@ -13,16 +14,23 @@ use crate::model::{
 
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
-/// Returns bytes as text, followed by the content of each compressed frame among them.
-fn decoded(bytes: &[u8]) -> String {
-    let starts = bytes.windows(4).enumerate().filter(|(_, start)| *start == ZSTD_MAGIC);
-    let frames = starts.map(|(start, _)| {
-        let mut content = Vec::new();
-        let _no_frame =
-            zstd::Decoder::new(bytes.split_at(start).1).unwrap().single_frame().read_to_end(&mut content);
-        decoded(&content)
-    });
-    frames.fold(String::from_utf8_lossy(bytes).into_owned(), |text, frame| text + &frame)
+/// Returns bytes as text, with the content of each compressed frame in its place: the literals of a frame may spell the
+/// allele of somebody else.
+fn decoded(mut bytes: &[u8]) -> String {
+    let mut plain = Vec::new();
+    while let Some((first, mut rest)) = bytes.split_first() {
+        let length = bytes.starts_with(&ZSTD_MAGIC).then(|| find_frame_compressed_size(bytes).ok()).flatten();
+        if let Some((frame, after)) = length.map(|length| bytes.split_at(length))
+            && let Ok(content) = zstd::decode_all(frame)
+        {
+            plain.extend(decoded(&content).bytes());
+            rest = after;
+        } else {
+            plain.push(*first);
+        }
+        bytes = rest;
+    }
+    String::from_utf8_lossy(&plain).into_owned()
 }
 
 impl Table {
