@@ -1,4 +1,4 @@
-//! What a query reads and changes: for the audit log, and to end it when a right is taken away.
+//! The objects and rights of a query: for the audit log, and to end the query when a right is taken away.
 
 use arrow::util::display::array_value_to_string;
 use datafusion::common::ParamValues;
