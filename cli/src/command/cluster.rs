@@ -160,7 +160,7 @@ fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), Cluste
         Action::Settings(options) => settings(admin, options, say),
         Action::Status(options) => {
             let status = match options.wait {
-                Some(seconds) => wait_until_settled(admin, seconds)?,
+                Some(seconds) => wait_until_settled(admin, seconds).inspect_err(|_| explain(admin))?,
                 None => admin.status()?,
             };
             let report = report::Cluster::with_versions(&status, admin);
@@ -244,6 +244,13 @@ impl Say {
 
     fn done(self, text: &str) {
         self.both(|| format!("{text}\n"), || json!({ "done": text }));
+    }
+}
+
+/// Prints the state that a command has waited for in vain, since it names the cause.
+fn explain(admin: &Admin) {
+    if let Ok(status) = admin.status() {
+        eprint!("{}", show::status(&status, &report::Cluster::with_versions(&status, admin), &[]));
     }
 }
 
