@@ -19,3 +19,4 @@ pub mod progress;
 pub mod progress_line;
 pub mod script;
 pub mod shell;
+mod state;

@@ -1,7 +1,6 @@
 //! `genomdb login`: single sign-on for the shell and the other clients of a server.
 
 use std::{
-    env,
     error::Error,
     fs::DirBuilder,
     os::unix::fs::DirBuilderExt as _,
@@ -35,9 +34,8 @@ pub(crate) struct Login {
 
 /// Returns the file for the login at a server; `None` if the user has no home.
 pub(crate) fn file_of(client: &Client) -> Option<PathBuf> {
-    let place = |name: &str| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let state = place("XDG_STATE_HOME").or_else(|| Some(place("HOME")?.join(".local/state")))?;
-    Some(state.join("genomdb/logins").join(client.address().replace('%', "%25").replace('/', "%2F")))
+    let name = client.address().replace('%', "%25").replace('/', "%2F");
+    Some(crate::state::directory()?.join("logins").join(name))
 }
 
 pub(crate) fn run(arguments: &Login) -> ExitCode {

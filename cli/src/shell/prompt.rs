@@ -1,12 +1,7 @@
 //! The prompt: lines are gathered until `;`, edited, coloured, completed and remembered by reedline.
 
 use std::{
-    borrow::Cow,
-    fs::Permissions,
-    os::unix::fs::PermissionsExt as _,
-    path::{Path, PathBuf},
-    process::ExitCode,
-    sync::Arc,
+    borrow::Cow, fs::Permissions, os::unix::fs::PermissionsExt as _, path::Path, process::ExitCode, sync::Arc,
 };
 
 use reedline::{
@@ -139,12 +134,8 @@ fn with_menu(mut keys: Keybindings) -> Keybindings {
     keys
 }
 
-/// Opens the history of lines: `$XDG_STATE_HOME/genomdb/history`, or `~/.local/state/…`.
 fn history() -> Option<reedline::Result<FileBackedHistory>> {
-    let state = std::env::var_os("XDG_STATE_HOME")
-        .map(PathBuf::from)
-        .or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".local/state")))?;
-    Some(FileBackedHistory::with_file(HISTORY_LINES_MAX, state.join("genomdb/history")))
+    Some(FileBackedHistory::with_file(HISTORY_LINES_MAX, crate::state::directory()?.join("history")))
 }
 
 /// Lets Enter run a text only if it ends with `;` or a `\` command, or is a plain word such as `exit`.

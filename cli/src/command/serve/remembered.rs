@@ -4,7 +4,7 @@
 //! that nothing is stored, and take writes that are gone when the volume is back.
 
 use std::{
-    env, fs, io,
+    fs, io,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -29,10 +29,8 @@ pub(crate) struct Emptied {
 
 /// Returns the path of the note about a folder; `None` if the user has no place for such notes.
 fn note(folder: &Path) -> Option<PathBuf> {
-    let place = |name: &str| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let notes = place("XDG_STATE_HOME").or_else(|| Some(place("HOME")?.join(".local/state")))?;
     let folder = std::path::absolute(folder).ok()?;
-    Some(notes.join("genomdb/nodes").join(folder.strip_prefix("/").ok()?).join(NODE))
+    Some(crate::state::directory()?.join("nodes").join(folder.strip_prefix("/").ok()?).join(NODE))
 }
 
 /// Returns whether a directory belongs to no node yet.
