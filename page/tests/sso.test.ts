@@ -8,6 +8,13 @@ import { type Node, PROGRAM } from "./node";
 import { CLIENT, Provider } from "./provider";
 
 const COUNT = "SELECT count(*) AS n FROM variants";
+const PYTHON = process.env.GENOMDB_PYTHON ?? "";
+const READ_BY_FLIGHT = `import sys
+from pyarrow import flight
+client = flight.connect("grpc://" + sys.argv[1])
+options = flight.FlightCallOptions(headers=[(b"authorization", b"Bearer " + sys.argv[2].encode())])
+info = client.get_flight_info(flight.FlightDescriptor.for_path("variants"), options)
+print(sum(client.do_get(part.ticket, options).read_all().num_rows for part in info.endpoints))`;
 
 const test = base.extend<{ site: { node: Node; provider: Provider; records: number } }>({
   site: async ({ fresh }, use) => {
@@ -127,6 +134,27 @@ test("tokens that are expired, or have a wrong issuer, audience or algorithm, ar
   expect((await ask(node, provider.token({ sub: "stranger", groups: ["/other"] }))).status).toBe(403);
   const left = await ask(node, provider.token({ sub: "ana", groups: [], iat: now + 1 }));
   expect(left.text).toContain("unknown table");
+});
+
+test("Flight and gRPC take the token of a login, and refuse a wrong one", async ({ site }) => {
+  test.skip(!PYTHON, "GENOMDB_PYTHON names no Python with pyarrow");
+  const { node, provider, records } = site;
+  const ana = { sub: "ana", groups: ["/lab"] };
+  await ask(node, node.tokens.admin, "GRANT ALL ON KEYS 'a' TO GROUP lab");
+  const headers = { Authorization: `Bearer ${node.tokens.admin}` };
+  await fetch(`${node.url}v1/kv/a`, { method: "PUT", headers, body: "value" });
+  // The node fetches the keys now: the provider cannot answer while this process waits for a client.
+  expect((await ask(node, provider.token(ana))).status).toBe(200);
+  const { host } = new URL(node.url);
+  const flight = (token: string) => node.run(PYTHON, "-c", READ_BY_FLIGHT, host, token).trim();
+  const get = (token: string) => {
+    const call = ["-plaintext", "-H", `authorization: Bearer ${token}`, "-d", '{"key": "YQ=="}', host];
+    return node.run("grpcurl", ...call, "genomdb.kv.v1.KeyValue/Get");
+  };
+  expect(flight(provider.token(ana))).toBe(String(records));
+  expect(get(provider.token(ana))).toContain(btoa("value"));
+  for (const client of [flight, get])
+    expect(() => client(provider.token({ ...ana, aud: "other" }))).toThrow("it is for another audience");
 });
 
 test("the rotation of the provider's keys and its outage are survived", async ({ site }) => {
