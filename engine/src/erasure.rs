@@ -79,7 +79,7 @@ impl Eraser {
                 .cloned()
                 .collect());
         };
-        let mut all = copy.listed_samples().map(str::to_owned).collect();
+        let mut all = CopiedRecords::listed_samples(table).map(str::to_owned).collect();
         for rows in rows_of(&self.storage, table)? {
             cancel.check()?;
             copy.add_samples(&rows?, &mut all).map_err(refused)?;

@@ -21,7 +21,7 @@ use self::rows::Rows;
 pub(crate) use self::rows::Started;
 pub use self::running::{Interruption, NoQueryId, Outcome, QueryId, QueryState, RunningQuery};
 use crate::{
-    Identity, Principal, QueryError, Role,
+    Identity, Principal, QueryError,
     accounts::audit::Audit,
     admission::{Admission, Lane, Permit},
     metrics::Metrics,
@@ -117,9 +117,9 @@ impl Queries {
     }
 }
 
-/// Returns whether `principal` may see a query, and stop it.
+/// As [`Identity::may_see`], by name. That suffices for running queries: those of a dropped user are stopped.
 pub fn is_of(query: &RunningQuery, principal: &Principal) -> bool {
-    principal.role == Role::Admin || query.principal.name == principal.name
+    Identity::from(principal.clone()).may_see(query)
 }
 
 /// The entry of a query in the list of running ones, until this is dropped.

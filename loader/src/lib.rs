@@ -77,6 +77,7 @@ pub use read::export::{
     Export, ExportError, Recipient, SourceForm, Written, indexed, lines_of, named_header, packed_lines_of,
     used_names, write_source, write_with_notes,
 };
+pub use read::pages::values_with_prefix;
 pub use read::stored::{check_source, count_blocks, summarize_indexes};
 pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};

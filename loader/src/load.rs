@@ -383,8 +383,8 @@ impl<'a, K: Kind> Job<'a, K> {
     fn warning_of_erased(&self) -> Option<genomdb_formats::Slip> {
         let catalog = crate::latest_catalog(&self.target.storage).catalog;
         let source = crate::catalog::source_numbered(&catalog, self.target.table, self.target.source)?;
-        let header = crate::StoredHeader::of_text(self.header.text.clone(), K::TABLE, source);
-        crate::lifecycle::erasures::warning(&self.target.storage, &catalog, source, header.samples()).ok()?
+        let header = || crate::StoredHeader::of_text(self.header.text.clone(), K::TABLE, source);
+        crate::lifecycle::erasures::warning(&self.target.storage, &catalog, source, header).ok()?
     }
 
     fn destination(&self) -> Destination<'_> {

@@ -21,7 +21,9 @@ def entries(node, condition, columns="user, outcome"):
 
 
 def test_who_has_read_a_sample(node):
+    node.sql("CREATE TABLE sorted AS FROM secret_variants ORDER BY qual")
     queries = {
+        "copy": "FROM sorted",
         "all": "FROM secret_variants",
         "calls": "SELECT format.GT FROM secret_variants_calls",
         "export": "COPY secret_reads TO STDOUT (FORMAT sam)",
@@ -34,11 +36,12 @@ def test_who_has_read_a_sample(node):
         node.token(user, "reader")
         assert node.call("POST /v1/query", user, data=query).ok
     entries(node, "user = 'none'")
-    assert sorted(node.sql(READERS.format("secret_sample"))) == [("all",), ("calls",), ("export",)]
-    assert len(node.sql(READERS.format("open_sample"))) == 6
+    readers = {user for (user,) in node.sql(READERS.format("secret_sample"))}
+    assert readers == {"admin", "all", "calls", "copy", "export"}
+    assert len(node.sql(READERS.format("open_sample"))) == 8
 
 
-def test_parameters_addresses_downloads_and_commands(node):
+def test_parameters_addresses_downloads_and_commands(node, tmp_path):
     node.token("bo", "reader")
     query = "FROM secret_reads WHERE qname = $1"
     id = node.post(query, "bo", headers={"prefer": "respond-async"}, params=["2"]).json()["id"]
@@ -56,6 +59,10 @@ def test_parameters_addresses_downloads_and_commands(node):
     assert entries(node, "request LIKE 'SELECT pos AS connected%'", "outcome, read") == [
         ("done", ["secret_variants"])
     ]
+    run(GENOMDB, "export", "secret_reads", tmp_path / "exported.sam", "--connect", node.address)
+    assert entries(node, "request LIKE 'COPY%exported.sam%'", "rows") == node.sql(
+        "SELECT count(*) FROM secret_reads"
+    )
     assert entries(node, "request LIKE '%token%by_command%' AND outcome = 'begun'")
 
 

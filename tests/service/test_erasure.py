@@ -92,6 +92,8 @@ def test_an_erasure_reaches_copies_and_archives_and_names_the_rest(data, tmp_pat
         ("erased", "rows", "by_name"),
         ("erased", "rows", "long"),
         ("may remain", "alleles", "long"),
+        ("may remain", "shared records", "variants"),
+        ("may remain", "shared records", "reads"),
     } <= places
     assert "unrelated" not in report
 

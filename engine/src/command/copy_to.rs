@@ -180,6 +180,7 @@ impl Working {
     async fn end(self, context: &Context<'_>) -> Result<u64, QueryError> {
         let written = context.registration.write(&self.cancel, joined(self.work)).await;
         drop(self.permit);
+        *context.registration.query().exported.lock() = written.as_ref().ok().copied();
         written
     }
 }

@@ -14,9 +14,9 @@ use genomdb_layout::{
 };
 use genomdb_loader::{
     CancelToken, Erasures, LoadError, archive_uses, backup_targets, has_set_aside_records, lineages,
-    read_snapshot, rows_of,
+    read_snapshot, rows_of, values_with_prefix,
 };
-use genomdb_storage::{KeyRange, ScanLimit};
+use genomdb_storage::{Key, Value};
 
 use super::{Eraser, Found, mentions, name_of, set_aside};
 use crate::answer::strings;
@@ -56,6 +56,14 @@ impl Report {
             if place == "rows" && has("alt") {
                 let detail = "the rows of other samples have its private alleles, and counts that include it";
                 self.add(REMAINS, "alleles", &name_of(table), detail);
+            }
+            let mut own = table.sources.iter().filter(|source| sources.contains(&source.name));
+            if own.any(|source| source.samples.iter().any(|name| !samples.contains(name))) {
+                let detail = match table.kind {
+                    TableKind::Variants => "ID, QUAL and INFO of the records that stay were not searched",
+                    _ => "the names and tags of the reads that stay were not searched",
+                };
+                self.add(REMAINS, "shared records", &name_of(table), detail);
             }
         }
         if !headers.is_empty() {
@@ -239,29 +247,18 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Visits the stored values whose keys have a prefix.
-    fn each(
-        &self,
-        prefix: Vec<u8>,
-        mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), LoadError>,
-    ) -> Result<(), LoadError> {
-        let mut next = Some(KeyRange::prefix(prefix));
-        while let Some(keys) = next {
-            self.cancel.check()?;
-            let page = self.eraser.storage.scan_blocking(&keys, ScanLimit::default())?;
-            page.entries.iter().try_for_each(|(key, value)| visit(key, value))?;
-            next = page.next;
-        }
-        Ok(())
+    /// Returns the stored keys that have a prefix, with their values.
+    fn stored(&self, prefix: Vec<u8>) -> impl Iterator<Item = Result<(Key, Value), LoadError>> {
+        values_with_prefix(&self.eraser.storage, prefix).map(|found| self.cancel.check().and(Ok(found?)))
     }
 
     fn in_keys(&self, report: &mut Report) -> Result<(), LoadError> {
         let mut keys = Vec::new();
-        self.each(client_prefix(), |key, value| {
-            let name = genomdb_layout::key::client_name(key).unwrap_or_default();
-            keys.extend((self.is_in(name) || self.is_in(value)).then(|| name.escape_ascii().to_string()));
-            Ok(())
-        })?;
+        for found in self.stored(client_prefix()) {
+            let (key, value) = found?;
+            let name = genomdb_layout::key::client_name(&key).unwrap_or_default();
+            keys.extend((self.is_in(name) || self.is_in(&value)).then(|| name.escape_ascii().to_string()));
+        }
         if !keys.is_empty() {
             report.add(REMAINS, "keys", "system.keys", listed(keys));
         }
@@ -270,28 +267,27 @@ impl Search<'_> {
 
     fn in_audit_log(&self, report: &mut Report) -> Result<(), LoadError> {
         let (mut sets, mut has_name, mut readers) = (BTreeSet::new(), false, BTreeMap::<_, [u64; 2]>::new());
-        self.each(SampleSet::prefix(), |_, value| {
-            let set = SampleSet::from_bytes(value)?;
+        for found in self.stored(SampleSet::prefix()) {
+            let set = SampleSet::from_bytes(&found?.1)?;
             sets.extend(set.names.iter().any(|name| self.names.contains(name)).then_some(set.id));
-            Ok(())
-        })?;
-        self.each(AuditEntry::prefix(), |_, value| {
-            for AuditRecord { entry, parameters, sample_set, .. } in AuditRecord::from_bytes(value)? {
+        }
+        for found in self.stored(AuditEntry::prefix()) {
+            for AuditRecord { entry, parameters, sample_set, .. } in AuditRecord::from_bytes(&found?.1)? {
                 has_name |= [&entry.request, &entry.error]
                     .into_iter()
                     .chain(&parameters)
                     .chain(&entry.read)
                     .chain(&entry.changed)
                     .any(|text| self.is_in(text.as_bytes()));
-                if sets.contains(&sample_set) && entry.rows > 0 {
-                    let is_export = entry.outcome == "downloaded"
-                        || entry.request.get(..4).is_some_and(|verb| verb.eq_ignore_ascii_case("COPY"));
+                let is_export = entry.outcome == "downloaded"
+                    || entry.request.get(..4).is_some_and(|verb| verb.eq_ignore_ascii_case("COPY"));
+                // An export that has ended early has no number of records, but its reader has some.
+                if sets.contains(&sample_set) && (entry.rows > 0 || is_export) {
                     let [exports, others] = readers.entry(entry.user).or_default();
                     *(if is_export { exports } else { others }) += 1;
                 }
             }
-            Ok(())
-        })?;
+        }
         for (user, [exports, others]) in readers {
             report.add(
                 REMAINS,

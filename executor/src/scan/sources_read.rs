@@ -10,6 +10,7 @@ use datafusion::{
     physical_plan::ExecutionPlan,
 };
 use genomdb_layout::catalog::TableEntry;
+use genomdb_planner::alleles::CopiedRecords;
 
 use super::{ReadColumns, TableScanExec, Wanted};
 
@@ -32,17 +33,18 @@ impl SourcesRead {
         Self { table: Arc::new(table.clone()), sources, rows: None, calls: Wanted::All }
     }
 
-    /// Returns the samples of each source: those that the query names, or else all.
+    /// Returns the samples of each source: those that the query names, or else all. Of a plain copy, all that it lists.
     pub fn samples(&self) -> impl Iterator<Item = &str> {
         let sources = self.sources.iter().filter_map(|index| self.table.sources.get(*index));
-        sources.flat_map(move |source| {
+        let loaded = sources.flat_map(move |source| {
             let passing = source
                 .samples
                 .iter()
                 .filter(move |name| self.rows.as_ref().is_none_or(|rows| rows.contains(*name)));
             let names_none = !passing.clone().any(|name| self.calls.has(name));
             passing.filter(move |name| names_none || self.calls.has(name)).map(String::as_str)
-        })
+        });
+        loaded.chain(CopiedRecords::listed_samples(&self.table))
     }
 
     pub(crate) fn of_plan(plan: &Arc<dyn ExecutionPlan>) -> Result<Vec<Self>> {

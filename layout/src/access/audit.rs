@@ -213,6 +213,11 @@ impl SampleSet {
     /// The most names of a stored value.
     const PART_NAMES: usize = 8192;
 
+    /// Returns an id as users see it.
+    pub fn text_of(id: u64) -> String {
+        format!("{id:016x}")
+    }
+
     /// Returns the set of these names at a time.
     pub fn new(time_ms: u64, names: Vec<String>) -> Self {
         let mut hash = Xxh3::with_seed(time_ms / Self::DAY_MS);

@@ -115,9 +115,6 @@ pub fn apply_archive_rules(storage: &Storage, cancel: &CancelToken) -> Result<u6
         let Some(table) = catalog.tables.iter().find(|table| table.id == rule.table) else { continue };
         let entries = archives(storage, table.id)?;
         let is_due = |source: &&SourceSummary| {
-            let is_pending = |entry: &ArchiveEntry| {
-                matches!(entry.state, ArchiveState::Uploading | ArchiveState::Uploaded)
-            };
             source.loaded_at_ms.saturating_add(rule.after_ms) <= now_ms()
                 && entries.get(&source.id).is_none_or(is_pending)
         };
@@ -156,6 +153,10 @@ pub(crate) fn carry_over(
     Ok(batch)
 }
 
+const fn is_pending(entry: &ArchiveEntry) -> bool {
+    matches!(entry.state, ArchiveState::Uploading | ArchiveState::Uploaded)
+}
+
 /// Completes the archiving that has begun for sources of a table. Blocks.
 ///
 /// # Errors
@@ -167,8 +168,6 @@ pub fn finish_archiving(
     cancel: &CancelToken,
 ) -> Result<(), LoadError> {
     let sources = Sources { dataset: table.dataset.clone(), table: table.name.clone(), source: None };
-    let is_pending =
-        |entry: &ArchiveEntry| matches!(entry.state, ArchiveState::Uploading | ArchiveState::Uploaded);
     if !archives(storage, table.id)?.values().any(is_pending) {
         return Ok(());
     }

@@ -13,7 +13,8 @@ use genomdb_storage::{Storage, WriteBatch};
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    Draft, LoadError, catalog::read_catalog, load::publish::now_ms, read::pages::values_with_prefix,
+    Draft, LoadError, StoredHeader, catalog::read_catalog, load::publish::now_ms,
+    read::pages::values_with_prefix,
 };
 
 /// The most records of one write.
@@ -128,19 +129,19 @@ impl Erasures {
     }
 }
 
-/// Warns of the samples of a new source that were erased before; `earlier` has their names in its header.
+/// Warns of the samples of a new source that were erased before.
 pub(crate) fn warning(
     storage: &Storage,
     catalog: &Catalog,
     source: &SourceSummary,
-    earlier: &[String],
+    header: impl FnOnce() -> StoredHeader,
 ) -> Result<Option<Slip>, LoadError> {
     let all = Erasures::read(storage, catalog)?;
+    let Some(header) = (!all.is_empty()).then(header) else { return Ok(None) };
     let is_erased = |(name, earlier): &(&String, &String)| {
         all.has(name) || all.keys_in(source, earlier).iter().any(|key| all.records.contains_key(key))
     };
-    let erased =
-        Vec::from_iter(source.samples.iter().zip(earlier).filter(|_| !all.is_empty()).filter(is_erased));
+    let erased = Vec::from_iter(source.samples.iter().zip(header.samples()).filter(is_erased));
     Ok(erased.first().map(|(name, _)| Slip {
         kind: "erased samples",
         first: Place::Header(None),

@@ -21,8 +21,8 @@ pub(crate) fn pages<E>(
     })
 }
 
-/// Returns the keys that have a prefix, with their values.
-pub(crate) fn values_with_prefix(
+/// Returns the keys that have a prefix, with their values. Blocks.
+pub fn values_with_prefix(
     storage: &Storage,
     prefix: Vec<u8>,
 ) -> impl Iterator<Item = Result<(Bytes, Bytes), StorageError>> {

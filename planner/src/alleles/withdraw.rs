@@ -87,9 +87,9 @@ impl CopiedRecords {
         Ok(())
     }
 
-    /// Returns the samples that the schema lists.
-    pub fn listed_samples(&self) -> impl Iterator<Item = &str> {
-        let lists = self.schema.metadata().iter().filter(|(key, _)| is_list_of_samples(key));
+    /// Returns the samples that the schema of a copy of variants lists.
+    pub fn listed_samples(table: &TableEntry) -> impl Iterator<Item = &str> {
+        let lists = table.schema.metadata().iter().filter(|(key, _)| is_list_of_samples(key));
         lists.flat_map(|(_, text)| text.split(['\t', '\n'])).filter(|name| !name.is_empty())
     }
 

@@ -9,7 +9,7 @@ use axum::{
 };
 use futures::TryStreamExt as _;
 use genomdb_engine::{Identity, QueryError, Role};
-use genomdb_layout::access::{AuditEntry, AuditRecord};
+use genomdb_layout::access::{AuditEntry, AuditRecord, SampleSet};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -40,7 +40,7 @@ fn line(stored_ms: u64, record: AuditRecord) -> String {
     let [user, request, error, address, token] = [user, request, error, record.address, record.token]
         .map(|text| Some(text).filter(|text| !text.is_empty()));
     let (parameters, sample_set) =
-        (record.parameters, (record.sample_set != 0).then(|| format!("{:016x}", record.sample_set)));
+        (record.parameters, (record.sample_set != 0).then(|| SampleSet::text_of(record.sample_set)));
     let line = AuditLine {
         stored_ms,
         time_ms,

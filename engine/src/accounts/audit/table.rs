@@ -78,12 +78,8 @@ impl PartitionStream for Log {
     }
 }
 
-fn set_name(id: u64) -> String {
-    format!("{id:016x}")
-}
-
 fn samples(sets: &[SampleSet]) -> RecordBatch {
-    let ids = sets.iter().flat_map(|set| std::iter::repeat_n(set_name(set.id), set.names.len()));
+    let ids = sets.iter().flat_map(|set| std::iter::repeat_n(SampleSet::text_of(set.id), set.names.len()));
     let columns = [
         ("sample_set", strings(ids), false),
         ("sample", strings(sets.iter().flat_map(|set| &set.names)), false),
@@ -116,7 +112,7 @@ fn entries(entries: &[AuditRecord]) -> RecordBatch {
         (
             "sample_set",
             Arc::new(StringArray::from_iter(
-                entries.iter().map(|own| (own.sample_set != 0).then(|| set_name(own.sample_set))),
+                entries.iter().map(|own| (own.sample_set != 0).then(|| SampleSet::text_of(own.sample_set))),
             )),
         ),
     ];
