@@ -68,7 +68,8 @@ def test_parameters_addresses_downloads_and_commands(node, tmp_path):
 
 def test_the_stream_has_old_and_new_entries_once(node):
     node.sql("SELECT 'before'")
-    assert node.call("GET /v1/audit", "bo").status_code in (401, 403)
+    node.token("curious", "reader")
+    assert node.call("GET /v1/audit", "curious").status_code in (401, 403)
     with node.call("GET /v1/audit?follow=true", stream=True) as response:
         requests = (json.loads(line)["request"] for line in response.iter_lines(chunk_size=None))
         assert "SELECT 'before'" in requests
