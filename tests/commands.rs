@@ -4,6 +4,7 @@
 
 mod encryption;
 mod exporting;
+mod habits;
 mod kinds;
 mod locations;
 mod remote;

@@ -36,7 +36,7 @@ struct Connection {
 #[error("{0}")]
 struct Refusal(String);
 
-/// Not `AsyncDB`, for the compile time: see `docs/decisions/020-build-times.md`.
+/// Not `AsyncDB`, for the compile time: see `docs/internals/decisions/020-build-times.md`.
 impl DB for Connection {
     type Error = Refusal;
     type ColumnType = DefaultColumnType;
@@ -152,5 +152,5 @@ macro_rules! files {
 files! {
     arithmetic arrays changes cohorts column_types comparisons contigs everyday formats indexes intervals macros
     names operators order patterns queries relations rewrites samples sets sources stars statements
-    subqueries using variants views warnings windows
+    subqueries upserts using variants views warnings windows
 }

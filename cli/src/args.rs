@@ -26,6 +26,7 @@ pub use load::Load;
 pub use node_address::node_address;
 pub use parameter::{Parameter, parse_duration};
 pub use view::View;
+pub(crate) use view::ViewOptions;
 
 use crate::connection::Reach;
 
@@ -135,6 +136,14 @@ pub struct Asking {
     pub timeout: Option<Duration>,
 }
 
+// No doc comment: clap would make it the description of the command.
+#[derive(Args, Clone, Copy, Debug, Default)]
+pub(crate) struct HeaderOption {
+    /// Leave out the line with the names of the columns, or the header of a SAM or VCF.
+    #[arg(long)]
+    pub(crate) no_header: bool,
+}
+
 /// `genomdb query`.
 #[derive(Args, Debug)]
 pub struct Query {
@@ -206,7 +215,10 @@ impl Gql {
     }
 
     pub(crate) fn matches(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> clap::ArgMatches {
-        encryption::matches(<Self as clap::CommandFactory>::command(), duckdb::translated(arguments))
+        encryption::matches(
+            HeaderOption::augment_args(<Self as clap::CommandFactory>::command()),
+            duckdb::translated(arguments),
+        )
     }
 }
 

@@ -3,6 +3,7 @@
 mod copying;
 mod error;
 mod harmless;
+mod header;
 mod lines;
 mod messages;
 mod receive;
@@ -31,6 +32,7 @@ pub use self::{
 use self::{
     copying::{Copying, Whole, next, print_as_it_is},
     harmless::Harmless,
+    header::{Header, Without},
     lines::Lines,
     receive::receive,
     screen::{screen, screen_writer},
@@ -69,6 +71,9 @@ pub struct Printer {
     keeps_last: bool,
     /// Rows of the last result.
     rows: u64,
+    pub(crate) has_header: bool,
+    /// The format of the file that the running statement sends.
+    sent: Option<String>,
 }
 
 /// The target of a printer before it was redirected.
@@ -94,6 +99,8 @@ impl Printer {
             last: None,
             keeps_last: false,
             rows: 0,
+            has_header: true,
+            sent: None,
         };
         printer.write_to(path)?;
         Ok(printer)
@@ -235,7 +242,7 @@ impl Printer {
             Target::File(file) => file.format(),
             Target::Standard | Target::Records(..) | Target::Nowhere => None,
         };
-        let default = if self.is_on_terminal() { Format::Table } else { Format::Tsv };
+        let default = if self.is_on_terminal() && self.has_header { Format::Table } else { Format::Tsv };
         match self.style.format.or(named).or(self.style.format_usual).unwrap_or(default) {
             Format::Table if self.style.expanded == Expanded::On => Format::Vertical,
             format => format,
@@ -251,6 +258,12 @@ impl Printer {
         if let Target::Records(path, is_written) = &mut self.target
             && let Some(statement) = question.statement.into_file(&path.to_string_lossy())
         {
+            if !self.has_header {
+                return Err(RunError::Usage(
+                    "a file of this format has a header; `genomdb view --no-header` prints its records"
+                        .to_owned(),
+                ));
+            }
             if std::mem::replace(is_written, true) {
                 return Err(RunError::Usage("a file of this format holds the rows of one query".to_owned()));
             }
@@ -263,11 +276,12 @@ impl Printer {
             let records = receive(connection.ask(question), &path, self.style.quiet).await?;
             return self.say(&format!("COPY {records}"));
         }
-        if question.statement.sent_format().is_some() {
+        self.sent = question.statement.sent_format();
+        if self.sent.is_some() {
             let style = Style { format: Some(Format::Bytes), ..self.style.clone() };
             let style = std::mem::replace(&mut self.style, style);
             let printed = self.print(connection.ask(question)).await;
-            self.style = style;
+            (self.style, self.sent) = (style, None);
             return printed;
         }
         let (quiet, setting) = (self.style.quiet, self.format().setting());
@@ -337,7 +351,13 @@ impl Printer {
         let checked = Some(format).filter(|format| {
             *format != Format::Tsv || schema.fields().len() > 1 || matches!(self.target, Target::File(_))
         });
-        let mut copying = Copying { checked, running, last: last.as_mut(), rows: 0, line, interrupts };
+        let header = if self.has_header {
+            Header::Over
+        } else {
+            Header::of(self.sent.as_deref().unwrap_or(format.name()))?
+        };
+        let mut copying =
+            Copying { checked, header, running, last: last.as_mut(), rows: 0, line, interrupts };
         let done = if self.is_on_terminal() {
             self.print_on_screen(format, schema, &mut copying).await
         } else {
@@ -376,7 +396,7 @@ impl Printer {
     ) -> Result<Whole, RunError> {
         let mut paged = self.paged();
         let mut lines = Lines::new(Harmless::new(&mut paged, true));
-        let mut writer = screen_writer(&self.style, format, schema, &mut lines)?;
+        let mut writer = screen_writer(&self.style, format, schema, Without(copying.header, &mut lines))?;
         // The progress line would run into rows that are written at once.
         let waits = format == Format::Table && self.style.rows_max.is_some();
         if !waits {
@@ -437,9 +457,9 @@ impl Printer {
         if let Target::File(file) = &mut self.target {
             file.keep()?;
         }
-        let is_binary = !format.is_text();
-        if is_binary && self.is_on_terminal() {
-            let message = format!("{} is for files: \\o FILE, or --output FILE", format.name());
+        let name = self.sent.as_deref().unwrap_or(format.name());
+        if !format.is_text() && Header::of(name).is_err() && self.is_on_terminal() {
+            let message = format!("{name} is for files: \\o FILE, or --output FILE");
             return Err(RunError::Usage(message));
         }
         if self.results > 0 && messages::holds_one_result(format) && !self.is_on_terminal() {

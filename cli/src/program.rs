@@ -6,7 +6,7 @@ use clap::{Args as _, CommandFactory as _};
 
 use crate::{
     args::{
-        Command, Genomdb, backup, cluster,
+        Command, Genomdb, HeaderOption, ViewOptions, backup, cluster,
         encryption::{self, from_matches},
         serve::ServeOptions,
         token::TokenOptions,
@@ -22,6 +22,11 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
     }
     let genomdb = backup::extend(Genomdb::command()).mut_subcommands(|command| match command.get_name() {
         "serve" => ServeOptions::augment_args(command),
+        "query" => HeaderOption::augment_args(command),
+        "view" => {
+            with_query_in_usage(ViewOptions::augment_args(command), "view [OPTIONS] <TABLE> [REGION]...")
+        }
+        "export" => with_query_in_usage(command, "export [OPTIONS] <TABLE> <FILE>"),
         "cluster" => cluster::extend(command),
         "token" => command
             .mut_subcommand("create", TokenOptions::augment_args)
@@ -44,11 +49,8 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
     match from_matches::<Genomdb>(&matches).command {
         Command::Load(arguments) => command::load::run(&arguments),
         Command::Export(arguments) => command::export::run(&arguments),
-        Command::Query(arguments) => command::query::run(&arguments),
-        Command::Serve(arguments) => {
-            let options = matches.subcommand_matches("serve").map(from_matches).unwrap_or_default();
-            command::serve::run_with(&arguments, &options)
-        }
+        Command::Query(arguments) => command::query::run_with_options(&arguments, options_of(&matches)),
+        Command::Serve(arguments) => command::serve::run_with(&arguments, &options_of(&matches)),
         Command::Kv(arguments) => command::kv::run(&arguments),
         Command::Cluster(arguments) => command::cluster::run(&arguments),
         Command::Token(arguments) => {
@@ -60,10 +62,19 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
         }
         Command::Backup(arguments) => command::backup::run(&arguments),
         Command::Encrypt(arguments) => command::encrypt::run(&arguments),
-        Command::View(arguments) => command::view::run(&arguments),
-        Command::Restore(arguments) => {
-            let options = matches.subcommand_matches("restore").map(from_matches).unwrap_or_default();
-            command::backup::restore_with(&arguments, &options)
-        }
+        Command::View(arguments) => command::view::run_with(&arguments, &options_of(&matches)),
+        Command::Restore(arguments) => command::backup::restore_with(&arguments, &options_of(&matches)),
     }
+}
+
+/// Returns the options that a command has beside its released arguments.
+fn options_of<Options: clap::FromArgMatches + Default>(matches: &clap::ArgMatches) -> Options {
+    matches.subcommand().map(|(_, own)| from_matches(own)).unwrap_or_default()
+}
+
+/// The error of an unknown flag prints the usage, which then shows how a query chooses records and samples.
+fn with_query_in_usage(command: clap::Command, usage: &str) -> clap::Command {
+    command.override_usage(format!(
+        "genomdb {usage}\n       genomdb query --output <FILE> \"FROM <TABLE> [SAMPLES ('a', 'b')] WHERE interval INTERSECTS 'chr1:1-1000' AND …\""
+    ))
 }

@@ -15,6 +15,7 @@ mod prompt;
 mod segment;
 mod settings_file;
 mod statement_help;
+mod statements;
 mod type_ahead;
 mod variables;
 
@@ -28,7 +29,7 @@ use self::{
     settings_file::SettingsFile,
 };
 use crate::{
-    args::{Gql, encryption::from_matches},
+    args::{Gql, HeaderOption, encryption::from_matches},
     connection::{self, Connection},
     exit,
     printer::{Printer, RunError, Style},
@@ -40,7 +41,7 @@ const READY_WITHIN: Duration = Duration::from_millis(50);
 
 /// Runs `gql`, with all of `-c` before all of `-f`.
 pub fn run(arguments: &Gql) -> ExitCode {
-    prepared(arguments, &[]).unwrap_or_else(|code| code)
+    prepared(arguments, &[], HeaderOption::default()).unwrap_or_else(|code| code)
 }
 
 /// Runs `gql` with a command line, in whose order `-c` and `-f` run.
@@ -48,10 +49,10 @@ pub fn run_command_line(arguments: Vec<OsString>) -> ExitCode {
     let matches = Gql::matches(arguments);
     let positions =
         Vec::from_iter(["command", "file"].into_iter().filter_map(|flag| matches.indices_of(flag)).flatten());
-    prepared(&from_matches(&matches), &positions).unwrap_or_else(|code| code)
+    prepared(&from_matches(&matches), &positions, from_matches(&matches)).unwrap_or_else(|code| code)
 }
 
-fn prepared(arguments: &Gql, positions: &[usize]) -> Result<ExitCode, ExitCode> {
+fn prepared(arguments: &Gql, positions: &[usize], header: HeaderOption) -> Result<ExitCode, ExitCode> {
     let usage = |reason: String| {
         eprintln!("error: {reason}");
         ExitCode::from(exit::USAGE)
@@ -75,6 +76,7 @@ fn prepared(arguments: &Gql, positions: &[usize]) -> Result<ExitCode, ExitCode> 
     if let Some([text]) = texts.as_deref() {
         printer.expect_only(text, &context, arguments.output.as_deref());
     }
+    printer.has_header = !header.no_header;
     printer.keep_last();
     let (runtime, connection) = connection::open(&place)?;
     let connection = Arc::new(connection);

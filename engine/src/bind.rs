@@ -132,11 +132,17 @@ impl<'s> BoundStatement<'s> {
             // KILL checks the owner of its query.
             S::Show(_) | S::Set(_) | S::Reset(_) | S::Kill(_) => bound,
             S::Insert(insert) => {
-                bound.reading(Action::Insert(insert), &insert.query).needing(Need::Write, &insert.table)
+                let mut bound = bound.reading(Action::Insert(insert), &insert.query);
+                if let Some(conflict) = &statement.clauses.on_conflict {
+                    let (change, from) =
+                        conflict.update(&insert.table, TableKind::Query(insert.query.clone()), &[], &[]);
+                    bound.query = Some(Cow::Owned(change.query_from(&from)));
+                }
+                bound.needing(Need::Write, &insert.table)
             }
             S::Change(change) => Self {
                 action: Action::Change(&change.table),
-                query: Some(Cow::Owned(change.query())),
+                query: Some(Cow::Owned(change.query_from(&statement.clauses.from))),
                 ..bound
             }
             .needing(Need::Write, &change.table),

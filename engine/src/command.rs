@@ -5,6 +5,8 @@ pub(crate) mod change;
 pub(crate) mod copy;
 pub(crate) mod copy_to;
 pub(crate) mod create;
+pub(crate) mod defaults;
+pub(crate) mod definition;
 pub(crate) mod describe;
 pub(crate) mod drop;
 mod erase;

@@ -2,6 +2,7 @@
 
 mod class;
 mod engine;
+mod unknown_column;
 
 use std::{fmt, sync::Arc};
 

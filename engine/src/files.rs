@@ -5,6 +5,7 @@ mod credentials;
 mod download;
 mod listing;
 mod objects;
+mod pipes;
 mod remote_url;
 mod request;
 #[cfg(feature = "distributed")]
@@ -58,6 +59,7 @@ pub(crate) struct DataFiles {
     /// On a worker: the files that came with its query.
     sent: Arc<[Place]>,
     opened: Arc<Mutex<HashMap<Key, Arc<genomdb_loader::FileTable>>>>,
+    pipes: pipes::Pipes,
     /// Why the query was stopped for which files are opened, if it was.
     interruption: Arc<dyn Fn() -> Option<Interruption> + Send + Sync>,
 }
@@ -101,6 +103,7 @@ impl DataFiles {
             allowed: None,
             sent: Arc::default(),
             opened: Arc::default(),
+            pipes: pipes::Pipes::default(),
             interruption: Arc::new(|| None),
         }
     }
@@ -141,7 +144,16 @@ impl DataFiles {
                 .and_then(|url| objects::find(url, &self.allowed))
                 .map_err(unreadable);
         }
+        if self.allowed.is_none()
+            && let Some(copy) = self.pipes.find(address, &self.stopped()).map_err(unreadable)?
+        {
+            return Ok(vec![copy]);
+        }
         let path = Path::new(address);
+        if self.allowed.is_none() && looks_like_region(address) && !path.try_exists().unwrap_or(true) {
+            let advice = "no such file; write region => '…', or a query with WHERE interval INTERSECTS '…'";
+            return Err(unreadable(io::Error::new(io::ErrorKind::NotFound, advice)));
+        }
         let mut paths = vec![path.to_owned()];
         if !path.try_exists().unwrap_or(false) && address.contains(['*', '?', '[']) {
             let found = glob::glob(address).map_err(|error| unreadable(io::Error::other(error)))?;
@@ -199,6 +211,11 @@ impl DataFiles {
 /// Returns the path under which a local file may be read. Every path that a statement or a header names passes here.
 fn readable(allowed: &AllowList, path: &Path) -> Option<PathBuf> {
     allowed.as_ref().map_or_else(|| Some(path.to_owned()), |directories| file_within(directories, path))
+}
+
+fn looks_like_region(address: &str) -> bool {
+    let positions = address.rsplit_once(':').map_or("", |(_, positions)| positions);
+    positions.contains('-') && positions.bytes().all(|byte| byte.is_ascii_digit() || b",-".contains(&byte))
 }
 
 fn denied(address: &str) -> QueryError {

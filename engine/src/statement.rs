@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use genomdb_grammar::{self as grammar, Span, ast};
+use genomdb_grammar::{self as grammar, Limits, Span, ast};
 
 use crate::{ExportRequest, QueryError, QueryErrorKind, bind::Effect, export::option, output};
 
@@ -26,6 +26,7 @@ use crate::{ExportRequest, QueryError, QueryErrorKind, bind::Effect, export::opt
 pub struct Statement {
     pub(crate) text: Arc<str>,
     pub(crate) ast: ast::Statement,
+    pub(crate) clauses: Arc<ast::Clauses>,
 }
 
 /// The change of a `SET` or `RESET`.
@@ -42,16 +43,13 @@ impl From<ast::Query> for Statement {
     fn from(query: ast::Query) -> Self {
         let text: Arc<str> = query.to_string().into();
         let at = Span::new(0, text.len()).into();
-        Self { text, ast: ast::Statement::Query(Box::new(ast::Query { at, ..query })) }
+        Self::of(text, ast::Statement::Query(Box::new(ast::Query { at, ..query })))
     }
 }
 
 impl From<ast::TransactionControl> for Statement {
     fn from(control: ast::TransactionControl) -> Self {
-        Self {
-            text: control.keyword().into(),
-            ast: control.statement(Span::new(0, control.keyword().len()).into()),
-        }
+        Self::of(control.keyword().into(), control.statement(Span::new(0, control.keyword().len()).into()))
     }
 }
 
@@ -60,11 +58,15 @@ impl From<ast::ShowWhat> for Statement {
         let show = ast::Show { what, at: Default::default() };
         let text: Arc<str> = show.to_string().into();
         let at = Span::new(0, text.len()).into();
-        Self { text, ast: ast::Statement::Show(ast::Show { at, ..show }) }
+        Self::of(text, ast::Statement::Show(ast::Show { at, ..show }))
     }
 }
 
 impl Statement {
+    fn of(text: Arc<str>, ast: ast::Statement) -> Self {
+        Self { text, ast, clauses: Arc::default() }
+    }
+
     /// Parses one statement.
     ///
     /// # Errors
@@ -72,8 +74,8 @@ impl Statement {
     /// If the text is not one statement.
     pub fn parse(text: &str) -> Result<Self, QueryError> {
         let text: Arc<str> = text.into();
-        match grammar::parse(&text) {
-            Ok(ast) => Ok(Self { text, ast }),
+        match grammar::parse_with_clauses(&text, &Limits::default()) {
+            Ok((ast, clauses)) => Ok(Self { text, ast, clauses: clauses.into() }),
             Err(error) => {
                 Err(QueryError::new(QueryErrorKind::Parse(error)).within(&text, Span::new(0, text.len())))
             }
@@ -87,8 +89,11 @@ impl Statement {
     /// If one of them is wrong; none is returned then.
     pub fn parse_script(text: &str) -> Result<Vec<Self>, QueryError> {
         let text: Arc<str> = text.into();
-        match grammar::parse_script(&text) {
-            Ok(list) => Ok(list.into_iter().map(|ast| Self { text: text.clone(), ast }).collect()),
+        match grammar::parse_script_with_clauses(&text, &Limits::default()) {
+            Ok(list) => Ok(list
+                .into_iter()
+                .map(|(ast, clauses)| Self { text: text.clone(), ast, clauses: clauses.into() })
+                .collect()),
             Err(error) => {
                 Err(QueryError::new(QueryErrorKind::Parse(error)).within(&text, Span::new(0, text.len())))
             }
@@ -100,7 +105,7 @@ impl Statement {
         grammar::is_complete(text)
     }
 
-    /// Returns the syntax tree of the statement.
+    /// Returns the syntax tree of the statement, without its [further clauses](ast::Clauses).
     pub const fn ast(&self) -> &ast::Statement {
         &self.ast
     }
@@ -162,7 +167,7 @@ impl Statement {
         let (source, target) = (ast::CopySource::Query(query.clone()), ast::CopyTarget::ToClient);
         let options = vec![option("format", ast::OptionValueKind::String(format.to_owned()), at)];
         let copy = ast::Copy { source, target, partition: None, options, at };
-        Some(Self { text: Arc::clone(&self.text), ast: ast::Statement::Copy(copy) })
+        Some(Self::of(Arc::clone(&self.text), ast::Statement::Copy(copy)))
     }
 
     /// Returns the format of the file whose bytes are the rows of the answer, if the statement sends one.

@@ -134,6 +134,11 @@ impl BatchReader {
         Ok(Self { file: name, format, schema, widened, places, batches, unread: None })
     }
 
+    /// Returns whether the file has a column of the batches.
+    pub fn has_column(&self, index: usize) -> bool {
+        self.places.get(index).is_some_and(Option::is_some)
+    }
+
     /// Returns the columns of the batches.
     pub fn schema(&self) -> &SchemaRef {
         &self.schema

@@ -2,7 +2,7 @@
 //!
 //! Each thread in turn reads a run of whole blocks under a lock and puts a receiver for its result into an
 //! ordered queue; then it inflates them without the lock. The queue's length bounds the memory. A library
-//! inflates as fast; why this is ours all the same stands in `docs/decisions/006-own-codecs.md`.
+//! inflates as fast; why this is ours all the same stands in `docs/internals/decisions/006-own-codecs.md`.
 
 mod block;
 mod random_access;

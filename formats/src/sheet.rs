@@ -155,6 +155,11 @@ impl Sheet {
         &self.widened
     }
 
+    /// Returns whether the file has a column of the record batches.
+    pub fn has_column(&self, index: usize) -> bool {
+        self.columns.get(index).is_some_and(|column| column.place.is_some())
+    }
+
     /// Returns the format of the file.
     pub fn format(&self) -> Format {
         self.format

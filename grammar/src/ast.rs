@@ -9,6 +9,7 @@
 mod access;
 mod call;
 mod change;
+mod clauses;
 mod compose;
 mod data_type;
 mod expression;
@@ -25,6 +26,7 @@ pub use call::{
     WindowSpec,
 };
 pub use change::{Change, ChangeKind};
+pub use clauses::{Clauses, ConflictAction, OnConflict};
 pub use data_type::{DataType, DataTypeKind, StructField, StructStyle, TimeZone};
 pub use expression::{
     Access, BinaryOperator, CastStyle, Expr, ExprKind, LikeKind, Literal, LiteralKind, Quantifier,

@@ -3,6 +3,7 @@
 mod access;
 mod call;
 mod change;
+mod clauses;
 mod data_type;
 mod expression;
 mod literal;
@@ -22,8 +23,9 @@ use std::cell::Cell;
 use pest::Parser;
 use pest::iterators::Pairs;
 
+pub(crate) use self::clauses::default;
 pub(crate) use self::macros::{Definition, definition};
-use crate::ast::{Expr, Extension, Ident, Name, Statement, Text};
+use crate::ast::{Clauses, Expr, Extension, Ident, Name, Statement, Text};
 use crate::error::{ParseError, ParseErrorKind};
 use crate::limits::Limits;
 use crate::parser::{GqlParser, Node, Rule};
@@ -32,14 +34,18 @@ use crate::span::{At, Span};
 type Result<T> = std::result::Result<T, ParseError>;
 
 /// Parses the statement that lies at `place` of `text`.
-pub(crate) fn statement(text: &str, place: Span, limits: &Limits) -> Result<Statement> {
+pub(crate) fn statement(text: &str, place: Span, limits: &Limits) -> Result<(Statement, Clauses)> {
     if place.range().len() > limits.text_bytes_max {
         let kind = ParseErrorKind::TooLong { bytes: place.range().len(), bytes_max: limits.text_bytes_max };
         return Err(ParseError::new(kind, text, Span::new(place.range().start, place.range().start)));
     }
     let (build, root) = run(Rule::statement_text, text, place, limits)?;
     match root.into_inner().next() {
-        Some(node) => build.statement(node),
+        Some(node) => {
+            let mut clauses = Clauses::default();
+            build.add_clauses(&node, &mut clauses)?;
+            Ok((build.statement(node)?, clauses))
+        }
         None => Err(ParseError::new(ParseErrorKind::Empty, text, place)),
     }
 }

@@ -177,7 +177,8 @@ fn found_at(text: &str, offset: usize, end: usize) -> (Option<String>, Span) {
 
 /// Statements of other databases, and what to write instead.
 const FOREIGN: &[(&str, &str)] = &[
-    ("MERGE", "write UPDATE, and then INSERT INTO table"),
+    ("MERGE", "write INSERT … ON CONFLICT DO UPDATE, or UPDATE … FROM"),
+    ("REPLACE", "write INSERT OR REPLACE INTO"),
     ("SAVEPOINT", "ROLLBACK undoes a whole transaction"),
     ("ATTACH", "query a file by its name, as in FROM 'file.parquet'"),
     ("PRAGMA", "write SET, SHOW ALL or DESCRIBE"),
@@ -193,9 +194,17 @@ const FOREIGN: &[(&str, &str)] = &[
 /// Words of clauses of other databases, and what to write instead.
 const FOREIGN_CLAUSES: &[(&[&str], &str)] = &[
     (&["RETURNING"], "there is no RETURNING; run a SELECT afterwards"),
-    (&["CONFLICT"], "there is no ON CONFLICT; write UPDATE, and INSERT … WHERE NOT EXISTS (…)"),
+    (
+        &["CONFLICT", "DUPLICATE"],
+        "write ON CONFLICT (key) DO NOTHING, or ON CONFLICT (key) DO UPDATE SET a = excluded.a",
+    ),
+    (&["SEPARATOR"], "the separator is the second argument: string_agg(x, ';' ORDER BY x)"),
+    (
+        &["AUTO_INCREMENT", "AUTOINCREMENT", "GENERATED"],
+        "no column counts by itself; write DEFAULT uuid(), or insert row_number() OVER ()",
+    ),
     (&["CHECK", "FOREIGN", "CONSTRAINT"], "the constraints are NOT NULL, PRIMARY KEY and UNIQUE"),
-    (&["DEFAULT"], "a column has no default; give its value in INSERT"),
+    (&["DEFAULT"], "write DEFAULT with a value after the type of a column, or VALUES (DEFAULT, …)"),
     (&["ASOF"], "there is no ASOF JOIN; `nearest` finds the nearest interval"),
 ];
 
@@ -278,6 +287,9 @@ fn hint(text: &str, statement: Span, span: Span, found: Option<&str>, positives:
         return Some(
             "write UNDROP TABLE name, UNDROP VIEW name, or UNDROP SOURCE 'name' FROM table".to_owned(),
         );
+    }
+    if words_before.starts_with("delete") && found.is_some_and(|word| word.eq_ignore_ascii_case("using")) {
+        return Some("write DELETE FROM t WHERE EXISTS (FROM other WHERE other.id = t.id)".to_owned());
     }
     let is = |word: &&str| [found, last].into_iter().flatten().any(|near| near.eq_ignore_ascii_case(word));
     if let Some((_, instead)) = FOREIGN_CLAUSES.iter().find(|(words, _)| words.iter().any(is)) {

@@ -31,7 +31,7 @@ pub use span::{At, LineColumn, LineIndex, Span, line_column, render_caret, rende
 pub use suggest::suggest;
 pub use token::{Token, TokenKind, tokens};
 
-use ast::{Expr, Name, Query, Statement};
+use ast::{Clauses, Expr, Name, Query, Statement};
 
 /// Parses one statement; a `;` may follow it.
 pub fn parse(text: &str) -> Result<Statement, ParseError> {
@@ -40,9 +40,24 @@ pub fn parse(text: &str) -> Result<Statement, ParseError> {
 
 /// Parses one statement within the given limits.
 pub fn parse_with(text: &str, limits: &Limits) -> Result<Statement, ParseError> {
+    without_clauses(text, parse_with_clauses(text, limits)?)
+}
+
+/// As [`parse_with`], also for a statement with [`Clauses`].
+pub fn parse_with_clauses(text: &str, limits: &Limits) -> Result<(Statement, Clauses), ParseError> {
     limits.check_length(text)?;
     scan::check(text, limits)?;
     build::statement(text, Span::new(0, text.len()), limits)
+}
+
+/// Refuses a statement whose tree alone would mean something else.
+fn without_clauses(text: &str, (statement, clauses): (Statement, Clauses)) -> Result<Statement, ParseError> {
+    if clauses == Clauses::default() {
+        return Ok(statement);
+    }
+    let kind =
+        ParseErrorKind::Invalid("only `parse_with_clauses` returns all clauses of this statement".to_owned());
+    Err(ParseError::new(kind, text, statement.at().0))
 }
 
 /// Parses the statements of a script, separated by `;`. Empty ones are left out.
@@ -52,6 +67,14 @@ pub fn parse_script(text: &str) -> Result<Vec<Statement>, ParseError> {
 
 /// Parses a script within the given limits; the limit of length holds for each statement.
 pub fn parse_script_with(text: &str, limits: &Limits) -> Result<Vec<Statement>, ParseError> {
+    parse_script_with_clauses(text, limits)?.into_iter().map(|parsed| without_clauses(text, parsed)).collect()
+}
+
+/// As [`parse_script_with`], also for statements with [`Clauses`].
+pub fn parse_script_with_clauses(
+    text: &str,
+    limits: &Limits,
+) -> Result<Vec<(Statement, Clauses)>, ParseError> {
     scan::check(text, limits)?;
     let statements = split_statements(text);
     statements.into_iter().map(|span| build::statement(text, span, limits)).collect()
@@ -63,6 +86,12 @@ pub fn parse_expression(text: &str) -> Result<Expr, ParseError> {
     limits.check_length(text)?;
     scan::check(text, &limits)?;
     build::expression(text, &limits)
+}
+
+/// Parses the stored default of a column, which has no query and no parameter. Its parts get the span of its use.
+pub fn parse_default(text: &str, used: Span) -> Result<Expr, ParseError> {
+    scan::check(text, &Limits::default())?;
+    build::default(text, used)
 }
 
 /// Returns a query with the bodies of macros in place of their calls; `None` if it calls none. `text` is what the query

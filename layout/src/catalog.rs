@@ -5,6 +5,7 @@
 //! [`JournalEntry`]s until the catalog names the source.
 
 pub(crate) mod codec;
+mod defaults;
 mod keys;
 mod lease;
 mod lifecycle;
@@ -14,6 +15,7 @@ mod source;
 mod stored;
 mod token;
 
+pub use defaults::{column_default, set_column_default};
 pub use keys::{unique_keys, with_unique_key};
 pub use lease::LeaseEntry;
 pub use lifecycle::{ArchiveRule, Lifecycle, SnapshotEntry};

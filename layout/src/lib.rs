@@ -7,7 +7,7 @@
 //! - [`catalog`]: datasets, tables and sources; [`history`]: their earlier versions.
 //! - [`pack`]: the values of a source in files, for backups and archives.
 //!
-//! `docs/on-disk-format.md` describes the bytes; [`FORMAT_VERSION`] guards them. Bytes that are read are
+//! `docs/internals/on-disk-format.md` describes the bytes; [`FORMAT_VERSION`] guards them. Bytes that are read are
 //! hostile: each decoder checks each length and answers with a [`LayoutError`] that says what is damaged.
 
 pub mod access;

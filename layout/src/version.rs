@@ -19,7 +19,7 @@
 /// | 13 | users, grants and quotas in the catalog; the use of quotas; the audit log |
 /// | 14 | backups that name their packs and have snapshots; the writers of targets |
 /// | 15 | quality scores in 32 lanes, by cycle, also in tags; AD and PL given DP and GQ |
-/// | 16 | groups, logins and ids of users; quotas of CPU time; details of audit entries; erasures; origins of tables |
+/// | 16 | groups, logins and ids of users; quotas of CPU time; details of audit entries; erasures; origins of tables; defaults of columns |
 ///
-/// Any change of stored bytes raises the version, changes `docs/on-disk-format.md`, and adds a fixture.
+/// Any change of stored bytes raises the version, changes `docs/internals/on-disk-format.md`, and adds a fixture.
 pub const FORMAT_VERSION: u16 = 16;

@@ -58,7 +58,7 @@ pub enum LoadError {
     /// The table has the same content already.
     #[error(
         "table `{dataset}.{table}` has the content of {file} already, as source `{existing}`; use FORCE (or \
-         --force) to load it again"
+         --force) to load it again, or REPLACE (--replace) to replace a source"
     )]
     Duplicate {
         /// The file.

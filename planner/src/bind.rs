@@ -23,6 +23,7 @@ mod planned;
 pub(crate) mod result_names;
 mod sources;
 pub(crate) mod tag_views;
+mod time_format;
 mod times;
 mod twins;
 mod union;

@@ -467,7 +467,10 @@ impl ContextProvider for Context<'_> {
         arguments: Vec<datafusion::logical_expr::Expr>,
     ) -> Result<Arc<dyn TableSource>> {
         let Some(function) = self.state.table_functions().get(&name.to_lowercase()) else {
-            return plan_err!("unknown table function `{name}`");
+            return plan_err!(
+                "unknown table function `{name}`; {}",
+                crate::diagnostics::unknown_function::hint_of_table(name)
+            );
         };
         // `range(1, 1 + 2)` and `range(DATE '2020-01-01', …)`: a function takes values alone.
         let start = self.state.execution_props().query_execution_start_time;

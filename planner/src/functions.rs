@@ -8,6 +8,7 @@ mod call;
 mod cigar;
 pub(crate) mod consequences;
 mod contig;
+mod date_diff;
 mod dosages;
 mod exact_tests;
 mod feature_blocks;
@@ -355,6 +356,7 @@ fn scalar() -> impl Iterator<Item = &'static Function> {
         &*genotype_counts::FUNCTIONS,
         &*dosages::FUNCTIONS,
         exact_tests::FUNCTIONS,
+        date_diff::FUNCTIONS,
         printf::FUNCTIONS,
         quality::FUNCTIONS,
         &*regexp::FUNCTIONS,

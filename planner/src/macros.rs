@@ -100,15 +100,19 @@ pub(crate) fn function_names(state: &SessionState) -> Vec<&str> {
     names
 }
 
-/// Whether a name is that of a function or a table function, which no macro may take. A release allowed `calls`.
+/// Whether a name is that of a function or a table function, which no macro may take.
 pub fn is_built_in(name: &Name, state: &SessionState) -> bool {
     let Some(own) = name.last().map(|last| Name { parts: vec![last.clone()], at: name.at }) else {
         return false;
     };
     let folded = own.folded().concat();
+    // A release allowed macros with these names.
+    if [table_functions::CALLS, "date_diff", "datediff", "trim_alleles"].contains(&folded.as_str()) {
+        return false;
+    }
     function_names(state).contains(&folded.as_str())
         || state.table_functions().contains_key(&folded)
-        || (table_functions::find(&folded).is_some() && folded != table_functions::CALLS)
+        || table_functions::find(&folded).is_some()
         || HeaderTable::named(&own).is_some()
         || folded == "read_file"
         || ["normalize", "split_multiallelic", "consequences"].contains(&folded.as_str())

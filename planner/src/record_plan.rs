@@ -1,7 +1,7 @@
 //! The plan of a query whose rows become a file of alignments, variants or features.
 //!
-//! The query is planned as any other, so the file has its rows. Then the source and the line of each row are carried
-//! from the scan to the result, where that changes no row. They give the file its header and the spelling of values.
+//! The query is planned as any other, so the file has its rows (EXPORT-1). Then the source and the line of each row are
+//! carried from the scan to the result, where that changes no row. They give the file its header and the spelling of values.
 
 mod alleles;
 mod calls;

@@ -47,6 +47,8 @@ _PRODUCTIONS = {
         "CAST(extract(minute FROM {timestamp}) AS BIGINT)",
         "CAST(hour({zoned}) AS BIGINT)",
         "({date} - {date})",
+        "date_diff({unit}, {date}, {date})",
+        "date_diff({unit}, {timestamp}, {timestamp})",
         "CAST(extract(day FROM {timestamp} - {timestamp}) AS BIGINT)",
         "CAST(hour({timestamp} - {timestamp}) AS BIGINT)",
     ],

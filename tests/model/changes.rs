@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fs};
 
-use genomdb_layout::history::Action as Change;
+use genomdb_layout::{catalog::unique_keys, history::Action as Change};
 use genomdb_loader::{history_since, read_catalog};
 
 use crate::model::{
@@ -66,7 +66,10 @@ impl World {
             return Ok(());
         };
         if kind == Kind::Rows {
-            self.run(format!("CREATE TABLE {name} (id BIGINT, flag BOOLEAN, day DATE, label TEXT)"))?;
+            let key = if step.value.is_multiple_of(3) { " UNIQUE" } else { "" };
+            self.run(format!(
+                "CREATE TABLE {name} (id BIGINT{key}, flag BOOLEAN DEFAULT true, day DATE, label TEXT)"
+            ))?;
         }
         self.state.tables.insert(name.clone(), Table::new(kind));
         self.load_into(&name, step.value)?;
@@ -120,11 +123,23 @@ impl World {
             let rows =
                 self.new_rows(Kind::Rows, if statements == 1 { 1 + step.form % 6 } else { 1 }, step.value);
             let has_extra = self.table(&name).has_extra;
-            let values = rows.iter().map(|row| {
-                let extra = if has_extra { format!(", {}", row.extra) } else { String::new() };
-                format!("({}, {}, DATE '{}', '{}'{extra})", row.id, row.flag, row.day(), row.name())
+            let catalog = read_catalog(self.database.node().storage())?;
+            let schema = catalog.table("main", &name).map(|table| &table.schema);
+            let has_default = !self.table(&name).is_copy;
+            // A row whose key is taken turns the flag of the stored one.
+            let is_upsert = statements == 1 && schema.is_some_and(|schema| !unique_keys(schema).is_empty());
+            let taken = self.table(&name).rows_mut().last().filter(|_| is_upsert).map(|row| {
+                row.flag = !row.flag;
+                row.clone()
             });
-            self.run(format!("INSERT INTO {name} VALUES {}", Vec::from_iter(values).join(", ")))?;
+            let values = rows.iter().chain(&taken).map(|row| {
+                let extra = if has_extra { format!(", {}", row.extra) } else { String::new() };
+                let flag = if row.flag && has_default { "DEFAULT".to_owned() } else { row.flag.to_string() };
+                format!("({}, {flag}, DATE '{}', '{}'{extra})", row.id, row.day(), row.name())
+            });
+            let conflict =
+                if is_upsert { " ON CONFLICT (id) DO UPDATE SET flag = excluded.flag" } else { "" };
+            self.run(format!("INSERT INTO {name} VALUES {}{conflict}", Vec::from_iter(values).join(", ")))?;
             inserted.push(rows);
         }
         let storage = self.database.node().storage();
@@ -132,8 +147,11 @@ impl World {
             .into_iter()
             .flat_map(|entry| entry.changes);
         // The history has no uncommitted sources.
-        let mut names =
-            changes.filter(|change| change.action == Change::AddSource).map(|change| change.source);
+        let known = Vec::from_iter(self.table(&name).sources.iter().map(|source| source.name.clone()));
+        let mut names = changes
+            .filter(|change| change.action == Change::AddSource)
+            .map(|change| change.source)
+            .filter(|source| !known.contains(source));
         self.table(&name)
             .sources
             .extend(inserted.into_iter().map(|rows| Source { name: names.next().flatten(), rows }));
@@ -165,7 +183,12 @@ impl World {
         let ((condition, holds), changes_day) =
             (self.predicate(&name, step), (step.form / 7).is_multiple_of(3));
         let assignment = if changes_day { "day = DATE '2026-02-15'" } else { "flag = NOT flag" };
-        self.run(format!("UPDATE {name} SET {assignment} WHERE {condition}"))?;
+        self.run(match (step.form / 21) % 3 {
+            0 => format!(
+                "UPDATE {name} SET {assignment} FROM (SELECT id AS chosen FROM {name}, range(2) WHERE {condition}) WHERE id = chosen"
+            ),
+            _ => format!("UPDATE {name} SET {assignment} WHERE {condition}"),
+        })?;
         for row in self.table(&name).rows_mut().filter(|row| holds(row)) {
             (row.month, row.flag) = if changes_day { (2, row.flag) } else { (row.month, !row.flag) };
         }

@@ -18,7 +18,9 @@ pub(super) fn translated(arguments: impl IntoIterator<Item = OsString>) -> Vec<O
     let mut arguments = arguments.into_iter();
     let (mut own, mut is_first) = (Vec::from_iter(arguments.next()), true);
     for argument in arguments {
-        if let Some((_, format)) = FORMATS.iter().find(|(flag, _)| argument == **flag) {
+        if let Some((_, format)) =
+            FORMATS.iter().find(|(flag, _)| argument == **flag || argument == *format!("-{flag}"))
+        {
             own.extend(["--format", format].map(OsString::from));
             continue;
         }

@@ -119,7 +119,7 @@ Examples:
   genomdb serve --data b --listen 127.0.0.1:7401 --join 127.0.0.1:7400
   genomdb serve --config /etc/genomdb.yaml
   genomdb serve --listen 0.0.0.0:7400 --advertise node1:7400 --cluster-tls genomdb-certs/node1
-  genomdb serve --http 0.0.0.0:7480 --tls-cert cert.pem --tls-key key.pem    docs/security.md
+  genomdb serve --http 0.0.0.0:7480 --tls-cert cert.pem --tls-key key.pem    docs/guides/security.md
   curl -d 'SHOW TABLES' 'http://127.0.0.1:7480/v1/query?format=table'    sends a query
 
 The file of --config has the names of the flags, and limits of the store:

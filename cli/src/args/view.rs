@@ -20,3 +20,28 @@ pub struct View {
     #[command(flatten)]
     pub reach: Reach,
 }
+
+// No doc comment: clap would make it the description of the command.
+#[derive(Args, Debug, Default)]
+pub(crate) struct ViewOptions {
+    /// Print only the number of records.
+    #[arg(long, short, conflicts_with_all = ["header_only", "format"])]
+    pub(crate) count: bool,
+    /// Print only the header, as samtools does; bcftools means --no-header by -H.
+    #[arg(long, short = 'H', conflicts_with = "no_header")]
+    pub(crate) header_only: bool,
+    /// Only reads with at least this mapping quality.
+    #[arg(long = "min-MQ", short = 'q', value_name = "INT")]
+    pub(crate) min_mapq: Option<u8>,
+    /// Only reads with all of these flags: a number, or names such as paired,proper_pair.
+    #[arg(long, short = 'f', value_name = "FLAGS")]
+    pub(crate) require_flags: Vec<String>,
+    /// Only reads with none of these flags.
+    #[arg(long, short = 'F', value_name = "FLAGS", alias = "excl-flags")]
+    pub(crate) exclude_flags: Vec<String>,
+    /// Only records that overlap an interval of this BED file.
+    #[arg(long, short = 'L', value_name = "FILE", alias = "targets-file")]
+    pub(crate) target_file: Option<String>,
+    #[command(flatten)]
+    pub(crate) header: super::HeaderOption,
+}

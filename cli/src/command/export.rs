@@ -4,12 +4,12 @@ use std::process::ExitCode;
 
 use genomdb_engine::ExportRequest;
 
-use super::query::run_text;
-use crate::{args::Export, script::Context};
+use super::query::run_made;
+use crate::args::Export;
 
 /// Runs `genomdb export`.
 pub fn run(arguments: &Export) -> ExitCode {
-    run_text(&arguments.reach, &statement(arguments), (None, None), &Context::default())
+    run_made(&arguments.reach, true, async |_| Ok(statement(arguments)))
 }
 
 /// Returns the statement that the arguments stand for.

@@ -5,7 +5,7 @@ use std::{path::Path, process::ExitCode};
 use genomdb_engine::output::Format;
 
 use crate::{
-    args::Query,
+    args::{HeaderOption, Query},
     connection::{self, Connection, Failure, Reach, Settings},
     exit,
     printer::{Printer, RunError, Style},
@@ -14,27 +14,25 @@ use crate::{
 
 /// Runs `genomdb query`.
 pub fn run(arguments: &Query) -> ExitCode {
-    let output = (arguments.format, arguments.output.as_deref());
-    run_text(&arguments.reach, &arguments.text, output, &Context::from(&arguments.asking))
+    run_with_options(arguments, HeaderOption::default())
 }
 
-/// Runs statements, and writes their results in a format and into a file, if these are given.
-pub(super) fn run_text(
-    reach: &Reach,
-    text: &str,
-    (format, output): (Option<Format>, Option<&Path>),
-    context: &Context,
-) -> ExitCode {
-    let expect = |printer: &mut Printer| printer.expect_only(text, context, output);
-    run_with(reach, (format, output), context, expect, async |_| Ok(text.to_owned()))
+pub(crate) fn run_with_options(arguments: &Query, header: HeaderOption) -> ExitCode {
+    let (Query { text, format, output, reach, .. }, context) = (arguments, Context::from(&arguments.asking));
+    let prepare = |printer: &mut Printer| {
+        printer.has_header = !header.no_header;
+        printer.expect_only(text, &context, output.as_deref());
+    };
+    run_with(reach, (*format, output.as_deref()), &context, prepare, async |_| Ok(text.clone()))
 }
 
 /// Runs the statements that `make` writes when it has looked at the data.
 pub(super) fn run_made(
     reach: &Reach,
+    has_header: bool,
     make: impl AsyncFnOnce(&Connection) -> Result<String, Failure>,
 ) -> ExitCode {
-    run_with(reach, (None, None), &Context::default(), |_| (), make)
+    run_with(reach, (None, None), &Context::default(), |printer| printer.has_header = has_header, make)
 }
 
 fn run_with(

@@ -3,41 +3,59 @@
 use std::process::ExitCode;
 
 use arrow::array::AsArray as _;
-use genomdb_engine::{
-    ExportRequest,
-    grammar::{At, ast::Text},
-};
+use genomdb_engine::{ExportRequest, grammar::Quoted};
 
 use super::query::run_made;
 use crate::{
-    args::View,
+    args::{View, ViewOptions},
     connection::{Connection, Failure},
 };
 
 /// Runs `genomdb view`.
 pub fn run(arguments: &View) -> ExitCode {
-    run_made(&arguments.reach, async |connection| statement(arguments, connection).await)
+    run_with(arguments, &ViewOptions::default())
 }
 
-async fn statement(
-    View { table, regions, format, .. }: &View,
-    connection: &Connection,
-) -> Result<String, Failure> {
-    let format = match format {
+pub(crate) fn run_with(arguments: &View, options: &ViewOptions) -> ExitCode {
+    let has_header = !options.header.no_header && !options.count;
+    run_made(&arguments.reach, has_header, async |connection| statement(arguments, options, connection).await)
+}
+
+async fn statement(view: &View, options: &ViewOptions, connection: &Connection) -> Result<String, Failure> {
+    let rows = chosen_rows(view, options);
+    if options.count {
+        return Ok(format!("SELECT count(*) {rows}"));
+    }
+    let format = match &view.format {
         Some(format) => format,
-        None => text_format(table, connection).await?,
+        None => text_format(&view.table, connection).await?,
     };
-    let regions = Vec::from_iter(
-        regions.iter().map(|region| Text { value: region.clone(), at: At::default() }.to_string()),
-    );
-    let request = match regions.is_empty() {
-        true => ExportRequest::new(table),
-        false => ExportRequest::of_query(&format!(
-            "FROM {table} WHERE interval INTERSECTS ANY({})",
-            regions.join(", ")
-        )),
+    let request = match rows.strip_prefix("FROM ") == Some(&view.table) {
+        true => ExportRequest::new(&view.table),
+        false => ExportRequest::of_query(&rows),
     };
     Ok(request.with_text("format", Some(format)).to_string())
+}
+
+/// Returns the FROM and the WHERE of the records that the arguments choose.
+fn chosen_rows(View { table, regions, .. }: &View, options: &ViewOptions) -> String {
+    let quoted = |text: &String| Quoted(text, '\'').to_string();
+    let (mut rows, regions) = (format!("FROM {table}"), Vec::from_iter(regions.iter().map(quoted)));
+    if let Some(file) = &options.target_file {
+        rows +=
+            &format!(" AS r SEMI JOIN read_bed({}) AS t ON r.interval INTERSECTS t.interval", quoted(file));
+    }
+    let own = if options.target_file.is_some() { "r." } else { "" };
+    let mut conditions = Vec::from_iter(
+        (!regions.is_empty()).then(|| format!("{own}interval INTERSECTS ANY({})", regions.join(", "))),
+    );
+    conditions.extend(options.min_mapq.map(|least| format!("mapq >= {least}")));
+    conditions
+        .extend(options.require_flags.iter().map(|flags| format!("flags_all(flag, {})", quoted(flags))));
+    conditions
+        .extend(options.exclude_flags.iter().map(|flags| format!("flags_none(flag, {})", quoted(flags))));
+    conditions.extend(options.header_only.then(|| "false".to_owned()));
+    if conditions.is_empty() { rows } else { format!("{rows} WHERE {}", conditions.join(" AND ")) }
 }
 
 /// Returns the text format that holds the records of the table's first source.

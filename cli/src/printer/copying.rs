@@ -6,7 +6,11 @@ use arrow::datatypes::SchemaRef;
 use genomdb_engine::output::{self, Format, ResultWriter};
 use tokio::signal::unix::Signal;
 
-use super::{RunError, lines::Lines};
+use super::{
+    RunError,
+    header::{Header, Without},
+    lines::Lines,
+};
 use crate::{
     connection::{Event, Running},
     last_result::LastResult,
@@ -24,6 +28,8 @@ pub(super) struct Copying<'a> {
     pub(super) running: &'a mut Running,
     /// The format whose losses are reported.
     pub(super) checked: Option<Format>,
+    /// The header that is left out.
+    pub(super) header: Header,
     /// The copy of the rows that is kept for later, if one is.
     pub(super) last: Option<&'a mut LastResult>,
     /// The rows copied so far.
@@ -67,7 +73,7 @@ pub(super) async fn print_as_it_is(
     copying: &mut Copying<'_>,
 ) -> Result<Whole, RunError> {
     let mut lines = Lines::new(output);
-    let mut writer = output::writer(format, schema.clone(), &mut lines)?;
+    let mut writer = output::writer(format, schema.clone(), Without(copying.header, &mut lines))?;
     let copied = copying.copy(writer.as_mut()).await;
     let finished = match &copied {
         Ok(()) => writer.finish(),

@@ -11,7 +11,7 @@ use genomdb_engine::{
 use reedline::{Completer, CompletionResult, Span, Suggestion};
 
 use self::command::{Piece, Wanted};
-use super::{meta::COMMANDS, names::Names, statement_help::STATEMENTS};
+use super::{meta::COMMANDS, names::Names, statements::STATEMENTS};
 
 /// Offers names at a prompt.
 pub(super) struct NameCompleter {
@@ -59,7 +59,7 @@ fn in_command(names: &Names, wanted: Wanted, prefix: &str) -> Vec<Offer> {
             Format::ALL.iter().map(|format| Offer::new(format.name(), format.description())).collect()
         }
         Wanted::Statements => {
-            STATEMENTS.iter().map(|(name, _)| Offer::new(name.to_lowercase(), "")).collect()
+            STATEMENTS.iter().map(|statement| Offer::new(statement.name.to_lowercase(), "")).collect()
         }
     }
 }

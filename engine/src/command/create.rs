@@ -18,13 +18,13 @@ use genomdb_grammar::ast::{
     Text,
 };
 use genomdb_layout::{
-    catalog::{Catalog, TableEntry, TableKind, ViewEntry, with_unique_key},
+    catalog::{Catalog, TableEntry, TableKind, ViewEntry, set_column_default, with_unique_key},
     key::TableId,
 };
 use genomdb_planner::{DEFAULT_DATASET, column_index, written};
 
 use super::{
-    copy_to, macros,
+    copy_to, defaults, macros,
     names::{full_name, qualified, table},
 };
 use crate::{
@@ -151,6 +151,12 @@ async fn create_empty(
     let mut table = TableEntry::new(TableId(0), &request.dataset, &request.table, TableKind::Rows);
     table.schema =
         context.session.executor().columns(pin.catalog(), columns, &context.statement.text)?.into();
+    for (column, value) in &context.statement.clauses.defaults {
+        let index = column_index(&table, column).map_err(DataFusionError::from)?;
+        let (planning, text) = ((&context.executor(), pin.catalog()), &*context.statement.text);
+        let default = defaults::text_of(planning, (value, text), table.schema.field(index).data_type())?;
+        set_column_default(std::sync::Arc::make_mut(&mut table.schema), index, default);
+    }
     // The pin would keep the rows that OR REPLACE replaces from being deleted.
     drop(pin);
     for Key { is_primary, columns } in keys {

@@ -32,15 +32,22 @@ pub(crate) async fn run(context: &mut Context<'_>, explain: &ast::Explain) -> Re
         format: explain.format.as_ref().map(explain_format).transpose()?,
     };
     let pin = context.pin().await?;
-    let purpose = match (
-        explained.target().map(|name| super::names::table(pin.catalog(), name)).transpose()?,
-        explained.action,
-    ) {
-        (Some(table), Action::Insert(insert)) => Purpose::of_insert(table, insert),
-        _ => explained.purpose(),
+    let table = explained.target().map(|name| super::names::table(pin.catalog(), name)).transpose()?;
+    let executor = context.executor();
+    let (purpose, query) = match (table, explained.action, &*explain.statement) {
+        (Some(table), Action::Insert(insert), _) => {
+            let insert =
+                super::insert::resolved(&executor, (pin.catalog(), table), (insert, context.statement))?;
+            (Purpose::of_insert(table, &insert), *insert.into_owned().query)
+        }
+        (Some(table), _, ast::Statement::Change(change)) => (
+            Purpose::Rows,
+            super::defaults::in_change(change, table)?.query_from(&context.statement.clauses.from),
+        ),
+        _ => (explained.purpose(), query.clone()),
     };
-    let text = &context.statement.text;
-    let prepared = context.executor().with_purpose(purpose).explain(pin.catalog(), query, text, &request)?;
+    let prepared =
+        executor.with_purpose(purpose).explain(pin.catalog(), &query, &context.statement.text, &request)?;
     context.start_once(&prepared, pin).await
 }
 

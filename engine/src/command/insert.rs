@@ -1,15 +1,20 @@
 //! `INSERT INTO table query`: the rows of a query become rows of a table.
 
-use std::sync::Arc;
+pub(super) mod conflict;
+
+use std::{borrow::Cow, sync::Arc};
 
 use genomdb_executor::{Executor, Prepared};
-use genomdb_grammar::ast::Insert;
+use genomdb_grammar::ast::{self, Ident, Insert, QueryBody};
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
 use genomdb_planner::{Parameters, Purpose, check_insert, fit_insert, insert_warnings, types_of_cells};
 
 use super::{
-    change::without_samples,
-    copy_to,
+    change::{
+        attempts::{self, Work},
+        without_samples,
+    },
+    copy_to, defaults,
     names::{full_name, table},
 };
 use crate::{
@@ -21,14 +26,22 @@ use crate::{
 
 /// Adds the rows of the query to the table, all of them or none.
 pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<Answer, QueryError> {
-    let pin = context.pin().await?;
+    let (pin, statement) = (context.pin().await?, context.statement);
     let entry = table(pin.catalog(), &insert.table)?;
     check_insert(entry, insert)?;
+    if let Some(conflict) = &statement.clauses.on_conflict {
+        drop(pin);
+        return Ok(Answer::wrote(
+            "INSERT",
+            attempts::run(context, &insert.table, Work::Upsert(insert, conflict)).await?,
+        ));
+    }
     let entry = entry.clone();
     if entry.kind == TableKind::Rows {
         return Ok(Answer::wrote("INSERT", append(context, insert, &entry, pin).await?));
     }
-    let error = match copy_to::table::insert(context, insert, (entry.clone(), pin.clone())).await {
+    let of_records = resolved(&context.executor(), (pin.catalog(), &entry), (insert, statement))?;
+    let error = match copy_to::table::insert(context, &of_records, (entry.clone(), pin.clone())).await {
         Ok((count, warnings)) => return Ok(Answer::wrote("INSERT", count).with_warnings(warnings)),
         Err(error) if is_copy(&entry) && matches!(error.class(), ErrorClass::Invalid | ErrorClass::Load) => {
             error
@@ -57,7 +70,7 @@ async fn append(
     entry: &TableEntry,
     pin: Pin,
 ) -> Result<u64, QueryError> {
-    let query = (insert, &*context.statement.text);
+    let query = (insert, context.statement);
     let prepared = prepare(&context.executor(), (pin.catalog(), entry), query, &context.parameters)?;
     let (name, schema) = (full_name(&insert.table)?, Arc::clone(&entry.schema));
     // The query keeps its place until its rows are written.
@@ -74,14 +87,40 @@ async fn append(
     Ok(count)
 }
 
+/// Returns the statement with the columns that `BY NAME` stands for, and with values in place of the word DEFAULT.
+pub(super) fn resolved<'i>(
+    executor: &Executor,
+    (catalog, entry): (&Arc<Catalog>, &TableEntry),
+    (insert, statement): (&'i Insert, &Statement),
+) -> Result<Cow<'i, Insert>, QueryError> {
+    let (mut insert, at) = (Cow::Borrowed(insert), insert.query.at.0);
+    if statement.clauses.by_name {
+        let (plan, known) = (executor.plan(catalog, &insert.query, &statement.text)?, entry.columns(false));
+        let names = plan.schema().fields().iter().map(|field| match known.index_of(field.name()) {
+            Ok(_) => Ident::quoted(field.name(), at),
+            Err(_) => Ident::new(field.name(), at),
+        });
+        // Records with `chrom` are matched by name anyway, and their further columns become fields.
+        if entry.kind == TableKind::Rows || !plan.schema().has_column_with_unqualified_name("chrom") {
+            insert.to_mut().columns = names.collect();
+        }
+    }
+    if matches!(&insert.query.body, QueryBody::Values(values) if values.rows.iter().flatten().any(defaults::is_keyword))
+    {
+        defaults::in_values(insert.to_mut(), entry)?;
+    }
+    Ok(insert)
+}
+
 /// Plans the rows that go into a plain table.
 pub(crate) fn prepare(
     executor: &Executor,
     (catalog, entry): (&Arc<Catalog>, &TableEntry),
-    (insert, text): (&Insert, &str),
+    (insert, statement): (&Insert, &Statement),
     parameters: &Parameters,
 ) -> Result<Prepared, QueryError> {
-    let mut plan = executor.clone().with_purpose(Purpose::of_insert(entry, insert)).plan(
+    let (mut insert, text) = (resolved(executor, (catalog, entry), (insert, statement))?, &*statement.text);
+    let mut plan = executor.clone().with_purpose(Purpose::of_insert(entry, &insert)).plan(
         catalog,
         &insert.query,
         text,
@@ -89,8 +128,9 @@ pub(crate) fn prepare(
     if parameters.are_bound() {
         plan = parameters.bind(plan)?;
     }
-    executor.adopt(&insert_warnings(&plan, entry, insert)?)?;
-    Ok(executor.optimize(catalog, fit_insert(plan, entry, insert)?)?)
+    executor.adopt(&insert_warnings(&plan, entry, &insert)?)?;
+    let plan = defaults::add_missing((executor, catalog), (plan, text), &mut insert, entry)?;
+    Ok(executor.optimize(catalog, fit_insert(plan, entry, &insert)?)?)
 }
 
 /// Returns the parameters of the query, by name; one that is a whole cell has the type of its column.
@@ -102,6 +142,14 @@ pub(crate) fn parameters(
 ) -> Result<ParameterTypes, QueryError> {
     let entry = table(catalog, &insert.table)?;
     check_insert(entry, insert)?;
+    let (insert, mut of_update) = (&*resolved(&executor, (catalog, entry), (insert, statement))?, Vec::new());
+    if let Some(conflict) = &statement.clauses.on_conflict {
+        // The inserted rows have the columns of their table.
+        let (change, from) =
+            conflict.update(&insert.table, ast::TableKind::Table(insert.table.clone(), false), &[], &[]);
+        let query = defaults::in_change(&change, entry)?.query_from(&from);
+        of_update = executor.prepare(catalog, &query, &statement.text)?.parameters()?;
+    }
     let executor = executor.with_purpose(Purpose::of_insert(entry, insert));
     let plan = executor.plan(catalog, &insert.query, &statement.text)?;
     let known = types_of_cells(&plan, entry, insert)?;
@@ -111,5 +159,8 @@ pub(crate) fn parameters(
             *is = Some(column.clone());
         }
     }
+    of_update.retain(|(name, _)| found.iter().all(|(known, _)| known != name));
+    found.extend(of_update);
+    found.sort_by_key(|(name, _)| name.trim_start_matches('$').parse::<usize>().ok());
     Ok(found)
 }

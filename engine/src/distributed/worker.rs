@@ -224,7 +224,7 @@ async fn plan(
     let (prepared, values) = match bound.action {
         Action::Insert(insert) => {
             let table = (pin.catalog(), command::names::table(pin.catalog(), &insert.table)?);
-            (command::insert::prepare(&executor, table, (insert, &statement.text), &parameters)?, None)
+            (command::insert::prepare(&executor, table, (insert, &statement), &parameters)?, None)
         }
         _ => {
             let prepared = executor.prepare(

@@ -2,13 +2,13 @@
 
 use datafusion::{
     arrow::error::ArrowError,
-    common::{Column, Location, SchemaError},
+    common::{Location, SchemaError},
     error::DataFusionError,
 };
-use genomdb_grammar::{Span, line_column, suggest};
-use genomdb_planner::{PlanError, did_you_mean, in_plain_words, lower::LowerError, written};
+use genomdb_grammar::{Span, line_column};
+use genomdb_planner::{PlanError, did_you_mean, in_plain_words, lower::LowerError};
 
-use super::{ErrorClass, Existence, QueryErrorKind};
+use super::{ErrorClass, Existence, QueryErrorKind, unknown_column::column_hint};
 use crate::distributed::RemoteError;
 
 /// Returns the message of an error, without the names of the stages that it passed.
@@ -43,7 +43,11 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
             SchemaError::FieldNotFound { field, valid_fields } => {
                 let message = format!("unknown column `{}`", field.flat_name());
                 let span = place.or_else(|| find_word(own, &field.name));
-                invalid(message, span, column_hint(field, valid_fields))
+                invalid(
+                    message,
+                    span,
+                    column_hint(field, valid_fields, span.map_or("", |span| span.text(text))),
+                )
             }
             SchemaError::AmbiguousReference { field } => {
                 let hint = Some("qualify it with its table, as in `reads.pos`".to_owned());
@@ -60,7 +64,11 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
                 return invalid(error.to_string(), error.span(), error.hint.clone());
             }
             if let Some(error) = source.downcast_ref::<LowerError>() {
-                return invalid(error.to_string(), Some(error.span()), None);
+                let hint = matches!(error, LowerError::UnknownDataType { .. }).then(|| {
+                    "the common types are TEXT, INT, BIGINT, DOUBLE, DECIMAL, BOOLEAN, DATE and TIMESTAMP"
+                        .to_owned()
+                });
+                return invalid(error.to_string(), Some(error.span()), hint);
             }
             match source.downcast_ref::<PlanError>()? {
                 PlanError::UnknownTable { name, suggestion } => {
@@ -151,14 +159,6 @@ fn diagnostic(error: &DataFusionError) -> Option<Location> {
         DataFusionError::Collection(errors) => errors.first().and_then(diagnostic),
         _ => None,
     }
-}
-
-fn column_hint(field: &Column, valid: &[Column]) -> Option<String> {
-    if let Some(near) = suggest(&field.name, valid.iter().map(|column| column.name.as_str())) {
-        return Some(did_you_mean(&written(near)));
-    }
-    let names: Vec<_> = valid.iter().map(|column| column.name.as_str()).collect();
-    (!names.is_empty()).then(|| format!("the columns are {}", names.join(", ")))
 }
 
 /// Returns the name, with its dots and quotes, that begins at a line and a column.

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 
-use super::{OutputError, ResultWriter, cells, nested::flat_schema};
+use super::{OutputError, ResultWriter, cells, heading::displayed};
 
 /// Writes a header, a line of alignments, and a line for each row.
 pub(super) struct MarkdownWriter<W: Write> {
@@ -15,7 +15,7 @@ pub(super) struct MarkdownWriter<W: Write> {
 impl<W: Write> MarkdownWriter<W> {
     /// Creates the writer and writes the header.
     pub(super) fn new(schema: &SchemaRef, mut output: W) -> Result<Self, OutputError> {
-        let schema = flat_schema(schema);
+        let schema = displayed(schema);
         line(&mut output, schema.fields().iter().map(|field| escaped(field.name())))?;
         let alignment = schema.fields().iter().map(|field| match field.data_type().is_numeric() {
             true => "---:".to_owned(),

@@ -5,7 +5,7 @@ use std::io::Write;
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use unicode_width::UnicodeWidthStr;
 
-use super::{OutputError, ResultWriter, cells, nested::flat_schema, vertical};
+use super::{OutputError, ResultWriter, cells, heading::displayed, vertical};
 
 /// The number of rows that settle the widths.
 const ROWS_MEASURED: usize = 1_000;
@@ -23,7 +23,7 @@ pub(super) struct TableWriter<W: Write> {
 impl<W: Write> TableWriter<W> {
     /// Creates the writer; nothing is written before the widths are known.
     pub(super) fn new(schema: SchemaRef, output: W) -> Self {
-        Self { schema: flat_schema(&schema), output, waiting: Vec::new(), widths: None, rows: 0 }
+        Self { schema: displayed(&schema), output, waiting: Vec::new(), widths: None, rows: 0 }
     }
 
     /// Settles the widths and writes the header and the rows that waited.

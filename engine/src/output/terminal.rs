@@ -2,10 +2,13 @@
 
 use std::{collections::VecDeque, io::Write};
 
-use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use arrow::{
+    array::RecordBatch,
+    datatypes::{DataType, SchemaRef},
+};
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-use super::{OutputError, ResultWriter, cells, nested::flat_schema, vertical};
+use super::{OutputError, ResultWriter, cells, heading::displayed, vertical};
 
 /// The size of a screen, and the form of wide rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +40,7 @@ impl<W: Write> ScreenWriter<W> {
     /// Creates the writer; nothing is written before the last row is known.
     pub fn new(schema: &SchemaRef, output: W, screen: Screen) -> Self {
         let (first, last) = (Vec::new(), VecDeque::new());
-        Self { schema: flat_schema(schema), output, screen, first, last, rows: 0 }
+        Self { schema: displayed(schema), output, screen, first, last, rows: 0 }
     }
 
     /// Returns whether rows are left out between the first and the last.
@@ -140,6 +143,8 @@ struct Column {
     /// The number of the column; `None` stands for those that are left out.
     index: Option<usize>,
     width: usize,
+    /// A column of numbers is never narrower than they are.
+    width_min: usize,
     is_number: bool,
 }
 
@@ -150,12 +155,17 @@ impl Layout {
             .map(|(index, field)| Column {
                 index: Some(index),
                 width: field.name().width().max(1),
-                is_number: field.data_type().is_numeric(),
+                width_min: CELL_WIDTH_MIN,
+                is_number: match field.data_type() {
+                    DataType::Dictionary(_, values) => values.is_numeric(),
+                    other => other.is_numeric(),
+                },
             })
             .collect();
         for row in rows {
             for (column, cell) in columns.iter_mut().zip(row) {
                 column.width = cell.lines().map(printed_width).fold(column.width, usize::max);
+                column.width_min = column.width_min.max(if column.is_number { cell.len() } else { 0 });
             }
         }
         Self { columns }
@@ -168,24 +178,28 @@ impl Layout {
 
     /// Makes wide columns narrower, and where that is not enough leaves columns out of the middle.
     fn fitted(mut self, width_max: usize) -> Self {
-        while self.width() > width_max {
-            let over = self.width() - width_max;
-            let widest = self.columns.iter().map(|column| column.width).max().unwrap_or_default();
-            let next = self.columns.iter().map(|column| column.width).filter(|&width| width < widest).max();
-            if widest <= CELL_WIDTH_MIN {
-                break;
-            }
-            let wide = self.columns.iter().filter(|column| column.width == widest).count();
-            // The step goes as far as the next widest column, or as far as is needed.
-            let step = (widest - next.unwrap_or(CELL_WIDTH_MIN)).min(over.div_ceil(wide)).max(1);
-            let width = widest.saturating_sub(step).max(CELL_WIDTH_MIN);
-            self.columns
+        // No column needs more than a line, and a long value would take as many steps.
+        self.columns
+            .iter_mut()
+            .for_each(|column| column.width = column.width.min(width_max.max(column.width_min)));
+        let mut over = self.width().saturating_sub(width_max);
+        while let Some(widest) = self
+            .columns
+            .iter()
+            .filter(|column| over > 0 && column.width > column.width_min)
+            .map(|column| column.width)
+            .max()
+        {
+            for column in self
+                .columns
                 .iter_mut()
-                .filter(|column| column.width == widest)
-                .for_each(|column| column.width = width);
+                .filter(|column| column.width == widest && column.width > column.width_min)
+            {
+                (column.width, over) = (widest - 1, over.saturating_sub(1));
+            }
         }
         if self.width() > width_max && self.columns.len() > 2 {
-            let left_out = Column { index: None, width: LEFT_OUT.width(), is_number: false };
+            let left_out = Column { index: None, width: LEFT_OUT.width(), width_min: 0, is_number: false };
             let middle = self.columns.len() / 2;
             self.columns.insert(middle, left_out);
             while self.width() > width_max && self.columns.len() > 3 {
@@ -245,6 +259,11 @@ fn cut(text: &str, width: usize) -> String {
     for character in plain {
         let next = used + character.width().unwrap_or(1);
         if next > width.saturating_sub(1) {
+            // The beginning of a number would pass for a smaller one.
+            let before = shown.trim_end_matches(|own: char| own.is_ascii_digit() || own == '.');
+            if (character.is_ascii_digit() || character == '.') && !before.ends_with(char::is_alphabetic) {
+                shown.truncate(before.len());
+            }
             break;
         }
         used = next;

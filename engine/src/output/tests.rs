@@ -328,3 +328,23 @@ fn names_of_columns_break_no_line_either() {
     written.finish().unwrap();
     assert_eq!(output, b"a\\tb\\nc\n1\n");
 }
+
+#[test]
+fn a_number_is_never_cut() {
+    let columns: [(&str, arrow::array::ArrayRef); 3] = [
+        ("a", Arc::new(arrow::array::Float64Array::from(vec![28_851_260.5]))),
+        ("b", Arc::new(arrow::array::StringArray::from(vec!["[1, 28851260, 3, 4]"]))),
+        ("round(x,Int64(1))", Arc::new(arrow::array::Int64Array::from(vec![i64::MAX]))),
+    ];
+    let (batch, mut bytes) = (RecordBatch::try_from_iter(columns).unwrap(), Vec::new());
+    let screen = super::Screen { rows_max: 3, width_max: 47, vertical_when_wide: false };
+    let mut writer: Box<dyn super::ResultWriter> =
+        Box::new(super::ScreenWriter::new(&batch.schema(), &mut bytes, screen));
+    writer.write(&batch).unwrap();
+    writer.finish().unwrap();
+    let shown = String::from_utf8(bytes).unwrap();
+    assert!(
+        shown.contains("│ 28851260.5 │ [1, …    │ 9223372036854775807 │") && shown.contains("round(x,1)"),
+        "{shown}"
+    );
+}

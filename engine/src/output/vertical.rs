@@ -5,7 +5,7 @@ use std::io::Write;
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use unicode_width::UnicodeWidthStr;
 
-use super::{OutputError, ResultWriter, cells, nested::flat_schema};
+use super::{OutputError, ResultWriter, cells, heading::displayed};
 
 /// Writes `name | value` lines, and a heading before each row.
 pub(super) struct VerticalWriter<W: Write> {
@@ -16,7 +16,7 @@ pub(super) struct VerticalWriter<W: Write> {
 
 impl<W: Write> VerticalWriter<W> {
     pub(super) fn new(schema: &SchemaRef, output: W) -> Self {
-        Self { schema: flat_schema(schema), output, rows: 0 }
+        Self { schema: displayed(schema), output, rows: 0 }
     }
 }
 

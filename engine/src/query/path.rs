@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use datafusion::{physical_plan::stream::RecordBatchStreamAdapter, scalar::ScalarValue};
 use futures::{StreamExt as _, future::BoxFuture};
 use genomdb_executor::AssumedTags;
-use genomdb_grammar::ast::{self, CopyTarget};
+use genomdb_grammar::ast::{self, CopyTarget, DescribeTarget};
 use genomdb_layout::erasure::Lineage;
 use genomdb_loader::{Draft, latest_catalog};
 use genomdb_planner::{Parameters, TableName};
@@ -215,6 +215,7 @@ async fn origin(context: &Context<'_>) -> Result<Option<(TableName, Lineage)>, Q
 }
 
 async fn execute(context: &mut Context<'_>) -> Result<Begun, QueryError> {
+    command::defaults::check_nodes(context).await?;
     let answer = match &context.statement.ast {
         ast::Statement::Query(query) => return start(context, query).await.map(Begun::Rows),
         ast::Statement::Copy(copy) if copy.target == CopyTarget::ToClient => {
@@ -222,6 +223,11 @@ async fn execute(context: &mut Context<'_>) -> Result<Begun, QueryError> {
         }
         ast::Statement::Explain(explain) => {
             return command::explain::run(context, explain).await.map(Begun::Rows);
+        }
+        ast::Statement::Describe(ast::Describe { target: DescribeTarget::Table(name), .. })
+            if context.statement.clauses.shows_definition =>
+        {
+            command::definition::run(context, name).await
         }
         ast::Statement::Describe(describe) => command::describe::run(context, describe).await,
         ast::Statement::Show(show) => command::show::run(context, show).await,

@@ -63,7 +63,9 @@ pub async fn parameters_of_change(
     let pin = node.pin_to_plan(session, statement).await?;
     let plan = |executor: Executor| {
         on_stack(true, || {
-            Ok(executor.prepare(pin.catalog(), &change.query(), &statement.text)?.parameters()?)
+            let table = command::names::table(pin.catalog(), &change.table)?;
+            let query = command::defaults::in_change(change, table)?.query_from(&statement.clauses.from);
+            Ok(executor.prepare(pin.catalog(), &query, &statement.text)?.parameters()?)
         })
     };
     node.plan_alone((session, statement), &pin, plan).await.map_err(|error| statement.error(error))

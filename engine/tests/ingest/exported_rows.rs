@@ -1,4 +1,4 @@
-//! A file of records holds the rows of its query, however the query has combined and changed them.
+//! A file of records holds the rows of its query, however the query has combined and changed them (EXPORT-1).
 
 use std::fs;
 

@@ -7,17 +7,17 @@ use datafusion::{
         Column, Result, plan_err,
         tree_node::{TreeNode as _, TreeNodeRecursion},
     },
-    datasource::source_as_provider,
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder},
+    datasource::{provider_as_source, source_as_provider},
+    logical_expr::{Expr, Join, JoinType, LogicalPlan, LogicalPlanBuilder},
 };
 use genomdb_layout::catalog::Catalog;
 use genomdb_planner::{Bound, Query};
 
-use crate::{Executor, Prepared, columns::ROW_POSITION, relations::table::StoredTable};
+use crate::{Executor, Prepared, TemporaryTable, columns::ROW_POSITION, relations::table::StoredTable};
 
 impl Executor {
-    /// Plans a query that adds columns to all rows of a plain table. If the table is stored, the rows keep its order,
-    /// and a further last column has numbers that grow with them.
+    /// Plans a query that adds columns to all rows of a plain table. The rows keep its order, and a further last
+    /// column has numbers that grow with them. A LEFT JOIN may repeat a row, with its number.
     ///
     /// # Errors
     ///
@@ -40,11 +40,11 @@ impl Executor {
     }
 }
 
-/// Whether a plan has a window, which sorts, or a subquery, which may become a join.
+/// Whether a plan has a window, which sorts, a join, or a subquery, which may become one.
 fn may_reorder(plan: &LogicalPlan) -> Result<bool> {
     plan.exists(|node| {
         let has_subquery = node.apply_subqueries(|_| Ok(TreeNodeRecursion::Stop))? == TreeNodeRecursion::Stop;
-        Ok(has_subquery || matches!(node, LogicalPlan::Window(_)))
+        Ok(has_subquery || matches!(node, LogicalPlan::Window(_) | LogicalPlan::Join(_)))
     })
 }
 
@@ -57,11 +57,19 @@ fn position(plan: &LogicalPlan) -> Option<Expr> {
 fn with_position(plan: LogicalPlan) -> Result<LogicalPlan> {
     let above = |input| with_position(Arc::unwrap_or_clone(input)).map(LogicalPlanBuilder::from);
     match plan {
-        LogicalPlan::TableScan(scan) => match source_as_provider(&scan.source)?.downcast_ref::<StoredTable>()
-        {
-            Some(table) => LogicalPlanBuilder::scan(scan.table_name, table.numbered(), None)?.build(),
-            None => Ok(LogicalPlan::TableScan(scan)),
-        },
+        LogicalPlan::TableScan(scan) => {
+            let table = source_as_provider(&scan.source)?;
+            let numbered = match (table.downcast_ref::<StoredTable>(), table.downcast_ref::<TemporaryTable>())
+            {
+                (Some(stored), _) => stored.numbered(),
+                (_, Some(temporary)) => provider_as_source(Arc::new(temporary.numbered()?)),
+                _ => return Ok(LogicalPlan::TableScan(scan)),
+            };
+            LogicalPlanBuilder::scan(scan.table_name, numbered, None)?.build()
+        }
+        LogicalPlan::Join(join) if join.join_type == JoinType::Left => {
+            LogicalPlan::Join(Join { left: Arc::new(above(join.left)?.build()?), ..join }).recompute_schema()
+        }
         LogicalPlan::SubqueryAlias(alias) => above(alias.input)?.alias(alias.alias)?.build(),
         LogicalPlan::Window(window) => above(window.input)?.window(window.window_expr)?.build(),
         LogicalPlan::Projection(projection) => {

@@ -20,7 +20,7 @@ use crate::analysis::SampleClasses;
 #[derive(Debug)]
 pub(crate) struct IntervalPlanner;
 
-// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
+// Without `async_trait`, for the compile time: see `docs/internals/decisions/020-build-times.md`.
 impl QueryPlanner for IntervalPlanner {
     fn create_physical_plan<'planner: 'future, 'plan: 'future, 'session: 'future, 'future>(
         &'planner self,

@@ -152,7 +152,7 @@ impl TableProvider for SharedView {
         Ok(filters.iter().map(support).collect())
     }
 
-    /// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
+    /// Without `async_trait`, for the compile time: see `docs/internals/decisions/020-build-times.md`.
     fn scan<'view: 'plan, 'session: 'plan, 'projection: 'plan, 'filters: 'plan, 'plan>(
         &'view self,
         session: &'session dyn Session,

@@ -139,7 +139,7 @@ impl TableProvider for StoredTable {
         Some(statistics)
     }
 
-    /// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
+    /// Without `async_trait`, for the compile time: see `docs/internals/decisions/020-build-times.md`.
     fn scan<'table: 'plan, 'session: 'plan, 'projection: 'plan, 'filters: 'plan, 'plan>(
         &'table self,
         state: &'session dyn Session,

@@ -4,7 +4,10 @@ mod source;
 
 use std::{collections::HashMap, sync::Arc};
 
-use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use arrow::{
+    array::{ArrayRef, RecordBatch, UInt64Array},
+    datatypes::{DataType, Field, Schema, SchemaRef},
+};
 use async_trait::async_trait;
 use datafusion::{
     catalog::{Session, TableProvider, memory::MemorySourceConfig},
@@ -15,6 +18,8 @@ use datafusion::{
 };
 use genomdb_layout::{catalog::TableEntry, key::TableId};
 use genomdb_planner::{ColumnMetadata, ContigNames, TableMetadata};
+
+use crate::columns::ROW_POSITION;
 
 /// The temporary tables of a session, by the numbers of their entries in its catalog.
 pub type TemporaryTables = HashMap<TableId, Arc<TemporaryTable>>;
@@ -38,6 +43,22 @@ impl TemporaryTable {
     /// Returns the rows.
     pub fn batches(&self) -> &[RecordBatch] {
         &self.batches
+    }
+
+    /// Returns the same rows, with the last column [`ROW_POSITION`].
+    pub(crate) fn numbered(&self) -> Result<Self> {
+        let position = Arc::new(Field::new(ROW_POSITION, DataType::UInt64, false));
+        let schema = Arc::new(Schema::new(Vec::from_iter(
+            self.entry.schema.fields().iter().cloned().chain([position]),
+        )));
+        let mut positions = 0..;
+        let numbered = |batch: &RecordBatch| {
+            let own: ArrayRef =
+                Arc::new(UInt64Array::from(Vec::from_iter(positions.by_ref().take(batch.num_rows()))));
+            RecordBatch::try_new(Arc::clone(&schema), [batch.columns(), &[own]].concat())
+        };
+        let batches = self.batches.iter().map(numbered).collect::<Result<_, _>>()?;
+        Ok(Self::new(TableEntry { schema, ..TableEntry::clone(&self.entry) }, batches))
     }
 
     pub(crate) fn metadata(&self) -> TableMetadata {

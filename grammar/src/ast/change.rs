@@ -1,8 +1,8 @@
 //! Statements that change the rows or the columns of a plain table.
 
 use super::{
-    CastStyle, DataType, Expr, ExprKind, Ident, Literal, LiteralKind, Name, Query, QueryBody, Select,
-    SelectItem, StarOptions, TableFactor, TableKind, TruthTest,
+    CastStyle, DataType, Expr, ExprKind, Ident, Join, JoinConstraint, JoinKind, Literal, LiteralKind, Name,
+    Query, QueryBody, Select, SelectItem, StarOptions, TableFactor, TableKind, TableWithJoins, TruthTest,
 };
 use crate::span::At;
 
@@ -51,6 +51,11 @@ impl Change {
     /// Returns the query of all rows of the table, followed by whether the statement chooses each, and by its new
     /// values. These are computed only for the chosen rows.
     pub fn query(&self) -> Query {
+        self.query_from(&[])
+    }
+
+    /// As [`Change::query`], with the tables of `UPDATE … FROM`. A row comes once for each of their rows that it matches.
+    pub fn query_from(&self, from: &[TableWithJoins]) -> Query {
         let (at, span) = (self.at, self.at.0);
         let expr = |kind| Expr::new(kind, span);
         let constant = |kind| expr(ExprKind::Literal(Literal { kind, at }));
@@ -77,21 +82,51 @@ impl Change {
             ChangeKind::Delete | ChangeKind::DropColumn(..) | ChangeKind::RenameColumn(..) => Vec::new(),
         };
         let name = self.alias.as_ref().or(self.table.last()).unwrap_or(&chosen);
-        let with = |more: Vec<SelectItem>, kind| {
-            let items = std::iter::once(SelectItem::Star(StarOptions::default(), at)).chain(more).collect();
-            let table = TableFactor::of(kind, self.table.at).or_named(name.clone());
-            Query::of(QueryBody::Select(Box::new(Select::of(items, Some(table), at))), at)
-        };
-        let operand =
-            Box::new(self.predicate.clone().unwrap_or_else(|| constant(LiteralKind::Boolean(true))));
-        let is_chosen = expr(ExprKind::Is { operand, negated: false, test: TruthTest::True });
-        let rows = with(
-            vec![SelectItem::Expr(is_chosen, Some(chosen.clone()))],
-            TableKind::Table(self.table.clone(), false),
-        );
         let values = values.into_iter().enumerate().map(|(index, value)| {
             SelectItem::Expr(value, Some(Ident::quoted(format!("__value{index}"), span)))
         });
-        with(values.collect(), TableKind::Query(Box::new(rows)))
+        let query = |select| Query::of(QueryBody::Select(Box::new(select)), at);
+        let named = |kind| Some(TableFactor::of(kind, self.table.at).or_named(name.clone()));
+        let is_true = |operand| {
+            expr(ExprKind::Is { operand: Box::new(operand), negated: false, test: TruthTest::True })
+        };
+        let (always, table) =
+            (constant(LiteralKind::Boolean(true)), named(TableKind::Table(self.table.clone(), false)));
+        let predicate = self.predicate.clone().unwrap_or_else(|| always.clone());
+        if from.is_empty() {
+            let all = || SelectItem::Star(StarOptions::default(), at);
+            let rows = query(Select::of(
+                vec![all(), SelectItem::Expr(is_true(predicate), Some(chosen.clone()))],
+                table,
+                at,
+            ));
+            return query(Select::of(
+                [all()].into_iter().chain(values).collect(),
+                named(TableKind::Query(Box::new(rows))),
+                at,
+            ));
+        }
+        let own = SelectItem::QualifiedStar(Name { parts: vec![name.clone()], at }, StarOptions::default());
+        let is_chosen = is_true(expr(ExprKind::Column(vec![chosen.clone()])));
+        let items = [own, SelectItem::Expr(is_chosen, Some(Ident::quoted("__matched", span)))];
+        let mut select = Select::of(items.into_iter().chain(values).collect(), table, at);
+        // The one row of this table tells a match from a row of NULL.
+        let mark = query(Select::of(vec![SelectItem::Expr(always, Some(chosen.clone()))], None, at));
+        let table =
+            joined(TableFactor::of(TableKind::Query(Box::new(mark)), at).or_named(chosen.clone()), from, at);
+        let join = Join { kind: JoinKind::Left, table, constraint: JoinConstraint::On(predicate), at };
+        select.from.iter_mut().for_each(|own| own.joins.push(join.clone()));
+        query(select)
     }
+}
+
+/// Returns the cross join of a table with those of a FROM.
+fn joined(table: TableFactor, from: &[TableWithJoins], at: At) -> TableFactor {
+    let factor = |tables: TableWithJoins| match tables.joins.is_empty() {
+        true => tables.table,
+        false => TableFactor::of(TableKind::Nested(Box::new(tables)), at),
+    };
+    let join =
+        |tables| Join { kind: JoinKind::Cross, table: factor(tables), constraint: JoinConstraint::None, at };
+    factor(TableWithJoins { table, joins: from.iter().cloned().map(join).collect() })
 }

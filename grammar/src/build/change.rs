@@ -13,13 +13,13 @@ impl Build<'_> {
         for kid in node.into_inner() {
             match kid.as_rule() {
                 Rule::name => table = Some(self.name(kid)),
-                Rule::assignment => assignments.push((self.first_ident(&kid)?, self.only_expr(kid)?)),
+                Rule::assignment => assignments.push(self.assignment(kid)?),
                 Rule::where_clause => predicate = Some(self.only_expr(kid)?),
-                Rule::from => {
-                    let message = "UPDATE has no FROM; write SET a = (SELECT a FROM other WHERE other.id = t.id) WHERE id IN (SELECT id FROM other)";
-                    return self.invalid(self.span(&kid), message);
-                }
-                Rule::add_column | Rule::drop_column | Rule::rename_column | Rule::set_type => {
+                Rule::add_column
+                | Rule::drop_column
+                | Rule::rename_column
+                | Rule::set_type
+                | Rule::set_default => {
                     kind = self.change_of_column(&kid)?;
                 }
                 _ => {}
@@ -36,7 +36,15 @@ impl Build<'_> {
         let data_type = kids.clone().find(|kid| kid.as_rule() == Rule::data_type);
         let (data_type, value) =
             (data_type.map(|kid| self.data_type(kid)).transpose()?, self.exprs(node.clone())?.pop());
+        let last = kids.clone().next_back().and_then(|value| value.into_inner().next_back());
+        if let Some(last) = last.filter(|last| {
+            has(&last.clone().into_inner(), Rule::kw_not) && last.as_rule() == Rule::null_suffix
+        }) && node.as_rule() == Rule::add_column
+        {
+            return self.invalid(self.span(&last), "an added column allows NULL; leave NOT NULL out");
+        }
         Ok(match (node.as_rule(), data_type) {
+            (Rule::set_default, _) => ChangeKind::RenameColumn(column.clone(), column),
             (Rule::add_column, Some(data_type)) => {
                 let if_not_exists = has(&kids, Rule::if_not_exists);
                 ChangeKind::AddColumn { if_not_exists, column, data_type, default: value }

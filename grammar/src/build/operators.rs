@@ -108,7 +108,7 @@ pub(super) struct Tokens<'i> {
 }
 
 impl Build<'_> {
-    /// Builds the rules `expr` and `frame_offset`: operands with operators between.
+    /// Builds the rules `expr`, `default_value` and `frame_offset`: operands with operators between.
     pub(super) fn expr(&self, node: Node<'_>) -> Result<Expr> {
         let span = self.span(&node);
         let mut tokens = Tokens { nodes: node.into_inner().peekable(), end: span.range().end };

@@ -20,6 +20,12 @@ impl Build<'_> {
             Rule::copy => Ok(Statement::Copy(self.copy(node)?)),
             Rule::show => Ok(Statement::Show(self.show(node)?)),
             Rule::describe => Ok(Statement::Describe(self.describe(node)?)),
+            Rule::show_create if let Some(name) = node.clone().into_inner().next_back() => {
+                Ok(Statement::Describe(Describe {
+                    target: DescribeTarget::Table(self.name(name)),
+                    at: self.at(&node),
+                }))
+            }
             Rule::explain => Ok(Statement::Explain(self.explain(node)?)),
             Rule::update | Rule::delete | Rule::alter_column => {
                 Ok(Statement::Change(Box::new(self.change(node)?)))

@@ -18,7 +18,7 @@ impl Policy {
         if self.needs_identities() { envelope::WITH_IDENTITIES } else { envelope::SHARED }
     }
 
-    pub(crate) fn put(&self, out: &mut Vec<u8>) {
+    pub(crate) fn put(&self, out: &mut Vec<u8>, version: u16) {
         put_texts(out, &self.tenants);
         put_list(out, &Vec::from_iter(&self.users), |out, (name, tenant)| {
             put_bytes(out, name.as_bytes());
@@ -35,7 +35,7 @@ impl Policy {
             put_varint(out, **ttl_ms);
         });
         put_varint(out, self.audit_retention_ms);
-        if self.needs_identities() {
+        if version >= envelope::WITH_IDENTITIES {
             self.identities.put(out);
             out.push(self.is_production.into());
             self.quotas.values().for_each(|quotas| put_rate(out, quotas.cpu_time));

@@ -51,7 +51,7 @@ pub(super) const RECORD_BYTES_MAX: usize = 256 << 20;
 /// The bytes from which on a tag's page lies in a group of its own, so that reading another tag does not read
 /// it.
 pub(super) const OWN_GROUP_FROM: usize = 12 << 10;
-/// zstd's level for texts, chosen by measurement: see docs/decisions on encodings.
+/// zstd's level for texts, chosen by measurement: see docs/internals/decisions on encodings.
 pub(super) const ZSTD_LEVEL: i32 = 1;
 
 /// A block as it is stored.

@@ -105,9 +105,9 @@ impl Catalog {
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut out = Vec::new();
         self.put_head(&mut out);
-        self.lifecycle.put(&mut out);
+        self.lifecycle.put(&mut out, self.layout_version());
         out.extend(super::page::pages(self).concat());
-        envelope::seal_as(self.lifecycle.policy.version(), &out)
+        envelope::seal_as(self.layout_version(), &out)
     }
 
     /// Reads such a value back.

@@ -88,7 +88,7 @@ impl Lifecycle {
         Self { oldest: version, oldest_ms: u64::MAX, ..Self::default() }
     }
 
-    pub(super) fn put(&self, out: &mut Vec<u8>) {
+    pub(super) fn put(&self, out: &mut Vec<u8>, version: u16) {
         for number in [self.database, self.oldest, self.oldest_ms, self.changed_ms, self.retention_ms] {
             put_varint(out, number);
         }
@@ -108,7 +108,7 @@ impl Lifecycle {
             put_bytes(out, index.column.as_bytes());
             put_list(out, index.field.as_slice(), |out, field| put_bytes(out, field.as_bytes()));
         });
-        self.policy.put(out);
+        self.policy.put(out, version);
     }
 
     pub(super) fn read(cursor: &mut Cursor<'_>, version: u16) -> Result<Self, LayoutError> {

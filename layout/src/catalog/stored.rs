@@ -108,8 +108,8 @@ impl StoredCatalog {
         put_list(&mut root, &order, |out, place| place.put(out));
         let mut version = version;
         if version > envelope::RELEASED {
-            next.lifecycle.put(&mut root);
-            version = next.lifecycle.policy.version();
+            version = next.layout_version();
+            next.lifecycle.put(&mut root, version);
         }
         let root = Bytes::from(envelope::seal_as(version, &root));
         puts.insert(0, (Key::Catalog, root.clone()));

@@ -34,7 +34,7 @@ pub(crate) enum Order {
     Delta,
 }
 
-/// The level of `pco`, chosen by measurement: see docs/decisions on encodings.
+/// The level of `pco`, chosen by measurement: see docs/internals/decisions on encodings.
 const LEVEL: usize = 6;
 
 /// Appends values.

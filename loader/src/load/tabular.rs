@@ -9,7 +9,7 @@ use genomdb_formats::{
     BatchReader, Format, FormatError, OnBadRecord, SequenceReader, SetAside, Sheet, SheetReader, Slip,
     is_named_as_features,
 };
-use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
+use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, column_default};
 use genomdb_storage::Storage;
 
 use crate::{
@@ -96,6 +96,24 @@ impl Rows {
         }
     }
 
+    /// Refuses a file that lacks a column with a default: only a query computes one.
+    fn check_defaults(&self, file: &str) -> Result<(), LoadError> {
+        let is_lacking = |index: usize| match self {
+            Self::Sheet(reader) => !reader.sheet().has_column(index),
+            Self::Sequences(_) => false,
+            Self::Batches(reader) => !reader.has_column(index),
+        };
+        let schema = self.schema();
+        let mut columns = schema.fields().iter().enumerate();
+        match columns.find(|(index, _)| is_lacking(*index) && column_default(schema, *index).is_some()) {
+            None => Ok(()),
+            Some((_, field)) => Err(LoadError::refused(format!(
+                "{file} lacks the column `{}`, which has a default; write INSERT INTO table BY NAME FROM 'file'",
+                field.name()
+            ))),
+        }
+    }
+
     /// Returns the breaches of the format; those of sequences are known when all have been read.
     pub(crate) fn slips(&self) -> &[Slip] {
         match self {
@@ -156,6 +174,7 @@ pub(crate) fn load(
         LoadError::Format(error) => LoadError::Rows(error),
         other => other,
     })?;
+    rows.check_defaults(&input.name())?;
     let file = RowsFile {
         path: path.clone(),
         name: input.name(),

@@ -1,4 +1,4 @@
-//! Column metadata as text in the schema of a plain table; `docs/on-disk-format.md` has the syntax.
+//! Column metadata as text in the schema of a plain table; `docs/internals/on-disk-format.md` has the syntax.
 
 use std::sync::Arc;
 

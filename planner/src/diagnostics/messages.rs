@@ -30,7 +30,7 @@ pub fn in_plain_words(message: &str) -> String {
     match message.split_once(OPERATION) {
         Some((_, types)) if types.matches("[]").count() == 1 => {
             format!(
-                "{message}: one side is a list; write alt[1] or info.AF[1] for its first element, or array_has(alt, 'T') for any"
+                "{message}: one side is a list; write alt[1] or info.AF[1] for its first element, array_has(alt, 'T') for any, or array_max(info.AF) for the largest"
             )
         }
         _ => message,

@@ -7,7 +7,7 @@ use crate::{did_you_mean, macros::function_names, table_functions};
 
 /// Functions of other databases, and what to write instead.
 const INSTEAD: &[(&[&str], &str)] = &[
-    (&["date_diff", "datediff", "date_sub"], "subtract two dates for the days between them"),
+    (&["date_sub", "age", "timestampdiff"], "write date_diff('day', first, last), or subtract an interval"),
     (&["date_add", "dateadd"], "add an interval, as in day + INTERVAL '1' MONTH"),
     (&["format"], "printf formats values, and || joins strings"),
     (&["quantile", "quantile_disc", "percentile_disc"], "quantile_cont(x, 0.25) interpolates a quantile"),
@@ -19,6 +19,15 @@ const INSTEAD: &[(&[&str], &str)] = &[
     (&["revcomp", "reverse_comp"], "write reverse_complement(seq)"),
     (&["isnull"], "write x IS NULL, or coalesce(x, y)"),
 ];
+
+/// Returns what to do about an unknown table function.
+pub(crate) fn hint_of_table(name: &str) -> String {
+    if ["genotypes", "unnest_genotypes", "genotype_calls"].contains(&name) {
+        return "calls(variants) has a row for each call, with `sample` and `format.GT`".to_owned();
+    }
+    let near = suggest(name, table_functions::all().iter().map(|function| function.name));
+    near.map_or_else(|| "SHOW FUNCTIONS lists them".to_owned(), did_you_mean)
+}
 
 /// Returns what to do about an unknown function.
 pub(crate) fn hint(name: &str, state: &SessionState) -> String {

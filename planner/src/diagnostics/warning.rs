@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 /// The most warnings with one code that a statement reports, beside those with a count.
 const PER_CODE_MAX: usize = 5;
 
-/// The kind of a warning; `docs/warnings.md` describes each.
+/// The kind of a warning; `docs/reference/warnings.md` describes each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum WarningCode {

@@ -13,19 +13,13 @@ use genomdb_genome::{ContigId, Interval, Region, RegionSet};
 use super::{Arguments, Function, Parameter};
 use crate::PlanError;
 
-const INTERVAL: &[Parameter] = &[Parameter::Chrom, Parameter::Position, Parameter::Position];
+const INTERVAL: &[Parameter] = &[Parameter::Chrom, Parameter::Start, Parameter::End];
 const INTERVAL_AND_REGION: &[Parameter] =
-    &[Parameter::Chrom, Parameter::Position, Parameter::Position, Parameter::Region];
+    &[Parameter::Chrom, Parameter::Start, Parameter::End, Parameter::Region];
 const INTERVAL_DISTANCE_AND_REGION: &[Parameter] =
-    &[Parameter::Chrom, Parameter::Position, Parameter::Position, Parameter::Bases, Parameter::Region];
-const TWO_INTERVALS: &[Parameter] = &[
-    Parameter::Chrom,
-    Parameter::Position,
-    Parameter::Position,
-    Parameter::Chrom,
-    Parameter::Position,
-    Parameter::Position,
-];
+    &[Parameter::Chrom, Parameter::Start, Parameter::End, Parameter::Bases, Parameter::Region];
+const TWO_INTERVALS: &[Parameter] =
+    &[Parameter::Chrom, Parameter::Start, Parameter::End, Parameter::Chrom, Parameter::Start, Parameter::End];
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function {

@@ -20,7 +20,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         aliases: &[],
         forms: &[
             &[Parameter::Reference, Parameter::Region],
-            &[Parameter::Reference, Parameter::Chrom, Parameter::Position, Parameter::Position],
+            &[Parameter::Reference, Parameter::Chrom, Parameter::Start, Parameter::End],
         ],
         variadic: false,
         returns: DataType::Utf8,

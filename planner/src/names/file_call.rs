@@ -52,6 +52,8 @@ impl FileCall {
     pub(crate) fn of(function: &Name, arguments: &[Argument]) -> Option<Self> {
         let names = function.folded();
         let format = names.first()?.strip_prefix(PREFIX).filter(|_| Self::is_named(function))?;
+        // DuckDB's `read_csv_auto` is its `read_csv`.
+        let format = format.strip_suffix("_auto").unwrap_or(format);
         let (address, options) = arguments.split_first().filter(|(address, _)| address.name.is_none())?;
         let format = (format != ANY_FORMAT).then(|| Some(("format".to_owned(), format.to_owned())));
         let options = options.iter().map(option);

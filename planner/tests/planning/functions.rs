@@ -1,4 +1,4 @@
-//! Checks the page `docs/functions.md` against the lists in the code, and the values of its examples.
+//! Checks the page `docs/reference/functions.md` against the lists in the code, and the values of its examples.
 //!
 //! `UPDATE_EXPECT=1 cargo test -p genomdb-planner --test planning` writes the page anew.
 
@@ -52,16 +52,20 @@ are those of this table:
 A `read` is the name of a table of alignments, or its alias, and stands for the columns of the longer form:
 `base_at(reads, 5000)` is `base_at(pos, cigar, seq, 5000)`.
 
+`start` and `end` are 0-based and half-open, as the columns of these names are. The interval of the variant at `pos` 5 is
+`start` 4 and `end` 5.
+
 `ORDER BY chrom` sorts contigs as strings, chr10 before chr2; `ORDER BY contig_order(chrom)` sorts them as the header lists
 them.
 ";
 
 const TABLES: &str = "
-## Tables made of intervals
+## Table functions
 
 These are used in FROM, as in `SELECT * FROM merge(peaks, distance => 100)`. A table is a name, a file such as `'peaks.bed'`, a
 query, or another of these functions; its columns `chrom`, `start` and `end` are the intervals. Arguments are named, or
-given in this order. Results are coordinate-sorted, except those of `slop`, `flank`, `liftover` and calls with `by`.
+given in this order. Results of intervals are coordinate-sorted, except those of `slop`, `flank`, `liftover` and calls with
+`by`. The [analyses of genotypes](../tutorials/cohorts.md#analyses), such as `kinship`, take variants, and their rows have no order.
 
 | function | does | columns | example |
 |---|---|---|---|
@@ -256,7 +260,7 @@ async fn the_page_is_what_the_code_says() {
             row(&mut page, &[&code(&usage), &does, &code(&example), &code(&gives)]);
         }
     }
-    expect_file!["../../../docs/functions.md"].assert_eq(&page);
+    expect_file!["../../../docs/reference/functions.md"].assert_eq(&page);
 }
 
 /// A function's name, its documentation, and whether the same call always has the same value.
@@ -293,6 +297,9 @@ async fn example(name: &str, documentation: &Documentation, constant: bool) -> (
     let own = EXAMPLES.iter().find(|(function, _)| *function == name).map(|(_, call)| (*call).to_owned());
     let shown = documentation.sql_example.as_deref().unwrap_or_default();
     let call = own.or_else(|| first_call(shown)).unwrap_or_else(|| panic!("{name} has no example"));
+    if name == "version" {
+        return (call, format!("Apache DataFusion {}, …", datafusion::DATAFUSION_VERSION));
+    }
     if !constant {
         let mut rows = shown.lines().filter_map(|line| line.trim().strip_prefix('|')?.strip_suffix('|'));
         return (call, rows.next_back().unwrap_or_default().trim().to_owned());

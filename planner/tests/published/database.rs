@@ -35,7 +35,7 @@ pub(crate) struct Database {
     pub(crate) planner: Planner,
 }
 
-/// Without `async_trait`, for the compile time: see `docs/decisions/020-build-times.md`.
+/// Without `async_trait`, for the compile time: see `docs/internals/decisions/020-build-times.md`.
 impl AsyncDB for Database {
     type Error = Refusal;
     type ColumnType = Letter;

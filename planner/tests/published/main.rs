@@ -3,7 +3,7 @@
 //! The `.slt` files come with the crate `datafusion-sqllogictest`, which Cargo's registry has once something asks for
 //! it; where it is missing, the test is skipped. One session runs each file: DataFusion runs every statement,
 //! and GQL answers each query again, on the same tables. What DataFusion answers, GQL must answer alike, but for the
-//! queries of `reasons.tsv`. `docs/sql-coverage.md` has the numbers; `UPDATE_EXPECT=1` writes it anew.
+//! queries of `reasons.tsv`. `docs/reference/sql-coverage.md` has the numbers; `UPDATE_EXPECT=1` writes it anew.
 //!
 //! `SLT=window` runs only files whose path has that piece, also tells what DataFusion does not answer here, and leaves
 //! the page alone.
@@ -124,7 +124,7 @@ fn gql_answers_what_datafusion_answers() {
     assert!(different * 100 <= same + different, "GQL answers less than 99 % as DataFusion does");
     // The page is not compared: a few answers depend on which stream is the first, and are counted or not.
     if only.is_empty() && std::env::var_os("UPDATE_EXPECT").is_some() {
-        let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/sql-coverage.md");
+        let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/sql-coverage.md");
         fs::write(page, page::page(&outcomes)).unwrap();
     }
 }

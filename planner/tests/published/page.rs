@@ -1,4 +1,4 @@
-//! The page `docs/sql-coverage.md`, and the reasons that it names.
+//! The page `docs/reference/sql-coverage.md`, and the reasons that it names.
 
 use std::{collections::BTreeMap, fmt::Write};
 

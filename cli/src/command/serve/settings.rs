@@ -331,7 +331,7 @@ fn check_placement(node: &NodeConfig) -> Result<(), SettingsError> {
     }
     node.placement.check().map_err(|error| SettingsError::Bounds {
         field: format!("placement: {error}"),
-        bounds: "see docs/cluster.md",
+        bounds: "see docs/guides/cluster.md",
     })
 }
 

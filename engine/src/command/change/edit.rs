@@ -9,7 +9,9 @@ use arrow::{
 };
 use datafusion::error::DataFusionError;
 use genomdb_grammar::ast::{Change, ChangeKind, Ident};
-use genomdb_layout::catalog::{COLUMN_METADATA_PREFIX, TableEntry, unique_keys};
+use genomdb_layout::catalog::{
+    COLUMN_METADATA_PREFIX, TableEntry, column_default, set_column_default, unique_keys,
+};
 use genomdb_loader::EditedRows;
 use genomdb_planner::column_index;
 
@@ -28,6 +30,7 @@ struct Column {
     old: Option<usize>,
     /// The index of its value for the chosen rows, among the values of the statement.
     value: Option<usize>,
+    default: Option<String>,
 }
 
 /// Returns a schema without the samples that its genotypes had when the table was created.
@@ -58,7 +61,12 @@ impl Edit {
         };
         let fields = table.schema.fields().iter().enumerate();
         let mut columns: Vec<_> = fields
-            .map(|(index, field)| Column { field: Field::clone(field), old: Some(index), value: None })
+            .map(|(index, field)| Column {
+                field: Field::clone(field),
+                old: Some(index),
+                value: None,
+                default: column_default(&table.schema, index).map(str::to_owned),
+            })
             .collect();
         match &change.kind {
             ChangeKind::Delete => {}
@@ -80,6 +88,7 @@ impl Edit {
                     field: Field::new(column.folded(), DataType::Null, true),
                     old: None,
                     value: Some(0),
+                    default: None,
                 }),
             },
             ChangeKind::DropColumn(name, true) if index(name).is_err() => return Ok(None),
@@ -112,6 +121,14 @@ impl Edit {
         Ok(Some(Self { old, columns, deletes: change.kind == ChangeKind::Delete }))
     }
 
+    /// Sets the default of a column, which keeps its name.
+    pub(super) fn set_default(&mut self, index: usize, name: &str, default: Option<String>) {
+        if let Some(column) = self.columns.get_mut(index) {
+            column.field.set_name(name);
+            column.default = default;
+        }
+    }
+
     /// Gives new columns the types that the query has for them.
     pub(super) fn take_types(&mut self, result: &Schema) {
         let types =
@@ -120,7 +137,7 @@ impl Edit {
         new.zip(types).for_each(|(column, data_type)| column.field.set_data_type(data_type));
     }
 
-    /// Returns the new schema. A column whose values change keeps its keys, but not its contigs or samples.
+    /// Returns the new schema. A column whose values change keeps its keys and its default, but not its contigs or samples.
     pub(super) fn schema(&self) -> SchemaRef {
         let metadata = self.old.metadata.iter().filter_map(|(key, value)| {
             let Some((old, part)) =
@@ -136,7 +153,11 @@ impl Edit {
             Some((format!("{COLUMN_METADATA_PREFIX}{index}.{part}"), value.clone()))
         });
         let fields: Vec<_> = self.columns.iter().map(|column| column.field.clone()).collect();
-        Arc::new(Schema::new_with_metadata(fields, metadata.collect::<arrow::datatypes::Metadata>()))
+        let mut schema = Schema::new_with_metadata(fields, metadata.collect::<arrow::datatypes::Metadata>());
+        for (index, column) in self.columns.iter().enumerate() {
+            set_column_default(&mut schema, index, column.default.clone());
+        }
+        Arc::new(schema)
     }
 
     /// Returns the rows with their new values.

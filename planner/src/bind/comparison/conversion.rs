@@ -27,7 +27,7 @@ use datafusion::{
     },
 };
 
-use crate::bind::name_of_conversion;
+use crate::{Warning, WarningCode, Warnings, bind::name_of_conversion};
 
 const INTERVAL: DataType = DataType::Interval(IntervalUnit::MonthDayNano);
 const LENGTH: DataType = DataType::Decimal128(38, 0);
@@ -149,6 +149,17 @@ fn microseconds(text: &str) -> Result<i64> {
         .ok_or_else(|| exec_datafusion_err!("'{text}' is not a date or a timestamp; TRY_CAST makes it NULL"))
 }
 
+/// Whether a string begins like `15/01/2023` or `1.2.23`.
+fn has_year_last(text: &str) -> bool {
+    let is_number = |part: Option<&str>, digits: &[usize]| {
+        part.is_some_and(|part| {
+            digits.contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit())
+        })
+    };
+    let mut parts = text.split(['/', '.', '-', ' ']);
+    is_number(parts.next(), &[1, 2]) && is_number(parts.next(), &[1, 2]) && is_number(parts.next(), &[2, 4])
+}
+
 fn sortable_times(texts: &StringArray) -> Result<StringArray> {
     let mut sortable = StringBuilder::with_capacity(texts.len(), texts.values().len());
     for text in texts {
@@ -205,6 +216,15 @@ impl ScalarUDFImpl for Conversion {
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let [values] = take_function_args(self.name(), args.args)?;
-        self.apply(&values.into_array(args.number_rows)?).map(ColumnarValue::Array)
+        let values = self.apply(&values.into_array(args.number_rows)?)?;
+        if let Some(texts) = values.as_string_opt::<i32>()
+            && texts.iter().flatten().any(has_year_last)
+        {
+            let warning =
+                Warning::new(WarningCode::StringOrder, "dates such as 15/01/2023 are compared as strings");
+            Warnings::from_options(&args.config_options)
+                .report(warning.with_hint("write to_date(x, '%d/%m/%Y'), or '%m/%d/%Y'"))?;
+        }
+        Ok(ColumnarValue::Array(values))
     }
 }

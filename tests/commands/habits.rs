@@ -1,0 +1,67 @@
+//! What users of samtools and DuckDB type: the flags of `view`, pipes, and names of other tools.
+
+use std::{fs, process::Command};
+
+use genomdb_test_support::has_program;
+
+use super::{BAM, genomdb, gql, loaded};
+
+#[test]
+fn view_chooses_the_reads_of_samtools() {
+    if !has_program("samtools") {
+        return;
+    }
+    let folder = loaded();
+    let targets = folder.path().join("it's.bed");
+    fs::write(&targets, "11\t5012000\t5012500\n11\t5012100\t5012600\n20\t6028000\t6030000\n").unwrap();
+    let targets = targets.to_str().unwrap();
+    for flags in
+        [&["-c", "-f", "2", "-F", "0x10", "-F", "DUP"][..], &["--no-header", "-q", "30", "-L", targets]]
+    {
+        let expected = Command::new("samtools").arg("view").args(flags).arg(BAM).output().unwrap().stdout;
+        let (code, out, err) = genomdb(folder.path(), &[&["view", "reads"], flags].concat());
+        assert!(code == 0 && out.as_bytes() == expected && !out.is_empty(), "{flags:?}: {err}");
+    }
+    let (_, header, _) = genomdb(folder.path(), &["view", "-H", "reads"]);
+    assert!(header.contains("@SQ") && header.lines().all(|line| line.starts_with('@')), "{header}");
+}
+
+#[test]
+fn standard_input_is_a_table_that_can_be_read_twice() {
+    let folder = tempfile::tempdir().unwrap();
+    let query =
+        "SELECT a.n + b.n AS \"two\nlines\" FROM read_csv_auto('-') a, '/dev/stdin' b WHERE a.name < b.name";
+    let answer = gql(folder.path(), &["--no-header", "--csv", "-c", query], "name,n\nx,1\ny,2\n");
+    assert_eq!(answer, (0, "3\n".to_owned(), String::new()));
+}
+
+#[test]
+fn the_hints_for_names_of_other_tools_work() {
+    let folder = loaded();
+    let vcf = BAM.replace("NA12878.chr11_chr20.bam", "calls.vcf");
+    assert_eq!(genomdb(folder.path(), &["load", &vcf]).0, 0);
+    for (column, table, hint) in [
+        ("strand", "reads", "strand(flag)"),
+        ("NM", "reads", "tags.NM"),
+        ("gt", "variants", "genotypes['NA12878'].GT"),
+        ("gt", "variants_calls", "format.GT"),
+    ] {
+        let query = |item| genomdb(folder.path(), &["query", &format!("SELECT {item} FROM {table}")]);
+        assert!(query(column).2.contains(hint), "{}", query(column).2);
+        assert_eq!(query(hint).0, 0, "{hint}");
+    }
+}
+
+#[test]
+fn show_create_makes_the_same_table() {
+    let folder = tempfile::tempdir().unwrap();
+    let shown = |create: &str| {
+        let script = format!("DROP TABLE IF EXISTS \"T\"; {create} SHOW CREATE TABLE \"T\"");
+        gql(folder.path(), &["--quiet", "--no-header", "-c", &script], "").1.replace("\\n", " ")
+    };
+    let first = shown(
+        "CREATE TABLE \"T\" (\"from\" TEXT DEFAULT 'it''s', n INT[] UNIQUE, d DECIMAL(5, 2) DEFAULT -1 NOT NULL, PRIMARY KEY (\"from\", d));",
+    );
+    assert!(first.contains("DEFAULT ('it''s')") && first.contains("UNIQUE (n)"), "{first}");
+    assert_eq!(shown(&first), first);
+}
