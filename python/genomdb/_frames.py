@@ -30,6 +30,11 @@ def reader(frame: Any) -> pa.RecordBatchReader:
     """Streams the rows of a data frame, without the metadata of its library."""
     if not is_frame(frame):
         raise TypeError(f"expected a data frame or Arrow data, not {type(frame).__name__}")
+    if _is_one_based(frame):
+        _warn(
+            "polars-bio has marked the data frame as 1-based, but `start` is read as 0-based; subtract 1 from it,"
+            " or read the file with use_zero_based=True"
+        )
     if _is(frame, "polars", "LazyFrame"):
         frame = frame.collect()
     try:
@@ -40,6 +45,15 @@ def reader(frame: Any) -> pa.RecordBatchReader:
         raise DataError(f"the data frame cannot be read: {'; '.join(map(str, error.args))}") from error
     schema = pa.schema([field.remove_metadata() for field in rows.schema])
     return pa.RecordBatchReader.from_batches(schema, _batches(rows, schema))
+
+
+def _is_one_based(frame: Any) -> bool:
+    """polars-bio notes the coordinates of a frame in `attrs` of pandas, and in `config_meta` of polars."""
+    if _is(frame, "pandas", "DataFrame"):
+        notes = frame.attrs
+    else:
+        notes = frame.config_meta.get_metadata() if hasattr(type(frame), "config_meta") else {}
+    return notes.get("coordinate_system_zero_based") is False
 
 
 def _batches(rows: pa.RecordBatchReader, schema: pa.Schema) -> Iterator[pa.RecordBatch]:

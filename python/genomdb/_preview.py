@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from html import escape
+from numbers import Number
 
 from ._lazy import pa
+from ._library import native
 from ._run import tuples
 
 ROWS = 20
@@ -12,17 +15,20 @@ _CELL_LENGTH_MAX = 60
 
 
 class Preview:
-    """Takes more than `ROWS` rows if the result has more."""
+    """Takes more than `rows_max` rows if the result has more."""
 
-    def __init__(self, table: pa.Table) -> None:
-        self._names = [_cell(name) for name in table.column_names]
+    def __init__(self, table: pa.Table, rows_max: int) -> None:
+        self.rows_max = rows_max
+        self._names = [_cell(native.heading(name)) for name in table.column_names]
         self._is_number = [
             pa.types.is_integer(kind) or pa.types.is_floating(kind) or pa.types.is_decimal(kind)
             for kind in table.schema.types
         ]
-        self._lines = [[_cell(value) for value in row] for row in tuples(table.slice(0, ROWS))]
+        self._lines = [[_cell(value) for value in row] for row in tuples(table.slice(0, rows_max))]
         count = len(table)
-        self._footer = f"the first {ROWS} rows" if count > ROWS else f"{count} row{'s' * (count != 1)}"
+        self._footer = (
+            f"the first {rows_max} rows" if count > rows_max else f"{count} row{'s' * (count != 1)}"
+        )
 
     def text(self) -> str:
         widths = [max(map(len, column)) for column in zip(self._names, *self._lines, strict=True)]
@@ -52,6 +58,7 @@ class Preview:
 
 def _cell(value: object) -> str:
     text = "NULL" if value is None else str(value)
-    if len(text) > _CELL_LENGTH_MAX:
-        text = text[: _CELL_LENGTH_MAX - 1] + "…"
+    if len(text) > _CELL_LENGTH_MAX and not isinstance(value, Number):
+        # The beginning of a number would pass for a smaller one.
+        text = re.sub(r"(?<![\w.])[\d.]+$", "", text[: _CELL_LENGTH_MAX - 1]) + "…"
     return "".join(character if character.isprintable() else "·" for character in text)

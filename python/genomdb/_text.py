@@ -90,3 +90,9 @@ def copy_to(source: Source, file: Source, options: dict[str, object]) -> str:
         f"{name} {literal(value)}" for name, value in (options | lists).items() if value is not None
     )
     return f"COPY {subject} TO {literal(file)}" + (f" ({listed})" if listed else "")
+
+
+def with_query(name: str, columns: list[str], inner: str, outer: str) -> str:
+    """Returns a query in which a name stands for another one."""
+    table, *names = ('"' + own.replace('"', '""') + '"' for own in [name, *columns])
+    return f"WITH {table} ({', '.join(names)}) AS ({inner}\n) ({outer}\n)"

@@ -21,7 +21,7 @@ from ._run import Run
 from ._text import Source
 from .cursor import Cursor
 from .keys import KeyValues
-from .result import Result
+from .result import Origin, Result
 
 if TYPE_CHECKING:
     import numpy as np
@@ -41,8 +41,11 @@ class LoadReport(NamedTuple):
 class Connection:
     """A connection; `connect` makes one. Threads may share it, and the child of a fork may use it."""
 
-    def __init__(self, flags: dict[str, Any], temporary: str | None = None) -> None:
+    def __init__(self, flags: dict[str, Any], temporary: str | None = None, read_only: bool = False) -> None:
         self._flags, self._temporary, self._creator = flags, temporary, os.getpid()
+        self._read_only = read_only
+        # Replaced whenever a query may get another result than before.
+        self._state = object()
         self._frames: dict[str, pa.Table] = {}
         self._functions: dict[str, Function] = {}
         self._is_closed = False
@@ -56,7 +59,7 @@ class Connection:
             if self._is_closed:
                 raise errors.InterfaceError("the connection is closed")
             if not self._own:
-                self._own = native.Session(self._flags)
+                self._own, self._state = native.Session(self._flags), object()
                 temporary = self._temporary if self._creator == os.getpid() else None
                 self._release = weakref.finalize(self, _close, self._own, temporary, os.getpid())
                 _open.add(self)
@@ -72,39 +75,66 @@ class Connection:
         """
         return Result(*self._execute(bind(query, parameters)))
 
-    def _execute(self, text: str) -> tuple[Run, Callable[[], Run]]:
-        """Returns the run of the last statement, and a function that gives its rows again."""
+    def _execute(self, text: str) -> tuple[Run, Callable[[], Run], Origin | None]:
+        """Returns the run of the last statement, a function that gives its rows again, and its query."""
         statements = native.parse(text)
         if not statements:
             raise errors.ProgrammingError("there is no statement")
+        if any(statement.changes_data for statement in statements):
+            self._check_writable()
         *earlier, last = statements
         for statement in earlier:
-            for _ in self._start(statement, {}).batches():
+            for _ in self._start(statement, {})[0].batches():
                 pass
         tables: dict[str, _native.Table] = {}
-        run = self._start(last, tables)
+        run, last = self._start(last, tables)
         if not last.writes and not run.message:
-            return run, lambda: self._start(last, tables)
+            origin = Origin(self._state, last.query) if last.query and not tables else None
+            return run, lambda: self._start(last, tables)[0], origin
         run.peek(float("inf"))
-        return run.replay(), run.replay
+        return run.replay(), run.replay, None
 
-    def _start(self, statement: _native.Statement, tables: dict[str, _native.Table]) -> Run:
+    def _start(
+        self, statement: _native.Statement, tables: dict[str, _native.Table]
+    ) -> tuple[Run, _native.Statement]:
+        """Adds the data frames that a statement names to `tables`; returns its run, and the statement that runs."""
         if not isinstance(statement, native.Statement):
             raise errors.InterfaceError(
                 "this result belongs to the process before the fork; run the query again"
             )
+        if not statement.query:
+            self._state = object()
         while True:
             try:
-                return Run(self._session().ask(statement, list(tables.items())), self._explain)
+                return Run(self._session().ask(statement, list(tables.items())), self._explain), statement
             except errors.Error as error:
                 name = error._missing_table
-                if name is None or name in tables or not (frame := self._frame(name)):
+                if name is None or name in tables or (frame := self._frame(name)) is None:
                     raise
-                tables[name] = frame
+            if started := self._start_with_query_of(frame, name, statement, tables):
+                return started
+            tables[name] = native.Table(frame if name in self._frames else _frames.table_of(frame))
 
-    def _frame(self, name: str) -> _native.Table | None:
+    def _start_with_query_of(
+        self, frame: object, name: str, statement: _native.Statement, tables: dict[str, _native.Table]
+    ) -> tuple[Run, _native.Statement] | None:
+        """Starts a query with that of a result in its WITH, so that the rows of the result are not collected."""
+        if not isinstance(frame, Result) or not frame._origin or not statement.query:
+            return None
+        if frame._origin.state is not self._state:
+            return None
+        try:
+            [whole] = native.parse(
+                _text.with_query(name, frame.columns, frame._origin.query, statement.query)
+            )
+            return self._start(whole, tables)
+        except errors.ProgrammingError:
+            # With the collected rows, the error has its place in the user's text.
+            return None
+
+    def _frame(self, name: str) -> Any:
         if name in self._frames:
-            return native.Table(self._frames[name])
+            return self._frames[name]
         found = [
             (own, value)
             for own, value in _caller.variables().items()
@@ -121,7 +151,16 @@ class Connection:
             raise errors.ProgrammingError(
                 f"`{own}` can be read only once; register() keeps its rows for queries"
             )
-        return native.Table(_frames.table_of(value))
+        return value
+
+    def _check_writable(self) -> None:
+        if self._read_only:
+            raise errors._create("forbidden", "the connection is read-only", None)
+
+    def _begin_for(self, text: str) -> None:
+        """Begins a transaction if there is none, and statements may change the database."""
+        if not self._session().in_transaction and any(own.changes_data for own in native.parse(text)):
+            self.sql("BEGIN")
 
     def _explain(self, error: errors.Error) -> errors.Error:
         if self._is_closed:
@@ -157,7 +196,7 @@ class Connection:
         """
         own = Function(function, returns, volatile)
         self._session().add_function(name.lower(), own, own.returns, volatile)
-        self._functions[name.lower()] = own
+        self._functions[name.lower()], self._state = own, object()
 
     def load(
         self, source: object, table: str | None = None, **options: str | bool | os.PathLike[str] | None
@@ -166,6 +205,8 @@ class Connection:
 
         The options are those of `genomdb load`, such as `sample`, `replace`, `strict` and `on_bad_record`.
         """
+        self._check_writable()
+        self._state = object()
         with self._change():
             return self._load_source(source, table, options)
 
@@ -236,7 +277,7 @@ class Connection:
     @property
     def kv(self) -> KeyValues:
         """The key-value store."""
-        return KeyValues(lambda: self._session().keys())
+        return KeyValues(lambda: self._session().keys(), self._check_writable)
 
     def cursor(self) -> Cursor:
         """Returns a cursor of DB-API 2."""
@@ -258,7 +299,8 @@ class Connection:
 
     def rollback(self) -> None:
         """Discards the transaction that `BEGIN` has started."""
-        self.sql("ROLLBACK")
+        if self._session().in_transaction:
+            self.sql("ROLLBACK")
 
     def close(self) -> None:
         """Ends the queries, rolls back an open transaction, and releases the data directory."""
@@ -282,11 +324,14 @@ def connect(
     token: str | None = None,
     ca_file: Source | None = None,
     cluster_tls: Source | None = None,
+    read_only: bool = False,
 ) -> Connection:
     """Connects to a data directory, the URL of a server, or a list of the `host:port` of a cluster's nodes.
 
     `":memory:"` is a temporary directory that is deleted with the connection. Without a target, the place is that of the
     commands: `GENOMDB_HOST`, `GENOMDB_CONNECT`, `GENOMDB_DATA`, or else `./genomdb-data`.
+
+    A connection that is `read_only` refuses every change of the database.
     """
     flags: dict[str, Any] = {
         "data": None,
@@ -307,7 +352,7 @@ def connect(
             flags["data"] = os.path.expanduser(target)
         case _ if target is not None:
             flags["connect"] = list(target)
-    return Connection(flags, temporary)
+    return Connection(flags, temporary, read_only)
 
 
 def _close(session: _native.Session, temporary: str | None, process: int) -> None:

@@ -63,7 +63,7 @@ class Cursor(Readable):
         for text in statements:
             if self._run:
                 self._run.table()
-            self._run, _ = self.connection._execute(text)
+            self._run, *_ = self.connection._execute(text)
             if self._run.rowcount >= 0:
                 self.rowcount = max(self.rowcount, 0) + self._run.rowcount
         return self

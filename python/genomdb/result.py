@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from itertools import islice
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from . import _frames, _preview
 from ._lazy import pa
@@ -60,11 +60,18 @@ class Readable(ABC):
         return self._rows()
 
 
+class Origin(NamedTuple):
+    """The query of a result, and the state of its connection when it ran."""
+
+    state: object
+    query: str
+
+
 class Result(Readable):
     """The result of `sql`. Each conversion gives all rows; after the first, the query runs again."""
 
-    def __init__(self, run: Run, again: Callable[[], Run]) -> None:
-        self._schema = run.schema
+    def __init__(self, run: Run, again: Callable[[], Run], origin: Origin | None = None) -> None:
+        self._schema, self._origin = run.schema, origin
         self._unread: Run | None = run
         self._fetched: Run | None = None
         self._preview: _preview.Preview | None = None
@@ -96,10 +103,14 @@ class Result(Readable):
         run, self._fetched = self._fetched, None
         return list(run or self._rows())
 
-    def _first_rows(self) -> _preview.Preview:
-        if not self._preview:
+    def show(self, max_rows: int = _preview.ROWS) -> None:
+        """Prints the first rows as a table, or the report of a statement without rows."""
+        print(self.message or self._first_rows(max_rows).text())
+
+    def _first_rows(self, count: int = _preview.ROWS) -> _preview.Preview:
+        if not self._preview or self._preview.rows_max != count:
             run = self._rows()
-            self._preview = _preview.Preview(run.peek(_preview.ROWS + 1))
+            self._preview = _preview.Preview(run.peek(count + 1), count)
             # A notebook keeps the results that it shows; these must not keep their queries running.
             self._unread = run if run.is_over else None
         return self._preview

@@ -37,6 +37,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(run_program, module)?)?;
     module.add_function(wrap_pyfunction!(statement::parse, module)?)?;
     module.add_function(wrap_pyfunction!(statement::tokens, module)?)?;
+    module.add_function(wrap_pyfunction!(statement::heading, module)?)?;
     module.add_class::<statement::Statement>()?;
     module.add_class::<session::Session>()?;
     module.add_class::<session::Table>()?;

@@ -1,6 +1,9 @@
 //! The statements and the tokens of a text.
 
-use genomdb_engine::grammar::{self, TokenKind};
+use genomdb_engine::{
+    Effect,
+    grammar::{self, TokenKind, ast},
+};
 use pyo3::prelude::*;
 
 use crate::error::Error;
@@ -15,6 +18,22 @@ impl Statement {
     #[getter]
     fn writes(&self) -> bool {
         self.0.writes()
+    }
+
+    /// Whether it may change the database. An export does not, nor does the creation of a temporary object.
+    #[getter]
+    fn changes_data(&self) -> bool {
+        match self.0.ast() {
+            ast::Statement::Copy(copy) => matches!(copy.target, ast::CopyTarget::From(_)),
+            ast::Statement::Create(create) => !create.temporary,
+            _ => self.0.effect() == Effect::Write,
+        }
+    }
+
+    /// Its text, if it is a query.
+    #[getter]
+    fn query(&self) -> Option<&str> {
+        (self.0.effect() == Effect::Query).then(|| self.0.span().text(self.0.script()))
     }
 }
 
@@ -36,4 +55,10 @@ pub(crate) fn tokens(text: &str) -> Vec<(bool, &str, usize)> {
         (token.kind == TokenKind::Parameter, token.span.text(text), index)
     };
     tokens.map(token).collect()
+}
+
+/// Returns the name of a column as it is displayed.
+#[pyfunction]
+pub(crate) fn heading(name: &str) -> String {
+    genomdb_engine::output::heading(name)
 }

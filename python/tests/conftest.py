@@ -6,6 +6,8 @@ import sys
 from pathlib import Path
 
 import pytest
+import tomllib
+from sqlalchemy.dialects import registry
 
 import genomdb
 
@@ -54,3 +56,11 @@ def remote(tmp_path_factory):
 @pytest.fixture(params=["local", "remote"])
 def db(request):
     return request.getfixturevalue(request.param)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def dialects():
+    """Registers the entry points, as an installation of the package does."""
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    for name, target in project["entry-points"]["sqlalchemy.dialects"].items():
+        registry.register(name, *target.split(":"))

@@ -12,7 +12,7 @@ from nbclient import NotebookClient
 
 def test_the_page_is_true(tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(DATA, tmp_path / "data"))
-    results = doctest.testfile(str(ROOT / "docs/python.md"), module_relative=False, encoding="utf-8")
+    results = doctest.testfile(str(ROOT / "docs/guides/python.md"), module_relative=False, encoding="utf-8")
     assert results.failed == 0 < results.attempted
 
 
