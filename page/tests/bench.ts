@@ -1,4 +1,4 @@
-// Measures the page on the simulated reads that GENOMDB_READS names; docs/benchmarks.md has the commands.
+// Measures the page on the simulated reads that GENOMDB_READS names; docs/reference/benchmarks.md has the commands.
 
 import { resolve } from "node:path";
 import { expect } from "@playwright/test";

@@ -4,7 +4,7 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 
 export const PROGRAM = resolve(process.env.GENOMDB_PROGRAM ?? "../target/debug/genomdb");
@@ -38,8 +38,8 @@ export class Node {
   }
 
   example(name: string) {
-    copyFileSync(`../examples/data/${name}`, join(this.folder, name));
-    return name;
+    copyFileSync(`../examples/data/${name}`, join(this.folder, basename(name)));
+    return basename(name);
   }
 
   async start(...args: string[]) {

@@ -10,6 +10,7 @@ import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
 import type { Editor } from "./editor";
 import { Examples } from "./examples";
+import type { Shown } from "./fields";
 import { Library, useQuestions } from "./library";
 import { Result } from "./result";
 import { type Answer, check, Run } from "./run";
@@ -69,8 +70,11 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
   };
 
   /** Goes from the query's own order to ascending, to descending, and back. */
-  const sortBy = ({ sort, statement }: Answer, column: number): Promise<void> => {
-    const [query, isSame] = [sort?.query ?? statement, sort?.column === column];
+  const sortBy = ({ sort, statement }: Answer, column: Shown): Promise<void> => {
+    const [query, isSame] = [
+      sort?.query ?? statement,
+      sort?.column.index === column.index && sort.column.field === column.field,
+    ];
     return begin(current.current?.script ?? query, (run) =>
       isSame && sort?.isDescending
         ? run.one(query, true)

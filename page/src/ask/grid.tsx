@@ -1,12 +1,13 @@
 // The table of an answer. Only the rows in sight are in the page, and only some around them in memory.
 
-import type { VNode } from "preact";
+import type { ComponentChildren, VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { useLoaded } from "../hooks";
 import { type Cell, type Column, isNumber } from "../rows";
 import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
 import { number } from "../words";
+import { heading, type Shown, shownCells } from "./fields";
 import { briefly, isGenotypes } from "./genotypes";
 import { type Answer, rowsOf } from "./run";
 import { ROW_PX, useScrolling } from "./scrolling";
@@ -16,17 +17,20 @@ const STEP_ROWS = 40;
 /** The most characters for which a column makes room, and the most that a cell holds. */
 const WIDTH_MAX = 44;
 const CELL_LENGTH_MAX = 400;
-const SORT_MARK_LENGTH = 2;
+const MARKS_LENGTH = 5;
 
 interface Props {
   answer: Answer;
-  columns: Column[];
+  columns: Shown[];
   help: string;
+  /** Returns what a cell shows in place of its text, if anything. */
+  render: (column: number, cells: Cell[]) => ComponentChildren;
   onChoose: (row: number, cells: Cell[], wantsValues: boolean) => void;
-  onSort: (column: number) => void;
+  onSort: (column: Shown) => void;
+  onProfile: (column: Shown) => void;
 }
 
-export function Grid({ answer, columns, help, onChoose, onSort }: Props): VNode {
+export function Grid({ answer, columns, help, render, onChoose, ...actions }: Props): VNode {
   const frame = useRef<HTMLDivElement>(null);
   const { first, fitting, heightPx, scrollTo } = useScrolling(frame, answer.rows);
   const [chosen, setChosen] = useState(0);
@@ -34,7 +38,10 @@ export function Grid({ answer, columns, help, onChoose, onSort }: Props): VNode 
   const offset = Math.max(Math.floor(first / STEP_ROWS) - 1, 0) * STEP_ROWS;
   const limit = Math.min((3 + Math.ceil(fitting / STEP_ROWS)) * STEP_ROWS, answer.rows - offset);
   const { value: held, problem } = useLoaded(
-    async (signal) => ({ offset, lines: await rowsOf(answer, offset, limit, signal) }),
+    async (signal) => ({
+      offset,
+      lines: (await rowsOf(answer, offset, limit, signal)).map((cells) => shownCells(columns, cells)),
+    }),
     `${offset}+${limit}`,
   );
   const cellsOf = (row: number): Cell[] | undefined => held?.lines[row - held.offset];
@@ -85,7 +92,7 @@ export function Grid({ answer, columns, help, onChoose, onSort }: Props): VNode 
             aria-activedescendant={answer.rows ? `row-${active}` : undefined}
             onKeyDown={onKeyDown}
           >
-            <Headings answer={answer} columns={columns} onSort={onSort} />
+            <Headings answer={answer} columns={columns} {...actions} />
             <tbody>
               {inSight.map((row) => (
                 <Line
@@ -93,6 +100,7 @@ export function Grid({ answer, columns, help, onChoose, onSort }: Props): VNode 
                   row={row}
                   cells={cellsOf(row)}
                   columns={columns}
+                  render={render}
                   isActive={row === active}
                   onChoose={choose}
                 />
@@ -118,7 +126,7 @@ export function Grid({ answer, columns, help, onChoose, onSort }: Props): VNode 
 
 /** Returns the widths of the columns in characters. They only grow, so that columns hold still while rows pass. */
 function useWidths(columns: Column[], lines: Cell[][]): number[] {
-  const widths = useRef(columns.map(({ name }) => name.length + SORT_MARK_LENGTH));
+  const widths = useRef(columns.map(({ name }) => heading(name).length + MARKS_LENGTH));
   widths.current = widths.current.map((width, index) => {
     const longest = Math.max(width, ...lines.map((cells) => shown(columns[index], cells[index]).length));
     return Math.min(longest, index === columns.length - 1 ? CELL_LENGTH_MAX : WIDTH_MAX);
@@ -134,7 +142,12 @@ function shown(column: Column | undefined, cell: Cell | undefined): string {
     .replaceAll("\t", "⇥");
 }
 
-function Headings({ answer, columns, onSort }: Pick<Props, "answer" | "columns" | "onSort">): VNode {
+function Headings({
+  answer,
+  columns,
+  onSort,
+  onProfile,
+}: Omit<Props, "help" | "render" | "onChoose">): VNode {
   const { sort, isQuery } = answer;
   const order = sort?.isDescending ? "descending" : "ascending";
   return (
@@ -147,14 +160,27 @@ function Headings({ answer, columns, onSort }: Pick<Props, "answer" | "columns" 
             scope="col"
             class={isNumber(column) ? "number" : ""}
             title={column.type}
-            aria-sort={sort?.column === index ? order : undefined}
+            aria-sort={
+              sort?.column.index === column.index && sort.column.field === column.field ? order : undefined
+            }
           >
             {isQuery && !/Map|Struct/.test(column.type) ? (
-              <button type="button" onClick={() => onSort(index)}>
-                {column.name}
-              </button>
+              <span class="heading">
+                <button type="button" class="sort" onClick={() => onSort(column)}>
+                  {heading(column.name)}
+                </button>
+                {column.expression && (
+                  <button
+                    type="button"
+                    class="profile"
+                    aria-label={`Values of ${column.name}`}
+                    title="Values and filter"
+                    onClick={() => onProfile(column)}
+                  />
+                )}
+              </span>
             ) : (
-              column.name
+              heading(column.name)
             )}
           </th>
         ))}
@@ -168,14 +194,16 @@ interface LineProps {
   /** Undefined while the row is fetched. */
   cells: Cell[] | undefined;
   columns: Column[];
+  render: Props["render"];
   isActive: boolean;
   onChoose: (row: number, wantsValues: boolean) => void;
 }
 
-function Line({ row, cells, columns, isActive, onChoose }: LineProps): VNode {
+function Line({ row, cells, columns, render, isActive, onChoose }: LineProps): VNode {
   const clicked = ({ target }: MouseEvent): void => {
     // A drag over a value selects it for copying.
-    if (!getSelection()?.toString()) onChoose(row, (target as Element).matches("th, .calls"));
+    if (!getSelection()?.toString() && !(target as Element).matches("a"))
+      onChoose(row, (target as Element).matches("th, .calls"));
   };
   return (
     <tr id={`row-${row}`} aria-rowindex={row + 2} aria-selected={isActive} onClick={clicked}>
@@ -185,7 +213,7 @@ function Line({ row, cells, columns, isActive, onChoose }: LineProps): VNode {
           key={index}
           class={`${isNumber(column) ? "number" : ""} ${cells?.[index] === null ? "null" : ""} ${isGenotypes(column) ? "calls" : ""}`}
         >
-          {cells && shown(column, cells[index])}
+          {cells && (render(index, cells) ?? shown(column, cells[index]))}
         </td>
       ))}
     </tr>

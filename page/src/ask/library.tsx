@@ -8,6 +8,7 @@ import { question } from "../route";
 import type { User } from "../server";
 import { Notice } from "../ui/notice";
 import { number } from "../words";
+import { GeneSearch } from "./gene";
 
 /** The limits of the history; a browser keeps about 5 million characters for a site. */
 const HISTORY_MAX = 100;
@@ -56,6 +57,7 @@ export function Library({ tables, questions }: { tables: Table[] | undefined; qu
   const { saved, history } = questions;
   return (
     <div class="side">
+      <GeneSearch tables={tables ?? []} />
       <section aria-label="Tables">
         <h2>Tables</h2>
         {tables?.length === 0 && <p class="muted">None yet.</p>}

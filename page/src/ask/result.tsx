@@ -2,21 +2,27 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { useLoaded } from "../hooks";
 import { hasPlaces, locusText, placeOf, withMargin } from "../locus";
 import { amend, go, link } from "../route";
 import { type Cell, type Column, named } from "../rows";
 import { type Field, FieldsDialog } from "../ui/dialog";
 import { Share } from "../ui/share";
 import { count, duration, number, size } from "../words";
+import { Carriers, isCarriers, readTables } from "./carriers";
 import { Download } from "./download";
+import { heading, type Shown, shownColumns } from "./fields";
 import { Genotypes, isGenotypes } from "./genotypes";
 import { Grid } from "./grid";
 import { Plot } from "./plot";
+import { Profile } from "./profile";
 import type { Answer } from "./run";
+
+const CARRIERS_IN_CELL = 30;
 
 interface Props {
   answer: Answer;
-  onSort: (column: number) => void;
+  onSort: (column: Shown) => void;
 }
 
 export function Result({ answer, params, onSort }: Props & { params: URLSearchParams }): VNode {
@@ -74,13 +80,15 @@ export function Result({ answer, params, onSort }: Props & { params: URLSearchPa
         (isPlot ? (
           <Plot answer={answer} columns={columns} params={params} />
         ) : (
-          <Rows answer={answer} columns={columns} onSort={onSort} />
+          <Rows answer={answer} columns={shownColumns(columns)} onSort={onSort} />
         ))}
     </section>
   );
 }
 
-function Rows({ answer, columns, onSort }: Props & { columns: Column[] }): VNode {
+function Rows({ answer, columns, onSort }: Props & { columns: Shown[] }): VNode {
+  const [profiled, setProfiled] = useState<Shown>();
+  const tables = useLoaded(readTables, columns.some(isCarriers)).value;
   const [opened, setOpened] = useState<{ row: number; cells: Cell[] }>();
   const names = columns.map(({ name }) => name);
   const choose = (row: number, cells: Cell[], wantsValues: boolean): void => {
@@ -89,14 +97,39 @@ function Rows({ answer, columns, onSort }: Props & { columns: Column[] }): VNode
       go("look", { query: answer.sort?.query ?? answer.statement, locus: locusText(withMargin(place)) });
     else setOpened({ row, cells });
   };
-  const fields = columns.map((column, index) => ({ ...column, value: opened?.cells[index] }));
+  const carriers = (index: number, cells: Cell[], limit?: number): VNode | undefined => {
+    const [column, text] = [columns[index], cells[index]];
+    const place = column && isCarriers(column) && placeOf(named(names, cells));
+    return place && text && tables ? <Carriers {...{ text, place, tables, limit }} /> : undefined;
+  };
+  const fields = columns.map((column, index) => ({
+    ...column,
+    name: heading(column.name),
+    value: opened?.cells[index],
+    content: opened && carriers(index, opened.cells),
+  }));
   const isTable = (field: Column & Field): boolean => isGenotypes(field) && !!field.value;
   const help = hasPlaces(columns)
     ? "Click a row for its locus (Enter), or its number for all values (Space)."
     : "Click a row for all its values (Enter).";
   return (
     <>
-      <Grid answer={answer} columns={columns} help={help} onChoose={choose} onSort={onSort} />
+      <Grid
+        answer={answer}
+        columns={columns}
+        help={help}
+        render={(index, cells) => carriers(index, cells, CARRIERS_IN_CELL)}
+        onChoose={choose}
+        onSort={onSort}
+        onProfile={setProfiled}
+      />
+      {profiled && (
+        <Profile
+          query={answer.sort?.query ?? answer.statement}
+          column={profiled}
+          onClose={() => setProfiled(undefined)}
+        />
+      )}
       {opened && (
         <FieldsDialog
           title={`Row ${number(opened.row + 1)}`}

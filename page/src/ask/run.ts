@@ -3,6 +3,7 @@
 import { indexAt, subquery } from "../gql";
 import { type Cell, type Column, parseLines } from "../rows";
 import { api, type Details, data, detailsOf, Problem, request, type Schemas } from "../server";
+import type { Shown } from "./fields";
 import { beginSession, noteReport, sessionHeaders } from "./session";
 
 const POLL_MS_MAX = 400;
@@ -14,7 +15,7 @@ export type Warning = Schemas["QueryWarning"];
 /** The order that a click on a heading gave to the rows of `query`. */
 export interface Sort {
   query: string;
-  column: number;
+  column: Shown;
   isDescending: boolean;
 }
 
@@ -61,7 +62,8 @@ export class Run {
 
   /** Runs a query again, in another order. */
   async sorted(sort: Sort): Promise<void> {
-    const order = `${sort.column + 1} ${sort.isDescending ? "DESC" : "ASC"} NULLS LAST`;
+    const { index, field, expression } = sort.column;
+    const order = `${field === undefined ? index + 1 : expression} ${sort.isDescending ? "DESC" : "ASC"} NULLS LAST`;
     await this.one(`SELECT * FROM ${subquery(sort.query)} ORDER BY ${order}`, true, sort);
   }
 

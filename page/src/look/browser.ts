@@ -8,8 +8,8 @@ import type { Field } from "../ui/dialog";
 import { visible } from "../visible";
 import { count, number } from "../words";
 import { contigsOf, letters } from "./contigs";
-import { recordTrack } from "./htsget";
-import type { Igv, IgvTrack } from "./igv";
+import { expireReads, recordTrack } from "./htsget";
+import { type Igv, type IgvTrack, singleReads } from "./igv";
 import { bounds, intervalTrack, within } from "./intervals";
 import type { Track } from "./tracks";
 
@@ -69,7 +69,10 @@ export class GenomeBrowser {
       if (fields.length) listeners.onRecord(track.name, fields);
       return false;
     });
-    igv.on("featuresloaded", () => this.isChanging || this.report());
+    igv.on("featuresloaded", () => {
+      for (const { igvTrack } of this.drawn.values()) expireReads(igvTrack);
+      if (!this.isChanging) this.report();
+    });
     igv.on("locuschange", () => {
       clearTimeout(this.settling);
       if (!this.isChanging) this.settling = window.setTimeout(() => listeners.onMove(this.locus()), 200);
@@ -112,6 +115,7 @@ export class GenomeBrowser {
           const columns = await columnsOf(track.query);
           const igvTrack = await this.create(track, columns, requests.signal);
           await this.igv.addTrack(igvTrack);
+          expireReads(igvTrack);
           this.drawn.set(key(track), { track, columns, igvTrack });
         } catch (error) {
           this.listeners.onMessage(`${track.label}: ${detailsOf(error).detail}`);
@@ -190,11 +194,9 @@ function content({ trackView, visibilityWindow, type }: IgvTrack, locus: Locus):
     start < locus.end && locus.start < end;
   if (Array.isArray(features))
     return count(features.filter(overlaps).length, type === "variant" ? type : "feature");
-  const reads = features
-    .allAlignments()
-    .flatMap((one) => [one.firstAlignment ?? one, one.secondAlignment ?? []].flat());
   const words = count(
-    reads.filter(({ start, lengthOnRef }) => overlaps({ start, end: start + lengthOnRef })).length,
+    singleReads(features).filter(({ start, lengthOnRef }) => overlaps({ start, end: start + lengthOnRef }))
+      .length,
     "mapped read",
   );
   return features.downsampledIntervals.some(overlaps) ? `a sample of ${words}` : words;

@@ -16,7 +16,7 @@ export interface Contig {
 const known = new WeakMap<Table, Map<string, Contig>>();
 
 /** Finds a contig in the table of a track, under any of its spellings. */
-export async function contigOf({ table }: Track, chr: string): Promise<Contig | undefined> {
+export async function contigOf({ table }: Pick<Track, "table">, chr: string): Promise<Contig | undefined> {
   if (!table || table.kind === "view" || table.kind === "rows") return undefined;
   if (!known.has(table)) {
     const rows = await ask(`SHOW CONTIGS FROM ${table.written}`);

@@ -5,7 +5,8 @@
 import { subquery } from "../gql";
 import { spellings } from "../locus";
 import { detailsOf, request } from "../server";
-import type { HtsgetReader, Igv, IgvTrack } from "./igv";
+import { type HtsgetReader, type Igv, type IgvTrack, singleReads } from "./igv";
+import { referenceOf } from "./mismatches";
 import type { Track } from "./tracks";
 
 const READS = {
@@ -17,6 +18,28 @@ const READS = {
   // By default, igv.js hides duplicates and reads that failed QC.
   filter: { duplicate: false, vendorFailed: false },
 };
+
+/** The share of the view that is fetched on either side of it, for dragging. igv.js asks for a whole view on each. */
+const MARGIN = 0.1;
+
+/** Makes igv.js fetch reads again at the next move: it believes that it has all that it asked for. */
+export function expireReads({ type, trackView }: IgvTrack): void {
+  const cache = trackView?.viewports[0]?.featureCache;
+  if (cache && type === "alignment") cache.bpEnd = cache.bpStart;
+}
+
+function inView(
+  { referenceFrameList: [view] }: Igv,
+  start: number,
+  end: number,
+): { start: number; end: number } {
+  const margin = view ? (view.end - view.start) * MARGIN : 0;
+  // The view may have moved on since igv.js asked.
+  const isWithin = view && start <= view.start && view.start < end;
+  return isWithin
+    ? { start: Math.max(start, view.start - margin), end: Math.min(end, view.end + margin) }
+    : { start, end };
+}
 
 /** The most bases times samples in view: igv.js keeps an object for each call. */
 const CALL_BASES_MAX = 20_000_000;
@@ -60,7 +83,8 @@ export async function recordTrack(
   const header = await fetchFile({ class: "header" });
   const transport: HtsgetReader = {
     readHeaderData: async () => header,
-    async readData(chr, start, end) {
+    async readData(chr, first, last) {
+      const { start, end } = records === "reads" ? inView(igv, first, last) : { start: first, end: last };
       for (const referenceName of spellings(chr)) {
         try {
           return await fetchFile({
@@ -84,9 +108,15 @@ export async function recordTrack(
     const read = Object.assign(bamReader, transport).readAlignments.bind(bamReader);
     bamReader.readAlignments = async (chr, start, end) => {
       // The first call reads the header.
-      const found = await read(chr, start, end);
+      const first = await read(chr, start, end);
       const own = spellings(chr).find((name) => bamReader.chrNames.has(name)) ?? chr;
-      return own === chr ? found : read(own, start, end);
+      const found = own === chr ? first : await read(own, start, end);
+      // igv.js replaces these bases if a reference is among the tracks. A sample of the reads may leave gaps.
+      found.sequence = found.downsampledIntervals.length
+        ? undefined
+        : referenceOf(singleReads(found), found.start, found.end);
+      found.coverageMap.refSeq = found.sequence;
+      return found;
     };
   }
   if (reader) {

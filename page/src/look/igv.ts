@@ -23,14 +23,36 @@ export interface Feature extends Locus {
 export interface Alignment {
   start: number;
   lengthOnRef: number;
+  cigar: string;
+  seq: string;
+  getTag(name: string): unknown;
   /** The mates, if the two are drawn as one. */
   firstAlignment?: Alignment;
   secondAlignment?: Alignment;
 }
 
 export interface Alignments {
+  start: number;
+  end: number;
+  /** The bases of the reference, for the reads and for their depth. */
+  sequence?: string;
+  coverageMap: { refSeq?: string };
   allAlignments(): Alignment[];
   downsampledIntervals: { start: number; end: number }[];
+}
+
+/** Returns the reads, and each mate of those that are drawn as pairs. */
+export function singleReads(alignments: Alignments): Alignment[] {
+  return alignments
+    .allAlignments()
+    .flatMap((one) => [one.firstAlignment ?? one, one.secondAlignment ?? []].flat());
+}
+
+/** The features that a track has for a region. */
+export interface Cache {
+  bpStart: number;
+  bpEnd: number;
+  features: Alignments | Feature[];
 }
 
 export type Read<T> = (chr: string, start: number, end: number) => Promise<T>;
@@ -47,7 +69,7 @@ export interface IgvTrack {
     bamReader?: HtsgetReader & { chrNames: Set<string>; readAlignments: Read<Alignments> };
     reader?: HtsgetReader & { readFeatures: Read<Feature[]> };
   };
-  trackView?: { viewports: { featureCache?: Locus & { features: Alignments | Feature[] } }[] };
+  trackView?: { viewports: { featureCache?: Cache }[] };
   visibilityWindow: number;
   getSamples?(): { names: string[] };
 }

@@ -151,6 +151,7 @@ function TrackList({ all, shown, summaries }: { all: Track[]; shown: Track[]; su
                 <span class="grow cut">{track.label}</span>
                 {!track.source && <small class="muted">{track.table?.kind}</small>}
               </label>
+              {!track.table && <code class="wrap muted query">{track.query}</code>}
               {summary && (
                 <a href={question(summary.question)} title="Show as rows">
                   {summary.words}
@@ -161,7 +162,9 @@ function TrackList({ all, shown, summaries }: { all: Track[]; shown: Track[]; su
         })}
       </section>
       {has("alignments") && !has("sequences") && (
-        <small class="muted">Mismatches are drawn only with a reference among the tracks.</small>
+        <small class="muted">
+          Without a reference among the tracks, mismatches are drawn only if all reads have the tag MD.
+        </small>
       )}
     </div>
   );

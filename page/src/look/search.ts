@@ -38,12 +38,17 @@ export async function find(text: string, shown: Track[], all: Track[]): Promise<
   );
 }
 
+/** Returns the condition for the features that have a name or an id, in any case. */
+export function isNamed(text: string): string {
+  return `upper(${literal(text)}) IN (${NAMES.map((name) => `upper(${name})`)})`;
+}
+
 /** Returns the kinds of tables in which a name is looked for, in turn, each with what follows WHERE. */
 function searches(text: string): [kind: string, condition: string][] {
   const isRsId = /^rs\d+$/i.test(text);
   const id = literal(isRsId ? text.toLowerCase() : text);
   // Of a gene and its transcripts and exons, which share its name, the gene is the longest.
-  const gene = `upper(${literal(text)}) IN (${NAMES.map((name) => `upper(${name})`)}) ORDER BY "end" - start DESC`;
+  const gene = `${isNamed(text)} ORDER BY "end" - start DESC`;
   // An index of `id` serves the first condition; the second finds one of several ids.
   const variants: [string, string][] = [
     ["variants", `id = ${id}`],

@@ -37,6 +37,8 @@ export function Dialog({ title, onClose, children }: Props & { children: Compone
 export interface Field {
   name: string;
   value: Cell | undefined;
+  /** What is shown in place of the value. */
+  content?: ComponentChildren;
 }
 
 /** Shows all values of a row or a record, at full length. */
@@ -48,10 +50,10 @@ export function FieldsDialog({
   return (
     <Dialog {...props}>
       <dl class="fields">
-        {fields.map(({ name, value }, index) => (
+        {fields.map(({ name, value, content }, index) => (
           <div key={index}>
             <dt>{name}</dt>
-            <dd class={value == null ? "null" : ""}>{value ?? "NULL"}</dd>
+            <dd class={value == null ? "null" : ""}>{content ?? value ?? "NULL"}</dd>
           </div>
         ))}
       </dl>
