@@ -1,4 +1,4 @@
-# Five nodes on one machine; deploy/form-cluster.sh starts them and creates a token. See docs/deployment.md.
+# Five nodes on one machine; deploy/form-cluster.sh starts them and creates a token. See docs/guides/deployment.md.
 #
 # Nothing is encrypted, so HTTP is published on this machine's loopback only, and the inter-node port not at all.
 

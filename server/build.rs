@@ -30,7 +30,9 @@ fn main() -> io::Result<()> {
         "" => build(&out.join("page"))
             .inspect_err(|error| {
                 let cause = error.to_string().replace('\n', " ");
-                println!("cargo::warning=the server is built without its web UI (docs/install.md): {cause}");
+                println!(
+                    "cargo::warning=the server is built without its web UI (docs/guides/install.md): {cause}"
+                );
             })
             .ok(),
         "required" => Some(build(&out.join("page"))?),

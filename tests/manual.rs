@@ -11,7 +11,7 @@
 //! - a block ```` ```text ```` right behind one of these is what it prints: of statements the last result, of
 //!   commands everything. How columns are aligned and drawn does not matter;
 //! - `…` stands for anything, in what is shown and in what a refusal says;
-//! - a block with `not run` behind its language (```` ```sh not run ````) needs what no test has: five machines, a
+//! - a block below the comment `<!-- not run: why -->` needs what no test has: five machines, a
 //!   browser.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
@@ -19,6 +19,7 @@
 mod commands;
 mod folder;
 mod page;
+mod settings;
 mod shown;
 mod statements;
 
@@ -61,15 +62,23 @@ macro_rules! pages {
 
 pages! {
     readme: "README.md",
-    backup: "docs/backup.md",
-    cohorts: "docs/cohorts.md",
-    encryption: "docs/encryption.md",
-    history: "docs/history.md",
-    transactions: "docs/transactions.md",
-    query_language: "docs/query-language.md",
-    recipes: "docs/recipes.md",
-    tenants: "docs/tenants.md",
-    warnings: "docs/warnings.md",
+    backup: "docs/guides/backup.md",
+    cohorts: "docs/tutorials/cohorts.md",
+    alignments: "docs/tutorials/alignments.md",
+    columns: "docs/reference/columns.md",
+    encryption: "docs/guides/encryption.md",
+    erasure: "docs/guides/erasure.md",
+    files: "docs/guides/files.md",
+    loading: "docs/guides/loading.md",
+    references: "docs/guides/references.md",
+    sample_sheets: "docs/tutorials/sample-sheets.md",
+    sharing: "docs/guides/sharing.md",
+    history: "docs/guides/history.md",
+    transactions: "docs/guides/transactions.md",
+    query_language: "docs/reference/query-language.md",
+    recipes: "docs/tutorials/recipes.md",
+    tenants: "docs/guides/tenants.md",
+    warnings: "docs/reference/warnings.md",
 }
 
 /// Runs a page, and returns its differences, each with its line.
@@ -115,7 +124,8 @@ b
 (2 rows)
 ```
 
-```sql not run
+<!-- not run: it would fail -->
+```sql
 SELECT nothing;
 ```
 ";

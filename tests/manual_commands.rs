@@ -56,13 +56,8 @@ fn check_then(page: &str, first: &str, then: impl FnOnce(&mut Session)) {
 }
 
 #[test]
-fn readme() {
-    check("README.md", "cp -r grch38/. .");
-}
-
-#[test]
 fn install() {
-    check("docs/install.md", "");
+    check("docs/guides/install.md", "");
 }
 
 #[test]
@@ -70,7 +65,7 @@ fn exporting() {
     if !has_program("samtools") {
         return;
     }
-    check_then("docs/exporting.md", "cp -r grch38/. .", |session| {
+    check_then("docs/guides/exporting.md", "cp -r grch38/. .", |session| {
         let compared = "gzip -dc again.sam.gz | cmp - <(samtools view -h --no-PG NA12878.bam) && echo same";
         assert_eq!(session.run(compared).printed, "same\n");
     });
@@ -80,12 +75,12 @@ fn exporting() {
 fn shell() {
     let served = "genomdb load --quiet NA12878.bam && genomdb load --quiet --data wgs NA12878.bam\n\
                   genomdb serve --data served &";
-    check("docs/shell.md", served);
+    check("docs/guides/shell.md", served);
 }
 
 #[test]
 fn http() {
-    check_then("docs/http.md", "", |session| {
+    check_then("docs/reference/http.md", "", |session| {
         assert_eq!(session.run("head -c 4 reads.parquet").printed, "PAR1");
         assert_eq!(session.run("head -c 4 reads.arrow | od -An -tx1").printed, " ff ff ff ff\n");
     });
@@ -93,23 +88,23 @@ fn http() {
 
 #[test]
 fn keys_and_values() {
-    check("docs/kv.md", "genomdb serve --data served &");
+    check("docs/guides/kv.md", "genomdb serve --data served &");
 }
 
 #[test]
 fn security() {
     // On loopback, where a test listens, authentication is off by default.
-    check("docs/security.md", "export GENOMDB_AUTH=on; genomdb load --quiet NA12878.bam");
+    check("docs/guides/security.md", "export GENOMDB_AUTH=on; genomdb load --quiet NA12878.bam");
 }
 
 #[test]
 fn cluster() {
-    check("docs/cluster.md", "");
+    check("docs/guides/cluster.md", "");
 }
 
 #[test]
 fn flight() {
-    let page = "docs/flight.md";
+    let page = "docs/reference/flight.md";
     check_then(page, "", |session| {
         let Some(python) = python() else { return };
         for block in Page::read(page).blocks("python") {

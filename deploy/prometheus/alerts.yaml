@@ -8,7 +8,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The metrics of {{ $labels.instance }} cannot be read.
-          runbook_url: docs/runbook.md#genomdbscrapefailing
+          runbook_url: docs/guides/runbook.md#genomdbscrapefailing
 
       - alert: GenomDBClusterUnavailable
         expr: count by (job) (up{job=~"genomdb.*"}) unless count by (job) (genomdb_cluster_nodes)
@@ -16,7 +16,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No node of {{ $labels.job }} reports the state of the cluster.
-          runbook_url: docs/runbook.md#genomdbclusterunavailable
+          runbook_url: docs/guides/runbook.md#genomdbclusterunavailable
 
       - alert: GenomDBRangesUnavailable
         expr: max by (job) (genomdb_cluster_ranges_unavailable) > 0
@@ -24,7 +24,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Ranges of {{ $labels.job }} have no leader or no quorum.
-          runbook_url: docs/runbook.md#genomdbrangesunavailable
+          runbook_url: docs/guides/runbook.md#genomdbrangesunavailable
 
       - alert: GenomDBRangesUnderReplicated
         expr: max by (job) (genomdb_cluster_ranges_under_replicated) > 0 and max by (job) (genomdb_cluster_nodes) > 1
@@ -32,7 +32,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Ranges of {{ $labels.job }} have too few replicas.
-          runbook_url: docs/runbook.md#genomdbrangesunderreplicated
+          runbook_url: docs/guides/runbook.md#genomdbrangesunderreplicated
 
       - alert: GenomDBNodeDown
         expr: max by (job, node_id) (genomdb_cluster_member_live) == 0
@@ -40,7 +40,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Node {{ $labels.node_id }} of {{ $labels.job }} does not report.
-          runbook_url: docs/runbook.md#genomdbnodedown
+          runbook_url: docs/guides/runbook.md#genomdbnodedown
 
       - alert: GenomDBNodeRestarting
         expr: changes(process_start_time_seconds{job=~"genomdb.*"}[30m]) > 3
@@ -48,7 +48,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Node {{ $labels.instance }} restarts repeatedly.
-          runbook_url: docs/runbook.md#genomdbnoderestarting
+          runbook_url: docs/guides/runbook.md#genomdbnoderestarting
 
       - alert: GenomDBDiskFilling
         expr: max by (job, node_id) (genomdb_cluster_member_disk_used_ratio) > 0.8
@@ -56,7 +56,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Node {{ $labels.node_id }} of {{ $labels.job }} has used over 80 % of its disk.
-          runbook_url: docs/runbook.md#genomdbdiskfilling
+          runbook_url: docs/guides/runbook.md#genomdbdiskfilling
 
       - alert: GenomDBDiskFull
         expr: genomdb_disk_free_bytes < 2^30
@@ -64,7 +64,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Node {{ $labels.instance }} has less than 1 GiB of free disk space.
-          runbook_url: docs/runbook.md#genomdbdiskfull
+          runbook_url: docs/guides/runbook.md#genomdbdiskfull
 
       - alert: GenomDBDiskSlow
         expr: rate(genomdb_log_sync_seconds_total[5m]) / rate(genomdb_log_syncs_total[5m]) > 0.5
@@ -72,7 +72,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Log syncs of {{ $labels.instance }} take over 500 ms on average.
-          runbook_url: docs/runbook.md#genomdbdiskslow
+          runbook_url: docs/guides/runbook.md#genomdbdiskslow
 
       - alert: GenomDBReplicationLag
         expr: genomdb_raft_follower_lag > 1000
@@ -80,7 +80,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A follower of {{ $labels.instance }} is over 1,000 entries behind.
-          runbook_url: docs/runbook.md#genomdbreplicationlag
+          runbook_url: docs/guides/runbook.md#genomdbreplicationlag
 
       - alert: GenomDBServerErrors
         expr: >-
@@ -90,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Over 5 % of the API requests to {{ $labels.instance }} fail.
-          runbook_url: docs/runbook.md#genomdbservererrors
+          runbook_url: docs/guides/runbook.md#genomdbservererrors
 
       - alert: GenomDBQueriesQueued
         expr: >-
@@ -100,4 +100,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Queries wait over 5 s on average at {{ $labels.instance }}.
-          runbook_url: docs/runbook.md#genomdbqueriesqueued
+          runbook_url: docs/guides/runbook.md#genomdbqueriesqueued

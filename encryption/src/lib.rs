@@ -1,6 +1,6 @@
 //! Encryption at rest: the keys, the cipher that every stored message uses, and temporary files.
 //!
-//! `docs/encryption.md` says what is protected, and `docs/on-disk-format.md` where each message is stored.
+//! `docs/guides/encryption.md` says what is protected, and `docs/internals/on-disk-format.md` where each message is stored.
 
 mod cipher;
 mod error;

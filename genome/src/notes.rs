@@ -1,6 +1,6 @@
 //! Notes: lines that a load adds to the stored header of a source, for facts that its records do not hold.
 //!
-//! Tables keep them, and exported files never have them (NOTE-1). `docs/on-disk-format.md` lists their values.
+//! Tables keep them, and exported files never have them (NOTE-1). `docs/internals/on-disk-format.md` lists their values.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! `docs/columns.md` lists the columns as the code has them. `UPDATE_EXPECT=1` writes it anew.
+//! `docs/reference/columns.md` lists the columns as the code has them. `UPDATE_EXPECT=1` writes it anew.
 
 use arrow_schema::DataType;
 use expect_test::expect_file;
@@ -35,6 +35,7 @@ Tools do not agree on every tag: `XS` is a score for bwa and a strand for STAR. 
 first, so that a new file changes nothing for the old ones; of types that came with one file, numbers go before strings. The
 others are named by their types, and the first may be as well:
 
+<!-- not run: it needs the files of two aligners -->
 ```sql
 SELECT max(tags.XS) FROM reads;                                -- bwa came first: the highest score
 SELECT tags['XS:A'], count(*) FROM reads GROUP BY 1;           -- reads of each strand
@@ -60,6 +61,7 @@ of the first alternative allele. A flag is true or false; any other field that a
 a value that is missing (`.`) is NULL, too. Strings appear as in the file.
 
 ```sql
+COPY variants FROM 'examples/data/calls.vcf';
 SELECT pos, ref, alt, info.AF[1] FROM variants WHERE interval INTERSECTS 'chr20:1-2000000' AND filter = 'PASS';
 SELECT pos, genotypes['NA12878'].GT, genotypes['NA12891'].GT FROM variants;
 SELECT pos, allele_frequency(genotypes) FROM variants WHERE allele_number(genotypes) > 0;
@@ -131,5 +133,5 @@ fn the_page_lists_every_column() {
     let page = format!(
         "{BEFORE}{alignments}{AFTER_ALIGNMENTS}{variants}{AFTER_VARIANTS}{calls}{AFTER_CALLS}{features}{AFTER_FEATURES}{sequences}{AFTER_SEQUENCES}"
     );
-    expect_file!["../../docs/columns.md"].assert_eq(&page);
+    expect_file!["../../docs/reference/columns.md"].assert_eq(&page);
 }

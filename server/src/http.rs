@@ -18,7 +18,7 @@
 //! | `/htsget/…` | whole records of a region, for samtools, IGV and igv.js |
 //! | `/refget/sequence/{digest}` | the letters of a stored sequence |
 //! | `/v1/cluster…` | the state of the cluster, and changes of it |
-//! | `/v1/kv/…` | keys and values that clients keep beside the tables: see `docs/kv.md` |
+//! | `/v1/kv/…` | keys and values that clients keep beside the tables: see `docs/guides/kv.md` |
 //! | `GET /metrics` | figures for Prometheus |
 //! | `GET /openapi.json` | the description of all requests and answers |
 //! | `GET`, `POST /v1/tokens`, `DELETE /v1/tokens/{name}` | the tokens of users, for admins |

@@ -12,7 +12,7 @@
 //! - Damaged bytes are an error that names them, and are never returned as data.
 //! - After a failed write or fsync a node writes nothing more; reads go on.
 //!
-//! A folder that one process has alone is a cluster of one node. `docs/on-disk-format.md` describes it.
+//! A folder that one process has alone is a cluster of one node. `docs/internals/on-disk-format.md` describes it.
 
 mod action;
 mod applier;

@@ -62,7 +62,7 @@ Run = Callable[[str], str]
 def find(sources: Path, name: str) -> Path:
     found = min(sources.rglob(name), default=None)
     if found is None:
-        raise SystemExit(f"{sources} has no file {name}; docs/benchmarks.md lists the files")
+        raise SystemExit(f"{sources} has no file {name}; docs/reference/benchmarks.md lists the files")
     return found
 
 

@@ -1,4 +1,4 @@
-"""For each task of the table in docs/cohorts.md: whether the command and the statement have given the same."""
+"""For each task of the table in docs/tutorials/cohorts.md: whether the command and the statement have given the same."""
 
 import math
 import re

@@ -1,4 +1,4 @@
-"""Runs the table "From bcftools and plink2" of docs/cohorts.md, and fails unless both sides of each row agree."""
+"""Runs the table "From bcftools and plink2" of docs/tutorials/cohorts.md, and fails unless both sides of each row agree."""
 
 import argparse
 import re
@@ -13,7 +13,7 @@ import simulate
 from comparisons import COMPARISONS, Outcome, records, same
 from programs import Shell
 
-MANUAL = Path(__file__).parents[2] / "docs/cohorts.md"
+MANUAL = Path(__file__).parents[2] / "docs/tutorials/cohorts.md"
 
 
 def prepare(shell: Shell, rng: Random, options: argparse.Namespace) -> None:

@@ -20,8 +20,8 @@ def test_each_alert_fires_and_has_a_runbook():
     run("promtool", "test", "rules", tests)
     alerts = re.findall(r"alert: (\w+)", RULES)
     assert set(re.findall(r'alertname="(\w+)"', tests.read_text())) == set(alerts)
-    assert re.findall(r"## (\w+)", (ROOT / "docs/runbook.md").read_text()) == alerts
-    assert re.findall(r"docs/runbook.md#(\w+)", RULES) == [alert.lower() for alert in alerts]
+    assert re.findall(r"## (\w+)", (ROOT / "docs/guides/runbook.md").read_text()) == alerts
+    assert re.findall(r"docs/guides/runbook.md#(\w+)", RULES) == [alert.lower() for alert in alerts]
 
 
 def test_the_service_has_each_metric_of_the_rules(stack, tmp_path):

@@ -24,17 +24,17 @@ pub(crate) struct Block {
 pub(crate) fn blocks(page: &str) -> Vec<Block> {
     let mut blocks: Vec<Block> = Vec::new();
     // Whether only blank lines stand between the last block and this line.
-    let mut follows = false;
+    let (mut follows, mut is_run) = (false, true);
     let mut lines = page.lines().zip(1..);
     while let Some((line, number)) = lines.next() {
         let Some(info) = line.strip_prefix("```") else {
             follows &= line.trim().is_empty();
+            is_run = !line.starts_with("<!-- not run:");
             continue;
         };
         let inside = lines.by_ref().map(|(line, _)| line).take_while(|line| !line.starts_with("```"));
         let text = inside.fold(String::new(), |text, line| text + line + "\n");
-        let (name, rest) = info.split_once(' ').unwrap_or((info, ""));
-        let language = match name {
+        let language = match info {
             "sql" => Language::Statements,
             "sh" => Language::Commands,
             "text" if follows => {
@@ -49,7 +49,7 @@ pub(crate) fn blocks(page: &str) -> Vec<Block> {
                 continue;
             }
         };
-        follows = !rest.starts_with("not run");
+        follows = std::mem::replace(&mut is_run, true);
         if follows {
             blocks.push(Block { language, text, line: number + 1, shown: None });
         }
@@ -59,7 +59,7 @@ pub(crate) fn blocks(page: &str) -> Vec<Block> {
 
 #[test]
 fn blocks_of_a_page() {
-    let page = "# A\n```sql\nSELECT 1;\n```\n\n```text\n1\n```\n```text\n2\n```\n```sh not run: x\na\n```\n```text\n3\n```\n\
+    let page = "# A\n```sql\nSELECT 1;\n```\n\n```text\n1\n```\n```text\n2\n```\n<!-- not run: x -->\n```sh\na\n```\n```text\n3\n```\n\
                 ```sh\nls\n```\nand\n```text\n4\n```\n";
     let statements = Block {
         language: Language::Statements,
@@ -67,6 +67,6 @@ fn blocks_of_a_page() {
         line: 3,
         shown: Some("1\n".to_owned()),
     };
-    let commands = Block { language: Language::Commands, text: "ls\n".to_owned(), line: 19, shown: None };
+    let commands = Block { language: Language::Commands, text: "ls\n".to_owned(), line: 20, shown: None };
     assert_eq!(blocks(page), [statements, commands]);
 }

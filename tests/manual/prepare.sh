@@ -6,6 +6,7 @@
 #   calls.vcf.gz  three variants in its regions, called in its sample
 #   samples.csv   its sample, and another one
 #   tumour.cram   a quarter of them, and GRCh38.fa, which it does not need
+#   targets.bed, run1_R1.fastq.gz, damaged.sam.gz; ensembl.gtf and ucsc.bed, on GRCh38.fa
 set -eu -o pipefail
 
 command -v samtools >/dev/null || { echo 'samtools is not installed' >&2; exit 1; }
@@ -30,4 +31,10 @@ printf '%s\tx\tgene\t%s\t%s\t.\t+\t.\tgene_id "%s"; gene_name "%s";\n' \
         11 5013000 A G 0.25 '0|1' 11 5014500 CT C 0.5 '1|1' 20 6029000 G A,T 0.1,0.2 '1|2'
 } | gzip >calls.vcf.gz
 printf 'sample,sex,age\nNA12878,female,41\nNA12891,male,\n' >samples.csv
+printf 'chr11\t5012000\t5013000\n' >targets.bed
+printf '@r1\nACGT\n+\nIIII\n' | gzip >run1_R1.fastq.gz
+gzip <named.sam >damaged.sam.gz
+truncate --size 100000 damaged.sam.gz
+printf '1\tx\tgene\t2\t3\t.\t+\t.\tgene_id "g1";\n' >ensembl.gtf
+printf 'chr1\t0\t2\tfirst\n' >ucsc.bed
 rm named.sam

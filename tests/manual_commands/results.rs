@@ -16,7 +16,7 @@ const ANYTHING: &str = "…";
 /// Compares what commands printed with what is recorded for their page.
 #[track_caller]
 pub(crate) fn check(page: &str, ran: &[(String, Ran)]) {
-    let name = page.replace("docs/", "").replace(".md", ".txt");
+    let name = page.rsplit('/').next().unwrap().replace(".md", ".txt");
     let path = repository().join("tests/manual/results").join(name);
     let recorded = std::fs::read_to_string(&path).unwrap_or_default();
     let recorded = read(&recorded);

@@ -6,7 +6,7 @@ use super::{page::Page, session::Session};
 fn settings_of_a_server() {
     let mut session = Session::start();
     session.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost -keyout key.pem -out cert.pem");
-    for page in ["docs/cluster.md", "docs/http.md", "docs/security.md"] {
+    for page in ["docs/guides/cluster.md", "docs/reference/http.md", "docs/guides/security.md"] {
         let page_read = Page::read(page);
         let mut count = 0;
         for block in page_read.blocks("yaml") {
@@ -24,7 +24,7 @@ fn settings_of_a_server() {
 #[test]
 fn settings_of_the_shell() {
     let mut session = Session::start();
-    for block in Page::read("docs/shell.md").blocks("toml") {
+    for block in Page::read("docs/guides/shell.md").blocks("toml") {
         session.run(&format!("cat >gql.toml <<'END'\n{}END", block.text));
         let ran = session.run("gql --config gql.toml --data nowhere -c '\\pset'");
         assert!(ran.code == 0 && ran.printed.contains("maxrows   40"), "{}", ran.printed);

@@ -182,7 +182,7 @@ def test_graphql_refusals(node, message):
 def example(node, language, tmp_path, name):
     """Writes the manual's example in a language to a file; returns the options that run it against the node."""
     (tmp_path / name).write_text(
-        (ROOT / "docs/clients.md").read_text().split(f"```{language}\n")[1].split("```")[0]
+        (ROOT / "docs/guides/clients.md").read_text().split(f"```{language}\n")[1].split("```")[0]
     )
     return {
         "cwd": tmp_path,

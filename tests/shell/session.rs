@@ -1,12 +1,12 @@
-//! Replays the session of docs/shell.md line by line.
+//! Replays the session of docs/guides/shell.md line by line.
 
 use crate::shell::place::Place;
 
 /// Returns the lines of the session in the document.
 fn recorded() -> Vec<String> {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/shell.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guides/shell.md");
     let text = std::fs::read_to_string(path).unwrap();
-    let (_, rest) = text.split_once("```text\ngql> ").expect("a session in docs/shell.md");
+    let (_, rest) = text.split_once("```text\ngql> ").expect("a session in docs/guides/shell.md");
     let (session, _) = rest.split_once("```").expect("its end");
     format!("gql> {session}").lines().map(str::to_owned).collect()
 }
@@ -41,6 +41,6 @@ fn the_recorded_session_happens_so() {
         let shown: Vec<&str> = screen.lines().map(str::trim_end).collect();
         let shown = shown.strip_suffix(&[""]).unwrap_or(&shown);
         let expected: Vec<&str> = session.iter().map(String::as_str).chain(["gql>"]).collect();
-        assert_eq!(shown.join("\n").trim_end(), expected.join("\n"), "docs/shell.md says otherwise");
+        assert_eq!(shown.join("\n").trim_end(), expected.join("\n"), "docs/guides/shell.md says otherwise");
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::tree::Tree;
 
-const LIST: &str = "docs/invariants.md";
+const LIST: &str = "docs/internals/invariants.md";
 
 /// Finds invariants of the list that no code or no test cites, and cited ones that are not listed.
 pub(crate) fn cited(tree: &Tree) -> Vec<String> {
@@ -82,7 +82,7 @@ mod broken {
             &[
                 "BLK-2: no code cites it",
                 "BLK-2: no test cites it",
-                "layout/src/block.rs: cites BLK-3, which docs/invariants.md does not list",
+                "layout/src/block.rs: cites BLK-3, which docs/internals/invariants.md does not list",
             ],
         );
     }

@@ -9,6 +9,7 @@
 mod features;
 mod invariants;
 mod manifests;
+mod manual;
 mod prose;
 mod sources;
 mod tree;
@@ -91,4 +92,24 @@ fn the_gate_ends_with_the_command_of_the_readme() {
 #[test]
 fn invariants_are_listed_asserted_and_tested() {
     check(invariants::cited);
+}
+
+#[test]
+fn every_page_is_in_the_contents() {
+    check(manual::contents);
+}
+
+#[test]
+fn every_page_with_examples_is_run() {
+    check(manual::examples);
+}
+
+#[test]
+fn every_variable_is_in_the_reference() {
+    check(manual::variables);
+}
+
+#[test]
+fn the_embedded_program_is_the_example() {
+    check(manual::program);
 }

@@ -112,7 +112,7 @@ pub(crate) fn decisions(tree: &Tree) -> Vec<String> {
     let mut by_number: BTreeMap<&str, &str> = BTreeMap::new();
     let mut violations = Vec::new();
     for (path, _) in tree.ending_in(".md") {
-        let Some(name) = path.strip_prefix("docs/decisions/") else { continue };
+        let Some(name) = path.strip_prefix("docs/internals/decisions/") else { continue };
         let Some((number, _)) = name.split_once('-').filter(|(number, _)| number.parse::<u16>().is_ok())
         else {
             violations.push(format!("{path}: does not start with its number"));
@@ -185,13 +185,13 @@ mod broken {
         check_breaks(
             decisions,
             &[
-                ("docs/decisions/001-a.md", "a"),
-                ("docs/decisions/001-b.md", "b"),
-                ("docs/decisions/c.md", "c"),
+                ("docs/internals/decisions/001-a.md", "a"),
+                ("docs/internals/decisions/001-b.md", "b"),
+                ("docs/internals/decisions/c.md", "c"),
             ],
             &[
-                "docs/decisions/001-b.md: has the number of docs/decisions/001-a.md",
-                "docs/decisions/c.md: does not start with its number",
+                "docs/internals/decisions/001-b.md: has the number of docs/internals/decisions/001-a.md",
+                "docs/internals/decisions/c.md: does not start with its number",
             ],
         );
     }

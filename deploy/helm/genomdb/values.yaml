@@ -1,4 +1,4 @@
-# One node; values-ha.yaml has the changes for high availability. See docs/deployment.md.
+# One node; values-ha.yaml has the changes for high availability. See docs/guides/deployment.md.
 
 # Change this with `helm upgrade`, which drains nodes before they stop; `kubectl scale` does not.
 nodes: 1

@@ -1,7 +1,7 @@
 //! The calls of Flight, as `tonic` requires them. Each begins by identifying its caller.
 //!
 //! A call's future is boxed by a function outside of the trait. For the reason, see
-//! `docs/decisions/020-build-times.md`.
+//! `docs/internals/decisions/020-build-times.md`.
 
 use std::{pin::Pin, sync::Arc};
 

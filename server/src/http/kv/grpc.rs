@@ -53,7 +53,7 @@ pub(in crate::http) fn router(app: App) -> Router<App> {
 }
 
 struct Service {
-    /// Hides the type of the node, for the compile time: see `docs/decisions/020-build-times.md`.
+    /// Hides the type of the node, for the compile time: see `docs/internals/decisions/020-build-times.md`.
     key_values: Box<dyn Fn(&Identity) -> KeyValues + Send + Sync>,
     watches: Pool,
 }
