@@ -118,6 +118,20 @@ pub fn insert_warnings(plan: &LogicalPlan, table: &TableEntry, insert: &Insert) 
             }
             _ => (vec![&column], plan),
         };
+        let is_column = matches!(values[..], [only] if only.clone().unalias().try_as_col().is_some());
+        if is_column && field.data_type().is_string() && plan.schema().field(index).data_type().is_floating()
+        {
+            let message = format!(
+                "`{}` is text, but gets numbers: 1.10 of a file becomes '1.1', and 2 becomes '2.0'",
+                field.name()
+            );
+            let warning = crate::Warning::new(crate::WarningCode::CastTruncates, message);
+            warnings.report(
+                warning
+                    .with_hint("COPY … FROM keeps the text of a file; otherwise write x::TEXT")
+                    .at(Some(insert.query.at.0)),
+            )?;
+        }
         if let Some(warning) =
             values.into_iter().find_map(|value| cut_fraction(&value.clone().unalias(), input.schema(), field))
         {

@@ -16,7 +16,7 @@ fn view_chooses_the_reads_of_samtools() {
     fs::write(&targets, "11\t5012000\t5012500\n11\t5012100\t5012600\n20\t6028000\t6030000\n").unwrap();
     let targets = targets.to_str().unwrap();
     for flags in
-        [&["-c", "-f", "2", "-F", "0x10", "-F", "DUP"][..], &["--no-header", "-q", "30", "-L", targets]]
+        [&["-c", "-f", "2", "-F", "020", "-F", "DUP"][..], &["--no-header", "-q", "30", "-L", targets]]
     {
         let expected = Command::new("samtools").arg("view").args(flags).arg(BAM).output().unwrap().stdout;
         let (code, out, err) = genomdb(folder.path(), &[&["view", "reads"], flags].concat());
@@ -60,7 +60,7 @@ fn show_create_makes_the_same_table() {
         gql(folder.path(), &["--quiet", "--no-header", "-c", &script], "").1.replace("\\n", " ")
     };
     let first = shown(
-        "CREATE TABLE \"T\" (\"from\" TEXT DEFAULT 'it''s', n INT[] UNIQUE, d DECIMAL(5, 2) DEFAULT -1 NOT NULL, PRIMARY KEY (\"from\", d));",
+        "CREATE TABLE \"T\" (\"from\" TEXT DEFAULT 'it''s', n INT[] UNIQUE, s STRUCT(\"B c\" INT), d DECIMAL(5, 2) DEFAULT -1 NOT NULL, PRIMARY KEY (\"from\", d));",
     );
     assert!(first.contains("DEFAULT ('it''s')") && first.contains("UNIQUE (n)"), "{first}");
     assert_eq!(shown(&first), first);

@@ -39,7 +39,7 @@ pub(crate) struct ViewOptions {
     /// Only reads with none of these flags.
     #[arg(long, short = 'F', value_name = "FLAGS", alias = "excl-flags")]
     pub(crate) exclude_flags: Vec<String>,
-    /// Only records that overlap an interval of this BED file.
+    /// Only records that overlap an interval of this BED file; with --host, it is a file of the server.
     #[arg(long, short = 'L', value_name = "FILE", alias = "targets-file")]
     pub(crate) target_file: Option<String>,
     #[command(flatten)]

@@ -45,15 +45,18 @@ fn chosen_rows(View { table, regions, .. }: &View, options: &ViewOptions) -> Str
         rows +=
             &format!(" AS r SEMI JOIN read_bed({}) AS t ON r.interval INTERSECTS t.interval", quoted(file));
     }
+    // samtools reads a number with a leading zero as octal.
+    let flags = |text: &String| {
+        let octal = text.strip_prefix('0').and_then(|digits| u16::from_str_radix(digits, 8).ok());
+        octal.map_or_else(|| quoted(text), |bits| bits.to_string())
+    };
     let own = if options.target_file.is_some() { "r." } else { "" };
     let mut conditions = Vec::from_iter(
         (!regions.is_empty()).then(|| format!("{own}interval INTERSECTS ANY({})", regions.join(", "))),
     );
     conditions.extend(options.min_mapq.map(|least| format!("mapq >= {least}")));
-    conditions
-        .extend(options.require_flags.iter().map(|flags| format!("flags_all(flag, {})", quoted(flags))));
-    conditions
-        .extend(options.exclude_flags.iter().map(|flags| format!("flags_none(flag, {})", quoted(flags))));
+    conditions.extend(options.require_flags.iter().map(|text| format!("flags_all(flag, {})", flags(text))));
+    conditions.extend(options.exclude_flags.iter().map(|text| format!("flags_none(flag, {})", flags(text))));
     conditions.extend(options.header_only.then(|| "false".to_owned()));
     if conditions.is_empty() { rows } else { format!("{rows} WHERE {}", conditions.join(" AND ")) }
 }

@@ -13,6 +13,8 @@ const INSTEAD: &[(&[&str], &str, &str)] = &[
         "genotypes",
         "write genotypes['NA12878'].GT for one sample; calls(table) has a row for each call, with `sample` and `format.GT`",
     ),
+    (&["feature", "feature_type", "featuretype"], "attributes", "write type"),
+    (&["seqid", "seqname", "chr", "contig"], "chrom", "write chrom"),
     (&["filename", "file"], "source", "write source"),
     (&["read_length", "qlen", "length"], "seq", "write length(seq)"),
     (&["length", "width"], "start", "write end - start"),

@@ -58,7 +58,7 @@ fn the_same_content_twice() {
         &storage,
         &text,
         "table `main.reads` has the content of b.sam already, as source `a.sam`; use FORCE (or --force) to \
-         load it again",
+         load it again, or REPLACE (--replace) to replace a source",
     );
     let mut again = request(&text, "b.sam");
     again.force = true;

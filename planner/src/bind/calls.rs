@@ -109,7 +109,7 @@ impl Binder {
     ) -> Result<()> {
         comparison::bind_extreme(expr, schema);
         super::times::bind_field(expr, schema);
-        super::time_format::bind(expr)?;
+        super::time_format::bind(expr, schema)?;
         if let Expr::ScalarFunction(call) = expr
             && let Some(whole) = self.sequence_across_origin(call, schema)?
         {

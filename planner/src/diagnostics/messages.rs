@@ -33,6 +33,9 @@ pub fn in_plain_words(message: &str) -> String {
                 "{message}: one side is a list; write alt[1] or info.AF[1] for its first element, array_has(alt, 'T') for any, or array_max(info.AF) for the largest"
             )
         }
+        _ if message.contains("[] and TEXT in ") && message.contains("LIKE") => {
+            format!("{message}: it is a list; write array_to_string(x, ',') LIKE '…'")
+        }
         _ => message,
     }
 }

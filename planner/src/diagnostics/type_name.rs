@@ -39,7 +39,7 @@ pub fn type_name(data_type: &DataType) -> String {
         | DataType::FixedSizeList(item, _) => return format!("{}[]", type_name(item.data_type())),
         DataType::Struct(fields) => {
             let field = |field: &arrow::datatypes::FieldRef| {
-                format!("{} {}", field.name(), type_name(field.data_type()))
+                format!("{} {}", crate::written(field.name()), type_name(field.data_type()))
             };
             return format!("STRUCT({})", fields.iter().map(field).collect::<Vec<_>>().join(", "));
         }

@@ -115,7 +115,13 @@ impl Arguments {
         let is_missing =
             |parameter: &&TableParameter| parameter.default.is_none() && !read.gives(parameter.name);
         match function.parameters.iter().find(is_missing) {
-            Some(missing) => plan_err!("`{}` needs `{}`: {}", function.name, missing.name, usage(function)),
+            Some(missing) => plan_err!(
+                "`{}` needs `{}`: {}; for example, {}",
+                function.name,
+                missing.name,
+                usage(function),
+                function.example
+            ),
             None => Ok(read),
         }
     }
