@@ -75,6 +75,7 @@ def _batches(rows: pa.RecordBatchReader, schema: pa.Schema) -> Iterator[pa.Recor
 def table_of(frame: object) -> pa.Table:
     """Returns the rows that a query reads. Keys of 8 bits would not suffice for the other side of a join."""
     table = reader(frame).read_all()
+    table = table.rename_columns(_columns.distinct_names(table.column_names))
     for index, (field, column) in enumerate(zip(table.schema, table.columns, strict=True)):
         if pa.types.is_dictionary(field.type) and field.type.index_type.bit_width < 32:
             wide = column.cast(pa.dictionary(pa.int64(), field.type.value_type, field.type.ordered))

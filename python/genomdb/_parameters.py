@@ -30,7 +30,13 @@ def bind_many(text: str, rows: Iterable[Parameters]) -> Iterator[str]:
     first = words.index("VALUES") + 1 if "VALUES" in words else 0
     depths = list(accumulate((word == "(") - (word == ")") for word in words[first:]))
     is_one_row = first > 0 and depths[-1:] == [0] and 0 not in depths[:-1]
-    if words[:1] != ["INSERT"] or not is_one_row or "SELECT" in words or "WITH" in words:
+    if (
+        words[:1] != ["INSERT"]
+        or not is_one_row
+        or "SELECT" in words
+        or "WITH" in words
+        or "REPLACE" in words[:3]
+    ):
         yield from (bind(text, row) for row in rows)
         return
     head, group = text[: tokens[first][2]], text[tokens[first][2] : tokens[-1][2] + 1]

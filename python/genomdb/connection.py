@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from . import _caller, _fork, _frames, _native, _text, arrays, errors
+from . import _caller, _columns, _fork, _frames, _native, _text, arrays, errors
 from ._functions import Function
 from ._lazy import pa
 from ._library import native
@@ -125,7 +125,9 @@ class Connection:
             return None
         try:
             [whole] = native.parse(
-                _text.with_query(name, frame.columns, frame._origin.query, statement.query)
+                _text.with_query(
+                    name, _columns.distinct_names(frame.columns), frame._origin.query, statement.query
+                )
             )
             return self._start(whole, tables)
         except errors.ProgrammingError:

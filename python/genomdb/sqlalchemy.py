@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+import weakref
+from collections.abc import Callable, Sequence
 from typing import Any, cast
 
 from sqlalchemy import exc, pool, types
@@ -13,6 +14,9 @@ from sqlalchemy.sql import compiler
 import genomdb
 
 from ._lazy import pa
+
+# The first error of the open transaction of each connection.
+_failures: weakref.WeakKeyDictionary[genomdb.Connection, genomdb.Error] = weakref.WeakKeyDictionary()
 
 # The kinds of Arrow's types, by the names of their tests in pyarrow.
 _TYPES: dict[str, type[types.TypeEngine[Any]]] = {
@@ -111,24 +115,38 @@ class Dialect(default.DefaultDialect):
     def _get_default_schema_name(self, connection: Connection) -> str:
         return "main"
 
-    def _begin(self, cursor: Any, statement: str) -> bool:
-        """Begins the transaction with its first change; returns whether the statement is to be run."""
+    def _run(self, cursor: Any, run: Callable[[str, Any], object], statement: str, parameters: Any) -> None:
+        """Runs a statement, and begins the transaction with its first change."""
         if re.match(r'\s*CREATE INDEX "ix_', statement):
             # Plain tables have no indexes, and pandas creates one for the index of a data frame.
-            return False
-        cursor.connection._begin_for(statement)
-        return True
+            return
+        try:
+            cursor.connection._begin_for(statement)
+            run(statement, parameters)
+        except genomdb.Error as error:
+            _failures.setdefault(cursor.connection, error)
+            raise
 
     def do_execute(self, cursor: Any, statement: str, parameters: Any, context: Any = None) -> None:
-        if self._begin(cursor, statement):
-            cursor.execute(statement, parameters)
+        self._run(cursor, cursor.execute, statement, parameters)
 
     def do_execute_no_params(self, cursor: Any, statement: str, context: Any = None) -> None:
-        self.do_execute(cursor, statement, None)
+        self._run(cursor, cursor.execute, statement, None)
 
     def do_executemany(self, cursor: Any, statement: str, parameters: Any, context: Any = None) -> None:
-        if self._begin(cursor, statement):
-            cursor.executemany(statement, parameters)
+        self._run(cursor, cursor.executemany, statement, parameters)
+
+    def do_commit(self, dbapi_connection: Any) -> None:
+        failure = _failures.pop(dbapi_connection.dbapi_connection, None)
+        try:
+            dbapi_connection.commit()
+        except genomdb.ProgrammingError as error:
+            # pandas commits after a failure, too, and shows only this error.
+            raise (failure or error) from None
+
+    def do_rollback(self, dbapi_connection: Any) -> None:
+        _failures.pop(dbapi_connection.dbapi_connection, None)
+        dbapi_connection.rollback()
 
     def _name(self, table: str, schema: str | None) -> str:
         return ".".join(self.identifier_preparer.quote(part) for part in (schema, table) if part)

@@ -26,9 +26,14 @@ def test_a_result_keeps_its_rows_and_their_order(tmp_path):
         assert db.sql("FROM best WHERE n < 4 LIMIT 2").fetchall() == [(3,), (2,)]
         with pytest.raises(genomdb.ProgrammingError, match="line 1, column 8"):
             db.sql("SELECT m FROM best")
+        twice = db.sql("SELECT a.n, b.n FROM t a JOIN t b ON a.n = b.n + 4")
+        assert db.sql("SELECT n, n_1 FROM twice").fetchall() == [(4, 0)]
+        db.sql("CREATE TABLE keyed (k INT PRIMARY KEY, v INT)")
+        db.executemany("INSERT OR REPLACE INTO keyed VALUES (?, ?)", [(1, 1), (1, 2)])
+        assert db.sql("FROM keyed JOIN twice ON true").fetchall() == [(1, 2, 4, 0)]
         db.sql("DELETE FROM t")
         assert db.sql("SELECT count(*) FROM earlier").fetchall() == [(5,)]
-        del best, earlier
+        del best, earlier, twice
 
 
 def test_show(db, capsys):

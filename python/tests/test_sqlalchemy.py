@@ -56,6 +56,8 @@ def test_queries_and_transactions(engine):
     with pytest.raises(sa.exc.IntegrityError), engine.begin() as connection:
         connection.execute(table.delete().where(table.c.Id == 1))
         connection.execute(table.insert().values(Id=0))
+    with pytest.raises(sa.exc.IntegrityError, match="duplicate key"):
+        pd.DataFrame({"Id": [9, 9]}).to_sql("runs", engine, index=False, if_exists="append")
     reflected = sa.Table("runs", sa.MetaData(), autoload_with=engine)
     assert reflected.primary_key.columns.keys() == ["Id"]
     with engine.connect() as connection:
