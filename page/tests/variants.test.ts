@@ -42,6 +42,10 @@ test("tags and fields of INFO are columns with a profile, an order and a filter"
   await button(page, "Filter").click();
   await expect(page.getByRole("status")).toContainText(/^1 row/);
   await expect(cells(page, 0).first()).toHaveText("6029000");
+  await run(page, "SELECT {DB: value = 1} AS info FROM range(3)");
+  await page.getByRole("button", { name: /^Values of info.DB$/i }).click();
+  await button(page, "Filter").click();
+  await expect(page.locator(".grid td")).toHaveText(["true"]);
 });
 
 test("the variants of a real gene have the frequencies and carriers of bcftools", async ({ page, fresh }) => {

@@ -12,7 +12,7 @@ import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
 
 /** The fields of the effect and of the gene, in the entries of VEP, SnpEff and bcftools. */
-const EFFECTS = ["Consequence", "Annotation"];
+const EFFECTS = ["Consequence", "Annotation", "consequence"];
 const SYMBOLS = ["SYMBOL", "Gene_Name", "gene", "Gene"];
 
 /** Returns the regions of a gene in the first table of features that has it, on the contigs that the variants have. */
@@ -33,6 +33,18 @@ async function regionsOf(gene: string, variants: Table, tables: Table[]): Promis
   return undefined;
 }
 
+/** Returns the name of a gene that may be given by its id, in capitals. */
+async function symbolOf(gene: string, tables: Table[]): Promise<string> {
+  for (const { written } of tables.filter(({ kind }) => kind === "features")) {
+    const [row] = await ask(
+      `SELECT coalesce(attributes['gene_name'], attributes['Name'], name) AS symbol FROM ${written}
+       WHERE ${isNamed(gene)} ORDER BY "end" - start DESC LIMIT 1`,
+    );
+    if (row) return (row.symbol ?? gene).toUpperCase();
+  }
+  return gene.toUpperCase();
+}
+
 async function geneQuery(gene: string, variants: Table, tables: Table[]): Promise<string> {
   const { written } = variants;
   const entries = await columnsOf(`SELECT unnest(consequences(v)) AS c FROM ${written} v`).catch(() => []);
@@ -40,7 +52,7 @@ async function geneQuery(gene: string, variants: Table, tables: Table[]): Promis
     const name = names.find((name) => hasColumns(entries, `c.${name}`));
     return name && `c[${literal(name)}]`;
   });
-  const [regions, name] = [await regionsOf(gene, variants, tables), literal(gene.toUpperCase())];
+  const [regions, name] = [await regionsOf(gene, variants, tables), literal(await symbolOf(gene, tables))];
   if (!regions && !symbol)
     throw new Error(`no table of features has “${gene}”, and ${variants.label} has no CSQ, ANN or BCSQ`);
   const samples = await ask(

@@ -15,7 +15,12 @@ import { heading, type Shown } from "./fields";
 import { sessionHeaders } from "./session";
 
 const COMMON_VALUES = 5;
-const WITHOUT_VALUE: Record<string, string> = { "is missing": "IS NULL", "is present": "IS NOT NULL" };
+const WITHOUT_VALUE: Record<string, string> = {
+  "is true": "IS TRUE",
+  "is false": "IS FALSE",
+  "is missing": "IS NULL",
+  "is present": "IS NOT NULL",
+};
 
 /** Returns whether a column has lists, and whether its values or their elements are numbers. */
 function kindOf({ name, type }: Shown): { isList: boolean; isNumeric: boolean } {
@@ -23,7 +28,7 @@ function kindOf({ name, type }: Shown): { isList: boolean; isNumeric: boolean } 
   return { isList: !!element, isNumeric: isNumber({ name, type: element ?? type }) };
 }
 
-/** Returns a condition on a column. A list passes if one of its elements does, and `≠` if none is equal. */
+/** Returns a condition on a column. A list passes if one of its elements does, and `<>` if none is equal. */
 function condition(column: Shown, test: string, text: string): string {
   const [{ isList, isNumeric }, own] = [kindOf(column), column.expression];
   if (test in WITHOUT_VALUE) return `${own} ${WITHOUT_VALUE[test]}`;
@@ -60,13 +65,13 @@ interface Props {
 
 export function Profile({ query, column, onClose }: Props): VNode {
   const { isList, isNumeric } = kindOf(column);
+  const comparisons = isNumeric ? [">=", ">", "<=", "<", "=", "<>"] : ["=", "<>", "contains"];
   const tests = [
-    "=",
-    "<>",
-    ...(isNumeric ? ["<", "<=", ">", ">="] : ["contains"]),
-    ...Object.keys(WITHOUT_VALUE),
+    ...(column.type === "Boolean" ? ["is true", "is false"] : comparisons),
+    "is missing",
+    "is present",
   ];
-  const [test, setTest] = useState(isNumeric ? ">=" : "=");
+  const [test, setTest] = useState(tests[0] ?? "");
   const [problem, act] = useAction();
   const loaded = useLoaded((signal) => profile(query, column, signal), true);
   const [figures, common] = loaded.value ?? [];
