@@ -1,4 +1,5 @@
-// Changes to igv.js while it is bundled: names from users' files stay text, and no style is inline.
+// Changes to igv.js while it is bundled: names from users' files stay text, no style is inline, and no other
+// server is asked.
 
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -14,6 +15,8 @@ const PATCHES = [
   ["textDiv.innerHTML =", "textDiv.textContent ="],
   // The page shows the fields of a variant as text, so they need no escapes.
   ['alternateBases.replace("<", "&lt;")', "alternateBases"],
+  // A click on a mismatch would send the variant to NCBI; no option turns that off.
+  ["await ClinVar.getClinVarURL(hgvsNotation)", "null"],
   // Style elements for the whole document, which do not reach into igv's shadow root anyway.
   ["document.documentElement.firstElementChild.appendChild(style);", ""],
   ['if (!stylesheetExists("circular-view.css"))', "if (false)"],
