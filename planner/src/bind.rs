@@ -22,6 +22,7 @@ mod outer_column;
 mod planned;
 pub(crate) mod result_names;
 mod sources;
+mod spellings;
 pub(crate) mod tag_views;
 mod time_format;
 mod times;
@@ -236,6 +237,7 @@ impl Binder {
                 }
                 numbers::compare_attribute(&mut expr, schema);
                 self.check_compared_samples(&expr, schema, span)?;
+                self.check_spellings(&expr, schema, span)?;
                 comparison::bind(&mut expr, schema)?;
             }
             Site::Access => self.check_access(&expr, schema, span)?,

@@ -18,31 +18,55 @@ pub struct BuiltIn {
     pub parameters: &'static str,
     /// The expression that a call stands for.
     pub body: &'static str,
+    /// Whether no stored macro may take its names. A release allowed those of later additions.
+    is_reserved: bool,
 }
 
 const fn built_in(names: &'static [&'static str], parameters: &'static str, body: &'static str) -> BuiltIn {
-    BuiltIn { names, parameters, body }
+    BuiltIn { names, parameters, body, is_reserved: true }
+}
+
+const fn replaceable(
+    names: &'static [&'static str],
+    parameters: &'static str,
+    body: &'static str,
+) -> BuiltIn {
+    BuiltIn { is_reserved: false, ..built_in(names, parameters, body) }
 }
 
 /// The macros that every database has.
 #[rustfmt::skip]
 pub const BUILT_IN: &[BuiltIn] = &[
+    replaceable(&["approx_count_distinct"], "value", "approx_distinct(value)"),
     built_in(&["arg_max", "argmax", "max_by"], "value, key", "first_value(value ORDER BY key DESC NULLS LAST) FILTER (WHERE value IS NOT NULL AND key IS NOT NULL)"),
     built_in(&["arg_min", "argmin", "min_by"], "value, key", "first_value(value ORDER BY key) FILTER (WHERE value IS NOT NULL AND key IS NOT NULL)"),
+    replaceable(&["ceiling"], "number", "ceil(number)"),
     built_in(&["count_if", "countif"], "condition", "count(CASE WHEN condition THEN 1 END)"),
+    replaceable(&["date_add"], "time, span", "time + span"),
     built_in(&["day", "dayofmonth"], "time", "date_part('day', time)"),
+    replaceable(&["dayname"], "time", "to_char(time, '%A')"),
     built_in(&["dayofweek"], "time", "date_part('dow', time)"),
     built_in(&["dayofyear"], "time", "date_part('doy', time)"),
+    replaceable(&["epoch"], "time", "date_part('epoch', time)"),
     built_in(&["first"], "value", "first_value(value)"),
     built_in(&["group_concat", "listagg"], "value, separator := ','", "string_agg(value::TEXT, separator)"),
     built_in(&["hour"], "time", "date_part('hour', time)"),
     built_in(&["if", "iif"], "condition, yes, no", "CASE WHEN condition THEN yes ELSE no END"),
+    replaceable(&["is_deletion"], "ref, alt", "variant_type(ref, alt) = 'deletion'"),
+    replaceable(&["is_insertion"], "ref, alt", "variant_type(ref, alt) = 'insertion'"),
+    replaceable(&["is_mapped"], "flag", "NOT is_unmapped(flag)"),
+    replaceable(&["is_reverse_strand"], "flag", "is_reverse(flag)"),
+    replaceable(&["is_snp"], "ref, alt", "is_snv(ref, alt)"),
     built_in(&["last"], "value", "last_value(value)"),
     built_in(&["len"], "value", "length(value)"),
     built_in(&["list"], "value", "array_agg(value)"),
+    replaceable(&["mean_quality", "avg_quality"], "qual", "avg_qual(qual)"),
     built_in(&["minute"], "time", "date_part('minute', time)"),
+    replaceable(&["mod"], "dividend, divisor", "dividend % divisor"),
     built_in(&["month"], "time", "date_part('month', time)"),
+    replaceable(&["monthname"], "time", "to_char(time, '%B')"),
     built_in(&["quarter"], "time", "date_part('quarter', time)"),
+    replaceable(&["regexp_full_match"], "text, pattern", "regexp_like(text, '^(?:' || pattern || ')$')"),
     built_in(&["regexp_matches"], "text, pattern", "regexp_like(text, pattern)"),
     built_in(&["second"], "time", "date_part('second', time)"),
     built_in(&["sign"], "number", "signum(number)"),
@@ -107,7 +131,9 @@ pub fn is_built_in(name: &Name, state: &SessionState) -> bool {
     };
     let folded = own.folded().concat();
     // A release allowed macros with these names.
-    if [table_functions::CALLS, "date_diff", "datediff", "trim_alleles"].contains(&folded.as_str()) {
+    if [table_functions::CALLS, "date_diff", "datediff", "trim_alleles"].contains(&folded.as_str())
+        || find_built_in(&folded).is_some_and(|known| !known.is_reserved)
+    {
         return false;
     }
     function_names(state).contains(&folded.as_str())

@@ -31,6 +31,15 @@ pub const NAMES: [&str; 12] = [
     "supplementary",
 ];
 
+/// The names that functions such as `is_unmapped` have for some bits.
+const LONG_NAMES: [(&str, &str); 5] = [
+    ("unmapped", "unmap"),
+    ("mate_unmapped", "munmap"),
+    ("mate_reverse", "mreverse"),
+    ("qc_fail", "qcfail"),
+    ("duplicate", "dup"),
+];
+
 /// A text names no flag.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
@@ -53,7 +62,11 @@ impl FromStr for Flags {
         }
         text.split(',').try_fold(Self(0), |Self(bits), name| {
             let name = name.trim();
-            let bit = NAMES.iter().position(|known| known.eq_ignore_ascii_case(name));
+            let short = LONG_NAMES
+                .iter()
+                .find(|(long, _)| long.eq_ignore_ascii_case(name))
+                .map_or(name, |(_, short)| short);
+            let bit = NAMES.iter().position(|known| known.eq_ignore_ascii_case(short));
             bit.map(|bit| Self(bits | 1 << bit)).ok_or_else(|| ParseFlagsError(name.to_owned()))
         })
     }

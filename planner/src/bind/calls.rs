@@ -14,6 +14,7 @@ use datafusion::{
         utils::take_function_args,
     },
     functions::math,
+    functions_nested::array_has::array_has_udf,
     logical_expr::{
         ColumnarValue, Expr, ExprSchemable, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
         Volatility,
@@ -57,6 +58,7 @@ pub(super) fn overload(mut call: RawScalarExpr, schema: &DFSchema) -> RawScalarE
                 call.func = own.func;
             }
         }
+        "contains" if first().is_list() => call.func = array_has_udf(),
         "map_extract" if attribute::is_string_map(&first()) => call.func = attribute::map_extract(),
         "coalesce" | "nvl" | "nullif" | "least" | "greatest"
             if call.args.iter().any(|argument| value_type(argument, schema).is_numeric()) =>

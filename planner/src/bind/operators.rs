@@ -3,7 +3,7 @@
 
 use datafusion::{
     arrow::datatypes::{DataType, TimeUnit},
-    common::{DFSchema, Result, ScalarValue},
+    common::{DFSchema, Result, ScalarValue, plan_err},
     functions::expr_fn::{character_length, starts_with, substring, trunc},
     functions_nested::expr_fn::array_has_any,
     logical_expr::{
@@ -43,6 +43,11 @@ impl ExprPlanner for Operators {
             }
             BinaryOperator::PGStartsWith => starts_with(left, right),
             BinaryOperator::PGOverlap if types(DataType::is_list)? => array_has_any(left, right),
+            BinaryOperator::PGOverlap => {
+                return plan_err!(
+                    "`&&` takes two lists; write a.interval INTERSECTS b.interval for intervals, and AND for conditions"
+                );
+            }
             op if is_comparison(&op)
                 && types(|is| matches!(is, DataType::Time32(_) | DataType::Time64(_)))?
                 && left.get_type(schema)? != right.get_type(schema)? =>

@@ -12,10 +12,9 @@ use datafusion::{
     },
     logical_expr::{Expr, LogicalPlan},
 };
-use genomdb_layout::catalog::TableKind;
 
 use crate::{
-    ColumnMetadata, TableContigs, Warning, WarningCode, Warnings,
+    ColumnMetadata, TableContigs, Warnings,
     contigs::{
         matching::{Aliases, ContigColumn, compare_contigs},
         origin::{shown_column, table_of_contigs, table_of_expression},
@@ -77,7 +76,6 @@ fn check_literals(node: &LogicalPlan, contigs: &TableContigs<'_>, warnings: &War
     let (mut written, mut missed) = (Vec::new(), Vec::new());
     // A short list of IN has become several conditions.
     let mut note = |expr: &Expr| {
-        check_signs_of_sam(expr, node, contigs, warnings)?;
         if let Some((column, names)) = compared_strings(expr)
             && let Some(table) =
                 table_of_contigs(column, node).and_then(|scan| contigs_of(&scan.source, contigs))
@@ -97,31 +95,4 @@ fn check_literals(node: &LogicalPlan, contigs: &TableContigs<'_>, warnings: &War
         warnings.report(Aliases::Differ.warning(name, listed).with_hint(format!("write '{listed}'")))?;
     }
     Ok(())
-}
-
-/// Checks for `=` and `*`, which SAM writes in place of a contig, and which no column of reads has.
-fn check_signs_of_sam(
-    expr: &Expr,
-    node: &LogicalPlan,
-    contigs: &TableContigs<'_>,
-    warnings: &Warnings,
-) -> Result<()> {
-    let Some((column, names)) = compared_strings(expr) else { return Ok(()) };
-    let is_of_reads = || {
-        let table = table_of_contigs(column, node).and_then(|scan| contigs_of(&scan.source, contigs));
-        table.map_or_else(
-            || column.column_refs().iter().any(|own| own.name == "mate_chrom"),
-            |table| table.table().kind == TableKind::Alignments,
-        )
-    };
-    match names.iter().find(|name| ["=", "*"].contains(*name)).filter(|_| is_of_reads()) {
-        Some(sign) => warnings.report(
-            Warning::new(
-                WarningCode::ContigNames,
-                format!("a read has the name of a contig or NULL, never the `{sign}` of SAM"),
-            )
-            .with_hint("write mate_chrom = chrom for `=`, and IS NULL for `*`"),
-        ),
-        None => Ok(()),
-    }
 }

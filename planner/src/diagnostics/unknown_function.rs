@@ -8,10 +8,16 @@ use crate::{did_you_mean, macros::function_names, table_functions};
 /// Functions of other databases, and what to write instead.
 const INSTEAD: &[(&[&str], &str)] = &[
     (&["date_sub", "age", "timestampdiff"], "write date_diff('day', first, last), or subtract an interval"),
-    (&["date_add", "dateadd"], "add an interval, as in day + INTERVAL '1' MONTH"),
+    (&["dateadd"], "add an interval, as in day + INTERVAL '1' MONTH"),
     (&["format"], "printf formats values, and || joins strings"),
     (&["quantile", "quantile_disc", "percentile_disc"], "quantile_cont(x, 0.25) interpolates a quantile"),
-    (&["approx_count_distinct"], "write approx_distinct(x)"),
+    (&["is_transversion"], "write is_snv(ref, alt[1]) AND NOT is_transition(ref, alt[1])"),
+    (&["is_hom", "is_homozygous"], "write is_hom_alt(gt), or is_hom_ref(gt)"),
+    (
+        &["dosage", "alt_count"],
+        "dosages(genotypes) lists them for all samples; for one call, write is_het(gt)::INT + 2 * is_hom_alt(gt)::INT",
+    ),
+    (&["geomean"], "write exp(avg(ln(x)))"),
     (&["typeof"], "write arrow_typeof(x), or DESCRIBE the query"),
     (&["product"], "write exp(sum(ln(x)))"),
     (&["list_aggregate", "list_aggr"], "write list_sum, list_avg, list_min or list_max"),
@@ -20,10 +26,22 @@ const INSTEAD: &[(&[&str], &str)] = &[
     (&["isnull"], "write x IS NULL, or coalesce(x, y)"),
 ];
 
+/// The same for table functions.
+const INSTEAD_OF_TABLES: &[(&[&str], &str)] = &[
+    (
+        &["genotypes", "unnest_genotypes", "genotype_calls"],
+        "calls(variants) has a row for each call, with `sample` and `format.GT`",
+    ),
+    (&["idxstats"], "write flagstat(reads, by => chrom)"),
+    (&["closest"], "write FROM peaks p CROSS JOIN LATERAL nearest(genes, p.interval)"),
+    (&["genomecov"], "write depth(reads)"),
+    (&["makewindows", "make_windows", "windows"], "write tile(contigs(reads), 1000)"),
+];
+
 /// Returns what to do about an unknown table function.
 pub(crate) fn hint_of_table(name: &str) -> String {
-    if ["genotypes", "unnest_genotypes", "genotype_calls"].contains(&name) {
-        return "calls(variants) has a row for each call, with `sample` and `format.GT`".to_owned();
+    if let Some((_, instead)) = INSTEAD_OF_TABLES.iter().find(|(names, _)| names.contains(&name)) {
+        return (*instead).to_owned();
     }
     let near = suggest(name, table_functions::all().iter().map(|function| function.name));
     near.map_or_else(|| "SHOW FUNCTIONS lists them".to_owned(), did_you_mean)

@@ -85,6 +85,8 @@ pub enum WarningCode {
     CircularContig,
     /// A subquery after IN returns a column of the outer query.
     OuterColumn,
+    /// A value is compared with one of its spellings, or with the sign that a file has for NULL.
+    FileSpelling,
 }
 
 impl WarningCode {
@@ -121,6 +123,7 @@ impl WarningCode {
         (Self::IgnoredScore, "ignored_score"),
         (Self::CircularContig, "circular_contig"),
         (Self::OuterColumn, "outer_column"),
+        (Self::FileSpelling, "file_spelling"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.

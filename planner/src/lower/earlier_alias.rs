@@ -9,7 +9,8 @@ use super::Lower;
 use crate::bind::Site;
 
 /// The fields that SAM names otherwise than a table does.
-const SAM_NAMES: [(&str, &str); 3] = [("rname", "chrom"), ("rnext", "mate_chrom"), ("pnext", "mate_pos")];
+const SAM_NAMES: [(&str, &str); 4] =
+    [("isize", "tlen"), ("rname", "chrom"), ("rnext", "mate_chrom"), ("pnext", "mate_pos")];
 
 /// The longest expression that an alias stands for, and the most bytes of all their uses: each may double the last.
 const EXPRESSION_BYTES_MAX: usize = 8 << 10;
