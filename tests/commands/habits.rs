@@ -1,10 +1,10 @@
-//! What users of samtools and DuckDB type: the flags of `view`, pipes, and names of other tools.
+//! Tests of the flags of `view`, of pipes, and of the names that samtools and DuckDB use.
 
 use std::{fs, process::Command};
 
 use genomdb_test_support::has_program;
 
-use super::{BAM, genomdb, gql, loaded};
+use super::{BAM, genomdb, gql, loaded, run};
 
 #[test]
 fn view_chooses_the_reads_of_samtools() {
@@ -22,6 +22,19 @@ fn view_chooses_the_reads_of_samtools() {
         let (code, out, err) = genomdb(folder.path(), &[&["view", "reads"], flags].concat());
         assert!(code == 0 && out.as_bytes() == expected && !out.is_empty(), "{flags:?}: {err}");
     }
+    let bam =
+        run(env!("CARGO_BIN_EXE_genomdb"), folder.path(), &["view", "-b", "-f", "unmapped", "reads"], "");
+    fs::write(folder.path().join("unmapped.bam"), &bam.stdout).unwrap();
+    let printed = |arguments: &[&str]| {
+        Command::new("samtools")
+            .current_dir(folder.path())
+            .arg("view")
+            .args(arguments)
+            .output()
+            .unwrap()
+            .stdout
+    };
+    assert!(bam.stdout.starts_with(b"\x1f\x8b") && printed(&["unmapped.bam"]) == printed(&["-f", "4", BAM]));
     let (_, header, _) = genomdb(folder.path(), &["view", "-H", "reads"]);
     assert!(header.contains("@SQ") && header.lines().all(|line| line.starts_with('@')), "{header}");
 }

@@ -24,6 +24,9 @@ pub struct View {
 // No doc comment: clap would make it the description of the command.
 #[derive(Args, Debug, Default)]
 pub(crate) struct ViewOptions {
+    /// Write BAM, as --format bam does.
+    #[arg(long, short, conflicts_with_all = ["count", "format"])]
+    pub(crate) bam: bool,
     /// Print only the number of records.
     #[arg(long, short, conflicts_with_all = ["header_only", "format"])]
     pub(crate) count: bool,

@@ -28,6 +28,7 @@ async fn statement(view: &View, options: &ViewOptions, connection: &Connection) 
     }
     let format = match &view.format {
         Some(format) => format,
+        None if options.bam => "bam",
         None => text_format(&view.table, connection).await?,
     };
     let request = match rows.strip_prefix("FROM ") == Some(&view.table) {
@@ -45,7 +46,7 @@ fn chosen_rows(View { table, regions, .. }: &View, options: &ViewOptions) -> Str
         rows +=
             &format!(" AS r SEMI JOIN read_bed({}) AS t ON r.interval INTERSECTS t.interval", quoted(file));
     }
-    // samtools reads a number with a leading zero as octal.
+    // samtools reads a number with a leading zero as octal; in a query, it is decimal.
     let flags = |text: &String| {
         let octal = text.strip_prefix('0').and_then(|digits| u16::from_str_radix(digits, 8).ok());
         octal.map_or_else(|| quoted(text), |bits| bits.to_string())
