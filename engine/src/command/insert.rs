@@ -119,7 +119,16 @@ pub(crate) fn prepare(
     (insert, statement): (&Insert, &Statement),
     parameters: &Parameters,
 ) -> Result<Prepared, QueryError> {
-    let (mut insert, text) = (resolved(executor, (catalog, entry), (insert, statement))?, &*statement.text);
+    let insert = resolved(executor, (catalog, entry), (insert, statement))?;
+    prepare_resolved(executor, (catalog, entry), (insert, &statement.text), parameters)
+}
+
+fn prepare_resolved(
+    executor: &Executor,
+    (catalog, entry): (&Arc<Catalog>, &TableEntry),
+    (mut insert, text): (Cow<'_, Insert>, &str),
+    parameters: &Parameters,
+) -> Result<Prepared, QueryError> {
     let mut plan = executor.clone().with_purpose(Purpose::of_insert(entry, &insert)).plan(
         catalog,
         &insert.query,

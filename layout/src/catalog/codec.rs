@@ -103,11 +103,11 @@ fn read_part(cursor: &mut Cursor<'_>, catalog: &mut Catalog) -> Result<(), Layou
 impl Catalog {
     /// Returns the whole catalog as one value, for a snapshot or a backup.
     pub fn to_bytes(&self) -> Vec<u8> {
-        let mut out = Vec::new();
+        let (mut out, version) = (Vec::new(), self.layout_version());
         self.put_head(&mut out);
-        self.lifecycle.put(&mut out, self.layout_version());
+        self.lifecycle.put(&mut out, version);
         out.extend(super::page::pages(self).concat());
-        envelope::seal_as(self.layout_version(), &out)
+        envelope::seal_as(version, &out)
     }
 
     /// Reads such a value back.

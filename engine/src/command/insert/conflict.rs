@@ -17,7 +17,7 @@ use genomdb_layout::catalog::{TableEntry, unique_keys};
 use genomdb_loader::CancelToken;
 use genomdb_planner::{TableName, column_index, written};
 
-use super::{prepare, resolved};
+use super::{prepare_resolved, resolved};
 use crate::{
     Context, IngestMode, IngestRequest, Node, QueryError,
     catalog::Pin,
@@ -55,7 +55,14 @@ pub(in crate::command) async fn attempt(
         return Ok(rows);
     }
     let (keys, (executor, statement)) = (keys_of(entry, conflict)?, (context.executor(), context.statement));
-    let prepared = prepare(&executor, (pin.catalog(), entry), (insert, statement), &context.parameters)?;
+    let complete = resolved(&executor, (pin.catalog(), entry), (insert, statement))?;
+    let listed = complete.columns.clone();
+    let prepared = prepare_resolved(
+        &executor,
+        (pin.catalog(), entry),
+        (complete, &statement.text),
+        &context.parameters,
+    )?;
     let (started, inserted) =
         (context.start(&prepared, None, pin.clone()).await?, TableName::new(None, INSERTED));
     let schema = plain_schema(&started.rows.schema(), Default::default());
@@ -70,7 +77,6 @@ pub(in crate::command) async fn attempt(
         .map_err(DataFusionError::from)?;
     let name_of = |index: usize| entry.schema.field(index).name().as_str();
     let key = Vec::from_iter(keys.concat().into_iter().map(name_of));
-    let listed = resolved(&executor, (pin.catalog(), entry), (insert, statement))?.into_owned().columns;
     let is_given = |index: &usize| {
         listed.is_empty()
             || listed.iter().any(|name| column_index(entry, name).is_ok_and(|own| own == *index))
