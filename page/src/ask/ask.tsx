@@ -13,7 +13,7 @@ import { Examples } from "./examples";
 import type { Shown } from "./fields";
 import { Library, useQuestions } from "./library";
 import { Result } from "./result";
-import { type Answer, check, Run } from "./run";
+import { type Answer, check, isSortedBy, Run } from "./run";
 import { endSession, inTransaction, noteProblem } from "./session";
 
 interface Outcome {
@@ -71,10 +71,7 @@ export function Ask({ user, tables, refreshTables, params }: ViewProps): VNode {
 
   /** Goes from the query's own order to ascending, to descending, and back. */
   const sortBy = ({ sort, statement }: Answer, column: Shown): Promise<void> => {
-    const [query, isSame] = [
-      sort?.query ?? statement,
-      sort?.column.index === column.index && sort.column.field === column.field,
-    ];
+    const [query, isSame] = [sort?.query ?? statement, isSortedBy(sort, column)];
     return begin(current.current?.script ?? query, (run) =>
       isSame && sort?.isDescending
         ? run.one(query, true)

@@ -15,34 +15,32 @@ import { Notice } from "../ui/notice";
 const EFFECTS = ["Consequence", "Annotation", "consequence"];
 const SYMBOLS = ["SYMBOL", "Gene_Name", "gene", "Gene"];
 
-/** Returns the regions of a gene in the first table of features that has it, on the contigs that the variants have. */
-async function regionsOf(gene: string, variants: Table, tables: Table[]): Promise<string[] | undefined> {
+interface Gene {
+  /** The name in capitals; the gene may be given by its id. */
+  symbol: string;
+  regions?: string[];
+}
+
+/** Finds a gene in the first table of features that has it, on the contigs that the variants have. */
+async function findGene(gene: string, variants: Table, tables: Table[]): Promise<Gene> {
   for (const { written } of tables.filter(({ kind }) => kind === "features")) {
-    const places = await ask(
-      `SELECT chrom, start + 1 AS first, "end" AS last FROM merge((FROM ${written} WHERE ${isNamed(gene)}))`,
+    const named = `FROM ${written} WHERE ${isNamed(gene)}`;
+    const [longest] = await ask(
+      `SELECT coalesce(attributes['gene_name'], attributes['Name'], name) AS symbol, chrom ${named}
+       ORDER BY "end" - start DESC LIMIT 1`,
     );
+    if (!longest) continue;
     const regions: string[] = [];
+    const places = await ask(`SELECT chrom, start + 1 AS first, "end" AS last FROM merge((${named}))`);
     for (const { chrom, first, last } of places) {
       const contig = await contigOf({ table: variants }, chrom ?? "");
       if (contig) regions.push(literal(`${contig.name}:${first}-${last}`));
     }
-    if (regions.length) return regions;
-    if (places.length)
-      throw new Error(`${variants.label} has no contig ${places[0]?.chrom}, on which ${gene} is`);
+    if (!regions.length)
+      throw new Error(`${variants.label} has no contig ${longest.chrom}, on which ${gene} is`);
+    return { symbol: (longest.symbol ?? gene).toUpperCase(), regions };
   }
-  return undefined;
-}
-
-/** Returns the name of a gene that may be given by its id, in capitals. */
-async function symbolOf(gene: string, tables: Table[]): Promise<string> {
-  for (const { written } of tables.filter(({ kind }) => kind === "features")) {
-    const [row] = await ask(
-      `SELECT coalesce(attributes['gene_name'], attributes['Name'], name) AS symbol FROM ${written}
-       WHERE ${isNamed(gene)} ORDER BY "end" - start DESC LIMIT 1`,
-    );
-    if (row) return (row.symbol ?? gene).toUpperCase();
-  }
-  return gene.toUpperCase();
+  return { symbol: gene.toUpperCase() };
 }
 
 async function geneQuery(gene: string, variants: Table, tables: Table[]): Promise<string> {
@@ -52,7 +50,8 @@ async function geneQuery(gene: string, variants: Table, tables: Table[]): Promis
     const name = names.find((name) => hasColumns(entries, `c.${name}`));
     return name && `c[${literal(name)}]`;
   });
-  const [regions, name] = [await regionsOf(gene, variants, tables), literal(await symbolOf(gene, tables))];
+  const found = await findGene(gene, variants, tables);
+  const [regions, name] = [found.regions, literal(found.symbol)];
   if (!regions && !symbol)
     throw new Error(`no table of features has “${gene}”, and ${variants.label} has no CSQ, ANN or BCSQ`);
   const samples = await ask(

@@ -9,7 +9,7 @@ import { Notice } from "../ui/notice";
 import { number } from "../words";
 import { heading, type Shown, shownCells } from "./fields";
 import { briefly, isGenotypes } from "./genotypes";
-import { type Answer, rowsOf } from "./run";
+import { type Answer, isSortedBy, rowsOf } from "./run";
 import { ROW_PX, useScrolling } from "./scrolling";
 
 /** Rows are fetched anew after so many, with as many before and behind those in sight. */
@@ -160,9 +160,7 @@ function Headings({
             scope="col"
             class={isNumber(column) ? "number" : ""}
             title={column.type}
-            aria-sort={
-              sort?.column.index === column.index && sort.column.field === column.field ? order : undefined
-            }
+            aria-sort={isSortedBy(sort, column) ? order : undefined}
           >
             {isQuery && !/Map|Struct/.test(column.type) ? (
               <span class="heading">

@@ -6,7 +6,7 @@ import { literal, subquery } from "../gql";
 import { useAction, useLoaded } from "../hooks";
 import { question } from "../route";
 import { ask, isNumber, type Row } from "../rows";
-import { Dialog } from "../ui/dialog";
+import { Dialog, type Field, Fields } from "../ui/dialog";
 import { Form } from "../ui/form";
 import { Listing } from "../ui/listing";
 import { Notice } from "../ui/notice";
@@ -99,7 +99,7 @@ export function Profile({ query, column, onClose }: Props): VNode {
         </button>
       </Form>
       <Notice problem={problem ?? loaded.problem} />
-      {figures ? <Figures figures={figures} /> : !loaded.problem && <p class="muted">Counting…</p>}
+      {figures ? <Fields fields={listed(figures)} /> : !loaded.problem && <p class="muted">Counting…</p>}
       <Listing
         label="Most common values"
         items={common}
@@ -115,20 +115,13 @@ export function Profile({ query, column, onClose }: Props): VNode {
   );
 }
 
-function Figures({ figures: { all_rows, filled, different, ...range } }: { figures: Row }): VNode {
-  const lines = [
-    ["with a value", `${number(Number(filled))} of the ${count(Number(all_rows), "row")} of this result`],
-    ["distinct values", number(Number(different))],
-    ...Object.entries(range).filter(([, value]) => value !== null),
+function listed({ all_rows, filled, different, ...range }: Row): Field[] {
+  return [
+    {
+      name: "with a value",
+      value: `${number(Number(filled))} of the ${count(Number(all_rows), "row")} of this result`,
+    },
+    { name: "distinct values", value: number(Number(different)) },
+    ...Object.entries(range).flatMap(([name, value]) => (value === null ? [] : [{ name, value }])),
   ];
-  return (
-    <dl class="fields">
-      {lines.map(([name, value]) => (
-        <div key={name}>
-          <dt>{name}</dt>
-          <dd>{value}</dd>
-        </div>
-      ))}
-    </dl>
-  );
 }

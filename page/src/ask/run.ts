@@ -19,6 +19,10 @@ export interface Sort {
   isDescending: boolean;
 }
 
+export function isSortedBy(sort: Sort | undefined, { index, field }: Shown): boolean {
+  return sort?.column.index === index && sort.column.field === field;
+}
+
 /** The answer to a statement, as far as it is there. */
 export interface Answer {
   progress: Progress;

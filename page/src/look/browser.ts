@@ -7,7 +7,7 @@ import { detailsOf } from "../server";
 import type { Field } from "../ui/dialog";
 import { visible } from "../visible";
 import { count, number } from "../words";
-import { contigsOf, letters } from "./contigs";
+import { contigsOf, letters, referenceContig } from "./contigs";
 import { expireReads, recordTrack } from "./htsget";
 import { type Igv, type IgvTrack, singleReads } from "./igv";
 import { bounds, intervalTrack, within } from "./intervals";
@@ -150,7 +150,14 @@ export class GenomeBrowser {
     const records = recordsOf(columns);
     if (records === "reads" || records === "variants") {
       try {
-        return await recordTrack(this.igv, track, records, common, signal);
+        return await recordTrack(
+          this.igv,
+          track,
+          records,
+          common,
+          signal,
+          async (chr) => !!(await referenceContig(this.tracks, chr))?.md5,
+        );
       } catch (error) {
         // Some rows make no file, as those of VCFs with different samples. They still have places.
         if (![400, 404].includes(detailsOf(error).status ?? 0)) throw error;

@@ -41,17 +41,20 @@ export function disagree(contigs: Contig[]): boolean {
   return new Set(contigs.flatMap(({ length }) => length ?? [])).size > 1;
 }
 
-/** Returns letters of the first reference among the tracks that has the contig. */
+/** Returns a contig of the first reference among the tracks that has it. */
+export async function referenceContig(tracks: Track[], chr: string): Promise<Contig | undefined> {
+  const references = tracks.filter(({ table }) => table?.kind === "sequences");
+  return (await contigsOf(references, chr))[0];
+}
+
+/** Returns letters of that contig. */
 export async function letters(
   tracks: Track[],
   chr: string,
   start: number,
   end: number,
 ): Promise<string | null> {
-  const [{ md5, length = 0 } = {} as Contig] = await contigsOf(
-    tracks.filter(({ table }) => table?.kind === "sequences"),
-    chr,
-  );
+  const { md5, length = 0 } = (await referenceContig(tracks, chr)) ?? {};
   if (!md5 || start >= length) return null;
   const stretch = `start=${Math.max(Math.floor(start), 0)}&end=${Math.min(Math.ceil(end), length)}`;
   return (await request(`refget/sequence/${md5}?${stretch}`)).text();

@@ -67,6 +67,7 @@ export async function recordTrack(
   records: "reads" | "variants",
   common: object,
   signal: AbortSignal,
+  hasReference: (chr: string) => Promise<boolean>,
 ): Promise<IgvTrack> {
   const path = `htsget/${records}/${encodeURIComponent(subquery(track.query))}`;
   const fetchFile = async (wish: object): Promise<Uint8Array> => {
@@ -111,10 +112,9 @@ export async function recordTrack(
       const first = await read(chr, start, end);
       const own = spellings(chr).find((name) => bamReader.chrNames.has(name)) ?? chr;
       const found = own === chr ? first : await read(own, start, end);
-      // igv.js replaces these bases if a reference is among the tracks. A sample of the reads may leave gaps.
-      found.sequence = found.downsampledIntervals.length
-        ? undefined
-        : referenceOf(singleReads(found), found.start, found.end);
+      // A sample of the reads may leave gaps.
+      if (found.downsampledIntervals.length || (await hasReference(chr))) return found;
+      found.sequence = referenceOf(singleReads(found), found.start, found.end);
       found.coverageMap.refSeq = found.sequence;
       return found;
     };

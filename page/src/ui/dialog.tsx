@@ -41,6 +41,19 @@ export interface Field {
   content?: ComponentChildren;
 }
 
+export function Fields({ fields }: { fields: Field[] }): VNode {
+  return (
+    <dl class="fields">
+      {fields.map(({ name, value, content }, index) => (
+        <div key={index}>
+          <dt>{name}</dt>
+          <dd class={value == null ? "null" : ""}>{content ?? value ?? "NULL"}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
 /** Shows all values of a row or a record, at full length. */
 export function FieldsDialog({
   fields,
@@ -49,14 +62,7 @@ export function FieldsDialog({
 }: Props & { fields: Field[]; children?: ComponentChildren }): VNode {
   return (
     <Dialog {...props}>
-      <dl class="fields">
-        {fields.map(({ name, value, content }, index) => (
-          <div key={index}>
-            <dt>{name}</dt>
-            <dd class={value == null ? "null" : ""}>{content ?? value ?? "NULL"}</dd>
-          </div>
-        ))}
-      </dl>
+      <Fields fields={fields} />
       {children}
     </Dialog>
   );
