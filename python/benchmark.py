@@ -36,7 +36,7 @@ def pair(
             times.append(time.perf_counter() - start)
             del result
     own, peer = map(statistics.median, seconds)
-    print(f"| {name} | {own * 1000:,.0f} ms | {peer * 1000:,.0f} ms | {peer / own:.1f}x |", flush=True)
+    print(f"| {name} | {own * 1000:,.0f} ms | {peer * 1000:,.0f} ms | {own / peer:.2g} |", flush=True)
 
 
 def stream(db: genomdb.Connection, gibibytes: int) -> None:
