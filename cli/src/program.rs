@@ -23,9 +23,10 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
     let genomdb = backup::extend(Genomdb::command()).mut_subcommands(|command| match command.get_name() {
         "serve" => ServeOptions::augment_args(command),
         "query" => HeaderOption::augment_args(command),
-        "view" => {
-            with_query_in_usage(ViewOptions::augment_args(command), "view [OPTIONS] <TABLE> [REGION]...")
-        }
+        "view" => with_query_in_usage(
+            ViewOptions::augment_args(command),
+            "view [OPTIONS] <TABLE> [REGION]... [> FILE]",
+        ),
         "export" => with_query_in_usage(command, "export [OPTIONS] <TABLE> <FILE>"),
         "cluster" => cluster::extend(command),
         "token" => command

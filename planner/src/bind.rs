@@ -12,6 +12,7 @@ mod collecting;
 mod column_case;
 pub(crate) mod comparison;
 pub(crate) mod data_types;
+mod depth_runs;
 mod fields;
 mod meanings;
 pub(crate) mod modifiers;
