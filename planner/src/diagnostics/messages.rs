@@ -13,7 +13,11 @@ const NO_OPERATION: [(&str, &str); 3] = [
 const OPERATION: &str = "there is no operation ";
 
 /// Phrases of the engine about types and planning stages, each with the words of a user.
-const PHRASES: [(&str, &str); 7] = [
+const PHRASES: [(&str, &str); 8] = [
+    (
+        "unnest() can only be applied to array, struct and null",
+        "`unnest` takes a list or a struct; split a string first, as in unnest(string_split(filter, ';'))",
+    ),
     ("Internal error: ", ""),
     ("Error during planning: ", ""),
     ("Execution error: ", ""),

@@ -9,7 +9,7 @@ use arrow::{
 use datafusion::common::{Result, exec_err};
 
 use super::{Arguments, Function, Parameter};
-use crate::Place;
+use crate::{Place, Warning, WarningCode};
 
 /// The error of a call outside a data folder.
 const NO_REFERENCES: &str = "references are not available here";
@@ -38,10 +38,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         purpose: "Returns the fraction of G, C and S among the bases that are not ambiguous between strong \
                   and weak; NULL where there is none.",
         example: ("gc_content('GGCAN')", "0.75"),
-        evaluate: |arguments| {
-            let seqs = arguments.text(0)?;
-            Ok(Arc::new(seqs.iter().map(|seq| seq.and_then(gc_content)).collect::<Float64Array>()))
-        },
+        evaluate: gc_contents,
     },
     Function {
         name: "reverse_complement",
@@ -127,16 +124,31 @@ fn kmers(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     Ok(Arc::new(lists.finish()))
 }
 
-fn gc_content(seq: &str) -> Option<f64> {
-    let (mut strong, mut weak) = (0_u64, 0_u64);
-    for base in seq.bytes() {
-        match base.to_ascii_uppercase() {
-            b'G' | b'C' | b'S' => strong += 1,
-            b'A' | b'T' | b'U' | b'W' => weak += 1,
-            _ => {}
+fn gc_contents(arguments: &Arguments<'_>) -> Result<ArrayRef> {
+    let mut skipped = 0;
+    let mut fraction = |seq: &str| {
+        let (mut strong, mut weak) = (0_u64, 0_u64);
+        for base in seq.bytes() {
+            match base.to_ascii_uppercase() {
+                b'G' | b'C' | b'S' => strong += 1,
+                b'A' | b'T' | b'U' | b'W' => weak += 1,
+                _ => {}
+            }
         }
+        skipped += seq.len() as u64 - strong - weak;
+        (strong + weak > 0).then(|| strong as f64 / (strong + weak) as f64)
+    };
+    let seqs = arguments.text(0)?;
+    let fractions = Float64Array::from_iter(seqs.iter().map(|seq| seq.and_then(&mut fraction)));
+    if skipped > 0 {
+        let warning = Warning::new(
+            WarningCode::SkippedInput,
+            "ambiguous bases, such as N, that `gc_content` leaves out",
+        );
+        let hint = "regexp_count(seq, '[GCgc]') * 1.0 / length(seq) is the fraction of all bases, as in bedtools nuc";
+        arguments.warnings.report(warning.with_hint(hint).with_count(skipped))?;
     }
-    (strong + weak > 0).then(|| strong as f64 / (strong + weak) as f64)
+    Ok(Arc::new(fractions))
 }
 
 /// Returns the bases of the other strand, in its direction.
