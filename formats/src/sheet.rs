@@ -351,7 +351,9 @@ fn meanings(
             }
         };
         if let Some(missing) = column.missing.as_ref().filter(|_| meaning != Meaning::Text) {
-            findings.slips.note("missing", || format!("{}: `{missing}` is read as NULL", name()));
+            findings
+                .slips
+                .note("missing", || format!("{}: `{missing}` in this column is read as NULL", name()));
         }
         if let Some(value) = column.out_of_range.as_ref().filter(|_| meaning != Meaning::Text) {
             let reason = || format!("`{value}` is beyond the range of DOUBLE, and is read as 0 or infinity");

@@ -232,7 +232,7 @@ fn sheets_join_with_reads_and_add_to_their_table() {
     let sheet = write("Sample sheet.csv", "sample;sex;dose\nNA12878;female;1,5\nNA12891;male;NA\n");
     let (code, out, err) = genomdb(folder.path(), &["load", &sheet]);
     assert!(code == 0 && out.starts_with("Sample sheet.csv: 2 records into `sample_sheet`"), "{out}");
-    assert_eq!(err, "warning: Sample sheet.csv: line 1: dose: `NA` is read as NULL\n");
+    assert_eq!(err, "warning: Sample sheet.csv: line 1: dose: `NA` in this column is read as NULL\n");
     let (code, _, err) = genomdb(folder.path(), &["load", &sheet]);
     assert!(code == 1 && err.contains("has the content of"), "{err}");
     let more = write("more.tsv", "Dose\tsample\n2\tNA12892\n");

@@ -112,7 +112,7 @@ fn what_is_read_otherwise_is_said() {
             "line 2: text: whitespace around `a` is ignored",
             "line 2: `1-Mar` may be a gene whose name a spreadsheet took for a date",
             "line 4: row: it has 2 of 4 columns; the others are NULL",
-            "line 1: x: `NA` is read as NULL",
+            "line 1: x: `NA` in this column is read as NULL",
             "line 1: y: its commas may be thousands or decimal separators, so it is read as a string",
         ]
     );
@@ -191,7 +191,7 @@ fn a_workbook_is_read_as_its_sheet_looks() {
         [
             "header: `samples` is read, and not the other sheets: notes",
             "line 1: `Table S1` precedes the columns, and is ignored",
-            "line 3: age: `#N/A` is read as NULL",
+            "line 3: age: `#N/A` in this column is read as NULL",
         ]
     );
     let cut = read(book.get(..book.len() / 2).unwrap(), &SheetOptions::default()).unwrap_err();
