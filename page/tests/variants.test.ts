@@ -78,6 +78,32 @@ test("the variants of a real gene have the frequencies and carriers of bcftools"
   ]);
 });
 
+test("the variants of a gene have the consequences that VEP wrote", async ({ page, fresh }) => {
+  test.skip(!process.env.GENOMDB_CORPUS, "GENOMDB_CORPUS does not name the public files");
+  const [node, vcf] = [fresh(), `${process.env.GENOMDB_CORPUS}/genetics/consequences/vep115.vcf.gz`];
+  node.genomdb("load", vcf);
+  await page.goto((await node.start()).url);
+  await search(page, "sod1");
+  const lines = node.run("bcftools", "query", "-f", "%POS %ALT %CSQ\\n", vcf);
+  const variants = lines
+    .trim()
+    .split("\n")
+    .map((line) => line.split(" "))
+    .filter(([, , csq]) => csq?.includes("|SOD1|"));
+  await expect(page.getByRole("status")).toContainText(`${variants.length} rows`);
+  for (let row = 0; row < 8; row += 1) {
+    await expect(cells(page, row).last()).toContainText("_");
+    const [, pos, , , alt, shown] = await cells(page, row).allTextContents();
+    const [, , csq = ""] = variants.find((own) => own[0] === pos && own[1] === alt) ?? [];
+    const entries = csq.split(",").map((entry) => entry.split("|"));
+    const effects = entries.map(([, effect, , gene]) =>
+      gene && gene !== "SOD1" ? `${effect} of ${gene.toUpperCase()}` : effect,
+    );
+    expect(shown).toBe([...new Set(effects)].join(", "));
+  }
+  await shot(page, "consequences");
+});
+
 test("a click on a carrier shows its reads", async ({ page, node }) => {
   await logIn(page, node);
   await search(page, "DEMO1");

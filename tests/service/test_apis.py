@@ -127,6 +127,14 @@ def test_graphql_pages_are_of_one_version(node):
     assert all('"seq"' not in text for (text,) in node.sql("SELECT text FROM system.query_log"))
 
 
+def test_the_example_of_the_manual_of_graphql(node):
+    example = (ROOT / "docs/reference/graphql.md").read_text().split("```graphql\n")[1].split("```")[0]
+    page = graphql(node)(example)["reads"]
+    rows = node.sql(f"{QUERY} AND tags.NM < 3")
+    assert page["count"] == len(rows) > 50
+    assert [row["qname"] for row in page["rows"]] == [qname for qname, *_ in rows[:50]]
+
+
 def test_graphql_filters_and_types(node):
     node.sql("""CREATE TABLE "1000G" AS SELECT 'it''s' AS "a b", 5000000000 AS a_b, 1.50::DECIMAL(30, 2) AS d;
         CREATE VIEW sites AS FROM variants""")
