@@ -12,7 +12,7 @@ mod collecting;
 mod column_case;
 pub(crate) mod comparison;
 pub(crate) mod data_types;
-mod depth_runs;
+mod depth_rows;
 mod fields;
 mod meanings;
 pub(crate) mod modifiers;

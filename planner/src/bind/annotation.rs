@@ -190,7 +190,7 @@ impl Binder {
         let plan = crate::alleles::joined::follow_joins(super::order::place_sorts(plan)?, self)?;
         self.watch_ordered_attributes(&plan)?;
         self.check_outer_columns(&plan)?;
-        self.check_depth_runs(&plan)?;
+        self.check_depth_rows(&plan)?;
         let plain = plan.rewrite_up(|mut node| {
             match &mut node {
                 LogicalPlan::TableScan(scan) => {

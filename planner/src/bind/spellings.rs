@@ -1,4 +1,4 @@
-//! Warns of comparisons with a string that a file has in another spelling, or that a table has as NULL.
+//! Warns of comparisons with a string that a file may have in another spelling, or that a table has as NULL.
 
 use arrow::datatypes::DataType;
 use datafusion::{
@@ -21,8 +21,13 @@ const MISSING: [(&str, &[&str], &str); 3] = [
 ];
 
 impl Binder {
-    /// Checks `=`, `<>` and IN with constant strings.
+    /// Checks `=`, `<>` and IN with constant strings, or between genotypes.
     pub(super) fn check_spellings(&self, test: &Expr, schema: &DFSchema, span: Option<Span>) -> Result<()> {
+        if matches!(test, Expr::BinaryExpr(test) if is_genotype(&test.left) && is_genotype(&test.right)) {
+            let message = "genotypes are compared as strings, so '0/1' equals neither '1/0' nor '0|1'";
+            let hint = "compare array_sort(string_split(replace(gt, '|', '/'), '/')) of both";
+            return self.warnings.report(warning(message, hint).at(span));
+        }
         let Some((value, strings)) = compared_strings(test) else { return Ok(()) };
         let warning = match value {
             _ if is_genotype(value) => of_phase(&strings),

@@ -87,8 +87,8 @@ pub enum WarningCode {
     OuterColumn,
     /// A value is compared with one of its spellings, or with the sign that a file has for NULL.
     FileSpelling,
-    /// An aggregate takes a row of `depth` for one base.
-    DepthRuns,
+    /// An aggregate takes the rows of `depth` for the bases of a region.
+    DepthRows,
 }
 
 impl WarningCode {
@@ -126,7 +126,7 @@ impl WarningCode {
         (Self::CircularContig, "circular_contig"),
         (Self::OuterColumn, "outer_column"),
         (Self::FileSpelling, "file_spelling"),
-        (Self::DepthRuns, "depth_runs"),
+        (Self::DepthRows, "depth_rows"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.

@@ -1,0 +1,111 @@
+//! Warns of statistics that take the rows of `depth` for the bases of a region. A row stands for all adjacent bases of
+//! its depth, and bases without reads have none.
+
+use datafusion::{
+    common::{Result, tree_node::TreeNodeRecursion},
+    logical_expr::{Aggregate, Expr, LogicalPlan},
+};
+
+use super::Binder;
+use crate::{
+    Warning, WarningCode,
+    table_functions::{IntervalNode, Kernel, Operation},
+};
+
+/// Aggregates whose value does not depend on how often a row occurs.
+const OF_DISTINCT_VALUES: [&str; 6] = ["min", "max", "bool_and", "bool_or", "first_value", "last_value"];
+
+impl Binder {
+    pub(super) fn check_depth_rows(&self, plan: &LogicalPlan) -> Result<()> {
+        let check = |node: &LogicalPlan| {
+            if let LogicalPlan::Aggregate(aggregate) = node
+                && let Some(warning) = warning(aggregate)
+            {
+                self.warnings.report(warning)?;
+            }
+            Ok(TreeNodeRecursion::Continue)
+        };
+        plan.apply_with_subqueries(check).map(drop)
+    }
+}
+
+fn warning(Aggregate { aggr_expr: calls, input, .. }: &Aggregate) -> Option<Warning> {
+    let (message, hint) = if calls.iter().any(counts_rows)
+        && !calls.iter().any(is_weighted)
+        && has_runs(input)
+    {
+        (
+            "a row of `depth` stands for all adjacent bases of equal depth, but counts once here",
+            "write depth(…, per_base => true, zeros => true); coverage(targets, reads) has the mean depth of intervals",
+        )
+    } else if calls.iter().any(is_average) && lacks_zeros(input) {
+        (
+            "this average leaves out the bases without reads, as samtools depth does without -a",
+            "add zeros => true to count them, or WHERE depth > 0 if that is meant",
+        )
+    } else {
+        return None;
+    };
+    Some(Warning::new(WarningCode::DepthRows, message).with_hint(hint))
+}
+
+fn is_average(aggregate: &Expr) -> bool {
+    matches!(aggregate, Expr::AggregateFunction(call) if ["avg", "median"].contains(&call.func.name()))
+        && mentions(aggregate, "depth")
+}
+
+/// Whether an aggregate counts rows, or computes a statistic of `depth`.
+fn counts_rows(aggregate: &Expr) -> bool {
+    match aggregate {
+        Expr::Alias(alias) => counts_rows(&alias.expr),
+        Expr::AggregateFunction(call) => {
+            !call.params.distinct
+                && !OF_DISTINCT_VALUES.contains(&call.func.name())
+                && (!aggregate.any_column_refs() || mentions(aggregate, "depth"))
+        }
+        _ => false,
+    }
+}
+
+/// Whether an expression computes with the lengths of rows.
+fn is_weighted(expr: &Expr) -> bool {
+    expr.clone().unalias().try_as_col().is_none() && mentions(expr, "end")
+}
+
+fn mentions(expr: &Expr, name: &str) -> bool {
+    expr.column_refs().iter().any(|column| column.name == name)
+}
+
+fn operation(plan: &LogicalPlan) -> Option<&Operation> {
+    let LogicalPlan::Extension(extension) = plan else { return None };
+    match &extension.node.as_any().downcast_ref::<IntervalNode>()?.descriptor().kernel {
+        Kernel::Operation(operation) => Some(operation),
+        _ => None,
+    }
+}
+
+fn lacks_zeros(plan: &LogicalPlan) -> bool {
+    match (plan, operation(plan)) {
+        (_, Some(Operation::Depth(options))) => !options.zeros,
+        (LogicalPlan::Filter(own), _) => !mentions(&own.predicate, "depth") && lacks_zeros(&own.input),
+        (LogicalPlan::Projection(_) | LogicalPlan::SubqueryAlias(_) | LogicalPlan::Sort(_), _)
+        | (_, Some(Operation::Tile { .. })) => plan.inputs().into_iter().any(lacks_zeros),
+        _ => false,
+    }
+}
+
+fn has_runs(plan: &LogicalPlan) -> bool {
+    match plan {
+        LogicalPlan::Extension(_) => matches!(operation(plan), Some(Operation::Depth(_))),
+        LogicalPlan::Projection(own) => !own.expr.iter().any(is_weighted) && has_runs(&own.input),
+        // The depth at each variant is that of one base.
+        LogicalPlan::Join(own) => {
+            !own.schema.has_column_with_unqualified_name("ref")
+                && (has_runs(&own.left) || has_runs(&own.right))
+        }
+        LogicalPlan::Filter(_) | LogicalPlan::SubqueryAlias(_) | LogicalPlan::Sort(_) => {
+            plan.inputs().into_iter().any(has_runs)
+        }
+        _ => false,
+    }
+}
