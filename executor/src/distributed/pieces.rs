@@ -1,7 +1,7 @@
 //! The genome in pieces of one length, each of one task: for results in genome order, and for operators that need all
 //! rows over a position.
 
-use std::{fmt, ops::Range, sync::Arc};
+use std::{collections::BTreeMap, fmt, ops::Range, sync::Arc};
 
 use arrow::{
     array::{
@@ -12,9 +12,13 @@ use arrow::{
 };
 use datafusion::common::Result;
 use genomdb_genome::ContigId;
-use genomdb_layout::{catalog::TableEntry, key::contig_number};
+use genomdb_layout::{
+    catalog::TableEntry,
+    key::{Position, contig_number},
+};
 
 use super::Spans;
+use crate::selection::Survey;
 
 /// The most pieces that are tested for one block; a longer block is read by every task.
 const TESTED_MAX: u64 = 4096;
@@ -25,33 +29,51 @@ const BLOCKS_PER_PIECE: i64 = 16;
 pub(crate) struct Pieces {
     table: Arc<TableEntry>,
     spans: Arc<Spans>,
+    survey: Arc<Survey>,
     /// The bases of a piece.
     length: i64,
     task: usize,
     /// The distance from a piece up to which its task reads rows.
     margin: i64,
-    /// The task of each contig, if the pieces are whole contigs.
-    of_contigs: Option<Arc<[usize]>>,
+    /// The tasks of the pieces whose work is known. The others go to the tasks of their spans in turn.
+    assigned: Arc<BTreeMap<Piece, usize>>,
 }
 
 /// A piece: the number of its contig in the high half, and its index on that contig in the low half.
 pub(crate) type Piece = u64;
 
 impl Pieces {
-    /// Creates pieces so long that few blocks, of `block_bases` each, reach into two.
-    pub(crate) fn new(table: Arc<TableEntry>, spans: Arc<Spans>, block_bases: i64, task: usize) -> Self {
-        Self {
-            table,
-            spans,
-            length: block_bases.max(1).saturating_mul(BLOCKS_PER_PIECE),
-            task,
-            margin: 0,
-            of_contigs: None,
-        }
+    /// Creates pieces so long that few of the surveyed blocks reach into two.
+    pub(crate) fn new(table: Arc<TableEntry>, spans: Arc<Spans>, survey: Arc<Survey>, task: usize) -> Self {
+        let placed = survey.blocks.iter().filter(|block| block.contig.is_some());
+        let mut bases: Vec<i64> = placed.map(|block| block.end.saturating_sub(block.start)).collect();
+        bases.sort_unstable();
+        let median = bases.get(bases.len() / 2).copied().unwrap_or_default();
+        Self { table, spans, survey, length: 0, task, margin: 0, assigned: Arc::default() }
+            .with_length(median.max(1).saturating_mul(BLOCKS_PER_PIECE))
     }
 
     pub(crate) fn with_margin(self, margin: i64) -> Self {
-        Self { margin, length: self.length.max(margin.saturating_mul(BLOCKS_PER_PIECE)), ..self }
+        let length = self.length.max(margin.saturating_mul(BLOCKS_PER_PIECE));
+        Self { margin, ..self }.with_length(length)
+    }
+
+    /// Taking turns is even only over many pieces. If the survey lists all blocks, there are few, and each goes to
+    /// the task with the fewest rows so far among those that store it.
+    fn with_length(mut self, length: i64) -> Self {
+        self.length = length;
+        let mut weights = BTreeMap::<Piece, u64>::new();
+        for block in self.survey.blocks.iter().filter(|_| self.survey.is_complete) {
+            *weights.entry(self.of(block.contig, block.start)).or_default() += u64::from(block.records);
+        }
+        let mut loads = BTreeMap::<u32, u64>::new();
+        let assigned = weights.into_iter().filter_map(|(piece, weight)| {
+            let holders = self.spans.slots(self.start(piece)).iter();
+            let task = *holders.min_by_key(|task| loads.get(*task).copied())?;
+            *loads.entry(task).or_default() += weight;
+            Some((piece, task as usize))
+        });
+        Self { assigned: Arc::new(assigned.collect()), ..self }
     }
 
     /// Gives each contig, the heaviest first, to the task that has least so far; `None` unless two have a weight.
@@ -59,12 +81,13 @@ impl Pieces {
         let mut order = Vec::from_iter(weights.iter().enumerate().filter(|(_, weight)| **weight > 0));
         order.sort_by_key(|(_, weight)| std::cmp::Reverse(**weight));
         order.get(1)?;
-        let (mut of_contigs, mut loads) = (vec![0; weights.len()], vec![0_u64; tasks]);
+        let (mut assigned, mut loads) = (BTreeMap::new(), vec![0_u64; tasks]);
         for (contig, weight) in order {
             let (task, load) = loads.iter_mut().enumerate().min_by_key(|(_, load)| **load)?;
-            (*of_contigs.get_mut(contig)?, *load) = (task, load.saturating_add(*weight));
+            *load = load.saturating_add(*weight);
+            assigned.insert((contig as u64) << 32, task);
         }
-        Some(Self { length: i64::MAX, of_contigs: Some(of_contigs.into()), ..self })
+        Some(Self { length: i64::MAX, assigned: Arc::new(assigned), ..self })
     }
 
     pub(crate) const fn length(&self) -> i64 {
@@ -94,13 +117,13 @@ impl Pieces {
         }
     }
 
+    fn start(&self, piece: Piece) -> Position {
+        ((piece >> 32) as u32, u64::from(piece as u32).saturating_mul(self.length as u64))
+    }
+
     pub(crate) fn is_own(&self, piece: Piece) -> bool {
-        let (contig, index) = ((piece >> 32) as u32, u64::from(piece as u32));
-        if let Some(tasks) = &self.of_contigs {
-            return tasks.get(contig as usize).copied().unwrap_or(0) == self.task;
-        }
-        self.spans.task((contig, index.saturating_mul(self.length as u64)), u64::from(contig) + index)
-            == self.task
+        let in_turn = || self.spans.task(self.start(piece), (piece >> 32) + u64::from(piece as u32));
+        self.assigned.get(&piece).copied().unwrap_or_else(in_turn) == self.task
     }
 
     /// Whether a position from `start` to `end`, both included, lies in a piece of this task.
@@ -154,14 +177,11 @@ impl Pieces {
 
 impl fmt::Display for Pieces {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.of_contigs {
-            // The nodes compare their plans as text.
-            Some(tasks) => write!(
-                f,
-                "contigs ({:08x})",
-                xxhash_rust::xxh3::xxh3_64(format!("{tasks:?}").as_bytes()) as u32
-            ),
-            None => write!(f, "pieces of {} bases", self.length),
+        // The nodes compare their plans as text.
+        let assigned = xxhash_rust::xxh3::xxh3_64(format!("{:?}", self.assigned).as_bytes()) as u32;
+        match self.length {
+            i64::MAX => write!(f, "contigs ({assigned:08x})"),
+            length => write!(f, "pieces of {length} bases ({assigned:08x})"),
         }
     }
 }

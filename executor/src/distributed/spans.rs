@@ -71,9 +71,14 @@ impl Spans {
         self.0.get(index(first)..=index(last.max(first))).unwrap_or_default()
     }
 
+    /// Returns the tasks that take turns at a position.
+    pub(super) fn slots(&self, position: Position) -> &[u32] {
+        self.between(position, position).first().map_or(&[][..], |span| &span.slots)
+    }
+
     /// Returns the task of a position; `turn` chooses among the slots.
     pub(super) fn task(&self, position: Position, turn: u64) -> usize {
-        let slots = self.between(position, position).first().map_or(&[][..], |span| &span.slots);
+        let slots = self.slots(position);
         slots.get((turn % slots.len().max(1) as u64) as usize).map_or(0, |task| *task as usize)
     }
 }

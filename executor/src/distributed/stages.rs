@@ -319,7 +319,7 @@ impl Stages {
     /// Returns the pieces of the genome for a scan.
     pub(crate) fn pieces(&self, scan: &TableScanExec) -> Option<Pieces> {
         let spans = self.team.spans_of(scan).filter(|_| scan.has_coordinates())?;
-        Some(Pieces::new(Arc::clone(scan.table()), spans, scan.block_bases(), self.team.own))
+        Some(Pieces::new(Arc::clone(scan.table()), spans, Arc::clone(scan.survey()), self.team.own))
     }
 }
 

@@ -16,6 +16,7 @@ use crate::distributed::Keyed;
 use crate::{
     columns::Origin,
     distributed::{Plan, Share, Stages, StepExec},
+    selection::Survey,
 };
 
 impl TableScanExec {
@@ -73,12 +74,8 @@ impl TableScanExec {
         scan
     }
 
-    /// Returns the median of the bases that a block spans.
-    pub(crate) fn block_bases(&self) -> i64 {
-        let placed = self.survey.blocks.iter().filter(|block| block.contig.is_some());
-        let mut bases: Vec<i64> = placed.map(|block| block.end.saturating_sub(block.start)).collect();
-        bases.sort_unstable();
-        bases.get(bases.len() / 2).copied().unwrap_or_default()
+    pub(crate) fn survey(&self) -> &Arc<Survey> {
+        &self.survey
     }
 
     /// Divides a scan in genome order: each task scans its pieces.
