@@ -1,6 +1,7 @@
-//! `cargo xtask bench-cluster`: the same queries on a cluster that grows from one node to five, all on one core.
+//! `cargo xtask bench-cluster`: the same queries on one node and on a cluster of five, all on one core.
 //!
-//! Only CPU time is compared. It grows when another core is busy, so the other cores stay idle.
+//! Only CPU time is compared. It grows when another core is busy, so the other cores stay idle. It also drifts
+//! with the load of the host, so the two take turns.
 
 use std::{
     fs,
@@ -13,6 +14,7 @@ use std::{
 
 use clap::Args;
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
 use crate::{TaskError, bench, cluster::node::Node, say, simulate};
 
@@ -94,63 +96,90 @@ struct Client {
 struct Measured {
     seconds: f64,
     busiest_cpu_seconds: f64,
+    total_cpu_seconds: f64,
     /// The bytes on the loopback interface, as a share of those that the query scanned.
     moved: f64,
     rows: Value,
+}
+
+/// Nodes that have the tables, with a client of each user.
+struct Cluster {
+    nodes: Vec<Node>,
+    admin: Client,
+    guest: Client,
+    folder: TempDir,
+}
+
+impl Cluster {
+    /// Loads the tables into one node, and then adds the others.
+    fn start(binary: &Path, bam: &Path, variants: Option<&Path>, count: u64) -> Result<Self, TaskError> {
+        let folder = tempfile::tempdir().map_err(TaskError::file("a temporary directory"))?;
+        let path = folder.path();
+        fs::write(path.join("adapters.fa"), ">first\nAGATCGGAAGAGC\n").map_err(TaskError::file(path))?;
+        fs::write(path.join("cluster.yaml"), in_folder(SETTINGS, path)).map_err(TaskError::file(path))?;
+        let first = Node::start_on(Some(0), binary, path, 1, &[])?;
+        let (address, http) = (first.address.clone(), first.http.clone());
+        let genomdb = |arguments: &[&str]| succeed(binary, &[arguments, &["--connect", &address]].concat());
+        genomdb(&["cluster", "settings", "--moves-per-minute", "10000"])?;
+        genomdb(&["load", &bam.to_string_lossy()])?;
+        genomdb(&["query", &format!("{GENES}; {}", in_folder(OTHER_INPUTS, path))])?;
+        if let Some(variants) = variants {
+            genomdb(&["load", &variants.to_string_lossy()])?;
+            genomdb(&["query", PEOPLE])?;
+        }
+        let client = |name, role| {
+            genomdb(&["token", "create", name, "--role", role])
+                .map(|token| Client { address: http.clone(), token })
+        };
+        let (admin, guest, mut nodes) = (client("bench", "admin")?, client("guest", "reader")?, vec![first]);
+        for id in 2..=count {
+            nodes.push(Node::start_on(Some(0), binary, path, id, std::slice::from_ref(&address))?);
+            genomdb(&["cluster", "join", &id.to_string()])?;
+        }
+        genomdb(&["cluster", "settings", "--replicas", &count.min(3).to_string()])?;
+        genomdb(&["cluster", "status", "--wait", "3600"])?;
+        Ok(Self { nodes, admin, guest, folder })
+    }
+
+    fn measure(&self, query: &str) -> Result<Measured, TaskError> {
+        let client = if query.contains("shared") { &self.guest } else { &self.admin };
+        measure(&self.nodes, client, (&in_folder(query, self.folder.path()), "auto"))
+    }
+}
+
+fn in_folder(text: &str, folder: &Path) -> String {
+    text.replace("{folder}", &folder.to_string_lossy())
 }
 
 /// Runs the task.
 pub(crate) fn run(args: &BenchClusterArgs) -> Result<(), TaskError> {
     let binary = args.binary.clone().map_or_else(|| bench::build("genomdb"), Ok)?;
     let folder = tempfile::tempdir().map_err(TaskError::file("a temporary directory"))?;
-    let (folder, bam) = (folder.path(), args.bam.clone().unwrap_or_else(|| folder.path().join("reads.bam")));
+    let bam = args.bam.clone().unwrap_or_else(|| folder.path().join("reads.bam"));
     if args.bam.is_none() {
         simulate::write(args.reads, false, &bam)?;
     }
-    let in_folder = |text: &str| text.replace("{folder}", &folder.to_string_lossy());
-    fs::write(folder.join("adapters.fa"), ">first\nAGATCGGAAGAGC\n").map_err(TaskError::file(folder))?;
-    fs::write(folder.join("cluster.yaml"), in_folder(SETTINGS)).map_err(TaskError::file(folder))?;
-    let first = Node::start_on(Some(0), &binary, folder, 1, &[])?;
-    let (address, http) = (first.address.clone(), first.http.clone());
-    let genomdb = |arguments: &[&str]| succeed(&binary, &[arguments, &["--connect", &address]].concat());
-    genomdb(&["cluster", "settings", "--moves-per-minute", "10000"])?;
-    genomdb(&["load", &bam.to_string_lossy()])?;
-    genomdb(&["query", &format!("{GENES}; {}", in_folder(OTHER_INPUTS))])?;
-    if let Some(variants) = &args.variants {
-        genomdb(&["load", &variants.to_string_lossy()])?;
-        genomdb(&["query", PEOPLE])?;
-    }
-    let client = |name, role| {
-        genomdb(&["token", "create", name, "--role", role])
-            .map(|token| Client { address: http.clone(), token })
-    };
-    let (admin, guest) = (client("bench", "admin")?, client("guest", "reader")?);
-    let queries = QUERIES.iter().filter(|(_, query)| args.variants.is_some() || !query.contains("variants"));
-    say("| nodes | query | busiest node's CPU | of one node's | moved of scanned |\n|---|---|---|---|---|")?;
-    let (mut nodes, mut single) = (vec![first], Vec::new());
-    for (count, replicas) in [(1, "1"), (5, "3")] {
-        while nodes.len() < count {
-            let id = nodes.len() as u64 + 1;
-            nodes.push(Node::start_on(Some(0), &binary, folder, id, std::slice::from_ref(&address))?);
-            genomdb(&["cluster", "join", &id.to_string()])?;
+    let start = |count| Cluster::start(&binary, &bam, args.variants.as_deref(), count);
+    let (five, one) = (start(5)?, start(1)?);
+    say("| query | CPU, 1 node | busiest of 5 nodes | all 5 nodes | moved |\n|---|---|---|---|---|")?;
+    for (name, query) in
+        QUERIES.iter().filter(|(_, query)| args.variants.is_some() || !query.contains("variants"))
+    {
+        let both = || Ok::<_, TaskError>((one.measure(query)?, five.measure(query)?));
+        // The first run fills the caches.
+        both()?;
+        let mut runs = (0..args.runs.max(1)).map(|_| both()).collect::<Result<Vec<_>, _>>()?;
+        if runs.iter().any(|(one, five)| one.rows != five.rows) {
+            return Err(TaskError::Input(format!("{name}: five nodes give other rows than one")));
         }
-        genomdb(&["cluster", "settings", "--replicas", replicas])?;
-        genomdb(&["cluster", "status", "--wait", "3600"])?;
-        for (index, (name, query)) in queries.clone().enumerate() {
-            let client = if query.contains("shared") { &guest } else { &admin };
-            let now = median(args.runs, || measure(&nodes, client, (&in_folder(query), "auto")))?;
-            if count == 1 {
-                single.push((now.busiest_cpu_seconds, now.rows.clone()));
-            }
-            let Some((cpu_seconds, _)) = single.get(index).filter(|(.., rows)| *rows == now.rows) else {
-                return Err(TaskError::Input(format!("{name}: {count} nodes give other rows than one")));
-            };
-            let Measured { busiest_cpu_seconds: cpu, moved, .. } = now;
-            let (share, moved) = (cpu / cpu_seconds, moved * 100.0);
-            say(&format!("| {count} | {name} | {cpu:.2} s | {share:.2} | {moved:.3} % |"))?;
-        }
+        let share = |(one, five): &(Measured, Measured)| five.busiest_cpu_seconds / one.total_cpu_seconds;
+        runs.sort_by(|a, b| share(a).total_cmp(&share(b)));
+        let median = runs.swap_remove(runs.len() / 2);
+        let (busiest, seconds) = (share(&median), median.0.total_cpu_seconds);
+        let (all, moved) = (median.1.total_cpu_seconds / seconds, median.1.moved * 100.0);
+        say(&format!("| {name} | {seconds:.2} s | {busiest:.2} | {all:.2} | {moved:.1} % |"))?;
     }
-    region(&nodes, &admin)
+    region(&five.nodes, &five.admin)
 }
 
 /// Compares a region of 10 kb with the same query kept on its node.
@@ -170,14 +199,6 @@ fn region(nodes: &[Node], client: &Client) -> Result<(), TaskError> {
     say(&format!("\nA region of 10 kb on five nodes: {auto:.2} ms, and {never:.2} ms with 'never'"))
 }
 
-/// Returns the run of median time, after one that fills the caches.
-fn median(runs: usize, run: impl Fn() -> Result<Measured, TaskError>) -> Result<Measured, TaskError> {
-    run()?;
-    let mut all = (0..runs.max(1)).map(|_| run()).collect::<Result<Vec<_>, _>>()?;
-    all.sort_by(|a, b| a.seconds.total_cmp(&b.seconds));
-    Ok(all.swap_remove(all.len() / 2))
-}
-
 fn measure(
     nodes: &[Node],
     client: &Client,
@@ -187,12 +208,13 @@ fn measure(
     let (cpu_before, bytes_before, began) = (cpu()?, loopback_bytes()?, Instant::now());
     let mut answer = ask(client, query, distributed)?;
     let (seconds, bytes) = (began.elapsed().as_secs_f64(), loopback_bytes()? - bytes_before);
-    let busiest_cpu_seconds =
-        cpu()?.iter().zip(cpu_before).map(|(after, before)| after - before).fold(0.0, f64::max);
+    let spent = Vec::from_iter(cpu()?.iter().zip(cpu_before).map(|(after, before)| after - before));
+    let (total_cpu_seconds, busiest_cpu_seconds) =
+        (spent.iter().sum(), spent.into_iter().fold(0.0, f64::max));
     let log = ask(client, "SELECT bytes_read FROM system.query_log ORDER BY began DESC LIMIT 1", "never")?;
     let scanned = log.pointer("/rows/0/bytes_read").and_then(Value::as_f64).unwrap_or(f64::NAN);
     let rows = answer.get_mut("rows").map(Value::take).unwrap_or_default();
-    Ok(Measured { seconds, busiest_cpu_seconds, moved: bytes / scanned, rows })
+    Ok(Measured { seconds, busiest_cpu_seconds, total_cpu_seconds, moved: bytes / scanned, rows })
 }
 
 fn loopback_bytes() -> Result<f64, TaskError> {
