@@ -14,8 +14,10 @@ pub(crate) mod comparison;
 pub(crate) mod data_types;
 mod depth_rows;
 mod fields;
+mod file_value;
 mod meanings;
 pub(crate) mod modifiers;
+mod negated_fields;
 mod numbers;
 pub(crate) mod operators;
 mod order;
@@ -238,7 +240,7 @@ impl Binder {
                 }
                 numbers::compare_attribute(&mut expr, schema);
                 self.check_compared_samples(&expr, schema, span)?;
-                self.check_spellings(&expr, schema, span)?;
+                self.watch_spellings(&expr, span);
                 comparison::bind(&mut expr, schema)?;
             }
             Site::Access => self.check_access(&expr, schema, span)?,

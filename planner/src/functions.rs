@@ -55,6 +55,7 @@ pub use cigar::{Step, steps};
 pub(crate) use contig::NO_ORDER;
 pub use contig::PLACE_OF_CONTIG;
 pub(crate) use feature_blocks::FEATURE_CIGAR;
+pub(crate) use flag::test_of_flags;
 pub use flag::{FlagTest, flag_test};
 pub use genotype::counts_alleles;
 pub(crate) use genotype::{calls_of, has_genotypes, reads_codes};

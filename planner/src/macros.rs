@@ -18,55 +18,50 @@ pub struct BuiltIn {
     pub parameters: &'static str,
     /// The expression that a call stands for.
     pub body: &'static str,
-    /// Whether no stored macro may take its names. A release allowed those of later additions.
-    is_reserved: bool,
 }
 
 const fn built_in(names: &'static [&'static str], parameters: &'static str, body: &'static str) -> BuiltIn {
-    BuiltIn { names, parameters, body, is_reserved: true }
+    BuiltIn { names, parameters, body }
 }
 
-const fn replaceable(
-    names: &'static [&'static str],
-    parameters: &'static str,
-    body: &'static str,
-) -> BuiltIn {
-    BuiltIn { is_reserved: false, ..built_in(names, parameters, body) }
-}
+/// The functions that came after macros. A release allowed macros with their names, so these stay free.
+#[rustfmt::skip]
+const REPLACEABLE: &[&str] = &[
+    "approx_count_distinct", "avg_quality", table_functions::CALLS, "ceiling", "date_add", "date_diff", "datediff",
+    "dayname", "epoch", "is_deletion", "is_insertion", "is_mapped", "is_reverse_strand", "is_snp", "mean_quality", "mod",
+    "monthname", "regexp_full_match", "trim_alleles",
+];
 
 /// The macros that every database has.
 #[rustfmt::skip]
 pub const BUILT_IN: &[BuiltIn] = &[
-    replaceable(&["approx_count_distinct"], "value", "approx_distinct(value)"),
+    built_in(&["approx_count_distinct"], "value", "approx_distinct(value)"),
     built_in(&["arg_max", "argmax", "max_by"], "value, key", "first_value(value ORDER BY key DESC NULLS LAST) FILTER (WHERE value IS NOT NULL AND key IS NOT NULL)"),
     built_in(&["arg_min", "argmin", "min_by"], "value, key", "first_value(value ORDER BY key) FILTER (WHERE value IS NOT NULL AND key IS NOT NULL)"),
-    replaceable(&["ceiling"], "number", "ceil(number)"),
+    built_in(&["ceiling"], "number", "ceil(number)"),
     built_in(&["count_if", "countif"], "condition", "count(CASE WHEN condition THEN 1 END)"),
-    replaceable(&["date_add"], "time, span", "time + span"),
+    built_in(&["date_add"], "time, span", "time + span"),
     built_in(&["day", "dayofmonth"], "time", "date_part('day', time)"),
-    replaceable(&["dayname"], "time", "to_char(time, '%A')"),
+    built_in(&["dayname"], "time", "to_char(time, '%A')"),
     built_in(&["dayofweek"], "time", "date_part('dow', time)"),
     built_in(&["dayofyear"], "time", "date_part('doy', time)"),
-    replaceable(&["epoch"], "time", "date_part('epoch', time)"),
+    built_in(&["epoch"], "time", "date_part('epoch', time)"),
     built_in(&["first"], "value", "first_value(value)"),
     built_in(&["group_concat", "listagg"], "value, separator := ','", "string_agg(value::TEXT, separator)"),
     built_in(&["hour"], "time", "date_part('hour', time)"),
     built_in(&["if", "iif"], "condition, yes, no", "CASE WHEN condition THEN yes ELSE no END"),
-    replaceable(&["is_deletion"], "ref, alt", "variant_type(ref, alt) = 'deletion'"),
-    replaceable(&["is_insertion"], "ref, alt", "variant_type(ref, alt) = 'insertion'"),
-    replaceable(&["is_mapped"], "flag", "NOT is_unmapped(flag)"),
-    replaceable(&["is_reverse_strand"], "flag", "is_reverse(flag)"),
-    replaceable(&["is_snp"], "ref, alt", "is_snv(ref, alt)"),
+    built_in(&["is_deletion"], "ref, alt", "variant_type(ref, alt) = 'deletion'"),
+    built_in(&["is_insertion"], "ref, alt", "variant_type(ref, alt) = 'insertion'"),
+    built_in(&["is_mapped"], "flag", "NOT is_unmapped(flag)"),
     built_in(&["last"], "value", "last_value(value)"),
     built_in(&["len"], "value", "length(value)"),
     built_in(&["list"], "value", "array_agg(value)"),
-    replaceable(&["mean_quality", "avg_quality"], "qual", "avg_qual(qual)"),
     built_in(&["minute"], "time", "date_part('minute', time)"),
-    replaceable(&["mod"], "dividend, divisor", "dividend % divisor"),
+    built_in(&["mod"], "dividend, divisor", "dividend % divisor"),
     built_in(&["month"], "time", "date_part('month', time)"),
-    replaceable(&["monthname"], "time", "to_char(time, '%B')"),
+    built_in(&["monthname"], "time", "to_char(time, '%B')"),
     built_in(&["quarter"], "time", "date_part('quarter', time)"),
-    replaceable(&["regexp_full_match"], "text, pattern", "regexp_like(text, '^(?:' || pattern || ')$')"),
+    built_in(&["regexp_full_match"], "text, pattern", "regexp_like(text, '^(?:' || pattern || ')$')"),
     built_in(&["regexp_matches"], "text, pattern", "regexp_like(text, pattern)"),
     built_in(&["second"], "time", "date_part('second', time)"),
     built_in(&["sign"], "number", "signum(number)"),
@@ -83,10 +78,6 @@ fn entry_name(name: &Name) -> Option<TableName> {
     TableName::resolve(name).map(|name| TableName { name: ViewEntry::name_of_macro(&name.name), ..name })
 }
 
-fn find_built_in(name: &str) -> Option<&'static BuiltIn> {
-    BUILT_IN.iter().find(|known| known.names.contains(&name))
-}
-
 /// Returns a query with the bodies of macros in place of their calls. `stored` returns the text of a catalog's entry.
 ///
 /// # Errors
@@ -101,7 +92,9 @@ pub fn expanded<'q>(
         // A stored macro keeps its meaning if a later release builds one of its name in.
         entry_name(name).and_then(stored).filter(|text| ViewEntry::defines_macro(text)).or_else(|| {
             let [name] = name.parts.as_slice() else { return None };
-            let BuiltIn { parameters, body, .. } = find_built_in(&name.folded())?;
+            let name = name.folded();
+            let BuiltIn { parameters, body, .. } =
+                BUILT_IN.iter().find(|known| known.names.contains(&&*name))?;
             Some(format!("CREATE MACRO m({parameters}) AS {body}"))
         })
     };
@@ -130,10 +123,7 @@ pub fn is_built_in(name: &Name, state: &SessionState) -> bool {
         return false;
     };
     let folded = own.folded().concat();
-    // A release allowed macros with these names.
-    if [table_functions::CALLS, "date_diff", "datediff", "trim_alleles"].contains(&folded.as_str())
-        || find_built_in(&folded).is_some_and(|known| !known.is_reserved)
-    {
+    if REPLACEABLE.contains(&folded.as_str()) {
         return false;
     }
     function_names(state).contains(&folded.as_str())

@@ -16,7 +16,7 @@ use genomdb_genome::{Contigs, Interval, Region, RegionSet};
 use self::{regions::Reach, zone::Zone};
 use crate::{
     PlanError,
-    functions::{Call, FlagTest, flag_test, parse_region},
+    functions::{Call, FlagTest, parse_region, test_of_flags},
 };
 
 /// The deepest expression that is read, as the walk must not outgrow the stack; deeper ones reach everything.
@@ -245,8 +245,9 @@ impl FilteredTable<'_> {
 
     fn flag_call(self, expr: &Expr) -> Option<FlagTest> {
         let Expr::ScalarFunction(call) = expr else { return None };
-        (column(call.args.first()?)? == "flag").then_some(())?;
-        flag_test(call.func.name(), call.args.get(1).and_then(literal))
+        let (flag, masks) = call.args.split_first()?;
+        (column(flag)? == "flag").then_some(())?;
+        test_of_flags(call.func.name(), &masks.iter().map(literal).collect::<Option<Vec<_>>>()?)
     }
 }
 

@@ -36,7 +36,7 @@ use crate::{Bound, ColumnMetadata, TableMetadata, TableName, functions::MASK_CAL
 use lineage::{Carrier, ROW_RECORD, Trace};
 
 use crate::expressions::column_named as column;
-pub(crate) use lineage::{is_loaded, shown};
+pub(crate) use lineage::{descend, is_loaded, shown};
 
 /// The column whose values divide the rows among files.
 pub const PARTITION: &str = "__partition";

@@ -187,6 +187,8 @@ impl Binder {
     /// Places the sorts of a plan, reorders joined values for their alleles, and removes the annotations from its
     /// leaves; type coercion derives all other schemas from these.
     pub(crate) fn finish(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
+        self.check_spellings(&plan)?;
+        self.check_negated_fields(&plan)?;
         let plan = crate::alleles::joined::follow_joins(super::order::place_sorts(plan)?, self)?;
         self.watch_ordered_attributes(&plan)?;
         self.check_outer_columns(&plan)?;

@@ -30,15 +30,13 @@ impl Binder {
 }
 
 fn warning(Aggregate { aggr_expr: calls, input, .. }: &Aggregate) -> Option<Warning> {
-    let (message, hint) = if calls.iter().any(counts_rows)
-        && !calls.iter().any(is_weighted)
-        && has_runs(input)
-    {
+    let Gaps { has_runs, lacks_zeros } = gaps(input);
+    let (message, hint) = if has_runs && calls.iter().any(counts_rows) && !calls.iter().any(is_weighted) {
         (
             "a row of `depth` stands for all adjacent bases of equal depth, but counts once here",
             "write depth(…, per_base => true, zeros => true); coverage(targets, reads) has the mean depth of intervals",
         )
-    } else if calls.iter().any(is_average) && lacks_zeros(input) {
+    } else if lacks_zeros && calls.iter().any(is_average) {
         (
             "this average leaves out the bases without reads, as samtools depth does without -a",
             "add zeros => true to count them, or WHERE depth > 0 if that is meant",
@@ -84,28 +82,27 @@ fn operation(plan: &LogicalPlan) -> Option<&Operation> {
     }
 }
 
-fn lacks_zeros(plan: &LogicalPlan) -> bool {
-    match (plan, operation(plan)) {
-        (_, Some(Operation::Depth(options))) => !options.zeros,
-        (LogicalPlan::Filter(own), _) => !mentions(&own.predicate, "depth") && lacks_zeros(&own.input),
-        (LogicalPlan::Projection(_) | LogicalPlan::SubqueryAlias(_) | LogicalPlan::Sort(_), _)
-        | (_, Some(Operation::Tile { .. })) => plan.inputs().into_iter().any(lacks_zeros),
-        _ => false,
-    }
+/// How the rows of a plan differ from one for each base.
+#[derive(Clone, Copy, Default)]
+struct Gaps {
+    has_runs: bool,
+    lacks_zeros: bool,
 }
 
-fn has_runs(plan: &LogicalPlan) -> bool {
-    match plan {
-        LogicalPlan::Extension(_) => matches!(operation(plan), Some(Operation::Depth(_))),
-        LogicalPlan::Projection(own) => !own.expr.iter().any(is_weighted) && has_runs(&own.input),
+fn gaps(plan: &LogicalPlan) -> Gaps {
+    // Which of the two pass through the node.
+    let (runs, zeros) = match (plan, operation(plan)) {
+        (_, Some(Operation::Depth(options))) => return Gaps { has_runs: true, lacks_zeros: !options.zeros },
+        (_, Some(Operation::Tile { .. })) => (false, true),
+        (LogicalPlan::Filter(own), _) => (true, !mentions(&own.predicate, "depth")),
+        (LogicalPlan::Projection(own), _) => (!own.expr.iter().any(is_weighted), true),
         // The depth at each variant is that of one base.
-        LogicalPlan::Join(own) => {
-            !own.schema.has_column_with_unqualified_name("ref")
-                && (has_runs(&own.left) || has_runs(&own.right))
-        }
-        LogicalPlan::Filter(_) | LogicalPlan::SubqueryAlias(_) | LogicalPlan::Sort(_) => {
-            plan.inputs().into_iter().any(has_runs)
-        }
-        _ => false,
-    }
+        (LogicalPlan::Join(own), _) => (!own.schema.has_column_with_unqualified_name("ref"), false),
+        (LogicalPlan::SubqueryAlias(_) | LogicalPlan::Sort(_), _) => (true, true),
+        _ => return Gaps::default(),
+    };
+    plan.inputs().into_iter().map(gaps).fold(Gaps::default(), |all, own| Gaps {
+        has_runs: all.has_runs || runs && own.has_runs,
+        lacks_zeros: all.lacks_zeros || zeros && own.lacks_zeros,
+    })
 }

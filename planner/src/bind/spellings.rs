@@ -1,17 +1,16 @@
 //! Warns of comparisons with a string that a file may have in another spelling, or that a table has as NULL.
 
-use arrow::datatypes::DataType;
 use datafusion::{
-    common::{Column, DFSchema, Result},
-    logical_expr::{Expr, Operator},
+    common::{
+        Result,
+        tree_node::{TreeNode as _, TreeNodeRecursion},
+    },
+    logical_expr::{Expr, LogicalPlan, Operator},
 };
 use genomdb_grammar::Span;
 
-use super::Binder;
-use crate::{
-    Warning, WarningCode,
-    expressions::{compared_strings, string_literal},
-};
+use super::{Binder, file_value::FileValue};
+use crate::{Warning, WarningCode, expressions::compared_strings};
 
 /// The sign of a missing value, the columns that are NULL for it, and a nested column that tells the kind of their table.
 const MISSING: [(&str, &[&str], &str); 3] = [
@@ -21,25 +20,67 @@ const MISSING: [(&str, &[&str], &str); 3] = [
 ];
 
 impl Binder {
-    /// Checks `=`, `<>` and IN with constant strings, or between genotypes.
-    pub(super) fn check_spellings(&self, test: &Expr, schema: &DFSchema, span: Option<Span>) -> Result<()> {
-        if matches!(test, Expr::BinaryExpr(test) if is_genotype(&test.left) && is_genotype(&test.right)) {
-            let message = "genotypes are compared as strings, so '0/1' equals neither '1/0' nor '0|1'";
-            let hint = "compare array_sort(string_split(replace(gt, '|', '/'), '/')) of both";
-            return self.warnings.report(warning(message, hint).at(span));
+    /// Notes the position of a comparison. Only the finished plan tells where its values come from.
+    pub(super) fn watch_spellings(&self, test: &Expr, span: Option<Span>) {
+        if let Some(subject) = subject(test) {
+            self.warnings.watch(WarningCode::FileSpelling, &subject, span);
+            self.warnings.watch(WarningCode::FileSpelling, "", None);
         }
-        let Some((value, strings)) = compared_strings(test) else { return Ok(()) };
-        let warning = match value {
-            _ if is_genotype(value) => of_phase(&strings),
-            Expr::Column(column) if column.name == "mate_chrom" && strings.contains(&"=") => Some(warning(
-                "`mate_chrom` has the name of the contig, never the `=` of SAM",
-                "compare it with chrom",
-            )),
-            // `id <> '.'` leaves out the rows that it is meant to.
-            Expr::Column(column) if !is_negated(test) => of_missing(column, &strings, schema),
-            _ => None,
+    }
+
+    /// Checks `=`, `<>` and IN with constant strings, or between genotypes.
+    pub(super) fn check_spellings(&self, plan: &LogicalPlan) -> Result<()> {
+        if !self.warnings.watches(WarningCode::FileSpelling) {
+            return Ok(());
+        }
+        let check = |test: &Expr, node: &LogicalPlan| {
+            if let Some(subject) = subject(test)
+                && let Some(warning) = of_test(test, node)
+            {
+                self.warnings.report(
+                    warning.at(self.warnings.watched(WarningCode::FileSpelling, &subject).flatten()),
+                )?;
+            }
+            Ok(TreeNodeRecursion::Continue)
         };
-        warning.map_or(Ok(()), |warning| self.warnings.report(warning.at(span)))
+        plan.apply_with_subqueries(|node| node.apply_expressions(|expr| expr.apply(|test| check(test, node))))
+            .map(drop)
+    }
+}
+
+/// Identifies a comparison that may need a warning, however its columns are qualified.
+fn subject(test: &Expr) -> Option<String> {
+    let strings = match (compared_strings(test), test) {
+        (Some((_, strings)), _) => Some(strings.concat()).filter(|all| all.contains(['*', '.', '=', '/']))?,
+        (None, Expr::BinaryExpr(test)) if matches!(test.op, Operator::Eq | Operator::NotEq) => {
+            test.right.as_literal().is_none().then(|| test.op.to_string())?
+        }
+        _ => return None,
+    };
+    let mut columns = Vec::from_iter(test.column_refs().into_iter().map(|column| column.name.as_str()));
+    columns.sort_unstable();
+    Some(strings + &columns.concat())
+}
+
+fn of_test(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
+    let is_genotype = |side| FileValue::of(side, node).is_some_and(|value| value.name() == "GT");
+    if matches!(test, Expr::BinaryExpr(test) if is_genotype(&test.left) && is_genotype(&test.right)) {
+        return Some(warning(
+            "genotypes are compared as strings, so '0/1' equals neither '1/0' nor '0|1'",
+            "compare array_sort(string_split(replace(gt, '|', '/'), '/')) of both",
+        ));
+    }
+    let (value, strings) = compared_strings(test)?;
+    let value = FileValue::of(value, node)?;
+    match value.name() {
+        "GT" => of_phase(&strings),
+        "mate_chrom" if strings.contains(&"=") => Some(warning(
+            "`mate_chrom` has the name of the contig, never the `=` of SAM",
+            "compare it with chrom",
+        )),
+        // `id <> '.'` leaves out the rows that it is meant to.
+        _ if !is_negated(test) => of_missing(&value, &strings),
+        _ => None,
     }
 }
 
@@ -50,16 +91,6 @@ fn warning(message: impl Into<String>, hint: impl Into<String>) -> Warning {
 fn is_negated(test: &Expr) -> bool {
     matches!(test, Expr::BinaryExpr(test) if test.op == Operator::NotEq)
         || matches!(test, Expr::InList(test) if test.negated)
-}
-
-fn is_genotype(value: &Expr) -> bool {
-    match value {
-        Expr::Column(column) => column.name == "GT",
-        Expr::ScalarFunction(call) => {
-            call.name() == "get_field" && call.args.last().and_then(string_literal) == Some("GT")
-        }
-        _ => false,
-    }
 }
 
 /// A list with a phased genotype shows that its author has thought of them.
@@ -80,15 +111,10 @@ fn of_phase(genotypes: &[&str]) -> Option<Warning> {
     ))
 }
 
-fn of_missing(column: &Column, strings: &[&str], schema: &DFSchema) -> Option<Warning> {
-    let (table, _) = schema.qualified_field_from_column(column).ok()?;
-    let is_nested = |name: &str| {
-        let field = schema.field_with_name(table, name);
-        field.is_ok_and(|field| matches!(field.data_type(), DataType::Struct(_) | DataType::Map(..)))
-    };
+fn of_missing(value: &FileValue<'_>, strings: &[&str]) -> Option<Warning> {
+    let name = value.column;
     let (sign, ..) = MISSING.iter().find(|(sign, columns, kind)| {
-        strings.contains(sign) && columns.contains(&column.name.as_str()) && is_nested(kind)
+        strings.contains(sign) && columns.contains(&name) && value.is_beside(kind)
     })?;
-    let name = &column.name;
     Some(warning(format!("`{name}` is NULL where its file has `{sign}`"), format!("write {name} IS NULL")))
 }

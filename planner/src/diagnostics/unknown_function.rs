@@ -38,21 +38,25 @@ const INSTEAD_OF_TABLES: &[(&[&str], &str)] = &[
     (&["makewindows", "make_windows", "windows"], "write tile(contigs(reads), 1000)"),
 ];
 
+fn instead(advice: &[(&[&str], &str)], name: &str) -> Option<String> {
+    advice.iter().find(|(names, _)| names.contains(&name)).map(|(_, instead)| (*instead).to_owned())
+}
+
 /// Returns what to do about an unknown table function.
 pub(crate) fn hint_of_table(name: &str) -> String {
-    if let Some((_, instead)) = INSTEAD_OF_TABLES.iter().find(|(names, _)| names.contains(&name)) {
-        return (*instead).to_owned();
-    }
-    let near = suggest(name, table_functions::all().iter().map(|function| function.name));
-    near.map_or_else(|| "SHOW FUNCTIONS lists them".to_owned(), did_you_mean)
+    instead(INSTEAD_OF_TABLES, name)
+        .or_else(|| {
+            suggest(name, table_functions::all().iter().map(|function| function.name)).map(did_you_mean)
+        })
+        .unwrap_or_else(|| "SHOW FUNCTIONS lists them".to_owned())
 }
 
 /// Returns what to do about an unknown function.
 pub(crate) fn hint(name: &str, state: &SessionState) -> String {
     /// Shorter beginnings of names are related by chance.
     const BEGINNING_MIN: usize = 4;
-    if let Some((_, instead)) = INSTEAD.iter().find(|(names, _)| names.contains(&name)) {
-        return (*instead).to_owned();
+    if let Some(instead) = instead(INSTEAD, name) {
+        return instead;
     }
     if let Some(function) = table_functions::find(name) {
         return format!("`{name}` gives a table: SELECT * FROM {}", function.example);

@@ -89,6 +89,8 @@ pub enum WarningCode {
     FileSpelling,
     /// An aggregate takes the rows of `depth` for the bases of a region.
     DepthRows,
+    /// NOT drops the rows that lack a compared field.
+    NegatedField,
 }
 
 impl WarningCode {
@@ -127,6 +129,7 @@ impl WarningCode {
         (Self::OuterColumn, "outer_column"),
         (Self::FileSpelling, "file_spelling"),
         (Self::DepthRows, "depth_rows"),
+        (Self::NegatedField, "negated_field"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.

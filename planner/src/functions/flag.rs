@@ -9,7 +9,7 @@ use arrow::{
     array::{ArrayRef, AsArray, BooleanArray, StringArray},
     datatypes::{DataType, UInt16Type},
 };
-use datafusion::common::{Result, ScalarValue, exec_err};
+use datafusion::common::{DataFusionError, Result, ScalarValue, exec_err};
 use genomdb_genome::alignment::Flags;
 
 use super::{Arguments, Function, Parameter};
@@ -53,10 +53,15 @@ const TESTS: [(&str, u16, u16); 13] = [
 ///
 /// `None` for another function, or where the argument names no flags.
 pub fn flag_test(name: &str, flags: Option<&ScalarValue>) -> Option<FlagTest> {
+    test_of_flags(name, flags.as_slice())
+}
+
+/// As [`flag_test`], with all arguments behind the first.
+pub(crate) fn test_of_flags(name: &str, flags: &[&ScalarValue]) -> Option<FlagTest> {
     if let Some(&(_, mask, value)) = TESTS.iter().find(|(test, ..)| *test == name) {
         return Some(FlagTest { mask, value, differs: false });
     }
-    let mask = parse_flags(flags?).ok().flatten()?;
+    let mask = mask_of(flags).ok().flatten()?;
     match name {
         "flags_all" => Some(FlagTest { mask, value: mask, differs: false }),
         "flags_none" => Some(FlagTest { mask, value: 0, differs: false }),
@@ -86,7 +91,7 @@ macro_rules! mask {
             name: $name,
             aliases: &[],
             forms: &[&[Parameter::Flag, Parameter::Flags]],
-            variadic: false,
+            variadic: true,
             returns: DataType::Boolean,
             purpose: $purpose,
             example: ($call, $value),
@@ -130,7 +135,13 @@ pub(super) const FUNCTIONS: &[Function] = &[
         "is_mate_unmapped(8)",
         "false"
     ),
-    bit!("is_reverse", &[], "Whether SEQ is reverse complemented.", "is_reverse(16)", "true"),
+    bit!(
+        "is_reverse",
+        &["is_reverse_strand"],
+        "Whether SEQ is reverse complemented.",
+        "is_reverse(16)",
+        "true"
+    ),
     bit!(
         "is_mate_reverse",
         &[],
@@ -220,26 +231,31 @@ fn constant_test(arguments: &Arguments<'_>, test: Option<FlagTest>) -> Result<Ar
 }
 
 fn masked_test(arguments: &Arguments<'_>, name: &str) -> Result<ArrayRef> {
-    if let Some(constant) = arguments.constant(1)? {
-        if constant.is_null() {
-            return Ok(Arc::new(BooleanArray::new_null(arguments.rows)));
-        }
-        parse_flags(constant)?;
-        return constant_test(arguments, flag_test(name, Some(constant)));
+    let test = |flags: &[&ScalarValue]| {
+        Ok::<_, DataFusionError>(mask_of(flags)?.and_then(|_| test_of_flags(name, flags)))
+    };
+    let constants = (1..arguments.count()).map(|index| arguments.constant(index));
+    if let Some(constants) = constants.collect::<Result<Option<Vec<_>>>>()? {
+        return match test(&constants)? {
+            None => Ok(Arc::new(BooleanArray::new_null(arguments.rows))),
+            test => constant_test(arguments, test),
+        };
     }
     let flags = arguments.array(0)?;
-    let masks = arguments.array(1)?;
+    let masks = (1..arguments.count()).map(|index| arguments.array(index)).collect::<Result<Vec<_>>>()?;
     let mut tested = Vec::with_capacity(arguments.rows);
     for (row, flag) in flags.as_primitive::<UInt16Type>().iter().enumerate() {
-        let mask = ScalarValue::try_from_array(&masks, row)?;
-        let test = if mask.is_null() {
-            None
-        } else {
-            parse_flags(&mask)?.and_then(|_| flag_test(name, Some(&mask)))
-        };
-        tested.push(flag.zip(test).map(|(flag, test)| test.holds(flag)));
+        let own =
+            masks.iter().map(|masks| ScalarValue::try_from_array(masks, row)).collect::<Result<Vec<_>>>()?;
+        tested.push(flag.zip(test(&Vec::from_iter(&own))?).map(|(flag, test)| test.holds(flag)));
     }
     Ok(Arc::new(BooleanArray::from(tested)))
+}
+
+/// Returns the bits of all values together; `None` if one is NULL, or there is none.
+fn mask_of(flags: &[&ScalarValue]) -> Result<Option<u16>> {
+    let masks = flags.iter().map(|value| parse_flags(value)).collect::<Result<Option<Vec<_>>>>()?;
+    Ok(masks.and_then(|masks| masks.into_iter().reduce(|all, mask| all | mask)))
 }
 
 /// Reads flags from their names or their number; `None` for NULL.

@@ -13,7 +13,7 @@ use super::{Arguments, Function, Parameter};
 pub(super) const FUNCTIONS: &[Function] = &[
     Function {
         name: "avg_qual",
-        aliases: &["mean_qual"],
+        aliases: &["mean_qual", "avg_quality", "mean_quality"],
         forms: &[&[Parameter::Qual]],
         variadic: false,
         returns: DataType::Float64,

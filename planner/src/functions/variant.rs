@@ -35,13 +35,18 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Ok(Arc::new(types.collect::<StringArray>()))
         },
     },
-    Function::test(
-        FORMS,
-        "is_snv",
-        "Whether every allele is a single-base substitution; `<NON_REF>`, `<*>` and `*` are ignored.",
-        ("is_snv('A', 'G')", "true"),
-        |arguments| all(arguments, |reference, allele| AlleleKind::of(reference, allele) == AlleleKind::Snv),
-    ),
+    Function {
+        name: "is_snv",
+        aliases: &["is_snp"],
+        forms: FORMS,
+        variadic: false,
+        returns: DataType::Boolean,
+        purpose: "Whether every allele is a single-base substitution; `<NON_REF>`, `<*>` and `*` are ignored.",
+        example: ("is_snv('A', 'G')", "true"),
+        evaluate: |arguments| {
+            all(arguments, |reference, allele| AlleleKind::of(reference, allele) == AlleleKind::Snv)
+        },
+    },
     Function::test(
         FORMS,
         "is_indel",

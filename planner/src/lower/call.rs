@@ -133,13 +133,6 @@ impl Lower<'_> {
             self.is_aggregated.set(outside);
             return Ok(vec![sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(number))]);
         }
-        if let Some((flag, names)) = listed_flags(call) {
-            let names = sql::Expr::Value(self.text_value(&names, call.name.at.0));
-            return Ok(vec![
-                self.argument(flag)?,
-                sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(names)),
-            ]);
-        }
         let read = read_of(call).into_iter().flat_map(|(table, columns)| {
             let columns = columns.iter().map(|column| column.name());
             columns.map(|column| self.read_column(table, column, call.name.at.0))
@@ -337,26 +330,16 @@ pub(super) fn read_of(call: &FunctionCall) -> Option<(&[Ident], &'static [Parame
     Some((table, columns))
 }
 
-/// Returns the arguments of `flags_all(flag, 'paired', 'read1')` and the like, with the names as one string.
-fn listed_flags(call: &FunctionCall) -> Option<(&Argument, String)> {
-    let ([name], [flag, names @ ..]) = (call.name.parts.as_slice(), call.arguments.as_slice()) else {
-        return None;
-    };
-    if names.len() < 2 || !["flags_all", "flags_any", "flags_none"].iter().any(|known| name.is(known)) {
-        return None;
-    }
-    Some((flag, names.iter().map(text_argument).collect::<Option<Vec<_>>>()?.join(",")))
-}
-
 /// Returns the argument of a call, if it has one, which is a string.
 pub(super) fn only_text(call: &FunctionCall) -> Option<&str> {
-    let [only] = call.arguments.as_slice() else { return None };
-    text_argument(only)
-}
-
-fn text_argument(argument: &Argument) -> Option<&str> {
-    match (&argument.name, &argument.value) {
-        (None, ArgumentValue::Expr(Expr { kind: ExprKind::Literal(text), .. })) => text_of(text),
+    match call.arguments.as_slice() {
+        [
+            Argument {
+                name: None,
+                value: ArgumentValue::Expr(Expr { kind: ExprKind::Literal(text), .. }),
+                ..
+            },
+        ] => text_of(text),
         _ => None,
     }
 }

@@ -3,7 +3,7 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{
     Span,
-    ast::{Expr, ExprKind, FunctionCall, Ident, Query, QueryBody},
+    ast::{Expr, ExprKind, FunctionCall, Ident, Query, QueryBody, UnaryOperator},
 };
 
 use super::{Lower, Scope};
@@ -122,6 +122,12 @@ impl Lower<'_> {
                     || self.scope.as_ref().is_some_and(|scope| scope.binder().has_twin_keys()) =>
             {
                 Site::Cast
+            }
+            (ExprKind::Unary(UnaryOperator::Not, operand), _)
+                if !matches!(operand.kind, ExprKind::Function(_)) =>
+            {
+                self.watch(WarningCode::NegatedField, span);
+                return lowered;
             }
             (ExprKind::Region { .. }, _) => {
                 self.watch(WarningCode::ContigAlias, span);

@@ -67,6 +67,32 @@ pub(crate) fn shown(node: &LogicalPlan, column: usize) -> Option<(usize, usize)>
     }
 }
 
+/// Follows a column down to the node that scans or computes it; returns that node, its column, and the path.
+pub(crate) fn descend(mut node: &LogicalPlan, mut column: usize) -> (&LogicalPlan, usize, Vec<usize>) {
+    let (mut path, mut materialized) = (Vec::new(), HashMap::new());
+    loop {
+        let step = match node {
+            LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)) => {
+                materialized.insert(with.id, &*with.cte);
+                Some((1, column))
+            }
+            LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan))
+                if let Some(query) = materialized.get(&scan.id) =>
+            {
+                node = query;
+                continue;
+            }
+            _ => shown(node, column),
+        };
+        let Some((below, (input, from))) = step.and_then(|step| Some((*node.inputs().get(step.0)?, step)))
+        else {
+            return (node, column, path);
+        };
+        path.push(input);
+        (node, column) = (below, from);
+    }
+}
+
 /// The column of a scan that a column of a result shows.
 pub(super) struct Trace<'a> {
     scan: &'a TableScan,
@@ -76,30 +102,9 @@ pub(super) struct Trace<'a> {
 }
 
 impl<'a> Trace<'a> {
-    pub(super) fn of(mut node: &'a LogicalPlan, mut column: usize) -> Option<Self> {
-        let (mut path, mut materialized) = (Vec::new(), HashMap::new());
-        loop {
-            let (input, from) = match node {
-                LogicalPlan::TableScan(scan) => {
-                    return Some(Self {
-                        scan,
-                        path,
-                        name: node.schema().fields().get(column)?.name().clone(),
-                    });
-                }
-                LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)) => {
-                    materialized.insert(with.id, &*with.cte);
-                    (1, column)
-                }
-                LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)) => {
-                    node = materialized.get(&scan.id)?;
-                    continue;
-                }
-                _ => shown(node, column)?,
-            };
-            path.push(input);
-            (node, column) = (*node.inputs().get(input)?, from);
-        }
+    pub(super) fn of(node: &'a LogicalPlan, column: usize) -> Option<Self> {
+        let (LogicalPlan::TableScan(scan), column, path) = descend(node, column) else { return None };
+        Some(Self { scan, path, name: scan.projected_schema.fields().get(column)?.name().clone() })
     }
 
     pub(super) fn is(&self, path: &[usize], name: &str) -> bool {

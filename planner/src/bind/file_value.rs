@@ -1,0 +1,57 @@
+//! Finds the field of a file that an expression shows, under whatever name subqueries and views have given it.
+
+use arrow::datatypes::DataType;
+use datafusion::logical_expr::{Expr, LogicalPlan};
+
+use crate::{expressions::string_literal, record_plan::descend};
+
+/// A column, or a part of it such as `info.AF[1]`.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct FileValue<'a> {
+    /// The node that has the column first; `None` for the parameter of a lambda.
+    table: Option<&'a LogicalPlan>,
+    pub(super) column: &'a str,
+    /// The names of the fields and samples that lead to the part.
+    pub(super) path: Vec<&'a str>,
+}
+
+impl<'a> FileValue<'a> {
+    /// Returns the value that an expression of `node` shows; `None` if it is computed.
+    pub(super) fn of(expr: &'a Expr, node: &'a LogicalPlan) -> Option<Self> {
+        match expr {
+            Expr::Alias(alias) => Self::of(&alias.expr, node),
+            Expr::Cast(cast) => Self::of(&cast.expr, node),
+            Expr::LambdaVariable(call) => Some(Self { table: None, column: &call.name, path: Vec::new() }),
+            Expr::ScalarFunction(call) if ["get_field", "array_element"].contains(&call.name()) => {
+                let (whole, keys) = call.args.split_first()?;
+                let mut value = Self::of(whole, node)?;
+                value.path.extend(keys.iter().filter_map(string_literal));
+                Some(value)
+            }
+            Expr::Column(column) => {
+                let in_input = |input: &'a LogicalPlan| {
+                    Some(descend(input, input.schema().maybe_index_of_column(column)?))
+                };
+                match node.inputs().into_iter().find_map(in_input)? {
+                    (node @ LogicalPlan::Projection(own), index, _) => Self::of(own.expr.get(index)?, node),
+                    (table, index, _) => {
+                        let column = table.schema().fields().get(index)?.name();
+                        Some(Self { table: Some(table), column, path: Vec::new() })
+                    }
+                }
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the name of the column or of its innermost field.
+    pub(super) fn name(&self) -> &'a str {
+        self.path.last().unwrap_or(&self.column)
+    }
+
+    /// Whether the table has a nested column of this name, as variants have `info`.
+    pub(super) fn is_beside(&self, nested: &str) -> bool {
+        let field = self.table.and_then(|table| table.schema().inner().field_with_name(nested).ok());
+        field.is_some_and(|field| matches!(field.data_type(), DataType::Struct(_) | DataType::Map(..)))
+    }
+}

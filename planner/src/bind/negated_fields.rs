@@ -1,0 +1,70 @@
+//! Warns of `WHERE NOT (info.QD < 2)`, which drops the records without the field, where `bcftools view -e` keeps them.
+
+use datafusion::{
+    common::{
+        Result,
+        tree_node::{TreeNode as _, TreeNodeRecursion},
+    },
+    logical_expr::{Expr, LogicalPlan, Operator},
+};
+
+use super::{Binder, file_value::FileValue};
+use crate::{Warning, WarningCode, expressions::is_ordering};
+
+/// The columns whose fields a record may lack.
+const OPTIONAL: [&str; 4] = ["info", "format", "genotypes", "tags"];
+
+impl Binder {
+    pub(super) fn check_negated_fields(&self, plan: &LogicalPlan) -> Result<()> {
+        if !self.warnings.watches(WarningCode::NegatedField) {
+            return Ok(());
+        }
+        let check = |node: &LogicalPlan| {
+            if let LogicalPlan::Filter(filter) = node
+                && let Some(field) = dropping_field(&filter.predicate, node)?
+            {
+                let message = format!(
+                    "NOT also drops the rows that have no `{field}`, because their condition is NULL"
+                );
+                let hint = "write (…) IS NOT TRUE to keep them, as bcftools view -e does, or (…) IS FALSE to drop them";
+                self.warnings.report(Warning::new(WarningCode::NegatedField, message).with_hint(hint))?;
+            }
+            Ok(TreeNodeRecursion::Continue)
+        };
+        plan.apply_with_subqueries(check).map(drop)
+    }
+}
+
+/// Returns a field that a condition compares under NOT, and never tests for NULL.
+fn dropping_field<'a>(condition: &'a Expr, node: &'a LogicalPlan) -> Result<Option<&'a str>> {
+    let mut tested = Vec::new();
+    condition.apply(|expr| {
+        if let Expr::IsNull(value) | Expr::IsNotNull(value) = expr {
+            tested.extend(FileValue::of(value, node));
+        }
+        Ok(TreeNodeRecursion::Continue)
+    })?;
+    let mut compared = Vec::new();
+    add_negated(condition, false, &mut compared);
+    let mut values = compared.into_iter().filter_map(|value| FileValue::of(value, node));
+    let may_lack = |value: &FileValue<'_>| OPTIONAL.contains(&value.column) && !value.path.is_empty();
+    Ok(values.find(|value| may_lack(value) && !tested.contains(value)).map(|value| value.name()))
+}
+
+/// Adds the operands of the comparisons that stand under an odd number of NOTs.
+fn add_negated<'a>(condition: &'a Expr, is_negated: bool, operands: &mut Vec<&'a Expr>) {
+    match condition {
+        Expr::Not(inner) => add_negated(inner, !is_negated, operands),
+        Expr::BinaryExpr(own) if matches!(own.op, Operator::And | Operator::Or) => {
+            [&own.left, &own.right].into_iter().for_each(|term| add_negated(term, is_negated, operands));
+        }
+        Expr::BinaryExpr(own)
+            if is_negated && (is_ordering(own.op) || matches!(own.op, Operator::Eq | Operator::NotEq)) =>
+        {
+            operands.extend([&*own.left, &*own.right]);
+        }
+        Expr::Between(own) if is_negated => operands.push(&own.expr),
+        Expr::InList(own) if is_negated => operands.push(&own.expr),
+        _ => {}
+    }
+}
