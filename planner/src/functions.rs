@@ -22,6 +22,7 @@ pub(crate) mod internal;
 mod interval;
 mod list;
 pub(crate) mod pattern;
+mod percentile;
 pub(crate) mod pick_samples;
 pub(crate) mod pivot_cells;
 mod printf;
@@ -393,7 +394,11 @@ pub(crate) fn contig_place(chrom: Expr) -> Expr {
 
 /// Returns the aggregates of GQL in the form in which DataFusion registers them.
 pub fn aggregate_functions() -> Vec<Arc<AggregateUDF>> {
-    frequencies::functions().into_iter().chain([quantile::function()]).map(Arc::new).collect()
+    frequencies::functions()
+        .into_iter()
+        .chain([percentile::function(), quantile::function()])
+        .map(Arc::new)
+        .collect()
 }
 
 /// Returns the functions of values in the form in which DataFusion registers them.

@@ -8,15 +8,15 @@ use arrow::{
 };
 use datafusion::{
     common::{Result, ScalarValue, internal_err, not_impl_err, plan_err},
-    functions_aggregate::{
-        approx_percentile_cont::approx_percentile_cont_udaf, percentile_cont::percentile_cont_udaf,
-    },
+    functions_aggregate::approx_percentile_cont::approx_percentile_cont_udaf,
     logical_expr::{
         Accumulator, AggregateUDF, AggregateUDFImpl, Documentation, Signature, Volatility,
         aggregate_doc_sections::DOC_SECTION_APPROXIMATE,
         function::{AccumulatorArgs, StateFieldsArgs},
     },
 };
+
+use super::percentile;
 
 /// The most values that are kept for an exact result.
 const EXACT_MAX: u64 = 10_000;
@@ -51,7 +51,7 @@ impl AggregateUDFImpl for ApproxQuantile {
     /// The count, then the state of the exact accumulator, then that of the t-digest.
     fn state_fields(&self, args: StateFieldsArgs<'_>) -> Result<Vec<FieldRef>> {
         let mut fields = vec![Arc::new(Field::new(format!("{}[count]", args.name), DataType::UInt64, false))];
-        for part in [percentile_cont_udaf(), approx_percentile_cont_udaf()] {
+        for part in [Arc::new(percentile::function()), approx_percentile_cont_udaf()] {
             let (name, return_field) =
                 (&format!("{}[{}]", args.name, part.name()), Arc::clone(&args.return_field));
             fields.extend(part.state_fields(StateFieldsArgs { name, return_field, ..args })?);
@@ -63,7 +63,7 @@ impl AggregateUDFImpl for ApproxQuantile {
         if args.is_distinct || !args.order_bys.is_empty() {
             return not_impl_err!("`approx_quantile` takes neither DISTINCT nor ORDER BY");
         }
-        let exact = || percentile_cont_udaf().accumulator(args.clone());
+        let exact = || percentile::function().accumulator(args.clone());
         let (exact_fields, exact) = (exact()?.state()?.len(), exact()?);
         let estimate = approx_percentile_cont_udaf().accumulator(args)?;
         Ok(Box::new(Quantile { count: 0, exact, exact_fields, estimate }))
