@@ -37,6 +37,9 @@ fn view_chooses_the_reads_of_samtools() {
     assert!(bam.stdout.starts_with(b"\x1f\x8b") && printed(&["unmapped.bam"]) == printed(&["-f", "4", BAM]));
     let (_, header, _) = genomdb(folder.path(), &["view", "-H", "reads"]);
     assert!(header.contains("@SQ") && header.lines().all(|line| line.starts_with('@')), "{header}");
+    genomdb(folder.path(), &["load", concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/sql/data/trio.vcf")]);
+    let (_, _, err) = genomdb(folder.path(), &["view", "-H", "variants", "chr1"]);
+    assert!(err.contains("the -H of bcftools is --no-header"), "{err}");
 }
 
 #[test]

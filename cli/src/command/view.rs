@@ -31,6 +31,9 @@ async fn statement(view: &View, options: &ViewOptions, connection: &Connection) 
         None if options.bam => "bam",
         None => text_format(&view.table, connection).await?,
     };
+    if options.header_only && format == "vcf" && !view.regions.is_empty() {
+        eprintln!("warning: -H prints only the header, as in samtools; the -H of bcftools is --no-header");
+    }
     let request = match rows.strip_prefix("FROM ") == Some(&view.table) {
         true => ExportRequest::new(&view.table),
         false => ExportRequest::of_query(&rows),

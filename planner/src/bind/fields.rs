@@ -43,8 +43,10 @@ impl Binder {
                 DataType::Map(..) => self.check_genotype(base, key, schema, span)?,
                 DataType::Struct(fields) => {
                     let is_info = base.try_as_col().is_some_and(|column| column.name == "info");
-                    if is_info && fields.find(key).is_some_and(|(_, field)| field.data_type().is_list()) {
-                        self.warnings.watch(WarningCode::OtherAllele, "", span);
+                    match fields.find(key).filter(|_| is_info).map(|(_, field)| field.data_type()) {
+                        Some(DataType::Boolean) => self.warnings.watch(WarningCode::FileSpelling, "", None),
+                        Some(own) if own.is_list() => self.warnings.watch(WarningCode::OtherAllele, "", span),
+                        _ => {}
                     }
                     let mut names = fields.iter().map(|field| field.name());
                     if let Some(view) = names.rfind(|name| *name != key && field_id(name) == key) {

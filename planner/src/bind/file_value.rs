@@ -51,7 +51,17 @@ impl<'a> FileValue<'a> {
 
     /// Whether the table has a nested column of this name, as variants have `info`.
     pub(super) fn is_beside(&self, nested: &str) -> bool {
-        let field = self.table.and_then(|table| table.schema().inner().field_with_name(nested).ok());
-        field.is_some_and(|field| matches!(field.data_type(), DataType::Struct(_) | DataType::Map(..)))
+        matches!(self.type_of(nested), Some(DataType::Struct(_) | DataType::Map(..)))
+    }
+
+    /// Whether it is a field of INFO without a value.
+    pub(super) fn is_flag(&self) -> bool {
+        let Some(DataType::Struct(fields)) = self.type_of("info") else { return false };
+        self.column == "info"
+            && fields.find(self.name()).is_some_and(|own| *own.1.data_type() == DataType::Boolean)
+    }
+
+    fn type_of(&self, column: &str) -> Option<&'a DataType> {
+        Some(self.table?.schema().inner().field_with_name(column).ok()?.data_type())
     }
 }

@@ -1,5 +1,7 @@
 //! Warns of `WHERE NOT (info.QD < 2)`, which drops the records without the field, where `bcftools view -e` keeps them.
 
+use std::collections::BTreeSet;
+
 use datafusion::{
     common::{
         Result,
@@ -21,10 +23,11 @@ impl Binder {
         }
         let check = |node: &LogicalPlan| {
             if let LogicalPlan::Filter(filter) = node
-                && let Some(field) = dropping_field(&filter.predicate, node)?
+                && let fields @ [_, ..] = &dropping_fields(&filter.predicate, node)?[..]
             {
                 let message = format!(
-                    "NOT also drops the rows that have no `{field}`, because their condition is NULL"
+                    "NOT also drops the rows that have no `{}`, because their condition is NULL",
+                    fields.join("` or no `")
                 );
                 let hint = "write (…) IS NOT TRUE to keep them, as bcftools view -e does, or (…) IS FALSE to drop them";
                 self.warnings.report(Warning::new(WarningCode::NegatedField, message).with_hint(hint))?;
@@ -35,8 +38,8 @@ impl Binder {
     }
 }
 
-/// Returns a field that a condition compares under NOT, and never tests for NULL.
-fn dropping_field<'a>(condition: &'a Expr, node: &'a LogicalPlan) -> Result<Option<&'a str>> {
+/// Returns the fields that a condition compares under NOT, and never tests for NULL.
+fn dropping_fields<'a>(condition: &'a Expr, node: &'a LogicalPlan) -> Result<Vec<&'a str>> {
     let mut tested = Vec::new();
     condition.apply(|expr| {
         if let Expr::IsNull(value) | Expr::IsNotNull(value) = expr {
@@ -46,9 +49,10 @@ fn dropping_field<'a>(condition: &'a Expr, node: &'a LogicalPlan) -> Result<Opti
     })?;
     let mut compared = Vec::new();
     add_negated(condition, false, &mut compared);
-    let mut values = compared.into_iter().filter_map(|value| FileValue::of(value, node));
+    let values = compared.into_iter().filter_map(|value| FileValue::of(value, node));
     let may_lack = |value: &FileValue<'_>| OPTIONAL.contains(&value.column) && !value.path.is_empty();
-    Ok(values.find(|value| may_lack(value) && !tested.contains(value)).map(|value| value.name()))
+    let names = values.filter(|value| may_lack(value) && !tested.contains(value)).map(|value| value.name());
+    Ok(BTreeSet::from_iter(names).into_iter().collect())
 }
 
 /// Adds the operands of the comparisons that stand under an odd number of NOTs.

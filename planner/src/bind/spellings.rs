@@ -1,4 +1,4 @@
-//! Warns of comparisons with a string that a file may have in another spelling, or that a table has as NULL.
+//! Warns of tests for a value that a file may have in another spelling, or that a table has in another form.
 
 use datafusion::{
     common::{
@@ -28,7 +28,7 @@ impl Binder {
         }
     }
 
-    /// Checks `=`, `<>` and IN with constant strings, or between genotypes.
+    /// Checks `=`, `<>` and IN with constant strings, or between genotypes; and IS NULL of flags.
     pub(super) fn check_spellings(&self, plan: &LogicalPlan) -> Result<()> {
         if !self.warnings.watches(WarningCode::FileSpelling) {
             return Ok(());
@@ -41,6 +41,7 @@ impl Binder {
                     warning.at(self.warnings.watched(WarningCode::FileSpelling, &subject).flatten()),
                 )?;
             }
+            of_flag(test, node).map_or(Ok(()), |warning| self.warnings.report(warning))?;
             Ok(TreeNodeRecursion::Continue)
         };
         plan.apply_with_subqueries(|node| node.apply_expressions(|expr| expr.apply(|test| check(test, node))))
@@ -82,6 +83,15 @@ fn of_test(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
         _ if !is_negated(test) => of_missing(&value, &strings),
         _ => None,
     }
+}
+
+fn of_flag(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
+    let (Expr::IsNull(value) | Expr::IsNotNull(value)) = test else { return None };
+    let name = FileValue::of(value, node).filter(FileValue::is_flag)?.name();
+    Some(warning(
+        format!("the flag `{name}` is false, not NULL, in a record that lacks it"),
+        format!("write info.{name}, or NOT info.{name}"),
+    ))
 }
 
 fn warning(message: impl Into<String>, hint: impl Into<String>) -> Warning {
