@@ -7,6 +7,7 @@ mod exporting;
 mod habits;
 mod kinds;
 mod locations;
+mod publishing;
 mod remote;
 
 use std::{

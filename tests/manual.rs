@@ -72,6 +72,7 @@ pages! {
     loading: "docs/guides/loading.md",
     references: "docs/guides/references.md",
     sample_sheets: "docs/tutorials/sample-sheets.md",
+    shared_storage: "docs/guides/shared-storage.md",
     sharing: "docs/guides/sharing.md",
     history: "docs/guides/history.md",
     transactions: "docs/guides/transactions.md",

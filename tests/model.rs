@@ -13,6 +13,7 @@ mod changes;
 mod copies;
 mod database;
 mod erasure;
+mod shared;
 mod state;
 mod step;
 mod target;

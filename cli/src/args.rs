@@ -9,6 +9,8 @@ pub mod kv;
 mod load;
 mod node_address;
 mod parameter;
+pub(crate) mod publication;
+pub(crate) mod read_only;
 pub mod serve;
 pub mod token;
 mod view;
@@ -23,6 +25,7 @@ use genomdb_engine::output::Format;
 
 pub use export::Export;
 pub use load::Load;
+pub(crate) use load::ServerOptions;
 pub use node_address::node_address;
 pub use parameter::{Parameter, parse_duration};
 pub use view::View;
@@ -215,10 +218,11 @@ impl Gql {
     }
 
     pub(crate) fn matches(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> clap::ArgMatches {
-        encryption::matches(
-            HeaderOption::augment_args(<Self as clap::CommandFactory>::command()),
-            duckdb::translated(arguments),
-        )
+        let command =
+            read_only::extend(HeaderOption::augment_args(<Self as clap::CommandFactory>::command()));
+        let matches = encryption::matches(command, duckdb::translated(arguments));
+        read_only::note(&matches);
+        matches
     }
 }
 

@@ -7,6 +7,7 @@ pub mod export;
 pub mod kv;
 pub mod load;
 pub(crate) mod login;
+pub(crate) mod publication;
 pub mod query;
 pub mod serve;
 pub mod token;
@@ -36,6 +37,15 @@ pub fn open(data: &Data) -> Result<(Runtime, Node), ExitCode> {
     let mut config = Config::default();
     add_keys(&mut config.storage).map_err(exit::failing(exit::UNREACHABLE))?;
     let addresses = present(&data.connect);
+    let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+    let is_implied =
+        data.data.as_os_str() == variable("GENOMDB_DATA").unwrap_or_else(|| "./genomdb-data".into());
+    if addresses.is_empty() && is_implied && variable("GENOMDB_HOST").is_some() {
+        eprintln!(
+            "warning: this command uses the data directory {}, not the server of GENOMDB_HOST",
+            data.data.display()
+        );
+    }
     let node = match addresses.is_empty() {
         true => Node::share(&data.data, &config),
         false => {

@@ -25,7 +25,10 @@ pub use place::{Place, PlaceError, Reach, Settings};
 pub use running::{Event, Progress, Running, Watcher};
 
 use self::{embedded::Embedded, remote::Remote};
-use crate::{args::encryption::add_keys, exit};
+use crate::{
+    args::{encryption::add_keys, read_only},
+    exit,
+};
 
 /// A statement with its parameters and options.
 #[derive(Clone, Debug)]
@@ -76,6 +79,9 @@ impl Connection {
     /// As [`Connection::open`].
     pub fn open_with(place: &Place, config: &Config) -> Result<Self, OpenFailure> {
         let node = match place {
+            Place::Folder(folder) if read_only::is_set() => {
+                Node::share_read_only(folder, &with_keys(config, folder)?)?
+            }
             Place::Folder(folder) => Node::share(folder, &with_keys(config, folder)?)?,
             Place::Cluster(addresses) => Node::connect(addresses, &with_keys(config, addresses.join(","))?)?,
             Place::ClusterWithTls(addresses, tls) => {
@@ -208,6 +214,12 @@ pub(crate) fn open_briefly(place: &Place) -> Result<(Runtime, Connection), ExitC
 fn open_with(place: &Place, config: &Config) -> Result<(Runtime, Connection), ExitCode> {
     if matches!(place, Place::Folder(folder) if folder.as_os_str() == ":memory:") {
         eprintln!("warning: using the directory `./:memory:`; only `genomdb serve` keeps its data in memory");
+    }
+    if read_only::is_set() && !matches!(place, Place::Folder(_)) {
+        eprintln!(
+            "error: --read-only is for a data directory; on a server, a token with the role `reader` only reads"
+        );
+        return Err(ExitCode::from(exit::USAGE));
     }
     genomdb_kernels::keep_freed_memory();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();

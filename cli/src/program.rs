@@ -6,8 +6,9 @@ use clap::{Args as _, CommandFactory as _};
 
 use crate::{
     args::{
-        Command, Genomdb, HeaderOption, ViewOptions, backup, cluster,
+        Command, Genomdb, HeaderOption, ServerOptions, ViewOptions, backup, cluster,
         encryption::{self, from_matches},
+        publication, read_only,
         serve::ServeOptions,
         token::TokenOptions,
     },
@@ -20,35 +21,24 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
     if arguments.first().and_then(|called| Path::new(called).file_stem()).is_some_and(|name| name == "gql") {
         return shell::run_command_line(arguments);
     }
-    let genomdb = backup::extend(Genomdb::command()).mut_subcommands(|command| match command.get_name() {
-        "serve" => ServeOptions::augment_args(command),
-        "query" => HeaderOption::augment_args(command),
-        "view" => with_query_in_usage(
-            ViewOptions::augment_args(command),
-            "view [OPTIONS] <TABLE> [REGION]... [> FILE]",
-        ),
-        "export" => with_query_in_usage(command, "export [OPTIONS] <TABLE> <FILE>"),
-        "cluster" => cluster::extend(command),
-        "token" => command
-            .mut_subcommand("create", TokenOptions::augment_args)
-            .mut_subcommand("import", TokenOptions::augment_args),
-        _ => command,
-    });
-    let genomdb = genomdb.subcommand(login::Login::augment_args(clap::Command::new(login::NAME)));
-    let matches = encryption::matches(genomdb, arguments);
+    let matches = encryption::matches(command_line(), arguments);
     if let Some(("cluster", arguments)) = matches.subcommand()
         && let Some(arguments) = arguments.subcommand_matches(cluster::PROMOTE)
     {
         return command::cluster::promote(arguments);
     }
-    if let Some(arguments) = matches.subcommand_matches(login::NAME) {
-        return login::run(&from_matches(arguments));
-    }
-    if let Some(arguments) = matches.subcommand_matches(backup::TAKE_OVER) {
-        return command::backup::take_over(&from_matches(arguments));
+    let Some((name, own)) = matches.subcommand() else { return ExitCode::from(crate::exit::USAGE) };
+    read_only::note(own);
+    match name {
+        login::NAME => return login::run(&from_matches(own)),
+        backup::TAKE_OVER => return command::backup::take_over(&from_matches(own)),
+        publication::PUBLISH => return command::publication::publish(&from_matches(own)),
+        publication::PACK => return command::publication::pack(&from_matches(own)),
+        publication::ADOPT => return command::publication::adopt(&from_matches(own)),
+        _ => {}
     }
     match from_matches::<Genomdb>(&matches).command {
-        Command::Load(arguments) => command::load::run(&arguments),
+        Command::Load(arguments) => command::load::run_with(&arguments, own),
         Command::Export(arguments) => command::export::run(&arguments),
         Command::Query(arguments) => command::query::run_with_options(&arguments, options_of(&matches)),
         Command::Serve(arguments) => command::serve::run_with(&arguments, &options_of(&matches)),
@@ -66,6 +56,26 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
         Command::View(arguments) => command::view::run_with(&arguments, &options_of(&matches)),
         Command::Restore(arguments) => command::backup::restore_with(&arguments, &options_of(&matches)),
     }
+}
+
+/// Returns the released command line, with the commands and flags that its types cannot get without breaking programs.
+fn command_line() -> clap::Command {
+    let genomdb = backup::extend(Genomdb::command()).mut_subcommands(|command| match command.get_name() {
+        "load" => ServerOptions::augment_args(command),
+        "serve" => ServeOptions::augment_args(command),
+        "query" => read_only::extend(HeaderOption::augment_args(command)),
+        "view" => with_query_in_usage(
+            read_only::extend(ViewOptions::augment_args(command)),
+            "view [OPTIONS] <TABLE> [REGION]... [> FILE]",
+        ),
+        "export" => with_query_in_usage(read_only::extend(command), "export [OPTIONS] <TABLE> <FILE>"),
+        "cluster" => cluster::extend(command),
+        "token" => command
+            .mut_subcommand("create", TokenOptions::augment_args)
+            .mut_subcommand("import", TokenOptions::augment_args),
+        _ => command,
+    });
+    publication::extend(genomdb).subcommand(login::Login::augment_args(clap::Command::new(login::NAME)))
 }
 
 /// Returns the options that a command has beside its released arguments.

@@ -3,7 +3,7 @@
 use std::{io, sync::Arc};
 
 use genomdb_grammar::ast::Moment;
-use genomdb_layout::catalog::{Catalog, TableEntry};
+use genomdb_layout::catalog::{Attachment, Catalog, TableEntry};
 pub use genomdb_loader::{
     BackupInfo, Pruned, RestoreRequest, Target, Warned, Watch, check_backups, has_backups, list_backups,
     prune_backups, prune_backups_with,
@@ -231,9 +231,12 @@ impl Node {
     }
 }
 
-/// Returns a line for each thing that a view reads, and that no backup has.
+/// Returns a line for each thing that queries read, and that no backup has.
 fn omissions(catalog: &Catalog) -> Vec<String> {
-    let mut lines = Vec::new();
+    let attached = |own: &Attachment| {
+        format!("the backup does not have the tables of the attached dataset `{}`", own.name)
+    };
+    let mut lines = Vec::from_iter(catalog.lifecycle.attachments.iter().map(attached));
     for view in catalog.named_queries() {
         let view = TableName::new(Some(&view.dataset), &view.name);
         let reader = view.written();

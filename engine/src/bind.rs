@@ -30,6 +30,16 @@ pub(crate) enum Need {
     Unrestricted(Option<TableName>),
 }
 
+impl Need {
+    /// Returns the object that the statement changes.
+    pub(crate) const fn changed(&self) -> Option<&TableName> {
+        match self {
+            Self::Write(table) | Self::Define(table) | Self::Unrestricted(Some(table)) => Some(table),
+            Self::Read(_) | Self::Unrestricted(None) => None,
+        }
+    }
+}
+
 /// The use of a statement's query.
 #[derive(Clone, Copy)]
 pub(crate) enum Action<'s> {
@@ -209,6 +219,12 @@ impl<'s> BoundStatement<'s> {
             M::CreateSnapshot(..) | M::DropSnapshot(..) => self.unrestricted(Role::Writer, None),
             M::Archive { what, .. } | M::Unarchive(what) => self.unrestricted(Role::Admin, Some(&what.table)),
             M::Access(access) if access.extension() == Some(Extension::ShowGroups) => self,
+            // As for a file that a query reads, the allow-list limits the location.
+            M::Access(access)
+                if matches!(access.extension(), Some(Extension::Attach(..) | Extension::Detach(..))) =>
+            {
+                self.unrestricted(Role::Writer, None)
+            }
             M::Vacuum | M::SetRetention(_) | M::Access(_) => self.unrestricted(Role::Admin, None),
         }
     }

@@ -1,6 +1,7 @@
 //! The catalog of the node: reading it, pinning a version for a statement, and changing it.
 
 mod as_of;
+mod attached;
 mod pinned;
 mod views;
 

@@ -1,6 +1,7 @@
 //! Statements that are not queries: one file for each verb.
 
 mod access;
+mod attach;
 pub(crate) mod change;
 pub(crate) mod copy;
 pub(crate) mod copy_to;

@@ -39,7 +39,7 @@ use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
 use crate::{Interruption, QueryError, Registration};
-pub(crate) use bucket::open_bucket;
+pub(crate) use bucket::{open_bucket, open_location};
 pub(crate) use genomdb_loader::{is_url, redacted};
 use remote_url::RemoteUrl;
 pub(crate) use remote_url::escaped;
@@ -170,6 +170,22 @@ impl DataFiles {
     /// Checks the path of a local file that an option names.
     pub(crate) fn check(&self, path: &str) -> std::result::Result<PathBuf, QueryError> {
         readable(&self.allowed, Path::new(path)).ok_or_else(|| denied(path))
+    }
+
+    /// Checks the directory or the URL of an attachment. Blocks.
+    pub(crate) fn check_location(&self, address: &str) -> std::result::Result<(), QueryError> {
+        let is_within = |folders: &Arc<[PathBuf]>| {
+            let (path, mut folders) =
+                (Path::new(address).canonicalize(), folders.iter().flat_map(|own| own.canonicalize()));
+            path.is_ok_and(|path| folders.any(|folder| path.starts_with(folder)))
+        };
+        let is_allowed = match is_url(address) {
+            true => self.allows_url(&format!("{address}/publication")),
+            false => self.allowed.as_ref().is_none_or(is_within),
+        };
+        is_allowed.then_some(()).ok_or_else(|| {
+            QueryError::denied(format!("`{}` is not in a directory that queries may read", redacted(address)))
+        })
     }
 
     /// Returns the check for the paths that the headers of local files name.

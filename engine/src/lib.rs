@@ -38,6 +38,7 @@ mod node;
 pub mod output;
 mod owned_task;
 mod principal;
+pub mod publication;
 mod queries;
 pub mod query;
 pub mod random;

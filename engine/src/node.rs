@@ -11,7 +11,7 @@ use std::{
 };
 
 use genomdb_executor::Executor;
-use genomdb_layout::catalog::{Catalog, SourceSummary};
+use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry};
 use genomdb_loader::{CancelToken, Garbage, LoadError, VersionPin};
 use genomdb_storage::{Storage, StorageError};
 use tokio::sync::Semaphore;
@@ -194,6 +194,16 @@ impl Node {
         let counted = tokio::task::spawn_blocking(move || genomdb_loader::count_blocks(&storage, id, &found));
         let blocks = counted.await.unwrap_or(Err(LoadError::Cancelled))?;
         Ok(Some((summary, blocks)))
+    }
+
+    /// Reads the header and the contigs of a source of records.
+    pub(crate) async fn source_entry(
+        &self,
+        table: &TableEntry,
+        source: &SourceSummary,
+    ) -> Result<SourceEntry, QueryError> {
+        let (storage, table, source) = (self.storage.clone(), table.id, source.clone());
+        off_reactor(move || genomdb_loader::source_entry(&storage, table, &source)).await
     }
 
     /// Whether statements can be answered: the catalog is read, as it is now.

@@ -7,8 +7,8 @@ use genomdb_layout::{
     catalog::TableEntry,
     value_index::{Puts, ValueIndex},
 };
-use genomdb_loader::{CancelToken, Draft, VersionPin, latest_catalog, read_catalog};
-use genomdb_storage::{Storage, StorageError, WriteBatch};
+use genomdb_loader::{CancelToken, Draft, TieredStore, VersionPin, latest_catalog, read_catalog};
+use genomdb_storage::{Storage, StorageError, ValueStore as _, WriteBatch};
 
 use crate::QueryError;
 
@@ -22,7 +22,8 @@ pub(crate) fn built(
     index: &ValueIndex,
 ) -> Result<Vec<bool>, StorageError> {
     let keys: Vec<Bytes> = table.sources.iter().map(|source| index.root_key(source.id).into()).collect();
-    let roots = keys.chunks(1024).map(|keys| storage.batch_get_blocking(keys));
+    let store = TieredStore(storage.clone());
+    let roots = keys.chunks(1024).map(|keys| store.values(keys));
     Ok(roots.collect::<Result<Vec<_>, _>>()?.iter().flatten().map(Option::is_some).collect())
 }
 

@@ -180,7 +180,6 @@ const FOREIGN: &[(&str, &str)] = &[
     ("MERGE", "write INSERT … ON CONFLICT DO UPDATE, or UPDATE … FROM"),
     ("REPLACE", "write INSERT OR REPLACE INTO"),
     ("SAVEPOINT", "ROLLBACK undoes a whole transaction"),
-    ("ATTACH", "query a file by its name, as in FROM 'file.parquet'"),
     ("PRAGMA", "write SET, SHOW ALL or DESCRIBE"),
     ("INSTALL", "there are no extensions; SHOW FUNCTIONS lists what is built in"),
     ("EXPORT", "write COPY table TO 'file', or run `genomdb backup`"),
@@ -240,6 +239,8 @@ const STATEMENTS: &[&str] = &[
     "GRANT",
     "REVOKE",
     "ERASE",
+    "ATTACH",
+    "DETACH",
 ];
 
 fn not_a_statement(text: &str, found: Option<String>, span: Span) -> ParseError {

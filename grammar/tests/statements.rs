@@ -219,6 +219,8 @@ fn an_extension_keeps_its_text_and_its_places() {
     use genomdb_grammar::ast::{Expiry, Extension};
     let texts = [
         "ERASE SAMPLE 'a', 'b' DRY RUN",
+        "ATTACH DATABASE IF NOT EXISTS 's3://lab/cohort' AS cohort (READ_ONLY)",
+        "DETACH IF EXISTS cohort",
         "CREATE GROUP IF NOT EXISTS g",
         "DROP GROUP g",
         "ALTER GROUP g ADD USER a, 'B'",

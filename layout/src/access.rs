@@ -151,11 +151,13 @@ impl Securable {
         }
     }
 
-    /// Whether a catalog has this object.
+    /// Whether a catalog has this object. An attached dataset may have any, now or later.
     pub fn exists_in(&self, catalog: &Catalog) -> bool {
         match self {
             Self::Dataset(name) => catalog.datasets.contains(name),
-            Self::Table(dataset, name) => catalog.has_name(dataset, name),
+            Self::Table(dataset, name) => {
+                catalog.has_name(dataset, name) || catalog.attachment(dataset).is_some()
+            }
             Self::Keys(_) => true,
         }
     }

@@ -4,6 +4,7 @@
 //! read of a source (its header) lies apart, in a [`SourceEntry`]; what an unfinished load has written stands in
 //! [`JournalEntry`]s until the catalog names the source.
 
+mod attachment;
 pub(crate) mod codec;
 mod defaults;
 mod keys;
@@ -15,6 +16,7 @@ mod source;
 mod stored;
 mod token;
 
+pub use attachment::Attachment;
 pub use defaults::{column_default, set_column_default};
 pub use keys::{unique_keys, with_unique_key};
 pub use lease::LeaseEntry;

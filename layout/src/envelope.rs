@@ -21,6 +21,9 @@ pub(crate) const SHARED: u16 = 13;
 /// The first version with the ids of users, the details of audit entries, and erasures.
 pub(crate) const WITH_IDENTITIES: u16 = 16;
 
+/// The first version with publications, and with attached datasets.
+pub(crate) const WITH_PUBLICATIONS: u16 = 17;
+
 /// Frames a payload.
 pub(crate) fn seal(payload: &[u8]) -> Vec<u8> {
     seal_as(SHARED, payload)

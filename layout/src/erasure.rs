@@ -16,6 +16,7 @@ const LINEAGE: u8 = 28;
 const ERASURE: u8 = 29;
 const BACKUP_TARGET: u8 = 30;
 const PURGE: u8 = 31;
+const PUBLICATION: u8 = 34;
 
 /// The most samples that a lineage tells apart.
 const MARKS_MAX: usize = 4096;
@@ -182,6 +183,16 @@ impl BackupTarget {
     /// Returns the key under which the record is stored.
     pub fn stored_key(&self) -> Vec<u8> {
         [&[BACKUP_TARGET][..], &xxh3_128(self.address.as_bytes()).to_be_bytes()].concat()
+    }
+
+    /// Returns the bytes with which the keys of all targets with a publication begin.
+    pub fn prefix_of_publications() -> Vec<u8> {
+        vec![PUBLICATION]
+    }
+
+    /// Returns the key of the record, if its target has a publication.
+    pub fn key_of_publication(&self) -> Vec<u8> {
+        [&[PUBLICATION][..], &xxh3_128(self.address.as_bytes()).to_be_bytes()].concat()
     }
 
     /// Returns the stored bytes.

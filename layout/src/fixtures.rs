@@ -31,6 +31,7 @@ use genomdb_genome::{
 mod access;
 mod lifecycle;
 mod modelled;
+mod publication;
 mod qualities;
 mod sequences;
 mod variants;
@@ -176,6 +177,7 @@ fn write() -> Values {
     modelled::write(&mut catalog, &mut put);
     access::write(&mut catalog, &mut values);
     lifecycle::write(&mut catalog, &mut values);
+    publication::write(&mut values);
     let change = StoredCatalog::default().replaced_by(catalog);
     assert!(change.puts.len() > 1);
     values.extend(change.puts.into_iter().map(|(key, value)| (key.to_bytes(), value)));
@@ -440,6 +442,9 @@ fn every_version_stays_readable() {
         }
         if version >= 16 {
             access::check_identities(&values);
+        }
+        if version >= 17 {
+            publication::check(&values);
         }
     }
 }

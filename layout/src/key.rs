@@ -162,7 +162,7 @@ const TOKEN: u8 = 9;
 const CATALOG_TABLE: u8 = 10;
 const CATALOG_PAGE: u8 = 11;
 // `lifecycle` has the kinds from 12 to 15 and from 18 to 20, `access` 21 and 22, `target` 23 to 27, `erasure`
-// 28 to 31, and `access` 32 and 33.
+// 28 to 31 and 34, and `access` 32 and 33.
 const CLIENT: u8 = 16;
 const REQUEST: u8 = 17;
 

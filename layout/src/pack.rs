@@ -1,4 +1,4 @@
-//! Packs: the values of a source in immutable files, for backups and archives.
+//! Packs: the values of a source in immutable files, for backups, archives and publications.
 //!
 //! ```text
 //! pack      values of consecutive blocks, by column group, so that a scan reads few stretches; then the footer
@@ -10,6 +10,7 @@
 
 mod archive;
 mod backup;
+mod publication;
 #[cfg(test)]
 mod tests;
 mod writer;
@@ -19,6 +20,7 @@ use std::{collections::HashMap, ops::Range};
 pub use archive::{ArchiveEntry, ArchiveState};
 pub use backup::{Backup, BackupManifest, ClientItem, Standing, source_identity};
 use bytes::Bytes;
+pub use publication::Publication;
 pub use writer::{Location, Writer};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 

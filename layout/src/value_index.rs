@@ -10,7 +10,7 @@ use crate::{
     LayoutError,
     cursor::{Cursor, put_varint},
     envelope,
-    key::{SourceId, TableId, value_indexes_prefix},
+    key::{ChunkKey, Key, SourceId, TableId, value_indexes_prefix},
 };
 
 const WHAT: &str = "index of values";
@@ -50,6 +50,48 @@ impl ValueIndex {
             Some(field) => format!("{}['{}']", self.column, field.replace('\'', "''")),
             None => self.column.clone(),
         }
+    }
+}
+
+/// The key of a root or of a bucket, taken apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct IndexKey<'k> {
+    /// The table.
+    pub table: TableId,
+    /// The source.
+    pub source: SourceId,
+    /// The number of the index.
+    pub index: u64,
+    /// The bytes behind the source.
+    rest: &'k [u8],
+}
+
+impl<'k> IndexKey<'k> {
+    /// Takes a key apart; `None` if it belongs to no index of values.
+    pub fn parse(key: &'k [u8]) -> Option<Self> {
+        let (table, rest) = key.get(1..)?.split_first_chunk()?;
+        let (source, rest) = rest.split_first_chunk()?;
+        let (table, source) = (TableId(u32::from_be_bytes(*table)), SourceId(u32::from_be_bytes(*source)));
+        let index = u64::from_be_bytes(*rest.first_chunk()?);
+        key.starts_with(&value_indexes_prefix(table, source)).then_some(Self { table, source, index, rest })
+    }
+
+    /// Returns the key of the same value in another source.
+    pub fn of_source(self, table: TableId, source: SourceId) -> Vec<u8> {
+        [&value_indexes_prefix(table, source), self.rest].concat()
+    }
+
+    /// Returns the key of the value in a pack: the root is chunk 0, and the buckets are the pieces of the next chunks.
+    pub fn packed(self) -> Option<Key> {
+        let (chunk, piece) = match self.rest.get(size_of::<u64>()..)?.split_first_chunk() {
+            None => (0, 0),
+            Some((segment, bucket)) => (
+                u32::from_be_bytes(*segment).checked_add(1)?,
+                u32::from_be_bytes(bucket.try_into().ok()?).try_into().ok()?,
+            ),
+        };
+        Some(Key::Chunk(ChunkKey { table: self.table, source: self.source, chunk, piece }))
     }
 }
 

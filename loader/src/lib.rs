@@ -8,13 +8,14 @@
 //! such a table, and appear with the load.
 //!
 //! Every change of the catalog is recorded, and dropped data is erased when its history expires ([`expire_history`]).
-//! [`backup()`] and [`archive()`] write sources as packs.
+//! [`backup()`], [`archive()`] and [`publish()`] write sources as packs, which [`attached()`] and [`adopt()`] read.
 //!
 //! [`FileTable`] reads files for queries, and stores nothing of them.
 //!
 //! Everything here blocks: an async caller runs it on a thread that may.
 
 mod address;
+mod attached;
 mod cancel;
 mod catalog;
 mod config;
@@ -26,11 +27,14 @@ mod lifecycle;
 mod load;
 mod read;
 mod references;
+mod source_file;
 mod warned;
 
 pub use address::{is_url, redacted};
+pub use attached::{attached, configure_attachments};
 pub use cancel::CancelToken;
 pub use catalog::draft::{CommitError, Draft, DraftReader};
+pub use catalog::policy::expect_own_dataset;
 pub use catalog::upgrade::{all_read_layout_16, expect_layout_16, is_held_back};
 pub use catalog::{
     CatalogTransaction, CheckChange, change_catalog, check_changes_with, latest_catalog, note_catalog,
@@ -54,8 +58,8 @@ pub use lifecycle::archive::{
     shared_archive_warning, take_over_archive, unarchive,
 };
 pub use lifecycle::backup::{
-    BackupInfo, BackupRequest, Pruned, RestoreRequest, Watch, backup, backup_with, check_backups,
-    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, restore,
+    BackupInfo, BackupRequest, Pruned, Published, RestoreRequest, Watch, backup, backup_with, check_backups,
+    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, publish, restore,
     restore_for_erasures, restore_with,
 };
 pub use lifecycle::drop::{Garbage, drop_source, drop_table};
@@ -64,7 +68,7 @@ pub use lifecycle::history::{
     Expired, Holder, Kept, VersionPin, catalog_at_time, catalog_at_version, create_snapshot, drop_snapshot,
     expire_history, history_since, purge_history, read_snapshot, undrop_source, undrop_table, undrop_view,
 };
-pub use lifecycle::keys::{ArchiveUse, archive_uses, backup_targets};
+pub use lifecycle::keys::{ArchiveUse, archive_uses, backup_targets, publication_targets};
 pub use lifecycle::leftovers::collect_leftovers;
 pub use lifecycle::packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
 pub use lifecycle::samples::{DropSamples, StoredHeader, drop_samples, erase_samples, rename_samples};
@@ -72,13 +76,14 @@ pub use load::contigs::ContigMismatch;
 pub use load::progress::{Phase, Progress};
 pub use load::rejected::has_set_aside_records;
 pub use load::request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
-pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
+pub use load::{Adopted, QueryRecords, RecordsFile, adopt, load, load_records, load_with};
 pub use read::export::{
     Export, ExportError, Recipient, SourceForm, Written, indexed, lines_of, named_header, packed_lines_of,
     used_names, write_source, write_with_notes,
 };
 pub use read::pages::values_with_prefix;
-pub use read::stored::{check_source, count_blocks, summarize_indexes};
+pub use read::stored::{check_source, count_blocks, source_entry, summarize_indexes};
 pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};
+pub use source_file::write_source_file;
 pub use warned::Warned;

@@ -1,5 +1,6 @@
 //! A load, from the first byte of a file to the moment at which its records are visible.
 
+mod adopt;
 pub(crate) mod batch;
 pub(crate) mod checksum;
 pub(crate) mod collect;
@@ -63,6 +64,7 @@ use crate::{
     references::{PathCheck, StoredReferences},
 };
 
+pub use adopt::{Adopted, adopt};
 pub use of_query::{QueryRecords, RecordsFile, load_records};
 pub(crate) use replacement::replace_sources;
 

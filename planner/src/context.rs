@@ -23,10 +23,11 @@ use genomdb_grammar::{
     ast::{ColumnDefinition, Moment, Query, Statement},
     suggest,
 };
+use genomdb_layout::catalog::Attachment;
 
 use crate::{
-    CATALOG, DEFAULT_DATASET, FILES, HeaderTable, Meanings, PlanError, PlanSize, Purpose, TableMetadata,
-    TableName, Tables, Warnings,
+    CATALOG, DEFAULT_DATASET, FILES, HeaderTable, Meanings, PlanError, PlanSize, Purpose, References,
+    TableMetadata, TableName, Tables, Warnings,
     bind::{
         self, Binder, Findings,
         data_types::{DataTypes, keep_digits},
@@ -164,6 +165,7 @@ pub fn columns(
     Context::new(state, tables, Naming::Fields, Findings::default()).sql_to_rel().build_schema(columns)
 }
 
+#[derive(Clone)]
 struct Context<'a> {
     state: &'a SessionState,
     tables: &'a dyn Tables,
@@ -171,6 +173,8 @@ struct Context<'a> {
     depth: usize,
     /// The moment of the view around the query, at which it reads its tables.
     moment: Option<Moment>,
+    /// The dataset of the attached view around the query, which reads no other dataset, no file and no reference.
+    attached: Option<String>,
     naming: Naming,
     binder: Arc<Binder>,
     operators: Arc<[Arc<dyn ExprPlanner>]>,
@@ -182,12 +186,24 @@ impl<'a> Context<'a> {
         let binder = Arc::new(Binder::new(findings));
         let own: [Arc<dyn ExprPlanner>; 2] = [binder.clone(), Arc::new(Operators)];
         let operators = own.into_iter().chain(state.expr_planners().iter().cloned()).collect();
+        let relations = Arc::default();
+        Self { state, tables, depth: 0, moment: None, attached: None, naming, binder, operators, relations }
+            .with_relations()
+    }
+
+    fn with_relations(self) -> Self {
         let own: [Arc<dyn RelationPlanner>; 2] = [
-            Arc::new(Sampling(tables.sample_seed().into())),
-            Arc::new(BoundTableFunctions::new(Arc::clone(&binder), tables.references())),
+            Arc::new(Sampling(self.tables.sample_seed().into())),
+            Arc::new(BoundTableFunctions::new(Arc::clone(&self.binder), self.references())),
         ];
-        let relations = own.into_iter().chain(state.relation_planners().iter().cloned()).collect();
-        Self { state, tables, depth: 0, moment: None, naming, binder, operators, relations }
+        Self {
+            relations: own.into_iter().chain(self.state.relation_planners().iter().cloned()).collect(),
+            ..self
+        }
+    }
+
+    fn references(&self) -> Option<Arc<dyn References>> {
+        self.tables.references().filter(|_| self.attached.is_none())
     }
 }
 
@@ -245,7 +261,7 @@ impl Context<'_> {
         bind::function(name)
             .or_else(|| pattern::function(name))
             .or_else(|| self.binder.function_named(name))
-            .or_else(|| crate::alleles::normalize::function(name, || self.tables.references()))
+            .or_else(|| crate::alleles::normalize::function(name, || self.references()))
     }
 
     /// Returns a table whose fields lead to their metadata.
@@ -255,18 +271,20 @@ impl Context<'_> {
         Ok(self.binder.annotate(&name.written(), table, &metadata))
     }
 
-    /// Returns the name of a table at the moment of the query.
+    /// Returns the name of a table at the moment of the query, or in its attached dataset.
     fn current(&self, name: TableName) -> TableName {
-        match &self.moment {
-            Some(moment) => name.as_of(moment),
-            None => name,
+        match (&self.attached, &self.moment) {
+            (Some(dataset), _) => name.within(dataset),
+            (None, Some(moment)) => name.as_of(moment),
+            (None, None) => name,
         }
     }
 
-    /// Returns the table of an earlier view's query as a scan under the name of that version.
-    fn earlier(&self, name: TableName) -> Result<Arc<dyn TableSource>> {
+    /// Returns the table of an earlier or attached view's query as a scan under its [current](Context::current) name.
+    fn renamed(&self, name: TableName) -> Result<Arc<dyn TableSource>> {
         let name = TableReference::partial(name.dataset, name.name);
-        let scan = LogicalPlanBuilder::scan(name.clone(), self.get_table_source(name)?, None)?.build()?;
+        let source = Self { attached: None, ..self.clone() }.get_table_source(name.clone())?;
+        let scan = LogicalPlanBuilder::scan(name, source, None)?.build()?;
         Ok(provider_as_source(Arc::new(ViewTable::new(scan, None))))
     }
 
@@ -277,15 +295,13 @@ impl Context<'_> {
         let Statement::Query(query) = genomdb_grammar::parse(text).map_err(external)? else {
             return plan_err!("a view must be a query");
         };
-        let (operators, relations) = (Arc::clone(&self.operators), Arc::clone(&self.relations));
-        let inner = Context {
+        let inner = Self {
             depth: self.depth + 1,
             moment: name.moment().map(|(_, moment)| moment),
-            binder: Arc::clone(&self.binder),
-            operators,
-            relations,
-            ..*self
-        };
+            attached: Attachment::is_view_text(text).then(|| name.dataset.clone()),
+            ..self.clone()
+        }
+        .with_relations();
         let plan = crate::stack::with_stack(|| inner.plan(&query, text, true))?;
         self.binder.note_columns(plan.schema().fields().iter().map(|field| field.name()));
         if *self.tables.purpose() == Purpose::Meanings {
@@ -362,7 +378,11 @@ impl ContextProvider for Context<'_> {
         let wanted = TableName::new(name.schema(), name.table());
         if name.schema() == Some(FILES) {
             let bare = self.current(TableName::new(None, name.table()));
-            return match self.tables.file(name.table()) {
+            let file = match self.attached {
+                Some(_) => plan_err!("an attached view cannot read the file `{}`", name.table()),
+                None => self.tables.file(name.table()),
+            };
+            return match file {
                 Ok(file) => self.annotated(&wanted, file),
                 // `depth('reads')`, as other programs write a table.
                 Err(_) if self.tables.table(&bare).is_some() || self.tables.view(&bare).is_some() => {
@@ -372,8 +392,8 @@ impl ContextProvider for Context<'_> {
             };
         }
         if name.catalog().is_none_or(|catalog| catalog == CATALOG) {
-            if self.moment.is_some() && wanted.moment().is_none() {
-                return self.earlier(self.current(wanted));
+            if self.attached.is_some() || self.moment.is_some() && wanted.moment().is_none() {
+                return self.renamed(self.current(wanted));
             }
             if let Some(table) = self.tables.shared_view(&wanted)?.or_else(|| self.tables.table(&wanted)) {
                 return self.annotated(&wanted, table);
@@ -421,7 +441,7 @@ impl ContextProvider for Context<'_> {
         let function =
             self.state.scalar_functions().get(name).cloned().or_else(|| self.inner_function(name))?;
         let call = function.inner().downcast_ref::<functions::Call>().filter(|call| call.reads_references());
-        let known = call.and_then(|call| Some(Arc::new(call.with_references(self.tables.references()?))));
+        let known = call.and_then(|call| Some(Arc::new(call.with_references(self.references()?))));
         Some(known.unwrap_or(function))
     }
 

@@ -1,6 +1,7 @@
 //! The data folder: its lock and its format.
 
 pub(crate) mod conversion;
+pub(crate) mod host;
 pub(crate) mod keys;
 pub(crate) mod own_files;
 pub(crate) mod socket;
@@ -166,13 +167,23 @@ fn lock(folder: &Path, disk: &dyn Disk) -> Result<Lock, StorageError> {
     let failed = |error| StorageError::io("lock", &path, error);
     let file = disk.open(&path, true).map_err(failed)?;
     if !file.try_lock().map_err(failed)? {
-        let holder = Holder::read(file.as_ref());
-        let Holder { pid, since, program } = holder;
+        let Holder { pid, since, program, host } = Holder::read(file.as_ref());
+        // A container of this machine has another name, but its socket answers.
+        if host::is_other(&host) && socket::knock(folder).is_err() {
+            return Err(host::refusal(
+                folder,
+                &format!("process {pid} (`{program}`) on host `{host}` has it open"),
+            ));
+        }
         return Err(StorageError::InUse { path: folder.to_owned(), pid, program, since });
     }
+    let lock = Lock::new(file);
+    if !cfg!(simulation) {
+        host::claim(folder)?;
+    }
     // The text only informs other processes, so a full disk does not keep the folder from being read.
-    let _told = file.set_len(0).and_then(|()| file.write_all_at(holder().as_bytes(), 0));
-    Ok(Lock::new(file))
+    let _told = lock.file.set_len(0).and_then(|()| lock.file.write_all_at(holder().as_bytes(), 0));
+    Ok(lock)
 }
 
 /// Returns the text that names the last holder of a folder; empty if there is none.
@@ -187,6 +198,8 @@ pub(crate) struct Holder {
     /// The time at which it opened the folder, in seconds since 1970.
     pub(crate) since: String,
     pub(crate) program: String,
+    /// The name of its machine; empty if `LOCK` does not have it.
+    host: String,
 }
 
 impl Holder {
@@ -206,7 +219,12 @@ impl Holder {
         let mut lines = text.lines();
         let mut field = || lines.next().unwrap_or("unknown").to_owned();
         let (pid, since, program) = (field(), field(), field());
-        Self { pid: pid.parse().unwrap_or(0), since, program }
+        Self {
+            pid: pid.parse().unwrap_or(0),
+            since,
+            program,
+            host: lines.next().unwrap_or_default().to_owned(),
+        }
     }
 }
 
@@ -220,7 +238,7 @@ fn holder() -> String {
         .ok()
         .and_then(|path| path.file_name().map(|name| name.to_string_lossy().into_owned()))
         .unwrap_or_else(|| "unknown".to_owned());
-    format!("{}\n{since}\n{program}\n", std::process::id())
+    format!("{}\n{since}\n{program}\n{}\n", std::process::id(), host::host_name())
 }
 
 /// Marks a folder as one that versions without merges cannot open.

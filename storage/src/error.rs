@@ -30,7 +30,7 @@ pub enum StorageError {
         path: PathBuf,
     },
     /// This process may read the data folder and not write to it.
-    #[error("the data directory `{}` is read-only for you: only its owner may write to it", path.display())]
+    #[error("the data directory `{}` is read-only for you: only its owner may write to it, without --read-only", path.display())]
     ReadOnly {
         /// The data folder.
         path: PathBuf,

@@ -57,7 +57,7 @@ pub use client::{Position, WatchEvent, WatchPage, WatchStamp};
 pub use clock::{Clock, SystemClock};
 pub use cluster::{Admin, ClusterNode, NodeConfig, NodeOptions, ReplicaChecksum};
 pub use config::{Config, RaftConfig, Sabotage};
-pub use data_folder::{keys::keys_of_directory, own_files::is_cache_file};
+pub use data_folder::{host::host_name, keys::keys_of_directory, own_files::is_cache_file};
 pub use disk::{Disk, DiskFile, LocalDisk, MemoryDisk};
 pub use durability::RelaxedDurability;
 pub use error::StorageError;

@@ -22,7 +22,8 @@ use genomdb_layout::{
     index::{IndexLine, IndexPage, IndexPageBuilder, IndexRoot},
     key::{ChunkKey, Key, SourceId, TableId},
     pack::{
-        ArchiveEntry, ArchiveState, Backup, BackupManifest, ClientItem, PackBuilder, PackManifest, Writer,
+        ArchiveEntry, ArchiveState, Backup, BackupManifest, ClientItem, PackBuilder, PackManifest,
+        Publication, Writer,
     },
     rows::{encode_rows, index_to_bytes},
 };
@@ -136,7 +137,13 @@ fn changed_payloads_of_history_archives_and_backups() {
     let mut backup = Backup::new(BackupManifest { time_ms: 1, catalog: before, item_files: vec![7 << 90] });
     (backup.name, backup.writer) = (Some("monday".to_owned()), Some(Writer::default()));
     backup.packs.insert(SourceId(1), packs.clone());
+    let mut publication = Publication::new(1, example_catalog());
+    let sources = publication.catalog.tables.iter().flat_map(|table| &table.sources);
+    publication.packs = sources.map(|source| (source.id, packs.clone())).collect();
+    publication.indexes.insert(SourceId(1), [(3, packs.clone())].into());
+    assert!(Publication::from_bytes(&publication.to_bytes()).is_ok());
     let payloads = [
+        publication.to_bytes(),
         entry.to_bytes(),
         retired.to_bytes(),
         packs.to_bytes(),

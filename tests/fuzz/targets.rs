@@ -27,7 +27,7 @@ use genomdb_layout::{
     history::{HistoryEntry, Retired},
     index::{IndexLine, IndexPage, IndexRoot, overlap},
     key::{Key, SourceId, TableId},
-    pack::{ArchiveEntry, Backup, ClientItem, PackManifest, Writer},
+    pack::{ArchiveEntry, Backup, ClientItem, PackManifest, Publication, Writer},
     rows::{index_from_bytes, index_to_bytes},
 };
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -120,6 +120,7 @@ pub(crate) fn history(payload: &[u8]) {
     round_trip(&bytes, PackManifest::from_bytes, PackManifest::to_bytes);
     round_trip(&bytes, ArchiveEntry::from_bytes, ArchiveEntry::to_bytes);
     round_trip(&bytes, Backup::from_bytes, Backup::to_bytes);
+    round_trip(&bytes, Publication::from_bytes, Publication::to_bytes);
     round_trip(&bytes, Writer::from_bytes, Writer::to_bytes);
     round_trip(&bytes, ClientItem::from_bytes, |items| ClientItem::to_bytes(items));
 }

@@ -12,7 +12,8 @@ from server import Server
 from tables import TABLES, Table
 
 FILE_FORMS = ("file", "indexed")
-FORMS = ("view", "cte", "subquery", "macro", "copy", "plain", "inserted", "earlier", "archived", *FILE_FORMS)
+STORED_FORMS = ("copy", "plain", "inserted", "earlier", "archived", "attached")
+FORMS = ("view", "cte", "subquery", "macro", *STORED_FORMS, *FILE_FORMS)
 KINDS: dict[FileFormat | None, str] = {BAM: "ALIGNMENTS", VCF: "VARIANTS", BED: "FEATURES", GFF3: "FEATURES"}
 
 INDEXES = ["reads (qname)", "variants (id)", "variants (filter)", "peaks (name)", "genes (attributes.ID)"]
@@ -53,6 +54,9 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
         f"DROP VIEW {name}_earlier; ARCHIVE TABLE {name}_archived TO '{directory}/cold'" for name in names
     )
     server.execute_locally("; ".join(["CREATE SNAPSHOT earlier", *changes]))
+    server.run_command("publish", f"{directory}/published", "--table", *TABLES)
+    server.execute(f"ATTACH '{directory}/published' AS attached")
+    server.execute("GRANT SELECT ON DATASET attached TO reader")
     fasta = directory / "genome.fa"
     fasta.write_text("".join(f">{name}\n{SEQUENCE}\n" for name in UCSC))
     server.load(fasta, table="genome", as_reference="true")
@@ -66,6 +70,8 @@ def table_as(form: str, name: str, directory: Path) -> str:
         return f"rows_of({name})"
     if form == "earlier":
         return f"(FROM {name}_earlier AS OF SNAPSHOT earlier)"
+    if form == "attached":
+        return f"attached.{name}"
     if form not in FILE_FORMS:
         return f"{name}_{form}"
     stem, calls, _ = name.partition("_calls")

@@ -54,7 +54,10 @@ class Server:
 
     def execute_locally(self, sql: str) -> None:
         """Runs statements that HTTP refuses, on the server's data directory."""
-        command: list[str | Path] = [self.program, "query", *self.location, sql]
+        self.run_command("query", sql)
+
+    def run_command(self, name: str, *arguments: str) -> None:
+        command: list[str | Path] = [self.program, name, *self.location, *arguments]
         done = subprocess.run(command, check=False, capture_output=True, text=True)
         if done.returncode:
             raise QueryError(done.stderr)

@@ -1,6 +1,6 @@
 //! The statements that change tables, each with its effect on the model.
 
-use std::{collections::BTreeMap, fs};
+use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use genomdb_layout::{catalog::unique_keys, history::Action as Change};
 use genomdb_loader::{history_since, read_catalog};
@@ -101,18 +101,24 @@ impl World {
         name.map_or(Ok(()), |name| self.load_into(&name, step.value))
     }
 
-    fn load_into(&mut self, name: &str, value: usize) -> Outcome {
+    /// Writes a file with new rows for a table.
+    pub(crate) fn new_file(&mut self, name: &str, value: usize) -> Outcome<(PathBuf, Source)> {
         let kind = self.table(name).kind;
         let rows = self.new_rows(kind, 1 + value % 13, value);
         let (extension, text) = self.table(name).file(&rows);
         let path = self.new_path("file").with_extension(extension);
         fs::write(&path, text)?;
+        let name = path.file_name().unwrap().to_str().map(str::to_owned);
+        Ok((path, Source { name, rows }))
+    }
+
+    fn load_into(&mut self, name: &str, value: usize) -> Outcome {
+        let (kind, (path, source)) = (self.table(name).kind, self.new_file(name, value)?);
         self.run(match kind {
             Kind::Sequences => format!("CREATE REFERENCE {name} FROM '{}'", path.display()),
             _ => format!("COPY {name} FROM '{}'", path.display()),
         })?;
-        let file = path.file_name().unwrap().to_str().map(str::to_owned);
-        self.table(name).sources.push(Source { name: file, rows });
+        self.table(name).sources.push(source);
         Ok(())
     }
 

@@ -16,7 +16,7 @@ use genomdb_engine::{
 };
 use genomdb_layout::{access::AuditEntry, key::client_key};
 use genomdb_storage::{ClusterNode, KeyRange, NodeConfig, NodeId, ScanLimit};
-use tokio::runtime::Runtime;
+use tokio::runtime::{Handle, Runtime};
 
 use crate::model::{
     Outcome,
@@ -28,6 +28,10 @@ static NEVER: LazyLock<CancelToken> = LazyLock::new(CancelToken::new);
 
 pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {
     RUNTIME.block_on(work)
+}
+
+pub(crate) fn runtime() -> &'static Handle {
+    RUNTIME.handle()
 }
 
 pub(crate) fn unwatched() -> Watch<'static> {
@@ -174,7 +178,7 @@ impl Database {
         Ok(all)
     }
 
-    fn expect(&self, query: &str, expected: impl IntoIterator<Item = String>) -> Outcome {
+    pub(crate) fn expect(&self, query: &str, expected: impl IntoIterator<Item = String>) -> Outcome {
         let (mut found, mut expected) = (self.run(query)?, Vec::from_iter(expected));
         found.sort();
         expected.sort();
@@ -219,7 +223,7 @@ impl Database {
     }
 
     /// Looks the first row of each source up.
-    fn check_index(&self, name: &str, table: &Table) -> Outcome {
+    pub(crate) fn check_index(&self, name: &str, table: &Table) -> Outcome {
         let rows = Vec::from_iter(table.sources.iter().filter_map(|source| source.rows.first()));
         if rows.is_empty() || table.kind == Kind::Variants {
             return Ok(());

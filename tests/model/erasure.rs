@@ -121,6 +121,9 @@ impl World {
         places.extend(
             self.backups.iter().any(|backups| !backups.retained.is_empty()).then(|| "backups".to_owned()),
         );
+        places.extend(
+            self.log.iter().any(|line| line.starts_with("publish")).then(|| "publication".to_owned()),
+        );
         match holders.iter().chain(&places).find(|place| !is_named(place)) {
             Some(place) => Err(format!("{place} has {row:?}, but the report is {report:?}").into()),
             None => Ok(()),

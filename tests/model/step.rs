@@ -42,9 +42,11 @@ pub(crate) enum Action {
     Revoke,
     ShareView,
     Erase,
+    Publish,
+    Adopt,
 }
 
-const WEIGHTS: [(Action, u32); 38] = [
+const WEIGHTS: [(Action, u32); 40] = [
     (Action::Create, 6),
     (Action::CreateAs, 2),
     (Action::Load, 6),
@@ -83,6 +85,8 @@ const WEIGHTS: [(Action, u32); 38] = [
     (Action::Revoke, 6),
     (Action::ShareView, 5),
     (Action::Erase, 8),
+    (Action::Publish, 6),
+    (Action::Adopt, 4),
 ];
 
 #[derive(Clone, Copy, Debug)]

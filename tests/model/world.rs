@@ -148,6 +148,8 @@ impl World {
             Action::Revoke => self.revoke(step),
             Action::ShareView => self.share_view(step),
             Action::Erase => self.erase(step),
+            Action::Publish => self.publish(step),
+            Action::Adopt => self.adopt(step),
             Action::Create => self.create(step),
             Action::CreateAs => self.create_as(step),
             Action::Load => self.load(step),

@@ -24,6 +24,10 @@ pub(super) fn translated(arguments: impl IntoIterator<Item = OsString>) -> Vec<O
             own.extend(["--format", format].map(OsString::from));
             continue;
         }
+        if argument == "-readonly" {
+            own.push("--read-only".into());
+            continue;
+        }
         // A word that names nothing stays an error: it may be a statement that lacks `-c`.
         if std::mem::take(&mut is_first) && std::path::Path::new(&argument).is_dir() {
             own.push("--data".into());

@@ -74,6 +74,23 @@ pub struct Load {
     pub data: Data,
 }
 
+// No doc comment: clap would make it the description of the command.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct ServerOptions {
+    /// HTTP address of a server to send the files to, instead of using a data directory. [env: GENOMDB_HOST]
+    #[arg(long, value_name = "URL")]
+    pub(crate) host: Option<String>,
+    /// PEM file with the certificates to trust for https, instead of those of the machine. [env: GENOMDB_CA_FILE]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) ca_file: Option<PathBuf>,
+    /// Token for the server; other users of the machine can see it in the list of processes. [env: GENOMDB_TOKEN]
+    #[arg(long, value_name = "TOKEN", conflicts_with = "token_file")]
+    pub(crate) token: Option<String>,
+    /// A file with the token. [env: GENOMDB_TOKEN_FILE]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) token_file: Option<PathBuf>,
+}
+
 fn format_parser() -> PossibleValuesParser {
     let value = |known: &FileType| PossibleValue::new(known.name).aliases(known.extensions);
     PossibleValuesParser::new(FileType::all().iter().map(value))
@@ -96,6 +113,7 @@ Examples:
   genomdb load samples.csv
   zcat reads.sam.gz | genomdb load - --name reads.sam
   genomdb load --connect node1:7400,node2:7400 *.bam
+  genomdb load --host http://127.0.0.1:7480 NA12878.bam
   genomdb load damaged.bam --on-bad-record skip
   genomdb load --follow run7/fastq_pass --into run7
 

@@ -83,14 +83,10 @@ pub fn restore(arguments: &Restore) -> ExitCode {
 }
 
 pub(crate) fn restore_with(arguments: &Restore, options: &RestoreOptions) -> ExitCode {
-    let split = |name: &String| {
-        let (dataset, table) = name.split_once('.').unwrap_or(("main", name));
-        (dataset.to_owned(), table.to_owned())
-    };
     let mut request = RestoreRequest::default();
     (request.backup, request.keeps_archives) = (arguments.backup.clone(), options.keep_archives);
     (request.table, request.rename) =
-        (arguments.table.as_ref().map(split), arguments.rename.as_ref().map(split));
+        (arguments.table.as_deref().map(qualified), arguments.rename.as_deref().map(qualified));
     copy(&arguments.data, |node, watch| {
         let restored = node.restore_with_warnings(&target(&arguments.target)?, &request, watch)?;
         let line = match &restored.value {
@@ -103,8 +99,17 @@ pub(crate) fn restore_with(arguments: &Restore, options: &RestoreOptions) -> Exi
     })
 }
 
-/// Opens the database, runs a copy that Ctrl-C stops, and prints its summary.
-fn copy(data: &Data, work: impl FnOnce(&Node, Watch<'_>) -> Result<Warned<String>, LoadError>) -> ExitCode {
+/// Splits `[DATASET.]TABLE`.
+pub(super) fn qualified(name: &str) -> (String, String) {
+    let (dataset, table) = name.split_once('.').unwrap_or(("main", name));
+    (dataset.to_owned(), table.to_owned())
+}
+
+/// Opens the database, runs a copy that Ctrl-C stops within its runtime, and prints its summary.
+pub(super) fn copy(
+    data: &Data,
+    work: impl FnOnce(&Node, Watch<'_>) -> Result<Warned<String>, LoadError>,
+) -> ExitCode {
     let (runtime, node) = match command::open(data) {
         Ok(opened) => opened,
         Err(code) => return code,
@@ -112,6 +117,7 @@ fn copy(data: &Data, work: impl FnOnce(&Node, Watch<'_>) -> Result<Warned<String
     let cancel = CancelToken::new();
     let stop = cancel.clone();
     drop(runtime.spawn(async move { tokio::signal::ctrl_c().await.map(|()| stop.cancel()) }));
+    let _entered = runtime.enter();
     let done = with_progress(&cancel, |watch| work(&node, watch));
     match (done, runtime.block_on(node.close())) {
         (Err(_), _) if cancel.is_cancelled() => {
@@ -183,8 +189,11 @@ fn inspect(action: &Action) -> Result<Vec<String>, LoadError> {
     Ok(faults)
 }
 
+pub(super) fn counted(count: u64, what: &str) -> String {
+    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+}
+
 fn summary(BackupInfo { name, version, tables, sources, bytes }: &BackupInfo) -> String {
-    let counted = |count: u64, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
     format!(
         "{name}: version {version}, {}, {}, {}",
         counted(*tables, "table"),

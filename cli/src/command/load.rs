@@ -6,6 +6,7 @@ mod listing;
 mod notes;
 mod pipe;
 mod records;
+mod server;
 
 use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
 
@@ -13,10 +14,19 @@ use genomdb_engine::{CancelToken, LoadError, LoadOptions, LoadReport, LoadReques
 use genomdb_formats::{OnBadRecord, Source};
 use indicatif::{HumanBytes, HumanCount};
 
-use crate::{args::Load, command, exit, progress::LoadBar};
+use crate::{args::Load, command, connection::Place, exit, progress::LoadBar};
 
 /// Runs `genomdb load`.
 pub fn run(arguments: &Load) -> ExitCode {
+    run_at(arguments, None)
+}
+
+/// As [`run`], with the flags of a server that the command line has matched.
+pub(crate) fn run_with(arguments: &Load, matches: &clap::ArgMatches) -> ExitCode {
+    server::place(arguments, matches).map_or_else(|code| code, |server| run_at(arguments, server))
+}
+
+fn run_at(arguments: &Load, server: Option<Place>) -> ExitCode {
     if arguments.name.is_some() && arguments.files.len() > 1 {
         eprintln!("error: --name gives one source its name, and there are {} files", arguments.files.len());
         return ExitCode::from(exit::USAGE);
@@ -32,6 +42,9 @@ pub fn run(arguments: &Load) -> ExitCode {
             return ExitCode::from(exit::USAGE);
         }
     };
+    if let Some(server) = server {
+        return server::load(arguments, &server).err().unwrap_or(ExitCode::from(exit::DONE));
+    }
     let (runtime, node) = match command::open(&arguments.data) {
         Ok(opened) => opened,
         Err(code) => return code,
@@ -62,7 +75,7 @@ fn options(arguments: &Load) -> Result<LoadOptions, String> {
 }
 
 /// Cancels the load at Ctrl-C; what it wrote is then taken back before the process ends.
-async fn watch(cancel: CancelToken) {
+pub(super) async fn watch(cancel: CancelToken) {
     if tokio::signal::ctrl_c().await.is_ok() {
         eprintln!("interrupted: rolling back");
         cancel.cancel();

@@ -239,6 +239,12 @@ pub(super) const STATEMENTS: &[Statement] = &[
         syntax: "ERASE SAMPLE 'name', … [DRY RUN]",
     },
     Statement {
+        name: "ATTACH",
+        purpose: "Makes a publication, or another data directory, a read-only dataset.",
+        page: "../guides/shared-storage.md#attach",
+        syntax: "ATTACH [IF NOT EXISTS] 'path or URL' AS dataset\nDETACH [IF EXISTS] dataset",
+    },
+    Statement {
         name: "ARCHIVE",
         purpose: "Moves rows to a directory or an object store, where queries still read them.",
         page: "../guides/backup.md#archives",

@@ -8,6 +8,7 @@ use std::{
 use genomdb_executor::{Executor, Usage};
 use genomdb_formats::OnBadRecord;
 use genomdb_layout::{access::AuditEntry, catalog::Catalog};
+use genomdb_loader::expect_own_dataset;
 use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
 
 use super::{policy, quota, rights::Rights, snapshot};
@@ -23,16 +24,26 @@ use crate::{
 };
 
 impl Node {
-    /// Returns the catalog with only the datasets, tables and views that a user may read.
+    /// Returns the catalog with only the datasets, tables and views that a user may read. An attached dataset that cannot
+    /// be read within seconds is empty.
     ///
     /// # Errors
     ///
     /// If it cannot be read.
     pub async fn catalog_for(&self, principal: &Principal) -> Result<Arc<Catalog>, QueryError> {
-        let whole = self.catalog().await?;
-        let own = Rights::of(&whole.lifecycle.policy, principal)
-            .map(|rights| rights.visible(&whole, &BTreeMap::new()));
-        Ok(own.map_or(whole, Arc::new))
+        Ok(visible(self.with_reachable_attachments(self.catalog().await?).await, principal))
+    }
+
+    /// As [`Node::catalog_for`], with exactly the attached datasets that are wanted.
+    pub(crate) async fn catalog_with(
+        &self,
+        session: &Session,
+        is_wanted: &(dyn Fn(&str) -> bool + Sync),
+    ) -> Result<Arc<Catalog>, QueryError> {
+        Ok(visible(
+            self.with_attachments(self.catalog().await?, session, is_wanted).await?,
+            session.principal(),
+        ))
     }
 
     /// Pins the catalog that a statement of a session reads.
@@ -43,7 +54,11 @@ impl Node {
     ) -> Result<Pin, QueryError> {
         let (temporary, principal) = (session.readable(), session.principal());
         // The tables of a granted view are never hidden by temporary ones.
-        let mut pin = self.catalogs().pin(bound, temporary.catalog()).await?.restricted_to(principal);
+        let pin = self.catalogs().pin(bound, temporary.catalog()).await?;
+        let mut pin = self
+            .with_attachments_of(pin, (session, temporary.catalog()), bound)
+            .await?
+            .restricted_to(principal);
         if let Some(Catalog { tables, views, .. }) = temporary.catalog().cloned() {
             pin = pin.with(tables, views);
         }
@@ -126,7 +141,13 @@ impl Node {
             noted.request = bound.statement.audited_text(session);
             *query.noted.lock() = noted;
         }
-        self.require(query, &bound.needs).await
+        self.require(query, &bound.needs).await?;
+        for table in
+            bound.needs.iter().filter_map(Need::changed).filter(|table| table.dataset != DEFAULT_DATASET)
+        {
+            expect_own_dataset(&*self.catalog().await?, &table.dataset)?;
+        }
+        Ok(())
     }
 
     /// Plans a statement that does not run. The rows that this reads are recorded, and count against the quotas.
@@ -165,21 +186,24 @@ impl Node {
 
     /// Returns what a statement reads, also through views. To its user, a hidden table is unknown; here it is a refusal.
     async fn noted_reads(&self, session: &Session, bound: &BoundStatement<'_>) -> Result<Noted, QueryError> {
-        let catalog = self.catalog().await?;
+        let (stored, temporary) = (self.catalog().await?, session.temporary());
+        let catalog = self.catalog_of_reads(Arc::clone(&stored), (session, temporary.catalog()), bound).await;
+        // The statement itself reports a location that cannot be read.
+        let catalog = catalog.unwrap_or_else(|_| Arc::clone(&stored));
         let rights = Rights::of(&catalog.lifecycle.policy, session.principal());
         let may_read = |TableName { dataset, name }: &TableName| {
             rights.as_ref().is_none_or(|own| own.may_read(dataset, name))
         };
         let exists = |TableName { dataset, name }: &TableName| catalog.has_name(dataset, name);
         let named = bound
-            .stored_reads(&catalog, session.temporary().catalog())
+            .stored_reads(&catalog, temporary.catalog())
             .into_iter()
             .filter(|relation| !matches!(relation, Relation::Macro(_)));
         let named: Vec<_> = named.map(|relation| present(&catalog, relation)).collect();
         let below = Relation::closure(&catalog, named.clone()).into_iter();
         let below = Vec::from_iter(below.map(|relation| present(&catalog, relation)));
         let relied_on = below.iter().map(Relation::name).filter(|name| exists(name) && may_read(name));
-        let id = |TableName { dataset, name }: &TableName| catalog.table(dataset, name).map(|table| table.id);
+        let id = |TableName { dataset, name }: &TableName| stored.table(dataset, name).map(|table| table.id);
         let tables =
             below.iter().filter(|relation| !matches!(relation, Relation::View(_) | Relation::Macro(_)));
         let read: BTreeSet<_> = tables.chain(&named).map(Relation::name).collect();
@@ -218,11 +242,7 @@ impl Node {
     }
 
     async fn require(&self, query: &RunningQuery, needs: &[Need]) -> Result<(), QueryError> {
-        for need in needs {
-            if let Need::Write(table) | Need::Define(table) | Need::Unrestricted(Some(table)) = need {
-                query.changes(&table.dataset, &table.name);
-            }
-        }
+        needs.iter().filter_map(Need::changed).for_each(|table| query.changes(&table.dataset, &table.name));
         self.check(&query.principal, needs).await?;
         query.noted.lock().rights.extend(needs.iter().map(|need| (need.clone(), None)));
         Ok(())
@@ -240,6 +260,12 @@ impl Node {
             Err(QueryError::denied(format!("{} {lack}; SHOW GRANTS lists its rights", principal.name)))
         })
     }
+}
+
+fn visible(whole: Arc<Catalog>, principal: &Principal) -> Arc<Catalog> {
+    let own =
+        Rights::of(&whole.lifecycle.policy, principal).map(|rights| rights.visible(&whole, &BTreeMap::new()));
+    own.map_or(whole, Arc::new)
 }
 
 /// Returns the present version of a relation.

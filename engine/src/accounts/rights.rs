@@ -58,6 +58,13 @@ impl<'p> Rights<'p> {
         self.may_read_at(dataset, name, u64::MAX)
     }
 
+    /// Whether the user has a grant on a dataset, or on one of its objects.
+    pub(crate) fn knows(&self, dataset: &str) -> bool {
+        self.0.iter().any(
+            |grant| matches!(&grant.on, Securable::Dataset(own) | Securable::Table(own, _) if own == dataset),
+        )
+    }
+
     /// Whether the user may change the rows of a table.
     pub(crate) fn may_write(&self, dataset: &str, name: &str) -> bool {
         self.0.iter().any(|grant| grant.may_write && grant.on.covers(dataset, name))
@@ -88,12 +95,10 @@ impl<'p> Rights<'p> {
             }
             None => self.may_read(dataset, name),
         };
-        let has_grant = |dataset: &&String| {
-            let is_within = |grant: &&Grant| matches!(&grant.on, Securable::Dataset(own) | Securable::Table(own, _) if own == *dataset);
-            *dataset == DEFAULT_DATASET || self.0.iter().any(is_within)
-        };
+        let has_grant = |dataset: &&String| *dataset == DEFAULT_DATASET || self.knows(dataset);
         let mut lifecycle: Lifecycle = whole.lifecycle.clone();
         lifecycle.snapshots.retain(|snapshot| self.0.iter().any(|grant| grant.since <= snapshot.version));
+        lifecycle.attachments.clear();
         let views = whole.views.iter().filter(|view| is_visible(&view.dataset, &view.name));
         Catalog {
             datasets: whole.datasets.iter().filter(has_grant).cloned().collect(),

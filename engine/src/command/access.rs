@@ -28,6 +28,8 @@ pub(super) fn done(statement: &AccessControl) -> &'static str {
         Some(Extension::CreateGroup(..)) => return "CREATE GROUP",
         Some(Extension::DropGroup(..)) => return "DROP GROUP",
         Some(Extension::Erase(..)) => return "ERASE SAMPLE",
+        Some(Extension::Attach(..)) => return "ATTACH",
+        Some(Extension::Detach(..)) => return "DETACH",
         Some(_) => return "ALTER GROUP",
         None => {}
     }

@@ -130,7 +130,7 @@ async fn check_lifetime(context: &Context<'_>, create: &Create) -> Result<(), Qu
     if name.dataset != DEFAULT_DATASET {
         return Err(QueryError::at(create.name.at.0, "a temporary object has a name without a dataset"));
     }
-    let stored = context.node.catalog_for(context.session.principal()).await?;
+    let stored = context.node.catalog_with(context.session, &|_| false).await?;
     match stored.has_name(&name.dataset, &name.name) {
         true => {
             Err(exists(create, &name.name)

@@ -1,13 +1,13 @@
 //! `UNDROP`, snapshots, the retention time, and archives.
 
 use genomdb_executor::Timeout;
-use genomdb_grammar::ast::{Extension, Maintain, MaintainKind, TableOrSource, Text};
+use genomdb_grammar::ast::{AccessControl, Extension, Maintain, MaintainKind, TableOrSource, Text};
 use genomdb_layout::catalog::ArchiveRule;
 use genomdb_loader as loader;
 use genomdb_loader::Sources;
 
 use super::{
-    access, erase, index, keys,
+    access, attach, erase, index, keys,
     names::{qualified, table},
     rename, samples, vacuum,
 };
@@ -53,14 +53,7 @@ pub(crate) async fn run(
             warnings.extend(shared.filter(|shared| !warnings.contains(shared)));
             return Ok(Answer::wrote(done(kind), count).with_warnings(warnings));
         }
-        MaintainKind::Access(statement) => {
-            return match statement.extension() {
-                Some(Extension::ShowGroups) => access::show::groups(context, &*context.node.catalog().await?),
-                Some(Extension::ShowKeys) => keys::show(context).await,
-                Some(Extension::Erase(samples, is_dry)) => erase::run(context, &samples, is_dry).await,
-                _ => access::run(context, statement).await,
-            };
-        }
+        MaintainKind::Access(statement) => return run_access(context, statement).await,
         MaintainKind::Unarchive(what) => return unarchive(context, what, done(kind)).await,
         MaintainKind::DropSamples { samples, table, keeps_alleles } => {
             return Ok(Answer::done(done(kind))
@@ -110,6 +103,19 @@ pub(crate) async fn run(
         MaintainKind::SetRetention(time) => set_retention(context, duration_ms(time)?).await?,
     }
     Ok(Answer::done(done(kind)))
+}
+
+async fn run_access(context: &Context<'_>, statement: &AccessControl) -> Result<Answer, QueryError> {
+    match statement.extension() {
+        Some(Extension::ShowGroups) => access::show::groups(context, &*context.node.catalog().await?),
+        Some(Extension::ShowKeys) => keys::show(context).await,
+        Some(Extension::Erase(samples, is_dry)) => erase::run(context, &samples, is_dry).await,
+        Some(Extension::Attach(location, name, is_lenient)) => {
+            attach::attach(context, &location, &name, is_lenient).await
+        }
+        Some(Extension::Detach(name, is_lenient)) => attach::detach(context, &name, is_lenient).await,
+        _ => access::run(context, statement).await,
+    }
 }
 
 async fn set_retention(context: &Context<'_>, retention_ms: u64) -> Result<(), QueryError> {

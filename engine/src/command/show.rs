@@ -12,13 +12,14 @@ use genomdb_grammar::{
     ast::{Describe, DescribeTarget, Name, Show, ShowObject, ShowWhat},
     suggest,
 };
-use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind};
-use genomdb_planner::{DEFAULT_DATASET, did_you_mean, functions, table_functions, written};
+use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
+use genomdb_planner::{DEFAULT_DATASET, TableName, did_you_mean, functions, table_functions, written};
 
 use super::{access, history, macros, names::tables};
 use crate::{
     Answer, Context, Existence, Node, QueryError, QueryId, QuerySummary, Session,
     answer::{strings, times},
+    files::redacted,
     session::unknown_setting,
 };
 
@@ -26,7 +27,8 @@ use crate::{
 pub(crate) async fn run(context: &Context<'_>, show: &Show) -> Result<Answer, QueryError> {
     match &show.what {
         ShowWhat::Objects { object, from, like } => {
-            let catalog = context.node.catalog_for(context.session.principal()).await?;
+            let is_listed = |dataset: &str| lists_dataset(*object, from.as_ref(), dataset);
+            let catalog = context.node.catalog_with(context.session, &is_listed).await?;
             let answer = match (object, from) {
                 (ShowObject::Columns, Some(table)) => {
                     let describe = Describe { target: DescribeTarget::Table(table.clone()), at: show.at };
@@ -44,6 +46,26 @@ pub(crate) async fn run(context: &Context<'_>, show: &Show) -> Result<Answer, Qu
             show_settings(context.session, Some(&setting.name)).map_err(|error| error.place(setting.at.0))
         }
     }
+}
+
+/// Whether a statement lists the tables of a dataset, or their parts.
+fn lists_dataset(object: ShowObject, from: Option<&Name>, dataset: &str) -> bool {
+    use ShowObject::{Contigs, Header, Indexes, References, Samples, Sources, Tables};
+    match (object, from) {
+        (Tables, Some(name)) => name.folded() == [dataset],
+        (Tables | Sources | Samples | Contigs | Header | References | Indexes, from) => {
+            from.is_none_or(|name| TableName::resolve(name).is_some_and(|table| table.dataset == dataset))
+        }
+        _ => false,
+    }
+}
+
+/// Lists the datasets; with their locations, if one is attached.
+fn show_datasets(catalog: &Catalog) -> Result<Answer, QueryError> {
+    let location = |dataset: &String| catalog.attachment(dataset).map(|own| redacted(&own.location));
+    let locations = Arc::new(StringArray::from_iter(catalog.datasets.iter().map(location))) as ArrayRef;
+    let locations = (!catalog.lifecycle.attachments.is_empty()).then_some(("location", locations));
+    Answer::from_columns([("dataset", strings(&catalog.datasets))].into_iter().chain(locations))
 }
 
 async fn show_objects(
@@ -72,9 +94,7 @@ async fn show_objects(
     match object {
         ShowObject::Tables => show_tables(context, catalog, from),
         ShowObject::Macros => macros::show(context.pin().await?.catalog()),
-        ShowObject::Datasets => {
-            Answer::from_columns([("dataset", strings(catalog.datasets.iter().map(String::as_str)))])
-        }
+        ShowObject::Datasets => show_datasets(catalog),
         ShowObject::Sources => show_sources(&tables(catalog, from)?),
         ShowObject::Samples => show_samples(&tables(catalog, from)?),
         ShowObject::Contigs => show_contigs(&tables(catalog, from)?),
@@ -307,13 +327,7 @@ async fn show_header(node: &Node, tables: &[&TableEntry]) -> Result<Answer, Quer
     for (table, source) in
         sources(tables).filter(|(table, source)| table.kind != TableKind::Rows && source.entry_bytes > 0)
     {
-        let keys = source.entry_keys(table.id).into_iter().map(|key| key.to_bytes().into()).collect();
-        let pieces = node.storage().batch_get(keys).await?;
-        let bytes = pieces.into_iter().flatten().fold(Vec::new(), |mut bytes, piece| {
-            bytes.extend_from_slice(&piece);
-            bytes
-        });
-        let entry = SourceEntry::from_bytes(&bytes)?;
+        let entry = node.source_entry(table, source).await?;
         for line in String::from_utf8_lossy(&entry.header).lines() {
             names.push(source.name.as_str());
             lines.push(line.to_owned());

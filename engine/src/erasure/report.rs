@@ -14,7 +14,7 @@ use genomdb_layout::{
 };
 use genomdb_loader::{
     CancelToken, Erasures, LoadError, archive_uses, backup_targets, has_set_aside_records, lineages,
-    read_snapshot, rows_of, values_with_prefix,
+    publication_targets, read_snapshot, rows_of, values_with_prefix,
 };
 use genomdb_storage::{Key, Value};
 
@@ -155,7 +155,7 @@ impl Search<'_> {
             report.add(REMAINS, "view", &view.name, "its definition has the name");
         }
         self.in_snapshots(catalog, report)?;
-        self.in_targets(report)?;
+        self.in_targets(catalog, report)?;
         self.in_keys(report)?;
         self.in_audit_log(report)
     }
@@ -229,7 +229,19 @@ impl Search<'_> {
         Ok(())
     }
 
-    fn in_targets(&self, report: &mut Report) -> Result<(), LoadError> {
+    fn in_targets(&self, catalog: &Catalog, report: &mut Report) -> Result<(), LoadError> {
+        let detail = "publish it again, with a retention of 0 to delete the replaced packs, or delete it; its readers may have cached them";
+        for target in publication_targets(&self.eraser.storage)? {
+            report.add(REMAINS, "publication", &target.address, detail);
+        }
+        for attachment in &catalog.lifecycle.attachments {
+            report.add(
+                REMAINS,
+                "attached dataset",
+                &attachment.name,
+                "it was not searched, and only its owner can change it",
+            );
+        }
         let detail = "make a backup, which records the erasure for restores; a prune deletes the earlier ones. Delete a target that is no longer written";
         for target in backup_targets(&self.eraser.storage)? {
             report.add(REMAINS, "backups", &target.address, detail);

@@ -1,4 +1,4 @@
-//! A directory of an object store as the target of backups and archives.
+//! A directory of an object store as the target of backups and archives, or as an attached location.
 
 use std::{
     collections::HashMap,
@@ -38,11 +38,20 @@ pub(crate) fn open_bucket(address: &str) -> io::Result<Box<dyn Objects>> {
             "a target is a path, or a URL of S3, Google Cloud Storage or Azure",
         ));
     }
-    let first = Store::open(url, Purpose::Write, &None)?;
-    Ok(Box::new(Bucket { stores: Mutex::new([(Purpose::Write, first.clone())].into()), first }))
+    Ok(Bucket::of(Store::open(url, Purpose::Write, &None)?, Purpose::Write))
+}
+
+/// As [`open_bucket`], to read a publication. It may be on a web server, whose redirects must stay within it.
+pub(crate) fn open_location(address: &str) -> io::Result<Box<dyn Objects>> {
+    let store = Store::open(RemoteUrl::parse(address)?, Purpose::ReadPack, &Some([address.into()].into()))?;
+    Ok(Bucket::of(store, Purpose::ReadPack))
 }
 
 impl Bucket {
+    fn of(first: Store, purpose: Purpose) -> Box<dyn Objects> {
+        Box::new(Self { stores: Mutex::new([(purpose, first.clone())].into()), first })
+    }
+
     fn path(&self, name: &str) -> Path {
         self.first.url.path.parts().chain(name.split('/').map(Into::into)).collect()
     }

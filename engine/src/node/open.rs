@@ -1,6 +1,11 @@
 //! Opens a node: on a data directory, as a client of a cluster, or within one.
 
-use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use genomdb_executor::Executor;
 use genomdb_loader::TieredStore;
@@ -13,7 +18,7 @@ use crate::{
     catalog::{CatalogStore, check_views},
     data_directory::{self, check_data_directory},
     distributed::{Peers, check_nodes},
-    files::{DataFiles, lines_of, open_bucket, packed_lines_of},
+    files::{DataFiles, lines_of, open_bucket, open_location, packed_lines_of},
     heavy::HeavyThreads,
     queries::Queries,
     temporary::Budget,
@@ -25,6 +30,12 @@ fn with_settings(executor: Executor, settings: &BTreeMap<String, String>) -> Res
         executor.with_setting(name, value)
     };
     settings.iter().try_fold(executor, set).map_err(OpenError::Session)
+}
+
+/// Returns the folder for the packs of attachments, where a process has no data directory that it may write to.
+fn cache_of_user() -> Option<PathBuf> {
+    let folder = |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    Some(folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")))?.join("genomdb"))
 }
 
 impl Node {
@@ -57,6 +68,17 @@ impl Node {
         let mut loader = config.loader.clone();
         loader.spill_folder = folder.join("spill");
         Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
+    }
+
+    /// Opens a data folder to read it, as it was within the last second. Nothing is written there.
+    ///
+    /// # Errors
+    ///
+    /// If there is no such folder, it cannot be read, or it was written by a later version.
+    pub fn share_read_only(folder: &Path, config: &Config) -> Result<Self, OpenError> {
+        check_data_directory(folder)?;
+        let storage = Storage::share_read_only(folder, config.storage.clone())?;
+        Self::new(storage.clone(), storage, config.loader.clone(), config)
     }
 
     /// Reaches a cluster through one of its nodes ("host:port"). What a load spills lies in the folder that
@@ -127,6 +149,9 @@ impl Node {
                 .then(|| loader.spill_folder.with_file_name("cache"));
         }
         genomdb_loader::check_changes_with(&storage, check_views);
+        let has_directory = !storage.is_looking_on() && loader.spill_folder != config.loader.spill_folder;
+        let own_cache = has_directory.then(|| loader.spill_folder.with_file_name("cache"));
+        genomdb_loader::configure_attachments(&storage, open_location, own_cache.or_else(cache_of_user));
         genomdb_loader::configure_archives(&storage, open_bucket, cache);
         let executor = Executor::new(scanned.clone(), queries).map_err(OpenError::Session)?;
         let executor = executor

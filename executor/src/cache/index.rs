@@ -16,7 +16,7 @@ use genomdb_layout::{
     key::{Key, SourceId, TableId},
     rows::index_from_bytes,
 };
-use genomdb_storage::Storage;
+use genomdb_storage::ValueStore;
 use parking_lot::Mutex;
 
 use crate::error::{ExecutorError, HexKey};
@@ -52,7 +52,7 @@ impl IndexCache {
 /// Reads the indexes of a table; all that the cache lacks of one call comes in one get. All methods block.
 pub(crate) struct IndexReader<'a> {
     pub(crate) cache: &'a IndexCache,
-    pub(crate) storage: &'a Storage,
+    pub(crate) storage: &'a dyn ValueStore,
     pub(crate) table: TableId,
     /// Whether the cache keeps what was read.
     pub(crate) is_caching: bool,
@@ -148,7 +148,7 @@ impl Kept {
 
 /// Reads stored structures in one get, each from the pieces under its keys.
 pub(crate) fn read<W, T>(
-    storage: &Storage,
+    storage: &dyn ValueStore,
     wanted: &[W],
     (keys, named_by): (impl Fn(&W) -> Vec<Key>, &'static str),
     decode: impl Fn(&W, &[u8]) -> Result<T, LayoutError>,
@@ -158,7 +158,7 @@ pub(crate) fn read<W, T>(
         .map(|wanted| keys(wanted).into_iter().map(|key| key.to_bytes().into()).collect())
         .collect();
     let all = keys.concat();
-    let mut values = if all.is_empty() { Vec::new() } else { storage.batch_get_blocking(&all)? }.into_iter();
+    let mut values = if all.is_empty() { Vec::new() } else { storage.values(&all)? }.into_iter();
     let one = |(wanted, keys): (&W, &Vec<Bytes>)| {
         let mut joined = Vec::new();
         for key in keys {

@@ -9,11 +9,11 @@ use datafusion::{
 };
 use genomdb_layout::catalog::{SourceEntry, SourceSummary, TableEntry};
 use genomdb_planner::{ContigNames, Warnings, check_contig_equality, know_contigs_and_warn, needs_contigs};
-use genomdb_storage::Storage;
 
 use crate::{
     cache::index::read,
     relations::{shared_view::SharedView, table::StoredTable},
+    store::Store,
 };
 
 /// The contigs of a table, whose other names are in its headers and in that of its reference; headers are read when
@@ -21,19 +21,19 @@ use crate::{
 pub(crate) fn contig_names(
     table: &Arc<TableEntry>,
     reference: Option<Arc<TableEntry>>,
-    storage: &Storage,
+    store: &Store,
 ) -> ContigNames {
-    let (entry, storage) = (Arc::clone(table), storage.clone());
+    let (entry, store) = (Arc::clone(table), store.clone());
     let read_headers = move || {
         let tables = std::iter::once(&entry).chain(&reference);
-        let all = tables.map(|table| headers(table, &storage)).collect::<Result<Vec<_>>>()?;
+        let all = tables.map(|table| headers(table, &store)).collect::<Result<Vec<_>>>()?;
         Ok(all.into_iter().flatten().collect())
     };
     ContigNames::new(Arc::clone(table), Box::new(read_headers))
 }
 
 /// Reads the headers of a table's sources; that of a source that came without one is empty. Blocks.
-pub(crate) fn headers(table: &TableEntry, storage: &Storage) -> Result<Vec<Vec<u8>>> {
+pub(crate) fn headers(table: &TableEntry, store: &Store) -> Result<Vec<Vec<u8>>> {
     /// The most headers of one get.
     const HEADERS_MAX: usize = 64;
     let keys = |source: &SourceSummary| source.entry_keys(table.id);
@@ -43,7 +43,7 @@ pub(crate) fn headers(table: &TableEntry, storage: &Storage) -> Result<Vec<Vec<u
     };
     let mut headers = Vec::with_capacity(table.sources.len());
     for sources in table.sources.chunks(HEADERS_MAX) {
-        headers.extend(read(storage, sources, (keys, "the catalog"), header)?);
+        headers.extend(read(store.of_indexes(table.id), sources, (keys, "the catalog"), header)?);
     }
     Ok(headers)
 }

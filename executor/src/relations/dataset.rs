@@ -85,7 +85,7 @@ impl Dataset {
             source_names: Arc::new(sources),
             contigs: Arc::new(match files.clone() {
                 Some(files) => ContigNames::new(Arc::clone(&entry), Box::new(move || Ok(files.headers()))),
-                None => contig_names(&entry, reference, &store.storage),
+                None => contig_names(&entry, reference, &store),
             }),
             samples: OnceLock::new(),
             column_names: OnceLock::new(),
@@ -256,7 +256,7 @@ impl Dataset {
     pub(crate) fn index(&self, is_caching: bool) -> IndexReader<'_> {
         IndexReader {
             cache: &self.store.cache.index,
-            storage: &self.store.storage,
+            storage: self.store.of_indexes(self.entry.id),
             table: self.entry.id,
             is_caching,
         }

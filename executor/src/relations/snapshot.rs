@@ -185,9 +185,7 @@ impl Tables for SnapshotTables<'_> {
             let headers = match header {
                 // The catalog itself has the samples.
                 HeaderTable::Samples => Vec::new(),
-                HeaderTable::ReadGroups | HeaderTable::Programs => {
-                    headers(&entry, &self.snapshot.store.storage)?
-                }
+                HeaderTable::ReadGroups | HeaderTable::Programs => headers(&entry, &self.snapshot.store)?,
             };
             (entry, headers)
         };

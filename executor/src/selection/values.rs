@@ -50,8 +50,9 @@ impl Lookup {
 
     /// Returns the blocks of each of the `sources` that has a complete index. Blocks.
     fn run(&self, dataset: &Dataset, sources: &[usize]) -> Result<Vec<(usize, Vec<u32>)>> {
-        let get =
-            |keys: &[Bytes]| dataset.store.storage.batch_get_blocking(keys).map_err(ExecutorError::from);
+        let get = |keys: &[Bytes]| {
+            dataset.store.of_indexes(dataset.entry.id).values(keys).map_err(ExecutorError::from)
+        };
         let corrupt = |key: &[u8], source| ExecutorError::Corrupt { key: HexKey(key.to_vec()), source };
         let mut found = BTreeMap::new();
         for sources in sources.chunks(KEYS_MAX) {

@@ -3,7 +3,7 @@
 
 use super::{AccessControl, Grant, Maintain, MaintainKind, Property, Statement, Subject, Text};
 
-/// A statement about groups, grants that expire, erasure or keys.
+/// A statement about groups, grants that expire, erasure, keys or attached datasets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Extension {
@@ -27,6 +27,10 @@ pub enum Extension {
     ShowGroups,
     /// `SHOW ENCRYPTION KEYS`
     ShowKeys,
+    /// `ATTACH 'location' AS name`; with `IF NOT EXISTS`.
+    Attach(Text, Text, bool),
+    /// `DETACH name`; with `IF EXISTS`.
+    Detach(Text, bool),
 }
 
 /// The end of a grant.

@@ -53,6 +53,10 @@ impl Build<'_> {
                 Extension::DropMembers(name, names)
             }
             (Rule::alter_group, Some(name)) => Extension::AlterGroup(name, self.properties(node)?),
+            (Rule::attach, Some(location)) if let Some(name) = names.pop() => {
+                Extension::Attach(location, name, has(&kids, Rule::if_not_exists))
+            }
+            (Rule::detach, Some(name)) => Extension::Detach(name, has(&kids, Rule::if_exists)),
             (Rule::show_groups, _) => Extension::ShowGroups,
             (Rule::show_keys, _) => Extension::ShowKeys,
             (Rule::grant, _) if has(&kids, Rule::granted_group) || has(&kids, Rule::expiry) => {

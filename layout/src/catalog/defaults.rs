@@ -8,6 +8,9 @@ use crate::envelope;
 impl Catalog {
     /// Returns the version as which the catalog is stored. An earlier release would insert NULL in place of a default.
     pub(super) fn layout_version(&self) -> u16 {
+        if !self.lifecycle.attachments.is_empty() {
+            return envelope::WITH_PUBLICATIONS;
+        }
         let has_default =
             |schema: &Schema| schema.metadata.iter().any(|(entry, _)| entry.ends_with(".default"));
         let needed =

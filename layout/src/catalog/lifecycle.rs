@@ -2,11 +2,15 @@
 
 use std::sync::Arc;
 
-use super::codec::{put_list, read_list, read_text};
+use super::{
+    Attachment,
+    codec::{put_list, read_list, read_text},
+};
 use crate::{
     LayoutError,
     access::Policy,
     cursor::{Cursor, put_bytes, put_varint},
+    envelope::WITH_PUBLICATIONS,
     key::TableId,
     value_index::ValueIndex,
 };
@@ -41,6 +45,8 @@ pub struct Lifecycle {
     pub value_indexes: Vec<ValueIndex>,
     /// The users, their grants and their quotas.
     pub policy: Arc<Policy>,
+    /// The attached datasets, in order of their attachment.
+    pub attachments: Vec<Attachment>,
 }
 
 /// A named version, which is kept until it is dropped.
@@ -78,6 +84,7 @@ impl Default for Lifecycle {
             archive_rules,
             value_indexes: Vec::new(),
             policy: Arc::default(),
+            attachments: Vec::new(),
         }
     }
 }
@@ -109,6 +116,9 @@ impl Lifecycle {
             put_list(out, index.field.as_slice(), |out, field| put_bytes(out, field.as_bytes()));
         });
         self.policy.put(out, version);
+        if version >= WITH_PUBLICATIONS {
+            put_list(out, &self.attachments, |out, attachment| attachment.put(out));
+        }
     }
 
     pub(super) fn read(cursor: &mut Cursor<'_>, version: u16) -> Result<Self, LayoutError> {
@@ -145,6 +155,10 @@ impl Lifecycle {
                 Policy::read(cursor, version)?.into()
             } else {
                 Arc::default()
+            },
+            attachments: match version {
+                WITH_PUBLICATIONS.. => read_list(cursor, Attachment::read)?,
+                _ => Vec::new(),
             },
         })
     }

@@ -174,14 +174,18 @@ impl Backup {
     }
 }
 
-fn put_by_source<T>(out: &mut Vec<u8>, items: &BTreeMap<SourceId, T>, put: impl Fn(&mut Vec<u8>, &T)) {
+pub(super) fn put_by_source<T>(
+    out: &mut Vec<u8>,
+    items: &BTreeMap<SourceId, T>,
+    put: impl Fn(&mut Vec<u8>, &T),
+) {
     put_list(out, &Vec::from_iter(items), |out, (source, item)| {
         put_varint(out, source.0.into());
         put(out, item);
     });
 }
 
-fn read_by_source<T>(
+pub(super) fn read_by_source<T>(
     cursor: &mut Cursor<'_>,
     read: impl Fn(&mut Cursor<'_>) -> Result<T, LayoutError>,
 ) -> Result<BTreeMap<SourceId, T>, LayoutError> {

@@ -7,8 +7,28 @@ use genomdb_storage::Storage;
 
 use crate::LoadError;
 
-/// Ends the grants on objects that are gone, and refuses tables that grow beyond a quota.
+/// Refuses a change of an attached dataset.
+///
+/// # Errors
+///
+/// If the dataset is one.
+pub fn expect_own_dataset(catalog: &Catalog, dataset: &str) -> Result<(), LoadError> {
+    catalog.attachment(dataset).map_or(Ok(()), |_| {
+        Err(LoadError::refused(format!(
+            "dataset `{dataset}` is attached, and can only be read; CREATE TABLE … AS copies a table, and DETACH removes it"
+        )))
+    })
+}
+
+/// Ends the grants on objects that are gone, and refuses tables that grow beyond a quota, and objects in attached datasets.
 pub(super) fn apply(before: &Catalog, next: &mut Catalog) -> Result<(), LoadError> {
+    for name in next.lifecycle.attachments.iter().map(|attachment| &attachment.name) {
+        let mut datasets =
+            next.tables.iter().map(|table| &table.dataset).chain(next.views.iter().map(|view| &view.dataset));
+        if !next.datasets.contains(name) || datasets.any(|own| own == name) {
+            expect_own_dataset(next, name)?;
+        }
+    }
     let policy = Arc::clone(&next.lifecycle.policy);
     // A later object of the same name must not inherit them.
     if policy.grants.iter().any(|grant| !grant.on.exists_in(next)) {

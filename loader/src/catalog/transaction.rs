@@ -45,6 +45,9 @@ impl CatalogTransaction {
                 "groups, logins, quotas of CPU time and the names of dropped users",
             )?;
         }
+        if next.lifecycle.attachments.len() > self.catalog.lifecycle.attachments.len() {
+            expect_layout_16(&self.storage, "ATTACH")?;
+        }
         self.add_checked(next, own)
     }
 

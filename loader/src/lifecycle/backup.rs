@@ -9,7 +9,7 @@
 //! locks/                  keep a prune and a backup apart
 //! ```
 
-mod contents;
+pub(crate) mod contents;
 mod inspect;
 mod items;
 mod key;
@@ -17,9 +17,11 @@ mod lock;
 mod names;
 mod owner;
 mod prune;
+pub(crate) mod publish;
 mod restore;
 
 use std::{
+    collections::BTreeMap,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
@@ -29,6 +31,8 @@ use std::{
 
 use genomdb_layout::{
     catalog::{Catalog, SourceSummary, TableEntry},
+    erasure::BackupTarget,
+    key::SourceId,
     pack::{Backup, BackupManifest, PackManifest, Standing},
 };
 use genomdb_storage::Storage;
@@ -49,6 +53,7 @@ pub use inspect::{BackupInfo, check_backups, list_backups};
 pub use names::has_backups;
 pub(crate) use names::is_timestamp;
 pub use prune::{Pruned, prune_backups, prune_backups_with};
+pub use publish::{Published, publish};
 pub(crate) use restore::is_staging;
 pub use restore::{RestoreRequest, restore, restore_for_erasures, restore_with};
 
@@ -65,18 +70,18 @@ pub struct Watch<'a> {
 }
 
 /// Counts the bytes of a copy.
-struct Meter<'a> {
+pub(crate) struct Meter<'a> {
     watch: Watch<'a>,
     done: AtomicU64,
     total: u64,
 }
 
 impl<'a> Meter<'a> {
-    const fn new(watch: Watch<'a>, total: u64) -> Self {
+    pub(crate) const fn new(watch: Watch<'a>, total: u64) -> Self {
         Self { watch, done: AtomicU64::new(0), total }
     }
 
-    fn add(&self, bytes: u64) -> Result<(), LoadError> {
+    pub(crate) fn add(&self, bytes: u64) -> Result<(), LoadError> {
         (self.watch.progress)(
             (self.done.fetch_add(bytes, Ordering::Relaxed) + bytes).min(self.total),
             self.total,
@@ -128,7 +133,7 @@ pub fn backup_with(
     let target = &target.for_store(storage);
     lock::holding(target, lock::BACKUP, || {
         key::claim(target)?;
-        super::keys::note_target(storage, target)?;
+        super::keys::note_target(storage, target, BackupTarget::stored_key)?;
         let time_ms = now_ms();
         let (_pin, catalog) = VersionPin::newest(storage)?;
         let earlier = names::list(target)?;
@@ -184,14 +189,8 @@ fn copy(
     watch: Watch<'_>,
 ) -> Result<u64, LoadError> {
     let sources = contents::sources(backup);
-    let meter = Meter::new(watch, sources.iter().map(|(_, source)| source.bytes).sum());
-    let copy = Copy { storage, files: contents::pack_files(target)?, verifies, meter };
-    let noted = Vec::from_iter(sources.iter().zip(contents::noted(storage, &sources)?));
-    let copied = each(&noted, |((table, source), noted)| {
-        Ok((source.id, copy.source(table, source, noted.as_ref())?))
-    })?;
-    let written: u64 = copied.iter().map(|(_, (_, written))| written).sum();
-    backup.packs = copied.into_iter().map(|(source, (packs, _))| (source, packs)).collect();
+    let written;
+    (backup.packs, written) = Copy::all(storage, contents::pack_files(target)?, &sources, verifies, watch)?;
     let item_bytes;
     (backup.manifest.item_files, item_bytes) = items::save(storage, target, verifies, watch.cancel)?;
     // If this process was stopped for long, a prune may have taken its lock for dead.
@@ -212,6 +211,24 @@ struct Copy<'a> {
 }
 
 impl Copy<'_> {
+    /// Copies the sources that a target lacks; returns the packs of all, and the bytes written.
+    fn all(
+        storage: &Storage,
+        files: Arc<PackFiles>,
+        sources: &[(&TableEntry, &SourceSummary)],
+        verifies: bool,
+        watch: Watch<'_>,
+    ) -> Result<(BTreeMap<SourceId, PackManifest>, u64), LoadError> {
+        let meter = Meter::new(watch, sources.iter().map(|(_, source)| source.bytes).sum());
+        let copy = Copy { storage, files, verifies, meter };
+        let noted = Vec::from_iter(sources.iter().zip(contents::noted(storage, sources)?));
+        let copied = each(&noted, |((table, source), noted)| {
+            Ok((source.id, copy.source(table, source, noted.as_ref())?))
+        })?;
+        let written = copied.iter().map(|(_, (_, written))| written).sum();
+        Ok((copied.into_iter().map(|(source, (packs, _))| (source, packs)).collect(), written))
+    }
+
     /// Copies a source unless the target has it; returns its packs, and the bytes written.
     fn source(
         &self,

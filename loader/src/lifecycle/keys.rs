@@ -56,19 +56,34 @@ pub fn archive_uses(storage: &Storage, reads_keys: bool) -> Result<BTreeMap<Stri
 ///
 /// If the storage fails, or a record is damaged.
 pub fn backup_targets(storage: &Storage) -> Result<Vec<BackupTarget>, LoadError> {
-    values_with_prefix(storage, BackupTarget::prefix())
-        .map(|found| Ok(BackupTarget::from_bytes(&found?.1)?))
-        .collect()
+    targets(storage, BackupTarget::prefix())
 }
 
-/// Records that a target has backups of the database.
-pub(crate) fn note_target(storage: &Storage, target: &Target) -> Result<(), StorageError> {
+/// As [`backup_targets`], for the targets of its publications.
+///
+/// # Errors
+///
+/// As [`backup_targets`].
+pub fn publication_targets(storage: &Storage) -> Result<Vec<BackupTarget>, LoadError> {
+    targets(storage, BackupTarget::prefix_of_publications())
+}
+
+fn targets(storage: &Storage, prefix: Vec<u8>) -> Result<Vec<BackupTarget>, LoadError> {
+    values_with_prefix(storage, prefix).map(|found| Ok(BackupTarget::from_bytes(&found?.1)?)).collect()
+}
+
+/// Records that a target has data of the database; its `key` tells backups from publications.
+pub(crate) fn note_target(
+    storage: &Storage,
+    target: &Target,
+    key: fn(&BackupTarget) -> Vec<u8>,
+) -> Result<(), StorageError> {
     let address = target.address();
     let path = std::path::absolute(address).ok().filter(|_| !crate::is_url(address));
     let address = path.map_or_else(|| redacted(address), |path| path.to_string_lossy().into_owned());
     let record =
         BackupTarget::new(address, now_ms(), target.keys().map(Keyring::current).map(|KeyId(id)| id));
     let mut batch = WriteBatch::new();
-    batch.put(record.stored_key(), record.to_bytes()).for_deleting();
+    batch.put(key(&record), record.to_bytes()).for_deleting();
     storage.write_blocking(batch)
 }

@@ -4,13 +4,12 @@ use std::{
     fs, io,
     os::unix::fs::{DirEntryExt as _, MetadataExt as _},
     path::{Path, PathBuf},
-    process::Command,
     sync::OnceLock,
     time::UNIX_EPOCH,
 };
 
 use genomdb_layout::pack::Location;
-use genomdb_storage::Storage;
+use genomdb_storage::{Storage, host_name};
 
 #[derive(Debug, Default)]
 struct Directory(OnceLock<PathBuf>);
@@ -34,7 +33,7 @@ pub(crate) fn is_at_its_path(location: &Location) -> bool {
 /// that is not possible, as on another machine.
 pub(crate) fn exists(storage: &Storage, location: &Location) -> Option<bool> {
     let is_it = |path: &Path| find(path).map(|found| found.is_same_directory(location));
-    match Some(is_it(Path::new(&location.path))).filter(|_| location.host == host())? {
+    match Some(is_it(Path::new(&location.path))).filter(|_| location.host == host_name())? {
         Ok(true) => return Some(true),
         Err(error) if error.kind() != io::ErrorKind::NotFound => return None,
         _ => {}
@@ -49,14 +48,8 @@ fn find(directory: &Path) -> io::Result<Location> {
     let (path, mut location) = (fs::canonicalize(directory)?, Location::default());
     let metadata = fs::metadata(&path)?;
     let created = metadata.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-    (location.host, location.path) = (host(), path.to_string_lossy().into_owned());
+    (location.host, location.path) = (host_name().to_owned(), path.to_string_lossy().into_owned());
     (location.inode, location.created_ns) =
         (metadata.ino(), created.map_or(0, |time| time.as_nanos() as u64));
     Ok(location)
-}
-
-fn host() -> String {
-    let of_uname = || String::from_utf8(Command::new("uname").arg("-n").output().ok()?.stdout).ok();
-    let name = fs::read_to_string("/proc/sys/kernel/hostname").ok().or_else(of_uname);
-    name.unwrap_or_default().trim().to_owned()
 }

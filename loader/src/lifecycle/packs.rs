@@ -10,6 +10,7 @@ mod upload;
 use std::{collections::HashMap, sync::Arc};
 
 use bytes::Bytes;
+pub(crate) use directory::DRAFT_PREFIX;
 pub use directory::is_target;
 pub(crate) use encrypted::{HEADER_BYTES, key_of};
 use genomdb_layout::{
@@ -21,7 +22,7 @@ use genomdb_storage::StorageError;
 pub use objects::{ObjectInfo, Objects, OpenUrl, Target};
 pub(crate) use objects::{is_absent, versions_warning};
 use parking_lot::Mutex;
-pub(crate) use read::{PackReader, Tiers};
+pub(crate) use read::{PackReader, Tiers, requested};
 pub(crate) use upload::{PackWriter, Packer};
 
 /// A directory of packs.
@@ -138,7 +139,7 @@ pub(crate) fn split(name: &str) -> (&str, &str) {
 
 /// Tells whether a file is what an interrupted write left.
 pub(crate) fn is_draft(file: &str) -> bool {
-    file.strip_prefix(directory::DRAFT_PREFIX).is_some_and(is_random_suffix)
+    file.strip_prefix(DRAFT_PREFIX).is_some_and(is_random_suffix)
 }
 
 /// As [`is_draft`], of earlier releases. Other programs use such names too, so they count only among a source's packs.

@@ -6,17 +6,15 @@ use bytes::Bytes;
 use genomdb_genome::alignment::tag::{TagKey, TagType};
 use genomdb_layout::{
     block::{self, EncodedBlock},
+    catalog::SourceSummary,
     index::{IndexLine, IndexPageBuilder, IndexRoot},
-    key::Key,
+    key::{Key, SourceId, TableId},
 };
 
 use super::kind::Layout;
 use crate::{
     journal::JournaledWriter,
-    load::{
-        fields::{self, FieldsSeen},
-        target::Target,
-    },
+    load::fields::{self, FieldsSeen},
 };
 
 /// The counts and the index of the blocks that a load has written.
@@ -37,17 +35,32 @@ pub(crate) struct Written {
     pub(crate) journal_parts: u32,
 }
 
+impl Written {
+    /// Returns the summary of a source with these counts.
+    pub(crate) fn described(&self, source: SourceSummary) -> SourceSummary {
+        let narrow = |bytes: usize| u32::try_from(bytes).unwrap_or(u32::MAX);
+        SourceSummary {
+            records: self.records,
+            bytes: self.index.bytes(),
+            index_root_bytes: narrow(self.index_root_bytes),
+            entry_bytes: narrow(self.entry_bytes),
+            ..source
+        }
+    }
+}
+
 /// Packs blocks that come in order.
 pub(crate) struct Collector<'a> {
-    target: &'a Target,
+    ids: (TableId, SourceId),
+    layout: Layout,
     writer: JournaledWriter<'a>,
     page: IndexPageBuilder,
     written: Written,
 }
 
 impl<'a> Collector<'a> {
-    pub(crate) fn new(target: &'a Target, writer: JournaledWriter<'a>) -> Self {
-        Self { target, writer, page: IndexPageBuilder::default(), written: Written::default() }
+    pub(crate) fn new(ids: (TableId, SourceId), layout: Layout, writer: JournaledWriter<'a>) -> Self {
+        Self { ids, layout, writer, page: IndexPageBuilder::default(), written: Written::default() }
     }
 
     pub(crate) fn push(&mut self, block: EncodedBlock) {
@@ -57,7 +70,7 @@ impl<'a> Collector<'a> {
         self.written.blocks += 1;
         self.written.tags_seen.extend(tags_seen);
         fields::add(&mut self.written.fields_seen, fields_seen);
-        if self.target.layout == Layout::Version8 {
+        if self.layout == Layout::Version8 {
             entry.directory.clear_zones();
         }
         if !self.page.accepts(&entry) {
@@ -67,14 +80,13 @@ impl<'a> Collector<'a> {
     }
 
     /// Writes the rest: the last page of the index, its root, the entry of the source.
-    pub(crate) fn finish(mut self) -> Written {
+    pub(crate) fn finish(mut self, entry: Bytes) -> Written {
         if !self.page.is_empty() {
             self.finish_page();
         }
-        let Target { table, source, .. } = *self.target;
-        let entry = self.target.stored_entry();
+        let (table, source) = self.ids;
         self.written.entry_bytes = entry.len();
-        let root = Bytes::from(match self.target.layout {
+        let root = Bytes::from(match self.layout {
             Layout::Current => self.written.index.to_bytes_of_layout_15(),
             _ => self.written.index.to_bytes(),
         });
@@ -88,7 +100,7 @@ impl<'a> Collector<'a> {
     }
 
     fn finish_page(&mut self) {
-        let Target { table, source, .. } = *self.target;
+        let (table, source) = self.ids;
         let lines = &mut self.written.index.lines;
         let page = self.page.finish();
         let bytes = Bytes::from(page.to_bytes());

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use genomdb_formats::{AlignmentCodec, FeatureCodec, Format, FormatError, ReadOptions, VariantCodec};
 use genomdb_layout::{
-    catalog::{Catalog, TableEntry, TableKind},
+    catalog::{Attachment, Catalog, TableEntry, TableKind},
     key::{SourceId, TableId},
 };
 use genomdb_storage::{Storage, TempFile};
@@ -153,7 +153,8 @@ impl QueryRecords {
         Finished { to, reservation, .. }: &Finished<'_>,
     ) -> Result<bool, LoadError> {
         let (dataset, table) = (to.dataset.to_owned(), to.table.to_owned());
-        let new = TableEntry { id: reservation.table, ..self.table.without_sources() };
+        let reference = self.table.reference.filter(|reference| !Attachment::has_table(*reference));
+        let new = TableEntry { id: reservation.table, reference, ..self.table.without_sources() };
         match (catalog.table_mut(to.dataset, to.table), self.mode) {
             (Some(old), IngestMode::Append) if old.id == self.table.id => {}
             (None, IngestMode::Append) => return Err(LoadError::UnknownTable { dataset, table }),

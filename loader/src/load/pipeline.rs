@@ -171,7 +171,8 @@ fn collect(
     else {
         return Written::default();
     };
-    let mut collector = Collector::new(target, writer.within(target.quota.clone()));
+    let mut collector =
+        Collector::new((target.table, target.source), target.layout, writer.within(target.quota.clone()));
     let mut early = BTreeMap::new();
     let mut next = 0;
     while let Ok(Some(block)) = blocks.recv() {
@@ -187,7 +188,7 @@ fn collect(
         }
     }
     // After a failure the index would have a part of the blocks: it is not written.
-    if failure.is_set() { Written::default() } else { collector.finish() }
+    if failure.is_set() { Written::default() } else { collector.finish(target.stored_entry()) }
 }
 
 /// Runs a function with a writer for the values of a source; every write is durable on return.

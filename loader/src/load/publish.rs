@@ -10,16 +10,13 @@ use genomdb_genome::{
     Contigs,
     alignment::tag::{TagKey, TagType},
 };
-use genomdb_layout::catalog::{
-    Catalog, JournalEntry, MergedContigs, ReadGroupEntry, SourceSummary, TableEntry, TableKind,
-};
+use genomdb_layout::catalog::{Catalog, MergedContigs, ReadGroupEntry, SourceSummary, TableEntry, TableKind};
 use genomdb_storage::{Storage, Transaction};
 
 use crate::{
     LoadError,
     catalog::{change_together, settled, source_numbered},
     ingest::Unpublished,
-    journal::lease::Lease,
     load::{
         collect::Written,
         fields,
@@ -129,32 +126,12 @@ impl Finished<'_> {
         catalog: &mut Catalog,
         transaction: &mut Transaction,
     ) -> Result<String, LoadError> {
-        let Reservation { table, source, live, .. } = self.reservation;
-        // LOAD-3: data that others have collected must not become visible.
-        transaction.conditions.extend(live.lease().map(Lease::is_held));
-        for part in 0..self.written.journal_parts {
-            transaction.batch.delete(JournalEntry::key(*table, *source, part).to_bytes());
+        self.reservation.end_journal(self.written.journal_parts, transaction);
+        let table = self.reservation.table_in(catalog, self.to, (self.named, self.contigs))?;
+        if !self.force {
+            self.to.expect_new(table, self.checksum)?;
         }
-        let known = self.to.find(catalog)?;
-        // The contigs must still have the numbers with which the blocks were written, whatever was loaded in
-        // between.
-        let contigs = self.to.reconcile(known, self.named)?;
-        let same_table = match known {
-            Some(table) => table.id == self.reservation.table,
-            None => !self.reservation.table_exists,
-        };
-        if !same_table || contigs.ids != self.contigs.ids {
-            let (dataset, table) = (self.to.dataset.to_owned(), self.to.table.to_owned());
-            return Err(LoadError::TableChanged { dataset, table });
-        }
-        if known.is_none() {
-            catalog.tables.push(self.new_table().into());
-        }
-        let table = catalog.table_mut(self.to.dataset, self.to.table);
-        let table = table.ok_or_else(|| self.unknown_table())?;
-        self.check_duplicate(table)?;
         let name = self.source_name(table)?;
-        table.contigs = contigs.contigs;
         table.merge_tags(self.seen());
         if self.to.kind == TableKind::Variants {
             table.merge_fields_of(
@@ -171,27 +148,6 @@ impl Finished<'_> {
         self.written.tags_seen.iter().copied()
     }
 
-    fn unknown_table(&self) -> LoadError {
-        LoadError::UnknownTable { dataset: self.to.dataset.to_owned(), table: self.to.table.to_owned() }
-    }
-
-    fn new_table(&self) -> TableEntry {
-        TableEntry::new(self.reservation.table, self.to.dataset, self.to.table, self.to.kind)
-    }
-
-    fn check_duplicate(&self, table: &TableEntry) -> Result<(), LoadError> {
-        let same = table.sources.iter().find(|known| known.checksum == self.checksum);
-        match same.filter(|_| !self.force) {
-            None => Ok(()),
-            Some(existing) => Err(LoadError::Duplicate {
-                file: self.to.file.to_owned(),
-                dataset: self.to.dataset.to_owned(),
-                table: self.to.table.to_owned(),
-                existing: existing.name.clone(),
-            }),
-        }
-    }
-
     /// Returns the user's name if it is free; the file's otherwise, with a number where needed.
     fn source_name(&self, table: &TableEntry) -> Result<String, LoadError> {
         match self.name {
@@ -206,20 +162,19 @@ impl Finished<'_> {
     }
 
     fn summary(&self, name: &str) -> SourceSummary {
-        let narrow = |bytes: usize| u32::try_from(bytes).unwrap_or(u32::MAX);
         let (samples, read_groups) = samples(self.header, self.to.kind, self.sample);
-        SourceSummary {
+        self.written.described(SourceSummary {
             id: self.reservation.source,
             name: name.to_owned(),
             format: self.format.to_string(),
-            records: self.written.records,
-            bytes: self.written.index.bytes(),
+            records: 0,
+            bytes: 0,
             loaded_at_ms: now_ms(),
             checksum: self.checksum,
-            index_root_bytes: narrow(self.written.index_root_bytes),
-            entry_bytes: narrow(self.written.entry_bytes),
+            index_root_bytes: 0,
+            entry_bytes: 0,
             samples,
             read_groups,
-        }
+        })
     }
 }

@@ -2,14 +2,14 @@
 
 use genomdb_genome::Contigs;
 use genomdb_layout::{
-    catalog::{Catalog, MergedContigs, TableEntry, TableKind},
+    catalog::{Catalog, JournalEntry, MergedContigs, TableEntry, TableKind},
     key::{SourceId, TableId},
 };
 use genomdb_storage::{Storage, Transaction};
 
 use crate::{
     Draft, LoadError,
-    catalog::{change_together, latest_catalog},
+    catalog::{change_together, latest_catalog, policy::expect_own_dataset},
     error::OtherKind,
     journal::{
         lease::Lease,
@@ -66,6 +66,7 @@ pub(crate) fn take_numbers<T>(
     // Loads outside of a draft do not join a table that it creates.
     let public = |makes: &Option<(String, String)>| makes.clone().filter(|_| draft.is_none());
     let take = |catalog: &mut Catalog, transaction: &mut Transaction, may_make: bool| {
+        expect_own_dataset(catalog, dataset)?;
         let (known, checked) = check(catalog)?;
         if known.is_none() && !may_make {
             return Ok(None);
@@ -114,7 +115,54 @@ pub(crate) fn take_numbers<T>(
     Ok((Reservation { table, source, table_exists, live }, checked))
 }
 
+impl Reservation {
+    /// Ends the journal of the source in the transaction that makes it visible.
+    pub(crate) fn end_journal(&self, parts: u32, transaction: &mut Transaction) {
+        // LOAD-3: data that others have collected must not become visible.
+        transaction.conditions.extend(self.live.lease().map(Lease::is_held));
+        for part in 0..parts {
+            transaction.batch.delete(JournalEntry::key(self.table, self.source, part).to_bytes());
+        }
+    }
+
+    /// Returns the table of the source, created if need be, with the contigs of its file: these as the table calls them,
+    /// and as they were numbered before the blocks were written.
+    pub(crate) fn table_in<'c>(
+        &self,
+        catalog: &'c mut Catalog,
+        to: Destination<'_>,
+        (named, written): (&Contigs, &MergedContigs),
+    ) -> Result<&'c mut TableEntry, LoadError> {
+        let changed =
+            || LoadError::TableChanged { dataset: to.dataset.to_owned(), table: to.table.to_owned() };
+        let known = to.find(catalog)?;
+        // Whatever was loaded in between, the contigs must still have these numbers.
+        let contigs = to.reconcile(known, named)?;
+        if !known.map_or(!self.table_exists, |table| table.id == self.table) || contigs.ids != written.ids {
+            return Err(changed());
+        }
+        if known.is_none() {
+            catalog.tables.push(TableEntry::new(self.table, to.dataset, to.table, to.kind).into());
+        }
+        let table = catalog.table_mut(to.dataset, to.table).ok_or_else(changed)?;
+        table.contigs = contigs.contigs;
+        Ok(table)
+    }
+}
+
 impl Destination<'_> {
+    /// Refuses content that the table has already.
+    pub(crate) fn expect_new(&self, table: &TableEntry, checksum: u128) -> Result<(), LoadError> {
+        table.sources.iter().find(|known| known.checksum == checksum).map_or(Ok(()), |existing| {
+            Err(LoadError::Duplicate {
+                file: self.file.to_owned(),
+                dataset: self.dataset.to_owned(),
+                table: self.table.to_owned(),
+                existing: existing.name.clone(),
+            })
+        })
+    }
+
     /// Returns the table if it exists; it must then be of the right kind.
     pub(crate) fn find<'a>(&self, catalog: &'a Catalog) -> Result<Option<&'a TableEntry>, LoadError> {
         if !catalog.datasets.iter().any(|known| known == self.dataset) {

@@ -1,9 +1,11 @@
 //! Reads stored structures of a source: index root, index pages, header, blocks.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use genomdb_formats::LineEnds;
 use genomdb_layout::{
-    block::{BlockEntry, BlockReader, Field, Piece},
+    block::{BlockEntry, BlockReader, EncodedBlock, Field, Piece},
     catalog::{SourceEntry, SourceSummary, TableEntry, TableKind},
     index::{IndexLine, IndexPage, IndexRoot, IndexSummary},
     key::{Key, SourceId, TableId},
@@ -35,6 +37,19 @@ pub(crate) struct Stored {
 pub fn count_blocks(storage: &Storage, table: TableId, source: &SourceSummary) -> Result<u32, LoadError> {
     let stored = Stored { storage: storage.clone(), table, source: source.id };
     Ok(stored.root(source)?.lines.iter().map(|line| line.blocks).sum())
+}
+
+/// Reads the header and the contigs of a source of records, stored or attached. Blocks.
+///
+/// # Errors
+///
+/// If they are missing or damaged.
+pub fn source_entry(
+    storage: &Storage,
+    table: TableId,
+    source: &SourceSummary,
+) -> Result<SourceEntry, LoadError> {
+    Stored { storage: storage.clone(), table, source: source.id }.entry(source)
 }
 
 /// Reads every value of a source. Blocks.
@@ -187,6 +202,17 @@ impl Stored {
     pub(crate) fn block(&self, entry: BlockEntry) -> Result<BlockReader, LoadError> {
         let pieces = entry.directory.all_pieces();
         self.pieces(entry, pieces)
+    }
+
+    /// Reads a block as it was written, without what its encoder has seen.
+    pub(crate) fn encoded(&self, entry: BlockEntry) -> Result<EncodedBlock, LoadError> {
+        let (values, mut groups) =
+            (self.values(&Vec::from_iter(self.keys_of(&entry)), "a block")?, BTreeMap::<_, Vec<_>>::new());
+        for (piece, value) in entry.directory.all_pieces().into_iter().zip(values) {
+            groups.entry(piece.group).or_default().push(value);
+        }
+        let (tags_seen, fields_seen, zones) = Default::default();
+        Ok(EncodedBlock { entry, groups: groups.into_iter().collect(), tags_seen, fields_seen, zones })
     }
 
     /// Reads some fields of a block.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use genomdb_grammar::ast::{Query, Statement};
-use genomdb_layout::catalog::{Catalog, TableEntry, ViewEntry};
+use genomdb_layout::catalog::{Attachment, Catalog, TableEntry, ViewEntry};
 
 use crate::{DEFAULT_DATASET, FILES, FileCall, TableName, lower::names_in, macros, with_large_stack};
 
@@ -94,6 +94,9 @@ impl Relation {
             return BTreeSet::new();
         };
         let Ok(Statement::Query(query)) = genomdb_grammar::parse(text) else { return BTreeSet::new() };
+        if Attachment::is_view_text(text) {
+            return Self::named_at(catalog, &query, text, &|name| name.within(&view.dataset));
+        }
         let moment = view.moment().map(|(_, moment)| moment);
         Self::named_at(catalog, &query, text, &|name| moment.iter().fold(name, TableName::as_of))
     }

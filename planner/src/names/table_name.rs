@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use genomdb_layout::catalog::Catalog;
+use genomdb_layout::catalog::{Attachment, Catalog};
 use std::fmt;
 
 use genomdb_grammar::{
@@ -67,6 +67,11 @@ impl TableName {
             Moment::Snapshot(name) => format!("SNAPSHOT {name}"),
         };
         Self { dataset: format!("{}{AS_OF}{moment}", self.dataset), name: self.name }
+    }
+
+    /// Returns what this name means in a view of an attached dataset: an object of that dataset, whatever it says.
+    pub(crate) fn within(&self, attached: &str) -> Self {
+        Self::new(Some(attached), &Attachment::name_of(&self.dataset, &self.name))
     }
 
     /// Splits the name of an earlier version into the plain name and the moment.

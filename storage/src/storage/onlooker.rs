@@ -80,7 +80,7 @@ impl Onlooker {
     }
 
     fn in_use(&self) -> StorageError {
-        let Holder { pid, since, program } = Holder::of(&self.folder);
+        let Holder { pid, since, program, .. } = Holder::of(&self.folder);
         StorageError::InUse { path: self.folder.clone(), pid, program, since }
     }
 }

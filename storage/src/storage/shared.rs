@@ -4,7 +4,7 @@
 //! missing   the folder is still to be made: reads find nothing, and the first write makes it
 //! holder    this process has the folder open, and answers the guests at its entrance
 //! guest     another process has it open; once that is gone, the first one that asks takes its place
-//! onlooker  this process may not write: it reads the files while others write to them
+//! onlooker  this process may not write, or another host has the folder: it reads the files while others write to them
 //! ```
 //! Guests work as clients of a cluster do: a write that may have taken effect is sent again under the same
 //! session, and counts once, also if the next holder gets it.
@@ -30,7 +30,7 @@ use super::{
 use crate::{
     client::Client,
     config::Config,
-    data_folder::{self, DataFolder, socket},
+    data_folder::{self, DataFolder, host, socket},
     error::StorageError,
     runtime::Timers,
 };
@@ -80,16 +80,29 @@ impl std::fmt::Debug for SharedFolder {
 impl SharedFolder {
     /// Finds out which process has the folder, and opens it if none has. Blocks.
     pub(super) fn open(path: &Path, config: Config) -> Result<Arc<Self>, StorageError> {
-        let folder = Arc::new(Self {
+        let folder = Self::new(path, config, Role::Missing);
+        folder.find(Wish::Read)?;
+        Ok(folder)
+    }
+
+    /// Opens a folder that this process will only read. Blocks.
+    pub(super) fn read_only(path: &Path, config: Config) -> Result<Arc<Self>, StorageError> {
+        if !is_made(path)? {
+            return Err(StorageError::NoFolder { path: path.to_owned() });
+        }
+        let onlooker = Onlooker::open(path.to_owned(), config.clone())?;
+        Ok(Self::new(path, config, Role::Onlooker(Arc::new(onlooker), false)))
+    }
+
+    fn new(path: &Path, config: Config, role: Role) -> Arc<Self> {
+        Arc::new(Self {
             path: path.to_owned(),
             config,
-            role: RwLock::new(Role::Missing),
+            role: RwLock::new(role),
             former: Mutex::new(None),
             finding: Mutex::new(()),
             failure: Mutex::new(None),
-        });
-        folder.find(Wish::Read)?;
-        Ok(folder)
+        })
     }
 
     fn role(&self) -> Role {
@@ -216,6 +229,7 @@ impl SharedFolder {
         }
         match Holder::open(&self.path, &self.config) {
             Ok(holder) => Ok(Role::Holder(Arc::new(holder))),
+            Err(error) if wish == Wish::Read && host::is_refusal(&error) => onlooker(true),
             Err(error) if is_taken(&error) => match socket::knock(&self.path) {
                 Ok(()) if is_guest => Ok(self.role()),
                 Ok(()) => {
@@ -287,8 +301,8 @@ fn is_of_another(path: &Path) -> bool {
 }
 
 /// Whether another process has the folder.
-const fn is_taken(error: &StorageError) -> bool {
-    matches!(error, StorageError::InUse { .. })
+fn is_taken(error: &StorageError) -> bool {
+    matches!(error, StorageError::InUse { .. }) || host::is_refusal(error)
 }
 
 /// Whether the error says that this process may not write.

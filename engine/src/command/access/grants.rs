@@ -132,7 +132,10 @@ impl Edit<'_> {
                 Err(unknown("dataset", name).with_hint("SHOW DATASETS lists them"))
             }
             ast::Securable::Table(name) => match qualified(name)? {
-                (dataset, table) if self.catalog.has_name(&dataset, &table) => {
+                (dataset, table)
+                    if self.catalog.has_name(&dataset, &table)
+                        || self.catalog.attachment(&dataset).is_some() =>
+                {
                     Ok(Securable::Table(dataset, table))
                 }
                 (dataset, table) => Err(unknown_table(self.catalog, &dataset, &table, name.at.0)),

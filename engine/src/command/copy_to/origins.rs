@@ -10,7 +10,7 @@ use genomdb_genome::{
     schema::variant::{field_id, fields},
     variant::Section,
 };
-use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind};
+use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
 use genomdb_loader::{LoadError, named_header, used_names};
 use genomdb_planner::{FILES, TableName};
 
@@ -83,9 +83,7 @@ impl Origins {
     async fn stored(node: &Node, table: &TableEntry) -> Result<Self, QueryError> {
         let mut files = Vec::with_capacity(table.sources.len());
         for summary in &table.sources {
-            let keys = summary.entry_keys(table.id).into_iter().map(|key| key.to_bytes().into()).collect();
-            let pieces: Vec<_> = node.storage().batch_get(keys).await?.into_iter().flatten().collect();
-            let entry = SourceEntry::from_bytes(&pieces.concat())?;
+            let entry = node.source_entry(table, summary).await?;
             files.push(Origin {
                 table: Some(TableName::new(Some(&table.dataset), &table.name)),
                 summary: summary.clone(),

@@ -10,17 +10,26 @@ use genomdb_layout::{
 use genomdb_storage::{Storage, StorageError, ValueStore};
 
 use super::{entries::unreadable, folder_of, marker};
-use crate::lifecycle::packs::PackReader;
+use crate::{attached::mounts, lifecycle::packs::PackReader};
 
 /// The most times that a source is looked for, while it moves between the store and an archive.
 const ATTEMPTS: usize = 3;
 
-/// The store with the archives of its sources.
+/// The store with the archives of its sources, and with the sources that are attached to it.
 #[derive(Clone, Debug)]
 pub struct TieredStore(pub Storage);
 
 impl ValueStore for TieredStore {
     fn values(&self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>, StorageError> {
+        match keys.iter().any(mounts::has_key) {
+            true => mounts::values(&self.0, keys, |own| self.own_values(own)),
+            false => self.own_values(keys),
+        }
+    }
+}
+
+impl TieredStore {
+    fn own_values(&self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>, StorageError> {
         let mut values = self.0.values(keys)?;
         let mut missing: BTreeMap<_, (Vec<Bytes>, Vec<&mut Option<Bytes>>)> = BTreeMap::new();
         for (key, value) in keys.iter().zip(&mut values).filter(|(_, value)| value.is_none()) {
@@ -37,9 +46,7 @@ impl ValueStore for TieredStore {
         }
         Ok(values)
     }
-}
 
-impl TieredStore {
     fn of_source(
         &self,
         (table, source): (TableId, SourceId),

@@ -69,7 +69,7 @@ pub(super) fn saved(
 }
 
 /// Gives all values of a stored source to `sink`, in the order of its packs.
-pub(super) fn each_value(
+pub(crate) fn each_value(
     storage: &Storage,
     table: &TableEntry,
     source: &SourceSummary,

@@ -1,4 +1,4 @@
-//! Keeps a prune and a backup of one target apart: each writes a file, and then looks for one of the other kind.
+//! Keeps a prune and a backup of one target apart, and two publishers: each writes a file, and then looks for another.
 
 use std::{
     sync::mpsc::{self, RecvTimeoutError},
@@ -14,6 +14,7 @@ use crate::{
 
 pub(super) const BACKUP: &str = "backup";
 pub(super) const PRUNE: &str = "prune";
+pub(super) const PUBLISH: &str = "publish";
 
 const RENEW_EVERY: Duration = Duration::from_secs(10);
 /// The age at which a lock counts as that of a dead process.
@@ -22,7 +23,7 @@ const LIFETIME: Duration = Duration::from_secs(60);
 /// The content of a lock that has ended, and could not be deleted.
 const RELEASED: &str = "\n";
 
-/// Runs a function while no process of the other kind works on the target.
+/// Runs a function while no process that would disturb it works on the target.
 pub(super) fn holding<T>(
     target: &Target,
     kind: &str,
@@ -49,19 +50,23 @@ pub(super) fn holding<T>(
 
 fn check_others(target: &Target, kind: &str, own: &str) -> Result<(), LoadError> {
     let mut locks = target.list("locks")?;
-    locks.retain(|lock| [BACKUP, PRUNE].iter().any(|kind| is_lock(lock, kind)));
+    locks.retain(|lock| [BACKUP, PRUNE, PUBLISH].iter().any(|kind| is_lock(lock, kind)));
     // Only the clock of the target counts.
     let Some(now) = locks.iter().find(|lock| lock.name == own).map(|lock| lock.modified) else {
         return Ok(());
     };
-    let other = if kind == BACKUP { PRUNE } else { BACKUP };
+    let other = match kind {
+        BACKUP => PRUNE,
+        PRUNE => BACKUP,
+        same => same,
+    };
     let (ended, held): (Vec<_>, Vec<_>) = locks.into_iter().partition(|lock| {
         lock.bytes == RELEASED.len() as u64
             || now.duration_since(lock.modified).is_ok_and(|age| age > LIFETIME)
     });
     // Backups need no right to delete.
     let _denied = target.delete(&ended.into_iter().map(|lock| lock.name).collect::<Vec<_>>());
-    if held.iter().any(|lock| is_lock(lock, other)) {
+    if held.iter().any(|lock| lock.name != own && is_lock(lock, other)) {
         return Err(LoadError::refused(format!(
             "a {other} of {} is running, or was killed within the last minute; try again later",
             target.address()

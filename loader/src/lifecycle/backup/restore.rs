@@ -151,7 +151,7 @@ fn restore_all(
     if let Some(standing) = standing {
         owner::note(storage, newest, standing == Standing::Shared)?;
     }
-    crate::lifecycle::keys::note_target(storage, target)?;
+    crate::lifecycle::keys::note_target(storage, target, genomdb_layout::erasure::BackupTarget::stored_key)?;
     finish_all(storage, target, (backup, later), job.meter.watch)
 }
 
@@ -233,6 +233,10 @@ fn finish_all(
     later.erasures.store(storage, None)?;
     let finished = change_catalog(storage, |catalog, transaction| {
         saved.datasets.iter().for_each(|dataset| catalog.add_dataset(dataset));
+        let attachments =
+            saved.lifecycle.attachments.iter().filter(|saved| catalog.attachment(&saved.name).is_none());
+        let attachments: Vec<_> = attachments.cloned().collect();
+        catalog.lifecycle.attachments.extend(attachments);
         let views = saved.views.iter().filter(|view| !catalog.has_name(&view.dataset, &view.name));
         let views: Vec<_> = views.cloned().collect();
         catalog.views.extend(views);

@@ -13,7 +13,7 @@ use genomdb_storage::{Disk as _, LocalDisk};
 use super::{ObjectInfo, Objects};
 
 /// The start of the name under which a file is written.
-pub(super) const DRAFT_PREFIX: &str = ".genomdb-";
+pub(crate) const DRAFT_PREFIX: &str = ".genomdb-";
 
 #[derive(Debug)]
 pub(super) struct Directory(PathBuf);

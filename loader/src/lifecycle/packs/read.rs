@@ -15,26 +15,64 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Keyring, Storage, StorageError, ValueStore};
 use parking_lot::Mutex;
+use sha2::{Digest as _, Sha256};
 
 use super::{OpenUrl, PackFolder, Target, cache::SegmentCache};
+use crate::is_url;
 
 /// The unit in which packs are fetched and cached.
 const SEGMENT_BYTES: u64 = 256 << 10;
 /// The most requests of one read that are in flight.
 const REQUESTS_MAX: usize = 8;
+/// The bytes before the last footer of an attached source that are fetched with it: they hold the root of the index.
+const INDEX_BYTES: u64 = 64 << 10;
 /// The most footers in memory.
 const FOOTERS_MAX: usize = 256;
 
-/// The open targets and the caches of one store.
+/// The open targets and the caches of one store, or the caches of one attached location.
 #[derive(Debug, Default)]
 pub(crate) struct Tiers {
     open_url: OnceLock<OpenUrl>,
     cache: OnceLock<SegmentCache>,
     targets: Mutex<HashMap<String, Arc<Target>>>,
     footers: Mutex<HashMap<u128, Arc<PackFooter>>>,
+    /// The address of the attached location.
+    attached: Option<String>,
 }
 
 impl Tiers {
+    /// Returns the caches of an attached location. Only a URL has one of segments, in a folder.
+    pub(crate) fn of_location(address: &str, cache: Option<PathBuf>, keys: Option<&Keyring>) -> Arc<Self> {
+        let own = Self { attached: Some(address.to_owned()), ..Self::default() };
+        if let Some(folder) = cache.filter(|_| is_url(address)) {
+            own.cache.get_or_init(|| SegmentCache::new(folder, keys.cloned()));
+        }
+        Arc::new(own)
+    }
+
+    /// Whether a read costs no round trip.
+    pub(crate) fn is_local(&self) -> bool {
+        self.attached.as_ref().is_some_and(|address| !is_url(address))
+    }
+
+    /// Returns the name of a segment in the cache. A stranger could forge the checksum of another location's pack.
+    fn cache_file(&self, checksum: u128, number: u64) -> String {
+        let of_location = self.attached.as_ref().and_then(|address| {
+            let hash = Sha256::new().chain_update(address).chain_update(checksum.to_le_bytes()).finalize();
+            hash.first_chunk().copied().map(u128::from_le_bytes)
+        });
+        format!("{:032x}-{number}", of_location.unwrap_or(checksum))
+    }
+
+    /// Returns what [`Tiers::keep_manifest`] has cached, if it is still there.
+    pub(crate) fn cached_manifest(&self) -> Option<Bytes> {
+        self.cache.get()?.get(&self.cache_file(0, u64::MAX))
+    }
+
+    pub(crate) fn keep_manifest(&self, bytes: &[u8]) {
+        self.cache.get().inspect(|cache| cache.put(&self.cache_file(0, u64::MAX), bytes));
+    }
+
     /// Sets the way to object stores and the folder and the keys of the cache; the first call counts.
     pub(crate) fn configure(&self, open_url: OpenUrl, cache: Option<PathBuf>, keys: Option<&Keyring>) {
         self.open_url.get_or_init(|| open_url);
@@ -72,17 +110,18 @@ impl ValueStore for PackReader {
                 by_pack.entry(pack.checksum).or_insert_with(|| (pack, Vec::new())).1.push((position, key));
             }
         }
-        let mut found = HashMap::new();
-        for (pack, keys) in by_pack.into_values() {
-            // A cached segment may be damaged.
-            found.extend(self.of_pack(pack, &keys, true).or_else(|error| match error {
+        // A cached segment may be damaged.
+        let read = |(pack, keys): &(&PackSummary, Vec<_>)| {
+            self.of_pack(pack, keys, true).or_else(|error| match error {
                 StorageError::Corrupt { .. } => {
                     self.folder.target.check_key(&self.folder.name_of(pack))?;
-                    self.of_pack(pack, &keys, false)
+                    self.of_pack(pack, keys, false)
                 }
                 error => Err(error),
-            })?);
-        }
+            })
+        };
+        let found = requested(&Vec::from_iter(by_pack.into_values()), self.tiers.is_local(), read)?;
+        let mut found: HashMap<_, _> = found.into_iter().flatten().collect();
         Ok((0..keys.len()).map(|position| found.remove(&position)).collect())
     }
 }
@@ -99,8 +138,11 @@ impl PackReader {
         let footer = match known {
             Some(footer) => footer,
             None => {
-                let range = pack.footer_range();
-                let footer = pack.footer(&cut(&self.segments(pack, [&range], is_cached)?, &range));
+                let (range, is_last) = (pack.footer_range(), self.manifest.0.last() == Some(pack));
+                let has_index = is_last && self.tiers.attached.is_some() && self.tiers.cache.get().is_some();
+                let index = has_index.then(|| range.start.saturating_sub(INDEX_BYTES)..range.start);
+                let parts = self.parts(pack, &Vec::from_iter(index.iter().chain([&range])), is_cached)?;
+                let footer = pack.footer(&parts.last().cloned().unwrap_or_default());
                 let (footer, mut footers) = (Arc::new(footer.map_err(damaged)?), self.tiers.footers.lock());
                 if footers.len() >= FOOTERS_MAX {
                     footers.clear();
@@ -111,13 +153,25 @@ impl PackReader {
         };
         let values: Vec<_> =
             keys.iter().filter_map(|(position, key)| Some((*position, footer.find(*key)?))).collect();
-        let segments = self.segments(pack, values.iter().map(|(_, value)| &value.range), is_cached)?;
-        values
-            .iter()
-            .map(|(position, value)| {
-                Ok((*position, value.check(cut(&segments, &value.range)).map_err(damaged)?))
-            })
-            .collect()
+        let parts =
+            self.parts(pack, &Vec::from_iter(values.iter().map(|(_, value)| &value.range)), is_cached)?;
+        let values = values.iter().zip(parts);
+        values.map(|((position, value), part)| Ok((*position, value.check(part).map_err(damaged)?))).collect()
+    }
+
+    /// Returns ranges of a pack; a truncated one gives fewer bytes.
+    fn parts(
+        &self,
+        pack: &PackSummary,
+        ranges: &[&Range<u64>],
+        is_cached: bool,
+    ) -> Result<Vec<Bytes>, StorageError> {
+        if self.tiers.is_local() {
+            let name = self.folder.name_of(pack);
+            return ranges.iter().map(|&range| self.folder.target.get_part(&name, range.clone())).collect();
+        }
+        let segments = self.segments(pack, ranges.iter().copied(), is_cached)?;
+        Ok(ranges.iter().map(|range| cut(&segments, range)).collect())
     }
 
     /// Returns the segments that hold ranges of a pack, by number. Adjacent ones are fetched in one request.
@@ -128,7 +182,7 @@ impl PackReader {
         is_cached: bool,
     ) -> Result<HashMap<u64, Bytes>, StorageError> {
         let (cache, name) = (self.tiers.cache.get(), self.folder.name_of(pack));
-        let file = |number: u64| format!("{:032x}-{number}", pack.checksum);
+        let file = |number: u64| self.tiers.cache_file(pack.checksum, number);
         let (mut segments, mut runs) = (HashMap::new(), Vec::<Range<u64>>::new());
         for number in ranges.into_iter().flat_map(numbers).collect::<BTreeSet<_>>() {
             match (cache.filter(|_| is_cached).and_then(|cache| cache.get(&file(number))), runs.last_mut()) {
@@ -142,18 +196,27 @@ impl PackReader {
                 .target
                 .get_part(&name, run.start * SEGMENT_BYTES..pack.bytes.min(run.end * SEGMENT_BYTES))
         };
-        for runs in runs.chunks(REQUESTS_MAX) {
-            for (run, bytes) in runs.iter().zip(in_parallel(runs, fetch)) {
-                let mut rest = bytes?;
-                for number in run.clone() {
-                    let segment = rest.split_to(rest.len().min(SEGMENT_BYTES as usize));
-                    cache.inspect(|cache| cache.put(&file(number), &segment));
-                    segments.insert(number, segment);
-                }
+        for (run, mut rest) in runs.iter().zip(requested(&runs, false, fetch)?) {
+            for number in run.clone() {
+                let segment = rest.split_to(rest.len().min(SEGMENT_BYTES as usize));
+                cache.inspect(|cache| cache.put(&file(number), &segment));
+                segments.insert(number, segment);
             }
         }
         Ok(segments)
     }
+}
+
+/// Reads something for each item: in turn if that `is_local`, and otherwise several at a time.
+pub(crate) fn requested<I: Sync, T: Send>(
+    items: &[I],
+    is_local: bool,
+    read: impl Fn(&I) -> Result<T, StorageError> + Sync,
+) -> Result<Vec<T>, StorageError> {
+    items
+        .chunks(if is_local { 1 } else { REQUESTS_MAX })
+        .flat_map(|items| in_parallel(items, &read))
+        .collect()
 }
 
 fn in_parallel<I: Sync, T: Send>(items: &[I], run: impl Fn(&I) -> T + Sync) -> Vec<T> {

@@ -1,0 +1,85 @@
+//! The command lines of `genomdb publish`, `genomdb pack` and `genomdb adopt`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Command};
+
+use super::Data;
+
+pub(crate) const PUBLISH: &str = "publish";
+pub(crate) const PACK: &str = "pack";
+pub(crate) const ADOPT: &str = "adopt";
+
+/// Writes tables and views to a directory or a bucket, from which others ATTACH them; only new data is sent.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Publish {
+    /// A directory, or an `s3://`, `gs://` or `az://` URL. A publication that is there is replaced.
+    pub(crate) target: String,
+    /// The tables, views and references. A view whose tables are not among them is published as its rows.
+    #[arg(long = "table", value_name = "[DATASET.]NAME", required = true, num_args = 1..)]
+    pub(crate) tables: Vec<String>,
+    #[command(flatten)]
+    pub(crate) data: Data,
+}
+
+/// Converts a file into a source file for `genomdb adopt`, without a database.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Pack {
+    /// A file that `genomdb load` reads; `-` is standard input.
+    pub(crate) file: PathBuf,
+    /// The source file to write, such as `S1.gdb`. It appears when it is complete.
+    pub(crate) output: PathBuf,
+    /// The reference sequences (FASTA) of a CRAM that does not carry its own.
+    #[arg(long, short = 'T', value_name = "FASTA")]
+    pub(crate) reference: Option<PathBuf>,
+    /// The name of the source, instead of the name of the file.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) name: Option<String>,
+    /// The sample of every read, instead of the sample of its read group.
+    #[arg(long, value_name = "SAMPLE")]
+    pub(crate) sample: Option<String>,
+    /// Refuse what the specification of the format forbids, also where nothing would be lost.
+    #[arg(long)]
+    pub(crate) strict: bool,
+    /// Number of threads that read and encode, at most 64; by default one for each processor.
+    #[arg(long, short = '@', value_name = "N")]
+    pub(crate) threads: Option<usize>,
+    /// Print only errors.
+    #[arg(long, short)]
+    pub(crate) quiet: bool,
+}
+
+/// Adds the source files of `genomdb pack` to a table, all or none, without encoding them again.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Adopt {
+    /// The source files. Those that the table has already are skipped.
+    #[arg(required = true, value_name = "FILE")]
+    pub(crate) files: Vec<PathBuf>,
+    /// The table, created if it does not exist; by default the one that `genomdb load` would use for the first file.
+    #[arg(long, value_name = "TABLE")]
+    pub(crate) into: Option<String>,
+    /// The dataset of the table.
+    #[arg(long, value_name = "NAME", default_value = "main")]
+    pub(crate) dataset: String,
+    #[command(flatten)]
+    pub(crate) data: Data,
+}
+
+/// Adds the commands, for which the public enum cannot get variants without breaking programs.
+pub(crate) fn extend(genomdb: Command) -> Command {
+    genomdb
+        .subcommand(Publish::augment_args(Command::new(PUBLISH)).after_help(PUBLISH_EXAMPLES))
+        .subcommand(Pack::augment_args(Command::new(PACK)).after_help(PACK_EXAMPLES))
+        .subcommand(Adopt::augment_args(Command::new(ADOPT)).after_help(PACK_EXAMPLES))
+}
+
+const PUBLISH_EXAMPLES: &str = "\
+Examples:
+  genomdb publish /shared/cohort --table variants samples
+  genomdb publish s3://lab/cohort --table consented_variants
+  genomdb query \"ATTACH '/shared/cohort' AS cohort; FROM cohort.samples\"      in another database";
+
+const PACK_EXAMPLES: &str = "\
+Examples:
+  genomdb pack S1.bam packed/S1.gdb           in each job, on any host
+  genomdb adopt packed/*.gdb --into reads     once, where the database is";

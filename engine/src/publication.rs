@@ -1,0 +1,144 @@
+//! Tables as files on shared storage: publications, and the source files of jobs.
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry};
+pub use genomdb_loader::{Adopted, Published};
+use genomdb_loader::{CancelToken, LoadError, LoadReport, Warned, Watch, read_catalog};
+use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
+use tokio::runtime::Handle;
+
+use crate::{
+    Node, Observer, Principal, QueryError, Session, Silent, Statement, backup, session::Access, value_indexes,
+};
+
+fn refused(reason: impl ToString) -> LoadError {
+    LoadError::Refused { reason: reason.to_string() }
+}
+
+impl Node {
+    /// Replaces the publication at a path or URL by some tables and views, each given by dataset and name. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If a name is unknown, or the storage or the target fails. The earlier publication is unharmed.
+    pub fn publish(
+        &self,
+        runtime: &Handle,
+        address: &str,
+        names: &[(String, String)],
+        watch: Watch<'_>,
+    ) -> Result<Warned<Published>, LoadError> {
+        self.storage().expect_folder()?;
+        let (target, session) = (backup::target(address)?, self.session(Principal::local()));
+        let names =
+            BTreeSet::from_iter(names.iter().map(|(dataset, name)| TableName::new(Some(dataset), name)));
+        // The transaction keeps one version, and the rows of views.
+        session.begin_deferred().map_err(refused)?;
+        let chosen = runtime.block_on(self.chosen(&session, &names, watch.cancel)).map_err(refused);
+        let published =
+            chosen.and_then(|chosen| genomdb_loader::publish(self.storage(), &target, &chosen, watch));
+        runtime.block_on(session.close());
+        let mut published = published?;
+        if self.storage().config().disk.keys().is_some() {
+            published.warnings.push("the database is encrypted, but its publication is not".to_owned());
+        }
+        Ok(published)
+    }
+
+    /// Returns the catalog of a transaction with only some objects, all in the default dataset.
+    async fn chosen(
+        &self,
+        session: &Session,
+        names: &BTreeSet<TableName>,
+        cancel: &CancelToken,
+    ) -> Result<Catalog, QueryError> {
+        let current = async || session.enter(self, Access::Read, None).await?.node().catalog().await;
+        let (stored, observer) = (current().await?, Arc::new(Silent) as Arc<dyn Observer>);
+        let (mut tables, mut views) = (Vec::new(), Vec::new());
+        for full @ TableName { dataset, name } in names {
+            if let Some(twin) = names.iter().find(|other| other.name == *name && *other != full) {
+                return Err(QueryError::invalid(format!(
+                    "`{full}` and `{twin}` would have one name in the publication"
+                )));
+            }
+            let table = match (stored.table(dataset, name), stored.view(dataset, name)) {
+                (Some(table), _) => Some(table.clone()),
+                (_, Some(view)) if reads_only(&stored, full, names) => {
+                    views.push(ViewEntry { dataset: DEFAULT_DATASET.to_owned(), ..view.clone() });
+                    continue;
+                }
+                (_, Some(_)) => {
+                    let rows = TableName::new(Some(dataset), &format!("{name} (published)"));
+                    let create = Statement::parse(&format!(
+                        "CREATE TABLE {} AS FROM {}",
+                        rows.written(),
+                        full.written()
+                    ))?;
+                    tokio::select! {
+                        created = self.query(session, &create, &observer) => drop(created?),
+                        () = cancel.cancelled() => return Err(LoadError::Cancelled.into()),
+                    }
+                    current().await?.table(dataset, &rows.name).cloned()
+                }
+                (None, None) => None,
+            };
+            let unknown = || QueryError::invalid(format!("this database stores no table or view `{full}`"));
+            tables.push(
+                TableEntry {
+                    dataset: DEFAULT_DATASET.to_owned(),
+                    name: name.clone(),
+                    ..table.ok_or_else(unknown)?
+                }
+                .into(),
+            );
+        }
+        Ok(Catalog { tables, views, ..Catalog::clone(&*current().await?) })
+    }
+
+    /// Writes the source that a load has made of an empty table as a source file; returns its bytes. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If the table has other sources, or the file cannot be written. A file that was there stays whole.
+    pub fn write_source_file(
+        &self,
+        load: &LoadReport,
+        path: &Path,
+        cancel: &CancelToken,
+    ) -> Result<u64, LoadError> {
+        genomdb_loader::write_source_file(self.storage(), load.table, path, cancel)
+    }
+
+    /// Adds source files to a table in one transaction; by default to the one that a load of the first would make. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If a file is damaged or does not fit the table, or the storage fails. Nothing is added then.
+    pub fn adopt(
+        &self,
+        files: &[PathBuf],
+        table: (&str, Option<&str>),
+        watch: Watch<'_>,
+    ) -> Result<Warned<Adopted>, LoadError> {
+        let adopted = genomdb_loader::adopt(self.storage(), files, table, (&self.loader_config(), watch))?;
+        let id = read_catalog(self.storage())?.table(table.0, &adopted.value.table).map(|own| own.id);
+        value_indexes::update((self.executor(), self.storage()), &|own| Some(own.id) == id, watch.cancel);
+        Ok(adopted)
+    }
+}
+
+/// Whether a view names nothing but chosen tables and views, under the names that they have in the publication.
+fn reads_only(catalog: &Catalog, view: &TableName, chosen: &BTreeSet<TableName>) -> bool {
+    Relation::named_by_view(catalog, view).iter().all(|relation| {
+        let name = relation.name();
+        // An attached view reads no reference.
+        let is_reference =
+            catalog.table(&name.dataset, &name.name).is_some_and(|table| table.kind == TableKind::Sequences);
+        name.dataset == DEFAULT_DATASET && chosen.contains(name) && !is_reference
+    })
+}

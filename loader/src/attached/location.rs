@@ -1,0 +1,158 @@
+//! The present version of a publication or of another data directory, with its sources mounted.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use bytes::Bytes;
+use genomdb_layout::{
+    catalog::{Attachment, Catalog},
+    pack::Publication,
+};
+use genomdb_storage::{Config, Storage, StorageError};
+
+use super::{
+    files,
+    mounts::{self, Origin},
+};
+use crate::{
+    LoadError, OpenUrl, Target, is_url,
+    lifecycle::{
+        backup::publish::{MANIFEST, PACKS},
+        packs::{PackFolder, Tiers, is_absent},
+    },
+    load::publish::now_ms,
+    read_catalog, redacted,
+};
+
+/// The time for which the manifest of a URL is used without asking again.
+const FRESH_MS: u64 = 10_000;
+/// The memory for pages of another data directory.
+const CACHE_BYTES: u64 = 16 << 20;
+
+#[derive(Debug)]
+pub(super) enum Location {
+    Published(Published),
+    /// The store, and its last catalog beside the same with mounted sources.
+    Directory(String, Storage, Option<[Arc<Catalog>; 2]>),
+}
+
+#[derive(Debug)]
+pub(super) struct Published {
+    address: String,
+    open_url: Option<OpenUrl>,
+    target: Arc<Target>,
+    tiers: Arc<Tiers>,
+    /// The last manifest, the time of its request, and its catalog with mounted sources.
+    seen: Option<(Bytes, u64, Arc<Catalog>)>,
+}
+
+impl Location {
+    pub(super) fn open(
+        own: &Storage,
+        address: &str,
+        config: Option<&(OpenUrl, Option<PathBuf>)>,
+    ) -> Result<Self, LoadError> {
+        if !is_url(address) && Path::new(address).join("FORMAT").is_file() {
+            return Ok(Self::Directory(address.to_owned(), look_at(own, Path::new(address))?, None));
+        }
+        let (open_url, cache) = (config.map(|(open, _)| *open), config.and_then(|(_, cache)| cache.clone()));
+        let (target, tiers) =
+            (files::target(address, open_url), Tiers::of_location(address, cache, own.config().disk.keys()));
+        Ok(Self::Published(Published { address: address.to_owned(), open_url, target, tiers, seen: None }))
+    }
+
+    /// Returns the catalog; the same value, as long as it does not change.
+    pub(super) fn read(&mut self, own: &Storage, refreshes: bool) -> Result<Arc<Catalog>, LoadError> {
+        let (address, storage, seen) = match self {
+            Self::Published(published) => return published.read(own, refreshes),
+            Self::Directory(address, storage, seen) => (address, storage, seen),
+        };
+        let catalog = read_catalog(storage)?;
+        if let Some([_, mounted]) = seen.as_ref().filter(|[known, _]| Arc::ptr_eq(known, &catalog)) {
+            return Ok(Arc::clone(mounted));
+        }
+        if catalog.tables.len() > Attachment::TABLES_MAX {
+            return Err(LoadError::refused(format!("{address} has too many tables")));
+        }
+        let mounted = Arc::new(mounts::mount(own, address, &catalog, |table, source| {
+            let origin = Origin::Directory {
+                address: address.clone(),
+                storage: storage.clone(),
+                table,
+                source: source.id,
+            };
+            (vec![catalog.lifecycle.database.into(), source.loaded_at_ms.into(), source.checksum], origin)
+        }));
+        *seen = Some([catalog, Arc::clone(&mounted)]);
+        Ok(mounted)
+    }
+}
+
+/// Opens a data directory to read it; an encrypted one with the keys of the reader.
+fn look_at(own: &Storage, directory: &Path) -> Result<Storage, StorageError> {
+    for name in ["FORMAT", "LOCK", "NODE", "wal", "state/0.redb"] {
+        files::within(directory, name).map_err(|source| StorageError::Io {
+            operation: "open",
+            path: directory.join(name),
+            source: source.into(),
+        })?;
+    }
+    let config = Config { cache_bytes: CACHE_BYTES, ..Config::default() };
+    let config = match own.config().disk.keys().filter(|_| directory.join("KEYS").is_file()) {
+        Some(keys) => config.with_encryption(keys.clone()),
+        None => config,
+    };
+    Storage::share_read_only(directory, config)
+}
+
+impl Published {
+    fn read(&mut self, own: &Storage, refreshes: bool) -> Result<Arc<Catalog>, LoadError> {
+        let (now, may_be_old) = (now_ms(), !refreshes && is_url(&self.address));
+        let is_fresh =
+            |time_ms: u64| may_be_old && now.checked_sub(time_ms).is_some_and(|age| age < FRESH_MS);
+        if let Some((.., catalog)) = self.seen.as_ref().filter(|(_, time_ms, _)| is_fresh(*time_ms)) {
+            return Ok(Arc::clone(catalog));
+        }
+        let cached = self.tiers.cached_manifest().and_then(|cached| {
+            let (time_ms, bytes) = cached.split_first_chunk()?;
+            Some((cached.slice_ref(bytes), u64::from_le_bytes(*time_ms)))
+        });
+        // The cache may be damaged.
+        if let Some((bytes, time_ms)) = cached.filter(|(_, time_ms)| is_fresh(*time_ms))
+            && let Ok(catalog) = self.take(own, bytes, time_ms)
+        {
+            return Ok(catalog);
+        }
+        let bytes = self.target.get_raw(MANIFEST, Some(0..Publication::BYTES_MAX)).map_err(|error| match is_absent(&error) {
+            true => LoadError::refused(format!(
+                "{} is neither a publication nor a data directory; `genomdb publish` writes a publication",
+                redacted(&self.address)
+            )),
+            false => error.into(),
+        })?;
+        let catalog = self.take(own, bytes.clone(), now)?;
+        self.tiers.keep_manifest(&[&now.to_le_bytes()[..], &bytes].concat());
+        Ok(catalog)
+    }
+
+    /// Returns the catalog of a manifest, and mounts its sources unless it is the last one.
+    fn take(&mut self, own: &Storage, bytes: Bytes, time_ms: u64) -> Result<Arc<Catalog>, StorageError> {
+        let catalog = match self.seen.as_ref().filter(|(known, ..)| *known == bytes) {
+            Some((.., catalog)) => Arc::clone(catalog),
+            None => {
+                let publication =
+                    Publication::from_bytes(&bytes).map_err(|error| self.target.damaged(MANIFEST, &error))?;
+                // The publisher may have replaced a damaged pack that is open.
+                if self.tiers.is_local() {
+                    self.target = files::target(&self.address, self.open_url);
+                }
+                let folder = PackFolder { target: Arc::clone(&self.target), path: PACKS.to_owned() };
+                Arc::new(mounts::mount_packs(own, &self.address, &publication, (&self.tiers, &folder)))
+            }
+        };
+        self.seen = Some((bytes, time_ms, Arc::clone(&catalog)));
+        Ok(catalog)
+    }
+}

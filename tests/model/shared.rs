@@ -1,0 +1,70 @@
+//! Publications and source files, each with its effect on the model.
+
+use std::fs;
+
+use genomdb_engine::CancelToken;
+use genomdb_loader::{read_catalog, write_source_file};
+
+use crate::model::{
+    Outcome,
+    database::{Database, runtime, unwatched},
+    state::Kind,
+    step::Step,
+    world::World,
+};
+
+impl World {
+    /// Runs some work on a new database, and deletes that.
+    fn with_other(&mut self, work: impl FnOnce(&Self, &Database) -> Outcome) -> Outcome {
+        let directory = self.new_path("other");
+        let mut other = Database::open(&directory, None)?;
+        work(self, &other)?;
+        other.close()?;
+        Ok(fs::remove_dir_all(directory)?)
+    }
+
+    /// Replaces the publication by some tables, which another database must find there, and nothing else.
+    pub(crate) fn publish(&mut self, step: Step) -> Outcome {
+        let tables = self.state.tables.keys().enumerate().filter(|(number, _)| (step.form >> number) & 3 > 0);
+        let names = Vec::from_iter(tables.map(|(_, name)| ("main".to_owned(), name.clone())));
+        let address = self.directory.with_file_name("publication").display().to_string();
+        self.log.push(format!("publish {names:?}"));
+        self.database.node().publish(runtime(), &address, &names, unwatched())?;
+        self.with_other(|world, reader| {
+            reader.run(&format!("ATTACH '{address}' AS p"))?;
+            for (name, table) in &world.state.tables {
+                let (attached, is_chosen) = (format!("p.{name}"), names.iter().any(|own| own.1 == *name));
+                if is_chosen {
+                    reader.expect(&table.query(&attached), table.rows().map(|row| table.line(row)))?;
+                    reader.check_index(&attached, table)?;
+                } else if reader.run(&table.query(&attached)).is_ok() {
+                    return Err(format!("{name} was published").into());
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Converts a new file in another database, and adopts it twice.
+    pub(crate) fn adopt(&mut self, step: Step) -> Outcome {
+        let name = self.table_where(step, |table| ![Kind::Rows, Kind::Sequences].contains(&table.kind));
+        let Some(name) = name else { return Ok(()) };
+        let (path, source) = self.new_file(&name, step.value)?;
+        let packed = [path.with_extension("gdb")];
+        self.log.push(format!("pack {}; adopt --into {name}", path.display()));
+        self.with_other(|_, job| {
+            job.run(&format!("COPY t FROM '{}'", path.display()))?;
+            let (storage, [packed]) = (job.node().storage(), &packed);
+            let table = read_catalog(storage)?.table("main", "t").unwrap().id;
+            Ok(write_source_file(storage, table, packed, &CancelToken::new()).map(drop)?)
+        })?;
+        for expected in [1, 0] {
+            let adopted = self.database.node().adopt(&packed, ("main", Some(&name)), unwatched())?.value;
+            if adopted.sources != expected {
+                return Err(format!("the result is {adopted:?}").into());
+            }
+        }
+        self.state.tables.get_mut(&name).unwrap().sources.push(source);
+        Ok(())
+    }
+}
