@@ -6,6 +6,7 @@ mod encryption;
 mod exporting;
 mod habits;
 mod kinds;
+mod linking;
 mod locations;
 mod publishing;
 mod remote;

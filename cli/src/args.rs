@@ -25,7 +25,7 @@ use genomdb_engine::output::Format;
 
 pub use export::Export;
 pub use load::Load;
-pub(crate) use load::ServerOptions;
+pub(crate) use load::{LinkOptions, ServerOptions};
 pub use node_address::node_address;
 pub use parameter::{Parameter, parse_duration};
 pub use view::View;

@@ -6,7 +6,7 @@ use clap::{Args as _, CommandFactory as _};
 
 use crate::{
     args::{
-        Command, Genomdb, HeaderOption, ServerOptions, ViewOptions, backup, cluster,
+        Command, Genomdb, HeaderOption, LinkOptions, ServerOptions, ViewOptions, backup, cluster,
         encryption::{self, from_matches},
         publication, read_only,
         serve::ServeOptions,
@@ -61,7 +61,8 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
 /// Returns the released command line, with the commands and flags that its types cannot get without breaking programs.
 fn command_line() -> clap::Command {
     let genomdb = backup::extend(Genomdb::command()).mut_subcommands(|command| match command.get_name() {
-        "load" => ServerOptions::augment_args(command),
+        "load" => LinkOptions::augment_args(ServerOptions::augment_args(command))
+            .mut_arg("files", |files| files.required(false).required_unless_present("file_list")),
         "serve" => ServeOptions::augment_args(command),
         "query" => read_only::extend(HeaderOption::augment_args(command)),
         "view" => with_query_in_usage(

@@ -237,6 +237,12 @@ fn omissions(catalog: &Catalog) -> Vec<String> {
         format!("the backup does not have the tables of the attached dataset `{}`", own.name)
     };
     let mut lines = Vec::from_iter(catalog.lifecycle.attachments.iter().map(attached));
+    lines.extend(catalog.tables.iter().filter(|table| table.is_linked()).map(|table| {
+        format!(
+            "the backup does not have the linked files of `{}`",
+            TableName::new(Some(&table.dataset), &table.name)
+        )
+    }));
     for view in catalog.named_queries() {
         let view = TableName::new(Some(&view.dataset), &view.name);
         let reader = view.written();

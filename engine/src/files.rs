@@ -3,6 +3,7 @@
 mod bucket;
 mod credentials;
 mod download;
+mod linked;
 mod listing;
 mod objects;
 mod pipes;
@@ -382,18 +383,35 @@ impl FileTable for InPlace {
         wanted: (Option<&RegionSet>, Option<KeepBlocks>),
         warnings: Warnings,
     ) -> FileParts {
-        let (sender, messages) = std::sync::mpsc::channel();
-        let warn = Arc::new(move |message| drop(sender.send(message)));
-        let mut parts = self.0.read_with_warnings(fields, wanted, warn).map(|part| {
-            let (source, part) = part.map_err(external)?;
-            Ok((source, Box::new(move || part().map_err(external)) as genomdb_executor::FilePart))
-        });
-        Box::new(std::iter::from_fn(move || {
-            let part = parts.next();
-            let report = |message| warnings.report(Warning::new(WarningCode::FileFormat, message));
-            messages.try_iter().try_for_each(report).err().map(Err).or(part)
-        }))
+        with_warnings(warnings, |warn| self.0.read_with_warnings(fields, wanted, warn))
     }
+
+    fn read_sources(
+        &self,
+        sources: Vec<usize>,
+        fields: &std::collections::BTreeSet<Field>,
+        wanted: (Option<&RegionSet>, Option<KeepBlocks>),
+        warnings: Warnings,
+    ) -> FileParts {
+        with_warnings(warnings, |warn| self.0.read_sources(sources, fields, wanted, warn))
+    }
+}
+
+/// Returns the parts that the loader reads, and reports its warnings.
+fn with_warnings(
+    warnings: Warnings,
+    read: impl FnOnce(genomdb_loader::OnWarning) -> genomdb_loader::FileParts,
+) -> FileParts {
+    let (sender, messages) = std::sync::mpsc::channel();
+    let mut parts = read(Arc::new(move |message| drop(sender.send(message)))).map(|part| {
+        let (source, part) = part.map_err(external)?;
+        Ok((source, Box::new(move || part().map_err(external)) as genomdb_executor::FilePart))
+    });
+    Box::new(std::iter::from_fn(move || {
+        let part = parts.next();
+        let report = |message| warnings.report(Warning::new(WarningCode::FileFormat, message));
+        messages.try_iter().try_for_each(report).err().map(Err).or(part)
+    }))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Tables as files on shared storage: publications, and the source files of jobs.
+//! Tables as files on shared storage: publications, the source files of jobs, and linked files.
 
 use std::{
     collections::BTreeSet,
@@ -7,13 +7,13 @@ use std::{
 };
 
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry};
-pub use genomdb_loader::{Adopted, Published};
+pub use genomdb_loader::{Adopted, LinkRequest, Linked, Published};
 use genomdb_loader::{CancelToken, LoadError, LoadReport, Warned, Watch, read_catalog};
 use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
 use tokio::runtime::Handle;
 
 use crate::{
-    Node, Observer, Principal, QueryError, Session, Silent, Statement, backup, session::Access, value_indexes,
+    Context, Node, Principal, QueryError, Session, Statement, backup, session::Access, value_indexes,
 };
 
 fn refused(reason: impl ToString) -> LoadError {
@@ -39,11 +39,15 @@ impl Node {
             BTreeSet::from_iter(names.iter().map(|(dataset, name)| TableName::new(Some(dataset), name)));
         // The transaction keeps one version, and the rows of views.
         session.begin_deferred().map_err(refused)?;
-        let chosen = runtime.block_on(self.chosen(&session, &names, watch.cancel)).map_err(refused);
+        session.begin_publishing();
+        let mut warnings = Vec::new();
+        let chosen =
+            runtime.block_on(self.chosen(&session, &names, watch.cancel, &mut warnings)).map_err(refused);
         let published =
             chosen.and_then(|chosen| genomdb_loader::publish(self.storage(), &target, &chosen, watch));
         runtime.block_on(session.close());
         let mut published = published?;
+        published.warnings.append(&mut warnings);
         if self.storage().config().disk.keys().is_some() {
             published.warnings.push("the database is encrypted, but its publication is not".to_owned());
         }
@@ -56,9 +60,10 @@ impl Node {
         session: &Session,
         names: &BTreeSet<TableName>,
         cancel: &CancelToken,
+        warnings: &mut Vec<String>,
     ) -> Result<Catalog, QueryError> {
         let current = async || session.enter(self, Access::Read, None).await?.node().catalog().await;
-        let (stored, observer) = (current().await?, Arc::new(Silent) as Arc<dyn Observer>);
+        let stored = current().await?;
         let (mut tables, mut views) = (Vec::new(), Vec::new());
         for full @ TableName { dataset, name } in names {
             if let Some(twin) = names.iter().find(|other| other.name == *name && *other != full) {
@@ -79,10 +84,15 @@ impl Node {
                         rows.written(),
                         full.written()
                     ))?;
+                    let registration = self.queries().begin_for(create.text.clone(), &session.identity());
+                    let query = Arc::clone(registration.query());
                     tokio::select! {
-                        created = self.query(session, &create, &observer) => drop(created?),
+                        created = Context::new(self, session, &create, registration).answer() => drop(created?),
                         () = cancel.cancelled() => return Err(LoadError::Cancelled.into()),
                     }
+                    warnings.extend(
+                        query.warnings().iter().map(|warning| format!("`{full}`: {}", warning.message)),
+                    );
                     current().await?.table(dataset, &rows.name).cloned()
                 }
                 (None, None) => None,
@@ -129,6 +139,26 @@ impl Node {
         let id = read_catalog(self.storage())?.table(table.0, &adopted.value.table).map(|own| own.id);
         value_indexes::update((self.executor(), self.storage()), &|own| Some(own.id) == id, watch.cancel);
         Ok(adopted)
+    }
+
+    /// Adds indexed files, given by paths, URLs or patterns, to a table that reads them in place. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If a file cannot be read, has no index or does not fit the table; earlier ones may then be linked.
+    pub fn link(
+        &self,
+        addresses: &[String],
+        mut request: LinkRequest,
+        watch: Watch<'_>,
+    ) -> Result<Warned<Linked>, LoadError> {
+        let files = addresses.iter().map(|address| self.files().to_link(address));
+        let files = files.collect::<Result<Vec<_>, _>>()?.concat();
+        if files.is_empty() {
+            return Err(refused("no file is given"));
+        }
+        request.reference = request.reference.map(std::path::absolute).transpose().map_err(refused)?;
+        genomdb_loader::link(self.storage(), &files, &request, (&self.loader_config(), watch))
     }
 }
 

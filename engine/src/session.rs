@@ -2,7 +2,10 @@
 
 mod scope;
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
 
 use genomdb_executor::{Executor, HostFunction, Origin, QueryOptions, Setting};
 use genomdb_grammar::ast;
@@ -54,6 +57,8 @@ struct Shared {
     turn: tokio::sync::Mutex<()>,
     /// Only in a session that a server keeps.
     budget: Option<Budget>,
+    /// Whether its results are for others, as those of a granted view are.
+    is_publishing: AtomicBool,
 }
 
 impl Node {
@@ -264,6 +269,15 @@ impl Session {
 
     pub(crate) fn source_name(&self) -> Option<String> {
         self.source_name.clone()
+    }
+
+    /// Keeps the names of other samples, and the history in headers, out of all later results.
+    pub(crate) fn begin_publishing(&self) {
+        self.shared.is_publishing.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_publishing(&self) -> bool {
+        self.shared.is_publishing.load(Ordering::Relaxed)
     }
 
     /// Returns the files that the session may read.

@@ -52,7 +52,7 @@ pub(crate) fn build(
     };
     for (table, index) in catalog.value_indexes() {
         // No source may have the tag yet.
-        if !wanted(table, index) || Executor::check_index(table, index).is_err() {
+        if !wanted(table, index) || table.is_linked() || Executor::check_index(table, index).is_err() {
             continue;
         }
         for (source, _) in

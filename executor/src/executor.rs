@@ -110,6 +110,7 @@ impl Executor {
                 cache,
                 lines: no_lines,
                 packed_lines: None,
+                linked: None,
             },
             config,
             defaults: Arc::clone(&state),
@@ -212,6 +213,16 @@ impl Executor {
     pub fn with_packed_lines(&self, lines: LinesOf) -> Self {
         Self {
             store: Store { packed_lines: Some(lines), ..self.store.clone() },
+            latest: Arc::default(),
+            ..self.clone()
+        }
+    }
+
+    /// The same executor with a way to the files of linked tables.
+    #[must_use]
+    pub fn with_linked_files(&self, open: crate::OpenLinked) -> Self {
+        Self {
+            store: Store { linked: Some(open), ..self.store.clone() },
             latest: Arc::default(),
             ..self.clone()
         }

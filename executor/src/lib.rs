@@ -34,7 +34,7 @@ pub use interval_join::{IntervalJoinExec, IntervalJoinRule};
 pub use planned::{Planned, Running};
 pub use prepared::Prepared;
 pub use relations::assumed_tags::AssumedTags;
-pub use relations::files::{FilePart, FileParts, FileTable, Files, LinesOf, Sequences};
+pub use relations::files::{FilePart, FileParts, FileTable, Files, LinesOf, OpenLinked, Sequences};
 pub use relations::system::{SYSTEM_DATASET, SystemTable};
 pub use relations::temporary::{TemporaryTable, TemporaryTables};
 pub use resources::memory::NodeBusy;

@@ -201,7 +201,12 @@ impl TableScanExec {
     /// Estimates the bytes of values that the scan reads.
     pub(crate) fn bytes(&self) -> Result<u64> {
         if self.dataset.files.is_some() {
-            return Ok(self.dataset.entry.sources.iter().map(|source| source.bytes).sum());
+            let selection = &self.selection;
+            return Ok(if self.dataset.is_direct() {
+                selection.source_bytes().sum()
+            } else {
+                selection.linked_bytes()
+            });
         }
         Ok(self.block_bytes()?.saturating_mul(self.block_count() as u64))
     }
@@ -227,8 +232,9 @@ impl TableScanExec {
     }
 
     fn set_partitions(&mut self) {
-        let worthwhile = (self.block_count() / PARTITION_BLOCKS_MIN).max(self.partitions_min);
-        let partitions = if self.ordered || self.dataset.files.is_some() {
+        let linked = if self.dataset.entry.is_linked() { self.selection.source_count() } else { 0 };
+        let worthwhile = (self.block_count() / PARTITION_BLOCKS_MIN).max(linked).max(self.partitions_min);
+        let partitions = if self.ordered || self.dataset.is_direct() {
             1
         } else {
             worthwhile.clamp(1, self.target_partitions.max(1))
@@ -280,7 +286,7 @@ impl TableScanExec {
             }
             _ => self.selection.index_of(column).is_some(),
         };
-        (has_choice && self.dataset.files.is_none()).then(|| {
+        (has_choice && (self.dataset.files.is_none() || self.has_coordinates())).then(|| {
             let mut scan = self.with_named_rows(column, names).unwrap_or_else(|| self.fresh());
             scan.join_names.push((column.clone(), names.clone()));
             scan
@@ -373,7 +379,7 @@ impl ExecutionPlan for TableScanExec {
             Usage::of(&context).plan_blocks(self.block_count() as u64, known);
         }
         match &self.dataset.files {
-            Some(files) => files::execute(self, files, &context),
+            Some(files) => files::execute(self, (files, partition), &context),
             None => stream::execute(self, partition, &context),
         }
     }

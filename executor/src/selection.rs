@@ -91,7 +91,7 @@ impl Selection {
     /// Also leaves out the sources, samples and zones in which no row passes the filters; the first `safe` ones cannot
     /// fail. PLAN-1: the remaining rows are still tested.
     pub(crate) fn filtered(mut self, filters: &[Arc<dyn PhysicalExpr>], safe: usize) -> Result<Self> {
-        if self.dataset.files.is_some() || filters.is_empty() {
+        if self.dataset.files.is_some() && !self.dataset.has_coordinates() || filters.is_empty() {
             return Ok(self);
         }
         self.bounds = bounds::Test::of(filters, &self.dataset.columns)
@@ -180,6 +180,35 @@ impl Selection {
     /// Whether a block is one that this node reads.
     pub(crate) fn is_in_share(&self, block: &BlockGet) -> bool {
         self.share.as_ref().is_none_or(|share| share.has(&self.dataset, block))
+    }
+
+    /// Returns the files that one of several partitions reads on this node.
+    pub(crate) fn files_of(&self, partition: usize, partitions: usize) -> Self {
+        let turns = self.sources.iter().enumerate();
+        let own = turns.filter(|(turn, _)| self.share.as_ref().is_none_or(|share| share.has_file(*turn)));
+        let sources = own.map(|(_, source)| *source).skip(partition).step_by(partitions).collect();
+        Self { sources, ..self.clone() }
+    }
+
+    /// Returns the bytes of the files that are read, or of the blocks of their sources.
+    pub(crate) fn source_bytes(&self) -> impl Iterator<Item = u64> {
+        self.sources.iter().filter_map(|source| Some(self.dataset.source(*source)?.data_bytes()))
+    }
+
+    /// Estimates the bytes that are read of linked files, which have indexes.
+    pub(crate) fn linked_bytes(&self) -> u64 {
+        /// The length of a contig whose header gives none.
+        const USUAL_LENGTH: u64 = 100_000_000;
+        let (contigs, bytes) = (&self.dataset.entry.contigs, self.source_bytes().sum::<u64>());
+        let Some(regions) = &self.pruning.regions else { return bytes };
+        let (mut wanted, mut all) = (0, 1);
+        for (id, contig) in contigs.ids().zip(contigs.iter()) {
+            let length = contig.length.unwrap_or(USUAL_LENGTH);
+            let parts =
+                regions.intervals(id).iter().map(|own| own.end().min(length).saturating_sub(own.start()));
+            (wanted, all) = (wanted + u128::from(parts.sum::<u64>()), all + u128::from(length));
+        }
+        (bytes as f64 * wanted as f64 / all as f64) as u64
     }
 
     /// Returns the number of sources that are read.

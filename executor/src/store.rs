@@ -5,7 +5,10 @@ use std::sync::Arc;
 use genomdb_layout::{catalog::Attachment, key::TableId};
 use genomdb_storage::{Storage, ValueStore};
 
-use crate::{cache::Cache, relations::files::LinesOf};
+use crate::{
+    cache::Cache,
+    relations::files::{LinesOf, OpenLinked},
+};
 
 /// The store, with all that reading its tables takes.
 #[derive(Clone, Debug)]
@@ -18,6 +21,7 @@ pub(crate) struct Store {
     pub(crate) lines: LinesOf,
     /// Takes the place of `lines` where only the encoder of a file sees them.
     pub(crate) packed_lines: Option<LinesOf>,
+    pub(crate) linked: Option<OpenLinked>,
 }
 
 impl Store {

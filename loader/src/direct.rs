@@ -4,6 +4,8 @@
 mod data_file;
 mod first_bytes;
 mod index;
+mod link;
+mod linked;
 mod location;
 mod parts;
 mod remote;
@@ -28,6 +30,8 @@ use genomdb_storage::Storage;
 
 use crate::{Config, LoadError, PathCheck, load::LoadSettings};
 use data_file::DataFile;
+pub use link::{LinkRequest, Linked, link};
+pub use linked::{FindFile, LinkedTable};
 pub use location::{DistantFile, Fetch, Place};
 pub use parts::{FilePart, FileParts};
 
@@ -227,12 +231,25 @@ impl FileTable {
     pub fn read_with_warnings(
         &self,
         fields: &BTreeSet<Field>,
+        wanted: (Option<&RegionSet>, Option<KeepBlocks>),
+        warn: OnWarning,
+    ) -> FileParts {
+        self.read_sources((0..self.files.len()).collect(), fields, wanted, warn)
+    }
+
+    /// As [`FileTable::read_with_warnings`], for the files at some positions.
+    pub fn read_sources(
+        &self,
+        sources: Vec<usize>,
+        fields: &BTreeSet<Field>,
         (regions, keep): (Option<&RegionSet>, Option<KeepBlocks>),
         warn: OnWarning,
     ) -> FileParts {
-        let (files, fields, regions) = (self.files.clone(), fields.clone(), regions.cloned());
+        let files =
+            sources.into_iter().filter_map(|source| Some((source, Arc::clone(self.files.get(source)?))));
+        let (files, fields, regions) = (Vec::from_iter(files), fields.clone(), regions.cloned());
         let (entry, column) = (Arc::clone(&self.entry), self.source.clone());
-        let parts = (0..).zip(files).flat_map(move |(source, file)| {
+        let parts = files.into_iter().flat_map(move |(source, file)| {
             let parts = parts::of(&file, &fields, (regions.as_ref(), keep.as_ref()), Arc::clone(&warn));
             let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
             let named = column

@@ -34,7 +34,7 @@ pub use address::{is_url, redacted};
 pub use attached::{attached, configure_attachments};
 pub use cancel::CancelToken;
 pub use catalog::draft::{CommitError, Draft, DraftReader};
-pub use catalog::policy::expect_own_dataset;
+pub use catalog::policy::{expect_own_dataset, expect_stored};
 pub use catalog::upgrade::{all_read_layout_16, expect_layout_16, is_held_back};
 pub use catalog::{
     CatalogTransaction, CheckChange, change_catalog, check_changes_with, latest_catalog, note_catalog,
@@ -44,7 +44,8 @@ pub use catalog::{
 pub use catalog::{replace_catalog, replace_catalog_as};
 pub use config::Config;
 pub use direct::{
-    DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, OnWarning, Place, Stopped,
+    DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, FindFile, LinkRequest, Linked,
+    LinkedTable, OnWarning, Place, Stopped, link,
 };
 pub use error::{LoadError, OtherKind};
 pub use ingest::columns::ColumnMismatch;

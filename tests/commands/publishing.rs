@@ -18,44 +18,44 @@ use tempfile::TempDir;
 use self::mock_server::{MockServer, Response};
 use super::{BAM, genomdb};
 
-const VCF: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/1000G.CYP2D6.vcf.gz");
+pub(super) const VCF: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/1000G.CYP2D6.vcf.gz");
 const ALL_READS: &str = "SELECT count(*), sum(pos), sum(length(seq) + length(qual)) FROM";
 
 /// A directory for databases, publications and files, which commands name by `@name`.
-struct Lab(TempDir);
+pub(super) struct Lab(TempDir);
 
 impl Lab {
     /// Begins with the database `owner`, which has `reads`.
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let lab = Self(tempfile::tempdir().unwrap());
         lab.run("owner", &["load", BAM]);
         lab
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub(super) fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
     }
 
-    fn attempt(&self, data: &str, arguments: &[&str]) -> (i32, String, String) {
+    pub(super) fn attempt(&self, data: &str, arguments: &[&str]) -> (i32, String, String) {
         let root = format!("{}/", self.0.path().display());
         let arguments = Vec::from_iter(arguments.iter().map(|argument| argument.replace('@', &root)));
         genomdb(&self.path(data), &Vec::from_iter(arguments.iter().map(String::as_str)))
     }
 
     #[track_caller]
-    fn run(&self, data: &str, arguments: &[&str]) -> String {
+    pub(super) fn run(&self, data: &str, arguments: &[&str]) -> String {
         let (code, out, err) = self.attempt(data, arguments);
         assert_eq!(code, 0, "{arguments:?}: {err}");
         out
     }
 
     #[track_caller]
-    fn query(&self, data: &str, statements: &str) -> String {
+    pub(super) fn query(&self, data: &str, statements: &str) -> String {
         self.run(data, &["query", "--format", "csv", "--no-header", statements]).trim().to_owned()
     }
 
     #[track_caller]
-    fn refuses(&self, data: &str, arguments: &[&str], reason: &str) {
+    pub(super) fn refuses(&self, data: &str, arguments: &[&str], reason: &str) {
         let (code, out, err) = self.attempt(data, arguments);
         assert!([1, 2, 3].contains(&code) && err.contains(reason), "{arguments:?}: {code} {out} {err}");
     }
@@ -106,6 +106,26 @@ fn a_publication_has_the_chosen_objects_and_nothing_else() {
     lab.refuses("reader", &["load", BAM, "--dataset", "p"], "attached");
     assert!(lab.query("owner", "ERASE SAMPLE 'HG00096' DRY RUN").contains("may remain,publication,"));
     lab.refuses("reader", &["query", "DETACH p; FROM p.reads"], "`p");
+}
+
+#[test]
+fn a_published_view_does_not_name_the_samples_that_it_leaves_out() {
+    let lab = Lab::new();
+    let read = |group: &str| format!("r\t0\tc\t1\t9\t1M\t*\t0\t0\tA\t*\tRG:Z:{group}\n");
+    let header = "@SQ\tSN:c\tLN:9\n@RG\tID:1\tSM:hidden\n@RG\tID:2\tSM:shown\n@CO\tpooled with hidden\n";
+    fs::write(lab.path("pool.sam"), format!("{header}{}{}", read("1"), read("2"))).unwrap();
+    lab.query(
+        "owner",
+        "COPY pool FROM '@pool.sam'; CREATE VIEW records AS FROM pool WHERE sample = 'shown';
+         CREATE VIEW narrow AS SELECT sample, pos FROM records",
+    );
+    lab.run("owner", &["publish", "@out", "--table", "records", "narrow"]);
+    let all =
+        lab.query("reader", "ATTACH '@out' AS p; SHOW SAMPLES; SHOW HEADER; FROM p.narrow; FROM p.records");
+    assert!(all.contains("shown") && !all.contains("hidden"), "{all}");
+    let mut files =
+        lab.packs().into_iter().chain([lab.path("out/publication")]).map(|path| fs::read(path).unwrap());
+    assert!(files.all(|bytes| !String::from_utf8_lossy(&bytes).contains("hidden")));
 }
 
 #[test]

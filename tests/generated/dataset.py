@@ -12,9 +12,10 @@ from server import Server
 from tables import TABLES, Table
 
 FILE_FORMS = ("file", "indexed")
-STORED_FORMS = ("copy", "plain", "inserted", "earlier", "archived", "attached")
+STORED_FORMS = ("copy", "plain", "inserted", "earlier", "archived", "attached", "linked")
 FORMS = ("view", "cte", "subquery", "macro", *STORED_FORMS, *FILE_FORMS)
 KINDS: dict[FileFormat | None, str] = {BAM: "ALIGNMENTS", VCF: "VARIANTS", BED: "FEATURES", GFF3: "FEATURES"}
+LINKABLE = (BAM, VCF)
 
 INDEXES = ["reads (qname)", "variants (id)", "variants (filter)", "peaks (name)", "genes (attributes.ID)"]
 
@@ -72,10 +73,12 @@ def table_as(form: str, name: str, directory: Path) -> str:
         return f"(FROM {name}_earlier AS OF SNAPSHOT earlier)"
     if form == "attached":
         return f"attached.{name}"
-    if form not in FILE_FORMS:
-        return f"{name}_{form}"
     stem, calls, _ = name.partition("_calls")
     table = TABLES[stem]
+    if form == "linked":
+        return f"{stem}_linked{calls}" if table.file_format in LINKABLE else name
+    if form not in FILE_FORMS:
+        return f"{name}_{form}"
     if table.file_format is None:
         return name
     source = "*" if table.sources > 1 else "0"
@@ -92,6 +95,8 @@ def _load(table: Table, sources: list[list[Row]], directory: Path, server: Serve
             (directory / form / name).write_bytes(content)
         table.file_format.index(directory / "indexed" / name)
         server.load(directory / "file" / name, table=table.name)
+        if table.file_format in LINKABLE:
+            server.run_command("load", "--link", f"{directory}/indexed/{name}", "--into", f"{table.name}_linked")
         loaded += [row | {"source": name} for row in rows]
     return loaded
 

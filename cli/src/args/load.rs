@@ -91,6 +91,17 @@ pub(crate) struct ServerOptions {
     pub(crate) token_file: Option<PathBuf>,
 }
 
+// No doc comment, as above.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct LinkOptions {
+    /// Register indexed BAM, CRAM, VCF or BCF files, which queries then read in place, instead of copying them.
+    #[arg(long, conflicts_with_all = ["follow", "name", "header", "format", "delimiter", "sheet", "strict", "on_bad_record", "host"])]
+    pub(crate) link: bool,
+    /// With --link: a file with one path or URL in each line.
+    #[arg(long, value_name = "FILE", requires = "link")]
+    pub(crate) file_list: Option<PathBuf>,
+}
+
 fn format_parser() -> PossibleValuesParser {
     let value = |known: &FileType| PossibleValue::new(known.name).aliases(known.extensions);
     PossibleValuesParser::new(FileType::all().iter().map(value))
@@ -114,6 +125,7 @@ Examples:
   zcat reads.sam.gz | genomdb load - --name reads.sam
   genomdb load --connect node1:7400,node2:7400 *.bam
   genomdb load --host http://127.0.0.1:7480 NA12878.bam
+  genomdb load --link --file-list crams.txt --reference GRCh38.fa
   genomdb load damaged.bam --on-bad-record skip
   genomdb load --follow run7/fastq_pass --into run7
 

@@ -105,7 +105,7 @@ pub(super) fn qualified(name: &str) -> (String, String) {
     (dataset.to_owned(), table.to_owned())
 }
 
-/// Opens the database, runs a copy that Ctrl-C stops within its runtime, and prints its summary.
+/// Opens the database, runs a copy that Ctrl-C stops within its runtime, and prints its summary, if it has one.
 pub(super) fn copy(
     data: &Data,
     work: impl FnOnce(&Node, Watch<'_>) -> Result<Warned<String>, LoadError>,
@@ -130,7 +130,7 @@ pub(super) fn copy(
         (Err(error), _) => exit::fail(exit::FAILED, &error),
         (Ok(_), Err(error)) => exit::fail(exit::FAILED, &error),
         (Ok(summary), Ok(())) => {
-            println!("{}", warn(summary));
+            Some(warn(summary)).filter(|line| !line.is_empty()).inspect(|line| println!("{line}"));
             ExitCode::from(exit::DONE)
         }
     }

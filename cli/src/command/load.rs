@@ -2,6 +2,7 @@
 
 mod content;
 mod directory;
+mod link;
 mod listing;
 mod notes;
 mod pipe;
@@ -14,15 +15,25 @@ use genomdb_engine::{CancelToken, LoadError, LoadOptions, LoadReport, LoadReques
 use genomdb_formats::{OnBadRecord, Source};
 use indicatif::{HumanBytes, HumanCount};
 
-use crate::{args::Load, command, connection::Place, exit, progress::LoadBar};
+use crate::{
+    args::{LinkOptions, Load, encryption::from_matches},
+    command,
+    connection::Place,
+    exit,
+    progress::LoadBar,
+};
 
 /// Runs `genomdb load`.
 pub fn run(arguments: &Load) -> ExitCode {
     run_at(arguments, None)
 }
 
-/// As [`run`], with the flags of a server that the command line has matched.
+/// As [`run`], with the further flags that the command line has matched.
 pub(crate) fn run_with(arguments: &Load, matches: &clap::ArgMatches) -> ExitCode {
+    let options: LinkOptions = from_matches(matches);
+    if options.link {
+        return link::run(arguments, &options);
+    }
     server::place(arguments, matches).map_or_else(|code| code, |server| run_at(arguments, server))
 }
 

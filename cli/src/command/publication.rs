@@ -1,6 +1,6 @@
 //! `genomdb publish`, `genomdb pack` and `genomdb adopt`.
 
-use std::{process::ExitCode, sync::Arc};
+use std::{fs::Permissions, os::unix::fs::PermissionsExt as _, process::ExitCode, sync::Arc};
 
 use genomdb_engine::{CancelToken, Config, LoadError, LoadRequest, Node, Observer, backup::Warned};
 use indicatif::{HumanBytes, HumanCount};
@@ -47,8 +47,10 @@ pub(crate) fn pack(arguments: &Pack) -> ExitCode {
 /// Loads the file into a temporary data directory, and writes its source.
 fn packed(arguments: &Pack, cancel: &CancelToken) -> Result<(), Box<dyn std::error::Error>> {
     let Pack { file, output, reference, name, sample, strict, threads, quiet } = arguments.clone();
+    let mut private = tempfile::Builder::new();
+    private.prefix("genomdb-pack").permissions(Permissions::from_mode(0o700));
     let (runtime, folder) =
-        (tokio::runtime::Builder::new_multi_thread().enable_all().build()?, tempfile::tempdir()?);
+        (tokio::runtime::Builder::new_multi_thread().enable_all().build()?, private.tempdir()?);
     let _entered = runtime.enter();
     drop(runtime.spawn(super::load::watch(cancel.clone())));
     let node = Node::open(folder.path(), &Config::default())?;

@@ -212,7 +212,8 @@ impl<'a> Subject<'a> {
             let is_one_vcf = target.kind.is_some_and(|kind| kind.kind == TableKind::Variants)
                 && options.partition.is_none();
             is_merged = is_one_vcf && source.is_none() && has_files_to_merge(entry);
-            if let (Some(source), Some(kind), None) = (source, target.kind, &options.partition) {
+            let stored = source.filter(|source| !source.is_linked());
+            if let (Some(source), Some(kind), None) = (stored, target.kind, &options.partition) {
                 match kind.takes(source) {
                     // The fourth column of another format is not the value.
                     Ok(()) if target.is_bedgraph() && source.format != kind.format.to_string() => {}

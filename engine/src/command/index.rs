@@ -44,6 +44,7 @@ fn definition(catalog: &Catalog, create: &CreateIndex) -> Result<(ValueIndex, bo
         let message = "only tables of alignments, variants and features have indexes";
         return Err(QueryError::at(create.table.at.0, message));
     }
+    genomdb_loader::expect_stored(entry, "have an index")?;
     let (column, field) = (create.column.folded(), create.field.as_ref().map(|field| field.value.clone()));
     let usual = || format!("{}_{}_idx", entry.name, field.as_ref().unwrap_or(&column).to_lowercase());
     let name = create.name.as_ref().map_or_else(usual, |name| name.folded());

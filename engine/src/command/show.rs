@@ -210,21 +210,21 @@ fn show_tables(
             &*table.dataset,
             table.name.clone(),
             table.kind.name(),
-            Some([table.sources.len() as u64, table.records(), bytes]),
+            [Some(table.sources.len() as u64), (!table.is_linked()).then(|| table.records()), Some(bytes)],
         )
     });
-    let views = catalog.named_queries().map(|view| (&*view.dataset, view.name.clone(), "view", None));
+    let views = catalog.named_queries().map(|view| (&*view.dataset, view.name.clone(), "view", [None; 3]));
     let mut rows: Vec<_> = tables.chain(views).collect();
     let temporary = context.session.temporary();
     let own = temporary.listed().into_iter();
     rows.extend(
-        own.map(|(name, rows, bytes)| (DEFAULT_DATASET, name, "temporary rows", Some([0, rows, bytes]))),
+        own.map(|(name, rows, bytes)| (DEFAULT_DATASET, name, "temporary rows", [0, rows, bytes].map(Some))),
     );
     let own = temporary.catalog().into_iter().flat_map(Catalog::named_queries);
-    rows.extend(own.map(|view| (DEFAULT_DATASET, view.name.clone(), "temporary view", None)));
+    rows.extend(own.map(|view| (DEFAULT_DATASET, view.name.clone(), "temporary view", [None; 3])));
     rows.retain(|(dataset, ..)| wanted.as_ref().is_none_or(|wanted| wanted == dataset));
     let counts = |index: usize| {
-        Arc::new(UInt64Array::from_iter(rows.iter().map(|row| row.3?.get(index).copied()))) as ArrayRef
+        Arc::new(UInt64Array::from_iter(rows.iter().map(|row| *row.3.get(index)?))) as ArrayRef
     };
     Answer::from_columns([
         ("dataset", strings(rows.iter().map(|row| row.0))),
@@ -262,7 +262,14 @@ fn show_sources(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
         ("table", strings(all().map(|(table, _)| table.name.as_str()))),
         ("source", strings(all().map(|(_, source)| source.name.as_str()))),
         ("format", strings(all().map(|(_, source)| source.format.as_str()))),
-        ("records", Arc::new(all().map(|(_, source)| Some(source.records)).collect::<UInt64Array>())),
+        (
+            "records",
+            Arc::new(
+                all()
+                    .map(|(_, source)| (!source.is_linked()).then_some(source.records))
+                    .collect::<UInt64Array>(),
+            ),
+        ),
         ("bytes", Arc::new(all().map(|(_, source)| Some(source.bytes)).collect::<UInt64Array>())),
         ("samples", strings(all().map(|(_, source)| source.samples.join(",")))),
         ("loaded_at", times(all().map(|(_, source)| source.loaded_at_ms))),

@@ -53,6 +53,10 @@ impl Report {
                 _ => ("table", format!("sources: {}", listed(sources))),
             };
             self.add(state, place, &name_of(table), detail);
+            if table.is_linked() {
+                let detail = "they are not changed; one that has other samples too needs DROP SOURCE before the erasure";
+                self.add(REMAINS, "linked files", &name_of(table), detail);
+            }
             if place == "rows" && has("alt") {
                 let detail = "the rows of other samples have its private alleles, and counts that include it";
                 self.add(REMAINS, "alleles", &name_of(table), detail);

@@ -154,7 +154,9 @@ impl Node {
         genomdb_loader::configure_attachments(&storage, open_location, own_cache.or_else(cache_of_user));
         genomdb_loader::configure_archives(&storage, open_bucket, cache);
         let executor = Executor::new(scanned.clone(), queries).map_err(OpenError::Session)?;
+        let files = DataFiles::new(storage.clone(), loader.clone());
         let executor = executor
+            .with_linked_files(files.linked_tables())
             .with_lines(lines_of)
             .with_packed_lines(packed_lines_of)
             .with_blocks(Arc::new(TieredStore(scanned)));
@@ -170,7 +172,7 @@ impl Node {
             loads: Arc::new(Turns::new(LOADS_MAX)),
             ingests: Arc::new(Turns::new(INGESTS_MAX)),
             load_folders: config.load_folders.clone(),
-            files: DataFiles::new(storage.clone(), loader.clone()),
+            files,
             queries: Queries::default(),
             accounts: Arc::new(Accounts::new(storage.clone())),
             temporary_budget: Budget::pool(&config.executor),

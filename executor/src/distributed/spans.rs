@@ -42,8 +42,9 @@ impl Spans {
         let ranges: Vec<_> =
             ranges.filter(|(range, ..)| keys.meets(&range.start, range.end.as_deref())).collect();
         let stored: u64 = ranges.iter().map(|(_, bytes, _)| bytes).sum();
-        // Every node reads an archive equally well.
-        let is_archived = stored < table.sources.iter().map(|source| source.bytes).sum::<u64>() / 2;
+        // Every node reads an archive or a linked file equally well.
+        let is_archived =
+            table.is_linked() || stored < table.sources.iter().map(|source| source.bytes).sum::<u64>() / 2;
         let is_shared = is_archived || ranges.len() < RANGES_PER_TASK_MIN * tasks;
         let (all, mut loads) = (Vec::from_iter(0..tasks as u32), vec![0_u64; tasks]);
         let mut spans: Vec<Span> = Vec::new();
@@ -104,6 +105,14 @@ impl Share {
                 };
                 spans.task(position, number + block.source as u64) == *task
             }
+        }
+    }
+
+    /// Whether a task reads the linked file that has a turn among those of a scan.
+    pub(crate) fn has_file(&self, turn: usize) -> bool {
+        match self {
+            Self::Blocks(spans, task) => spans.task((0, 0), turn as u64) == *task,
+            Self::Pieces(_) => true,
         }
     }
 

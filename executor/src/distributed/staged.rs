@@ -64,7 +64,7 @@ impl Team {
 
     /// Returns the division of the table of a scan; a file has none.
     pub(super) fn spans_of(&self, scan: &TableScanExec) -> Option<Arc<Spans>> {
-        self.spans.get(&scan.table().id).filter(|_| scan.is_stored()).cloned()
+        self.spans.get(&scan.table().id).filter(|_| scan.is_in_catalog()).cloned()
     }
 
     fn url(index: usize) -> Result<Url> {
@@ -123,14 +123,14 @@ impl Planned {
             for (table, is_whole) in hidden.into_iter().flatten() {
                 // The reader of a view does not learn the size of its tables.
                 let is_large =
-                    table.sources.iter().map(|source| source.bytes).sum::<u64>() >= LARGE_TABLE_BYTES;
+                    table.sources.iter().map(|source| source.data_bytes()).sum::<u64>() >= LARGE_TABLE_BYTES;
                 bytes = if is_whole && is_large { u64::MAX } else { bytes };
                 tables.insert(table.id, table);
             }
             Ok(TreeNodeRecursion::Continue)
         });
         let _complete = self.plan.apply(|node| {
-            if let Some(scan) = node.downcast_ref::<TableScanExec>().filter(|scan| scan.is_stored()) {
+            if let Some(scan) = node.downcast_ref::<TableScanExec>().filter(|scan| scan.is_in_catalog()) {
                 tables.insert(scan.table().id, Arc::clone(scan.table()));
                 bytes = bytes.saturating_add(scan.work_bytes().unwrap_or_default());
             }

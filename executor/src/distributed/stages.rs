@@ -318,7 +318,8 @@ impl Stages {
 
     /// Returns the pieces of the genome for a scan.
     pub(crate) fn pieces(&self, scan: &TableScanExec) -> Option<Pieces> {
-        let spans = self.team.spans_of(scan).filter(|_| scan.has_coordinates())?;
+        let spans =
+            self.team.spans_of(scan).filter(|_| scan.has_coordinates() && !scan.table().is_linked())?;
         Some(Pieces::new(Arc::clone(scan.table()), spans, Arc::clone(scan.survey()), self.team.own))
     }
 }

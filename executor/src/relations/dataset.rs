@@ -83,7 +83,7 @@ impl Dataset {
             view,
             contig_names: Arc::new(contigs),
             source_names: Arc::new(sources),
-            contigs: Arc::new(match files.clone() {
+            contigs: Arc::new(match files.clone().filter(|_| !entry.is_linked()) {
                 Some(files) => ContigNames::new(Arc::clone(&entry), Box::new(move || Ok(files.headers()))),
                 None => contig_names(&entry, reference, &store),
             }),
@@ -120,6 +120,11 @@ impl Dataset {
     /// Whether the rows have coordinates, by which the index finds them and which order them.
     pub(crate) fn has_coordinates(&self) -> bool {
         self.entry.kind != TableKind::Rows
+    }
+
+    /// Whether these are files that the query names itself, and that the catalog does not know.
+    pub(crate) fn is_direct(&self) -> bool {
+        self.files.is_some() && !self.entry.is_linked()
     }
 
     /// Whether the rows are the calls of variants.

@@ -118,6 +118,40 @@ pub trait FileTable: fmt::Debug + Send + Sync {
     ) -> FileParts {
         self.read(fields, regions)
     }
+
+    /// As [`FileTable::read_with_warnings`], for the files at some positions, which ascend.
+    fn read_sources(
+        &self,
+        sources: Vec<usize>,
+        fields: &BTreeSet<Field>,
+        wanted: (Option<&RegionSet>, Option<KeepBlocks>),
+        warnings: Warnings,
+    ) -> FileParts {
+        let parts = self.read_with_warnings(fields, wanted, warnings);
+        Box::new(
+            parts
+                .filter(move |part| !part.as_ref().is_ok_and(|(own, _)| sources.binary_search(own).is_err())),
+        )
+    }
+}
+
+type OpenTable = dyn Fn(Arc<TableEntry>) -> Arc<dyn FileTable> + Send + Sync;
+
+/// A function that returns the files of a linked table, without opening them.
+#[derive(Clone)]
+pub struct OpenLinked(pub(crate) Arc<OpenTable>);
+
+impl OpenLinked {
+    /// Wraps the function.
+    pub fn new(open: impl Fn(Arc<TableEntry>) -> Arc<dyn FileTable> + Send + Sync + 'static) -> Self {
+        Self(Arc::new(open))
+    }
+}
+
+impl fmt::Debug for OpenLinked {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("OpenLinked")
+    }
 }
 
 /// A function that returns rows of a block, which are variants or features, as the lines of their file.

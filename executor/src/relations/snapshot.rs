@@ -67,8 +67,14 @@ impl Snapshot {
             let shared = self.catalog.tables.iter().find(|table| std::ptr::eq(&***table, entry)).cloned();
             let entry = shared.unwrap_or_else(|| Arc::new(entry.clone()));
             let store = (self.store.clone(), Arc::clone(&self.catalog.indexes));
-            let mut dataset = Dataset::new((entry, reference), store, view, None);
-            let indexes = self.catalog.lifecycle.value_indexes.iter();
+            let files = self
+                .store
+                .linked
+                .as_ref()
+                .filter(|_| entry.is_linked())
+                .map(|open| open.0(Arc::clone(&entry)));
+            let mut dataset = Dataset::new((entry, reference), store, view, files);
+            let indexes = self.catalog.lifecycle.value_indexes.iter().filter(|_| dataset.files.is_none());
             dataset.value_indexes =
                 indexes.filter(|index| index.table == dataset.entry.id).cloned().collect();
             Arc::new(dataset)

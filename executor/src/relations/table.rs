@@ -39,13 +39,13 @@ impl StoredTable {
 
     /// The address of the files that are read where they lie, if the rows are not stored.
     pub(crate) fn files(&self) -> Option<(&str, &Self)> {
-        self.dataset.files.as_ref().map(|_| (self.dataset.entry.name.as_str(), self))
+        self.dataset.is_direct().then(|| (self.dataset.entry.name.as_str(), self))
     }
 
     /// Returns the table as a file of its records needs it, if these are of a `kind`.
     pub(crate) fn for_file(&self, kind: TableKind) -> Option<RecordTable> {
         let entry = Some(&self.dataset.entry).filter(|entry| entry.kind == kind)?;
-        let dataset = if self.dataset.files.is_some() { FILES } else { &entry.dataset };
+        let dataset = if self.dataset.is_direct() { FILES } else { &entry.dataset };
         let table = Self::new(Arc::new(self.dataset.with_lines()?), self.pushdown);
         let name = TableName { dataset: dataset.to_owned(), name: entry.name.clone() };
         Some(RecordTable { name, source: provider_as_source(Arc::new(table)) })
@@ -89,7 +89,7 @@ impl StoredTable {
         &self,
         filters: &[Expr],
     ) -> Option<(Arc<genomdb_layout::catalog::TableEntry>, bool)> {
-        self.dataset.files.is_none().then(|| {
+        (!self.dataset.is_direct()).then(|| {
             (
                 Arc::clone(&self.dataset.entry),
                 self.pruning(filters).is_ok_and(|pruning| pruning.regions.is_none()),
@@ -169,6 +169,9 @@ impl StoredTable {
         filters: &[Expr],
         limit: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
+        if self.dataset.entry.is_linked() && self.dataset.files.is_none() {
+            return datafusion::common::plan_err!("linked files cannot be queried here");
+        }
         let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
         let (conditions, pruning) = (filters, self.pruning(filters)?);
         // The other filters guard those that can fail.

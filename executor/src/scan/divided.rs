@@ -24,8 +24,9 @@ impl TableScanExec {
         &self.dataset.entry
     }
 
-    pub(crate) fn is_stored(&self) -> bool {
-        self.dataset.files.is_none()
+    /// Whether every node knows the table, whose rows are stored or in linked files.
+    pub(crate) fn is_in_catalog(&self) -> bool {
+        !self.dataset.is_direct()
     }
 
     /// Whether it does more than decode: it leaves out rows, or sums up genotypes.

@@ -41,22 +41,23 @@ struct Work {
 
 pub(super) fn execute(
     scan: &TableScanExec,
-    files: &Arc<dyn FileTable>,
+    (files, partition): (&Arc<dyn FileTable>, usize),
     context: &Arc<TaskContext>,
 ) -> Result<SendableRecordBatchStream> {
     let mut plan = scan.read_plan()?;
     // Records of an unsorted file are filtered in the order of their places.
     plan.keys = (scan.ordered && scan.has_coordinates()).then_some(Field::Ordinal);
     let plan = Arc::new(plan);
-    let metrics = ReadMetrics::new(&scan.metrics, 0, Usage::of(context));
-    let baseline = BaselineMetrics::new(&scan.metrics, 0);
+    let metrics = ReadMetrics::new(&scan.metrics, partition, Usage::of(context));
+    let baseline = BaselineMetrics::new(&scan.metrics, partition);
     let memory = MemoryConsumer::new("scan").register(context.memory_pool());
     let memory = Arc::new(memory);
-    let depth = if scan.limit.is_some() { 1 } else { scan.target_partitions + 1 };
-    let parts =
-        futures::stream::once(begin(scan.clone(), Arc::clone(files), Usage::of(context).warnings().clone()))
-            .map_ok(parts)
-            .try_flatten();
+    let partitions = scan.properties.output_partitioning().partition_count();
+    let depth = if scan.limit.is_some() { 1 } else { scan.target_partitions / partitions + 1 };
+    let own = TableScanExec { selection: scan.selection.files_of(partition, partitions), ..scan.clone() };
+    let parts = futures::stream::once(begin(own, Arc::clone(files), Usage::of(context).warnings().clone()))
+        .map_ok(parts)
+        .try_flatten();
     let units = parts.map(move |part| {
         let (plan, metrics, memory) = (Arc::clone(&plan), metrics.clone(), memory.new_empty());
         async move {
@@ -72,7 +73,7 @@ pub(super) fn execute(
         }
     });
     let rows = joined(units.buffered(depth), context.session_config().batch_size());
-    Ok(limited(scan, 0, rows, baseline))
+    Ok(limited(scan, partition, rows, baseline))
 }
 
 /// Begins to read. This happens at the first poll, when a join above has set its regions.
@@ -93,10 +94,14 @@ async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>, warnings: Warning
         scan.filters.get(..scan.safe_filters).filter(|_| !scan.has_coordinates()).unwrap_or_default();
     let keep = keep_blocks(&scan.dataset.columns.schema, filters)?;
     let parts = SpawnedTask::spawn_blocking(move || {
-        files.read_with_warnings(&fields, (wanted.as_ref(), keep), warnings)
+        let mut known = scan.join_names.iter().filter_map(|(column, names)| Some((column, names.get()?)));
+        let selection =
+            known.try_fold(scan.selection.clone(), |own, (column, names)| own.named(column, &names));
+        selection
+            .map(|own| files.read_sources(own.names().0.to_vec(), &fields, (wanted.as_ref(), keep), warnings))
     })
     .await;
-    let parts = parts.map_err(|error| exec_datafusion_err!("{error}"))?;
+    let parts = parts.map_err(|error| exec_datafusion_err!("{error}"))??;
     Ok(Work { parts, regions: regions.map(Arc::new) })
 }
 

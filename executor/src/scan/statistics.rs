@@ -30,8 +30,7 @@ impl TableScanExec {
 
     fn rows_of_files(&self) -> Precision<usize> {
         // A pipe has no size.
-        let sizes =
-            self.dataset.entry.sources.iter().map(|source| Some(source.bytes).filter(|bytes| *bytes > 0));
+        let sizes = self.selection.source_bytes().map(|bytes| Some(bytes).filter(|bytes| *bytes > 0));
         let Some(bytes) = sizes.sum::<Option<u64>>() else { return Precision::Absent };
         Precision::Inexact(usize::try_from(bytes.div_ceil(FILE_ROW_BYTES)).unwrap_or(usize::MAX))
     }

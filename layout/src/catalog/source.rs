@@ -5,7 +5,7 @@ use std::{collections::HashMap, sync::Arc};
 use genomdb_genome::{Contig, ContigId, Contigs};
 
 use super::{
-    SourceSummary,
+    Link, SourceSummary,
     codec::{put_list, read_list},
 };
 use crate::{
@@ -67,6 +67,23 @@ impl SourceEntry {
 
     /// Returns the stored bytes of a text whose `line_ends`, in their stored form, are not all LF.
     pub fn to_bytes_with(&self, line_ends: &[u8]) -> Vec<u8> {
+        let mut out = self.payload();
+        if line_ends.is_empty() {
+            return envelope::seal_released(&out);
+        }
+        put_bytes(&mut out, line_ends);
+        envelope::seal(&out)
+    }
+
+    /// Returns the stored bytes of a linked source.
+    pub fn to_bytes_of_link(&self, link: &Link) -> Vec<u8> {
+        let mut out = self.payload();
+        put_bytes(&mut out, &[]);
+        link.put(&mut out);
+        envelope::seal_as(envelope::WITH_PUBLICATIONS, &out)
+    }
+
+    fn payload(&self) -> Vec<u8> {
         let mut out = Vec::new();
         put_bytes(&mut out, &self.header);
         put_varint(&mut out, self.contigs.len() as u64);
@@ -76,11 +93,7 @@ impl SourceEntry {
             put_varint(out, contig.0.into());
             put_bytes(out, name.as_bytes());
         });
-        if line_ends.is_empty() {
-            return envelope::seal_released(&out);
-        }
-        put_bytes(&mut out, line_ends);
-        envelope::seal(&out)
+        out
     }
 
     /// Reads an entry back.
@@ -98,6 +111,19 @@ impl SourceEntry {
     ///
     /// As [`SourceEntry::from_bytes`].
     pub fn with_line_ends(bytes: &[u8]) -> Result<(Self, Vec<u8>), LayoutError> {
+        Self::read(bytes).map(|(entry, line_ends, _)| (entry, line_ends))
+    }
+
+    /// Reads an entry back, and the link that [`SourceEntry::to_bytes_of_link`] has stored.
+    ///
+    /// # Errors
+    ///
+    /// As [`SourceEntry::from_bytes`].
+    pub fn with_link(bytes: &[u8]) -> Result<(Self, Option<Link>), LayoutError> {
+        Self::read(bytes).map(|(entry, _, link)| (entry, link))
+    }
+
+    fn read(bytes: &[u8]) -> Result<(Self, Vec<u8>, Option<Link>), LayoutError> {
         let payload = envelope::open("source entry", bytes)?;
         let mut cursor = Cursor::new("source entry", &payload);
         let header = cursor.bytes()?.to_vec();
@@ -112,8 +138,9 @@ impl SourceEntry {
             })?,
         };
         let line_ends = if cursor.is_empty() { Vec::new() } else { cursor.bytes()?.to_vec() };
+        let link = (!cursor.is_empty()).then(|| Link::read(&mut cursor)).transpose()?;
         cursor.finish()?;
-        Ok((Self { header, contigs: contigs.into_iter().map(ContigId).collect(), names }, line_ends))
+        Ok((Self { header, contigs: contigs.into_iter().map(ContigId).collect(), names }, line_ends, link))
     }
 
     /// Returns the contigs of a table with the names that they have in this source.

@@ -114,6 +114,7 @@ impl Publication {
             (!is_distinct(tables.iter().map(|table| table.id)), "two tables have one number"),
             (!is_distinct(sources().map(|source| source.id)), "two sources have one number"),
             (!sources().all(|source| self.packs.contains_key(&source.id)), "a source has no packs"),
+            (sources().any(|source| source.is_linked()), "a source is a link"),
             (total > TOTAL_MAX, "its sources are too large"),
             (self.all_packs().any(is_too_large), "a pack is too large"),
             (!self.retired.keys().all(|name| PackSummary::is_name(name)), "a pack has an invalid name"),

@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use genomdb_layout::{access::Grantee, catalog::Catalog};
+use genomdb_layout::{
+    access::Grantee,
+    catalog::{Catalog, TableEntry},
+};
 use genomdb_storage::Storage;
 
 use crate::LoadError;
@@ -20,7 +23,23 @@ pub fn expect_own_dataset(catalog: &Catalog, dataset: &str) -> Result<(), LoadEr
     })
 }
 
-/// Ends the grants on objects that are gone, and refuses tables that grow beyond a quota, and objects in attached datasets.
+/// Refuses something that only stored records allow, such as "have an index".
+///
+/// # Errors
+///
+/// If the table has linked files.
+pub fn expect_stored(table: &TableEntry, action: &str) -> Result<(), LoadError> {
+    let reason = || {
+        format!(
+            "table `{}` has linked files, and cannot {action}; CREATE TABLE … AS stores its rows",
+            table.name
+        )
+    };
+    if table.is_linked() { Err(LoadError::refused(reason())) } else { Ok(()) }
+}
+
+/// Ends the grants on objects that are gone. Refuses tables that grow beyond a quota or have both linked and stored
+/// sources, and objects in attached datasets.
 pub(super) fn apply(before: &Catalog, next: &mut Catalog) -> Result<(), LoadError> {
     for name in next.lifecycle.attachments.iter().map(|attachment| &attachment.name) {
         let mut datasets =
@@ -28,6 +47,15 @@ pub(super) fn apply(before: &Catalog, next: &mut Catalog) -> Result<(), LoadErro
         if !next.datasets.contains(name) || datasets.any(|own| own == name) {
             expect_own_dataset(next, name)?;
         }
+    }
+    let is_mixed = |table: &&Arc<TableEntry>| {
+        table.sources.last().is_some_and(|last| last.is_linked() != table.is_linked())
+    };
+    if let Some(table) = next.tables.iter().find(is_mixed) {
+        return Err(LoadError::refused(format!(
+            "table `{}` cannot have both linked and stored sources",
+            table.name
+        )));
     }
     let policy = Arc::clone(&next.lifecycle.policy);
     // A later object of the same name must not inherit them.

@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use super::{
     OnWarning, Stopped,
     data_file::{DataFile, DirectKind},
+    tags::Collector,
 };
 use crate::{
     LoadError,
@@ -118,7 +119,8 @@ where
     K::Encoder: Send,
 {
     let mut reader = K::reader(file, file.source(regions)?)?;
-    K::narrow(&mut reader, fields);
+    let all_tags = file.tags.shows_all(fields).then_some(Field::Tags);
+    K::narrow(&mut reader, &fields.iter().copied().chain(all_tags).collect());
     if reader.header().contigs != file.header.contigs {
         return Err(LoadError::FileChanged { file: file.name() });
     }
@@ -130,13 +132,21 @@ where
         encoders: Mutex::default(),
     });
     let (mut reader, mut read) = (Some(reader), 0);
-    let mut tags = file.tags.collector(regions);
+    let mut tags = file.tags.collector(fields, regions);
     Ok(Box::new(std::iter::from_fn(move || {
         let mut records = maker.pool.take();
         let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.settings.config.batch_bytes);
         warn.report(reader.as_ref()?.slips());
-        match is_more {
-            Ok(true) => tags.iter_mut().for_each(|tags| K::add_tags(&records, tags)),
+        let checked = |tags: &mut Collector| {
+            K::add_tags(&records, tags);
+            let refused = |reason| LoadError::refused(format!("{}: {reason}", warn.file));
+            let warnings = maker.file.tags.check(&maker.fields, tags).map_err(refused)?;
+            warnings.iter().for_each(|reason| (warn.warn)(format!("{}: {reason}", warn.file)));
+            Ok(())
+        };
+        let is_more = is_more.map_err(LoadError::from);
+        match is_more.and_then(|is_more| tags.iter_mut().try_for_each(checked).map(|()| is_more)) {
+            Ok(true) => {}
             Ok(false) => {
                 tags.take().into_iter().for_each(|tags| maker.file.tags.set(&maker.fields, &tags));
                 reader = None;
@@ -144,7 +154,7 @@ where
             }
             Err(error) => {
                 reader = None;
-                return Some(Err(error.into()));
+                return Some(Err(error));
             }
         }
         let batch = Batch { ordinals: Ordinals::From(read), records };

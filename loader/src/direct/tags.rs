@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::OnceLock,
+    sync::{Arc, OnceLock},
 };
 
 use genomdb_formats::{AlignmentCodec, LongFields};
@@ -12,8 +12,9 @@ use genomdb_genome::{
         Records,
         tag::{TagKey, TagType, tags},
     },
+    schema::alignment::TagShape,
 };
-use genomdb_layout::block::Field;
+use genomdb_layout::{block::Field, catalog::TableEntry};
 use parking_lot::Mutex;
 
 use super::{
@@ -33,6 +34,8 @@ pub(super) struct KnownTags {
     first: OnceLock<Tags>,
     /// All types of the tags that scans of the whole file have read since.
     scanned: Mutex<BTreeMap<TagKey, Tags>>,
+    /// The table of a linked file, whose tags are those of the first records of its files.
+    pub(super) table: Option<Arc<TableEntry>>,
 }
 
 /// Collects tags.
@@ -59,9 +62,40 @@ impl Collector {
 }
 
 impl KnownTags {
-    /// Returns a collector for a scan of some regions, if it reads all records and their types may be asked for.
-    pub(super) fn collector(&self, regions: Option<&RegionSet>) -> Option<Collector> {
-        (regions.is_none() && self.first.get().is_some()).then(Collector::new)
+    /// Returns a collector for a scan of some regions, if it reads all records and their types may be asked for, or
+    /// if it reads tags of a linked file.
+    pub(super) fn collector(
+        &self,
+        fields: &BTreeSet<Field>,
+        regions: Option<&RegionSet>,
+    ) -> Option<Collector> {
+        let is_checked = self.table.is_some() && !Field::tag_keys(fields).is_empty();
+        (is_checked || regions.is_none() && self.first.get().is_some()).then(Collector::new)
+    }
+
+    /// Whether a scan of a linked file reads the whole column `tags`, which lacks the tags that its table does not know.
+    pub(super) fn shows_all(&self, fields: &BTreeSet<Field>) -> bool {
+        let has_all =
+            |table: &TableEntry| table.tags.iter().all(|(key, _)| fields.contains(&Field::Tag(*key)));
+        self.table.as_deref().is_some_and(has_all) && !Field::tag_keys(fields).is_empty()
+    }
+
+    /// Compares the tags of a linked file with its table; returns the warnings of those that a scan does not show.
+    pub(super) fn check(&self, fields: &BTreeSet<Field>, found: &Collector) -> Result<Vec<String>, String> {
+        let (Some(table), mut warnings) = (&self.table, Vec::new()) else { return Ok(Vec::new()) };
+        for (key, kind) in &found.seen {
+            let is_known = |known: &TagType| TagShape::of(*known) == TagShape::of(*kind);
+            match table.tags.iter().find(|(known, _)| known == key) {
+                Some((_, kinds)) if fields.contains(&Field::Tag(*key)) && !kinds.iter().any(is_known) => {
+                    return Err(format!("the tag {key} has another type than in the first records of the linked files; query or load this file itself"));
+                }
+                None if self.shows_all(fields) && !fields.contains(&Field::Tags) => warnings.push(format!(
+                    "`tags` lacks {key}, which the first records of the linked files do not have; query this file itself to see it"
+                )),
+                _ => {}
+            }
+        }
+        Ok(warnings)
     }
 
     /// Keeps what a scan of some `fields` has found in all records.

@@ -79,6 +79,7 @@ pub fn archive(
     }
     let catalog = crate::read_catalog(storage)?;
     let (table, selected) = select(&catalog, sources)?;
+    crate::expect_stored(table, "be archived")?;
     let source = sources.source.as_ref().and(selected.first()).map(|source| source.id);
     create_archive(storage, target)?;
     let moved = relocate::relocate(storage, (table.id, source), target, cancel)?;
@@ -116,6 +117,7 @@ pub fn apply_archive_rules(storage: &Storage, cancel: &CancelToken) -> Result<u6
         let entries = archives(storage, table.id)?;
         let is_due = |source: &&SourceSummary| {
             source.loaded_at_ms.saturating_add(rule.after_ms) <= now_ms()
+                && !source.is_linked()
                 && entries.get(&source.id).is_none_or(is_pending)
         };
         for source in table.sources.iter().filter(is_due) {

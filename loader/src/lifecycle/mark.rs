@@ -61,7 +61,7 @@ impl Marks<'_> {
         if kind == TableKind::Rows {
             write_blocks(&stored.index_of_rows(summary)?)?;
         } else {
-            for line in &stored.root(summary)?.lines {
+            for line in &stored.lines(summary)? {
                 write_blocks(&stored.page(line)?)?;
                 pages.extend(line.keys(table, source));
             }

@@ -9,7 +9,10 @@ use genomdb_storage::{Storage, Transaction};
 
 use crate::{
     Draft, LoadError,
-    catalog::{change_together, latest_catalog, policy::expect_own_dataset},
+    catalog::{
+        change_together, latest_catalog,
+        policy::{expect_own_dataset, expect_stored},
+    },
     error::OtherKind,
     journal::{
         lease::Lease,
@@ -49,6 +52,7 @@ pub(crate) fn reserve(
 ) -> Result<(Reservation, MergedContigs), LoadError> {
     take_numbers(storage, (to.dataset, to.table), |catalog| {
         let known = if planned.is_some() { catalog.table(to.dataset, to.table) } else { to.find(catalog)? };
+        known.map_or(Ok(()), |table| expect_stored(table, "store records too"))?;
         Ok((known.map(|table| table.id), to.reconcile(planned.or(known), contigs)?))
     })
 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use genomdb_formats::LineEnds;
 use genomdb_layout::{
     block::{BlockEntry, BlockReader, EncodedBlock, Field, Piece},
-    catalog::{SourceEntry, SourceSummary, TableEntry, TableKind},
+    catalog::{Link, SourceEntry, SourceSummary, TableEntry, TableKind},
     index::{IndexLine, IndexPage, IndexRoot, IndexSummary},
     key::{Key, SourceId, TableId},
     rows::index_from_bytes,
@@ -36,7 +36,7 @@ pub(crate) struct Stored {
 /// If its index cannot be read.
 pub fn count_blocks(storage: &Storage, table: TableId, source: &SourceSummary) -> Result<u32, LoadError> {
     let stored = Stored { storage: storage.clone(), table, source: source.id };
-    Ok(stored.root(source)?.lines.iter().map(|line| line.blocks).sum())
+    Ok(stored.lines(source)?.iter().map(|line| line.blocks).sum())
 }
 
 /// Reads the header and the contigs of a source of records, stored or attached. Blocks.
@@ -50,6 +50,18 @@ pub fn source_entry(
     source: &SourceSummary,
 ) -> Result<SourceEntry, LoadError> {
     Stored { storage: storage.clone(), table, source: source.id }.entry(source)
+}
+
+/// Reads the entry and the link of a linked source.
+pub(crate) fn source_link(
+    storage: &Storage,
+    table: TableId,
+    source: &SourceSummary,
+) -> Result<(SourceEntry, Link), LoadError> {
+    let stored = Stored { storage: storage.clone(), table, source: source.id };
+    let (entry, link) =
+        SourceEntry::with_link(&stored.joined(&source.entry_keys(table), "the source entry")?)?;
+    Ok((entry, link.ok_or_else(|| LoadError::refused(format!("source '{}' has no link", source.name)))?))
 }
 
 /// Reads every value of a source. Blocks.
@@ -110,8 +122,7 @@ impl Stored {
         match kind {
             TableKind::Rows => self.index_of_rows(summary)?.entries().try_for_each(take),
             _ => self
-                .root(summary)?
-                .lines
+                .lines(summary)?
                 .iter()
                 .try_for_each(|line| self.page(line)?.entries().try_for_each(&mut *take)),
         }
@@ -149,7 +160,7 @@ impl Stored {
         summary: &SourceSummary,
         sink: &mut Sink<'_>,
     ) -> Result<(), LoadError> {
-        let lines = if kind == TableKind::Rows { Vec::new() } else { self.root(summary)?.lines };
+        let lines = if kind == TableKind::Rows { Vec::new() } else { self.lines(summary)? };
         for lines in lines.chunks(256) {
             self.copy(
                 lines.iter().flat_map(|line| line.keys(self.table, self.source)).collect(),
@@ -169,7 +180,19 @@ impl Stored {
         keys.into_iter().zip(values).try_for_each(|(key, value)| sink(key, value))
     }
 
+    /// Returns the index pages that the store has of a source; of a linked one, none.
+    pub(crate) fn lines(&self, summary: &SourceSummary) -> Result<Vec<IndexLine>, LoadError> {
+        if summary.is_linked() { Ok(Vec::new()) } else { Ok(self.root(summary)?.lines) }
+    }
+
+    /// Reads the way to all records of a source, which a linked one lacks.
     pub(crate) fn root(&self, summary: &SourceSummary) -> Result<IndexRoot, LoadError> {
+        if summary.is_linked() {
+            return Err(LoadError::refused(format!(
+                "source '{}' is a linked file, which cannot be rewritten; DROP SOURCE removes it",
+                summary.name
+            )));
+        }
         let bytes = self.joined(&summary.index_root_keys(self.table), "the index root")?;
         Ok(IndexRoot::from_bytes(&bytes)?)
     }

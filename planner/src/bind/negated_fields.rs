@@ -32,10 +32,26 @@ impl Binder {
                 let hint = "write (…) IS NOT TRUE to keep them, as bcftools view -e does, or (…) IS FALSE to drop them";
                 self.warnings.report(Warning::new(WarningCode::NegatedField, message).with_hint(hint))?;
             }
+            if matches!(node, LogicalPlan::Filter(filter) if keeps_missing_calls(&filter.predicate)?) {
+                let warning = Warning::new(
+                    WarningCode::NegatedField,
+                    "NOT is_hom_ref(…) is true for a missing call, too",
+                );
+                self.warnings
+                    .report(warning.with_hint("write allele_count(…) > 0 for the carriers of an ALT"))?;
+            }
             Ok(TreeNodeRecursion::Continue)
         };
         plan.apply_with_subqueries(check).map(drop)
     }
+}
+
+/// Whether a condition has `NOT is_hom_ref(…)`, and no `is_missing(…)`.
+fn keeps_missing_calls(condition: &Expr) -> Result<bool> {
+    let calls = |expr: &Expr, name: &str| matches!(expr, Expr::ScalarFunction(call) if call.name() == name);
+    let is_negated =
+        condition.exists(|expr| Ok(matches!(expr, Expr::Not(inner) if calls(inner, "is_hom_ref"))))?;
+    Ok(is_negated && !condition.exists(|expr| Ok(calls(expr, "is_missing")))?)
 }
 
 /// Returns the fields that a condition compares under NOT, and never tests for NULL.

@@ -57,6 +57,14 @@ impl Origin {
     }
 }
 
+/// Returns the fields of files whose records were not read.
+fn declared_names(table: &TableEntry) -> UsedNames {
+    let names = |section| {
+        fields(&table.schema, section).iter().map(|field| field_id(field.name()).to_owned()).collect()
+    };
+    UsedNames { info: names(Section::Info), format: names(Section::Format), ..UsedNames::default() }
+}
+
 impl Origins {
     /// Finds the files of those tables that are of a kind.
     pub(super) async fn of(
@@ -85,7 +93,7 @@ impl Origins {
         for summary in &table.sources {
             let entry = node.source_entry(table, summary).await?;
             files.push(Origin {
-                table: Some(TableName::new(Some(&table.dataset), &table.name)),
+                table: (!summary.is_linked()).then(|| TableName::new(Some(&table.dataset), &table.name)),
                 summary: summary.clone(),
                 header: named_header(table.kind, summary, &entry.header).into_owned(),
                 contigs: entry.contigs_as_named(&table.contigs),
@@ -95,11 +103,12 @@ impl Origins {
         Ok(Self {
             table: Some(table.clone()),
             contigs: table.contigs.clone(),
+            // Linked files come one after the other.
+            has_one_order: !table.is_linked() || files.len() == 1,
             files,
-            has_one_order: true,
             is_sorted: true,
             lacks_index: false,
-            used: UsedNames::default(),
+            used: if table.is_linked() { declared_names(table) } else { UsedNames::default() },
         })
     }
 
@@ -132,14 +141,7 @@ impl Origins {
             let has_one_order = files.len() == 1;
             let is_sorted =
                 files.iter().all(|file| kind != TableKind::Alignments || is_by_coordinate(&file.header));
-            let names = |section| {
-                fields(&entry.schema, section).iter().map(|field| field_id(field.name()).to_owned()).collect()
-            };
-            let used = UsedNames {
-                info: names(Section::Info),
-                format: names(Section::Format),
-                ..UsedNames::default()
-            };
+            let used = declared_names(&entry);
             let (table, contigs) = (Some(TableEntry::clone(&entry)), entry.contigs.clone());
             Ok(Some(Self { table, contigs, files, has_one_order, is_sorted, lacks_index, used }))
         });

@@ -124,7 +124,10 @@ pub(in crate::command) async fn create(
     }
     let table = |records: &Records| {
         let origins = &records.origins;
-        let like = origins.table.clone().filter(|_| origins.has_one_order && !origins.files.is_empty())?;
+        let like = origins
+            .table
+            .clone()
+            .filter(|table| (origins.has_one_order || table.is_linked()) && !origins.files.is_empty())?;
         Some(TableEntry { dataset, name, ..like })
     };
     let written =

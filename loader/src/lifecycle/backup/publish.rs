@@ -59,6 +59,7 @@ pub fn publish(
     chosen: &Catalog,
     watch: Watch<'_>,
 ) -> Result<Warned<Published>, LoadError> {
+    chosen.tables.iter().try_for_each(|table| crate::expect_stored(table, "be published"))?;
     if has_backups(target)? {
         let reason = format!(
             "{} has backups, which its readers must not get; use another directory",

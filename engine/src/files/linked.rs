@@ -1,0 +1,81 @@
+//! Linked files as a table of the executor. They are read with the rights of the process, as archives are.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use datafusion::common::Result;
+use genomdb_executor::{FileParts, FileTable, OpenLinked};
+use genomdb_genome::RegionSet;
+use genomdb_layout::{block::Field, catalog::TableEntry, rows::KeepBlocks};
+use genomdb_loader::{LinkedTable, LoadError, Place};
+use genomdb_planner::Warnings;
+
+use super::{DataFiles, is_url, redacted, with_warnings};
+
+impl DataFiles {
+    /// Returns the files that an address to be linked names, each with its own address. Blocks.
+    pub(crate) fn to_link(&self, address: &str) -> Result<Vec<(String, Place)>, LoadError> {
+        let refused = |error: &dyn ToString| LoadError::Refused { reason: error.to_string() };
+        let absolute = || std::path::absolute(address).map(|path| path.to_string_lossy().into_owned());
+        let address =
+            if is_url(address) { address.to_owned() } else { absolute().map_err(|error| refused(&error))? };
+        match self.find(&address).map_err(|error| refused(&crate::QueryError::from(error)))?.as_slice() {
+            [] => Err(LoadError::NoFile { name: redacted(&address) }),
+            // The address of a place lacks the signature that a URL may have.
+            [place] if place.address() == redacted(&address) => Ok(vec![(address, place.clone())]),
+            places => Ok(places.iter().map(|place| (place.address(), place.clone())).collect()),
+        }
+    }
+
+    /// Returns the function that gives an executor the files of linked tables.
+    pub(crate) fn linked_tables(&self) -> OpenLinked {
+        let (files, store) = (self.clone(), (self.storage.clone(), self.config.clone()));
+        let find: genomdb_loader::FindFile = Arc::new(move |address| {
+            let found = files.to_link(address)?.into_iter().find(|(own, _)| own == address);
+            found.map(|(_, place)| place).ok_or_else(|| LoadError::NoFile { name: redacted(address) })
+        });
+        OpenLinked::new(move |entry| {
+            Arc::new(Linked(LinkedTable::new(entry, store.clone(), Arc::clone(&find))))
+        })
+    }
+}
+
+#[derive(Debug)]
+struct Linked(LinkedTable);
+
+impl FileTable for Linked {
+    fn entry(&self) -> (Arc<TableEntry>, bool) {
+        (Arc::clone(self.0.entry()), true)
+    }
+
+    /// The store has them.
+    fn headers(&self) -> Vec<Vec<u8>> {
+        Vec::new()
+    }
+
+    fn surveyed(&self, _: Option<&RegionSet>) -> Result<Arc<TableEntry>> {
+        Ok(self.entry().0)
+    }
+
+    fn access(&self, regions: Option<&RegionSet>) -> String {
+        if regions.is_some() { "indexes of linked files" } else { "whole linked files" }.to_owned()
+    }
+
+    fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {
+        self.read_sources(
+            (0..self.0.entry().sources.len()).collect(),
+            fields,
+            (regions, None),
+            Warnings::default(),
+        )
+    }
+
+    fn read_sources(
+        &self,
+        sources: Vec<usize>,
+        fields: &BTreeSet<Field>,
+        (regions, _): (Option<&RegionSet>, Option<KeepBlocks>),
+        warnings: Warnings,
+    ) -> FileParts {
+        with_warnings(warnings, |warn| self.0.read_sources(sources, fields, regions, warn))
+    }
+}

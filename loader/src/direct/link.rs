@@ -1,0 +1,351 @@
+//! Registers indexed files as the sources of a table, without their records.
+
+use std::{
+    collections::{HashMap, HashSet},
+    io::{Read as _, Seek as _, SeekFrom},
+    path::PathBuf,
+    thread,
+};
+
+use genomdb_formats::Format;
+use genomdb_genome::{
+    Contigs,
+    alignment::tag::{TagKey, TagType},
+    variant::VariantField,
+};
+use genomdb_layout::{
+    block::cut,
+    catalog::{Catalog, Link, SourceEntry, SourceSummary, TableEntry, TableKind},
+    key::{SourceId, TableId},
+};
+use genomdb_storage::{Storage, Transaction};
+
+use super::{Place, Stopped, data_file::unreadable, distinct_names, linked};
+use crate::{
+    Config, LoadError, StoredHeader, Warned, Watch,
+    catalog::{change_together, policy::expect_own_dataset, upgrade::expect_layout_16},
+    lifecycle::erasures,
+    load::{
+        publish::{free_name, now_ms, samples},
+        reserve::Destination,
+    },
+    read::stored::source_link,
+    read_catalog, redacted,
+};
+
+/// The files that are opened at a time.
+const OPENED_AT_ONCE: usize = 8;
+/// The bytes of headers from which the files so far are committed.
+const HEADER_BYTES_MAX: usize = 8 << 20;
+/// The bytes at the end of a file that give its fingerprint.
+const FINGERPRINT_BYTES: u64 = 64 << 10;
+
+/// The table of some files, and the options that hold for all of them.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct LinkRequest {
+    /// The dataset.
+    pub dataset: String,
+    /// The table; by default the one that a load of the first file would use.
+    pub table: Option<String>,
+    /// The sample of every read, or of a VCF with one sample.
+    pub sample: Option<String>,
+    /// The FASTA of CRAM files.
+    pub reference: Option<PathBuf>,
+    /// Whether a file that has changed or moved since it was linked takes the place of its source.
+    pub replace: bool,
+    /// Whether a copy of a linked file is linked too.
+    pub force: bool,
+}
+
+/// The result of [`link`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Linked {
+    /// The name of the table.
+    pub table: String,
+    /// The number of new sources.
+    pub sources: usize,
+    /// The number of files that the table had already.
+    pub skipped: usize,
+}
+
+/// All that the store keeps of a file.
+struct Described {
+    link: Link,
+    kind: TableKind,
+    summary: SourceSummary,
+    header: Vec<u8>,
+    contigs: Contigs,
+    fields: Vec<VariantField>,
+    tags: Vec<(TagKey, TagType)>,
+}
+
+/// Adds files, each with the address by which it is found again, to a table. Blocks.
+///
+/// # Errors
+///
+/// If a file cannot be read, has no index or does not fit the table; earlier ones may then be linked.
+pub fn link(
+    storage: &Storage,
+    files: &[(String, Place)],
+    request: &LinkRequest,
+    (config, watch): (&Config, Watch<'_>),
+) -> Result<Warned<Linked>, LoadError> {
+    expect_layout_16(storage, "linked files")?;
+    let names = distinct_names(&Vec::from_iter(files.iter().map(|(_, place)| place.address())));
+    let (mut linked, mut warnings, mut pending) = (Linked::default(), Vec::new(), Vec::new());
+    for (files_now, names) in files.chunks(OPENED_AT_ONCE).zip(names.chunks(OPENED_AT_ONCE)) {
+        watch.cancel.check()?;
+        thread::scope(|scope| {
+            let threads = Vec::from_iter(files_now.iter().zip(names).map(|(file, name)| {
+                scope.spawn(move || Described::of(storage, file, name, (request, config)))
+            }));
+            threads.into_iter().try_for_each(|own| {
+                own.join()
+                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+                    .map(|own| pending.push(own))
+            })
+        })?;
+        let is_last = linked.sources + linked.skipped + pending.len() == files.len();
+        if is_last || pending.iter().map(|own| own.header.len()).sum::<usize>() >= HEADER_BYTES_MAX {
+            warnings.extend(commit(storage, std::mem::take(&mut pending), request, &mut linked)?);
+        }
+    }
+    Ok(Warned::new(linked, warnings))
+}
+
+/// Adds the files that the table lacks in one transaction; returns their warnings.
+fn commit(
+    storage: &Storage,
+    files: Vec<Described>,
+    request: &LinkRequest,
+    linked: &mut Linked,
+) -> Result<Vec<String>, LoadError> {
+    if linked.table.is_empty() {
+        let usual = files.first().map(|first| first.kind.usual_table().to_owned());
+        linked.table = request.table.clone().or(usual).unwrap_or_default();
+    }
+    let (catalog, count) = (read_catalog(storage)?, files.len());
+    let table = catalog.table(&request.dataset, &linked.table).filter(|table| table.is_linked());
+    let (mut known, mut new, mut warnings) = (Known::of(storage, table, &files)?, Vec::new(), Vec::new());
+    for mut file in files {
+        let address = redacted(&file.link.address);
+        let replaced = match known.meet(&file, request)? {
+            Met::Again => continue,
+            Met::First => None,
+            Met::Instead(old) => Some(file.follow(storage, old, request)?),
+        };
+        let header = || StoredHeader::of_text(file.header.clone(), file.kind, &file.summary);
+        let erased = erasures::warning(storage, &catalog, &file.summary, header)?;
+        warnings.extend(erased.map(|slip| format!("{address}: {}", slip.reason)));
+        new.push((file, replaced));
+    }
+    if !new.is_empty() {
+        change_together(storage, |catalog, transaction| {
+            expect_own_dataset(catalog, &request.dataset)?;
+            let name = (request.dataset.as_str(), linked.table.as_str());
+            new.iter().try_for_each(|(file, replaced)| file.add_to(name, *replaced, catalog, transaction))
+        })?;
+    }
+    (linked.sources, linked.skipped) = (linked.sources + new.len(), linked.skipped + count - new.len());
+    Ok(warnings)
+}
+
+/// The relation of a file to the linked ones.
+enum Met<'c> {
+    First,
+    Again,
+    /// It takes the place of a source.
+    Instead(OldSource<'c>),
+}
+
+type OldSource<'c> = (TableId, &'c SourceSummary);
+
+/// The files that are linked already, with their sources, or are about to be.
+#[derive(Default)]
+struct Known<'c> {
+    by_address: HashMap<String, (Link, u64, Option<OldSource<'c>>)>,
+    /// The address of each size and fingerprint.
+    by_content: HashMap<(u64, u64), String>,
+}
+
+impl<'c> Known<'c> {
+    /// Reads the links of those sources that some files may equal or replace.
+    fn of(storage: &Storage, table: Option<&'c TableEntry>, files: &[Described]) -> Result<Self, LoadError> {
+        let marks = |source: &SourceSummary| [source.address_hash(), source.data_bytes()];
+        let (wanted, mut known) =
+            (HashSet::<_>::from_iter(files.iter().flat_map(|file| marks(&file.summary))), Self::default());
+        let sources = table.iter().flat_map(|table| table.sources.iter().map(|source| (table.id, source)));
+        for old @ (table, source) in
+            sources.filter(|own| marks(own.1).iter().any(|mark| wanted.contains(mark)))
+        {
+            known.insert(source_link(storage, table, source)?.1, source.data_bytes(), Some(old));
+        }
+        Ok(known)
+    }
+
+    fn insert(&mut self, link: Link, bytes: u64, source: Option<OldSource<'c>>) {
+        self.by_content.insert((bytes, link.fingerprint), link.address.clone());
+        self.by_address.insert(link.address.clone(), (link, bytes, source));
+    }
+
+    /// Adds a file, unless it may repeat records or replace them without the user's wish.
+    fn meet(&mut self, file: &Described, request: &LinkRequest) -> Result<Met<'c>, LoadError> {
+        let (link, bytes) = (&file.link, file.summary.data_bytes());
+        let twin = self.by_content.get(&(bytes, link.fingerprint)).filter(|_| !request.force);
+        let met = match self.by_address.get(&link.address).or_else(|| self.by_address.get(twin?)) {
+            None => Met::First,
+            Some((old, old_bytes, _)) if (old, *old_bytes) == (link, bytes) => return Ok(Met::Again),
+            Some((.., Some(source))) if request.replace => Met::Instead(*source),
+            Some((old, ..)) => {
+                let fault = match old.address == link.address {
+                    true => "or its reference has changed since it was linked; add --replace".to_owned(),
+                    false => format!(
+                        "seems to be a copy of {}; --replace links a moved file again, and --force links both",
+                        redacted(&old.address)
+                    ),
+                };
+                return Err(LoadError::refused(format!("{} {fault}", redacted(&link.address))));
+            }
+        };
+        self.insert(link.clone(), bytes, None);
+        Ok(met)
+    }
+}
+
+impl Described {
+    /// Takes the names that the source which it replaces has for itself and its samples; returns the number of that.
+    fn follow(
+        &mut self,
+        storage: &Storage,
+        (table, old): OldSource<'_>,
+        request: &LinkRequest,
+    ) -> Result<SourceId, LoadError> {
+        let SourceSummary { name, samples, read_groups, .. } = &mut self.summary;
+        name.clone_from(&old.name);
+        if request.sample.is_none() {
+            let header = StoredHeader::of_text(source_link(storage, table, old)?.0.header, self.kind, old);
+            let names = HashMap::<_, _>::from_iter(header.samples().iter().zip(&old.samples));
+            for sample in
+                samples.iter_mut().chain(read_groups.iter_mut().filter_map(|group| group.sample.as_mut()))
+            {
+                names.get(&*sample).copied().inspect(|renamed| sample.clone_from(renamed));
+            }
+            if samples.is_empty() && self.kind == TableKind::Alignments && old.samples.len() == 1 {
+                samples.clone_from(&old.samples);
+            }
+        }
+        Ok(old.id)
+    }
+
+    fn of(
+        storage: &Storage,
+        (address, place): &(String, Place),
+        name: &str,
+        (request, config): (&LinkRequest, &Config),
+    ) -> Result<Self, LoadError> {
+        let refused = |reason: &str| LoadError::refused(format!("{}: {reason}", redacted(address)));
+        let reference = request.reference.as_ref().map(|path| path.to_string_lossy().into_owned());
+        // A change during the following reads must count as one.
+        let (version, bytes) = (linked::version(place), place.size());
+        let file = linked::open(storage, config, place.clone(), reference.as_deref())?;
+        if !matches!(file.format, Format::Bam | Format::Cram | Format::Vcf | Format::Bcf) {
+            return Err(refused("only BAM, CRAM, VCF and BCF files can be linked"));
+        }
+        if !file.is_indexed() {
+            return Err(refused(
+                "it needs an index that is not older than it; samtools or bcftools writes one",
+            ));
+        }
+        let version = version
+            .ok_or_else(|| refused("its server gives no ETag or time, so a change would go unnoticed"))?;
+        let fingerprint = fingerprint(place, bytes).map_err(|error| unreadable(place, error))?;
+        let reference = reference.filter(|_| file.format == Format::Cram);
+        let (kind, link) = (file.kind(), Link::new(address.clone(), version, reference, fingerprint));
+        let never: Stopped = std::sync::Arc::new(|| false);
+        if request.sample.is_some() && file.header.samples.len() > 1 {
+            return Err(refused("it has several samples, and --sample names one"));
+        }
+        let tags = if kind == TableKind::Alignments { file.first_tags(&never)? } else { Vec::new() };
+        let (samples, read_groups) = samples(&file.header, kind, request.sample.as_deref());
+        let summary = SourceSummary {
+            id: SourceId(0),
+            name: name.to_owned(),
+            format: file.format.to_string(),
+            records: 0,
+            bytes: 0,
+            loaded_at_ms: now_ms(),
+            checksum: link.checksum(bytes),
+            index_root_bytes: 0,
+            // Any size marks it as linked, until the entry is written.
+            entry_bytes: 1,
+            samples,
+            read_groups,
+        };
+        let header = file.header;
+        Ok(Self {
+            link,
+            kind,
+            summary,
+            header: header.text,
+            contigs: header.contigs,
+            fields: header.fields,
+            tags,
+        })
+    }
+
+    fn add_to(
+        &self,
+        (dataset, name): (&str, &str),
+        replaced: Option<SourceId>,
+        catalog: &mut Catalog,
+        transaction: &mut Transaction,
+    ) -> Result<(), LoadError> {
+        let file = redacted(&self.link.address);
+        let to = Destination { dataset, table: name, file: &file, kind: self.kind };
+        if to.find(catalog)?.is_none() {
+            catalog
+                .tables
+                .push(TableEntry::new(TableId(catalog.next_table), dataset, name, self.kind).into());
+            catalog.next_table += 1;
+        }
+        let (id, changed) = (catalog.take_source_id(), || LoadError::TableChanged {
+            dataset: dataset.to_owned(),
+            table: name.to_owned(),
+        });
+        let table = catalog.table_mut(dataset, name).ok_or_else(changed)?;
+        let is_known =
+            |own: &SourceSummary| own.is_linked() && own.address_hash() == self.summary.address_hash();
+        if replaced.is_some_and(|old| !table.remove_source(old)) || table.sources.iter().any(is_known) {
+            return Err(changed());
+        }
+        let merged = to.reconcile(Some(table), &self.contigs)?;
+        let entry = SourceEntry { header: self.header.clone(), contigs: merged.ids, names: Vec::new() };
+        let entry = entry.to_bytes_of_link(&self.link);
+        let entry_bytes = u32::try_from(entry.len()).unwrap_or(u32::MAX);
+        let source = SourceSummary {
+            id,
+            name: free_name(table, &self.summary.name),
+            entry_bytes,
+            ..self.summary.clone()
+        };
+        for (key, piece) in source.entry_keys(table.id).into_iter().zip(cut(entry.into())) {
+            transaction.batch.put(key.to_bytes(), piece);
+        }
+        table.contigs = merged.contigs;
+        table.merge_tags(self.tags.iter().copied());
+        if self.kind == TableKind::Variants {
+            table.merge_fields_of(id, &self.fields);
+        }
+        table.sources.push(source);
+        Ok(())
+    }
+}
+
+fn fingerprint(place: &Place, bytes: u64) -> std::io::Result<u64> {
+    let (mut file, mut end) = (place.open()?, Vec::new());
+    file.seek(SeekFrom::Start(bytes.saturating_sub(FINGERPRINT_BYTES)))?;
+    file.take(FINGERPRINT_BYTES).read_to_end(&mut end)?;
+    Ok(xxhash_rust::xxh3::xxh3_64(&end))
+}

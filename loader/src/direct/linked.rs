@@ -1,0 +1,116 @@
+//! Reads the files of a linked table. Each is opened only when a scan reaches it.
+
+use std::{collections::BTreeSet, fmt, sync::Arc, time::UNIX_EPOCH};
+
+use genomdb_formats::ReadOptions;
+use genomdb_genome::RegionSet;
+use genomdb_layout::{
+    block::Field,
+    catalog::{Attachment, TableEntry},
+};
+use genomdb_storage::Storage;
+
+use super::{FileParts, OnWarning, Place, Stopped, data_file::DataFile, parts};
+use crate::{Config, LoadError, PathCheck, load::LoadSettings, read::stored::source_link, redacted};
+
+/// Finds the file of an address.
+pub type FindFile = Arc<dyn Fn(&str) -> Result<Place, LoadError> + Send + Sync>;
+
+/// A table of linked files.
+#[derive(Clone)]
+pub struct LinkedTable {
+    entry: Arc<TableEntry>,
+    storage: Storage,
+    config: Config,
+    find: FindFile,
+}
+
+impl fmt::Debug for LinkedTable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("LinkedTable").field(&self.entry.name).finish()
+    }
+}
+
+/// Returns the text by which a change of a file is noticed; `None` if there is none.
+pub(super) fn version(place: &Place) -> Option<String> {
+    let time =
+        || Some(place.changed()?.duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos().to_string());
+    place.version().map(str::to_owned).or_else(time)
+}
+
+/// Opens a file with the rights of whoever links it.
+pub(super) fn open(
+    storage: &Storage,
+    config: &Config,
+    place: Place,
+    reference: Option<&str>,
+) -> Result<DataFile, LoadError> {
+    let check = matches!(place, Place::Here(_)).then(|| Arc::new(|_: &_| true) as PathCheck);
+    let mut settings = LoadSettings::to_read(storage, config, ReadOptions::default(), check);
+    settings.options.reference = reference.map(Into::into);
+    DataFile::open(place, settings, &(Arc::new(|| false) as Stopped), None)
+}
+
+impl LinkedTable {
+    /// Returns the table, without opening a file.
+    pub fn new(entry: Arc<TableEntry>, (storage, config): (Storage, Config), find: FindFile) -> Self {
+        Self { entry, storage, config, find }
+    }
+
+    /// Returns its entry in the catalog.
+    pub const fn entry(&self) -> &Arc<TableEntry> {
+        &self.entry
+    }
+
+    /// Reads some sources in turn, as [`FileTable::read_sources`](super::FileTable::read_sources) does.
+    pub fn read_sources(
+        &self,
+        sources: Vec<usize>,
+        fields: &BTreeSet<Field>,
+        regions: Option<&RegionSet>,
+        warn: OnWarning,
+    ) -> FileParts {
+        let (table, fields, regions) = (self.clone(), fields.clone(), regions.cloned());
+        Box::new(sources.into_iter().flat_map(move |source| {
+            let read =
+                |file| parts::of(&Arc::new(file), &fields, (regions.as_ref(), None), Arc::clone(&warn));
+            let parts = table.file(source).and_then(read);
+            let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
+            parts.map(move |part| Ok((source, part?)))
+        }))
+    }
+
+    /// Opens the file of a source, unless it differs from the one that was linked.
+    fn file(&self, source: usize) -> Result<DataFile, LoadError> {
+        let name = &self.entry.name;
+        // Its owner has chosen the paths, which the reader of an attachment may have no right to.
+        let source = self.entry.sources.get(source).filter(|_| !Attachment::has_table(self.entry.id));
+        let source = source.ok_or_else(|| {
+            LoadError::refused(format!("the attached table `{name}` has linked files; link them yourself"))
+        })?;
+        let (entry, link) = source_link(&self.storage, self.entry.id, source)?;
+        let refused = |fault: &str| {
+            LoadError::refused(format!(
+                "{}, which is linked in `{name}`, {fault}; `genomdb load --link --replace` links it again, and DROP SOURCE \
+                 '{}' FROM {name} removes it",
+                redacted(&link.address),
+                source.name
+            ))
+        };
+        let place =
+            (self.find)(&link.address).map_err(|error| refused(&format!("cannot be read: {error}")))?;
+        match version(&place) {
+            None => return Err(refused("is missing")),
+            Some(now) if now != link.version || place.size() != source.data_bytes() => {
+                return Err(refused("has changed"));
+            }
+            Some(_) => {}
+        }
+        let mut file = open(&self.storage, &self.config, place, link.reference.as_deref())?;
+        if !file.is_indexed() || file.header.contigs.len() != entry.contigs.len() {
+            return Err(refused("has lost its index"));
+        }
+        (file.ids, file.tags.table) = (entry.contigs, Some(Arc::clone(&self.entry)));
+        Ok(file)
+    }
+}

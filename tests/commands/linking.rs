@@ -1,0 +1,116 @@
+//! `genomdb load --link`, and the files that queries of many files leave unread.
+
+use std::fs;
+
+use super::publishing::{Lab, VCF};
+
+/// Returns a lab whose table `reads` has the samples `a` and `b`, which are also in `a.bam` and `b.cram`.
+fn lab() -> Lab {
+    let lab = Lab::new();
+    for (sample, file, contig) in [("a", "a.bam", "11"), ("b", "b.cram", "20")] {
+        lab.query("owner", &format!("COPY (FROM reads WHERE chrom = '{contig}') TO '@{file}'"));
+        lab.run("stored", &["load", &format!("@{file}"), "--sample", sample]);
+        lab.run("linked", &["load", "--link", &format!("@{file}"), "--sample", sample]);
+    }
+    lab
+}
+
+#[test]
+fn linked_files_answer_as_stored_ones_also_after_a_restore() {
+    let lab = lab();
+    lab.run("owner", &["load", VCF]);
+    lab.run("owner", &["export", "variants", "@v.vcf.gz"]);
+    fs::write(lab.path("list.txt"), format!("\u{feff}{0}\r\n\r\n{0}\r\n", lab.path("v.vcf.gz").display()))
+        .unwrap();
+    lab.run("stored", &["load", "@v.vcf.gz"]);
+    let linked = lab.run("linked", &["load", "--link", "--file-list", "@list.txt"]);
+    assert_eq!(linked, "linked 1 file into `variants`; skipped 1 file that it has\n");
+    let (_, _, warnings) = lab.attempt("linked", &["backup", "@backups"]);
+    assert!(warnings.contains("does not have the linked files of `reads`"), "{warnings}");
+    lab.run("restored", &["restore", "@backups"]);
+    for query in [
+        "SELECT sample, source, count(*), sum(tags.NM), max(seq) FROM reads GROUP BY ALL ORDER BY ALL",
+        "SELECT count(*) FROM reads",
+        "SELECT sum(depth * (end - start)) FROM depth(reads, '11:5012000-5012100')",
+        "SELECT count(*) FROM reads JOIN (VALUES ('b')) s (sample) USING (sample)",
+        "SELECT sample, count(*) FROM variants_calls WHERE is_het(format.GT) GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 3",
+        "COPY reads TO '@out.bam'; SELECT count(*), sum(pos), max(tags.MD) FROM '@out.bam'",
+        "COPY variants TO '@out.bcf'; SELECT count(*), sum(info.AC[1]) FROM '@out.bcf'",
+        "CREATE TABLE copied AS FROM reads; SELECT sample, source, count(*) FROM copied GROUP BY ALL ORDER BY 1; SHOW SAMPLES FROM copied",
+    ] {
+        assert_eq!(lab.query("restored", query), lab.query("stored", query), "{query}");
+    }
+    assert!(lab.query("linked", "SHOW SOURCES FROM reads").starts_with("reads,a.bam,BAM,,0,a,"));
+    for refused in [
+        &["query", "CREATE INDEX ON reads (qname)"][..],
+        &["query", "ARCHIVE TABLE reads TO '@cold'"],
+        &["query", "ALTER TABLE variants DROP SAMPLE 'HG00096'"],
+        &["query", "ATTACH '@restored' AS other; SELECT count(*) FROM other.reads"],
+        &["publish", "@out", "--table", "reads"],
+        &["load", "@a.bam"],
+    ] {
+        lab.refuses("linked", refused, "linked");
+    }
+    lab.refuses("stored", &["load", "--link", "@a.bam"], "both linked and stored");
+    lab.refuses("linked", &["load", "--link", super::BAM], "needs an index");
+    lab.query("linked", "ERASE SAMPLE 'a'; DROP TABLE variants; VACUUM");
+    assert_eq!(lab.query("linked", "SELECT DISTINCT sample FROM reads"), "b");
+}
+
+#[test]
+fn only_the_files_of_a_query_are_opened_and_checked() {
+    let lab = lab();
+    let of_b = lab.query("stored", "SELECT count(*) FROM reads WHERE sample = 'b'");
+    lab.query("owner", "COPY (FROM reads WHERE chrom = '11' AND mapq > 30) TO '@a.bam'");
+    lab.refuses(
+        "linked",
+        &["query", "SELECT count(*) FROM reads"],
+        "a.bam, which is linked in `reads`, has changed",
+    );
+    lab.refuses("linked", &["load", "--link", "@a.bam"], "--replace");
+    lab.run("linked", &["load", "--link", "--replace", "@a.bam"]);
+    for name in ["b.cram", "b.cram.crai"] {
+        fs::copy(lab.path(name), lab.path(&format!("moved.{name}"))).unwrap();
+    }
+    lab.refuses("linked", &["load", "--link", "@moved.b.cram"], "seems to be a copy of");
+    lab.run("linked", &["load", "--link", "--replace", "@moved.b.cram"]);
+    fs::remove_file(lab.path("b.cram")).unwrap();
+    assert_eq!(lab.query("linked", "SELECT min(mapq) > 30 FROM reads WHERE sample = 'a'"), "true");
+
+    // Without its end, the file cannot be read, but its header can.
+    let whole = fs::read(lab.path("a.bam")).unwrap();
+    fs::copy(lab.path("a.bam"), lab.path("whole.bam")).unwrap();
+    fs::write(lab.path("a.bam"), [&whole[..whole.len() / 2], &whole[whole.len() - 28..]].concat()).unwrap();
+    lab.refuses("owner", &["query", "SELECT count(*) FROM '@*.bam'"], "a.bam");
+    assert_ne!(lab.query("owner", "SELECT count(*) FROM '@*.bam' WHERE source = 'whole.bam'"), "0");
+
+    fs::remove_file(lab.path("a.bam")).unwrap();
+    lab.refuses(
+        "linked",
+        &["query", "SELECT count(*) FROM reads"],
+        "a.bam, which is linked in `reads`, is missing",
+    );
+    for query in
+        ["WHERE sample = 'b'", "WHERE source LIKE '%.cram'", "JOIN (VALUES ('b')) s (sample) USING (sample)"]
+    {
+        assert_eq!(lab.query("linked", &format!("SELECT count(*) FROM reads {query}")), of_b);
+    }
+}
+
+#[test]
+fn tags_that_the_first_records_lack_are_not_lost_silently() {
+    let lab = Lab::new();
+    let (filler, last) = ("A".repeat(2000), 3000);
+    let read = |pos| {
+        let tags = if pos == last { "XS:A:+\tZZ:i:1" } else { "XS:i:1" };
+        format!("r\t0\tc\t{pos}\t9\t5000M\t*\t0\t0\t*\t*\tCO:Z:{filler}\tNM:i:2\t{tags}\n")
+    };
+    let reads: String = (1..=last).map(read).collect();
+    fs::write(lab.path("t.sam"), format!("@HD\tVN:1.6\tSO:coordinate\n@SQ\tSN:c\tLN:99999\n{reads}"))
+        .unwrap();
+    lab.query("owner", "COPY (FROM '@t.sam') TO '@t.bam'");
+    lab.run("linked", &["load", "--link", "@t.bam"]);
+    assert_eq!(lab.query("linked", "SELECT sum(tags.NM) FROM reads"), "6000");
+    lab.refuses("linked", &["query", "SELECT sum(tags.XS) FROM reads"], "XS has another type");
+    assert!(lab.run("linked", &["view", "reads", "c:7999-8000"]).contains("XS:A:+\tZZ:i:1"));
+}
