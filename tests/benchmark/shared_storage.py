@@ -1,6 +1,6 @@
 """Measures publications behind a slow network, many linked files, and the example of Snakemake.
 
-It needs samtools and, for the parts of these names, nginx, weed (SeaweedFS) and snakemake.
+It needs samtools, strace, pysam and, for the parts of these names, nginx, weed (SeaweedFS) and snakemake.
 """
 
 import argparse
@@ -28,6 +28,8 @@ SNAKEFILE = Path(__file__).parents[2] / "examples/snakemake/Snakefile"
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}
 http {{ access_log off; server {{ listen 127.0.0.1:{}; root {}; }} }}"""
 WEED_PORTS = ["master.port", "volume.port", "filer.port", "s3.port"]
+WEED_USERS = """{"identities": [{"name": "anonymous", "actions": ["Admin"]},
+{"name": "lab", "credentials": [{"accessKey": "key", "secretKey": "secret"}], "actions": ["Admin"]}]}"""
 # Kills the first attempt of every fifth job, a moment after its start.
 KILLER = """#!/bin/sh
 if [ "$1" = pack ] && expr "$5" : '.*[05][.]bam' >/dev/null && mkdir "$5.killed" 2>/dev/null; then
@@ -113,7 +115,7 @@ def free_port() -> int:
 def server(command: list[str], probes: list[urllib.request.Request]) -> Iterator[None]:
     process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
-        deadline = time.monotonic() + 120
+        deadline = time.monotonic() + 60
         while probes:
             assert process.poll() is None and time.monotonic() < deadline, f"{command[0]} does not start"
             try:
@@ -142,7 +144,9 @@ def attached(options: argparse.Namespace, line: SlowLine, location: str) -> None
         size = Path(options.vcf if "variants" in sql else options.bam).stat().st_size
         share, trips = sum(request.received for request in line.requests) / size, line.round_trips()
         warm, local = medians(("reader", sql.replace("#", "p.")), ("owner", sql.replace("#", "")))
-        print(f"{name}: {trips} round trips, {share:.1%} of the file; warm {warm / local:.2f} of {local:.3f} s")
+        print(
+            f"{name}: {trips} round trips, {share:.1%} of the file; warm {warm / local:.2f} of {local:.3f} s"
+        )
 
 
 def publish(options: argparse.Namespace, target: str) -> None:
@@ -164,13 +168,31 @@ def nginx(options: argparse.Namespace) -> None:
 def weed(options: argparse.Namespace) -> None:
     ports = {name + suffix: free_port() for name in WEED_PORTS for suffix in ["", ".grpc"]}
     Path("weed").mkdir()
-    command = ["weed", "server", "-s3", "-dir=weed", "-ip=127.0.0.1", "-ip.bind=127.0.0.1"]
+    Path("users.json").write_text(WEED_USERS)
+    command = [
+        "weed",
+        "server",
+        "-s3",
+        "-s3.config=users.json",
+        "-dir=weed",
+        "-ip=127.0.0.1",
+        "-ip.bind=127.0.0.1",
+    ]
     command += ["-master.telemetry=false", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=256"]
-    command += ["-volume.max=32", "-volume.minFreeSpace=0", *(f"-{name}={port}" for name, port in ports.items())]
+    command += [
+        "-volume.max=32",
+        "-volume.minFreeSpace=0",
+        *(f"-{name}={port}" for name, port in ports.items()),
+    ]
     url = f"http://127.0.0.1:{ports['s3.port']}"
-    probes = [urllib.request.Request(f"{url}/{path}", b"", method="PUT") for path in ["lab", "lab/ready"]]
-    os.environ |= {"AWS_ALLOW_HTTP": "true", "AWS_SKIP_SIGNATURE": "true", "AWS_ENDPOINT_URL": url}
+    # The server answers before it can store a file.
+    probes = [
+        urllib.request.Request(f"{url}/{path}", body, {"Content-Type": "text/plain"}, method="PUT")
+        for path, body in [("lab", b""), ("lab/ready", b"yes")]
+    ]
     with server(command, probes):
+        os.environ |= {"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret"}
+        os.environ |= {"AWS_ALLOW_HTTP": "true", "AWS_ENDPOINT_URL": url}
         publish(options, "s3://lab/study")
         line = SlowLine(ports["s3.port"])
         os.environ["AWS_ENDPOINT_URL"] = line.url
@@ -214,7 +236,9 @@ def snakemake(options: argparse.Namespace) -> None:
     Path("killer").mkdir()
     Path("killer/genomdb").write_text(KILLER.format(shlex.quote(str(options.binary))))
     Path("killer/genomdb").chmod(0o755)
-    run(f"PATH=$PWD/killer:$PATH snakemake -q all --snakefile {SNAKEFILE} --cores 4 --retries 1 2>snakemake.log")
+    run(
+        f"PATH=$PWD/killer:$PATH snakemake -q all --snakefile {SNAKEFILE} --cores 4 --retries 1 2>snakemake.log"
+    )
     run(f"genomdb load -q --data serial {shlex.join(paths)}")
     rows = "FROM {}reads ORDER BY source, qname, flag, pos"
     query("gathered", "ATTACH 'published' AS p")

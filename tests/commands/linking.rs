@@ -35,7 +35,7 @@ fn linked_files_answer_as_stored_ones_also_after_a_restore() {
         "SELECT count(*) FROM reads JOIN (VALUES ('b')) s (sample) USING (sample)",
         "SELECT sample, count(*) FROM variants_calls WHERE is_het(format.GT) GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 3",
         "COPY reads TO '@out.bam'; SELECT count(*), sum(pos), max(tags.MD) FROM '@out.bam'",
-        "COPY variants TO '@out.bcf'; SELECT count(*), sum(info.AC[1]) FROM '@out.bcf'",
+        "COPY variants TO '@out.bcf'; SELECT count(*), sum(allele_count(genotypes)) FROM '@out.bcf'",
         "CREATE TABLE copied AS FROM reads; SELECT sample, source, count(*) FROM copied GROUP BY ALL ORDER BY 1; SHOW SAMPLES FROM copied",
     ] {
         assert_eq!(lab.query("restored", query), lab.query("stored", query), "{query}");

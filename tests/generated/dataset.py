@@ -96,7 +96,9 @@ def _load(table: Table, sources: list[list[Row]], directory: Path, server: Serve
         table.file_format.index(directory / "indexed" / name)
         server.load(directory / "file" / name, table=table.name)
         if table.file_format in LINKABLE:
-            server.run_command("load", "--link", f"{directory}/indexed/{name}", "--into", f"{table.name}_linked")
+            server.run_command(
+                "load", "--link", f"{directory}/indexed/{name}", "--into", f"{table.name}_linked"
+            )
         loaded += [row | {"source": name} for row in rows]
     return loaded
 
