@@ -1,5 +1,7 @@
 //! The meaning of names in a query: tables of one catalog version, functions of the session.
 
+mod known_tables;
+
 use std::sync::Arc;
 
 use datafusion::{
@@ -14,10 +16,7 @@ use datafusion::{
         simplify::SimplifyContext,
     },
     optimizer::simplify_expressions::ExprSimplifier,
-    sql::{
-        planner::{ParserOptions, SqlToRel},
-        sqlparser::ast as sql,
-    },
+    sql::planner::{ParserOptions, SqlToRel},
 };
 use genomdb_grammar::{
     ast::{ColumnDefinition, Moment, Query, Statement},
@@ -37,9 +36,7 @@ use crate::{
     },
     explain_call,
     functions::{self, pattern},
-    lower::{
-        ColumnName, KnownTables, LowerError, Naming, ScopeColumn, lower_columns, lower_to_plan, names_in,
-    },
+    lower::{ColumnName, LowerError, Naming, lower_columns, lower_to_plan, names_in},
     macros,
     parameters::literals::Uses,
     plan_size::{OPERATORS_MAX, too_large},
@@ -308,50 +305,6 @@ impl Context<'_> {
             return Ok(Arc::new(LogicalTableSource::new(Arc::clone(plan.schema().inner()))));
         }
         Ok(provider_as_source(Arc::new(ViewTable::new(plan, Some(text.to_owned())))))
-    }
-}
-
-impl KnownTables for Context<'_> {
-    fn columns(&self, query: sql::Query) -> Result<Vec<ScopeColumn>> {
-        let statement = sql::Statement::Query(Box::new(query));
-        Ok(ScopeColumn::of(self.sql_to_rel().sql_statement_to_plan(statement)?.schema(), &self.binder))
-    }
-
-    fn rows(&self, query: sql::Query) -> Result<arrow::array::RecordBatch> {
-        let mut statement = sql::Statement::Query(Box::new(query));
-        keep_digits(&mut statement);
-        modifiers::check(&mut statement, self)?;
-        let plan = tag_views::resolve(self.sql_to_rel().sql_statement_to_plan(statement)?)?;
-        if !plan.get_parameter_names()?.is_empty() {
-            return plan_err!(
-                "a query of samples, a pedigree, a chain or the table of a PIVOT is read while its statement is planned, and takes no parameters"
-            );
-        }
-        PlanSize::of(&plan).check()?;
-        if *self.tables.purpose() == Purpose::Meanings {
-            if !self.is_view() {
-                self.binder.meanings_with(&plan)?;
-            }
-            return Ok(arrow::array::RecordBatch::new_empty(Arc::clone(plan.schema().inner())));
-        }
-        self.binder.add_early_plan(&plan);
-        self.tables.rows(self.binder.finish(plan)?)
-    }
-
-    fn parameter_type(&self, name: &str) -> Option<DataType> {
-        self.tables.parameter_type(name)
-    }
-
-    fn binder(&self) -> &Binder {
-        &self.binder
-    }
-
-    fn purpose(&self) -> &Purpose {
-        self.tables.purpose()
-    }
-
-    fn is_view(&self) -> bool {
-        self.depth > 0
     }
 }
 

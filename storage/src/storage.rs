@@ -145,18 +145,6 @@ impl Storage {
         Ok(Self::new(config, Kind::Shared(shared)))
     }
 
-    /// Opens the store in `folder` to read it, as it was within the last second. Nothing is written there, and no
-    /// writer is kept waiting for more than a moment.
-    ///
-    /// # Errors
-    ///
-    /// As [`Storage::open`]; [`StorageError::NoFolder`] if there is none.
-    pub fn share_read_only(folder: impl AsRef<Path>, config: Config) -> Result<Self, StorageError> {
-        config.validate()?;
-        let shared = SharedFolder::read_only(folder.as_ref(), config.clone())?;
-        Ok(Self::new(config, Kind::Shared(shared)))
-    }
-
     /// Checks that there is a folder.
     ///
     /// # Errors

@@ -6,6 +6,7 @@ mod mock_server;
 
 use std::{
     fs,
+    net::TcpListener,
     path::{Path, PathBuf},
     sync::{
         Arc,
@@ -13,6 +14,8 @@ use std::{
     },
 };
 
+use genomdb_engine::{Config, Node};
+use genomdb_server::http::Server;
 use tempfile::TempDir;
 
 use self::mock_server::{MockServer, Response};
@@ -141,6 +144,32 @@ fn a_reader_gets_each_new_version_and_replaced_packs_expire() {
     lab.query("owner", "ALTER DATABASE SET retention = '0s'");
     lab.run("owner", &publish);
     assert_eq!((lab.query("reader", "FROM p.t").as_str(), lab.packs().len()), ("2", 1));
+}
+
+/// ATTACH-1: the sources of two databases have the same numbers, and a server has cached the first.
+#[test]
+fn a_server_does_not_take_another_publication_for_the_cached_one() {
+    let (lab, mut config) = (Lab::new(), Config::default());
+    config.load_folders = vec![lab.path("out")];
+    let node = Arc::new(Node::open(&lab.path("served"), &config).unwrap());
+    let server = Server::start(node, TcpListener::bind("127.0.0.1:0").unwrap()).unwrap();
+    let host = format!("http://{}", server.address());
+    for (data, start) in [("one", 11), ("two", 22)] {
+        fs::write(lab.path("t.bed"), format!("c\t{start}\t99\n")).unwrap();
+        lab.run(data, &["load", "@t.bed"]);
+        lab.run(data, &["publish", "@out", "--table", "features"]);
+        let query = "ATTACH IF NOT EXISTS '@out' AS p; SELECT start FROM p.features";
+        assert_eq!(
+            lab.run("unused", &["query", "--host", &host, "--no-header", query]),
+            format!("{start}\n")
+        );
+    }
+    lab.refuses("unused", &["query", "--host", &host, "ATTACH '@one' AS o"], "not in a directory");
+    lab.run("unused", &["load", "--host", &host, "@t.bed"]);
+    assert_eq!(
+        lab.run("unused", &["query", "--host", &host, "--no-header", "SELECT start FROM features"]),
+        "22\n"
+    );
 }
 
 #[test]

@@ -99,8 +99,8 @@ mod tests {
     #[test]
     fn the_innermost_mount_decides_on_the_locks() {
         let mounts = "/dev/a / ext4 rw 0 0\ns:/x /my\\040lab nfs rw,local_lock=all 0 0\n\
-                      s:/y /home nfs4 rw,local_lock=none 0 0\nfs1 /work gpfs rw 0 0\n/dev/b /work/local xfs rw 0 0\n";
-        let paths = ["/my lab/db", "/work/db", "/home/db", "/work/local/db", "/workshop"];
+                      s:/y /home nfs4 rw,local_lock=none 0 0\nfs1 /data gpfs rw 0 0\n/dev/b /data/local xfs rw 0 0\n";
+        let paths = ["/my lab/db", "/data/db", "/home/db", "/data/local/db", "/database"];
         assert_eq!(
             paths.map(|path| has_local_locks(mounts, Path::new(path))),
             [true, true, false, false, false]

@@ -22,6 +22,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::oneshot;
 
 use super::{
+    Kind, Storage,
     guest::Guest,
     holder::Holder,
     onlooker::Onlooker,
@@ -77,6 +78,20 @@ impl std::fmt::Debug for SharedFolder {
     }
 }
 
+impl Storage {
+    /// Opens the store in `folder` to read it, as it was within the last second. Nothing is written there, and no
+    /// writer is kept waiting for more than a moment.
+    ///
+    /// # Errors
+    ///
+    /// As [`Storage::open`]; [`StorageError::NoFolder`] if there is none.
+    pub fn share_read_only(folder: impl AsRef<Path>, config: Config) -> Result<Self, StorageError> {
+        config.validate()?;
+        let shared = SharedFolder::read_only(folder.as_ref(), config.clone())?;
+        Ok(Self::new(config, Kind::Shared(shared)))
+    }
+}
+
 impl SharedFolder {
     /// Finds out which process has the folder, and opens it if none has. Blocks.
     pub(super) fn open(path: &Path, config: Config) -> Result<Arc<Self>, StorageError> {
@@ -86,7 +101,7 @@ impl SharedFolder {
     }
 
     /// Opens a folder that this process will only read. Blocks.
-    pub(super) fn read_only(path: &Path, config: Config) -> Result<Arc<Self>, StorageError> {
+    fn read_only(path: &Path, config: Config) -> Result<Arc<Self>, StorageError> {
         if !is_made(path)? {
             return Err(StorageError::NoFolder { path: path.to_owned() });
         }
