@@ -48,7 +48,8 @@ def test_a_user_outlives_a_token_and_nothing_passes_to_a_later_user(nodes, user)
     admin, node = nodes
     result = stored_result(node, user)
     admin.call("DELETE /v1/tokens/laptop").raise_for_status()
-    until(lambda: node.call(result, user).status_code == 401)
+    # The revocation may cut a body short.
+    until(lambda: node.call(result, user, stream=True).status_code == 401)
     assert node.call("GET /v1/user", "pipeline").json()["name"] == "ana"
     assert node.call(result, "pipeline").ok
 
