@@ -44,7 +44,7 @@ fn linked_files_answer_as_stored_ones_also_after_a_restore() {
     for refused in [
         &["query", "CREATE INDEX ON reads (qname)"][..],
         &["query", "ARCHIVE TABLE reads TO '@cold'"],
-        &["query", "ALTER TABLE variants DROP SAMPLE 'HG00096'"],
+        &["query", "DROP SAMPLE 'HG00096' FROM variants"],
         &["query", "ATTACH '@restored' AS other; SELECT count(*) FROM other.reads"],
         &["publish", "@out", "--table", "reads"],
         &["load", "@a.bam"],
