@@ -121,9 +121,10 @@ impl World {
         places.extend(
             self.backups.iter().any(|backups| !backups.retained.is_empty()).then(|| "backups".to_owned()),
         );
-        places.extend(
-            self.log.iter().any(|line| line.starts_with("publish")).then(|| "publication".to_owned()),
-        );
+        // A restored database does not know the publications of the lost one.
+        let mut since_restore = self.log.iter().rev().take_while(|line| !line.starts_with("rm -r data"));
+        places
+            .extend(since_restore.any(|line| line.starts_with("publish")).then(|| "publication".to_owned()));
         match holders.iter().chain(&places).find(|place| !is_named(place)) {
             Some(place) => Err(format!("{place} has {row:?}, but the report is {report:?}").into()),
             None => Ok(()),
