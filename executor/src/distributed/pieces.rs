@@ -16,6 +16,7 @@ use genomdb_layout::{
     catalog::TableEntry,
     key::{Position, contig_number},
 };
+use xxhash_rust::xxh3::Xxh3;
 
 use super::Spans;
 use crate::selection::Survey;
@@ -29,65 +30,76 @@ const BLOCKS_PER_PIECE: i64 = 16;
 pub(crate) struct Pieces {
     table: Arc<TableEntry>,
     spans: Arc<Spans>,
-    survey: Arc<Survey>,
     /// The bases of a piece.
     length: i64,
     task: usize,
     /// The distance from a piece up to which its task reads rows.
     margin: i64,
-    /// The tasks of the pieces whose work is known. The others go to the tasks of their spans in turn.
-    assigned: Arc<BTreeMap<Piece, usize>>,
+    /// The other pieces go to the tasks of their spans in turn.
+    assigned: Arc<Assignment>,
+}
+
+/// The tasks of the pieces whose work is known.
+#[derive(Debug, Default)]
+struct Assignment {
+    tasks: BTreeMap<Piece, usize>,
+    /// A hash of these, since the nodes compare their plans as text.
+    digest: u32,
+}
+
+impl Assignment {
+    /// Gives each piece in turn to that of its possible tasks which has the least weight so far.
+    fn balanced<'a>(pieces: impl IntoIterator<Item = (Piece, u64, &'a [u32])>) -> Arc<Self> {
+        let (mut loads, mut hash) = (BTreeMap::<u32, u64>::new(), Xxh3::new());
+        let tasks = BTreeMap::from_iter(pieces.into_iter().filter_map(|(piece, weight, possible)| {
+            let task = *possible.iter().min_by_key(|task| loads.get(*task).copied())?;
+            let load = loads.entry(task).or_default();
+            *load = load.saturating_add(weight);
+            hash.update(&piece.to_le_bytes());
+            hash.update(&task.to_le_bytes());
+            Some((piece, task as usize))
+        }));
+        Arc::new(Self { tasks, digest: hash.digest() as u32 })
+    }
 }
 
 /// A piece: the number of its contig in the high half, and its index on that contig in the low half.
 pub(crate) type Piece = u64;
 
 impl Pieces {
-    /// Creates pieces so long that few of the surveyed blocks reach into two.
-    pub(crate) fn new(table: Arc<TableEntry>, spans: Arc<Spans>, survey: Arc<Survey>, task: usize) -> Self {
+    /// Creates pieces so long that few of the surveyed blocks, or of the margins, reach into two.
+    pub(crate) fn new(
+        (table, spans, task): (Arc<TableEntry>, Arc<Spans>, usize),
+        survey: &Survey,
+        margin: i64,
+    ) -> Self {
         let placed = survey.blocks.iter().filter(|block| block.contig.is_some());
         let mut bases: Vec<i64> = placed.map(|block| block.end.saturating_sub(block.start)).collect();
         bases.sort_unstable();
         let median = bases.get(bases.len() / 2).copied().unwrap_or_default();
-        Self { table, spans, survey, length: 0, task, margin: 0, assigned: Arc::default() }
-            .with_length(median.max(1).saturating_mul(BLOCKS_PER_PIECE))
-    }
-
-    pub(crate) fn with_margin(self, margin: i64) -> Self {
-        let length = self.length.max(margin.saturating_mul(BLOCKS_PER_PIECE));
-        Self { margin, ..self }.with_length(length)
-    }
-
-    /// Taking turns is even only over many pieces. If the survey lists all blocks, there are few, and each goes to
-    /// the task with the fewest rows so far among those that store it.
-    fn with_length(mut self, length: i64) -> Self {
-        self.length = length;
-        let mut weights = BTreeMap::<Piece, u64>::new();
-        for block in self.survey.blocks.iter().filter(|_| self.survey.is_complete) {
-            *weights.entry(self.of(block.contig, block.start)).or_default() += u64::from(block.records);
+        let length = median.max(margin).max(1).saturating_mul(BLOCKS_PER_PIECE);
+        let own = Self { table, spans, length, task, margin, assigned: Arc::default() };
+        // Taking turns is even only over many pieces. If the survey lists all blocks, there are few.
+        let mut rows = BTreeMap::<Piece, u64>::new();
+        for block in survey.blocks.iter().filter(|_| survey.is_complete) {
+            *rows.entry(own.of(block.contig, block.start)).or_default() += u64::from(block.records);
         }
-        let mut loads = BTreeMap::<u32, u64>::new();
-        let assigned = weights.into_iter().filter_map(|(piece, weight)| {
-            let holders = self.spans.slots(self.start(piece)).iter();
-            let task = *holders.min_by_key(|task| loads.get(*task).copied())?;
-            *loads.entry(task).or_default() += weight;
-            Some((piece, task as usize))
-        });
-        Self { assigned: Arc::new(assigned.collect()), ..self }
+        let pieces = rows.into_iter().map(|(piece, rows)| (piece, rows, own.spans.slots(own.start(piece))));
+        Self { assigned: Assignment::balanced(pieces), ..own }
     }
 
-    /// Gives each contig, the heaviest first, to the task that has least so far; `None` unless two have a weight.
-    pub(crate) fn whole_contigs(self, weights: &[u64], tasks: usize) -> Option<Self> {
-        let mut order = Vec::from_iter(weights.iter().enumerate().filter(|(_, weight)| **weight > 0));
-        order.sort_by_key(|(_, weight)| std::cmp::Reverse(**weight));
-        order.get(1)?;
-        let (mut assigned, mut loads) = (BTreeMap::new(), vec![0_u64; tasks]);
-        for (contig, weight) in order {
-            let (task, load) = loads.iter_mut().enumerate().min_by_key(|(_, load)| **load)?;
-            *load = load.saturating_add(*weight);
-            assigned.insert((contig as u64) << 32, task);
-        }
-        Some(Self { length: i64::MAX, assigned: Arc::new(assigned), ..self })
+    /// Creates a piece for each contig, and assigns the heaviest first; `None` unless two have a weight.
+    pub(crate) fn whole_contigs(
+        (table, spans, task): (Arc<TableEntry>, Arc<Spans>, usize),
+        weights: &[u64],
+        tasks: usize,
+    ) -> Option<Self> {
+        let all = Vec::from_iter(0..tasks as u32);
+        let contigs = (0_u64..).zip(weights).filter(|(_, weight)| **weight > 0);
+        let mut pieces = Vec::from_iter(contigs.map(|(contig, weight)| (contig << 32, *weight, &all[..])));
+        pieces.sort_by_key(|(_, weight, _)| std::cmp::Reverse(*weight));
+        pieces.get(1)?;
+        Some(Self { table, spans, length: i64::MAX, task, margin: 0, assigned: Assignment::balanced(pieces) })
     }
 
     pub(crate) const fn length(&self) -> i64 {
@@ -123,7 +135,7 @@ impl Pieces {
 
     pub(crate) fn is_own(&self, piece: Piece) -> bool {
         let in_turn = || self.spans.task(self.start(piece), (piece >> 32) + u64::from(piece as u32));
-        self.assigned.get(&piece).copied().unwrap_or_else(in_turn) == self.task
+        self.assigned.tasks.get(&piece).copied().unwrap_or_else(in_turn) == self.task
     }
 
     /// Whether a position from `start` to `end`, both included, lies in a piece of this task.
@@ -177,8 +189,7 @@ impl Pieces {
 
 impl fmt::Display for Pieces {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The nodes compare their plans as text.
-        let assigned = xxhash_rust::xxh3::xxh3_64(format!("{:?}", self.assigned).as_bytes()) as u32;
+        let assigned = self.assigned.digest;
         match self.length {
             i64::MAX => write!(f, "contigs ({assigned:08x})"),
             length => write!(f, "pieces of {length} bases ({assigned:08x})"),

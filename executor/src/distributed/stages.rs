@@ -34,9 +34,10 @@ use datafusion::{
     },
 };
 use datafusion_distributed::{BroadcastExec, NetworkBroadcastExec, NetworkCoalesceExec, NetworkShuffleExec};
+use genomdb_layout::catalog::TableEntry;
 
 use super::{Keyed, ViewShare, keyed::columns, left_join};
-use super::{Pieces, Share, Team, task::TaskExec};
+use super::{Pieces, Share, Spans, Team, task::TaskExec};
 use crate::relations::shared_view::Rows;
 use crate::{
     IntervalJoinExec, TableScanExec,
@@ -313,14 +314,19 @@ impl Stages {
 
     /// Returns whole contigs as the pieces for a scan, if it reads several.
     pub(crate) fn contigs(&self, scan: &TableScanExec) -> Option<Pieces> {
-        self.pieces(scan)?.whole_contigs(&scan.contig_weights(), self.team.size)
+        Pieces::whole_contigs(self.genome(scan)?, &scan.contig_weights(), self.team.size)
     }
 
-    /// Returns the pieces of the genome for a scan.
-    pub(crate) fn pieces(&self, scan: &TableScanExec) -> Option<Pieces> {
+    /// Returns the pieces of the genome for a scan; a task also reads the rows within `margin` of its own.
+    pub(crate) fn pieces(&self, scan: &TableScanExec, margin: i64) -> Option<Pieces> {
+        Some(Pieces::new(self.genome(scan)?, scan.survey(), margin))
+    }
+
+    /// Returns the table of a scan, its spans and this task, if it is divided by position.
+    fn genome(&self, scan: &TableScanExec) -> Option<(Arc<TableEntry>, Arc<Spans>, usize)> {
         let spans =
             self.team.spans_of(scan).filter(|_| scan.has_coordinates() && !scan.table().is_linked())?;
-        Some(Pieces::new(Arc::clone(scan.table()), spans, Arc::clone(scan.survey()), self.team.own))
+        Some((Arc::clone(scan.table()), spans, self.team.own))
     }
 }
 

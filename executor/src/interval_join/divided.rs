@@ -34,7 +34,7 @@ impl IntervalJoinExec {
             probe = Arc::clone(share);
         } else {
             // A collected row needs all its partners: a task takes some of these rows, and reads what lies under them.
-            let pieces = scan_below(&probe).and_then(|scan| stages.pieces(scan));
+            let pieces = scan_below(&probe).and_then(|scan| stages.pieces(scan, 0));
             let place = self.side(kind.build).1.clone();
             let (Some(pieces), Some(_), Alone::None, Some(contig)) =
                 (pieces, &self.regions, kind.shown.probe, place.keys.first().cloned())

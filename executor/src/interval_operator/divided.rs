@@ -98,18 +98,16 @@ impl IntervalExec {
             (Operation::Pileup { .. }, _) => (1, "start", true),
             _ => return Ok(None),
         };
-        let share = |scan: &TableScanExec, pieces: &Pieces| {
-            scan.with_share(Share::Pieces(pieces.clone().with_margin(margin)))
-        };
-        let found = self.with_scan(stages, &DepthOptions { has_cigar, ..DepthOptions::default() }, share)?;
-        found.map(|(rows, pieces)| self.in_pieces(rows, position, pieces.with_margin(margin))).transpose()
+        let options = DepthOptions { has_cigar, ..DepthOptions::default() };
+        let found = self.with_scan(stages, (&options, margin), own_pieces)?;
+        found.map(|(rows, pieces)| self.in_pieces(rows, position, pieces)).transpose()
     }
 
     /// Each task takes whole contigs, for results whose rows may be of any length.
     fn by_contig(&self, stages: &Stages, rows: &Plan) -> Result<Option<Keyed>> {
         let Some(contigs) = scan_below(rows).and_then(|scan| stages.contigs(scan)) else { return Ok(None) };
         let share = |scan: &TableScanExec, origins: [&Origin; 1]| {
-            (origins == [&Origin::Contig]).then(|| scan.with_share(Share::Pieces(contigs.clone())))
+            (origins == [&Origin::Contig]).then(|| own_pieces(scan, &contigs))
         };
         let rows =
             narrowed_below(rows, [1], |expr| expr.downcast_ref::<Column>().map(Column::index), &share)?;
@@ -127,7 +125,7 @@ impl IntervalExec {
     /// Returns the keys of all rows, as every task receives them.
     fn all_keys(&self, stages: &Stages, options: &DepthOptions) -> Result<Option<Plan>> {
         let share = |scan: &TableScanExec, _: &Pieces| stages.blocks(scan).unwrap_or_else(|| scan.clone());
-        let Some((rows, _)) = self.with_scan(stages, options, share)? else { return Ok(None) };
+        let Some((rows, _)) = self.with_scan(stages, (options, 0), share)? else { return Ok(None) };
         let keys = projected(
             rows,
             std::iter::once(Arc::new(Column::new("__key", self.descriptor.own_columns[0] - 1)) as _),
@@ -147,11 +145,12 @@ impl IntervalExec {
     fn with_scan(
         &self,
         stages: &Stages,
-        options: &DepthOptions,
+        (options, margin): (&DepthOptions, i64),
         change: impl Fn(&TableScanExec, &Pieces) -> TableScanExec,
     ) -> Result<Option<(Plan, Pieces)>> {
         let rows = self.inputs.first().filter(|_| !self.needs_sort);
-        let Some((rows, pieces)) = rows.and_then(|rows| Some((rows, stages.pieces(scan_below(rows)?)?)))
+        let Some((rows, pieces)) =
+            rows.and_then(|rows| Some((rows, stages.pieces(scan_below(rows)?, margin)?)))
         else {
             return Ok(None);
         };
@@ -167,8 +166,7 @@ impl IntervalExec {
 
     /// Each task counts the depth in its pieces of the genome.
     fn depth(&self, stages: &Stages, options: &DepthOptions) -> Result<Option<Plan>> {
-        let share = |scan: &TableScanExec, pieces: &Pieces| scan.with_share(Share::Pieces(pieces.clone()));
-        let Some((rows, pieces)) = self.with_scan(stages, options, share)? else { return Ok(None) };
+        let Some((rows, pieces)) = self.with_scan(stages, (options, 0), own_pieces)? else { return Ok(None) };
         let contigs: Vec<_> =
             options.within.iter().flat_map(|all| all.iter()).map(|(name, ..)| pieces.contig(name)).collect();
         if contigs.contains(&None) || !contigs.is_sorted() {
@@ -188,7 +186,7 @@ impl IntervalExec {
         let regions = DynamicRegions::default();
         let under = |scan: &TableScanExec, _: &Pieces| scan.with_dynamic_regions(regions.clone());
         let (Some((rows, pieces)), Some(targets)) =
-            (self.with_scan(stages, options, under)?, stages.broadcast(targets)?)
+            (self.with_scan(stages, (options, 0), under)?, stages.broadcast(targets)?)
         else {
             return Ok(None);
         };
@@ -279,4 +277,9 @@ fn summed(name: &str, counts: Plan, key: Option<usize>) -> Plan {
         });
         Ok(Some(columns.collect::<Result<_, _>>()?))
     })
+}
+
+/// Returns the scan of this task's pieces.
+fn own_pieces(scan: &TableScanExec, pieces: &Pieces) -> TableScanExec {
+    scan.with_share(Share::Pieces(pieces.clone()))
 }

@@ -88,7 +88,7 @@ impl TableScanExec {
         let (true, 1.., Some(pieces), Some(contig), Some(start)) = (
             is_divisible,
             width,
-            stages.pieces(self),
+            stages.pieces(self, 0),
             find(Origin::Contig),
             find(Origin::Stored(Field::Start)),
         ) else {
