@@ -95,7 +95,7 @@ impl Selection {
             return Ok(self);
         }
         self.bounds = bounds::Test::of(filters, &self.dataset.columns)
-            .filter(|_| self.dataset.has_coordinates())
+            .filter(|_| self.dataset.has_coordinates() && self.dataset.files.is_none())
             .map(Arc::new);
         if !self.dataset.has_coordinates() {
             self.zones = zone_predicate(&self.dataset.columns.schema, filters)?.map(Arc::new);

@@ -3,7 +3,7 @@
 use std::{collections::HashSet, sync::Arc};
 
 use arrow::{
-    array::{AsArray as _, RecordBatch, StringArray},
+    array::{Array as _, AsArray as _, DictionaryArray, Int32Array, RecordBatch, StringArray},
     compute::cast,
 };
 use datafusion::{
@@ -37,7 +37,7 @@ pub(super) fn passing(dataset: &Dataset, filters: &[Arc<dyn PhysicalExpr>]) -> R
     }
     let filter = conjunction(of_names);
     let read = ReadColumns::of([&filter], &dataset.columns)?;
-    let mut pairs = Vec::new();
+    let mut pairs = Vec::with_capacity(dataset.entry.sources.len());
     for (place, source) in dataset.entry.sources.iter().enumerate() {
         pairs
             .extend(source.samples.iter().map(|sample| (place, source.name.as_str(), Some(sample.as_str()))));
@@ -50,7 +50,9 @@ pub(super) fn passing(dataset: &Dataset, filters: &[Arc<dyn PhysicalExpr>]) -> R
         let is_source = origin(column) == Some(&Origin::Source);
         let names: StringArray =
             pairs.iter().map(|(_, source, sample)| if is_source { Some(*source) } else { *sample }).collect();
-        cast(&names, field.data_type())
+        // A key for each row spares hashing the names.
+        let keys = Int32Array::new((0..names.len() as i32).collect(), names.nulls().cloned());
+        cast(&DictionaryArray::try_new(keys, Arc::new(names))?, field.data_type())
     });
     let batch = RecordBatch::try_new(Arc::clone(&read.schema), columns.collect::<Result<_, _>>()?)?;
     let passed = read.rewrite(&filter)?.evaluate(&batch)?.into_array(pairs.len())?;
